@@ -34,7 +34,7 @@ func devUsers(dir, role string) (devLogins, error) {
 		if d.passwords[u.Login] == "" {
 			d.passwords[u.Login] = newPassword()
 		}
-		u.Verifier = auth.Verifier(d.passwords[u.Login])
+		u.Verifier = auth.VerifierOfRandom(d.passwords[u.Login])
 		d.list = append(d.list, config.User{Member: u})
 	}
 	return d, nil

@@ -38,10 +38,11 @@ func (s *setup) planPrimary(ctx context.Context) (password string, err error) {
 		}
 		reset = password == ""
 	}
+	verifier := auth.Verifier
 	if password == "" || reset {
-		password = newPassword()
+		password, verifier = newPassword(), auth.VerifierOfRandom
 	}
-	plan := capture.Preparation{Verifier: auth.Verifier(password), Reset: reset, Owners: s.Owners}
+	plan := capture.Preparation{Verifier: verifier(password), Reset: reset, Owners: s.Owners}
 	p.steps, err = plan.Plan(ctx, p.conn)
 	return password, err
 }
@@ -157,12 +158,13 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 	if err != nil {
 		return u, err
 	}
+	verifier := auth.Verifier
 	if password == "" {
 		_, port, err := net.SplitHostPort(listen)
 		if err != nil {
 			return u, fmt.Errorf("listen: %w", err)
 		}
-		password = newPassword()
+		password, verifier = newPassword(), auth.VerifierOfRandom
 		s.files.logins = append(s.files.logins, strings.Join([]string{"*", port, "*", n.login, password}, ":"))
 	}
 	role := n.login
@@ -170,7 +172,7 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 		role, err = s.readingRole(ctx, n.login)
 	}
 	return config.User{Member: state.Member{Login: n.login, Account: n.account, Person: n.login, Role: role,
-		Verifier: auth.Verifier(password)}}, err
+		Verifier: verifier(password)}}, err
 }
 
 // readingRole is the role of the primary whose privileges a reading login has.

@@ -159,6 +159,9 @@ func TestUnknownUsersLookKnown(t *testing.T) {
 	real[count] = true
 	_, count = challenge(server(), "alice", VerifierWith("x", make([]byte, saltSize), 4096))
 	real[count] = true
+	if _, random := challenge(server(), "alice", VerifierOfRandom("x")); random != count {
+		t.Errorf("a random password has %s, one from psql %s", random, count)
+	}
 	salts := map[string]bool{}
 	for _, user := range strings.Fields("anna bert carl dora emil fred gina hans") {
 		salt, count := challenge(server(), user, "")

@@ -90,15 +90,12 @@ func (s *Server) Start(mechanism, user, verifier string, b Binding) (*Exchange, 
 	return x, nil
 }
 
-// clientIterations is what a password has that its owner has changed: with psql's \password, libpq hashes it.
-const clientIterations = 4096
-
 // pretend makes credentials for a user who does not exist; nobody has the password that they belong to. Half of them
-// seem to have changed it.
+// seem to have changed it, or to have a random one.
 func (s *Server) pretend(user string) scram.StoredCredentials {
 	iterations := s.iterations
 	if s.derived("changed", user)[0]%2 == 1 {
-		iterations = clientIterations
+		iterations = fewIterations
 	}
 	return scram.StoredCredentials{
 		KeyFactors: scram.KeyFactors{Salt: string(s.derived("salt", user)[:saltSize]), Iters: iterations},

@@ -17,9 +17,12 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Iterations is how often a password is hashed unless the caller says otherwise. The client pays for it, once for each
-// connection.
-const Iterations = 65_536
+// Iterations is how often a password that somebody chose is hashed, and fewIterations is PostgreSQL's number, which libpq
+// takes for psql's \password. The client pays for them, once for each connection: libpq 1 to 5 µs for each.
+const (
+	Iterations    = 65_536
+	fewIterations = 4096
+)
 
 // The bounds of what a verifier may say; a stored one outside them is damaged.
 const (
@@ -30,12 +33,18 @@ const (
 )
 
 // Verifier makes the text that PostgreSQL would store for a password, with a fresh salt.
-func Verifier(password string) string {
+func Verifier(password string) string { return VerifierWith(password, newSalt(), Iterations) }
+
+// VerifierOfRandom is Verifier for a password of at least 128 random bits. Many iterations would only make its owner wait:
+// nobody can guess it.
+func VerifierOfRandom(password string) string { return VerifierWith(password, newSalt(), fewIterations) }
+
+func newSalt() []byte {
 	salt := make([]byte, saltSize)
 	if _, err := rand.Read(salt); err != nil {
 		panic(err) // crypto/rand never returns an error; a system without randomness must not go on
 	}
-	return VerifierWith(password, salt, Iterations)
+	return salt
 }
 
 // VerifierWith makes a verifier with a salt and a number of iterations of the caller's choice.
