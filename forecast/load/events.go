@@ -68,15 +68,20 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 	if len(columns) == 0 {
 		return out
 	}
-	design := ols.NewDesign(len(columns), len(p.onScale))
-	for _, t := range p.rows(m) {
-		row := design.Row(p.onScale[t]-p.onScale[t-m], 1)
-		for j, x := range columns {
-			row[j] = x[p.first+t] - x[p.first+t-m]
+	rows := p.rows(m)
+	changes := func(v []float64) []float64 {
+		out := make([]float64, len(rows))
+		for i, t := range rows {
+			out[i] = v[t] - v[t-m]
 		}
+		return out
+	}
+	regressors := make([][]float64, len(columns))
+	for j, x := range columns {
+		regressors[j] = changes(x[p.first:])
 	}
 	gram := ols.NewGram(len(columns))
-	gram.Add(design, 0, design.Len())
+	gram.Add(ols.NewDesign(regressors, changes(p.onScale), nil, 0), 0, len(rows))
 	fit, err := gram.Regress(ridge)
 	if err != nil {
 		return out

@@ -3,7 +3,6 @@ package load
 import (
 	"math"
 	"slices"
-	"sort"
 
 	"foreshadow/forecast/ols"
 )
@@ -130,11 +129,11 @@ type fitted struct {
 	fit ols.Fit
 }
 
-// problem is the design matrix of regressors, with the time of each row.
+// problem is the design matrix of regressors, with a row for each step from start on.
 type problem struct {
 	regressors
 	rows  *ols.Design
-	times []int
+	start int
 }
 
 func (m *lagSpec) problem(p *prepared, y []float64, g regressors, end int) *problem {
@@ -152,30 +151,15 @@ func (m *lagSpec) problem(p *prepared, y []float64, g regressors, end int) *prob
 		y = distance
 	}
 	start := g.first(m.deviation)
-	pr := &problem{regressors: g, rows: ols.NewDesign(g.count(), end-start), times: make([]int, 0, end-start)}
-	halfLife := float64(m.days * p.cycle)
-	weight := 1.0
-	for t := start; t < end; t++ {
-		if p.missing[t] {
-			continue
-		}
-		if halfLife > 0 {
-			weight = math.Exp2(float64(t-end) / halfLife)
-		}
-		x := pr.rows.Row(y[t], weight)
-		for j, lag := range g.lags {
-			x[j] = y[t-lag]
-		}
-		for j, lag := range g.profile {
-			x[len(g.lags)+j] = profile[t-lag]
-		}
-		pr.times = append(pr.times, t)
+	columns := make([][]float64, 0, g.count())
+	for _, lag := range g.lags {
+		columns = append(columns, y[start-lag:end-lag])
 	}
-	return pr
+	for _, lag := range g.profile {
+		columns = append(columns, profile[start-lag:end-lag])
+	}
+	return &problem{g, ols.NewDesign(columns, y[start:end], p.missing[start:end], float64(m.days*p.cycle)), start}
 }
-
-// before counts the rows before origin.
-func (pr *problem) before(origin int) int { return sort.SearchInts(pr.times, origin) }
 
 // fit returns the coefficients at each of the ascending origins, nil where they cannot be estimated. Origins with the
 // same regressors share sums, and each starts from the previous weights.
@@ -210,8 +194,8 @@ func (pr *problem) fit(origins []int, out []*fitted) {
 	done := 0
 	var start *ols.Fit
 	for i, origin := range origins {
-		rows := pr.before(origin)
-		if rows < 3*pr.count()/2+8 {
+		rows := origin - pr.start
+		if pr.rows.Count(rows) < 3*pr.count()/2+8 {
 			continue
 		}
 		base.Add(pr.rows, done, rows)

@@ -20,9 +20,6 @@ type Fit struct {
 	Slopes    []float64
 }
 
-// At is the fitted value for regressors x.
-func (f Fit) At(x []float64) float64 { return f.Intercept + floats.Dot(f.Slopes, x) }
-
 // centred gives the moments about the weighted means, with ridge times the sum of weights on the diagonal.
 func (g *Gram) centred(ridge float64) (sxx *mat.SymDense, sxy, xbar []float64, ybar float64) {
 	p, w := g.p, g.weight()
@@ -109,27 +106,29 @@ func (h Huber) Fit(d *Design, rows int, base *Gram, start *Fit) (Fit, error) {
 	} else {
 		fit = *start
 	}
-	g := NewGram(d.p)
-	g.CopyFrom(base)
-	residuals := make([]float64, rows)
-	spread := make([]float64, 0, rows)
+	g := NewGram(base.p)
+	residuals, spread := make([]float64, rows), make([]float64, 0, rows)
+	var far []int
+	var lost []float64
 	for range h.Passes {
-		spread = spread[:0]
-		for i := range residuals {
-			z := d.row(i)
-			residuals[i] = z[d.p+1] - fit.At(z[:d.p])
-			spread = append(spread, math.Abs(residuals[i]))
+		d.residuals(fit, residuals)
+		spread, far, lost = spread[:0], far[:0], lost[:0]
+		for i, r := range residuals {
+			if d.weights[i] > 0 {
+				spread = append(spread, math.Abs(r))
+			}
 		}
-		limit := h.K * 1.4826 * forecast.Nth(spread, rows/2)
+		limit := h.K * 1.4826 * forecast.Nth(spread, len(spread)/2)
 		if !(limit > 0) {
 			break
 		}
-		g.CopyFrom(base)
 		for i, r := range residuals {
-			if r = math.Abs(r); r > limit {
-				g.addRow(d.row(i), d.w[i]*(limit/r-1))
+			if r = math.Abs(r); r > limit && d.weights[i] > 0 {
+				far, lost = append(far, i), append(lost, d.weights[i]*(limit/r-1))
 			}
 		}
+		copy(g.a, base.a)
+		g.addRows(d, far, lost)
 		next, err := g.Solve(h.Ridge)
 		if err != nil {
 			break
@@ -137,4 +136,13 @@ func (h Huber) Fit(d *Design, rows int, base *Gram, start *Fit) (Fit, error) {
 		fit = next
 	}
 	return fit, nil
+}
+
+// residuals fills out with those of the first rows.
+func (d *Design) residuals(f Fit, out []float64) {
+	copy(out, d.columns[len(d.columns)-1])
+	floats.AddConst(-f.Intercept, out)
+	for j, slope := range f.Slopes {
+		floats.AddScaled(out, -slope, d.columns[j][:len(out)])
+	}
 }

@@ -1,32 +1,76 @@
 package ols
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"pgregory.net/rapid"
 )
 
 // sample is a regression problem with known slopes and a little noise.
 func sample(p, n int, seed uint64) *Design {
 	r := rand.New(rand.NewPCG(seed, 1))
-	d := NewDesign(p, n)
-	for range n {
-		row := make([]float64, p)
-		y := 3.0
-		for j := range row {
-			row[j] = r.NormFloat64() + 2
-			y += float64(j+1) * row[j]
+	regressors, target := make([][]float64, p), make([]float64, n)
+	for i := range target {
+		target[i] = 3 + 0.01*r.NormFloat64()
+		for j := range regressors {
+			regressors[j] = append(regressors[j], r.NormFloat64()+2)
+			target[i] += float64(j+1) * regressors[j][i]
 		}
-		copy(d.Row(y+0.01*r.NormFloat64(), 0.5+r.Float64()), row)
 	}
-	return d
+	return NewDesign(regressors, target, nil, float64(n))
 }
 
 func whole(d *Design) *Gram {
-	g := NewGram(d.p)
-	g.Add(d, 0, d.Len())
+	g := NewGram(len(d.columns) - 2)
+	g.Add(d, 0, len(d.weights))
 	return g
+}
+
+// The sums that lags share, added in two parts, and those of single rows equal the sums by their definition.
+func TestSumsOfProducts(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		const longest = 8
+		n := rapid.IntRange(1, 40).Draw(t, "rows")
+		v := rapid.SliceOfN(rapid.Float64Range(-5, 5), longest+n, longest+n).Draw(t, "values")
+		missing := rapid.SliceOfN(rapid.SampledFrom([]bool{false, false, false, true}), n, n).Draw(t, "missing")
+		halfLife := rapid.SampledFrom([]float64{0, 7, 168}).Draw(t, "half-life")
+		var regressors [][]float64
+		for lag := 1; lag <= longest; lag++ {
+			if rapid.IntRange(0, 3).Draw(t, "used") < 3 {
+				regressors = append(regressors, v[longest-lag:][:n])
+			}
+		}
+		d := NewDesign(regressors, v[longest:], missing, halfLife)
+		shared, single := NewGram(len(regressors)), NewGram(len(regressors))
+		cut := rapid.IntRange(0, n).Draw(t, "cut")
+		shared.Add(d, 0, cut)
+		shared.Add(d, cut, n)
+		var rows []int
+		var weights []float64
+		for row := range n {
+			if !missing[row] {
+				rows = append(rows, row)
+				weights = append(weights, math.Exp2(float64(row+1-n)/cmp.Or(halfLife, math.Inf(1))))
+			}
+		}
+		single.addRows(d, rows, weights)
+		for j, y := range d.columns {
+			for i, x := range d.columns[:j+1] {
+				var want float64
+				for k, row := range rows {
+					want += weights[k] * x[row] * y[row]
+				}
+				if math.Abs(shared.at(i, j)-want) > 1e-10 || math.Abs(single.at(i, j)-want) > 1e-10 {
+					t.Fatalf("columns %d and %d: %v and %v, want %v", i, j, shared.at(i, j), single.at(i, j), want)
+				}
+			}
+		}
+	})
 }
 
 func TestRegressIsExact(t *testing.T) {
@@ -62,7 +106,7 @@ func TestSolveFindsSlopes(t *testing.T) {
 			t.Errorf("slope %d is %v", j, b)
 		}
 	}
-	if math.Abs(f.At([]float64{0, 0, 0, 0, 0})-3) > 0.05 {
+	if math.Abs(f.Intercept-3) > 0.05 {
 		t.Errorf("intercept is %v", f.Intercept)
 	}
 }
@@ -71,10 +115,10 @@ func TestHuberIgnoresOutliers(t *testing.T) {
 	t.Parallel()
 	d := sample(2, 200, 3)
 	for i := 0; i < 200; i += 10 {
-		d.z[i*4+3] += 500
+		d.columns[3][i] += 500
 	}
 	plain, _ := whole(d).Solve(0)
-	robust, err := Huber{K: 2, Passes: 10}.Fit(d, d.Len(), whole(d), nil)
+	robust, err := Huber{K: 2, Passes: 10}.Fit(d, 200, whole(d), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,11 +129,7 @@ func TestHuberIgnoresOutliers(t *testing.T) {
 
 func TestSingular(t *testing.T) {
 	t.Parallel()
-	d := NewDesign(2, 4)
-	for i := range 4 {
-		row := d.Row(float64(i), 1)
-		row[0], row[1] = float64(i), 2*float64(i)
-	}
+	d := NewDesign([][]float64{{0, 1, 2, 3}, {0, 2, 4, 6}}, []float64{0, 1, 2, 3}, nil, 0)
 	for name, g := range map[string]*Gram{"collinear": whole(d), "no rows": NewGram(2)} {
 		if _, err := g.Solve(0); !errors.Is(err, ErrSingular) {
 			t.Errorf("%s: Solve says %v", name, err)
