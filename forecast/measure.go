@@ -1,9 +1,6 @@
 package forecast
 
-import (
-	"math"
-	"slices"
-)
+import "math"
 
 // Median is the middle value; NaN for none. The argument is left as it was.
 func Median(values []float64) float64 {
@@ -13,48 +10,71 @@ func Median(values []float64) float64 {
 // Quantile is the value below which the share p lies, with linear interpolation between order statistics
 // (type 7 of Hyndman and Fan, 1996); NaN for none. The argument is left as it was and must hold no NaN.
 func Quantile(values []float64, p float64) float64 {
+	return SelectQuantile(append(make([]float64, 0, 16), values...), p) // a few values stay on the stack
+}
+
+// SelectQuantile is Quantile without a copy: it reorders the values.
+func SelectQuantile(values []float64, p float64) float64 {
 	if len(values) == 0 {
 		return math.NaN()
 	}
 	at := p * float64(len(values)-1)
 	i := min(max(int(math.Floor(at)), 0), len(values)-1)
-	rest := slices.Clone(values)
-	below := Nth(rest, i)
-	if at <= float64(i) || i == len(rest)-1 {
+	below := Nth(values, i)
+	if at <= float64(i) || i == len(values)-1 {
 		return below
 	}
-	return below + (at-float64(i))*(slices.Min(rest[i+1:])-below)
+	above := values[i+1]
+	for _, v := range values[i+2:] {
+		if v < above {
+			above = v
+		}
+	}
+	return below + (at-float64(i))*(above-below)
 }
 
 // Nth returns the value that sorting would put at index k. It reorders the values around it, which is faster.
 func Nth(v []float64, k int) float64 {
-	for lo, hi := 0, len(v)-1; lo < hi; {
-		a, b, c := v[lo], v[(lo+hi)/2], v[hi]
-		pivot := max(min(a, b), min(max(a, b), c))
-		i, j := lo, hi
-		for i <= j {
-			for v[i] < pivot {
-				i++
-			}
-			for v[j] > pivot {
-				j--
-			}
-			if i <= j {
-				v[i], v[j] = v[j], v[i]
-				i++
-				j--
+	// Pivots come from scattered places, the same in every call: the ends and the middle are poor in smooth series.
+	var state uint64
+	scattered := func() float64 {
+		state = state*6364136223846793005 + 1442695040888963407 // Knuth's generator for MMIX
+		return v[(state>>32)*uint64(len(v))>>32]
+	}
+	for len(v) > 1 {
+		pivot := v[len(v)/2]
+		if len(v) > 8 {
+			a, b, c := scattered(), scattered(), scattered()
+			pivot = max(min(a, b), min(max(a, b), c))
+		}
+		n := partition(v, pivot)
+		if k < n {
+			v = v[:n]
+			continue
+		}
+		if n == 0 { // the pivot is the smallest value, and may be there many times
+			if n = partition(v, math.Nextafter(pivot, math.Inf(1))); k < n || n == 0 {
+				break
 			}
 		}
-		switch {
-		case k <= j:
-			hi = j
-		case k >= i:
-			lo = i
-		default:
-			return v[k]
-		}
+		v, k = v[n:], k-n
 	}
 	return v[k]
+}
+
+// partition moves the values below a limit to the front and counts them. It swaps every value, because a branch on the
+// comparison would be mispredicted half of the time.
+func partition(v []float64, limit float64) int {
+	n := 0
+	for i, x := range v {
+		v[i], v[n] = v[n], x
+		below := 0
+		if x < limit {
+			below = 1
+		}
+		n += below
+	}
+	return n
 }
 
 // QuantileOfSorted is Quantile of values that are in ascending order.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
@@ -44,6 +45,29 @@ func TestQuantileSelects(t *testing.T) {
 			t.Fatalf("%v at %d of %v", got, k, sorted)
 		}
 	})
+}
+
+// Selection takes milliseconds on shapes for which pivots from fixed places, or ignoring ties, take many seconds.
+func TestNthIsNotQuadratic(t *testing.T) {
+	t.Parallel()
+	const n = 200_000
+	for name, shape := range map[string]func(i float64) float64{
+		"falling":  func(i float64) float64 { return -i },
+		"valley":   func(i float64) float64 { return math.Abs(i - n/2) },
+		"wave":     func(i float64) float64 { return math.Sin(2 * math.Pi * i / n) },
+		"constant": func(float64) float64 { return 1 },
+	} {
+		for _, k := range []int{n / 100, n / 2, n - n/100} {
+			v := make([]float64, n)
+			for i := range v {
+				v[i] = shape(float64(i))
+			}
+			want, start := slices.Sorted(slices.Values(v))[k], time.Now()
+			if got := Nth(v, k); got != want || time.Since(start) > 5*time.Second {
+				t.Fatalf("%s at %d: %v after %v, want %v", name, k, got, time.Since(start), want)
+			}
+		}
+	}
 }
 
 func TestCheck(t *testing.T) {
