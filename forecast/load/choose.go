@@ -31,6 +31,8 @@ type run struct {
 	paths   [][][]float64 // by origin (the end is last), by row of the pool; nil where a model cannot answer
 	model   string
 	chosen  [][]float64 // the path of what was chosen, by origin; nil where it cannot answer
+	// the errors of the reference, by earlier origin
+	references []float64
 }
 
 func newRun(p *prepared, horizon int, opt Options) *run {
@@ -69,7 +71,7 @@ func origins(n, horizon, cycle, count int) (at []int, tested int) {
 	return at, tested
 }
 
-// runPool runs every model at every origin and at the end.
+// runPool runs every model at every origin and at the end, and measures the reference.
 func (r *run) runPool() {
 	n := len(r.p.filled)
 	all := append(slices.Clone(r.origins), n)
@@ -94,6 +96,10 @@ func (r *run) runPool() {
 				r.paths[i][m] = model.lags.path(r.p, fits[i], origin, steps)
 			}
 		}
+	}
+	r.references = make([]float64, len(r.origins))
+	for i := range r.origins {
+		r.references[i], _ = r.err(i, r.reference(i))
 	}
 }
 

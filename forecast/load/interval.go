@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"foreshadow/forecast"
 )
 
@@ -65,7 +67,7 @@ type extent struct {
 }
 
 func extentOf(values []float64) extent {
-	return extent{slices.Min(values), slices.Max(values), len(values)}
+	return extent{floats.Min(values), floats.Max(values), len(values)}
 }
 
 // after is the range that values are expected to keep for a number of steps, as a random walk would widen it. It bounds
@@ -89,25 +91,19 @@ func (p *prepared) findVariability() {
 	if m == 1 {
 		return
 	}
-	moves := make([][]float64, m)
-	var all []float64
+	places, counts := make([]float64, m), make([]float64, m)
 	for t := m; t < len(p.onScale); t++ {
 		if !p.missing[t] && !p.missing[t-m] {
-			d := math.Abs(p.onScale[t] - p.onScale[t-m])
-			moves[t%m], all = append(moves[t%m], d), append(all, d)
+			places[t%m] += math.Abs(p.onScale[t] - p.onScale[t-m])
+			counts[t%m]++
 		}
 	}
-	usual := mean(all)
-	places := make([]float64, m)
-	for i, place := range moves {
-		n := float64(len(place))
-		places[i] = usual
-		if n > 0 {
-			places[i] = (n*mean(place) + steadySeasons*usual) / (n + steadySeasons)
-		}
+	usual := floats.Sum(places) / floats.Sum(counts)
+	for i, sum := range places {
+		places[i] = (sum + steadySeasons*usual) / (counts[i] + steadySeasons)
 	}
-	sorted := slices.Sorted(slices.Values(places))
-	if !(usual > 0) || sorted[m-1-m/10] < restless*sorted[m/10] {
+	spare := slices.Clone(places)
+	if !(usual > 0) || forecast.Nth(spare, m-1-m/10) < restless*forecast.Nth(spare, m/10) {
 		return
 	}
 	for i := range places {
@@ -229,12 +225,13 @@ func (r *run) rough() []float64 {
 	shock := 1 - math.Pow(1-level, rare)
 	asNormal := forecast.NormalQuantile((1+level)/2) / forecast.NormalQuantile((1+shock)/2)
 	out := make([]float64, r.tested)
+	moves := make([]float64, 0, len(r.p.onScale))
 	for k := range out {
 		if k > 0 && k%m != 0 {
 			out[k] = out[k-1]
 			continue
 		}
-		var moves []float64
+		moves = moves[:0]
 		lag := m * (k/m + 1)
 		for t := lag; t < len(r.p.onScale); t++ {
 			moves = append(moves, math.Abs(r.p.onScale[t]-r.p.onScale[t-lag])/r.p.variability(t))

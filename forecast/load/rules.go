@@ -25,12 +25,13 @@ func phaseMedian(s season, seasons int) func(*prepared, int, int) []float64 {
 			return nil
 		}
 		out := make([]float64, horizon)
+		same := make([]float64, 0, seasons)
 		for k := range out {
 			if k >= m {
 				out[k] = out[k-m]
 				continue
 			}
-			var same []float64
+			same = same[:0]
 			for i := origin - m + k; i >= 0 && len(same) < seasons; i -= m {
 				same = append(same, p.onScale[i])
 			}

@@ -19,9 +19,8 @@ func (r *run) relative(at int) float64 {
 		if !ok {
 			continue
 		}
-		ref, _ := r.err(i, r.reference(i))
 		own += e
-		reference += ref
+		reference += r.references[i]
 		n++
 	}
 	switch {
@@ -69,8 +68,7 @@ func (r *run) compare() (own, reference float64, origins int) {
 			continue
 		}
 		if e, ok := r.err(i, path); ok {
-			ref, _ := r.err(i, r.reference(i))
-			own, reference, origins = own+e, reference+ref, origins+1
+			own, reference, origins = own+e, reference+r.references[i], origins+1
 		}
 	}
 	return own, reference, origins

@@ -65,7 +65,7 @@ func newPeriod(values []float64, m int) period {
 	if m < 2 || 2*m > len(values) {
 		return period{}
 	}
-	x := clipped(detrended(values, m), 0.5/float64(m))
+	x := clip(detrended(values, m), 0.5/float64(m))
 	variance, _ := covariance(x, x, 0)
 	return period{m, x, detrended(x, m), variance}
 }
@@ -92,12 +92,27 @@ func (p period) likeness() float64 {
 	if next, _ := p.at(p.steps); !(next > 0) {
 		return 0
 	}
-	var sum, pairs float64
-	for k := p.steps; k+p.steps <= len(p.x); k += p.steps {
-		r, n := p.at(k)
-		sum, pairs = sum+r*float64(n), pairs+float64(n)
+	sum, pairs := p.products()
+	return sum / p.variance / math.Sqrt(pairs) / p.standardError()
+}
+
+// products sums x times sharp at all multiples of the period that leave a whole period of pairs, and counts the measured
+// pairs. Each value is multiplied once, by the sum of the earlier ones at its place.
+func (p period) products() (sum, pairs float64) {
+	n, m := len(p.x), p.steps
+	for place := range m {
+		var earlier, count float64
+		for i := place + m; i < n; i += m {
+			if v := p.sharp[i-m]; !math.IsNaN(v) {
+				earlier, count = earlier+v, count+1
+			}
+			if v := p.x[i]; !math.IsNaN(v) {
+				sum, pairs = sum+v*earlier, pairs+count
+			}
+		}
 	}
-	return sum / math.Sqrt(pairs) / p.standardError()
+	last, few := covariance(p.x, p.sharp, n/m*m)
+	return sum - last*float64(few), pairs - float64(few)
 }
 
 // shortest returns the period's steps or their smallest divisor with the same autocorrelation, within a standard error,
@@ -125,7 +140,7 @@ func peak(values []float64) int {
 	if most < 2 {
 		return 0
 	}
-	x := clipped(detrended(values, most), 0.01)
+	x := clip(detrended(values, most), 0.01)
 	r := make([]float64, len(values)/2+1)
 	for k := range r {
 		r[k], _ = covariance(x, x, k)
@@ -152,35 +167,45 @@ func atMultiples(r []float64, k int) float64 {
 
 // detrended subtracts from each value the mean of the m values around it, or of the m nearest to the end.
 func detrended(values []float64, m int) []float64 {
-	sum, count := make([]float64, len(values)+1), make([]float64, len(values)+1)
-	for i, v := range values {
-		sum[i+1], count[i+1] = sum[i], count[i]
-		if !math.IsNaN(v) {
-			sum[i+1], count[i+1] = sum[i]+v, count[i]+1
-		}
-	}
+	var entered, left, count, mean float64 // the sums of what has entered the window and of what has left it
 	out := make([]float64, len(values))
+	to := 0
 	for i, v := range values {
-		from := min(max(i-m/2, 0), len(values)-m)
-		out[i] = v - (sum[from+m]-sum[from])/(count[from+m]-count[from])
+		for end := min(max(i-m/2, 0)+m, len(values)); to < end; to++ {
+			if !math.IsNaN(values[to]) {
+				entered, count = entered+values[to], count+1
+			}
+			if to >= m && !math.IsNaN(values[to-m]) {
+				left, count = left+values[to-m], count-1
+			}
+			mean = (entered - left) / count
+		}
+		out[i] = v - mean
 	}
 	return out
 }
 
-// clipped limits values to the quantiles tail and 1 - tail.
-func clipped(values []float64, tail float64) []float64 {
+// clip limits values to the quantiles tail and 1 - tail, and returns them.
+func clip(values []float64, tail float64) []float64 {
 	known := measured(values)
-	lo, hi := forecast.Quantile(known, tail), forecast.Quantile(known, 1-tail)
-	out := make([]float64, len(values))
+	lo, hi := forecast.SelectQuantile(known, tail), forecast.SelectQuantile(known, 1-tail)
 	for i, v := range values {
-		out[i] = min(max(v, lo), hi)
+		if v < lo {
+			values[i] = lo
+		} else if v > hi {
+			values[i] = hi
+		}
 	}
-	return out
+	return values
 }
 
 // measured returns the values that are not missing.
 func measured(values []float64) []float64 {
-	return slices.DeleteFunc(slices.Clone(values), math.IsNaN)
+	out := slices.Clone(values)
+	if floats.HasNaN(out) {
+		out = slices.DeleteFunc(out, math.IsNaN)
+	}
+	return out
 }
 
 // covariance is that of x with y shifted by k steps, both with mean zero, over the measured pairs.
@@ -202,15 +227,15 @@ func covariance(x, y []float64, k int) (mean float64, pairs int) {
 // without subtracts a season of m steps: the median at each of its places.
 func without(values []float64, m int) []float64 {
 	x, out := detrended(values, m), slices.Clone(values)
+	same := make([]float64, 0, len(x)/m+1)
 	for phase := range m {
-		var same []float64
+		same = same[:0]
 		for i := phase; i < len(x); i += m {
-			same = append(same, x[i])
+			if !math.IsNaN(x[i]) {
+				same = append(same, x[i])
+			}
 		}
-		if same = measured(same); len(same) == 0 {
-			continue
-		}
-		usual := forecast.Median(same)
+		usual := forecast.SelectQuantile(same, 0.5) // NaN only where all values are
 		for i := phase; i < len(out); i += m {
 			out[i] -= usual
 		}

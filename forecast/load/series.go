@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"foreshadow/forecast"
 )
 
@@ -88,7 +90,9 @@ func prepare(s forecast.Series, opt Options) (*prepared, error) {
 	p.seasons = usable(seasons, len(p.values))
 	p.cycle = cycle(p.seasons[0], s.Step, len(p.values))
 	p.dropSpikes()
-	p.fillAndScale(p.seasons[0])
+	if p.filled == nil || slices.Contains(p.missing, true) { // without gaps the season changes nothing
+		p.fillAndScale(p.seasons[0])
+	}
 	p.raw, p.onRaw = p.scale, p.onScale
 	if p.scale.log {
 		p.raw, p.onRaw = p.makeScale(false)
@@ -147,7 +151,7 @@ func fill(values []float64, season int) []float64 {
 // logarithm.
 func (p *prepared) makeScale(log bool) (scale, []float64) {
 	s := scale{unit: 1, log: log}
-	if log && slices.Min(p.filled) <= 0 {
+	if log && floats.Min(p.filled) <= 0 {
 		positive := slices.DeleteFunc(slices.Clone(p.filled), func(v float64) bool { return v <= 0 })
 		s.offset = 0.1 * forecast.Median(positive)
 		s.log = len(positive)*2 > len(p.filled) && s.offset > 0
@@ -164,7 +168,7 @@ func (p *prepared) makeScale(log bool) (scale, []float64) {
 	for i := range out {
 		out[i] = (out[i] - mean) / spread
 	}
-	lo, hi := slices.Min(out), slices.Max(out)
+	lo, hi := floats.Min(out), floats.Max(out)
 	s.lo, s.hi = lo-clipRange*(hi-lo), hi+clipRange*(hi-lo)
 	return s, out
 }

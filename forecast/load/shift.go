@@ -47,7 +47,7 @@ func (p *prepared) unseen(from, until int) bool {
 
 // change is the median difference to the median at the same place of the three cycles before.
 func (p *prepared) change(from, to, m int) float64 {
-	var moves []float64
+	moves := make([]float64, 0, to-from)
 	for t := from; t < to; t++ {
 		a, b, c := p.onScale[t-m], p.onScale[t-min(2*m, t)], p.onScale[t-min(3*m, t)]
 		moves = append(moves, p.onScale[t]-max(min(a, b), min(max(a, b), c)))

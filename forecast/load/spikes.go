@@ -2,7 +2,8 @@ package load
 
 import (
 	"math"
-	"slices"
+
+	"gonum.org/v1/gonum/floats"
 
 	"foreshadow/forecast"
 )
@@ -29,10 +30,9 @@ func (p *prepared) dropSpikes() {
 	if len(known) < 2*spikeNear+1 {
 		return
 	}
-	slices.Sort(known)
-	limit := spikeTimes * forecast.QuantileOfSorted(known, 0.95)
-	first, _ := slices.BinarySearch(known, limit)
-	if n := len(known) - first; n == 0 || limit == 0 || float64(n) > max(1, spikeShare*float64(len(known))) {
+	limit := spikeTimes * forecast.SelectQuantile(known, 0.95)
+	n := floats.Count(func(v float64) bool { return v >= limit }, known)
+	if n == 0 || limit == 0 || float64(n) > max(1, spikeShare*float64(len(known))) {
 		return
 	}
 	for t := len(off) - len(off)/3; t < len(off); t++ {
