@@ -62,20 +62,30 @@ func NewGram(p int) *Gram {
 	return &Gram{p: p, a: make([]float64, (p+2)*(p+2))}
 }
 
+// shortRun is the number of rows between two gaps up to which adding them singly is cheaper than sharing sums.
+const shortRun = 8
+
 // Add takes rows from up to but not including to of the design into the sums.
 func (g *Gram) Add(d *Design, from, to int) {
 	sums, weighted := make([]float64, len(g.a)), make([]float64, to-from)
+	var single []int
+	var weights []float64
 	for from < to {
 		n := slices.Index(d.weights[from:to], 0)
 		if n < 0 {
 			n = to - from
 		}
-		if n > 0 {
+		if n > shortRun {
 			d.products(sums, from, weighted[:n])
 			floats.Add(g.a, sums)
+		} else {
+			for row := from; row < from+n; row++ {
+				single, weights = append(single, row), append(weights, d.weights[row])
+			}
 		}
 		from += n + 1
 	}
+	g.addRows(d, single, weights)
 }
 
 // products sets sums to the Gram matrix of len(weighted) rows, none of them left out, and overwrites weighted. The sum
@@ -107,8 +117,8 @@ func (d *Design) products(sums []float64, first int, weighted []float64) {
 	}
 }
 
-// addRows takes single rows of the design into the sums, with other weights than their own. It adds four at a time,
-// which reads and writes each sum a quarter as often.
+// addRows takes single rows of the design into the sums, with the given weights. It adds four at a time, which reads
+// and writes each sum a quarter as often.
 func (g *Gram) addRows(d *Design, rows []int, weights []float64) {
 	q := len(d.columns)
 	z := make([][4]float64, q)

@@ -35,9 +35,12 @@ func TestSumsOfProducts(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		const longest = 8
-		n := rapid.IntRange(1, 40).Draw(t, "rows")
+		n := 100 - rapid.IntRange(0, 99).Draw(t, "rows")
 		v := rapid.SliceOfN(rapid.Float64Range(-5, 5), longest+n, longest+n).Draw(t, "values")
-		missing := rapid.SliceOfN(rapid.SampledFrom([]bool{false, false, false, true}), n, n).Draw(t, "missing")
+		missing := make([]bool, n)
+		for _, row := range rapid.SliceOfN(rapid.IntRange(0, n-1), 0, 4).Draw(t, "missing") {
+			missing[row] = true
+		}
 		halfLife := rapid.SampledFrom([]float64{0, 7, 168}).Draw(t, "half-life")
 		var regressors [][]float64
 		for lag := 1; lag <= longest; lag++ {
