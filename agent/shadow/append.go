@@ -193,7 +193,8 @@ func (d stream) appendMessage(tx *change.Tx, c *change.Change) error {
 			return err
 		}
 	}
-	_, err := d.record(messages, tx, c, journalLogged, pair{nil, c.After}, nil)
+	rows := pair{nil, c.After}
+	_, err := d.record(messages, tx, c, journalLogged, d.out.pack(rows), rows, false)
 	return err
 }
 
@@ -219,40 +220,41 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 			return err
 		}
 	}
-	var told *pair
-	if k.labeled != nil {
-		told = &pair{c.Before, after}
-	}
-	c.Before, after = d.renamed.Row(c.Relation, k.labeled, c.Before), d.renamed.Row(c.Relation, k.labeled, after)
-	kind, err := d.follow(k, tx, c, after)
+	told := pair{c.Before, after}
+	stored := pair{d.renamed.Row(c.Relation, k.labeled, c.Before), d.renamed.Row(c.Relation, k.labeled, after)}
+	applies, err := d.applies(k, tx, stored[1])
 	if err != nil {
 		return err
 	}
-	octal, err := d.record(k.form, tx, c, kind, pair{c.Before, after}, told)
+	kind, rows := journalLogged, d.out.pack(stored)
+	if applies {
+		kind = journalApplied
+		d.keep(k.t, table.Entry{N: d.pos.N + 1, LSN: tx.CommitLSN, Op: c.Op, Before: rows[0], After: rows[1]})
+	}
+	octal, err := d.record(k.form, tx, c, kind, rows, told, k.labeled != nil)
 	if octal {
 		noteOctal(k.t)
 	}
 	return err
 }
 
-// follow puts a change into the pending changes, unless the table's copy holds it already or a copy is still to come.
-// It says of which kind its record is.
-func (d stream) follow(k *known, tx *change.Tx, c *change.Change, after []change.Value) (kind uint8, err error) {
+// applies says whether a change with this new row goes into its table: not if the table's copy holds it already, or is still
+// to come.
+func (d stream) applies(k *known, tx *change.Tx, after []change.Value) (bool, error) {
 	if !k.t.Synced || k.t.Unlogged || k.t.Dropped != 0 { // the last two are back in the log
 		k.t.AwaitTx(tx)
 		k.t.Changed = true
-		return journalLogged, nil
+		return false, nil
 	}
-	if k.t.Filter.Holds(tx.CommitLSN, tx.XID) || k.t.Dropped != 0 {
-		return journalLogged, nil
+	if k.t.Filter.Holds(tx.CommitLSN, tx.XID) {
+		return false, nil
 	}
 	if err := d.fit(k, tx, after); err != nil {
-		return journalLogged, err
+		return false, err
 	}
 	if k.t.Version != k.version {
-		return journalLogged, errNoStorage
+		return false, errNoStorage
 	}
 	k.t.Used = table.Mark{LSN: tx.CommitLSN, Time: tx.CommitTime}
-	d.keep(k.t, table.Entry{N: d.pos.N + 1, LSN: tx.CommitLSN, XID: tx.XID, Op: c.Op, Before: c.Before, After: after})
-	return journalApplied, nil
+	return true, nil
 }

@@ -48,6 +48,16 @@ func (f *form) row(b []byte, op change.Op, row []change.Value) []byte {
 	return table.AppendJSON(b, f.cols, row, nil)
 }
 
+// size is how many bytes a row has as the log shows it, its large values too. valid says that its values are UTF-8.
+func (f *form) size(op change.Op, row []change.Value) (bytes int64, valid bool) {
+	if f.oid == noTable {
+		b := appendMessage(nil, op, row)
+		return int64(len(b)) + f.beyond(row), utf8.Valid(b)
+	}
+	n, valid := table.JSONSize(f.cols, row)
+	return int64(n) + f.beyond(row), valid
+}
+
 // unknown writes the names of the columns whose values were neither sent nor found, nil if there are none.
 func (f *form) unknown(b []byte, row []change.Value) []byte {
 	for i := range row {

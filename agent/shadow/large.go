@@ -32,15 +32,7 @@ func (d *state) apart(w *archive.ValueWriter, rel *change.Relation, row []change
 			continue
 		}
 		bytea := rel != nil && rel.Columns[i].TypeOID == types.Bytea
-		var value io.Reader
-		if v.State == change.InFile {
-			f, err := os.Open(string(v.Text))
-			if err != nil {
-				return nil, false, fmt.Errorf("read a large value: %w", err)
-			}
-			defer func() { _ = errors.Join(f.Close(), os.Remove(f.Name())) }()
-			value = f
-		} else {
+		if v.State != change.InFile {
 			size := len(v.Text)
 			if bytea && v.State == change.Set {
 				size = hex.DecodedLen(size)
@@ -49,21 +41,37 @@ func (d *state) apart(w *archive.ValueWriter, rel *change.Relation, row []change
 				rel != nil && relabeled(&rel.Columns[i], v.Text) {
 				continue
 			}
-			value = bytes.NewReader(v.Text)
 			if rel != nil && !bytea && !utf8.Valid(v.Text) {
-				value, octal = bytes.NewReader(duckdb.Octal(v.Text, `\`)), true
+				v.Text, octal = duckdb.Octal(v.Text, `\`), true
 			}
 		}
-		if bytea && v.State != change.Binary {
-			value = &digits{r: value}
-		}
-		r, err := w.Add(value)
-		if err != nil {
+		if err := refer(w, v, bytea); err != nil {
 			return nil, false, err
 		}
-		*v, cols = change.Value{State: change.Set, Text: r.Text(bytea)}, append(cols, i)
+		cols = append(cols, i)
 	}
 	return cols, octal, nil
+}
+
+// refer writes a value to w and puts a reference in its place.
+func refer(w *archive.ValueWriter, v *change.Value, bytea bool) error {
+	var value io.Reader = bytes.NewReader(v.Text)
+	if v.State == change.InFile {
+		f, err := os.Open(string(v.Text))
+		if err != nil {
+			return fmt.Errorf("read a large value: %w", err)
+		}
+		defer func() { _ = errors.Join(f.Close(), os.Remove(f.Name())) }()
+		value = f
+	}
+	if bytea && v.State != change.Binary {
+		value = &digits{r: value}
+	}
+	r, err := w.Add(value)
+	if err == nil {
+		*v = change.Value{State: change.Set, Text: r.Text(bytea)}
+	}
+	return err
 }
 
 // digits reads the bytes of a bytea out of its text.
@@ -240,6 +248,9 @@ func (f *form) full(values *archive.Values, row []change.Value) ([]change.Value,
 // beyond is how many bytes of a row of the log are not in the row itself.
 func (f *form) beyond(row []change.Value) (bytes int64) {
 	for i := range row {
+		if len(row[i].Text) < table.LeastApart {
+			continue
+		}
 		if r, ok := table.ReferenceText(row[i].Text, f.bytea(i)); ok {
 			bytes += r.Size
 		}

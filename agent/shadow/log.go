@@ -1,8 +1,6 @@
 package shadow
 
 import (
-	"unicode/utf8"
-
 	"foreshadow/agent/change"
 	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/table"
@@ -11,7 +9,7 @@ import (
 // writer appends changes to the log, in the writer's transaction. It is made again after a rollback.
 type writer struct {
 	*duckdb.Appender
-	buf []byte
+	rows [2][]byte // for pack
 }
 
 var changeTypes = []string{"BIGINT", "UTINYINT", "UBIGINT", "BIGINT", "TIMESTAMPTZ", "BIGINT", "UINTEGER", "INTEGER",
@@ -36,8 +34,8 @@ func (w *writer) flush() error {
 	if w == nil {
 		return nil
 	}
-	if cap(w.buf) > 1<<20 {
-		w.buf = nil // a single large value must not stay in memory
+	if cap(w.rows[0])+cap(w.rows[1]) > 1<<20 {
+		w.rows = [2][]byte{} // a single large value must not stay in memory
 	}
 	return w.Flush()
 }
@@ -45,10 +43,37 @@ func (w *writer) flush() error {
 // pair is the old and the new row of a change. Either may be nil.
 type pair [2][]change.Value
 
+// pack packs both rows. They are valid until the next call.
+func (w *writer) pack(rows pair) (packed [2]table.Packed) {
+	for i, row := range rows {
+		if row == nil {
+			continue
+		}
+		if w.rows[i] == nil {
+			w.rows[i] = make([]byte, 0, 256) // a row without columns is not nil
+		}
+		w.rows[i] = table.PackRow(w.rows[i][:0], row)
+		packed[i] = w.rows[i]
+	}
+	return packed
+}
+
+// set sets two columns to the old and the new row.
+func (w *writer) set(col int, rows [2]table.Packed) {
+	for i, row := range rows {
+		if row == nil {
+			w.Null(col + i)
+		} else {
+			w.Blob(col+i, row)
+		}
+	}
+}
+
 // record appends a change to the log under the next number, with its rows as the tables have them. told are those that
-// the primary told, where they can differ; they are what the log shows. octal says that some text there is no UTF-8.
-func (d *state) record(f *form, tx *change.Tx, c *change.Change, kind uint8, stored pair, told *pair) (octal bool,
-	err error) {
+// the primary told, which the log shows; they are stored too where they may differ. octal says that some text there is no
+// UTF-8.
+func (d *state) record(f *form, tx *change.Tx, c *change.Change, kind uint8, stored [2]table.Packed, told pair,
+	differ bool) (octal bool, err error) {
 	d.pos.N++
 	d.pos.Changes++
 	n := d.pos.N
@@ -70,33 +95,20 @@ func (d *state) record(f *form, tx *change.Tx, c *change.Change, kind uint8, sto
 	duckdb.Set(w.Appender, 6, f.oid)
 	duckdb.Set(w.Appender, 7, f.version)
 	duckdb.Set(w.Appender, 8, uint8(c.Op))
+	w.set(9, stored)
+	d.archive.Grow(len(stored[0]) + len(stored[1]))
+	var other [2]table.Packed
+	if differ {
+		other = w.pack(told)
+	}
+	w.set(11, other)
 	bytes := int64(0)
-	for i, row := range stored {
-		d.archive.Grow(w.pack(9+i, row))
-		if told == nil {
-			w.Null(11 + i)
-		} else {
-			row = told[i]
-			w.pack(11+i, row)
+	for _, row := range told {
+		if row != nil {
+			n, valid := f.size(c.Op, row)
+			bytes, octal = bytes+n, octal || !valid
 		}
-		if row == nil {
-			continue
-		}
-		w.buf = f.row(w.buf[:0], c.Op, row)
-		bytes += int64(len(w.buf)) + f.beyond(row)
-		octal = octal || !utf8.Valid(w.buf)
 	}
 	duckdb.Set(w.Appender, 13, bytes)
 	return octal, w.Next()
-}
-
-// pack sets a column to a row, which may be nil, and says how many bytes it takes.
-func (w *writer) pack(col int, row []change.Value) int {
-	if row == nil {
-		w.Null(col)
-		return 0
-	}
-	w.buf = table.PackRow(w.buf[:0], row)
-	w.Blob(col, w.buf)
-	return len(w.buf)
 }

@@ -213,20 +213,15 @@ func (d *state) mergePending(upTo history.LSN, which func(oid uint32) history.LS
 
 // readPending rebuilds the pending changes in memory from what was stored since the last merge.
 func (d *state) readPending() error {
-	rows, err := d.w.Rows("SELECT lsn, xid, oid, op, row_before, row_after, n FROM (FROM journal UNION ALL BY NAME "+
+	rows, err := d.w.Rows("SELECT lsn, oid, op, row_before, row_after, n FROM (FROM journal UNION ALL BY NAME "+
 		"FROM changes) WHERE kind = $1 AND n > $2 ORDER BY n", int32(journalApplied), d.pos.mergedN)
 	if err != nil {
 		return err
 	}
 	for _, r := range rows {
-		e := table.Entry{N: r[6].(int64), LSN: lsn(r[0]), XID: uint32(r[1].(int64)), Op: change.Op(r[3].(int64))}
-		if e.Before, err = table.UnpackRow(r[4]); err != nil {
-			return err
-		}
-		if e.After, err = table.UnpackRow(r[5]); err != nil {
-			return err
-		}
-		t := d.tables[uint32(r[2].(int64))]
+		e := table.Entry{N: r[5].(int64), LSN: lsn(r[0]), Op: change.Op(r[2].(int64)), Before: table.PackedIn(r[3]),
+			After: table.PackedIn(r[4])}
+		t := d.tables[uint32(r[1].(int64))]
 		if t == nil || e.N <= t.MergedN {
 			continue
 		}

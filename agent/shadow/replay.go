@@ -140,10 +140,10 @@ func (r *replay) change(ctx context.Context, cols []result.Column, i int) (err e
 	if c.Relation, err = r.relation(shapeKey{uint32(cols[6].Ints[i]), int32(cols[7].Ints[i])}); err != nil {
 		return err
 	}
-	if c.Before, err = table.UnpackRow(duckdb.Value(&cols[9], i)); err != nil {
+	if c.Before, err = table.PackedIn(duckdb.Value(&cols[9], i)).Values(); err != nil {
 		return err
 	}
-	if c.After, err = table.UnpackRow(duckdb.Value(&cols[10], i)); err != nil {
+	if c.After, err = table.PackedIn(duckdb.Value(&cols[10], i)).Values(); err != nil {
 		return err
 	}
 	tx := &r.txs[len(r.txs)-1]

@@ -2,6 +2,8 @@ package table
 
 import (
 	"bytes"
+	"encoding/binary"
+	"unicode/utf8"
 
 	"foreshadow/agent/change"
 	"foreshadow/sql/types"
@@ -77,6 +79,64 @@ func appendValue(b []byte, form jsonForm, v change.Value) []byte {
 		return append(b, v.Text...)
 	}
 	return AppendJSONString(b, v.Text)
+}
+
+// JSONSize is the length of what AppendJSON writes of a whole row. valid says that the values are UTF-8.
+func JSONSize(cols []JSONColumn, row []change.Value) (size int, valid bool) {
+	valid = true
+	for i := range row {
+		v := &row[i]
+		if v.State != change.Set && v.State != change.Null {
+			continue
+		}
+		size += len(", ") + len(cols[i].name) // the first has the braces instead
+		switch form := cols[i].form; {
+		case v.State == change.Null:
+			size += len("null")
+		case form == jsonNumber && number(v.Text):
+			size += len(v.Text)
+		case form == jsonRaw:
+			size += len(bytes.TrimSpace(v.Text))
+			valid = valid && utf8.Valid(v.Text)
+		case form == jsonBoolean && string(v.Text) == "t":
+			size += len("true")
+		case form == jsonBoolean:
+			size += len("false")
+		default:
+			more, ascii := escapes(v.Text)
+			size += len(`""`) + len(v.Text) + more
+			valid = valid && (ascii || utf8.Valid(v.Text))
+		}
+	}
+	return max(size, len("{}")), valid
+}
+
+// escapes counts the bytes that AppendJSONString adds within a text, and says whether it is ASCII. It passes eight plain bytes
+// at a time: subtracting from each byte of a word borrows where that byte is less.
+func escapes(s []byte) (more int, ascii bool) {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	var all uint64
+	for len(s) > 0 {
+		n := min(8, len(s))
+		if n == 8 {
+			w := binary.LittleEndian.Uint64(s)
+			if all |= w; ((w-' '*ones)|((w^'"'*ones)-ones)|((w^'\\'*ones)-ones))&^w&highs == 0 {
+				s = s[8:]
+				continue
+			}
+		}
+		for _, c := range s[:n] {
+			all |= uint64(c)
+			switch {
+			case c == '"' || c == '\\' || c == '\n' || c == '\t' || c == '\r':
+				more++
+			case c < ' ':
+				more += len(`\u0000`) - 1
+			}
+		}
+		s = s[n:]
+	}
+	return more, all&highs == 0
 }
 
 // number says whether a numeric's text is one in JSON too; NaN and the infinities are not.

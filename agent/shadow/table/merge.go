@@ -12,7 +12,7 @@ import (
 
 // version is a row with the commit that made it and the one that ended it, if one did.
 type version struct {
-	row    []change.Value
+	row    Packed
 	lo, hi history.LSN
 	older  int // where rows have no key: the place in made, and one, of a current row that is equal
 }
@@ -33,7 +33,8 @@ type merger struct {
 	newest  []int
 	removes bool     // rows are removed
 	added   []string // the tables in DuckDB that rows were added to
-	buf     []byte
+	key     []byte
+	values  []change.Value // of the last row that was unpacked
 }
 
 func (f *merger) apply(entries []Entry) error {
@@ -96,18 +97,24 @@ func (f *merger) adds(table string) {
 func (f *merger) reset() { f.made, f.ended, f.slots, f.newest = nil, nil, map[string]int{}, nil }
 
 // slot finds the place in newest for a row's key; known says that the key was met before.
-func (f *merger) slot(row []change.Value) (newest *int, known bool) {
-	f.buf = packKey(f.buf[:0], row, f.keys)
-	i, known := f.slots[string(f.buf)]
+func (f *merger) slot(row Packed) (newest *int, known bool) {
+	f.key = row.key(f.key[:0], f.keys)
+	i, known := f.slots[string(f.key)]
 	if !known {
 		i = len(f.newest)
-		f.slots[string(f.buf)] = i
+		f.slots[string(f.key)] = i
 		f.newest = append(f.newest, 0)
 	}
 	return &f.newest[i], known
 }
 
-func (f *merger) add(row []change.Value, lsn history.LSN) {
+// unpack gives a row's values, which are valid until the next call.
+func (f *merger) unpack(row Packed) (_ []change.Value, err error) {
+	f.values, err = Unpack(f.values[:0], row)
+	return f.values, err
+}
+
+func (f *merger) add(row Packed, lsn history.LSN) {
 	v := version{row: row, lo: lsn}
 	if f.removes {
 		newest, _ := f.slot(row) // a key that is inserted cannot be in the current table too
@@ -116,7 +123,7 @@ func (f *merger) add(row []change.Value, lsn history.LSN) {
 	f.made = append(f.made, v)
 }
 
-func (f *merger) remove(row []change.Value, lsn history.LSN) {
+func (f *merger) remove(row Packed, lsn history.LSN) {
 	newest, known := f.slot(row)
 	if *newest > 0 {
 		v := &f.made[*newest-1]
@@ -179,15 +186,14 @@ func (f *merger) write() error {
 
 // endOlderRows moves the replaced rows of the current table into its history.
 func (f *merger) endOlderRows() error {
-	rows, lsns := make([][]change.Value, len(f.ended)), make([]int64, len(f.ended))
-	for i, v := range f.ended {
-		rows[i], lsns[i] = v.row, int64(v.hi)
-	}
 	cols := f.keys
 	if cols == nil {
 		cols = f.t.Current().places()
 	}
-	ended, err := given(f.t.w, f.t.Current(), cols, rows, lsns)
+	ended, err := givenBy(f.t.w, f.t.Current(), cols, len(f.ended), func(k int) ([]change.Value, int64, error) {
+		row, err := f.unpack(f.ended[k].row)
+		return row, int64(f.ended[k].hi), err
+	})
 	if err != nil {
 		return err
 	}
@@ -201,11 +207,11 @@ func (f *merger) endOlderRows() error {
 	if f.beside {
 		f.adds(s.Ended)
 		from = s.Newer
-		f.t.Delta += int64(len(rows))
+		f.t.Delta += int64(len(f.ended))
 		// the keys without a newer row have theirs in the large table
 		older, _, err := duckdb.One[int64](f.t.w, fmt.Sprintf("INSERT INTO %s SELECT w.* FROM %s ANTI JOIN (FROM %s b SEMI "+
 			"JOIN %[2]s ON %[4]s) b ON %[4]s", s.Ended, ended.SQL("w"), from, same))
-		if err != nil || int(older) == len(rows) {
+		if err != nil || int(older) == len(f.ended) {
 			return err
 		}
 	}
@@ -276,7 +282,11 @@ func (f *merger) load(table string, bounds []string, wanted func(*version) bool)
 			}
 			defer w.Close()
 		}
-		if err := SetRow(w, v.row); err != nil {
+		row, err := f.unpack(v.row)
+		if err == nil {
+			err = SetRow(w, row)
+		}
+		if err != nil {
 			return err
 		}
 		duckdb.Set(w, n, uint64(v.lo))
@@ -314,6 +324,17 @@ func SetRow(w *duckdb.Appender, row []change.Value) error {
 
 // given has some columns of rows read by statements, with a number n for each, 0 where there are none.
 func given(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value, numbers []int64) (*duckdb.Values, error) {
+	return givenBy(c, g, cols, len(rows), func(k int) ([]change.Value, int64, error) {
+		if numbers == nil {
+			return rows[k], 0, nil
+		}
+		return rows[k], numbers[k], nil
+	})
+}
+
+// givenBy is given for so many rows that a function tells, each with its number.
+func givenBy(c *duckdb.Conn, g *Generation, cols []int, rows int,
+	tell func(k int) ([]change.Value, int64, error)) (*duckdb.Values, error) {
 	names, types := make([]string, len(cols)+1), make([]string, len(cols)+1)
 	for i, j := range cols {
 		names[i], types[i] = fmt.Sprintf("c%d", j), g.Types[j]
@@ -323,17 +344,14 @@ func given(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value, num
 	if err != nil {
 		return nil, err
 	}
-	for k, row := range rows {
-		for i, j := range cols {
-			if row[j].State != change.Set {
+	for k := range rows {
+		row, n, err := tell(k)
+		for i := 0; i < len(cols) && err == nil; i++ {
+			if v := &row[cols[i]]; v.State == change.Set {
+				err = w.Text(i, v.Text)
+			} else {
 				w.Null(i)
-			} else if err = w.Text(i, row[j].Text); err != nil {
-				break
 			}
-		}
-		n := int64(0)
-		if numbers != nil {
-			n = numbers[k]
 		}
 		duckdb.Set(w.Appender, len(cols), n)
 		if err == nil {

@@ -1,8 +1,6 @@
 package table
 
 import (
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -16,10 +14,9 @@ import (
 type Entry struct {
 	N      int64 // its number in the journal
 	LSN    history.LSN
-	XID    uint32
 	Op     change.Op
-	Before []change.Value
-	After  []change.Value
+	Before Packed
+	After  Packed
 }
 
 // Pending is a table's changes that are in the log and not merged into its rows yet, in commit order. They all have
@@ -28,7 +25,8 @@ type Pending struct {
 	Shape   *change.Relation
 	Entries []Entry
 	Bytes   int
-	latest  map[string][]change.Value
+	block   []byte // has the rows of the last entries, and room for more
+	latest  map[string]Packed
 	fetched map[string][]change.Value // large values read from the current table, by key
 	// truncated says that the current table counts no more.
 	truncated bool
@@ -43,10 +41,10 @@ func (tl *Pending) note(e *Entry) {
 		return
 	}
 	if e.Before != nil {
-		tl.latest[keyOf(e.Before, k)] = nil
+		tl.latest[string(e.Before.key(nil, k))] = nil
 	}
 	if e.After != nil {
-		tl.latest[keyOf(e.After, k)] = e.After
+		tl.latest[string(e.After.key(nil, k))] = e.After
 	}
 }
 
@@ -54,7 +52,7 @@ func (tl *Pending) index() {
 	if tl.latest != nil {
 		return
 	}
-	tl.latest = map[string][]change.Value{}
+	tl.latest = map[string]Packed{}
 	for i := range tl.Entries {
 		tl.note(&tl.Entries[i])
 	}
@@ -69,76 +67,44 @@ func Size(row []change.Value) int {
 	return n
 }
 
-// keyOf makes a map key of some columns' values; no columns means all of them.
-func keyOf(row []change.Value, cols []int) string { return string(packKey(nil, row, cols)) }
-
-func packKey(b []byte, row []change.Value, cols []int) []byte {
-	if cols == nil {
-		return PackRow(b, row)
-	}
-	for _, i := range cols {
-		b = packValue(b, &row[i])
-	}
-	return b
-}
-
-func packValue(b []byte, v *change.Value) []byte {
-	b = append(b, byte(v.State))
-	if v.State == change.Set {
-		b = binary.AppendUvarint(b, uint64(len(v.Text)))
-		b = append(b, v.Text...)
-	}
-	return b
-}
-
-// PackRow is the exact form in which a row of the pending changes is stored.
-func PackRow(b []byte, row []change.Value) []byte {
-	for i := range row {
-		b = packValue(b, &row[i])
-	}
-	return b
-}
-
-// UnpackRow is a packed row that may be NULL.
-func UnpackRow(v any) ([]change.Value, error) {
-	s, ok := v.(string)
-	if !ok {
-		return nil, nil
-	}
-	return Unpack([]change.Value{}, []byte(s))
-}
-
-// Unpack appends the values of a packed row, which point into it.
-func Unpack(row []change.Value, b []byte) ([]change.Value, error) {
-	for len(b) > 0 {
-		v := change.Value{State: change.State(b[0])}
-		b = b[1:]
-		if v.State == change.Set {
-			n, w := binary.Uvarint(b)
-			if w <= 0 || uint64(len(b)-w) < n {
-				return nil, errors.New("read journal: a stored row is cut off")
-			}
-			v.Text = b[w : w+int(n) : w+int(n)]
-			b = b[w+int(n):]
+// size is about how many bytes a change takes in memory while it is merged.
+func (tl *Pending) size(e *Entry) int {
+	n := 64
+	for _, row := range [...]Packed{e.Before, e.After} {
+		if row != nil {
+			n += len(row) + 32*len(tl.Shape.Columns)
 		}
-		row = append(row, v)
 	}
-	return row, nil
+	return n
 }
 
-// size is about how many bytes a change takes in memory.
-func (e *Entry) size() int { return Size(e.Before) + Size(e.After) + 64 }
+// largestBlock bounds the memory that a table's rows share. Blocks begin small, as thousands of tables may have a change each.
+const largestBlock = 256 << 10
 
-// Add puts a change at the end, and says about how many bytes it takes.
+// keep copies a row.
+func (tl *Pending) keep(row Packed) Packed {
+	if row == nil {
+		return nil
+	}
+	if tl.block == nil || len(row) > cap(tl.block)-len(tl.block) {
+		tl.block = make([]byte, 0, max(len(row), min(2*cap(tl.block), largestBlock)))
+	}
+	at := len(tl.block)
+	tl.block = append(tl.block, row...)
+	return tl.block[at:len(tl.block):len(tl.block)]
+}
+
+// Add puts a copy of a change at the end, and says about how many bytes it takes.
 func (tl *Pending) Add(e Entry) (bytes int) {
 	if len(tl.Entries) == cap(tl.Entries) { // append alone would copy a long list some five times
 		tl.Entries = slices.Grow(tl.Entries, max(64, len(tl.Entries)))
 	}
+	e.Before, e.After = tl.keep(e.Before), tl.keep(e.After)
 	tl.Entries = append(tl.Entries, e)
 	if tl.latest != nil {
 		tl.note(&e)
 	}
-	bytes = e.size()
+	bytes = tl.size(&e)
 	tl.Bytes += bytes
 	return bytes
 }
@@ -150,10 +116,10 @@ func (tl *Pending) Split(upTo history.LSN) *Pending {
 	if i == len(tl.Entries) {
 		return nil
 	}
-	rest := &Pending{Shape: tl.Shape, Entries: tl.Entries[i:], Bytes: tl.Bytes}
+	rest := &Pending{Shape: tl.Shape, Entries: tl.Entries[i:], Bytes: tl.Bytes, block: tl.block}
 	tl.Entries, tl.Bytes = tl.Entries[:i:i], 0
 	for i := range tl.Entries {
-		tl.Bytes += tl.Entries[i].size()
+		tl.Bytes += tl.size(&tl.Entries[i])
 	}
 	rest.Bytes -= tl.Bytes
 	return rest
@@ -204,7 +170,7 @@ func HasUnchanged(row []change.Value) bool {
 }
 
 // replaced is the row by whose key an update finds the one that it replaces: without an old row the key has stayed.
-func replaced(before, after []change.Value) []change.Value {
+func replaced[Row ~[]V, V any](before, after Row) Row {
 	if before != nil {
 		return before
 	}
@@ -215,7 +181,7 @@ func replaced(before, after []change.Value) []change.Value {
 func (tl *Pending) find(t Writer, key string, txs []change.Tx, i int) ([]change.Value, error) {
 	tl.index()
 	if row, ok := tl.latest[key]; ok {
-		return row, nil
+		return row.Values()
 	}
 	if tl.truncated {
 		return nil, nil

@@ -51,9 +51,9 @@ func TestMerge(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := &Pending{Shape: tbl.Shape()}
-		p.Add(Entry{N: 1, LSN: 20, Op: change.Update, After: row("2", "z")})
-		p.Add(Entry{N: 2, LSN: 30, Op: change.Delete, Before: row("1", "")})
-		p.Add(Entry{N: 3, LSN: 30, Op: change.Insert, After: row("3", "w")})
+		p.Add(Entry{N: 1, LSN: 20, Op: change.Update, After: PackRow(nil, row("2", "z"))})
+		p.Add(Entry{N: 2, LSN: 30, Op: change.Delete, Before: PackRow(nil, row("1", ""))})
+		p.Add(Entry{N: 3, LSN: 30, Op: change.Insert, After: PackRow(nil, row("3", "w"))})
 		if err := w.Merge(p, direct); err != nil {
 			t.Fatal(err)
 		}
