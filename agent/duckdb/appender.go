@@ -248,8 +248,12 @@ func owned(v []byte) []byte {
 // Set sets a column of the current row whose values have this very size and form in DuckDB.
 func Set[T any](w *Appender, col int, v T) { at[T](&w.cols[col], w.n, v) }
 
-func at[T any](c *cell, i int, v T) {
-	*(*T)(unsafe.Add(c.ptr, uintptr(i)*unsafe.Sizeof(v))) = v
+func at[T any](c *cell, i int, v T) { *place[T](c, i) = v }
+
+// place is where a row's value lies.
+func place[T any](c *cell, i int) *T {
+	var v T
+	return (*T)(unsafe.Add(c.ptr, uintptr(i)*unsafe.Sizeof(v)))
 }
 
 // Insert adds rows to a table whose columns have these DuckDB types. They go through one appender: within a

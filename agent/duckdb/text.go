@@ -55,14 +55,12 @@ func Octal(v []byte, backslash string) []byte {
 // putBytes sets a string as it is.
 func putBytes(c *cell, i int, v []byte) error {
 	if len(v) <= len(short{}.bytes) {
-		s := short{size: uint32(len(v))}
+		s := place[short](c, i) // in place: a copy would wait for these writes
+		*s = short{size: uint32(len(v))}
 		copy(s.bytes[:], v)
-		at(c, i, s)
 		return nil
 	}
-	s := long{size: uint32(len(v)), at: c.long.keep(v)}
-	copy(s.prefix[:], v)
-	at(c, i, s)
+	*place[long](c, i) = long{size: uint32(len(v)), prefix: [4]byte(v), at: c.long.keep(v)}
 	return nil
 }
 
@@ -83,14 +81,19 @@ func putBytea(c *cell, i int, v []byte) error {
 }
 
 func putUUID(c *cell, i int, v []byte) error {
-	var b [16]byte
-	if _, err := hex.Decode(b[:], bytes.ReplaceAll(v, []byte("-"), nil)); err != nil || len(v) != 36 {
+	if len(v) != 36 || v[8] != '-' || v[13] != '-' || v[18] != '-' || v[23] != '-' {
 		return malformed(v)
 	}
-	n := new(big.Int).SetBytes(b[:])
-	lower := new(big.Int).And(n, new(big.Int).SetUint64(math.MaxUint64)).Uint64()
-	at(c, i, hugeint{lower, int64(n.Rsh(n, 64).Uint64() ^ 1<<63)})
-	return nil
+	var b [16]byte
+	n := 0
+	for _, digits := range [...][]byte{v[:8], v[9:13], v[14:18], v[19:23], v[24:]} {
+		k, err := hex.Decode(b[n:], digits)
+		if err != nil {
+			return malformed(v)
+		}
+		n += k
+	}
+	return binUUID(c, i, b[:])
 }
 
 func putInt[T int16 | int32 | int64]() func(*cell, int, []byte) error {
