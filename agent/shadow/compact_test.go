@@ -91,7 +91,7 @@ func (s *steps) take(t *testing.T, rows int64) {
 			t.Fatal(err)
 		}
 	}
-	_, next, err := s.d.stepCompaction(s.m, rows)
+	next, err := stepAlone(s.d, s.m, rows)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +180,7 @@ func compactAlong(ctx context.Context, d *DB, onStep func(string)) error {
 		return err
 	}
 	for rows := int64(1); rows > 0; {
-		if _, rows, err = d.stepCompaction(m, 1); err != nil {
+		if rows, err = stepAlone(d, m, 1); err != nil {
 			return err
 		}
 		onStep("compact")
@@ -220,4 +220,11 @@ func TestKilledWhileCompacting(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// stepAlone takes a step of a compaction.
+func stepAlone(d *DB, m *table.Compaction, rows int64) (next int64, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.stepCompaction(m, rows, 0)
 }

@@ -38,27 +38,35 @@ func (d *state) compacting(ctx context.Context) {
 	}
 }
 
-// due is the table that has most to compact, now and then: soon where that is cheap and somebody reads, and at the
+// due is the table that has most to compact, now and then: soon where that is cheap and somebody reads the table, and at the
 // latest when many changes wait, as is also the case while capture is behind. The past can only be moved away, or expire, of
 // what is compacted.
 func (d *state) due() (*table.Table, error) {
-	var due *table.Table
-	for _, t := range d.tables {
-		if t.Delta > 0 && (due == nil || t.Delta > due.Delta) {
-			due = t
-		}
-	}
+	cheap := !d.full() && (d.compactTook == 0 || time.Since(d.compactedAt) >= 2*time.Second+20*d.compactTook)
 	stays := d.options.Offsite == nil && d.options.Keep == (Limit{}) && len(d.options.KeepTables) == 0
-	if due != nil && (d.full() || d.unread() && stays ||
-		d.compactTook > 0 && time.Since(d.compactedAt) < 2*time.Second+20*d.compactTook) {
-		if many, err := due.Writer(d.w).CompactDue(); err != nil || !many {
-			return nil, err
+	var most, soon *table.Table
+	for oid, t := range d.tables {
+		if t.Delta == 0 {
+			continue
+		}
+		if most == nil || t.Delta > most.Delta {
+			most = t
+		}
+		read := !d.unread() && time.Since(d.asked[oid]) < remembered
+		if cheap && (read || !stays) && (soon == nil || t.Delta > soon.Delta) {
+			soon = t
 		}
 	}
-	return due, nil
+	if most == soon {
+		return soon, nil
+	}
+	if many, err := most.Writer(d.w).CompactDue(); err != nil || !many {
+		return soon, err
+	}
+	return most, nil
 }
 
-// compactDue compacts a table, if one is due, in steps between which others have the lock for at least as long.
+// compactDue compacts a table, if one is due, in steps between which others have the lock.
 func (d *state) compactDue(ctx context.Context) error {
 	m, err := d.beginCompaction()
 	if m == nil {
@@ -71,15 +79,9 @@ func (d *state) compactDue(ctx context.Context) error {
 	}
 	took := time.Since(began)
 	for rows := int64(stepRows); rows > 0; {
-		var step time.Duration
-		if step, rows, err = d.stepCompaction(m, rows); err != nil {
+		took += d.inTurn(func(waited time.Duration) { rows, err = d.stepCompaction(m, rows, waited) })
+		if err != nil || ctx.Err() != nil {
 			return err
-		}
-		took += step
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(min(step, stepTime)):
 		}
 	}
 	d.mu.Lock()
@@ -111,29 +113,24 @@ func (d *state) beginCompaction() (*table.Compaction, error) {
 	return m, nil
 }
 
-// stepCompaction takes a step, or the last one. It says how long that held the lock, and how many rows the next step
-// should take: 0 if there is none. A large transaction ends the compaction: until its commit, every row that is deleted
-// would cost memory.
-func (d *state) stepCompaction(m *table.Compaction, rows int64) (took time.Duration, next int64, err error) {
-	asked := time.Now()
-	d.mu.Lock()
-	defer d.mu.Unlock()
+// stepCompaction takes a step, or the last one, for whose lock it has waited. It says how many rows the next step should take:
+// 0 if there is none. A large transaction ends the compaction: until its commit, every row that is deleted would cost memory.
+func (d *state) stepCompaction(m *table.Compaction, rows int64, waited time.Duration) (next int64, err error) {
 	began, t := time.Now(), d.tables[m.OID]
 	if d.open || !m.Valid(t) {
-		return 0, 0, nil
+		return 0, nil
 	}
 	more, err := m.Step(rows)
 	if err == nil && !more {
 		err = d.transact(func() error { return t.Writer(d.w).Finish() })
 	}
-	took = time.Since(began)
 	if err != nil || !more {
-		return took, 0, err
+		return 0, err
 	}
-	wanted := min(max(stepTime, began.Sub(asked)), stepMost)
+	wanted := min(max(stepTime, waited), stepMost)
 	if d.unread() {
 		wanted = quietStep
 	}
-	factor := float64(wanted) / float64(took+1)
-	return took, max(stepRows, int64(float64(rows)*min(2, factor))), nil
+	factor := float64(wanted) / float64(time.Since(began)+1)
+	return max(stepRows, int64(float64(rows)*min(2, factor))), nil
 }

@@ -44,25 +44,45 @@ func (d *state) mergeDue() bool {
 	return !d.open && d.pendingCount > 0 && (d.full() || time.Since(d.mergedAt) > pause)
 }
 
+// inTurn does a piece of the background's work under the lock, and says how long that took. Only one piece at a time waits for
+// the lock, and while somebody reads, others have it for as long afterwards, up to stepTime: a change and the query that
+// wants to see it do not both wait behind everything that could have waited for them. f is told how long it has waited.
+func (d *state) inTurn(f func(waited time.Duration)) (took time.Duration) {
+	d.turn.Lock()
+	defer d.turn.Unlock()
+	asked := time.Now()
+	d.mu.Lock()
+	began := time.Now()
+	f(began.Sub(asked))
+	took = time.Since(began)
+	pause := time.Millisecond // or who waits would not be woken in time
+	if !d.unread() && !d.full() {
+		pause = min(took, stepTime)
+	}
+	d.mu.Unlock()
+	time.Sleep(pause)
+	return took
+}
+
 // mergeInTurn is mergeAll for the background. It leaves the lock to others between portions, each of which holds whole
 // transactions. Tables that statements asked for lately always show the same point in time.
-func (d *state) mergeInTurn() error {
+func (d *state) mergeInTurn() (err error) {
+	d.mu.Read()
+	upTo := d.pos.N
+	d.mu.Unlock()
+	took, merged := time.Duration(0), 0
+	for more := true; more && err == nil; {
+		took += d.inTurn(func(time.Duration) {
+			before := d.pendingCount
+			more, err = d.mergePortion(upTo)
+			merged += before - d.pendingCount
+		})
+	}
+	if err != nil {
+		return err
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	upTo, took, merged := d.pos.N, time.Duration(0), 0
-	for !d.open && !d.db.Load().Invalid() {
-		began, before := time.Now(), d.pendingCount
-		if more, err := d.mergePortion(upTo); err != nil || !more {
-			if err != nil {
-				return err
-			}
-			break
-		}
-		took, merged = took+time.Since(began), merged+before-d.pendingCount
-		d.mu.Unlock()
-		time.Sleep(time.Millisecond) // or who waits would not be woken in time
-		d.mu.Lock()
-	}
 	if merged > 0 {
 		d.mergeTook, d.mergeEach = took, took/time.Duration(merged)
 	}
@@ -72,6 +92,9 @@ func (d *state) mergeInTurn() error {
 
 // mergePortion merges some of the changes up to a number of the journal, and says whether there were any.
 func (d *state) mergePortion(upTo int64) (bool, error) {
+	if d.open || d.db.Load().Invalid() {
+		return false, nil
+	}
 	which := d.nextTurn(upTo)
 	if len(which) == 0 {
 		return false, nil

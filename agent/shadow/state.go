@@ -32,6 +32,7 @@ type state struct {
 	block    int64   // bytes of a block of the file
 
 	moving    sync.Mutex // held while the past is moved away; taken before mu
+	turn      sync.Mutex // see inTurn; taken before mu
 	mu        lock
 	w         *duckdb.Conn
 	out       *writer              // made again after a rollback

@@ -57,7 +57,7 @@ func (f *merger) apply(entries []Entry) error {
 			}
 		}
 	}
-	if err := f.write(); err != nil {
+	if err := f.write(); err != nil || f.t.Delta > 2*small { // with so much beside it, counting would be for nothing
 		return err
 	}
 	return rewriteSmall(f.t.w, f.added...)
