@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strconv"
 	"sync"
 	"time"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
+	"golang.org/x/sys/unix"
 
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
@@ -120,7 +122,7 @@ func work(pending duck.PendingResult) bool {
 		case duck.PendingStateResultNotReady:
 			pause = shortest
 		case duck.PendingStateNoTasksAvailable:
-			time.Sleep(pause)
+			nap(pause)
 			pause = min(2*pause, longest)
 		case duck.PendingStateError:
 			return false
@@ -128,6 +130,17 @@ func work(pending duck.PendingResult) bool {
 			return true
 		}
 	}
+}
+
+// nap sleeps for a short time, and not much longer. A timer of Go's takes a millisecond at least, and the agent's threads are
+// woken up to another one late: more than most statements take.
+func nap(d time.Duration) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(d/4), 0, 0, 0)
+	t := unix.NsecToTimespec(d.Nanoseconds())
+	_ = unix.Nanosleep(&t, nil)                        // a signal may end it early
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) // as the thread began
 }
 
 // Fields describes the columns.

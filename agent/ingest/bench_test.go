@@ -129,7 +129,7 @@ func receiver(b *testing.B, pg *pgtest.Server, publication string, args ...strin
 // the rate at which the agent captures a load that waits for it, or the one that pgbench reaches without an agent, whichever is less. Commits are synchronous
 // here: the primary sends no others before its WAL writer has flushed them, up to 200 ms later.
 func BenchmarkLatency(b *testing.B) {
-	const warmup, probes = 20_000, 100
+	const warmup, probes = 20_000, 300
 	for b.Loop() {
 		pg, dir := prepareBench(b, "synchronous_commit=on"), filepath.Join(b.TempDir(), "shadow")
 		pg.Exec(b, "postgres", "CREATE TABLE probe (n bigint PRIMARY KEY)")
