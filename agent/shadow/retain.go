@@ -65,7 +65,8 @@ func (d retention) Expire(ctx context.Context, now time.Time) error {
 	if len(limits) == 0 {
 		return nil
 	}
-	logged, err := d.logged()
+	all := d.cutoffs(now)
+	logged, err := all.logged(limits)
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,6 @@ func (d retention) Expire(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	all := d.cutoffs(now)
 	for oid, l := range limits {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -102,8 +102,22 @@ type logged struct {
 	rows, bytes int64
 }
 
-func (d retention) logged() (map[uint32]logged, error) {
-	rows, err := d.read("SELECT oid, min(lsn), count(*), coalesce(sum(bytes), 0)::BIGINT FROM log GROUP BY oid")
+// logged looks at as much of the log as some limits need: all for a size, else only what is beyond an age.
+func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
+	upTo := history.LSN(0)
+	for _, l := range limits {
+		if l.Bytes > 0 {
+			upTo = everything
+			break
+		}
+		m, err := c.aged(l.Age)
+		if err != nil {
+			return nil, err
+		}
+		upTo = max(upTo, m.LSN)
+	}
+	rows, err := c.read("SELECT oid, min(lsn), count(*), coalesce(sum(bytes), 0)::BIGINT FROM log WHERE lsn <= $1 GROUP BY oid",
+		uint64(upTo))
 	all := make(map[uint32]logged, len(rows))
 	for _, r := range rows {
 		all[uint32(r[0].(int64))] = logged{lsn(r[1]), r[2].(int64), r[3].(int64)}
@@ -129,8 +143,8 @@ func (d retention) expireExpectations(now time.Time) error {
 	if keep == (Limit{}) || keep.Age == 0 && d.options.Local > 0 {
 		return nil
 	}
-	rows, err := d.read("SELECT min(commit_time) FROM log")
-	if err != nil || rows[0][0] == nil {
+	rows, err := d.read("SELECT commit_time FROM log WHERE commit_time IS NOT NULL ORDER BY 1 LIMIT 1")
+	if err != nil || len(rows) == 0 {
 		return err
 	}
 	first := duckdb.Time(rows[0][0])

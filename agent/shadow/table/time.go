@@ -67,8 +67,28 @@ func SurelyCommitted(read Read, at time.Time) (Mark, error) {
 	return m, err
 }
 
+// lastCommit reads only the part of the log around the time, however long the log is. DuckDB passes over row groups by their
+// least and greatest values, but only for a constant and for the first row of an order, so each bound is found by a statement
+// of its own.
 func lastCommit(read Read, at time.Time) (m Mark, disordered bool, err error) {
-	rows, err := read(lastCommitSQL, at, at.Add(disorder), time.Now())
+	bound := func(otherwise history.LSN, sql string, args ...any) uint64 {
+		var rows [][]any
+		if err == nil {
+			rows, err = read(sql, args...)
+		}
+		if len(rows) == 0 {
+			return uint64(otherwise)
+		}
+		return uint64(rows[0][0].(int64))
+	}
+	later := bound(^history.LSN(0), "SELECT lsn FROM log WHERE commit_time > $1 AND commit_time <= $2 ORDER BY lsn LIMIT 1",
+		at.Add(disorder), time.Now())
+	// not of the view, which DuckDB would read from its beginning; what it has besides is older
+	near := bound(0, "SELECT lsn FROM changes WHERE commit_time <= $1 AND lsn < $2 ORDER BY commit_time DESC LIMIT 1", at, later)
+	if err != nil {
+		return m, false, err
+	}
+	rows, err := read(lastCommitSQL, at, later, near)
 	if m, err = marked(rows, err); err == nil {
 		disordered, _ = rows[0][2].(bool)
 	}
@@ -97,9 +117,8 @@ func (l Log) LastCommit(at time.Time) (history.LSN, error) {
 
 // empty says that there is no commit after a position, up to another one.
 func (l Log) empty(after, upTo history.LSN) (bool, error) {
-	n, _, err := duckdb.One[int64](l.Conn, "SELECT count(*) FROM log WHERE lsn > $1 AND lsn <= $2", uint64(after),
-		uint64(upTo))
-	return n == 0, err
+	rows, err := l.Conn.Rows("SELECT 1 FROM log WHERE lsn > $1 AND lsn <= $2 LIMIT 1", uint64(after), uint64(upTo))
+	return len(rows) == 0, err
 }
 
 // Epoch is a stretch in which a table had one shape, kept in one generation: surely from In to Last. Between its Last
