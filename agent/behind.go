@@ -24,7 +24,7 @@ type past struct{ *shadow.DB }
 
 // Behind finds what was committed after a position.
 func (p past) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.Behind, err error) {
-	log, err := p.Source(ctx, history.Ref{Name: "change_log"})
+	log, err := p.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
 	if err != nil {
 		return b, err
 	}

@@ -305,6 +305,8 @@ func sessions(t *testing.T, e *engine.Engine) {
 		{"SELECT count(*) FROM foreshadow.volume_forecast v JOIN foreshadow.forecast_runs r ON r.run_id = v.run_id", nil, "0"},
 		{"SELECT count(*) FROM foreshadow.limits_forecast WHERE p50 < now() + '90 days'", nil, "0"},
 		{"SELECT count(*) FROM foreshadow.change_profile WHERE surprise > 3", nil, "0"},
+		{"SELECT count(surprise) FROM foreshadow.change_log WHERE commit_time BETWEEN '-infinity' AND current_date + 2", nil, "0"},
+		{"SELECT count(*) FROM foreshadow.change_profile WHERE bucket >= 'infinity' AND bucket < NULL", nil, "0"},
 		{"SELECT * FROM foreshadow.predicted_state('1 day')", nil, "55000"},
 	}
 	for _, step := range steps {

@@ -21,6 +21,8 @@ SELECT lsn, seq, commit_time, xid, oid, version, op,
   change_unknown(oid, version, op, row_after) AS unknown, bytes
 FROM changes
 UNION ALL FROM older_log;
+-- DuckDB's calendar takes twenty times as long for this.
+CREATE OR REPLACE MACRO minute_of(t) AS make_timestamptz(epoch_us(t) // 60000000 * 60000000);
 -- What happened beside changes, until it is sealed; of older releases the changes too.
 CREATE TABLE IF NOT EXISTS journal (
   n BIGINT, kind UTINYINT, lsn UBIGINT, seq BIGINT, commit_time TIMESTAMPTZ, xid UINTEGER, oid UINTEGER,

@@ -2,6 +2,7 @@ package shadow
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -153,6 +154,19 @@ const shownMark = "/*shown*/"
 // is in pg_sequences.
 const keysMark = "/*keys*/"
 
+// withinMark stands in a view's text, after a time, for the condition that it may lie in a minute that is to be counted.
+const withinMark = "/*within*/"
+
+// within is what withinMark stands for: all of every minute of which a row is wanted.
+func within(ref history.Ref, view string) string {
+	if view == "change_log" && slices.Contains(ref.Unread, "forecast_run") && slices.Contains(ref.Unread, "surprise") {
+		return "IS NULL AND false"
+	}
+	return fmt.Sprintf("BETWEEN greatest(%s, TIMESTAMPTZ '0001-01-01') - INTERVAL 60 SECOND AND "+
+		"least(%s, TIMESTAMPTZ '9999-01-01') + INTERVAL 60 SECOND", cmp.Or(ref.Within.Since, "NULL"),
+		cmp.Or(ref.Within.Until, "NULL"))
+}
+
 // errorsMark stands in a view's text for the forecasts' errors, which are a view themselves.
 const errorsMark = "/*errors*/"
 
@@ -199,8 +213,8 @@ func (d reader) view(ref history.Ref) (string, error) {
 			keys = "[" + strings.Join(names, ", ") + "]"
 		}
 	}
-	return strings.TrimSpace(strings.NewReplacer(readableMark, list, shownMark, shown, keysMark,
-		keys).Replace(string(b))), nil
+	return strings.TrimSpace(strings.NewReplacer(readableMark, list, shownMark, shown, keysMark, keys, withinMark,
+		within(ref, name)).Replace(string(b))), nil
 }
 
 // tablesView lists the captured tables with their counts as they are now.

@@ -78,7 +78,8 @@ func (d *definer) table(columns []rewrite.Column, rows [][]any) string {
 func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 	shadow, at := d.s.source.Shadow, d.spans[u.Period]
 	if u.Relation.Schema == "foreshadow" {
-		return shadow.Source(ctx, history.Ref{Name: u.Relation.Name, Readable: d.rights.readable})
+		return shadow.Source(ctx, history.Ref{Name: u.Relation.Name, Readable: d.rights.readable, Unread: u.Unread(),
+			Within: u.Within()})
 	}
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
 		Versions: u.Period.Kind != ast.AsOf, Since: at.From}

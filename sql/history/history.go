@@ -47,7 +47,13 @@ type Ref struct {
 	Since    AsOf     // the zero value is the beginning of the history
 	Only     bool     // without the rows of its partitions and child tables
 	Readable []uint32 // the tables whose changes a relation of schema foreshadow may show; nil means all
+	// Such a relation may have anything in these columns and in rows of other times, if that saves it work.
+	Unread []string
+	Within Within
 }
+
+// Within bounds a time by constants in DuckDB's SQL, which belong to it. An empty one is no bound.
+type Within struct{ Since, Until string }
 
 // Named asks for a table by its OID or, when that is 0, by its name in the first of some schemas that has it.
 type Named struct {

@@ -65,7 +65,9 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 		cols[i] = col{c.Name, f.exprs.convert.column(c, fmt.Sprintf("c%d", i+1))}
 		cols[i].read = &u.Read[i]
 	}
-	return f.add(s, n.Relname, n.Alias, u.place(), cols)
+	item := f.add(s, n.Relname, n.Alias, u.place(), cols)
+	u.named(s.tables[len(s.tables)-1])
+	return item
 }
 
 // use enters a relation once for each time it is read at, with its partitions and child tables or without.
@@ -76,7 +78,7 @@ func (f *sources) use(rel *Relation, period ast.Period, only bool) Use {
 		}
 	}
 	u := Use{CTE: fmt.Sprintf("r%d", len(f.uses)+1), Relation: rel, Period: period, Only: only,
-		Read: make([]bool, len(rel.Columns))}
+		Read: make([]bool, len(rel.Columns)), times: &times{}}
 	for i, c := range rel.Columns {
 		text := "s." + quoteIdent(types.Column(c.Name))
 		if cond, ok := rel.Hidden[c.Name]; ok {

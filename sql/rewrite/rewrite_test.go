@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -28,6 +29,8 @@ var relations = map[string]*Relation{
 	`"documents"`: {OID: 5, Schema: "public", Name: "documents", Columns: []Column{{Name: "id", OID: types.Int4}, {Name: "body", OID: types.XML}, {Name: "code", OID: types.BPChar, TypMod: 4 + 8},
 		{Name: "price", OID: types.Money}}},
 	`"letters"`: {OID: 6, Schema: "public", Name: "letters", Columns: []Column{{Name: "id", OID: types.Int4}, {Name: "body", OID: types.JSONB}}},
+	`"foreshadow"."change_log"`: {OID: 7, Schema: "foreshadow", Name: "change_log", Columns: []Column{{Name: "seq", OID: types.Int8},
+		{Name: "commit_time", OID: types.TimestampTZ}}},
 	`"foreshadow"."series"`: {OID: 3, Schema: "foreshadow", Name: "series", Columns: []Column{{Name: "series", OID: types.Text}, {Name: "description", OID: types.Text}},
 		Hidden: map[string]string{"description": "s.kind = 'load'"}},
 }
@@ -115,6 +118,9 @@ func translate(input string, database Collation) (string, error) {
 		text += "\n" + u.CTE + " = " + u.Relation.Name
 		for name := range u.Relation.Hidden {
 			text += " without " + name
+		}
+		if w := u.Within(); w != (history.Within{}) {
+			text += fmt.Sprintf(" within [%s, %s]", w.Since, w.Until)
 		}
 	}
 	return text, nil

@@ -192,6 +192,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	}
 	if n.WhereClause != nil {
 		clauses += " WHERE " + t.exprs.boolean(s, n.WhereClause)
+		t.from.bound(s, n.WhereClause)
 	}
 	for _, w := range n.WindowClause {
 		s.windows[w.GetWindowDef().Name] = w.GetWindowDef()

@@ -80,6 +80,17 @@ type Use struct {
 	Read     []bool // which of the relation's columns the statement names
 	Function string // of schema foreshadow
 	Args     []*string
+	times    *times // nil for a function
+}
+
+// Unread names the relation's columns that the statement does not.
+func (u *Use) Unread() (names []string) {
+	for i, read := range u.Read {
+		if !read {
+			names = append(names, u.Relation.Columns[i].Name)
+		}
+	}
+	return names
 }
 
 // Plan is the translated statement. SQL lacks only the definitions of Uses.

@@ -1,13 +1,14 @@
 WITH actual AS (
-  SELECT oid, time_bucket(INTERVAL '1 minute', commit_time) AS bucket, count(*) FILTER (op = 1) AS inserts,
+  SELECT oid, minute_of(commit_time) AS bucket, count(*) FILTER (op = 1) AS inserts,
     count(*) FILTER (op = 2) AS updates,
     count(*) FILTER (op = 3) AS deletes, sum(bytes)::BIGINT AS bytes, count(*) AS n
-  FROM log l WHERE l.oid IN (/*readable*/) AND /*shown*/ GROUP BY oid, bucket
+  FROM log l WHERE l.oid IN (/*readable*/) AND /*shown*/ AND commit_time /*within*/ GROUP BY oid, bucket
 ), expected AS (
   SELECT oid, bucket, max(run_id) AS run_id, arg_max(expected, run_id) AS expected, arg_max(lo, run_id) AS lo,
     arg_max(hi, run_id) AS hi
-  FROM expectations WHERE oid IN (/*readable*/) AND bucket <= (SELECT time_bucket(INTERVAL '1 minute', max(commit_time))
-    FROM log)
+  FROM expectations WHERE oid IN (/*readable*/) AND bucket /*within*/
+    AND bucket <= (SELECT max(commit_time) FROM ((SELECT commit_time FROM changes ORDER BY 1 DESC LIMIT 1)
+      UNION ALL (SELECT commit_time FROM older_log ORDER BY 1 DESC LIMIT 1)))
   GROUP BY oid, bucket
 ), names AS (SELECT oid, arg_max(relation, version) AS relation FROM shapes GROUP BY oid)
 SELECT names.relation, coalesce(a.bucket, e.bucket) AS bucket, coalesce(a.inserts, 0) AS inserts, coalesce(a.updates,
