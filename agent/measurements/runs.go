@@ -129,7 +129,7 @@ func writePoints(c *duckdb.Conn, id int64, results []forecast.Result) error {
 // LatestRun gives the last forecast run, or nil when there was none.
 func (s *Store) LatestRun(context.Context) (*forecast.Run, error) {
 	rows, err := s.read("SELECT run_id, started_at, horizon_us, model_version, coalesce(parameters, '{}') FROM runs " +
-		"ORDER BY run_id DESC LIMIT 1")
+		"WHERE run_id = (SELECT max(run_id) FROM runs)")
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}

@@ -41,6 +41,14 @@ func TestWithin(t *testing.T) {
 			}
 		}
 	}
+	d.mu.Lock() // the last row group has no rows left
+	err := d.w.Exec("CHECKPOINT; INSERT INTO changes (lsn, commit_time) VALUES (500, NULL), (501, now()); " +
+		"DELETE FROM changes WHERE lsn >= 500")
+	d.mu.Unlock()
+	profile := source(t, d, history.Ref{Name: "change_profile"})
+	if got := ask(t, d, "SELECT count(expected) FROM ("+profile+")"); err != nil || got != "7" {
+		t.Errorf("something was expected of %s minutes up to the last change: %v", got, err)
+	}
 	for want, unread := range map[string][]string{"34|34": {"forecast_run"}, "34|0": {"forecast_run", "surprise"}} {
 		log := source(t, d, history.Ref{Name: "change_log", Unread: unread})
 		if got := ask(t, d, "SELECT count(*), count(surprise) FROM ("+log+")"); got != want {

@@ -17,6 +17,7 @@ type translator struct {
 	aliases *aliases
 	setops  int
 	mayFail func() bool
+	limited func() bool // the statement has a LIMIT or an OFFSET
 }
 
 // aliases counts names that nothing else has.
@@ -117,8 +118,35 @@ func (t *translator) sorted(n *pg.SelectStmt, rel *table) *table {
 	if len(n.SortClause) == 0 && n.LimitCount == nil && n.LimitOffset == nil {
 		return rel
 	}
-	return t.finish("SELECT * FROM ("+rel.sql+") AS "+rel.alias+t.exprs.orderBy(nil, n.SortClause, rel.cols)+
-		t.limit(n), rel.cols)
+	return t.finish("SELECT * FROM ("+rel.sql+") AS "+rel.alias+t.where(n, "")+
+		t.exprs.orderBy(nil, n.SortClause, rel.cols)+t.limit(n), rel.cols)
+}
+
+// where is the WHERE clause of a SELECT with a condition, which may be empty. For ORDER BY ... LIMIT over a table without any
+// condition, DuckDB 1.5.6 leaves out row groups by their least and greatest values, also those of rows that were deleted, and
+// gives other rows. One that it cannot know to be true prevents that; it still begins with the most promising groups.
+func (t *translator) where(n *pg.SelectStmt, condition string) string {
+	var all []string
+	if condition != "" {
+		all = append(all, condition)
+	}
+	if len(n.SortClause) > 0 && len(n.GroupClause) == 0 && t.limited() {
+		all = append(all, "random() < 2")
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return " WHERE " + strings.Join(all, " AND ")
+}
+
+// hasLimit says that a query has a LIMIT or an OFFSET anywhere.
+func hasLimit(n *pg.SelectStmt) (found bool) {
+	visit(n, func(m proto.Message) bool {
+		sel, _ := m.(*pg.SelectStmt)
+		found = found || sel.GetLimitCount() != nil || sel.GetLimitOffset() != nil
+		return !found
+	})
+	return found
 }
 
 // with translates the CTEs; each is a CTE of DuckDB's under a fresh name.
@@ -190,10 +218,12 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if len(s.tables) == 1 && s.tables[0].ordered {
 		s.order = s.tables[0].alias + ".n"
 	}
+	condition := ""
 	if n.WhereClause != nil {
-		clauses += " WHERE " + t.exprs.boolean(s, n.WhereClause)
+		condition = t.exprs.boolean(s, n.WhereClause)
 		t.from.bound(s, n.WhereClause)
 	}
+	clauses += t.where(n, condition)
 	for _, w := range n.WindowClause {
 		s.windows[w.GetWindowDef().Name] = w.GetWindowDef()
 	}

@@ -135,7 +135,8 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 	from := &sources{q: q, in: &in, exprs: exprs, aliases: names,
 		inOrder: sync.OnceValue(func() bool { return showsOrder(sel) })}
 	t := &translator{from: from, exprs: exprs, convert: convert, aliases: names,
-		mayFail: sync.OnceValue(func() bool { return mayFail(sel) })}
+		mayFail: sync.OnceValue(func() bool { return mayFail(sel) }),
+		limited: sync.OnceValue(func() bool { return hasLimit(sel) })}
 	exprs.query = t.query
 	body := convert.outermost(t.query(sel, nil), in.Fields)
 	if len(body) > maxSQL {

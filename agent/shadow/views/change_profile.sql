@@ -7,8 +7,10 @@ WITH actual AS (
   SELECT oid, bucket, max(run_id) AS run_id, arg_max(expected, run_id) AS expected, arg_max(lo, run_id) AS lo,
     arg_max(hi, run_id) AS hi
   FROM expectations WHERE oid IN (/*readable*/) AND bucket /*within*/
-    AND bucket <= (SELECT max(commit_time) FROM ((SELECT commit_time FROM changes ORDER BY 1 DESC LIMIT 1)
-      UNION ALL (SELECT commit_time FROM older_log ORDER BY 1 DESC LIMIT 1)))
+    -- never without a condition: see the design of agent/duckdb
+    AND bucket <= (SELECT max(commit_time) FROM (
+      (SELECT commit_time FROM changes WHERE commit_time IS NOT NULL ORDER BY 1 DESC LIMIT 1)
+      UNION ALL (SELECT commit_time FROM older_log WHERE commit_time IS NOT NULL ORDER BY 1 DESC LIMIT 1)))
   GROUP BY oid, bucket
 ), names AS (SELECT oid, arg_max(relation, version) AS relation FROM shapes GROUP BY oid)
 SELECT names.relation, coalesce(a.bucket, e.bucket) AS bucket, coalesce(a.inserts, 0) AS inserts, coalesce(a.updates,
