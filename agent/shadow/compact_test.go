@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"foreshadow/agent/change"
 	"foreshadow/agent/shadow/table"
@@ -227,4 +228,30 @@ func stepAlone(d *DB, m *table.Compaction, rows int64) (next int64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.stepCompaction(m, rows, 0)
+}
+
+// TestCompactsWhatIsRead holds that a table with few changes beside it is compacted once statements read it, and not because they
+// read another one.
+func TestCompactsWhatIsRead(t *testing.T) {
+	t.Parallel()
+	d, err := Open(Options{Dir: t.TempDir(), MemoryLimit: "256MB", Threads: 1, Direct: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	d.stop() // nothing is compacted by itself
+	d.parts.Wait()
+	load(t, d, items(), 10, row("1", "first", "0"))
+	load(t, d, &numbers, 10)
+	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
+	if err := d.mergeInTurn(); err != nil {
+		t.Fatal(err)
+	}
+	for _, read := range []uint32{numbers.OID, items().OID} {
+		source(t, d, history.Ref{OID: read})
+		d.lastAsked.Store(time.Now().Add(time.Hour).UnixNano()) // however slow the test is
+		if due, err := d.due(); err != nil || (due != nil) != (read == items().OID) {
+			t.Errorf("after table %d was read, %v is due: %v", read, due, err)
+		}
+	}
 }

@@ -44,26 +44,20 @@ func (d *state) compacting(ctx context.Context) {
 func (d *state) due() (*table.Table, error) {
 	cheap := !d.full() && (d.compactTook == 0 || time.Since(d.compactedAt) >= 2*time.Second+20*d.compactTook)
 	stays := d.options.Offsite == nil && d.options.Keep == (Limit{}) && len(d.options.KeepTables) == 0
-	var most, soon *table.Table
+	var due *table.Table
 	for oid, t := range d.tables {
-		if t.Delta == 0 {
+		if t.Delta == 0 || due != nil && t.Delta <= due.Delta {
 			continue
 		}
-		if most == nil || t.Delta > most.Delta {
-			most = t
+		if read := !d.unread() && time.Since(d.asked[oid]) < remembered; cheap && (read || !stays) {
+			due = t
+		} else if many, err := t.Writer(d.w).CompactDue(); err != nil {
+			return nil, err
+		} else if many {
+			due = t
 		}
-		read := !d.unread() && time.Since(d.asked[oid]) < remembered
-		if cheap && (read || !stays) && (soon == nil || t.Delta > soon.Delta) {
-			soon = t
-		}
 	}
-	if most == soon {
-		return soon, nil
-	}
-	if many, err := most.Writer(d.w).CompactDue(); err != nil || !many {
-		return soon, err
-	}
-	return most, nil
+	return due, nil
 }
 
 // compactDue compacts a table, if one is due, in steps between which others have the lock.

@@ -48,9 +48,9 @@ func (d *state) mergeDue() bool {
 // the lock, and while somebody reads, others have it for as long afterwards, up to stepTime: a change and the query that
 // wants to see it do not both wait behind everything that could have waited for them. f is told how long it has waited.
 func (d *state) inTurn(f func(waited time.Duration)) (took time.Duration) {
+	asked := time.Now()
 	d.turn.Lock()
 	defer d.turn.Unlock()
-	asked := time.Now()
 	d.mu.Lock()
 	began := time.Now()
 	f(began.Sub(asked))
