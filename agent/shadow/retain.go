@@ -181,7 +181,15 @@ func (c cutoffs) aged(age time.Duration) (table.Mark, error) {
 	if m, ok := c.ages[age]; ok {
 		return m, nil
 	}
-	m, err := table.SurelyCommitted(c.read, c.now.Add(-age))
+	conn, err := c.connect()
+	if err != nil {
+		return table.Mark{}, err
+	}
+	defer conn.Close()
+	if err := conn.Exec("BEGIN"); err != nil {
+		return table.Mark{}, err
+	}
+	m, err := table.SurelyCommitted(conn.Rows, c.now.Add(-age))
 	if err == nil {
 		c.ages[age] = m
 	}

@@ -46,7 +46,7 @@ type Log struct {
 // disorder is by how much commit times can be out of the log's order while the primary's clock is right.
 const disorder = time.Minute
 
-// Read reads rows by a statement.
+// Read reads rows by a statement. All of them should see the same log.
 type Read func(sql string, args ...any) ([][]any, error)
 
 // LastCommit finds the last commit at or before a time, in the log's order; it is zero if there is none. Where commit times
