@@ -46,7 +46,6 @@ func askYear(b *testing.B, millions int) map[string]time.Duration {
 		}
 	}
 	must(err)
-	must(l.Row(row("1")))
 	must(l.Commit())
 	must(d.Advance(b.Context(), lastLSN))
 	d.mu.Lock()
@@ -61,8 +60,8 @@ func askYear(b *testing.B, millions int) map[string]time.Duration {
 	took := map[string]time.Duration{}
 	for name, do := range map[string]func(){
 		"as-of": of(history.Ref{OID: 9, AsOf: history.AsOf{Time: end.AddDate(0, -3, 0)}}, "FROM (%s)"),
-		"versions": of(history.Ref{OID: 9, Versions: true, Since: history.AsOf{LSN: lastLSN - 10},
-			AsOf: history.AsOf{LSN: lastLSN}}, "FROM (%s)"),
+		"versions": of(history.Ref{OID: 9, Versions: true, Since: history.AsOf{LSN: lastLSN - 1000},
+			AsOf: history.AsOf{LSN: lastLSN}}, "FROM (%s) WHERE id = 7"),
 		"log":     of(history.Ref{Name: "change_log", Within: since}, "FROM (%s) WHERE commit_time"+lately),
 		"profile": of(history.Ref{Name: "change_profile", Within: since}, "FROM (%s) WHERE bucket"+lately),
 		"commit": of(history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}},
