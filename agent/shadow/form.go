@@ -24,6 +24,7 @@ type form struct {
 	primary []int
 	names   []string
 	types   []uint32
+	octal   bool // a name is no UTF-8
 }
 
 // noTable is the number under which the log has what belongs to no table.
@@ -36,6 +37,7 @@ func newForm(rel *change.Relation, version int32) *form {
 	f := &form{oid: rel.OID, version: version, cols: table.JSONColumns(rel), primary: table.PrimaryKey(rel)}
 	for _, c := range rel.Columns {
 		f.names, f.types = append(f.names, c.Name), append(f.types, c.TypeOID)
+		f.octal = f.octal || !utf8.ValidString(c.Name)
 	}
 	return f
 }
@@ -48,14 +50,14 @@ func (f *form) row(b []byte, op change.Op, row []change.Value) []byte {
 	return table.AppendJSON(b, f.cols, row, nil)
 }
 
-// size is how many bytes a row has as the log shows it, its large values too. valid says that its values are UTF-8.
+// size is how many bytes a row has as the log shows it, its large values too. valid says that it is UTF-8.
 func (f *form) size(op change.Op, row []change.Value) (bytes int64, valid bool) {
 	if f.oid == noTable {
 		b := appendMessage(nil, op, row)
 		return int64(len(b)) + f.beyond(row), utf8.Valid(b)
 	}
 	n, valid := table.JSONSize(f.cols, row)
-	return int64(n) + f.beyond(row), valid
+	return int64(n) + f.beyond(row), valid && !f.octal
 }
 
 // unknown writes the names of the columns whose values were neither sent nor found, nil if there are none.
