@@ -37,7 +37,9 @@ func Verifier(password string) string { return VerifierWith(password, newSalt(),
 
 // VerifierOfRandom is Verifier for a password of at least 128 random bits. Many iterations would only make its owner wait:
 // nobody can guess it.
-func VerifierOfRandom(password string) string { return VerifierWith(password, newSalt(), fewIterations) }
+func VerifierOfRandom(password string) string {
+	return VerifierWith(password, newSalt(), fewIterations)
+}
 
 func newSalt() []byte {
 	salt := make([]byte, saltSize)
