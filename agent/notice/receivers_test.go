@@ -238,8 +238,9 @@ func TestMailServer(t *testing.T) {
 		`RCPT TO:<left@example.org>\nRCPT TO:<dba@example.org>\nRCPT TO:<ops@example.org>\nDATA\nFrom: <\w+@db1.example.org>\nTo: `).MatchString(text) || !strings.Contains(text, "\na\n.\nb\n") {
 		t.Errorf("%s", text)
 	}
-	l.Close()
-	if err := s.take(t.Context(), m); err == nil || err.Error() != "exit status 1" {
-		t.Errorf("without a server: %v", err)
-	}
+	l.Close() // a process that another test is starting has the socket for a moment longer
+	eventually(t, "without a server the program's error is told", func() bool {
+		err := s.take(t.Context(), m)
+		return err != nil && err.Error() == "exit status 1"
+	})
 }
