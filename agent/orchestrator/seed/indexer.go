@@ -59,7 +59,7 @@ func (x *indexer) start(ctx context.Context) {
 
 // work creates the indexes of the queued tables until the queue ends.
 func (x *indexer) work(ctx context.Context, db *session, each func(restore.Entry)) error {
-	r := restore.Run{Conn: db.admin.PgConn(), Ordinary: db.PgConn(), Each: each}
+	r := restore.Run{Conn: db.admin.PgConn(), Ordinary: db.PgConn(), SearchPath: x.opts.SearchPath, Each: each}
 	for t := range x.queue {
 		for _, e := range x.entries[t] {
 			failed, err := r.Do(ctx, []restore.Entry{e})

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+
+	"foreshadow/agent/restore"
 )
 
 // share does n jobs that are independent of each other, on the build's session and one beside it. The jobs begin in
@@ -27,6 +29,10 @@ func (f *finisher) share(ctx context.Context, n int, do func(ctx context.Context
 				return err
 			}
 			defer beside.close(ctx)
+			// planning any query of a table runs the functions of its indexes, which may need the path
+			if err := restore.SetSearchPath(ctx, beside.PgConn(), f.opts.SearchPath); err != nil {
+				return err
+			}
 			return work(beside)
 		})
 	}
