@@ -128,6 +128,14 @@ func (s shadows) Arrived(ctx context.Context, oid uint32) bool {
 	return s.ingest != nil && s.ingest.Arrived(ctx, oid)
 }
 
+// CatchUp waits for the primary's catalog of now.
+func (s shadows) CatchUp(ctx context.Context) error {
+	if s.ingest == nil {
+		return nil
+	}
+	return s.ingest.CatchUp(ctx)
+}
+
 // Renew asks for rows whose changes the log does not tell.
 func (s shadows) Renew(ctx context.Context, oid uint32) (notices []*sqlerr.Error) {
 	if s.ingest == nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,7 +31,8 @@ func TestNewSchema(t *testing.T) {
 	pg.Exec(t, "postgres", `CREATE TABLE mark (n int PRIMARY KEY); CREATE TYPE light AS ENUM ('red', 'green'); CREATE TABLE lamps (id int PRIMARY KEY, c light);
 		CREATE TABLE model (id int PRIMARY KEY, v text); CREATE VIEW lit AS SELECT id FROM lamps;
 		INSERT INTO model VALUES (1, 'old'); INSERT INTO lamps VALUES (1, 'red')`)
-	e, db := live(t, pg)
+	source, db := live(t, pg, func() {})
+	e := newEngine(t, engine.Options{Sources: []engine.Source{source}})
 	plain, block, held := connect(t, e, "postgres"), connect(t, e, "postgres"), connect(t, e, "postgres")
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
@@ -82,6 +84,67 @@ func TestNewSchema(t *testing.T) {
 	}
 }
 
+// TestNewColumn holds that a column which sessions know before the shadow does is waited for, also in a transaction that cannot begin anew.
+func TestNewColumn(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", `CREATE TABLE lamps (id int PRIMARY KEY); CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id);
+		CREATE TABLE part PARTITION OF parts DEFAULT; INSERT INTO lamps VALUES (1); INSERT INTO parts VALUES (1)`)
+	var held gate
+	source, _ := live(t, pg, held.pass)
+	t.Cleanup(held.open)
+	source.Shadow = behind{source.Shadow, held.open}
+	s := connect(t, newEngine(t, engine.Options{Sources: []engine.Source{source}}), "postgres")
+	for _, c := range []struct{ change, before, query string }{
+		{"ALTER TABLE lamps ADD watts int DEFAULT 7", "", "SELECT watts FROM lamps"},
+		{"ALTER TABLE lamps ADD n serial", "", "SELECT n, watts FROM lamps"}, // copied again
+		{"ALTER TABLE parts ADD kind text DEFAULT 'a'", "", "SELECT kind FROM parts"},
+		{"ALTER TABLE lamps RENAME watts TO power", "SET LOCAL work_mem = '8MB'", "SELECT power FROM lamps"},
+	} {
+		held.shut()
+		pg.Exec(t, "postgres", c.change)
+		if c.before != "" {
+			run(t, s, "EXPLAIN "+c.query) // waits for the schema
+			run(t, s, "BEGIN")
+			run(t, s, c.before)
+		}
+		if got, want := run(t, s, c.query), pg.Query(t, "postgres", c.query); got.err != "" || !slices.EqualFunc(got.rows, want, slices.Equal) {
+			t.Errorf("%s: %v %s, not %v", c.query, got.rows, got.err, want)
+		}
+	}
+}
+
+// gate holds up those who pass while it is shut.
+type gate struct{ closed atomic.Pointer[chan struct{}] }
+
+func (g *gate) shut() {
+	g.open()
+	g.closed.Store(new(make(chan struct{})))
+}
+
+func (g *gate) open() {
+	if c := g.closed.Swap(nil); c != nil {
+		close(*c)
+	}
+}
+
+func (g *gate) pass() {
+	if c := g.closed.Load(); c != nil {
+		<-*c
+	}
+}
+
+// behind is a shadow that catches up only when it is waited for.
+type behind struct {
+	engine.Shadow
+	release func()
+}
+
+func (b behind) CatchUp(ctx context.Context) error {
+	b.release()
+	return b.Shadow.CatchUp(ctx)
+}
+
 // names are those of the primary's tables by number.
 func names(t *testing.T, pg *pgtest.Server) map[uint32]string {
 	t.Helper()
@@ -109,8 +172,8 @@ func stored(t *testing.T, pg *pgtest.Server, db *shadow.DB, mark int, before map
 	return true
 }
 
-// live is an engine over a primary that is followed: its rows and its schema.
-func live(t *testing.T, pg *pgtest.Server) (*engine.Engine, *shadow.DB) {
+// live follows a primary: its rows and its schema. changed is called before the shadow is told of another catalog.
+func live(t *testing.T, pg *pgtest.Server, changed func()) (engine.Source, *shadow.DB) {
 	t.Helper()
 	dir, log := t.TempDir(), slog.New(slog.NewTextHandler(t.Output(), nil))
 	db, err := shadow.Open(shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: log})
@@ -126,7 +189,7 @@ func live(t *testing.T, pg *pgtest.Server) (*engine.Engine, *shadow.DB) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	in, err := ingest.New(ingest.Options{Name: "test", Source: src, Store: db, Watch: 50 * time.Millisecond, Changed: m.Changed, Log: log})
+	in, err := ingest.New(ingest.Options{Name: "test", Source: src, Store: db, Watch: 50 * time.Millisecond, Changed: func() { m.Changed(); changed() }, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,5 +197,5 @@ func live(t *testing.T, pg *pgtest.Server) (*engine.Engine, *shadow.DB) {
 	during(t, m.Run)
 	await(t, m.Ready(), patience)
 	await(t, in.Ready(), patience)
-	return newEngine(t, engine.Options{Sources: []engine.Source{agent.EngineSource("postgres", m, db, in)}}), db
+	return agent.EngineSource("postgres", m, db, in), db
 }

@@ -42,3 +42,15 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 		}
 	}
 }
+
+// CatchUp waits until the shadow has the primary's catalog of now, for as long as a reader waits for a new partition.
+func (g *Ingest) CatchUp(ctx context.Context) error {
+	before, end := g.current.Load(), time.Now().Add(partitionWait)
+	// the first look that ends may have begun before
+	for g.current.Load() <= before+1 && g.Status().State != stopped && time.Now().Before(end) {
+		if err := sleep(ctx, partitionPoll); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/duckdb"
+	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -71,8 +72,7 @@ func worded(e *duckdb.Error) error {
 		}
 	case duckdb.Binder, duckdb.Catalog:
 		if lacks.MatchString(e.Message) {
-			return sqlerr.New(sqlerr.ObjectNotInState, "the columns of a table have just changed on the "+
-				"primary").WithHint("Try again in a moment.")
+			return history.ErrColumns
 		}
 	case duckdb.InvalidType, duckdb.MismatchType, duckdb.Parser, duckdb.Syntax, duckdb.NotImplemented, duckdb.Internal:
 	default:

@@ -178,6 +178,7 @@ type fakeShadow struct{}
 func (fakeShadow) Reading(ctx context.Context) (context.Context, func())           { return ctx, func() {} }
 func (fakeShadow) Source(context.Context, history.Ref) (string, error)             { return "SELECT 1 AS id", nil }
 func (fakeShadow) Renew(context.Context, uint32) []*sqlerr.Error                   { return nil }
+func (fakeShadow) CatchUp(context.Context) error                                   { return nil }
 func (fakeShadow) Arrived(context.Context, uint32) bool                            { return false }
 func (fakeShadow) Whole(context.Context, []uint32) (bool, error)                   { return false, nil }
 func (fakeShadow) Moment(_ context.Context, at history.AsOf) (history.AsOf, error) { return at, nil }

@@ -107,6 +107,8 @@ type Shadow interface {
 	Whole(ctx context.Context, tables []uint32) (waited bool, err error)
 	// Arrived waits until a table that is new on the primary has its rows, and says whether it has.
 	Arrived(ctx context.Context, oid uint32) bool
+	// CatchUp waits, for a limited time, until the tables have the columns that they have on the primary.
+	CatchUp(ctx context.Context) error
 	// Source gives a SELECT that yields the relation with all its columns under their own names.
 	Source(ctx context.Context, ref history.Ref) (string, error)
 	Query(ctx context.Context, q history.Query) (result.Rows, error)

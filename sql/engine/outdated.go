@@ -13,7 +13,7 @@ import (
 
 // The mirror follows the primary's schema after a while, and the shadow's rows may be from after a change that the
 // mirror does not have yet. A statement that fails as it would under an older schema, or whose tables have other
-// names by now, waits for the new one and is read again.
+// names by now, waits for the new one and is read again. The mirror may also be the first to have new columns.
 
 // schemaWait bounds how long a statement waits for a newer schema.
 const schemaWait = 30 * time.Second
@@ -33,15 +33,24 @@ type follower struct {
 	shadow Shadow
 }
 
-// current does something again as long as it fails in such a way and there is a newer schema than it was done with.
+// current does something again as long as it fails in such a way and there is a newer schema than it was done with, and
+// once more if it is the shadow that may be behind.
 func (f follower) current(ctx context.Context, do func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, schemaWait)
 	defer cancel()
-	again := f.repeatable()
+	again, caughtUp := f.repeatable(), false
 	for {
 		schema := f.mirror.Schema(ctx)
 		err := do()
-		if err == nil || !again || !explained(err) || !f.advance(ctx, schema) {
+		switch {
+		case err == nil || !explained(err):
+			return err
+		case again && f.advance(ctx, schema):
+		case !caughtUp && sqlerr.From(err).Message == history.ErrColumns.Message:
+			if caughtUp = true; f.shadow.CatchUp(ctx) != nil {
+				return err
+			}
+		default:
 			return err
 		}
 	}

@@ -9,7 +9,12 @@ import (
 	"time"
 
 	"foreshadow/sql/result"
+	"foreshadow/sql/sqlerr"
 )
+
+// ErrColumns ends a query that was made for other columns than a table has in the shadow.
+var ErrColumns = sqlerr.New(sqlerr.ObjectNotInState, "the columns of a table have just changed on the primary").
+	WithHint("Try again in a moment; foreshadow.capture_status shows how far capture is.")
 
 // LSN is a position in the primary's write-ahead log.
 type LSN uint64
