@@ -11,7 +11,11 @@ import (
 // TestDisks has two tablespaces on a disk of their own and one beside the data.
 func TestDisks(t *testing.T) {
 	t.Parallel()
-	data := t.TempDir()
+	data, err := os.MkdirTemp("/tmp", "foreshadow") // TMPDIR may be in /dev/shm
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(data)
 	other, err := os.MkdirTemp("/dev/shm", "foreshadow")
 	if err != nil {
 		t.Skip("there is no second disk: ", err)
