@@ -155,7 +155,8 @@ func scanTables(rows pgx.Rows) (all []Table, err error) {
 var labelsSQL string
 
 func scanLabels(rows pgx.Rows) (change.Labels, error) {
-	l := change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{}}
+	l := change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{},
+		Written: map[uint32]uint32{}}
 	var typ, value uint32
 	var text string
 	var parts []uint32
@@ -168,7 +169,9 @@ func scanLabels(rows pgx.Rows) (change.Labels, error) {
 		case l.Texts[typ] == nil:
 			l.Texts[typ] = map[uint32]string{}
 		}
-		l.Texts[typ][value] = text
+		if l.Texts[typ][value] = text; len(parts) > 0 {
+			l.Written[value] = parts[0]
+		}
 		return nil
 	})
 	return l, err

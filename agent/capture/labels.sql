@@ -1,5 +1,6 @@
--- The texts that the catalog has for values of some types, by type and value: labels of enums, and names of objects for
--- those reg types that a captured column has. Rows with type 0 describe types made of others: arrays, composites (with
+-- The texts that the catalog has for values of some types, by type and value: labels of enums, with the transaction that wrote
+-- each, and names of objects for those reg types that a captured column has.
+-- Rows with type 0 describe types made of others: arrays, composites (with
 -- their attribute numbers), domains, ranges and multiranges; also a table's row type if a column has it.
 WITH used AS (
   SELECT DISTINCT coalesce(nullif(t.typelem, 0), t.oid) AS typ FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
@@ -34,7 +35,7 @@ WITH used AS (
   UNION ALL SELECT 'regcollation'::regtype, oid, oid::regcollation::text FROM pg_collation
     WHERE 'regcollation'::regtype IN (SELECT typ FROM used)
 )
-SELECT enumtypid::int8, oid::int8, enumlabel::text, '{}'::int8[], NULL::int2[] FROM pg_enum
+SELECT enumtypid::int8, oid::int8, enumlabel::text, ARRAY[xmin::text::int8], NULL::int2[] FROM pg_enum
 UNION ALL SELECT typ::int8, oid::int8, name, '{}', NULL FROM object WHERE oid >= 16384
 UNION ALL SELECT 0, t.oid::int8, CASE t.typtype WHEN 'b' THEN 'a' ELSE t.typtype::text END,
     CASE t.typtype WHEN 'b' THEN ARRAY[t.typelem::int8] WHEN 'd' THEN ARRAY[t.typbasetype::int8]

@@ -165,6 +165,8 @@ type Tx struct {
 type Labels struct {
 	Texts map[uint32]map[uint32]string // by type, and by the value's number
 	Made  map[uint32]Made              // the types that are made of others
+	// by the number of an enum's value, the transaction that wrote its label: another one may have put the same text back
+	Written map[uint32]uint32
 }
 
 // Made is a type that is made of others: Kind is a for an array, c for a composite, d for a domain, r for a range, m

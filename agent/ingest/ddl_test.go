@@ -160,6 +160,10 @@ func enums(s *stage) {
 	s.setUp("CREATE TYPE enu_t AS ENUM ('b', 'c'); CREATE TABLE enu (id int PRIMARY KEY, e enu_t, a enu_t[]); INSERT INTO enu VALUES (1, 'b', '{c,b}')", "enu")
 	s.do("ALTER TYPE enu_t ADD VALUE 'a' BEFORE 'b'", "INSERT INTO enu VALUES (2, 'a', '{a,b}')", "UPDATE enu SET e = 'a' WHERE id = 1")
 	s.do("ALTER TYPE enu_t RENAME VALUE 'c' TO 'd'", "INSERT INTO enu VALUES (3, 'd', '{d}'); UPDATE enu SET a = '{d,b}' WHERE id = 1")
+	s.gaps = true // labels that have another text for a moment only
+	s.do("ALTER TYPE enu_t RENAME VALUE 'd' TO 'z'; INSERT INTO enu VALUES (4, 'z', '{z}'); ALTER TYPE enu_t RENAME VALUE 'z' TO 'd'")
+	const exchange = "ALTER TYPE enu_t RENAME VALUE 'a' TO 'z'; ALTER TYPE enu_t RENAME VALUE 'b' TO 'a'; ALTER TYPE enu_t RENAME VALUE 'z' TO 'b'; "
+	s.do(exchange + "INSERT INTO enu VALUES (5, 'a', '{b}'); " + exchange)
 }
 
 // tablesMade makes tables in every way, with their first rows.

@@ -33,7 +33,12 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 	composites, had := maps.Clone(now.Made), map[uint32]change.Made{}
 	maps.DeleteFunc(composites, func(_ uint32, m change.Made) bool { return m.Kind != 'c' })
 	made, alike, err := remember(d, "composites", &had, composites)
-	if err != nil || same && alike {
+	if err != nil {
+		return err
+	}
+	writers := map[uint32]uint32{}
+	written, untouched, err := remember(d, "written", &writers, now.Written)
+	if err != nil || same && alike && untouched {
 		return err
 	}
 	maps.DeleteFunc(had, func(typ uint32, m change.Made) bool {
@@ -57,17 +62,17 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 			if err := d.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
 				return err
 			}
-			if err := d.loseRelabeled(e); err != nil {
-				return err
-			}
 			if err := d.expectOld(e, now); err != nil {
 				return err
 			}
 		}
+		if err := d.loseRelabeled(e, putBack(was, writers, now)); err != nil {
+			return err
+		}
 		if err := d.loseUnlabeled(was, now); err != nil {
 			return err
 		}
-		return d.setMeta(map[string]string{"labels": labels, "composites": made})
+		return d.setMeta(map[string]string{"labels": labels, "composites": made, "written": written})
 	})
 }
 
@@ -136,6 +141,19 @@ func renames(was, now map[uint32]map[uint32]string) map[uint32]map[string]string
 				out[typ] = map[string]string{}
 			}
 			out[typ][old] = text
+		}
+	}
+	return out
+}
+
+// putBack lists the labels that were written since the last look and have their old text: they may have had another one.
+func putBack(was map[uint32]map[uint32]string, writers map[uint32]uint32, now change.Labels) map[uint32]map[string]string {
+	out := map[uint32]map[string]string{}
+	for typ, values := range was {
+		for n, text := range values {
+			if by, known := writers[n]; known && by != now.Written[n] && text == now.Texts[typ][n] {
+				out[typ] = map[string]string{text: text}
+			}
 		}
 	}
 	return out
@@ -252,9 +270,9 @@ const visibleWithin = time.Minute
 
 // loseRelabeled has those tables copied again whose rows may have been changed under their new text before it was
 // noticed, where that text tells rows apart, and those that may have come with their new text, where that cannot be
-// told from an old one.
-func (d labels) loseRelabeled(e *table.Relabeling) error {
-	passed := &table.Relabeling{Texts: map[uint32]map[string]string{}, Made: e.Made, Was: e.Was}
+// told from an old one, or with a text that was taken back.
+func (d labels) loseRelabeled(e *table.Relabeling, back map[uint32]map[string]string) error {
+	passed := &table.Relabeling{Texts: back, Made: e.Made, Was: e.Was}
 	for typ, pairs := range e.Texts {
 		for _, now := range pairs {
 			if _, ok := pairs[now]; ok {
