@@ -92,3 +92,15 @@ func TestCommitOfLongLog(t *testing.T) {
 		}
 	}
 }
+
+// TestSurpriseOfRunningMinute holds that too few changes are no surprise before their minute has ended.
+func TestSurpriseOfRunningMinute(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	got := ask(t, d, "SELECT surprise_of(n, minute_of(now()) - to_minutes(ago), 100, 90, 110)::INTEGER "+
+		"FROM (VALUES (0, 20), (0, 150), (1, 20), (1, 150)) v(ago, n) ORDER BY ago, n")
+	if want := "0\n5\n8\n5"; got != want {
+		t.Errorf("%q, not %q", got, want)
+	}
+}

@@ -23,6 +23,10 @@ FROM changes
 UNION ALL FROM older_log;
 -- DuckDB's calendar takes twenty times as long for this.
 CREATE OR REPLACE MACRO minute_of(t) AS make_timestamptz(epoch_us(t) // 60000000 * 60000000);
+-- How far the changes of a minute lie from what was expected. While the minute lasts, too few say nothing yet.
+CREATE OR REPLACE MACRO surprise_of(n, bucket, expected, lo, hi) AS
+  CASE WHEN n < expected AND bucket >= minute_of(now()) THEN 0 ELSE abs(n - expected) END
+    / greatest((hi - lo) / 3.92, sqrt(greatest(expected, 0)), 1);
 -- What happened beside changes, until it is sealed; of older releases the changes too.
 CREATE TABLE IF NOT EXISTS journal (
   n BIGINT, kind UTINYINT, lsn UBIGINT, seq BIGINT, commit_time TIMESTAMPTZ, xid UINTEGER, oid UINTEGER,

@@ -26,7 +26,7 @@ var Relations = []Relation{
 			"comma-separated; NULL when all are known",
 		"schema_version integer, forecast_run bigint",
 		"surprise double precision -- How far the change's time bucket lay from its forecast, in standard "+
-			"deviations"),
+			"deviations; while it lasts, only too many changes count"),
 	relation("change_profile", "Changes of each table by minute, with what the forecast in force expected",
 		"relation text, bucket timestamptz, inserts bigint, updates bigint, deletes bigint, bytes bigint",
 		"forecast_run bigint, expected double precision, lo double precision, hi double precision",

@@ -3,8 +3,7 @@ WITH expected AS (
     arg_max(hi, run_id) AS hi
   FROM expectations WHERE bucket /*within*/ GROUP BY oid, bucket
 ), counted AS (
-  SELECT e.oid, e.bucket, e.run_id,
-    abs(count(*) - e.expected) / greatest((e.hi - e.lo) / 3.92, sqrt(greatest(e.expected, 0)), 1) AS surprise
+  SELECT e.oid, e.bucket, e.run_id, surprise_of(count(*), e.bucket, e.expected, e.lo, e.hi) AS surprise
   FROM log l JOIN expected e ON e.oid = l.oid AND e.bucket = minute_of(l.commit_time)
   WHERE l.commit_time /*within*/
   GROUP BY e.oid, e.bucket, e.run_id, e.expected, e.lo, e.hi

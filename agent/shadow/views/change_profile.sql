@@ -16,6 +16,6 @@ WITH actual AS (
 SELECT names.relation, coalesce(a.bucket, e.bucket) AS bucket, coalesce(a.inserts, 0) AS inserts, coalesce(a.updates,
   0) AS updates,
   coalesce(a.deletes, 0) AS deletes, coalesce(a.bytes, 0) AS bytes, e.run_id AS forecast_run, e.expected, e.lo, e.hi,
-  abs(coalesce(a.n, 0) - e.expected) / greatest((e.hi - e.lo) / 3.92, sqrt(greatest(e.expected, 0)), 1) AS surprise
+  surprise_of(coalesce(a.n, 0), e.bucket, e.expected, e.lo, e.hi) AS surprise
 FROM actual a FULL JOIN expected e ON e.oid = a.oid AND e.bucket = a.bucket
 JOIN names ON names.oid = coalesce(a.oid, e.oid)
