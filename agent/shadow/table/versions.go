@@ -52,10 +52,11 @@ func (t History) versions(p history.Ref) (Rows, error) {
 		}
 		cols += fmt.Sprintf("%s AS %s, ", value, duckdb.Ident(types.Column(name)))
 	}
-	r.SQL = fmt.Sprintf("WITH m AS (%s) SELECT %sf.at AS valid_from, u.at AS valid_to, v.lo AS valid_from_lsn, v.hi "+
-		"AS valid_to_lsn FROM (%s) v "+
-		"ASOF LEFT JOIN m f ON greatest(v.lo, %d) >= f.lsn ASOF LEFT JOIN m u ON v.hi >= u.lsn", t.times(), cols,
-		strings.Join(parts, " UNION ALL "), uint64(t.Since))
+	begin := fmt.Sprintf("greatest(v.lo, %d)", uint64(t.Since))
+	r.SQL = fmt.Sprintf("WITH m AS (%s) SELECT %scoalesce(%s, f.at) AS valid_from, coalesce(%s, u.at) AS valid_to, "+
+		"v.lo AS valid_from_lsn, v.hi AS valid_to_lsn FROM (%s) v "+
+		"ASOF LEFT JOIN m f ON %s >= f.lsn ASOF LEFT JOIN m u ON v.hi >= u.lsn", t.times(), cols,
+		t.committed(begin), t.committed("v.hi"), strings.Join(parts, " UNION ALL "), begin)
 	if to < from {
 		r.SQL += " WHERE false"
 	}
@@ -135,9 +136,19 @@ func (t History) carried(g *Generation, to *change.Relation, r *Rows) (cols stri
 	return cols, nil
 }
 
-// times is the SELECT of when the table's commits, copies and changes of columns were, since its history begins.
+// committed is the time of the table's commit at a position, or NULL. DuckDB looks only for the positions of the rows that
+// a statement's conditions leave.
+func (t History) committed(lsn string) string {
+	return fmt.Sprintf("(SELECT min(commit_time) FROM log WHERE oid = %d AND lsn = %s)", t.OID, lsn)
+}
+
+// times is the SELECT of what tells the time of a position that is no commit: the table's copies and changes of columns
+// since its history begins and, where its rows were read again, the commits before.
 func (t History) times() string {
-	parts := []string{fmt.Sprintf("SELECT lsn, min(commit_time) AS at FROM log WHERE oid = %d GROUP BY lsn", t.OID)}
+	var parts []string
+	if t.Renewed.LSN > 0 {
+		parts = append(parts, fmt.Sprintf("SELECT lsn, min(commit_time) AS at FROM log WHERE oid = %d GROUP BY lsn", t.OID))
+	}
 	marks := []Mark{{LSN: t.Since, Time: t.SinceTime}}
 	for _, e := range t.Epochs {
 		marks = append(marks, e.In)
@@ -146,7 +157,7 @@ func (t History) times() string {
 		marks = append(marks, t.gone())
 	}
 	for _, m := range marks {
-		parts = append(parts, fmt.Sprintf("SELECT %d::UBIGINT, TIMESTAMPTZ '%s'", uint64(m.LSN), precise(m.Time)))
+		parts = append(parts, fmt.Sprintf("SELECT %d::UBIGINT AS lsn, TIMESTAMPTZ '%s' AS at", uint64(m.LSN), precise(m.Time)))
 	}
 	return strings.Join(parts, " UNION ALL ")
 }
