@@ -36,6 +36,9 @@ func comparisons(t *testing.T, d *dev) {
 	if out, code = d.verify(t, "alice"); code != 2 || !strings.Contains(out, "there is no table to compare that this login may read") {
 		t.Errorf("a login that may read no table: exit %d\n%s", code, out)
 	}
+	if out, err := d.psql(t, "alice", "shop", "-c", "VERIFY SHADOW"); err != nil || !strings.Contains(out, "nothing was compared") {
+		t.Errorf("the same in SQL: %v\n%s", err, out)
+	}
 	if got := d.value(t, "analyst", "shop", "SELECT message FROM foreshadow.capture_status"); !strings.Contains(got, "public.orders differs from the primary in 1 rows") {
 		t.Errorf("capture_status: %s", got)
 	}

@@ -32,6 +32,9 @@ func verifyShadow(st ast.VerifyShadow) handler {
 		if err != nil {
 			return outcome{}, err
 		}
+		if tables != nil && len(tables) == 0 {
+			s.mirror.notice(sqlerr.Notice("nothing was compared, because this login may read no table"))
+		}
 		ctx, cancel := context.WithCancel(ctx)
 		r := &verdicts{mirror: s.mirror, cancel: cancel, next: make(chan history.Comparison)}
 		go func() {
