@@ -34,6 +34,11 @@ const maxIdle = 8
 var ErrInvalid error = sqlerr.New(sqlerr.CannotConnectNow, "the shadow's file is being reopened after an error").
 	WithHint("Try again in a moment.")
 
+// unsound are the optimizers that give wrong rows in DuckDB 1.5.6:
+//   - deliminator: where a subquery compares with a column of the outer query by <> or IS DISTINCT FROM;
+//   - join_elimination: where a window stands between a left join and DISTINCT.
+const unsound = "deliminator,join_elimination"
+
 // Open opens or creates a file, with settings of DuckDB's by their names.
 func Open(path string, settings map[string]string) (*DB, error) {
 	var cfg duck.Config
@@ -41,6 +46,9 @@ func Open(path string, settings map[string]string) (*DB, error) {
 		return nil, errors.New("configure duckdb")
 	}
 	defer duck.DestroyConfig(&cfg)
+	if duck.SetConfig(cfg, "disabled_optimizers", unsound) != duck.StateSuccess {
+		return nil, errors.New("disable duckdb's unsound optimizers")
+	}
 	for name, value := range settings {
 		if duck.SetConfig(cfg, name, value) != duck.StateSuccess {
 			return nil, fmt.Errorf("set duckdb option %s", name)

@@ -57,6 +57,7 @@ const (
 	Syntax         = duck.ErrorTypeSyntax
 	NotImplemented = duck.ErrorTypeNotImplemented
 	Internal       = duck.ErrorTypeInternal
+	Unknown        = duck.ErrorTypeInvalid // such as an exception of the C++ library
 )
 
 // typeNames are the words with which a message of each type begins.

@@ -12,7 +12,9 @@ const scores = `CREATE ROLE analyst LOGIN;
 CREATE TABLE scores AS SELECT i AS id, -i AS n, i AS m, 'p' || 1000000 - i AS name FROM generate_series(1, 260000) i;
 ALTER TABLE scores REPLICA IDENTITY FULL;
 CREATE VIEW ranking AS SELECT * FROM scores ORDER BY n DESC;
-GRANT SELECT ON scores, ranking TO analyst;`
+CREATE TABLE large (k bigint PRIMARY KEY);
+INSERT INTO large VALUES (3000000000), (3000000001), (3000000002);
+GRANT SELECT ON scores, large, ranking TO analyst;`
 
 // TestFirstRows holds that the first and the last rows of an order are the primary's, when the rows that were first are gone.
 // DuckDB still has their values as the least and greatest of row groups.
@@ -43,6 +45,10 @@ func TestFirstRows(t *testing.T) {
 			"WITH s AS (SELECT * FROM scores) SELECT (SELECT id FROM s ORDER BY n DESC FETCH FIRST ROW ONLY)",
 			"(SELECT id, n FROM scores UNION ALL SELECT id, n FROM scores WHERE false) ORDER BY n DESC LIMIT 1",
 			"SELECT id FROM (SELECT id, row_number() OVER (ORDER BY n DESC) AS r FROM scores) s WHERE r = 1",
+			"SELECT b.id, a.id FROM (SELECT * FROM scores WHERE id % 10 = 0) a LEFT JOIN scores b ON b.id = a.id ORDER BY b.id NULLS FIRST LIMIT 2",
+			"SELECT * FROM (SELECT b.n, a.id FROM scores b RIGHT JOIN (SELECT * FROM scores WHERE id % 10 = 0) a USING (id)) s ORDER BY n DESC LIMIT 2",
+			"SELECT k FROM large UNION ALL SELECT id FROM scores ORDER BY 1 LIMIT 2",
+			"SELECT id FROM scores ORDER BY n::bigint LIMIT 2",
 			"SELECT min(id), max(id), max(n), min(m), max(name) FROM scores",
 		} {
 			if got, want := shown(t, w.agent, sql), shown(t, w.primary, sql); got != want {

@@ -74,7 +74,8 @@ func worded(e *duckdb.Error) error {
 		if lacks.MatchString(e.Message) {
 			return history.ErrColumns
 		}
-	case duckdb.InvalidType, duckdb.MismatchType, duckdb.Parser, duckdb.Syntax, duckdb.NotImplemented, duckdb.Internal:
+	case duckdb.InvalidType, duckdb.MismatchType, duckdb.Parser, duckdb.Syntax, duckdb.NotImplemented, duckdb.Internal,
+		duckdb.Unknown:
 	default:
 		return e
 	}

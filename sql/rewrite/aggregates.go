@@ -169,7 +169,7 @@ func (e *expressions) stringAgg(s *scope, n *pg.FuncCall, suffix string) value {
 		refuse(n.Location, "this form of string_agg is not supported by the shadow")
 	}
 	args := e.list(s, n.Args)
-	text, distinct, order := e.convert.textual(args[0]), "", e.orderBy(s, n.AggOrder, nil)
+	text, distinct, order := e.convert.textual(args[0]), "", e.orderBy(s, n.AggOrder, nil, false)
 	if len(n.AggOrder) == 0 && s.order != "" {
 		order = " ORDER BY " + s.order
 	}

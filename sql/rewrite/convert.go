@@ -101,7 +101,8 @@ func (c *converter) explicit(v value, oid uint32) value {
 		if v.oid == types.TimestampTZ || oid == types.TimestampTZ {
 			c.zoned("", v.at)
 		}
-		if v.oid == types.TimestampTZ && oid != types.Timestamp {
+		// DuckDB 1.5.6 would take a column's least and greatest date for midnights in UTC, and leave out rows by them
+		if v.oid == types.TimestampTZ && oid != types.Timestamp || v.oid == types.Date && oid == types.TimestampTZ {
 			v.sql = cast(v.sql, "TIMESTAMP")
 		}
 		out.sql = cast(v.sql, duck)

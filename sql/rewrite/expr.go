@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/types"
 )
@@ -15,6 +16,7 @@ type expressions struct {
 	query   func(*pg.SelectStmt, *scope) *table // translates the queries in them
 	depth   int                                 // how deep what is being translated lies, queries counted, too
 	named   []Collation                         // of the columns that have been named
+	filters map[*pg.BoolExpr]bool               // where NULL does what false does
 }
 
 // value translates an expression. In a grouped SELECT an expression that is grouped by is taken as a whole.
@@ -52,6 +54,19 @@ func (e *expressions) list(s *scope, nodes []*pg.Node) []value {
 // boolean translates a condition.
 func (e *expressions) boolean(s *scope, n *pg.Node) string {
 	return e.convert.as(e.value(s, n), types.Bool).sql
+}
+
+// filter translates a condition of which only counts whether it is true.
+func (e *expressions) filter(s *scope, n *pg.Node) string {
+	visit(n, func(m proto.Message) bool {
+		b, ok := m.(*pg.BoolExpr)
+		if ok = ok && b.Boolop != pg.BoolExprType_NOT_EXPR; ok {
+			e.filters[b] = true
+		}
+		_, wrapper := m.(*pg.Node)
+		return ok || wrapper
+	})
+	return e.boolean(s, n)
 }
 
 // plain is the list of the nodes that are understood; all others are refused.
@@ -116,6 +131,10 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 	parts := make([]string, len(n.Args))
 	for i, a := range n.Args {
 		parts[i] = e.boolean(s, a)
+		// DuckDB 1.5.6 takes a = b OR (a IS NULL AND b IS NULL) for IS NOT DISTINCT FROM, which is never NULL
+		if n.Boolop == pg.BoolExprType_AND_EXPR && i > 0 && strings.HasSuffix(parts[i], " IS NULL)") && !e.filters[n] {
+			parts[i] = "(" + parts[i] + " IS NOT DISTINCT FROM TRUE)"
+		}
 	}
 	word := " AND "
 	switch n.Boolop {

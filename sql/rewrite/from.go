@@ -63,7 +63,7 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 	cols := make([]col, len(rel.Columns))
 	for i, c := range rel.Columns {
 		cols[i] = col{c.Name, f.exprs.convert.column(c, fmt.Sprintf("c%d", i+1))}
-		cols[i].read = &u.Read[i]
+		cols[i].read, cols[i].stored = &u.Read[i], cols[i].sql
 	}
 	item := f.add(s, n.Relname, n.Alias, u.place(), cols)
 	u.named(s.tables[len(s.tables)-1])
@@ -103,7 +103,7 @@ func (f *sources) add(s *scope, name string, a *pg.Alias, source string, cols []
 		tab.name = a.Aliasname
 	}
 	for i := range cols {
-		tab.cols[i].sql = tab.alias + "." + cols[i].sql
+		tab.cols[i].value = cols[i].as(tab.alias + "." + cols[i].sql)
 		if i < len(a.GetColnames()) {
 			tab.cols[i].name = last(a.Colnames[:i+1])
 		}
@@ -116,7 +116,8 @@ func (f *sources) add(s *scope, name string, a *pg.Alias, source string, cols []
 func (rel *table) plain() []col {
 	out := slices.Clone(rel.cols)
 	for i, c := range out {
-		_, out[i].sql, _ = strings.Cut(c.sql, ".")
+		_, name, _ := strings.Cut(c.sql, ".")
+		out[i].value = c.as(name)
 	}
 	return out
 }
@@ -164,6 +165,22 @@ func (f *sources) side(s *scope, n *pg.Node) side {
 	return side{text, scope{tables: s.tables[tables:], visible: s.visible[visible:]}}
 }
 
+// extended notes that an outer join adds rows of NULLs to a side.
+func (s side) extended() {
+	mixed(s.visible)
+	for _, t := range s.tables {
+		mixed(t.cols)
+	}
+}
+
+// mixed notes that columns have other values than those of one table.
+func mixed(cols []col) []col {
+	for i := range cols {
+		cols[i].stored = ""
+	}
+	return cols
+}
+
 var joins = map[pg.JoinType]string{pg.JoinType_JOIN_INNER: " JOIN ", pg.JoinType_JOIN_LEFT: " LEFT JOIN ",
 	pg.JoinType_JOIN_RIGHT: " RIGHT JOIN ", pg.JoinType_JOIN_FULL: " FULL JOIN "}
 
@@ -173,13 +190,19 @@ func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 	refuseIf(!ok || n.Alias != nil, 0, "this kind of join is not supported by the shadow")
 	before := len(s.visible)
 	left, right, both := f.side(s, n.Larg), f.side(s, n.Rarg), s.beside()
+	if n.Jointype == pg.JoinType_JOIN_RIGHT || n.Jointype == pg.JoinType_JOIN_FULL {
+		left.extended()
+	}
+	if n.Jointype == pg.JoinType_JOIN_LEFT || n.Jointype == pg.JoinType_JOIN_FULL {
+		right.extended()
+	}
 	both.tables, both.visible = slices.Concat(left.tables, right.tables), slices.Concat(left.visible, right.visible)
 	condition := ""
 	switch {
 	case n.IsNatural || len(n.UsingClause) > 0:
 		condition = f.using(n, both, left, right)
 	case n.Quals != nil:
-		condition = " ON " + f.exprs.boolean(both, n.Quals)
+		condition = " ON " + f.exprs.filter(both, n.Quals)
 	case n.Jointype == pg.JoinType_JOIN_INNER:
 		word = " CROSS JOIN "
 	}

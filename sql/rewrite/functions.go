@@ -120,7 +120,11 @@ func (e *expressions) call(s *scope, n *pg.FuncCall) value {
 	case n.FuncVariadic:
 		refuse(n.Location, "VARIADIC is not supported by the shadow")
 	case aggregates:
-		return e.aggregate(s, n, name, agg)
+		all, own := len(e.named), s.taken
+		v := e.aggregate(s, n, name, agg)
+		refuseIf(n.Over == nil && *s.outward && len(e.named) > all && s.taken == own, n.Location,
+			"an aggregate of nothing but an outer query's columns is not supported by the shadow")
+		return v
 	case n.Over != nil:
 		return e.windowCall(s, n, name)
 	case !known:

@@ -160,6 +160,10 @@ func number(op string, l, r value, at int32) value {
 			cast(fail("22012", "division by zero"), l.duck()), l.sql, word, r.sql))
 	}
 	out := of(oid, "("+apart(l)+" "+op+" "+apart(r)+")")
+	negative := func(v value) bool { return v.konst && strings.Contains(v.sql, "-") }
+	if op == "*" && (negative(l) || negative(r)) { // DuckDB 1.5.6 takes a * -1 > -2147483648 for false
+		out.sql = hidden(out.sql)
+	}
 	out.shifted = l.konst || r.konst
 	return out
 }

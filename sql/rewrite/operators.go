@@ -241,6 +241,9 @@ var safePattern = regexp.MustCompile(`^\^?(?:[^\\(){}\[\]^$|]|\\[.^$*+?()\[\]{}|
 // PostgreSQL or only RE2 knows.
 var misplaced = regexp.MustCompile(`^\*\*\*|(?:^|[^\\])\^[*+?{]|\(\?[^:]`)
 
+// opening finds where a group begins that captures nothing, and escapes, which begin none.
+var opening = regexp.MustCompile(`\\.|\(\?:`)
+
 // digits are the escapes that stand for characters which every locale of the C library has alike. Within brackets, what
 // is put there makes a pattern that is not safe.
 var (
@@ -261,6 +264,8 @@ func (c *converter) regex(op string, l, r value, at int32) value {
 		blind && strings.ContainsFunc(pattern, func(r rune) bool { return r >= utf8.RuneSelf }) {
 		refuse(at, "this regular expression is not supported by the shadow")
 	}
+	// DuckDB 1.5.6 makes a LIKE of a pattern without captures, and passes over empty groups and anchors in its midst
+	pattern = opening.ReplaceAllStringFunc(pattern, func(s string) string { return strings.TrimSuffix(s, "?:") })
 	flags, subject := "'s'", c.textual(padded(l))
 	if blind {
 		cased(at, l)

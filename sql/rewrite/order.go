@@ -27,8 +27,10 @@ func (e *expressions) sortExpr(s *scope, n *pg.Node, targets []col) value {
 	return e.value(s, n)
 }
 
-// orderBy prints ORDER BY with PostgreSQL's place for NULL.
-func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col) string {
+// orderBy prints ORDER BY with PostgreSQL's place for NULL. Where only the top rows are wanted, DuckDB 1.5.6 skips what
+// of a table lies behind those that it has found, by the first key. It follows the key also through outer joins, which then
+// miss partners, and through casts, whose types it mixes up.
+func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top bool) string {
 	var parts []string
 	for _, item := range items {
 		by := item.GetSortBy()
@@ -40,6 +42,8 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col) string 
 		text := v.key()
 		if isFloat(v.oid) { // else a sort gives 0 for -0
 			text = "(" + text + " + 0.0)"
+		} else if top && parts == nil && text != v.stored {
+			text = hidden(text)
 		}
 		parts = append(parts, text+direction(by))
 	}

@@ -44,6 +44,7 @@ type scope struct {
 	groups  *grouping
 	order   string // the number of a row, where FROM is one query that is in an order
 	outward *bool  // names a column of a parent
+	taken   int    // how often a column of its own was named
 }
 
 func newScope(parent *scope) *scope {
@@ -80,12 +81,8 @@ func (s *scope) column(n *pg.ColumnRef) value {
 	parts, name := words(n.Fields), last(n.Fields)
 	for at := s; at != nil; at = at.parent {
 		if v, ok := at.find(parts); ok {
-			v.use(name, n.Location)
-			for inner := s; inner != at; inner = inner.parent {
-				*inner.outward = true
-			}
 			v.at = n.Location
-			return at.grouped(v)
+			return s.take(at, col{name, v}, n.Location)
 		}
 	}
 	if whole, _ := s.table(name); name == "" || len(parts) == 1 && whole != nil {
@@ -113,18 +110,28 @@ func (s *scope) find(parts []string) (value, bool) {
 
 // star lists the columns of * or of one table's.
 func (s *scope) star(n *pg.ColumnRef) []col {
-	cols := slices.Clone(s.visible)
+	owner, cols := s, slices.Clone(s.visible)
 	if len(n.Fields) > 1 {
 		name := last(n.Fields[:len(n.Fields)-1])
 		tab, at := s.table(name)
 		refuseIf(len(n.Fields) > 2 || tab == nil, n.Location, "relation \"%s\" cannot be found in the shadow", name)
-		s, cols = at, slices.Clone(tab.cols)
+		owner, cols = at, slices.Clone(tab.cols)
 	}
 	for i, c := range cols {
-		c.use(c.name, n.Location)
-		cols[i].value = s.grouped(c.value)
+		cols[i].value = s.take(owner, c, n.Location)
 	}
 	return cols
+}
+
+// take gives a column of this scope or of an outer one.
+func (s *scope) take(owner *scope, c col, at int32) value {
+	c.use(c.name, at)
+	// DuckDB computes a subquery once for equal outer values, such as '1 month' and '30 days'
+	refuseIf(s != owner && c.oid == types.Interval, at, "intervals of an outer query are not supported by the shadow")
+	for owner.taken++; s != owner; s = s.parent {
+		*s.outward = true
+	}
+	return owner.grouped(c.value)
 }
 
 // use notes that a column is named, and refuses one that the shadow does not have.

@@ -37,6 +37,8 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	refuseIf(len(n.LockingClause) > 0, 0, "row locks are not supported by the shadow")
 	s := newScope(outer)
 	with := t.with(s, n.WithClause)
+	// in a subquery, DuckDB 1.5.6 mixes the rows that it has for different outer rows
+	refuseIf(*s.outward, 0, "a WITH query that depends on an outer query is not supported by the shadow")
 	var rel *table
 	switch {
 	case n.Op != pg.SetOperation_SETOP_NONE:
@@ -106,7 +108,7 @@ func chooses(n *pg.SelectStmt) bool {
 func (t *translator) finish(sql string, cols []col) *table {
 	rel := &table{alias: t.aliases.next("s"), sql: sql}
 	for i, c := range cols {
-		c.sql = fmt.Sprintf("%s.c%d", rel.alias, i+1)
+		c.value = c.as(fmt.Sprintf("%s.c%d", rel.alias, i+1))
 		c.konst = false
 		rel.cols = append(rel.cols, c)
 	}
@@ -119,7 +121,12 @@ func (t *translator) sorted(n *pg.SelectStmt, rel *table) *table {
 		return rel
 	}
 	return t.finish("SELECT * FROM ("+rel.sql+") AS "+rel.alias+t.where(n, "")+
-		t.exprs.orderBy(nil, n.SortClause, rel.cols)+t.limit(n), rel.cols)
+		t.exprs.orderBy(nil, n.SortClause, rel.cols, t.top(n))+t.limit(n), rel.cols)
+}
+
+// top says that DuckDB may read less for a SELECT, because only the first rows of its order are wanted.
+func (t *translator) top(n *pg.SelectStmt) bool {
+	return len(n.SortClause) > 0 && len(n.GroupClause) == 0 && t.limited()
 }
 
 // where is the WHERE clause of a SELECT with a condition, which may be empty. For ORDER BY ... LIMIT over a table without any
@@ -130,7 +137,7 @@ func (t *translator) where(n *pg.SelectStmt, condition string) string {
 	if condition != "" {
 		all = append(all, condition)
 	}
-	if len(n.SortClause) > 0 && len(n.GroupClause) == 0 && t.limited() {
+	if t.top(n) {
 		all = append(all, "random() < 2")
 	}
 	if len(all) == 0 {
@@ -196,6 +203,7 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 		refuse(e.Location, "this form of recursive query is not supported by the shadow")
 	}
 	left := t.query(n.Larg, s).decided()
+	mixed(left.cols)
 	for _, c := range left.cols {
 		t.convert.distinctable(c.value)
 	}
@@ -220,7 +228,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	}
 	condition := ""
 	if n.WhereClause != nil {
-		condition = t.exprs.boolean(s, n.WhereClause)
+		condition = t.exprs.filter(s, n.WhereClause)
 		t.from.bound(s, n.WhereClause)
 	}
 	clauses += t.where(n, condition)
@@ -229,13 +237,20 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	}
 	clauses += t.groupBy(s, n)
 	targets := t.targets(s, n.TargetList)
+	one := oneRow(n)
+	var having []string
 	if n.HavingClause != nil {
-		clauses += " HAVING " + t.exprs.boolean(s, n.HavingClause)
+		having = append(having, t.exprs.boolean(s, n.HavingClause))
+	}
+	if one && *s.outward { // only with a count does DuckDB 1.5.6 surely keep the row that aggregates give for none
+		having = append(having, "count(*) >= 0")
+	}
+	if having != nil {
+		clauses += " HAVING " + strings.Join(having, " AND ")
 	}
 	if *s.outward && s.groups != nil && s.groups.sets { // DuckDB forgets the group of no rows
 		refuse(0, "grouping sets that depend on an outer query are not supported by the shadow")
 	}
-	one := oneRow(n)
 	distinct := ""
 	if len(n.DistinctClause) > 0 && !one {
 		distinct = t.distinct(s, n, targets)
@@ -252,7 +267,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 		return t.sorted(t.exprs.placed(s, n, targets), t.finish(sel, targets))
 	}
 	if !one { // or what is gathered here may be lost: see gathers
-		sel += t.exprs.orderBy(s, n.SortClause, targets)
+		sel += t.exprs.orderBy(s, n.SortClause, targets, t.top(n))
 	}
 	passes := s.order != "" && s.groups == nil && !one && len(n.DistinctClause)+len(n.SortClause) == 0
 	if passes {

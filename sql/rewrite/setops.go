@@ -32,7 +32,7 @@ func (t *translator) setOperation(s *scope, n *pg.SelectStmt) *table {
 			t.convert.distinctable(v)
 		}
 	}
-	return t.finish(t.branch(left, cols)+word+t.branch(right, cols), cols)
+	return t.finish(t.branch(left, cols)+word+t.branch(right, cols), mixed(cols))
 }
 
 // branch prints one side of a set operation with the columns cast to the common types.

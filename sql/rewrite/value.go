@@ -28,6 +28,7 @@ type value struct {
 	konst   bool   // no column in it
 	written string // the literal that sql was made of by a cast
 	shifted bool   // arithmetic of integers with a constant
+	stored  string // sql, if that names a table's own column and no outer join or set operation has added to its values
 	barred  string // what keeps the column from being named
 	read    *bool  // set when the column is named
 	at      int32
@@ -66,6 +67,17 @@ func isDateTime(oid uint32) bool {
 	return oid == types.Date || oid == types.Timestamp || oid == types.TimestampTZ
 }
 
+// as is the value under another name, as that of a query's column.
+func (v value) as(name string) value {
+	if v.stored == v.sql {
+		v.stored = name
+	} else {
+		v.stored = ""
+	}
+	v.sql = name
+	return v
+}
+
 // undecided says that the context will give the type.
 func (v value) undecided() bool { return v.lit != nil || v.null }
 
@@ -100,6 +112,9 @@ func (v value) typeName() string {
 
 // cast prints CAST(x AS t).
 func cast(sql, duckType string) string { return "CAST(" + sql + " AS " + duckType + ")" }
+
+// hidden is the same value, of which DuckDB's optimizer does not see what it is made of.
+func hidden(sql string) string { return call("least", sql) }
 
 // from makes v the cast of a literal to its type.
 func (v value) from(literal string) value {

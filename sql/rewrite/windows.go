@@ -1,6 +1,8 @@
 package rewrite
 
 import (
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +22,7 @@ const (
 	frameNonDefault         = 0x00001
 	frameRange              = 0x00002
 	frameGroups             = 0x00008
+	boundUnboundedPreceding = 0x00020
 	boundUnboundedFollowing = 0x00080
 	boundCurrent            = 0x00200
 	boundPreceding          = 0x00800
@@ -48,9 +51,15 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 		for _, v := range by {
 			e.convert.distinctable(v)
 		}
-		text = "PARTITION BY " + strings.Join(texts(by), ", ")
+		keys := texts(by) // each once: DuckDB 1.5.6 takes (a, a) for (a, b) of another window
+		slices.Sort(keys)
+		text = "PARTITION BY " + strings.Join(slices.Compact(keys), ", ")
 	}
-	return " OVER (" + strings.TrimSpace(text+e.orderBy(s, order, nil)+e.frame(w)) + ")"
+	text += e.orderBy(s, order, nil, false)
+	// its first_value would be that of all rows
+	refuseIf(text == "" && w.FrameOptions&frameNonDefault != 0 && w.FrameOptions&boundUnboundedPreceding == 0, w.Location,
+		"a moving frame without an order is not supported by the shadow")
+	return " OVER (" + strings.TrimSpace(text+e.frame(w)) + ")"
 }
 
 func (e *expressions) frame(w *pg.WindowDef) string {
@@ -65,25 +74,29 @@ func (e *expressions) frame(w *pg.WindowDef) string {
 	if o&frameRange != 0 {
 		unit = " RANGE"
 	}
-	return unit + " BETWEEN " + e.bound(o, w.StartOffset) + " AND " + e.bound(o>>1, w.EndOffset)
+	start, first := e.bound(o, w.StartOffset)
+	end, last := e.bound(o>>1, w.EndOffset)
+	// DuckDB 1.5.6 counts fewer rows than none in it
+	refuseIf(first > last, w.Location, "a window frame that ends before it begins is not supported by the shadow")
+	return unit + " BETWEEN " + start + " AND " + end
 }
 
-// bound is one end of a frame.
-func (e *expressions) bound(options int32, offset *pg.Node) string {
-	word := " FOLLOWING"
+// bound is one end of a frame, and how many rows it lies behind the current one.
+func (e *expressions) bound(options int32, offset *pg.Node) (string, int64) {
+	word, sign := " FOLLOWING", int64(1)
 	switch {
 	case options&boundUnboundedFollowing != 0:
-		return "UNBOUNDED FOLLOWING"
+		return "UNBOUNDED FOLLOWING", math.MaxInt64
 	case options&boundCurrent != 0:
-		return "CURRENT ROW"
+		return "CURRENT ROW", 0
 	case options&boundPreceding != 0:
-		word = " PRECEDING"
+		word, sign = " PRECEDING", -1
 	case options&boundFollowing == 0:
-		return "UNBOUNDED PRECEDING"
+		return "UNBOUNDED PRECEDING", math.MinInt64
 	}
 	i, ok := e.convert.constants.wholeNumber(offset)
 	refuseIf(!ok || i < 0, location(offset), "this window frame is not supported by the shadow")
-	return strconv.FormatInt(i, 10) + word
+	return strconv.FormatInt(i, 10) + word, sign * i
 }
 
 // windowCall is a function with OVER.
@@ -97,6 +110,8 @@ func (e *expressions) windowCall(s *scope, n *pg.FuncCall, name string) value {
 			refuse(n.Location, "this form of nth_value is not supported by the shadow")
 		}
 	}
+	// PostgreSQL goes by the first row's argument, DuckDB by each row's
+	refuseIf(name == "ntile" && !args[0].konst, n.Location, "this form of ntile is not supported by the shadow")
 	if len(args) > 0 {
 		args[0] = e.convert.settled(args[:1])
 	}

@@ -445,5 +445,5 @@ func (g *Generation) Remove(w *duckdb.Conn, oid uint32, key, large []int, rows [
 		return err
 	}
 	defer wanted.Close()
-	return w.Exec(deleteSQL(g.Stored(oid).Base, wanted.SQL("w"), g.match("b", "w", key, large)))
+	return w.Exec(g.deleteSQL(g.Stored(oid).Base, wanted, key, large))
 }

@@ -216,14 +216,14 @@ func (f *merger) endOlderRows() error {
 		}
 	}
 	return f.t.w.ExecAll(fmt.Sprintf("INSERT INTO %s SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Past, from,
-		ended.SQL("w"), same), deleteSQL(from, ended.SQL("w"), same))
+		ended.SQL("w"), same), f.t.Current().deleteSQL(from, ended, cols, f.t.large(f.t.Current())))
 }
 
-// deleteSQL deletes the rows b of a table that match one of some others. With DELETE ... USING, an inner join, DuckDB
-// would make a table of all numbers between the least and the greatest key, up to a million, where the key is one
-// integer.
-func deleteSQL(from, others, match string) string {
-	return fmt.Sprintf("DELETE FROM %s b WHERE EXISTS (FROM %s WHERE %s)", from, others, match)
+// deleteSQL deletes the rows of a table that have one of some keys. With DELETE ... USING, an inner join, DuckDB would
+// make a table of all numbers between the least and the greatest key, up to a million, where the key is one integer.
+func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []int) string {
+	return fmt.Sprintf("DELETE FROM %s b WHERE (%s) IN (SELECT %s FROM %s)", from,
+		strings.Join(g.keyed("b", cols, large), ", "), strings.Join(g.keyed("w", cols, large), ", "), keys.SQL("w"))
 }
 
 // endEqual moves rows of a table without a key into the history: for each of the relation ended an equal one, which the

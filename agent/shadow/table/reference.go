@@ -109,23 +109,25 @@ func compared(column, typ string) string {
 		"%[2]s END", sizeFunctions[typ], column, Large, first, next, referenceSize, sum)
 }
 
-// match compares two relations on some columns of a generation, of which those in large may have references. A key has no
-// NULL.
-func (g *Generation) match(a, b string, cols, large []int) string {
+// keyed is what some columns of a generation are compared by in a relation. Those in large may have references.
+func (g *Generation) keyed(alias string, cols, large []int) []string {
 	parts := make([]string, len(cols))
 	for i, j := range cols {
-		l, r := fmt.Sprintf("%s.c%d", a, j), fmt.Sprintf("%s.c%d", b, j)
-		if slices.Contains(large, j) {
-			l, r = compared(l, g.Types[j]), compared(r, g.Types[j])
+		if parts[i] = fmt.Sprintf("%s.c%d", alias, j); slices.Contains(large, j) {
+			parts[i] = compared(parts[i], g.Types[j])
 		}
-		parts[i] = l + " = " + r
 	}
-	return strings.Join(parts, " AND ")
+	return parts
 }
 
-// match compares two relations on some columns of the current generation.
+// match compares two relations on some columns of the current generation. A key has no NULL.
 func (t *Table) match(a, b string, cols []int) string {
-	return t.Current().match(a, b, cols, t.large(t.Current()))
+	g := t.Current()
+	parts := g.keyed(a, cols, t.large(g))
+	for i, other := range g.keyed(b, cols, t.large(g)) {
+		parts[i] += " = " + other
+	}
+	return strings.Join(parts, " AND ")
 }
 
 // sizeFunctions give how many bytes a value has, by its column's type.
@@ -182,7 +184,7 @@ func (t *Table) current() string {
 // beside is current for a large table with changes beside it.
 func (t *Table) beside() string {
 	s := t.Stored()
-	return fmt.Sprintf("SELECT * FROM %s b WHERE NOT EXISTS (FROM %s e WHERE %s) UNION ALL FROM %s", s.Base, s.Ended,
+	return fmt.Sprintf("SELECT * FROM %s b ANTI JOIN %s e ON %s UNION ALL FROM %s", s.Base, s.Ended,
 		t.match("e", "b", Keys(t.Shape())), s.Newer)
 }
 

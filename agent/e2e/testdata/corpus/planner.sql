@@ -1,0 +1,66 @@
+-- translated
+SELECT id FROM tame o WHERE EXISTS (SELECT FROM tame i WHERE i.i4 <> o.i4 AND i.g < o.id) ORDER BY id;
+
+-- translated
+SELECT id FROM tame a WHERE NOT EXISTS (SELECT FROM tame b WHERE b.g = a.g AND b.id <> a.id AND b.d > a.d) ORDER BY id;
+
+-- translated
+SELECT id, (SELECT i.g + o.i4 FROM tame i WHERE i.id = o.id AND i.g <> o.i4) FROM tame o ORDER BY id;
+
+-- translated
+SELECT id, EXISTS (SELECT FROM tame i WHERE i.parent = o.id AND NOT i.g = o.i4) FROM tame o ORDER BY id;
+
+-- translated
+SELECT DISTINCT g FROM (SELECT a.g, count(*) OVER (PARTITION BY a.id) n FROM tame a LEFT JOIN tame b ON b.parent = a.id) x WHERE n > 1 ORDER BY g;
+
+-- translated
+SELECT id FROM tame WHERE NOT (i4 = id OR (i4 IS NULL AND id IS NULL)) ORDER BY id;
+
+-- translated
+SELECT id, i4 = parent OR (i4 IS NULL AND parent IS NULL) FROM tame ORDER BY id;
+
+-- translated
+SELECT count(*) FROM tame a JOIN tame b ON a.i4 = b.parent OR (a.i4 IS NULL AND b.parent IS NULL);
+
+-- translated
+SELECT id FROM tame WHERE d = timestamptz '2026-02-25 00:00' ORDER BY id;
+
+-- translated
+SELECT id FROM tame WHERE d = timestamptz '2026-03-16 00:00' ORDER BY id;
+
+-- translated
+SELECT id, sum(id) OVER (PARTITION BY b, b), sum(id) OVER (PARTITION BY b, s) FROM tame ORDER BY id;
+
+-- translated
+SELECT id FROM tame WHERE s ~ '(?:)ppl' ORDER BY id;
+
+-- translated
+SELECT id FROM tame WHERE s ~ 'ap(?:$)ple' ORDER BY id;
+
+-- translated
+SELECT id FROM tame WHERE id * -1 > -2147483648 ORDER BY id;
+
+-- translated
+SELECT id, (SELECT 1 FROM tame u WHERE u.parent = t.id HAVING max(i4) IS NULL) FROM tame t ORDER BY id;
+
+-- translated
+SELECT id, (SELECT t.id IN (max(g), 33) FROM tame u WHERE u.parent = t.id) FROM tame t ORDER BY id;
+
+-- translated
+SELECT id, (SELECT t.g FROM (SELECT sum(g) FROM tame u WHERE u.parent = t.id) q) FROM tame t ORDER BY id;
+
+SELECT count(DISTINCT f) FROM (SELECT first_value(id) OVER (ROWS 1 PRECEDING) AS f FROM tame) s;
+
+SELECT id, count(*) OVER (ORDER BY id ROWS BETWEEN 1 PRECEDING AND 3 PRECEDING) FROM tame ORDER BY id;
+
+SELECT id, ntile(id) OVER (ORDER BY id) FROM tame ORDER BY id;
+
+SELECT id, (WITH c AS (SELECT * FROM tame u WHERE u.g = t.g) SELECT count(*) FROM c WHERE parent IN (SELECT id FROM c)) FROM tame t ORDER BY id;
+
+SELECT id, (WITH c AS (SELECT * FROM tame u WHERE u.g = t.g) SELECT count(*) FROM tame v WHERE EXISTS (SELECT FROM c WHERE c.i2 = v.i2)) FROM tame t ORDER BY id;
+
+SELECT id, (SELECT n.iv FROM tame WHERE id = 1) FROM (SELECT id, CASE WHEN id % 2 = 0 THEN interval '1 month' ELSE interval '30 days' END AS iv FROM tame) n ORDER BY id;
+
+SELECT l.* FROM (SELECT id, CASE WHEN id % 2 = 0 THEN interval '1 month' ELSE interval '30 days' END AS iv FROM tame) n, LATERAL (SELECT n.* FROM tame WHERE id = 1) l ORDER BY id;
+
+SELECT t.id, z.* FROM tame t, LATERAL (SELECT DISTINCT x4.a, coalesce(x1.a, 0) b FROM (SELECT x3.i2 a, x2.g b FROM tame x2 JOIN tame x3 ON x2.i2 = x3.g AND x2.i2 = t.i2) x1 LEFT JOIN (SELECT coalesce(x5.g, 2) a, x5.g b FROM tame x5 WHERE x5.g < t.g ORDER BY 1, 2 OFFSET 1) x4 ON x1.b = x4.a WHERE x4.a NOT IN (SELECT x7.a FROM (SELECT x6.i2 a, sum(x6.i2)::int b FROM tame x6 WHERE x6.i2 >= x4.b GROUP BY x6.i2) x7)) z ORDER BY 1, 2, 3;
