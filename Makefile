@@ -58,7 +58,7 @@ storage: setup ## the tests of the object storage on a real server of its protoc
 	@scripts/storage/test
 
 soak: setup ## random programs against a real primary until DURATION is over (default 1h) or one fails; SEED replays
-	$(GO) test ./agent/ingest -run 'TestPrograms|TestUnnoticed|TestMigrationsTogether' -count=1 -timeout 0 -soak $(or $(DURATION),1h) -soak-seed $(or $(SEED),0)
+	$(GO) test ./agent/ingest -run 'TestPrograms|TestUnnoticed|TestMigrationsTogether' -count=1 -timeout 0 -parallel 3 -soak $(or $(DURATION),1h) -soak-seed $(or $(SEED),0)
 
 queries: setup ## random queries on a primary and through the agent until DURATION is over (default 1h) or too many differ; SEED replays
 	$(GO) test ./agent/e2e -run TestRandomQueries -count=1 -timeout 0 -v -queries $(or $(DURATION),1h) -queries-seed $(or $(SEED),0)
