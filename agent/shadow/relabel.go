@@ -305,6 +305,8 @@ func (d labels) loseRelabeled(e *table.Relabeling, back map[uint32]map[string]st
 		if !lost {
 			continue
 		}
+		d.log.Warn("a table is copied again, because it was changed while the catalog's texts of its values were",
+			"table", table.QualifiedName(rel))
 		if err := d.happenLost(t); err != nil {
 			return err
 		}

@@ -32,7 +32,7 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 		defer func() { g.raw-- }()
 	}
 	if n.AggFilter != nil {
-		suffix = " FILTER (WHERE " + e.boolean(s, n.AggFilter) + ")" + suffix
+		suffix = " FILTER (WHERE " + e.filter(s, n.AggFilter) + ")" + suffix
 	}
 	plain := !n.AggDistinct && len(n.AggOrder) == 0
 	switch {
@@ -121,7 +121,7 @@ func extreme(f string) aggregate {
 			}
 			return v
 		}
-		refuseIf(v.oid == types.Bool || v.oid == types.UUID, v.at, "%s of this type is not supported by the shadow", f)
+		refuseIf(v.oid == types.Bool, v.at, "%s of this type is not supported by the shadow", f)
 		v.sql = run(f, v.sql)
 		if v.oid == types.Varchar || v.oid == types.Name {
 			v.oid = types.Text

@@ -131,10 +131,6 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 	parts := make([]string, len(n.Args))
 	for i, a := range n.Args {
 		parts[i] = e.boolean(s, a)
-		// DuckDB 1.5.6 takes a = b OR (a IS NULL AND b IS NULL) for IS NOT DISTINCT FROM, which is never NULL
-		if n.Boolop == pg.BoolExprType_AND_EXPR && i > 0 && strings.HasSuffix(parts[i], " IS NULL)") && !e.filters[n] {
-			parts[i] = "(" + parts[i] + " IS NOT DISTINCT FROM TRUE)"
-		}
 	}
 	word := " AND "
 	switch n.Boolop {
@@ -143,7 +139,12 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 	case pg.BoolExprType_OR_EXPR:
 		word = " OR "
 	}
-	return of(types.Bool, "("+strings.Join(parts, word)+")")
+	text := "(" + strings.Join(parts, word) + ")"
+	// DuckDB 1.5.6 takes a = b OR (a IS NULL AND b IS NULL) for IS NOT DISTINCT FROM, which is never NULL
+	if word == " AND " && !e.filters[n] && strings.Count(text, " IS NULL)") > 1 {
+		text = hidden(text)
+	}
+	return of(types.Bool, text)
 }
 
 func (e *expressions) nullTest(s *scope, n *pg.NullTest) value {
@@ -171,7 +172,7 @@ func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
 		if n.Arg != nil {
 			conditions = append(conditions, e.convert.compare("=", e.value(s, n.Arg), e.value(s, when.Expr)).sql)
 		} else {
-			conditions = append(conditions, e.boolean(s, when.Expr))
+			conditions = append(conditions, e.filter(s, when.Expr))
 		}
 		results = append(results, e.value(s, when.Result))
 	}
@@ -227,6 +228,11 @@ func (e *expressions) collate(s *scope, n *pg.CollateClause) value {
 
 // subLink is a subquery in an expression.
 func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
+	if n.SubLinkType == pg.SubLinkType_EXISTS_SUBLINK {
+		if test := e.byExtremes(s, n.Subselect.GetSelectStmt()); test != nil {
+			return of(types.Bool, call("coalesce", e.boolean(s, test), "FALSE"))
+		}
+	}
 	rel := e.query(n.Subselect.GetSelectStmt(), s)
 	word := " ANY "
 	switch n.SubLinkType {

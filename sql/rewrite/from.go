@@ -53,6 +53,9 @@ func (f *sources) item(s *scope, n *pg.Node) string {
 func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 	if n.Schemaname == "" {
 		if c := s.cte(n.Relname); c != nil {
+			// DuckDB 1.5.6 would mix the rows that it has for different outer rows
+			refuseIf(c.outward && s.ctes[n.Relname] != c, n.Location,
+				"a WITH query that depends on an outer query is not supported by the shadow in a subquery")
 			return f.addOrdered(s, n.Relname, n.Alias, c.alias, c)
 		}
 	}

@@ -22,6 +22,7 @@ type table struct {
 	cols  []col
 	// the rows are in an order; of an item of FROM, the column n has their numbers
 	ordered bool
+	outward bool // a CTE that may name columns of an outer query
 }
 
 // decided gives undecided columns type text, as PostgreSQL does where a query ends.

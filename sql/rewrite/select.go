@@ -37,8 +37,6 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	refuseIf(len(n.LockingClause) > 0, 0, "row locks are not supported by the shadow")
 	s := newScope(outer)
 	with := t.with(s, n.WithClause)
-	// in a subquery, DuckDB 1.5.6 mixes the rows that it has for different outer rows
-	refuseIf(*s.outward, 0, "a WITH query that depends on an outer query is not supported by the shadow")
 	var rel *table
 	switch {
 	case n.Op != pg.SetOperation_SETOP_NONE:
@@ -67,9 +65,13 @@ const chosen = " AS MATERIALIZED ("
 
 // oneRow says that a SELECT has aggregates and no GROUP BY, so that it gives a row also where it reads none.
 func oneRow(n *pg.SelectStmt) bool {
-	found := n.HavingClause != nil
-	for _, target := range n.TargetList {
-		visit(target, func(m proto.Message) bool {
+	return len(n.GroupClause) == 0 && (n.HavingClause != nil || aggregated(n.TargetList))
+}
+
+// aggregated says that some expressions have an aggregate outside their subqueries.
+func aggregated(list []*pg.Node) (found bool) {
+	for _, n := range list {
+		visit(n, func(m proto.Message) bool {
 			if f, ok := m.(*pg.FuncCall); ok && f.Over == nil {
 				_, known := aggregates[last(f.Funcname)]
 				found = found || known
@@ -78,7 +80,7 @@ func oneRow(n *pg.SelectStmt) bool {
 			return !found && !query
 		})
 	}
-	return found && len(n.GroupClause) == 0
+	return found
 }
 
 // gathers says that a query has something in it that gives one row, below what takes rows together: for each row of an
@@ -179,6 +181,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 			t.from.number(rel)
 		}
 		s.ctes[e.Ctename] = cteTable(rel, e, name)
+		s.ctes[e.Ctename].outward = *s.outward
 		how := " AS ("
 		if recursive == "" && strings.Contains(rel.sql, chosen) { // DuckDB could choose other rows in each place that reads it
 			how = chosen
@@ -238,6 +241,8 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	clauses += t.groupBy(s, n)
 	targets := t.targets(s, n.TargetList)
 	one := oneRow(n)
+	refuseIf(!one && len(n.GroupClause) == 0 && aggregated(n.SortClause), 0,
+		"an aggregate in nothing but ORDER BY is not supported by the shadow")
 	var having []string
 	if n.HavingClause != nil {
 		having = append(having, t.exprs.boolean(s, n.HavingClause))

@@ -2,7 +2,6 @@ package rewrite
 
 import (
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -47,13 +46,16 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 	}
 	text := ""
 	if len(partition) > 0 {
-		by := e.list(s, partition)
-		for _, v := range by {
+		var keys []string
+		for i, v := range e.list(s, partition) {
 			e.convert.distinctable(v)
+			// No two may turn out to be the same, as those of a join do: DuckDB 1.5.6 takes (a, a) for another window's (a, b).
+			for range i {
+				v.sql = hidden(v.sql)
+			}
+			keys = append(keys, v.sql)
 		}
-		keys := texts(by) // each once: DuckDB 1.5.6 takes (a, a) for (a, b) of another window
-		slices.Sort(keys)
-		text = "PARTITION BY " + strings.Join(slices.Compact(keys), ", ")
+		text = "PARTITION BY " + strings.Join(keys, ", ")
 	}
 	text += e.orderBy(s, order, nil, false)
 	// its first_value would be that of all rows

@@ -64,3 +64,26 @@ SELECT id, (SELECT n.iv FROM tame WHERE id = 1) FROM (SELECT id, CASE WHEN id % 
 SELECT l.* FROM (SELECT id, CASE WHEN id % 2 = 0 THEN interval '1 month' ELSE interval '30 days' END AS iv FROM tame) n, LATERAL (SELECT n.* FROM tame WHERE id = 1) l ORDER BY id;
 
 SELECT t.id, z.* FROM tame t, LATERAL (SELECT DISTINCT x4.a, coalesce(x1.a, 0) b FROM (SELECT x3.i2 a, x2.g b FROM tame x2 JOIN tame x3 ON x2.i2 = x3.g AND x2.i2 = t.i2) x1 LEFT JOIN (SELECT coalesce(x5.g, 2) a, x5.g b FROM tame x5 WHERE x5.g < t.g ORDER BY 1, 2 OFFSET 1) x4 ON x1.b = x4.a WHERE x4.a NOT IN (SELECT x7.a FROM (SELECT x6.i2 a, sum(x6.i2)::int b FROM tame x6 WHERE x6.i2 >= x4.b GROUP BY x6.i2) x7)) z ORDER BY 1, 2, 3;
+
+-- translated
+SELECT t.id, u.id, count(*) OVER (PARTITION BY t.id, u.parent), count(*) OVER (PARTITION BY t.id, u.g) FROM tame t JOIN tame u ON u.parent = t.id ORDER BY 2;
+
+-- translated
+SELECT id, i4 = parent OR (i4 IS NULL AND (parent IS NULL OR 1 = 0)) FROM tame ORDER BY id;
+
+-- translated
+SELECT id FROM tame t WHERE EXISTS (WITH x AS (SELECT * FROM tame u WHERE u.parent = t.id) SELECT FROM x) ORDER BY id;
+
+-- translated
+SELECT id, EXISTS (SELECT FROM tame b WHERE b.parent = a.parent AND a.i4 <> b.i4), EXISTS (SELECT * FROM tame b WHERE b.g = a.g AND a.d < b.tz), EXISTS (SELECT 1 FROM tame b WHERE b.g = a.g AND b.p <= a.i4), EXISTS (SELECT FROM tame WHERE tame.parent = a.parent AND tame.u <> a.u), EXISTS (SELECT FROM tame b WHERE b.u > a.u), EXISTS (SELECT FROM tame b WHERE b.g = a.g AND b.s <> a.s) FROM tame a ORDER BY id;
+
+-- translated
+SELECT id, EXISTS (SELECT FROM wild b WHERE b.g = a.g AND b.f8 <> a.f8), EXISTS (SELECT FROM wild b WHERE b.g = a.g AND b.f4 > a.f8), EXISTS (SELECT FROM wild b WHERE a.ts >= b.ts AND b.id <> a.id), EXISTS (SELECT FROM empty b WHERE b.id <> a.id) FROM wild a ORDER BY id;
+
+-- translated
+SELECT g FROM tame a GROUP BY g HAVING NOT EXISTS (SELECT FROM tame b LEFT JOIN (SELECT * FROM wild) a2 ON a2.id = b.id WHERE a2.g < a.g AND b.i4 > 0) ORDER BY g;
+
+-- translated
+SELECT id, EXISTS (SELECT max(b.id) FROM tame b WHERE b.id > a.id), EXISTS (SELECT FROM tame b WHERE b.id > a.id OFFSET 3), EXISTS (SELECT FROM tame a WHERE a.id < a.parent) FROM tame a ORDER BY id;
+
+SELECT id, (SELECT 5 FROM tame u WHERE u.parent = t.id ORDER BY max(g)) FROM tame t ORDER BY id;

@@ -1,0 +1,104 @@
+package rewrite
+
+import (
+	"cmp"
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/types"
+)
+
+// For EXISTS (... WHERE b.g = a.g AND b.id <> a.id) DuckDB pairs all rows of each group, which takes the square of its size.
+// Whether a group has another, a later or an earlier value is told by its least and its greatest one.
+
+// deciding are the aggregates that decide an operator with the subquery's column on its left.
+var deciding = map[string][]string{"<>": {"min", "max"}, "<": {"min"}, "<=": {"min"}, ">": {"max"}, ">=": {"max"}}
+
+// commuted are the operators for exchanged operands.
+var commuted = map[string]string{"<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
+
+// byExtremes gives a condition that is true where EXISTS of such a query is, or nil if the query is another one.
+func (e *expressions) byExtremes(s *scope, n *pg.SelectStmt) *pg.Node {
+	names, plain := itemNames(n.FromClause)
+	if own := e.convert.in.Own; !plain || !filtersOnly(n) || own["min"] || own["max"] {
+		return nil
+	}
+	// side is 1 for a column of the subquery, -1 for one of an outer query
+	side := func(c *pg.Node) int {
+		switch parts := words(c.GetColumnRef().GetFields()); {
+		case len(parts) != 2:
+			return 0
+		case slices.Contains(names, parts[0]):
+			return 1
+		}
+		return -1
+	}
+	all := conjuncts(n.WhereClause)
+	for i, c := range all {
+		x := c.GetAExpr()
+		if x.GetKind() != pg.A_Expr_Kind_AEXPR_OP || len(x.Name) != 1 || side(x.Lexpr)*side(x.Rexpr) != -1 {
+			continue
+		}
+		op, inner, outer := last(x.Name), x.Lexpr, x.Rexpr
+		if side(inner) < 0 {
+			op, inner, outer = commuted[op], outer, inner
+		}
+		if deciding[op] == nil {
+			continue
+		}
+		if v := e.value(s, outer); v.opaque || !isNumber(v.oid) && !isDateTime(v.oid) && v.oid != types.UUID {
+			continue
+		}
+		all[i] = &pg.Node{Node: &pg.Node_NullTest{NullTest: &pg.NullTest{Arg: inner, Nulltesttype: pg.NullTestType_IS_NOT_NULL}}}
+		var tests []*pg.Node
+		for _, f := range deciding[op] {
+			extreme := pg.MakeFuncCallNode([]*pg.Node{pg.MakeStrNode(f)}, []*pg.Node{inner}, x.Location)
+			query := &pg.SelectStmt{TargetList: []*pg.Node{pg.MakeResTargetNodeWithVal(extreme, x.Location)},
+				FromClause: n.FromClause, WhereClause: pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, all, x.Location),
+				Op: pg.SetOperation_SETOP_NONE}
+			value := &pg.Node{Node: &pg.Node_SubLink{SubLink: &pg.SubLink{SubLinkType: pg.SubLinkType_EXPR_SUBLINK,
+				Subselect: &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: query}}}}}
+			tests = append(tests, pg.MakeAExprNode(x.Kind, []*pg.Node{pg.MakeStrNode(op)}, value, outer, x.Location))
+		}
+		return pg.MakeBoolExprNode(pg.BoolExprType_OR_EXPR, tests, x.Location)
+	}
+	return nil
+}
+
+// filtersOnly says that a SELECT has a row for each one of its FROM that passes its WHERE, and no subquery in an expression.
+func filtersOnly(n *pg.SelectStmt) bool {
+	plain := n.WhereClause != nil && n.WithClause == nil && n.HavingClause == nil && n.LimitCount == nil &&
+		n.LimitOffset == nil && len(n.GroupClause)+len(n.SortClause)+len(n.LockingClause) == 0
+	for _, target := range n.TargetList {
+		each(target, func(*pg.FuncCall) { plain = false })
+	}
+	visit(n, func(m proto.Message) bool {
+		_, query := m.(*pg.SubLink)
+		plain = plain && !query
+		return plain
+	})
+	return plain
+}
+
+// itemNames are the names by which the tables and queries of a FROM are known; plain is false if it has other items.
+func itemNames(items []*pg.Node) (names []string, plain bool) {
+	for _, item := range items {
+		switch x := content(item).(type) {
+		case *pg.RangeVar:
+			names = append(names, cmp.Or(x.Alias.GetAliasname(), x.Relname))
+		case *pg.RangeSubselect:
+			names = append(names, x.Alias.GetAliasname())
+		case *pg.JoinExpr:
+			joined, plain := itemNames([]*pg.Node{x.Larg, x.Rarg})
+			if !plain || x.Alias != nil || x.JoinUsingAlias != nil {
+				return nil, false
+			}
+			names = append(names, joined...)
+		default:
+			return nil, false
+		}
+	}
+	return names, true
+}
