@@ -97,8 +97,8 @@ func (f follower) latest(ctx context.Context) {
 		WithHint("Run the statement again, outside a transaction block."))
 }
 
-// renamed says that the shadow, which hears of changes sooner than the mirror, has one of these tables under another
-// name or knows that it is no more.
+// renamed says that the shadow, which hears of changes sooner than the mirror, has one of these tables or of their columns
+// under another name, or knows that a table is no more.
 func (f follower) renamed(ctx context.Context, rels map[string]*rewrite.Relation) bool {
 	for _, r := range rels {
 		if r.Schema == "foreshadow" || r.Parent {
@@ -106,11 +106,25 @@ func (f follower) renamed(ctx context.Context, rels map[string]*rewrite.Relation
 		}
 		shape, err := f.shadow.At(ctx, history.Named{OID: r.OID}, history.AsOf{})
 		if sqlerr.Code(err) == sqlerr.UndefinedTable ||
-			shape != nil && (shape.Name != r.Name || shape.Schema != r.Schema) {
+			shape != nil && (shape.Name != r.Name || shape.Schema != r.Schema || otherColumns(shape, r)) {
 			return true
 		}
 	}
 	return false
+}
+
+// otherColumns says that each of the two has a column that the other one lacks. A name that both have may then stand for
+// different columns, as after x became x_old and y became x.
+func otherColumns(shape *history.Shape, r *rewrite.Relation) bool {
+	left, lacked := make(map[string]bool, len(shape.Columns)), false
+	for _, c := range shape.Columns {
+		left[c.Name] = true
+	}
+	for _, c := range r.Columns {
+		lacked = lacked || !left[c.Name] && !c.Generated
+		delete(left, c.Name)
+	}
+	return lacked && len(left) > 0
 }
 
 // outdated waits for a newer schema if a table of the statement has another name by now, and says whether it has come.
