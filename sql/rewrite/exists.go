@@ -48,10 +48,17 @@ func (e *expressions) byExtremes(s *scope, n *pg.SelectStmt) *pg.Node {
 		if deciding[op] == nil {
 			continue
 		}
-		if v := e.value(s, outer); v.opaque || !isNumber(v.oid) && !isDateTime(v.oid) && v.oid != types.UUID {
+		v := e.value(s, outer)
+		text := isText(v.oid) && op == "<>"
+		if v.opaque || !text && !isNumber(v.oid) && !isDateTime(v.oid) && v.oid != types.UUID {
 			continue
 		}
-		all[i] = &pg.Node{Node: &pg.Node_NullTest{NullTest: &pg.NullTest{Arg: inner, Nulltesttype: pg.NullTestType_IS_NOT_NULL}}}
+		// passes all but NULL, and is refused where the column's equality is not that of its text
+		all[i] = pg.MakeAExprNode(x.Kind, []*pg.Node{pg.MakeStrNode("=")}, inner, inner, x.Location)
+		if text { // any order will do
+			inner = &pg.Node{Node: &pg.Node_CollateClause{CollateClause: &pg.CollateClause{Arg: inner,
+				Collname: []*pg.Node{pg.MakeStrNode("C")}}}}
+		}
 		var tests []*pg.Node
 		for _, f := range deciding[op] {
 			extreme := pg.MakeFuncCallNode([]*pg.Node{pg.MakeStrNode(f)}, []*pg.Node{inner}, x.Location)

@@ -46,6 +46,7 @@ type scope struct {
 	order   string // the number of a row, where FROM is one query that is in an order
 	outward *bool  // names a column of a parent
 	taken   int    // how often a column of its own was named
+	lent    int    // and how often by an inner query
 }
 
 func newScope(parent *scope) *scope {
@@ -129,6 +130,9 @@ func (s *scope) take(owner *scope, c col, at int32) value {
 	c.use(c.name, at)
 	// DuckDB computes a subquery once for equal outer values, such as '1 month' and '30 days'
 	refuseIf(s != owner && c.oid == types.Interval, at, "intervals of an outer query are not supported by the shadow")
+	if s != owner {
+		owner.lent++
+	}
 	for owner.taken++; s != owner; s = s.parent {
 		*s.outward = true
 	}

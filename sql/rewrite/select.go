@@ -239,7 +239,9 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 		s.windows[w.GetWindowDef().Name] = w.GetWindowDef()
 	}
 	clauses += t.groupBy(s, n)
+	before := s.lent
 	targets := t.targets(s, n.TargetList)
+	correlated := s.lent > before
 	one := oneRow(n)
 	refuseIf(!one && len(n.GroupClause) == 0 && aggregated(n.SortClause), 0,
 		"an aggregate in nothing but ORDER BY is not supported by the shadow")
@@ -271,17 +273,42 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if distinct == distinctRows {
 		return t.sorted(t.exprs.placed(s, n, targets), t.finish(sel, targets))
 	}
+	order := ""
 	if !one { // or what is gathered here may be lost: see gathers
-		sel += t.exprs.orderBy(s, n.SortClause, targets, t.top(n))
+		order = t.exprs.orderBy(s, n.SortClause, targets, t.top(n))
 	}
 	passes := s.order != "" && s.groups == nil && !one && len(n.DistinctClause)+len(n.SortClause) == 0
 	if passes {
-		sel += " ORDER BY " + s.order
+		order = " ORDER BY " + s.order
 	}
+	if !one && distinct == "" && !*s.outward && correlated {
+		sel += t.page(n, order)
+	}
+	sel += order
 	rel := t.finish(sel+t.limit(n), targets)
 	rel.ordered = passes
 	return rel
 }
+
+// page leaves only the rows up to a LIMIT, before the subqueries of the select list are computed: DuckDB would do that for
+// all rows first.
+func (t *translator) page(n *pg.SelectStmt, order string) string {
+	if n.LimitCount == nil || strings.Contains(order, " OVER (") || strings.Contains(order, "(SELECT ") {
+		return ""
+	}
+	var offset int64
+	count, limited := t.convert.constants.wholeNumber(n.LimitCount)
+	if n.LimitOffset != nil {
+		offset, _ = t.convert.constants.wholeNumber(n.LimitOffset)
+	}
+	if !limited || max(count, offset) > maxPage {
+		return ""
+	}
+	return fmt.Sprintf(" QUALIFY row_number() OVER (%s) <= %d", strings.TrimSpace(order), count+offset)
+}
+
+// maxPage bounds what page is worth it for.
+const maxPage = 100_000
 
 // targets expands * and names what has no name.
 func (t *translator) targets(s *scope, list []*pg.Node) []col {

@@ -97,7 +97,7 @@ func (e *expressions) bound(options int32, offset *pg.Node) (string, int64) {
 		return "UNBOUNDED PRECEDING", math.MinInt64
 	}
 	i, ok := e.convert.constants.wholeNumber(offset)
-	refuseIf(!ok || i < 0, location(offset), "this window frame is not supported by the shadow")
+	refuseIf(!ok || i < 0 || i > math.MaxInt32, location(offset), "this window frame is not supported by the shadow")
 	return strconv.FormatInt(i, 10) + word, sign * i
 }
 

@@ -59,9 +59,9 @@ SELECT id, (WITH c AS (SELECT * FROM tame u WHERE u.g = t.g) SELECT count(*) FRO
 
 SELECT id, (WITH c AS (SELECT * FROM tame u WHERE u.g = t.g) SELECT count(*) FROM tame v WHERE EXISTS (SELECT FROM c WHERE c.i2 = v.i2)) FROM tame t ORDER BY id;
 
-SELECT id, (SELECT n.iv FROM tame WHERE id = 1) FROM (SELECT id, CASE WHEN id % 2 = 0 THEN interval '1 month' ELSE interval '30 days' END AS iv FROM tame) n ORDER BY id;
+SELECT id, (SELECT n.iv FROM tame WHERE id = 1) FROM (SELECT id, iv + interval '1 hour' AS iv FROM wild WHERE id = 11 UNION ALL SELECT id, iv FROM wild WHERE id = 12) n ORDER BY id;
 
-SELECT l.* FROM (SELECT id, CASE WHEN id % 2 = 0 THEN interval '1 month' ELSE interval '30 days' END AS iv FROM tame) n, LATERAL (SELECT n.* FROM tame WHERE id = 1) l ORDER BY id;
+SELECT l.* FROM (SELECT id, iv + interval '1 hour' AS iv FROM wild WHERE id = 11 UNION ALL SELECT id, iv FROM wild WHERE id = 12) n, LATERAL (SELECT n.* FROM tame WHERE id = 1) l ORDER BY id;
 
 SELECT t.id, z.* FROM tame t, LATERAL (SELECT DISTINCT x4.a, coalesce(x1.a, 0) b FROM (SELECT x3.i2 a, x2.g b FROM tame x2 JOIN tame x3 ON x2.i2 = x3.g AND x2.i2 = t.i2) x1 LEFT JOIN (SELECT coalesce(x5.g, 2) a, x5.g b FROM tame x5 WHERE x5.g < t.g ORDER BY 1, 2 OFFSET 1) x4 ON x1.b = x4.a WHERE x4.a NOT IN (SELECT x7.a FROM (SELECT x6.i2 a, sum(x6.i2)::int b FROM tame x6 WHERE x6.i2 >= x4.b GROUP BY x6.i2) x7)) z ORDER BY 1, 2, 3;
 
@@ -87,3 +87,43 @@ SELECT g FROM tame a GROUP BY g HAVING NOT EXISTS (SELECT FROM tame b LEFT JOIN 
 SELECT id, EXISTS (SELECT max(b.id) FROM tame b WHERE b.id > a.id), EXISTS (SELECT FROM tame b WHERE b.id > a.id OFFSET 3), EXISTS (SELECT FROM tame a WHERE a.id < a.parent) FROM tame a ORDER BY id;
 
 SELECT id, (SELECT 5 FROM tame u WHERE u.parent = t.id ORDER BY max(g)) FROM tame t ORDER BY id;
+
+-- translated
+SELECT id, EXISTS (SELECT FROM wild b WHERE b.g = a.g AND b.v <> a.s), EXISTS (SELECT FROM tame b WHERE b.parent = a.id AND b.s <> a.s) FROM tame a ORDER BY id;
+
+SELECT id, EXISTS (SELECT FROM odd b WHERE b.id = a.id AND b.c <> a.v), EXISTS (SELECT FROM odd b WHERE b.id <= 2 AND b.nn <> a.g) FROM tame a ORDER BY id;
+
+SELECT id, count(*) OVER (ORDER BY id ROWS BETWEEN 9223372036854775807 FOLLOWING AND 9223372036854775807 FOLLOWING) FROM tame WHERE id < 4 ORDER BY id;
+
+-- translated
+SELECT id, (SELECT min(id) FROM tame y WHERE y.id > x.id) FROM tame x ORDER BY i4 DESC, id LIMIT 9;
+
+-- translated
+SELECT id, sum(id) OVER (), rank() OVER (ORDER BY g), EXISTS (SELECT FROM tame y WHERE y.parent = x.id) FROM tame x ORDER BY s NULLS FIRST, p, id LIMIT 5 OFFSET 3;
+
+-- translated
+SELECT id, (SELECT count(*) FROM tame y WHERE y.parent = x.id) AS n FROM tame x ORDER BY n, id LIMIT 5;
+
+-- translated
+SELECT g, count(*), (SELECT count(*) FROM wild y WHERE y.g = x.g) FROM tame x GROUP BY g HAVING g > 0 ORDER BY sum(i4) DESC LIMIT 2;
+
+-- translated
+SELECT x.id, w.s, (SELECT max(id) FROM tame y WHERE y.g = w.g) FROM tame x LEFT JOIN wild w USING (id) ORDER BY w.f8 DESC, x.id LIMIT 30;
+
+-- translated
+SELECT count(*), count(n) FROM (SELECT (SELECT max(id) FROM tame y WHERE y.g = x.g) AS n FROM tame x LIMIT 4 OFFSET 38) s;
+
+-- translated
+SELECT id, (SELECT max(id) FROM tame y WHERE y.g = x.g) FROM tame x ORDER BY e, u, d, id LIMIT 0;
+
+-- translated
+SELECT i4, (SELECT count(*) FROM tame y WHERE y.i4 < x.i4) FROM tame x ORDER BY i4 DESC LIMIT 9;
+
+-- translated
+SELECT i4, (SELECT count(*) FROM tame y WHERE y.i4 < x.i4) FROM tame x ORDER BY i4 LIMIT 38;
+
+-- translated
+SELECT i4, (SELECT count(*) FROM tame y WHERE y.i4 < x.i4) FROM tame x ORDER BY i4 NULLS FIRST LIMIT 8;
+
+-- translated
+SELECT i4, (SELECT count(*) FROM tame y WHERE y.i4 < x.i4) FROM tame x ORDER BY i4 DESC NULLS LAST LIMIT 1;
