@@ -62,12 +62,13 @@ type sides struct {
 	primary *pgconn.PgConn
 	agent   session.Session
 	shadow  realShadow
+	icu     bool // the primary has it
 }
 
-// knows says whether this major of PostgreSQL is one that a statement is for.
+// knows says whether this build of PostgreSQL is one that a statement is for.
 func (s *sides) knows(a asked) bool {
 	major, _, _ := strings.Cut(s.primary.ParameterStatus("server_version"), ".")
-	return !(a.marks["since-15"] && major == "14" || a.marks["until-17"] && major == "18")
+	return !(a.marks["since-15"] && major == "14" || a.marks["until-17"] && major == "18" || a.marks["icu"] && !s.icu)
 }
 
 func newSides(t *testing.T, setups ...string) *sides {
@@ -85,7 +86,7 @@ func sidesOf(t *testing.T, pg *pgtest.Server, setups ...string) *sides {
 		if pg.Version() < 15 { // where a numeric's scale lies between 0 and its precision
 			sql = []byte(strings.NewReplacer("numeric(5,7)", "numeric(7,7)", "numeric(4,-2)", "numeric(6)").Replace(string(sql)))
 		}
-		pg.Exec(t, "postgres", string(sql))
+		pg.Exec(t, "postgres", pg.Collations(t, string(sql)))
 	}
 	parts := stack(t, pg)
 	primary, err := pgconn.Connect(t.Context(), pg.DSN("reader", "postgres"))
@@ -93,7 +94,7 @@ func sidesOf(t *testing.T, pg *pgtest.Server, setups ...string) *sides {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = primary.Close(context.Background()) })
-	s := &sides{primary: primary, agent: connect(t, newEngine(t, engine.Options{Sources: parts}), "reader")}
+	s := &sides{primary: primary, icu: pg.HasICU(t), agent: connect(t, newEngine(t, engine.Options{Sources: parts}), "reader")}
 	s.shadow, _ = parts[0].Shadow.(realShadow)
 	return s
 }

@@ -47,7 +47,7 @@ type answer struct {
 func TestDifferential(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
-	pg.Exec(t, "postgres", setupSQL)
+	pg.Exec(t, "postgres", pg.Collations(t, setupSQL))
 	parts := stack(t, pg)
 	e := newEngine(t, engine.Options{Sources: parts})
 	t.Run("session", func(t *testing.T) { sessions(t, e) })

@@ -28,7 +28,7 @@ var onlyWire = flag.String("wire", "", "run only the wire scripts whose names co
 func TestWire(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
-	pg.Exec(t, "postgres", setupSQL)
+	pg.Exec(t, "postgres", pg.Collations(t, setupSQL))
 	parts := stack(t, pg)
 	t.Run("temporary tables", func(t *testing.T) { temporaryTables(t, parts) })
 	addr := serveWire(t, newEngine(t, engine.Options{Sources: parts}))

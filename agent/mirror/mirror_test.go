@@ -236,8 +236,8 @@ func TestSchemaIsMirrored(t *testing.T) {
 func TestCollations(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
-	if p.Version() < 15 {
-		t.Skip("SKIPPED: before PostgreSQL 15 a database's collation is the C library's")
+	if p.Version() < 15 || !p.HasICU(t) {
+		t.Skip("SKIPPED: before PostgreSQL 15, or without ICU, a database's collation is the C library's")
 	}
 	p.Exec(t, "postgres",
 		"CREATE DATABASE shop TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de-u-kn-true' LC_COLLATE 'C' LC_CTYPE 'C.UTF-8'")

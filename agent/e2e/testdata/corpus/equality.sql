@@ -41,7 +41,7 @@ SELECT id FROM spelled WHERE nc = n ORDER BY id;
 -- error
 SELECT id FROM spelled WHERE iso = nc || 'x';
 
--- error until-17
+-- error until-17 icu
 SELECT id FROM spelled WHERE nc LIKE 'B%';
 
 SELECT id, c5 = 'ab '::varchar, 'ab '::varchar <> c5, c5 = 'ab '::text, c5 < 'b '::varchar, c5 IN ('ab '::varchar, 'x') FROM spelled ORDER BY id;
