@@ -36,8 +36,9 @@ var ErrInvalid error = sqlerr.New(sqlerr.CannotConnectNow, "the shadow's file is
 
 // unsound are the optimizers that give wrong rows in DuckDB 1.5.6:
 //   - deliminator: where a subquery compares with a column of the outer query by <> or IS DISTINCT FROM;
-//   - join_elimination: where a window stands between a left join and DISTINCT.
-const unsound = "deliminator,join_elimination"
+//   - join_elimination: where a window stands between a left join and DISTINCT;
+//   - top_n_window_elimination: where row_number() = 1 is asked of an order with NULLs.
+const unsound = "deliminator,join_elimination,top_n_window_elimination"
 
 // Open opens or creates a file, with settings of DuckDB's by their names.
 func Open(path string, settings map[string]string) (*DB, error) {

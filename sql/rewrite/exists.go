@@ -22,7 +22,7 @@ var commuted = map[string]string{"<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=
 // byExtremes gives a condition that is true where EXISTS of such a query is, or nil if the query is another one.
 func (e *expressions) byExtremes(s *scope, n *pg.SelectStmt) *pg.Node {
 	names, plain := itemNames(n.FromClause)
-	if own := e.convert.in.Own; !plain || !filtersOnly(n) || own["min"] || own["max"] {
+	if own := e.convert.in.Own; !plain || !filtersOnly(n) || own["min"] || own["max"] || own["::"] {
 		return nil
 	}
 	// side is 1 for a column of the subquery, -1 for one of an outer query
@@ -58,6 +58,10 @@ func (e *expressions) byExtremes(s *scope, n *pg.SelectStmt) *pg.Node {
 		if text { // any order will do
 			inner = &pg.Node{Node: &pg.Node_CollateClause{CollateClause: &pg.CollateClause{Arg: inner,
 				Collname: []*pg.Node{pg.MakeStrNode("C")}}}}
+		}
+		if v.oid == types.TimestampTZ { // local times have another order where the clock is put forward
+			inner = &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: inner,
+				TypeName: &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("timestamptz")}}}}}
 		}
 		var tests []*pg.Node
 		for _, f := range deciding[op] {

@@ -197,7 +197,9 @@ func (e *expressions) variadic(s *scope, f string, args []*pg.Node) value {
 	for i, v := range values {
 		values[i].sql = e.convert.like(v, out)
 	}
-	out.sql = call(f, texts(values)...)
+	if out.sql = values[0].sql; len(values) > 1 { // a least of one is ours: see hidden
+		out.sql = call(f, texts(values)...)
+	}
 	return out
 }
 

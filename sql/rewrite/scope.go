@@ -155,13 +155,14 @@ type grouping struct {
 	raw   int             // > 0 inside an aggregate's arguments and while a grouped expression is compared
 }
 
-// grouped wraps a column that only depends on the grouping key: all its values in a group are the same.
+// grouped wraps a column that only depends on the grouping key: all its values in a group are the same. So is what a
+// subquery that is grouped by makes of its columns, if they are those of one row: any_value would pass over NULL.
 func (s *scope) grouped(v value) value {
 	g := s.groups
 	if g == nil || g.raw > 0 || g.exprs[v.sql] {
 		return v
 	}
 	refuseIf(g.sets, v.at, "columns outside the grouping sets are not supported by the shadow")
-	v.sql = "any_value(" + v.sql + ")"
+	v.sql = call("first", v.sql)
 	return v
 }

@@ -127,3 +127,21 @@ SELECT i4, (SELECT count(*) FROM tame y WHERE y.i4 < x.i4) FROM tame x ORDER BY 
 
 -- translated
 SELECT i4, (SELECT count(*) FROM tame y WHERE y.i4 < x.i4) FROM tame x ORDER BY i4 DESC NULLS LAST LIMIT 1;
+
+-- translated
+SELECT id, (SELECT count(*) FROM tame u WHERE u.parent = m.id) FROM (SELECT id, nullif(id, 1) + 1 AS k FROM tame) m ORDER BY k LIMIT 1;
+
+-- translated
+SELECT id, k FROM (SELECT id, k, row_number() OVER (ORDER BY k) r FROM (SELECT id, nullif(id, 1) + 1 AS k FROM tame) m) x WHERE r = 1;
+
+-- translated
+SELECT (SELECT count(*) FROM tame u WHERE u.parent = t.id AND u.g <> t.i4), count(*) FROM tame t GROUP BY 1 ORDER BY 1;
+
+-- translated
+SELECT EXISTS (SELECT FROM tame u WHERE u.parent = t.id AND u.g <> t.i2), count(*) FROM tame t GROUP BY 1 ORDER BY 1;
+
+-- translated
+SELECT id, count(*) OVER (PARTITION BY least(g), g), count(*) OVER (PARTITION BY least(g), b) FROM tame ORDER BY id;
+
+-- translated
+SELECT id FROM (SELECT id, tz + interval '15 minutes' AS tz FROM wild WHERE id = 8) a WHERE EXISTS (SELECT FROM (SELECT ts FROM wild WHERE id = 8 UNION ALL SELECT ts + interval '30 minutes' FROM wild WHERE id = 8) b WHERE b.ts < a.tz);
