@@ -46,6 +46,8 @@ INSERT INTO odd SELECT i, (ARRAY[0, 1.0, 1.00, -7.5, 'NaN', 'Infinity', '-Infini
   chr(64 + i)::"char", ('n' || i)::name, i::oid, 'pg_class'::regclass, ('12:0' || i % 10 || ':00+0' || i % 10)::timetz, point(i, -i), box(point(0, 0), point(i, i)), ('<a b="' || i || '">t</a>')::xml, to_tsvector('simple', 'the quick fox ' || i), to_tsquery('simple', 'fox & ' || i), i * interval '1 day 01:02:03.4',
   (ARRAY['b', 'A', 'a', 'B', 'ä', 'Z', 'z', 'é', 'e', 'É'])[i]
 FROM generate_series(1, 10) i;
+CREATE TABLE spans (id int PRIMARY KEY, iv interval);
+INSERT INTO spans VALUES (1, '1 month'), (2, '30 days');
 CREATE TABLE empty (id int PRIMARY KEY, i4 int, p numeric(10,2), s text, f8 float8, tz timestamptz);
 CREATE TABLE cased (id int PRIMARY KEY, "A" int, a text, "ID" numeric(10,2), "Aa" date, "aA" text, "from" int, rowid int, lo int, "ünïcode 😀" int, "say ""hi""" int, "Ü" int, "ü" text, "ı" int, "İ" text);
 INSERT INTO cased SELECT i, i * 10, 'x' || i, i + 0.5, date '2026-01-01' + i, 'y' || i, i, -i, i * 2, i * 3, i * 4, i * 5, 'u' || i, i * 6, 'i' || i FROM generate_series(1, 3) i;
