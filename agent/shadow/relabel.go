@@ -305,7 +305,7 @@ func (d labels) loseRelabeled(e *table.Relabeling, back map[uint32]map[string]st
 		if !lost {
 			continue
 		}
-		d.log.Warn("a table is copied again, because it was changed while the catalog's texts of its values were",
+		d.log.Warn("a table is copied again, because it was changed while a label or name in its values was renamed",
 			"table", table.QualifiedName(rel))
 		if err := d.happenLost(t); err != nil {
 			return err
