@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"foreshadow/agent/capture"
@@ -25,6 +26,7 @@ type unstreamed struct {
 	progress *progress
 	reading  chan struct{} // held while one of them is read again
 	rest     time.Time     // until when none is read but for a query; used by run only
+	waited   atomic.Int64  // for the stream, by all reads together, as a time.Duration
 
 	mu     sync.Mutex
 	tables map[uint32]*unstreamedTable
@@ -133,9 +135,11 @@ func (u *unstreamed) inTurn(ctx context.Context, oids []uint32, read func(uint32
 		if sleep(ctx, time.Until(u.rest)) != nil {
 			return ctx.Err()
 		}
-		began := time.Now()
+		began, before := time.Now(), u.waited.Load()
 		err = errors.Join(err, read(oid))
-		u.rest = time.Now().Add((renewShare - 1) * time.Since(began))
+		// A wait for the stream is no work for the primary: it only holds a snapshot there.
+		waited := time.Duration(u.waited.Load() - before)
+		u.rest = time.Now().Add((renewShare-1)*(time.Since(began)-waited) + waited)
 	}
 	return err
 }
@@ -208,7 +212,7 @@ func (u *unstreamed) readAgain(ctx context.Context, l *capture.TableSnapshot, r 
 	}
 	took = time.Since(began)
 	if t.Logged {
-		if err := u.waitForStream(ctx, l.Reach); err != nil {
+		if err := u.hold(ctx, l.Reach); err != nil {
 			return took, err
 		}
 	}
@@ -216,6 +220,12 @@ func (u *unstreamed) readAgain(ctx context.Context, l *capture.TableSnapshot, r 
 	u.o.Log.Debug("read a table again whose changes are not all in the stream", "table", fullName(&t.Relation),
 		"rows_changed", n)
 	return took, err
+}
+
+// hold is waitForStream for a read.
+func (u *unstreamed) hold(ctx context.Context, lsn history.LSN) error {
+	defer func(began time.Time) { u.waited.Add(int64(time.Since(began))) }(time.Now())
+	return u.waitForStream(ctx, lsn)
 }
 
 func (u *unstreamed) waitForStream(ctx context.Context, lsn history.LSN) error {

@@ -119,3 +119,21 @@ func TestRenewInTurn(t *testing.T) {
 		}
 	})
 }
+
+// TestRenewAfterLag holds that a table is soon read again after a read that had to wait for capture.
+func TestRenewAfterLag(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		u := &unstreamed{o: &Options{Renew: 10 * time.Second}, progress: &progress{}}
+		time.AfterFunc(30*time.Second, func() { u.progress.update(func(s *Status) { s.Received = 7 }) })
+		if err := u.inTurn(t.Context(), []uint32{1}, func(uint32) error {
+			time.Sleep(time.Second)
+			return u.hold(t.Context(), 7)
+		}); err != nil {
+			t.Fatal(err)
+		}
+		if rest := time.Until(u.rest).Round(time.Second); rest != (19+29)*time.Second {
+			t.Errorf("it rests for %v after a second's work and 29 of waiting", rest)
+		}
+	})
+}
