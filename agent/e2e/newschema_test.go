@@ -98,7 +98,8 @@ func TestNewColumn(t *testing.T) {
 	s := connect(t, newEngine(t, engine.Options{Sources: []engine.Source{source}}), "postgres")
 	for _, c := range []struct{ change, before, query string }{
 		{"ALTER TABLE lamps ADD watts int DEFAULT 7", "", "SELECT watts FROM lamps"},
-		{"ALTER TABLE lamps ADD n serial", "", "SELECT n, watts FROM lamps"}, // copied again
+		{"ALTER TABLE lamps ADD n serial", "", "SELECT n, watts FROM lamps"},                        // copied again
+		{"ALTER TABLE lamps ADD room text DEFAULT 'hall'", "", "SELECT array_agg(room) FROM lamps"}, // computed by PostgreSQL
 		{"ALTER TABLE parts ADD kind text DEFAULT 'a'", "", "SELECT kind FROM parts"},
 		{"ALTER TABLE lamps RENAME watts TO power", "SET LOCAL work_mem = '8MB'", "SELECT power FROM lamps"},
 	} {

@@ -157,9 +157,12 @@ func unplaced(err error) error {
 	if err == nil {
 		return nil
 	}
-	e := *sqlerr.From(err).At(0)
-	e.Where = ""
-	return &e
+	e := sqlerr.From(err)
+	if e.Position != 0 || e.Where != "" { // others stay the same error, for errors.Is
+		e = e.At(0)
+		e.Where = ""
+	}
+	return e
 }
 
 // fresh says that no statement of the client's has run in the transaction that is to come.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -46,7 +47,7 @@ func (f follower) current(ctx context.Context, do func() error) error {
 		case err == nil || !explained(err):
 			return err
 		case again && f.advance(ctx, schema):
-		case !caughtUp && sqlerr.From(err).Message == history.ErrColumns.Message:
+		case !caughtUp && errors.Is(err, history.ErrColumns):
 			if caughtUp = true; f.shadow.CatchUp(ctx) != nil {
 				return err
 			}
