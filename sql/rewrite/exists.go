@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/types"
 )
@@ -20,9 +19,11 @@ var deciding = map[string][]string{"<>": {"min", "max"}, "<": {"min"}, "<=": {"m
 var commuted = map[string]string{"<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
 // byExtremes gives a condition that is true where EXISTS of such a query is, or nil if the query is another one.
-func (e *expressions) byExtremes(s *scope, n *pg.SelectStmt) *pg.Node {
+func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
+	n := subquery.GetSelectStmt()
 	names, plain := itemNames(n.FromClause)
-	if own := e.convert.in.Own; !plain || !filtersOnly(n) || own["min"] || own["max"] || own["::"] {
+	// it may be printed twice, and so would each query within it
+	if own := e.convert.in.Own; !plain || !filtersOnly(n) || asks(subquery) || own["min"] || own["max"] || own["::"] {
 		return nil
 	}
 	// side is 1 for a column of the subquery, -1 for one of an outer query
@@ -78,18 +79,13 @@ func (e *expressions) byExtremes(s *scope, n *pg.SelectStmt) *pg.Node {
 	return nil
 }
 
-// filtersOnly says that a SELECT has a row for each one of its FROM that passes its WHERE, and no subquery in an expression.
+// filtersOnly says that a SELECT has a row for each one of its FROM that passes its WHERE.
 func filtersOnly(n *pg.SelectStmt) bool {
 	plain := n.WhereClause != nil && n.WithClause == nil && n.HavingClause == nil && n.LimitCount == nil &&
 		n.LimitOffset == nil && len(n.GroupClause)+len(n.SortClause)+len(n.LockingClause) == 0
 	for _, target := range n.TargetList {
 		each(target, func(*pg.FuncCall) { plain = false })
 	}
-	visit(n, func(m proto.Message) bool {
-		_, query := m.(*pg.SubLink)
-		plain = plain && !query
-		return plain
-	})
 	return plain
 }
 

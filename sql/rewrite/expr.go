@@ -231,7 +231,7 @@ func (e *expressions) collate(s *scope, n *pg.CollateClause) value {
 // subLink is a subquery in an expression.
 func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	if n.SubLinkType == pg.SubLinkType_EXISTS_SUBLINK {
-		if test := e.byExtremes(s, n.Subselect.GetSelectStmt()); test != nil {
+		if test := e.byExtremes(s, n.Subselect); test != nil {
 			return of(types.Bool, call("coalesce", e.boolean(s, test), "FALSE"))
 		}
 	}
