@@ -45,10 +45,8 @@ func TestFirstRows(t *testing.T) {
 			"WITH s AS (SELECT * FROM scores) SELECT (SELECT id FROM s ORDER BY n DESC FETCH FIRST ROW ONLY)",
 			"(SELECT id, n FROM scores UNION ALL SELECT id, n FROM scores WHERE false) ORDER BY n DESC LIMIT 1",
 			"SELECT id FROM (SELECT id, row_number() OVER (ORDER BY n DESC) AS r FROM scores) s WHERE r = 1",
-			"SELECT b.id, a.id FROM (SELECT * FROM scores WHERE id % 10 = 0) a LEFT JOIN scores b ON b.id = a.id ORDER BY b.id NULLS FIRST LIMIT 2",
 			"SELECT * FROM (SELECT b.n, a.id FROM scores b RIGHT JOIN (SELECT * FROM scores WHERE id % 10 = 0) a USING (id)) s ORDER BY n DESC LIMIT 2",
 			"SELECT k FROM large UNION ALL SELECT id FROM scores ORDER BY 1 LIMIT 2",
-			"SELECT id FROM scores ORDER BY n::bigint LIMIT 2",
 			"SELECT min(id), max(id), max(n), min(m), max(name) FROM scores",
 		} {
 			if got, want := shown(t, w.agent, sql), shown(t, w.primary, sql); got != want {

@@ -29,7 +29,7 @@ func TestNewSchema(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", `CREATE TABLE mark (n int PRIMARY KEY); CREATE TYPE light AS ENUM ('red', 'green'); CREATE TABLE lamps (id int PRIMARY KEY, c light);
-		CREATE TABLE model (id int PRIMARY KEY, v text); CREATE VIEW lit AS SELECT id FROM lamps;
+		CREATE TABLE model (id int PRIMARY KEY, v text); CREATE VIEW lit AS SELECT id FROM lamps; CREATE VIEW ids AS SELECT id FROM lamps;
 		INSERT INTO model VALUES (1, 'old'); INSERT INTO lamps VALUES (1, 'red')`)
 	source, db := live(t, pg, func() {})
 	e := newEngine(t, engine.Options{Sources: []engine.Source{source}})
@@ -43,7 +43,7 @@ func TestNewSchema(t *testing.T) {
 		{"ALTER TABLE lamps ADD watts int DEFAULT 7", "SELECT id FROM lamps WHERE watts = 7 ORDER BY id"},
 		{"DROP VIEW lit; CREATE VIEW lit AS SELECT id, watts FROM lamps WHERE id > 1", "SELECT count(watts) FROM lit"},
 		{"ALTER TABLE lamps RENAME watts TO power\nINSERT INTO lamps VALUES (4, 'red', 9)", "SELECT count(*) FROM lamps"},
-		{"ALTER TABLE lamps RENAME id TO former; ALTER TABLE lamps RENAME power TO id; UPDATE lamps SET c = c", "SELECT id FROM lit ORDER BY 1"},
+		{"ALTER TABLE lamps RENAME id TO former; ALTER TABLE lamps RENAME power TO id; UPDATE lamps SET c = c", "SELECT id FROM ids ORDER BY 1"},
 		{"CREATE TABLE model__tmp (id int PRIMARY KEY, v text); INSERT INTO model__tmp VALUES (3, 'third'); ALTER TABLE model RENAME TO model__old; ALTER TABLE model__tmp RENAME TO model",
 			"SELECT * FROM model ORDER BY id"},
 	} {

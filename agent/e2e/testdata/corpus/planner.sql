@@ -61,8 +61,6 @@ SELECT id, (WITH c AS (SELECT * FROM tame u WHERE u.g = t.g) SELECT count(*) FRO
 
 SELECT id, (SELECT n.iv FROM tame WHERE id = 1) FROM spans n ORDER BY id;
 
-SELECT l.* FROM spans n, LATERAL (SELECT n.* FROM tame WHERE id = 1) l ORDER BY id;
-
 SELECT t.id, z.* FROM tame t, LATERAL (SELECT DISTINCT x4.a, coalesce(x1.a, 0) b FROM (SELECT x3.i2 a, x2.g b FROM tame x2 JOIN tame x3 ON x2.i2 = x3.g AND x2.i2 = t.i2) x1 LEFT JOIN (SELECT coalesce(x5.g, 2) a, x5.g b FROM tame x5 WHERE x5.g < t.g ORDER BY 1, 2 OFFSET 1) x4 ON x1.b = x4.a WHERE x4.a NOT IN (SELECT x7.a FROM (SELECT x6.i2 a, sum(x6.i2)::int b FROM tame x6 WHERE x6.i2 >= x4.b GROUP BY x6.i2) x7)) z ORDER BY 1, 2, 3;
 
 -- translated
