@@ -45,6 +45,12 @@ var formats = map[string][]struct{ login, query, want string }{
 		{"analyst", "SELECT count(*), sum(length(after->>'content')) FROM foreshadow.change_log WHERE relation = 'public.large'", "4|590000"},
 		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
 	},
+	"format-5": { // commit b2f4fc9a, after a clean end, with changes beside a large table
+		{"analyst", "SELECT count(*), sum(n) FROM many", "100095|13"},
+		{"analyst", "SELECT count(*), sum(n) FROM many VERSIONS BETWEEN MINVALUE AND MAXVALUE", "100113|16"},
+		{"analyst", "SELECT id, length(content) FROM few VERSIONS BETWEEN MINVALUE AND MAXVALUE ORDER BY 2", "1|5\n1|120000"},
+		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
+	},
 }
 
 // TestFormats goes on from such folders. Then the database file is lost, and the segments alone tell the same.

@@ -2,6 +2,7 @@ package shadow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -11,13 +12,14 @@ import (
 	"time"
 
 	"foreshadow/agent/change"
+	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
 
 // TestAside makes the same random changes in a shadow that changes its tables in place and in one that keeps newer
 // rows beside them, and compares the table as it is and at every earlier position. The latter's compactions are in
-// midst of it most of the time, are left after any step and follow each other.
+// midst of it most of the time, are left after any step and follow each other. Some transactions are merged in parts.
 func TestAside(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
@@ -42,11 +44,16 @@ func TestAside(t *testing.T) {
 			defer steps.leave()
 			for lsn := history.LSN(20); lsn < 60; lsn++ {
 				changes := program(rnd, live)
+				var first []change.Change
+				if rnd.IntN(4) == 0 {
+					first, changes = changes, program(rnd, live)
+				}
 				for _, d := range dbs {
+					putPart(t, d, lsn, first)
 					put(t, d, lsn, changes...)
 				}
-				if rnd.IntN(3) == 0 {
-					mergeBoth(t, dbs[:])
+				if rnd.IntN(3) > 0 {
+					compare(t, dbs, history.Ref{})
 				}
 				switch rnd.IntN(20) {
 				case 0:
@@ -54,52 +61,61 @@ func TestAside(t *testing.T) {
 				case 1:
 					steps.leave()
 				case 2:
-					compare(t, dbs, history.AsOf{LSN: history.LSN(10 + rnd.IntN(int(lsn)-9))})
+					compare(t, dbs, history.Ref{AsOf: history.AsOf{LSN: history.LSN(10 + rnd.IntN(int(lsn)-9))}})
+				case 3, 4:
+					compare(t, dbs, history.Ref{Versions: true})
 				default:
-					steps.take(t, 1+rnd.Int64N(3))
+					for range 1 + rnd.IntN(2) {
+						steps.take(t, 1+rnd.Int64N(8))
+					}
 				}
 			}
 			if steps.finished == 0 {
 				t.Error("no compaction came to its end")
 			}
 			for at := history.LSN(10); at < 60; at++ {
-				compare(t, dbs, history.AsOf{LSN: at})
+				compare(t, dbs, history.Ref{AsOf: history.AsOf{LSN: at}})
 			}
-			compare(t, dbs, history.AsOf{})
+			compare(t, dbs, history.Ref{Versions: true})
 		})
 	}
 }
 
-// steps takes one step of a compaction after the other.
+// steps takes one step of a compaction after the other. Each stays open until the next one.
 type steps struct {
 	d        *DB
 	m        *table.Compaction
+	failed   error // of the open step
 	finished int
 }
 
 func (s *steps) take(t *testing.T, rows int64) {
 	t.Helper()
-	if s.m == nil {
-		m, err := s.d.beginCompaction()
+	if s.m != nil {
+		next, err := endStep(s.d, s.m, s.failed)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if m == nil {
+		if s.m.Finished() {
+			s.finished++
+		}
+		if next == 0 {
+			s.leave()
+		}
+	}
+	if s.m == nil {
+		var err error
+		if s.m, err = s.d.beginCompaction(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if s.m == nil {
 			return
 		}
-		s.m = m
-		if err := m.Find(t.Context()); err != nil {
+		if err := s.m.Find(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	next, err := stepAlone(s.d, s.m, rows)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if next == 0 {
-		s.finished++
-		s.leave()
-	}
+	s.failed = s.m.Step(rows)
 }
 
 func (s *steps) leave() {
@@ -140,10 +156,17 @@ func program(rnd *rand.Rand, live map[int]bool) []change.Change {
 	return out
 }
 
-func mergeBoth(t *testing.T, dbs []*DB) {
+// putPart appends the first part of a transaction, if there is one, and merges it as that of a large one is.
+func putPart(t *testing.T, d *DB, lsn history.LSN, changes []change.Change) {
 	t.Helper()
-	for _, d := range dbs {
-		source(t, d, history.Ref{OID: items().OID})
+	if changes == nil {
+		return
+	}
+	err := d.Append(t.Context(), []change.Tx{{XID: uint32(lsn), CommitLSN: lsn, CommitTime: stamp(lsn), Changes: changes}})
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err = errors.Join(err, d.mergePending(lsn, nil)); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -156,11 +179,12 @@ func compactItems(t *testing.T, d *DB) {
 	}
 }
 
-func compare(t *testing.T, dbs [2]*DB, at history.AsOf) {
+func compare(t *testing.T, dbs [2]*DB, at history.Ref) {
 	t.Helper()
+	at.OID = items().OID
 	var got [2]string
 	for i, d := range dbs {
-		got[i] = ask(t, d, "SELECT * FROM ("+source(t, d, history.Ref{OID: items().OID, AsOf: at})+") ORDER BY 1, 2, 3")
+		got[i] = ask(t, d, "SELECT * FROM ("+source(t, d, at)+") ORDER BY ALL")
 	}
 	if got[0] != got[1] {
 		t.Fatalf("at %v the tables differ: in place\n%s\naside\n%s", at, got[0], got[1])
@@ -172,16 +196,16 @@ func compactAlong(ctx context.Context, d *DB, onStep func(string)) error {
 	if _, err := d.Source(ctx, history.Ref{OID: numbers.OID}); err != nil {
 		return err
 	}
-	m, err := d.beginCompaction()
+	m, err := d.beginCompaction(ctx)
 	if m == nil || err != nil {
 		return err
 	}
 	defer m.Close()
-	if err := m.Find(ctx); err != nil {
+	if err := m.Find(); err != nil {
 		return err
 	}
 	for rows := int64(1); rows > 0; {
-		if rows, err = stepAlone(d, m, 1); err != nil {
+		if rows, err = endStep(d, m, m.Step(1)); err != nil {
 			return err
 		}
 		onStep("compact")
@@ -223,24 +247,18 @@ func TestKilledWhileCompacting(t *testing.T) {
 	}
 }
 
-// stepAlone takes a step of a compaction.
-func stepAlone(d *DB, m *table.Compaction, rows int64) (next int64, err error) {
+// endStep ends a step of a compaction.
+func endStep(d *DB, m *table.Compaction, failed error) (next int64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.stepCompaction(m, rows, 0)
+	return d.endStep(m, 1, failed)
 }
 
 // TestCompactsWhatIsRead holds that a table with few changes beside it is compacted once statements read it, and not because they
 // read another one.
 func TestCompactsWhatIsRead(t *testing.T) {
 	t.Parallel()
-	d, err := Open(Options{Dir: t.TempDir(), MemoryLimit: "256MB", Threads: 1, Direct: -1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
-	d.stop() // nothing is compacted by itself
-	d.parts.Wait()
+	d := still(t, Options{Dir: t.TempDir()})
 	load(t, d, items(), 10, row("1", "first", "0"))
 	load(t, d, &numbers, 10)
 	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
@@ -253,5 +271,70 @@ func TestCompactsWhatIsRead(t *testing.T) {
 		if due, err := d.due(); err != nil || (due != nil) != (read == items().OID) {
 			t.Errorf("after table %d was read, %v is due: %v", read, due, err)
 		}
+	}
+}
+
+// still opens a shadow in which every table is large and nothing happens by itself.
+func still(t *testing.T, o Options) *DB {
+	t.Helper()
+	o.MemoryLimit, o.Threads, o.Direct = "256MB", 1, -1
+	d, err := Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { d.Close() })
+	d.stop()
+	d.parts.Wait()
+	return d
+}
+
+// TestOpenStep holds what happens between a step of a compaction and its commit: DuckDB makes no checkpoint, which would
+// give rows other numbers, and a version that expires does not get into the history afterwards.
+func TestOpenStep(t *testing.T) {
+	t.Parallel()
+	d := still(t, Options{Dir: t.TempDir(), Keep: Limit{Age: 20 * time.Second}})
+	load(t, d, items(), 1, row("1", "gone", "1"), row("2", "b", "2"), row("3", "c", "3"))
+	put(t, d, 10, change.Change{Op: change.Delete, Relation: items(), Before: row("1", "-", "-")})
+	put(t, d, 50, change.Change{Op: change.Delete, Relation: items(), Before: row("2", "-", "-")})
+	source(t, d, history.Ref{OID: items().OID})
+	steps := &steps{d: d}
+	defer steps.leave()
+	steps.take(t, 10)
+	if err := d.w.Exec("CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
+		t.Errorf("a checkpoint within a step gives %v", err)
+	}
+	if err := d.Expire(t.Context(), stamp(65)); err != nil {
+		t.Fatal(err)
+	}
+	for steps.finished == 0 {
+		steps.take(t, 10)
+	}
+	if got := ask(t, d, "SELECT string_agg(c1, ' ') FROM h10_1"); got != "b" {
+		t.Errorf("the history has %s", got)
+	}
+}
+
+// TestViewOfFormat5 goes on from changes beside a table as releases before format 6 left them. Their view takes every newer row
+// for a current one.
+func TestViewOfFormat5(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	d, err := Open(Options{Dir: dir, Direct: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	load(t, d, items(), 10, row("1", "first", "0"))
+	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
+	d.mu.Lock()
+	err = errors.Join(d.mergeAll(), d.w.Exec("CREATE OR REPLACE VIEW v10_1 AS FROM b10_1 ANTI JOIN e10_1 USING (c0) "+
+		"UNION ALL FROM n10_1"))
+	d.mu.Unlock()
+	if err := errors.Join(err, d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	d = still(t, Options{Dir: dir})
+	put(t, d, 30, change.Change{Op: change.Update, Relation: items(), After: row("1", "third", "0")})
+	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|third|0" {
+		t.Errorf("the table has %s", got)
 	}
 }

@@ -8,15 +8,18 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// stepTime is about how long a step of a compaction may hold the lock. Where others hold it for longer, it may be as
-// long as they made it wait, up to stepMost, and while nobody reads for quietStep: each step has a cost of its own.
-// stepRows is how many rows the first step takes, and every other at least: few, since each of them can lie in another
-// part of a very large table.
+// stepTime is about how long the commit of a compaction's step may hold the lock, and quietStep while nobody reads: each step
+// has a cost of its own.
 const (
-	stepTime  = 30 * time.Millisecond
-	stepMost  = 80 * time.Millisecond
+	stepTime  = 25 * time.Millisecond
 	quietStep = 150 * time.Millisecond
-	stepRows  = 100
+)
+
+// How many rows a step takes: at least, as the first one of a stage, and at most.
+const (
+	fewestRows = 100
+	firstRows  = 2_000
+	mostRows   = 500_000
 )
 
 // compacting compacts large tables in the background, one at a time.
@@ -60,23 +63,25 @@ func (d *state) due() (*table.Table, error) {
 	return due, nil
 }
 
-// compactDue compacts a table, if one is due, in steps between which others have the lock.
+// compactDue compacts a table, if one is due, in steps that need the lock only for their commits.
 func (d *state) compactDue(ctx context.Context) error {
-	m, err := d.beginCompaction()
+	m, err := d.beginCompaction(ctx)
 	if m == nil {
 		return err
 	}
 	defer m.Close()
 	began := time.Now()
-	if err := m.Find(ctx); err != nil {
-		return err
-	}
+	err = m.Find()
 	took := time.Since(began)
-	for rows := int64(stepRows); rows > 0; {
-		took += d.inTurn(func(waited time.Duration) { rows, err = d.stepCompaction(m, rows, waited) })
-		if err != nil || ctx.Err() != nil {
-			return err
+	for rows := int64(firstRows); rows > 0; {
+		if began = time.Now(); err == nil {
+			err = m.Step(rows)
 		}
+		took += time.Since(began)
+		took += d.inTurn(func() { rows, err = d.endStep(m, rows, err) })
+	}
+	if err != nil {
+		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -85,7 +90,7 @@ func (d *state) compactDue(ctx context.Context) error {
 }
 
 // beginCompaction chooses what to compact; nil is nothing.
-func (d *state) beginCompaction() (*table.Compaction, error) {
+func (d *state) beginCompaction(ctx context.Context) (*table.Compaction, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.open || d.db.Load().Invalid() {
@@ -99,7 +104,7 @@ func (d *state) beginCompaction() (*table.Compaction, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := t.Compaction(c)
+	m, err := t.Compaction(ctx, c)
 	if err != nil {
 		c.Close()
 		return nil, err
@@ -107,24 +112,31 @@ func (d *state) beginCompaction() (*table.Compaction, error) {
 	return m, nil
 }
 
-// stepCompaction takes a step, or the last one, for whose lock it has waited. It says how many rows the next step should take:
-// 0 if there is none. A large transaction ends the compaction: until its commit, every row that is deleted would cost memory.
-func (d *state) stepCompaction(m *table.Compaction, rows int64, waited time.Duration) (next int64, err error) {
+// endStep commits a step of so many rows, unless it failed, and says how many the next one should take: 0 if there is none.
+// A large transaction ends the compaction: until its commit, every row that is deleted would cost memory.
+func (d *state) endStep(m *table.Compaction, rows int64, failed error) (next int64, err error) {
 	began, t := time.Now(), d.tables[m.OID]
-	if d.open || !m.Valid(t) {
+	if d.open || t.Compacting() != m {
 		return 0, nil
 	}
-	more, err := m.Step(rows)
-	if err == nil && !more {
-		err = d.transact(func() error { return t.Writer(d.w).Finish() })
+	if failed != nil {
+		return 0, failed
 	}
-	if err != nil || !more {
+	staged, err := m.Commit(t)
+	if err != nil {
 		return 0, err
 	}
-	wanted := min(max(stepTime, waited), stepMost)
+	if m.Finished() {
+		return 0, d.transact(func() error { return t.Writer(d.w).Finish() })
+	}
+	wanted := stepTime
 	if d.unread() {
 		wanted = quietStep
 	}
 	factor := float64(wanted) / float64(time.Since(began)+1)
-	return max(stepRows, int64(float64(rows)*min(2, factor))), nil
+	d.relieve() // the steps leave no other time for a checkpoint
+	if staged {
+		return firstRows, nil
+	}
+	return min(max(fewestRows, int64(float64(rows)*min(2, factor))), mostRows), nil
 }

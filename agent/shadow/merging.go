@@ -46,14 +46,13 @@ func (d *state) mergeDue() bool {
 
 // inTurn does a piece of the background's work under the lock, and says how long that took. Only one piece at a time waits for
 // the lock, and while somebody reads, others have it for as long afterwards, up to stepTime: a change and the query that
-// wants to see it do not both wait behind everything that could have waited for them. f is told how long it has waited.
-func (d *state) inTurn(f func(waited time.Duration)) (took time.Duration) {
-	asked := time.Now()
+// wants to see it do not both wait behind everything that could have waited for them.
+func (d *state) inTurn(f func()) (took time.Duration) {
 	d.turn.Lock()
 	defer d.turn.Unlock()
 	d.mu.Lock()
 	began := time.Now()
-	f(began.Sub(asked))
+	f()
 	took = time.Since(began)
 	pause := time.Millisecond // or who waits would not be woken in time
 	if !d.unread() && !d.full() {
@@ -72,7 +71,7 @@ func (d *state) mergeInTurn() (err error) {
 	d.mu.Unlock()
 	took, merged := time.Duration(0), 0
 	for more := true; more && err == nil; {
-		took += d.inTurn(func(time.Duration) {
+		took += d.inTurn(func() {
 			before := d.pendingCount
 			more, err = d.mergePortion(upTo)
 			merged += before - d.pendingCount

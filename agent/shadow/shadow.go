@@ -67,9 +67,8 @@ type DB struct {
 	*measurements.Store
 	*statistics.Statistics
 
-	relieved int64 // what was stored when relieve last found enough memory
-	stop     context.CancelFunc
-	parts    sync.WaitGroup
+	stop  context.CancelFunc
+	parts sync.WaitGroup
 }
 
 // position says what is stored. Changes up to Commit are in the log. What is before End was received;
@@ -242,7 +241,7 @@ func (d *DB) prepare() (err error) {
 		return err
 	}
 	for _, t := range d.tables {
-		if err := errors.Join(t.Writer(d.w).DropLeftovers(), t.Writer(d.w).ShowLarge()); err != nil {
+		if err := errors.Join(t.Writer(d.w).DropLeftovers(), t.Writer(d.w).Show()); err != nil {
 			return err
 		}
 	}
@@ -338,7 +337,7 @@ const longLog = 256e6
 
 // relieve makes a checkpoint when rows that are not in the file yet take a quarter of DuckDB's memory, which
 // statements need, or when its log is long.
-func (d *DB) relieve() {
+func (d *state) relieve() {
 	if d.relieved == d.stored.N {
 		return
 	}
@@ -355,7 +354,7 @@ func (d *DB) relieve() {
 }
 
 // logged is how many bytes DuckDB's log has.
-func (d *DB) logged() int64 {
+func (d *state) logged() int64 {
 	info, err := os.Stat(filepath.Join(d.options.Dir, fileName+".wal"))
 	if err != nil {
 		return 0 // there is none

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,22 +16,28 @@ import (
 
 // BenchmarkTableSize measures what a change costs on tables of growing size: random updates, stored and merged in
 // full batches, as many as it takes to compact the largest table more than once; and the time that a reader waits
-// after a hundred of them, most of the time and at worst, while the table is compacted. The costs of the smallest table
-// are the reference of the ratios.
+// while a hundred of them come every 10 ms, most of the time and at worst, while the table is compacted. The costs of the
+// smallest table are the reference of the ratios. The rows of a scattered table are not stored in the order of their keys.
 func BenchmarkTableSize(b *testing.B) {
 	const seed, batch, batches = 1, 100_000, 20
 	var change1, wait1 time.Duration
-	for _, rows := range []int{1_000_000, 10_000_000, 50_000_000, 100_000_000} {
-		b.Run(fmt.Sprintf("%dM", rows/1_000_000), func(b *testing.B) {
-			for b.Loop() {
-				d, u := accounts(b, rows, seed)
+	for _, size := range []struct {
+		name         string
+		rows, stride int
+	}{{"1M", 1e6, 1}, {"10M", 1e7, 1}, {"10M-scattered", 1e7, 7_368_787}, {"50M", 5e7, 1}, {"50M-scattered", 5e7, 7_368_787},
+		{"100M", 1e8, 1}} {
+		b.Run(size.name, func(b *testing.B) {
+			for rows := size.rows; b.Loop(); {
+				d, u := accounts(b, rows, size.stride, seed)
 				began := time.Now()
 				for range batches {
 					u.update(b, d, batch)
 					source(b, d, history.Ref{OID: u.rel.OID})
 				}
 				each := time.Since(began) / (batch * batches)
+				began = time.Now()
 				waits := u.waits(b, d)
+				b.ReportMetric(time.Since(began).Seconds(), "s/compaction")
 				wait := waits[len(waits)/2]
 				if n := ask(b, d, "SELECT count(*), sum(balance) FROM ("+source(b, d, history.Ref{OID: u.rel.OID})+
 					")"); n != fmt.Sprintf("%d|%d", rows, u.sum) {
@@ -43,6 +51,7 @@ func BenchmarkTableSize(b *testing.B) {
 				}
 				b.ReportMetric(float64(each.Nanoseconds())/1e3, "us/change")
 				b.ReportMetric(float64(wait.Microseconds())/1e3, "ms/read-after-100-p50")
+				b.ReportMetric(float64(waits[len(waits)*99/100].Microseconds())/1e3, "ms/read-after-100-p99")
 				b.ReportMetric(float64(waits[len(waits)-1].Microseconds())/1e3, "ms/read-after-100-max")
 				if change1 > 0 {
 					b.ReportMetric(float64(each)/float64(change1), "x-change-at-1M")
@@ -53,7 +62,7 @@ func BenchmarkTableSize(b *testing.B) {
 	}
 }
 
-// waits reads the table after every hundred changes, from before a compaction begins until after its end, and gives
+// waits reads the table again and again while it changes, from before a compaction begins until after its end, and gives
 // the times that this took in their order.
 func (u *updates) waits(b *testing.B, d *DB) (all []time.Duration) {
 	b.Helper()
@@ -61,15 +70,25 @@ func (u *updates) waits(b *testing.B, d *DB) (all []time.Duration) {
 	before := d.compactedAt
 	d.compactTook = 0 // as after a start: it is due at once
 	d.mu.Unlock()
-	for compacted := false; !compacted || len(all) < 200; {
+	var done atomic.Bool
+	var reader sync.WaitGroup
+	reader.Go(func() {
+		defer done.Store(true)
+		for compacted := false; !compacted || len(all) < 200; {
+			<-time.After(10 * time.Millisecond)
+			began := time.Now()
+			source(b, d, history.Ref{OID: u.rel.OID})
+			all = append(all, time.Since(began))
+			d.mu.Read()
+			compacted = d.compactedAt.After(before)
+			d.mu.Unlock()
+		}
+	})
+	for !done.Load() {
 		u.update(b, d, 100)
-		began := time.Now()
-		source(b, d, history.Ref{OID: u.rel.OID})
-		all = append(all, time.Since(began))
-		d.mu.Lock()
-		compacted = d.compactedAt.After(before)
-		d.mu.Unlock()
+		<-time.After(10 * time.Millisecond)
 	}
+	reader.Wait()
 	slices.Sort(all)
 	return all
 }
@@ -84,8 +103,9 @@ type updates struct {
 	got  map[int]int
 }
 
-// accounts opens a shadow with a loaded table of this many rows, whose balances are zero.
-func accounts(b *testing.B, rows int, seed uint64) (*DB, *updates) {
+// accounts opens a shadow with a loaded table of this many rows, whose balances are zero. The keys of rows that follow each
+// other are stride apart.
+func accounts(b *testing.B, rows, stride int, seed uint64) (*DB, *updates) {
 	b.Helper()
 	d := start(b, b.TempDir())
 	rel := &change.Relation{OID: 10, Schema: "public", Name: "accounts", Identity: change.IdentityDefault,
@@ -98,9 +118,9 @@ func accounts(b *testing.B, rows int, seed uint64) (*DB, *updates) {
 	load(b, d, rel, 1)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	sql := "INSERT INTO %s SELECT i, 0, 'account of customer ' || hash(i), TIMESTAMPTZ '2026-01-01' + to_seconds(i), " +
-		"1 FROM range(%d) t(i)"
-	if err := d.w.Exec(fmt.Sprintf(sql, d.tables[10].Stored().Base, rows)); err != nil {
+	sql := "INSERT INTO %s SELECT i * %d %% %d, 0, 'account of customer ' || hash(i), TIMESTAMPTZ '2026-01-01' + to_seconds(i), " +
+		"1 FROM range(%[3]d) t(i)"
+	if err := d.w.Exec(fmt.Sprintf(sql, d.tables[10].Stored().Base, stride, rows)); err != nil {
 		b.Fatal(err)
 	}
 	if err := d.w.Exec("CHECKPOINT"); err != nil {

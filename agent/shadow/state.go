@@ -70,6 +70,7 @@ type state struct {
 	mergedAt     time.Time
 	compactTook  time.Duration
 	compactedAt  time.Time
+	relieved     int64 // what was stored when relieve last found enough memory
 
 	gaps      atomic.Pointer[Gaps]
 	octal     atomic.Pointer[[]string] // the tables that have text that is no UTF-8

@@ -19,7 +19,7 @@ import (
 func BenchmarkReaderWaits(b *testing.B) {
 	const rate, every, lasting = 20_000, 50 * time.Millisecond, 40 * time.Second
 	for b.Loop() {
-		d, u := accounts(b, 1_000_000, 1)
+		d, u := accounts(b, 1_000_000, 1, 1)
 		added := &change.Relation{OID: 11, Schema: "public", Name: "history", Identity: change.IdentityNothing,
 			Columns: []change.Column{{Name: "id", TypeOID: types.Int8, TypMod: -1, AttNum: 1},
 				{Name: "delta", TypeOID: types.Int8, TypMod: -1, AttNum: 2},

@@ -20,7 +20,7 @@ import (
 
 // format is what the shadow's folder has once this release uses it; docs/formats.md lists the others. All up to it are
 // read, a later one is refused.
-const format = 5
+const format = 6
 
 const ManifestName = "manifest.json"
 

@@ -7,10 +7,6 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Merging a change into a large table costs a look at all its keys, and at whole rows for the history. So the newer
-// rows and the keys that they end are put beside it, at a cost that does not depend on its size, and many of them are
-// compacted together. Readers see both through a view.
-
 // Direct is how many rows a table may have to be changed in place, and compactChanges how many changes at most wait
 // beside a larger one in the ordinary course; compactShare lets more of them wait for a very large one, as a share of
 // its rows.
@@ -27,7 +23,8 @@ func (f *merger) choose() error {
 		return nil
 	}
 	if f.t.Delta == 0 {
-		rows, _, err := duckdb.One[int64](f.t.w, "SELECT count(*) FROM "+f.t.Stored().Base)
+		rows, _, err := duckdb.One[int64](f.t.w, fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s LIMIT %d)",
+			f.t.Stored().Base, max(f.direct, 0)+1))
 		if err != nil || rows <= f.direct {
 			return err
 		}
@@ -46,17 +43,20 @@ func (t Writer) Compact() error {
 	if t.Delta == 0 {
 		return nil
 	}
-	t.Delta = 0
-	t.compacted++
-	t.Changed = true
+	if m := t.Compacting(); m != nil {
+		m.Close()
+	}
+	t.Delta, t.Changed = 0, true
 	s, k := t.Stored(), Keys(t.Shape())
 	return t.w.ExecAll(append([]string{
 		fmt.Sprintf("CREATE OR REPLACE TEMP TABLE victims AS SELECT b.rowid AS r, min(e.hi) AS hi FROM %s b JOIN %s e "+
-			"ON %s GROUP BY b.rowid", s.Base, s.Ended, t.match("b", "e", k)),
+			"ON %s GROUP BY b.rowid", s.Base, s.Ended, t.sameKey()),
 		fmt.Sprintf("INSERT INTO %s SELECT b.*, v.hi FROM %s b JOIN victims v ON b.rowid = v.r WHERE %s", s.Past, s.Base,
-			t.kept("b.lo", "v.hi")),
+			kept("b.lo", "v.hi", t.Expired)),
 		"DELETE FROM " + s.Base + " WHERE rowid IN (SELECT r FROM victims)",
-		"INSERT INTO " + s.Base + " FROM " + s.Newer,
+		fmt.Sprintf("INSERT INTO %s SELECT b.*, e.hi FROM %s b JOIN %s WHERE %s", s.Past, s.Newer, t.newerEnds(),
+			kept("b.lo", "e.hi", t.Expired)),
+		"INSERT INTO " + s.Base + " " + t.newerCurrent(),
 		"DROP TABLE victims",
 		t.show("FROM " + s.Base),
 		// made anew, since a deleted row costs memory until the next checkpoint
@@ -64,8 +64,8 @@ func (t Writer) Compact() error {
 }
 
 // kept says in SQL whether the history has a version: one that was seen, and has not expired while it waited to be compacted.
-func (t *Table) kept(lo, hi string) string {
-	return fmt.Sprintf("greatest(%s, %d::UBIGINT) < %s", lo, uint64(t.Expired), hi)
+func kept(lo, hi string, expired history.LSN) string {
+	return fmt.Sprintf("greatest(%s, %d::UBIGINT) < %s", lo, uint64(expired), hi)
 }
 
 // CompactEnded is Compact where a row that had ended up to a commit is not in the history yet.
@@ -86,6 +86,7 @@ func (t Writer) CompactDue() (bool, error) {
 	if t.Delta < compactChanges {
 		return false, nil
 	}
-	rows, _, err := duckdb.One[int64](t.w, "SELECT count(*) FROM "+t.Stored().Base)
+	// counting would take long; deleted rows that are still stored cost a pass their time too
+	rows, _, err := duckdb.One[int64](t.w, "SELECT estimated_size FROM duckdb_tables() WHERE table_name = $1", t.Stored().Base)
 	return t.Delta >= rows/compactShare, err
 }

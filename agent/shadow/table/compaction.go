@@ -4,127 +4,195 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"foreshadow/agent/duckdb"
 	"foreshadow/sql/history"
 )
 
-// Compaction brings a large table and what is merged beside it together in steps, between which changes are merged
-// and the table is read. Each step is one transaction, and whoever reads sees the same rows before and after it: a key
-// that has a row in the table and one among the newer rows stands among the ended keys. So a compaction can also end
-// after any step, and another one goes on.
+// Compaction brings a large table and what is merged beside it together in steps, while changes are merged and the table
+// is read. Each step is one transaction, and whoever reads sees the same rows before and after it. So a compaction can
+// also end after any step, and another one goes on.
 //
-//  1. The rows whose keys were ended when it began go to the history.
-//  2. These keys are forgotten.
-//  3. The rows that were newer when it began go to the table.
-//
-// Find looks for the rows of the first step in a snapshot, and needs no lock. Whoever calls Step holds the lock over
-// the tables, with no transaction open.
+// Find and Step need no lock: they take long, since DuckDB looks at all of a table to find a row by its number. Whoever
+// calls Commit holds the lock over the tables, with no transaction open. Merges only append to what a step changes;
+// all else ends the compaction first, see Writer.Compact.
 type Compaction struct {
-	*Table
-	stored    Stored
-	keys      []int
-	ended     string // joins the rows b with the ended keys e
-	since     int    // Table.compacted when it began
-	c         *duckdb.Conn
-	upTo      history.LSN // what had been merged when it began
-	found     int64       // rows for the first step
-	moved     int64       // of these
-	forgotten bool        // the second step is done
+	OID     uint32
+	stored  Stored
+	victims [2]victims  // of the first two stages
+	same    string      // joins a row b with its victim v
+	upTo    history.LSN // what had been merged when it began
+	expired history.LSN // Table.Expired, as the steps know it
+
+	committed, stepped progress
+
+	ctx    context.Context // ends with the compaction
+	cancel context.CancelFunc
+	busy   sync.Mutex // held while c runs statements
+	c      *duckdb.Conn
 }
+
+// The stages of a compaction. They deal with what was there when it began.
+const (
+	endBase  = iota // the table's rows that had ended go to the history
+	endNewer        // so do the newer ones
+	forget          // the keys that ended them are forgotten
+	renew           // the other newer rows go to the table
+	finished
+)
+
+// progress is how far a compaction is.
+type progress struct {
+	stage int
+	moved int64 // of the stage's victims
+}
+
+// victims are the rows of a table that have ended.
+type victims struct {
+	of    string
+	find  string // the SELECT of their numbers r, their keys, lo and hi
+	found int64
+}
+
+// list is the temporary table that has them, numbered by n.
+func (v *victims) list() string { return "victims_" + v.of }
 
 // ErrRenumbered says that the rest is left for another compaction, since a checkpoint gave rows other numbers.
 var ErrRenumbered = errors.New("rows have other numbers")
 
 // Compaction begins one, on a connection of its own, which ends with it.
-func (t *Table) Compaction(c *duckdb.Conn) (*Compaction, error) {
+func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn) (*Compaction, error) {
 	if err := c.Exec("BEGIN"); err != nil {
 		return nil, err
 	}
 	s, keys := t.Stored(), Keys(t.Shape())
 	upTo, _, err := duckdb.One[int64](c, fmt.Sprintf("SELECT greatest((SELECT max(hi) FROM %s), (SELECT max(lo) FROM "+
 		"%s))::BIGINT", s.Ended, s.Newer)) // DuckDB's snapshot is that of the first statement
-	return &Compaction{Table: t, stored: s, keys: keys, ended: t.match("b", "e", keys),
-		since: t.compacted, c: c, upTo: history.LSN(upTo)}, err
+	if err != nil {
+		return nil, err
+	}
+	m := &Compaction{OID: t.OID, stored: s, upTo: history.LSN(upTo), expired: t.Expired, c: c,
+		same: "b.rowid = v.r AND b.lo = v.lo AND " + t.match("b", "v", keys)}
+	rows := "SELECT b.rowid AS r, " + list("b.c%d, ", keys) + "b.lo, "
+	m.victims[endBase] = victims{of: s.Base,
+		find: fmt.Sprintf("%smin(e.hi) AS hi FROM %s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, s.Ended, t.sameKey())}
+	m.victims[endNewer] = victims{of: s.Newer, find: fmt.Sprintf("%se.hi FROM %s b JOIN %s", rows, s.Newer, t.newerEnds())}
+	m.ctx, m.cancel = context.WithCancel(ctx)
+	t.compaction = m
+	return m, nil
 }
 
-// Find looks for the rows that were ended.
-func (m *Compaction) Find(ctx context.Context) (err error) {
-	s, stop := m.stored, m.c.Within(ctx)
-	err = m.c.Exec(fmt.Sprintf("CREATE TEMP TABLE victims AS SELECT *, row_number() OVER (ORDER BY r) AS n FROM "+
-		"(SELECT b.rowid AS r, %smin(e.hi) AS hi FROM %s b JOIN %s e ON %s GROUP BY ALL)", list("b.c%d, ", m.keys), s.Base,
-		s.Ended, m.ended))
-	stop() // a COMMIT that is interrupted would count as one that may have happened
-	if err != nil {
+// Compacting gives the compaction that is under way, or nil.
+func (t *Table) Compacting() *Compaction {
+	if t == nil || t.compaction == nil || t.compaction.ctx.Err() != nil {
+		return nil
+	}
+	return t.compaction
+}
+
+// Close ends the compaction. A step that is not committed has no effect. It may be called by another goroutine, and twice.
+func (m *Compaction) Close() {
+	m.cancel()
+	m.busy.Lock()
+	defer m.busy.Unlock()
+	m.c.Close()
+}
+
+// run runs statements until the compaction ends.
+func (m *Compaction) run(statements func() error) error {
+	m.busy.Lock()
+	defer m.busy.Unlock()
+	if err := m.ctx.Err(); err != nil {
 		return err
 	}
-	if err := m.c.Commit(); err != nil {
+	defer m.c.Within(m.ctx)()
+	return statements()
+}
+
+// Find looks for the rows that have ended.
+func (m *Compaction) Find() error {
+	return m.run(func() (err error) {
+		for i := range m.victims {
+			v := &m.victims[i]
+			if v.found, _, err = duckdb.One[int64](m.c, fmt.Sprintf("CREATE TEMP TABLE %s AS SELECT *, row_number() OVER "+
+				"(ORDER BY r) AS n FROM (%s)", v.list(), v.find)); err != nil {
+				return err
+			}
+		}
+		return m.c.Exec("COMMIT")
+	})
+}
+
+// Step does a part of the work, about as many rows as are wanted, in a transaction that Commit ends.
+func (m *Compaction) Step(rows int64) error {
+	return m.run(func() (err error) {
+		// An UPDATE keeps checkpoints off until the commit. They give rows other numbers, and can block a DELETE for good.
+		if err := m.c.ExecAll("BEGIN", "UPDATE "+m.stored.Ended+" SET hi = 0 WHERE false"); err != nil {
+			return err
+		}
+		at, more := m.committed, false
+		switch at.stage {
+		case endBase, endNewer:
+			more, err = m.end(&m.victims[at.stage], at.moved, rows)
+		case forget:
+			more, err = m.drain(m.stored.Ended, "hi", "", rows)
+		case renew:
+			more, err = m.drain(m.stored.Newer, "lo", m.stored.Base, rows)
+		}
+		if m.stepped = (progress{at.stage, at.moved + rows}); !more {
+			m.stepped = progress{stage: at.stage + 1}
+		}
 		return err
-	}
-	m.found, _, err = duckdb.One[int64](m.c, "SELECT count(*) FROM victims")
-	return err
+	})
 }
 
-// Close ends the compaction, which may have been left after any step.
-func (m *Compaction) Close() { m.c.Close() }
-
-// Valid says that the compaction can go on with a table, which may have been read from the file again, have other
-// columns or be compacted as a whole since.
-func (m *Compaction) Valid(t *Table) bool {
-	return t == m.Table && t.compacted == m.since && t.Delta > 0
+// Commit ends a step of the table's compaction, and says whether that was the last one of its stage.
+func (m *Compaction) Commit(t *Table) (staged bool, err error) {
+	if t.Expired != m.expired { // the step is taken again, without the versions that have expired meanwhile
+		m.expired = t.Expired
+		return false, m.c.Exec("ROLLBACK")
+	}
+	staged, m.committed = m.stepped.stage > m.committed.stage, m.stepped
+	return staged, m.c.Commit()
 }
 
-// Step does a part of the work, about as many rows as are wanted. more says that something is left to do; if not,
-// Finish is next.
-func (m *Compaction) Step(rows int64) (more bool, err error) {
-	if err := m.c.Exec("BEGIN"); err != nil {
-		return false, err
-	}
-	switch {
-	case m.moved < m.found:
-		more, err = m.end(rows)
-	case !m.forgotten:
-		more, m.forgotten = true, true
-		err = m.c.Exec(fmt.Sprintf("CREATE OR REPLACE TABLE %s AS FROM %[1]s WHERE hi > %d", m.stored.Ended,
-			uint64(m.upTo)))
-	default:
-		more, err = m.renew(rows)
-	}
-	if err != nil {
-		_ = m.c.Exec("ROLLBACK")
-		return false, err
-	}
-	return more, m.c.Commit()
-}
+// Finished says that no step is left: Writer.Finish is next.
+func (m *Compaction) Finished() bool { return m.committed.stage == finished }
 
-// end moves rows that were ended to the history. Their keys tell whether they still have the numbers of before.
-func (m *Compaction) end(rows int64) (more bool, err error) {
-	s := m.stored
-	some := fmt.Sprintf("v.n > %d AND v.n <= %d", m.moved, m.moved+rows)
-	rows = min(rows, m.found-m.moved)
-	m.moved += rows
-	same := "b.rowid = v.r AND " + m.match("b", "v", m.keys)
-	if err := m.c.Exec(fmt.Sprintf("INSERT INTO %s SELECT b.*, v.hi FROM %s b JOIN victims v ON %s WHERE %s AND %s",
-		s.Past, s.Base, same, some, m.kept("b.lo", "v.hi"))); err != nil {
+// end moves rows that have ended to the history. Their keys and commits tell whether they still have the numbers of before.
+func (m *Compaction) end(v *victims, moved, rows int64) (more bool, err error) {
+	if rows = min(rows, v.found-moved); rows == 0 {
+		return false, nil
+	}
+	some := fmt.Sprintf("v.n > %d AND v.n <= %d", moved, moved+rows)
+	if err := m.c.Exec(fmt.Sprintf("INSERT INTO %s SELECT b.*, v.hi FROM %s b JOIN %s v ON %s WHERE %s AND %s",
+		m.stored.Past, v.of, v.list(), m.same, some, kept("b.lo", "v.hi", m.expired))); err != nil {
 		return false, err
 	}
-	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING victims v WHERE %s AND %s", s.Base, same, some))
+	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", v.of, v.list(), m.same, some))
 	if err == nil && n != rows {
 		err = ErrRenumbered
 	}
-	return true, err
+	return moved+rows < v.found, err
 }
 
-// renew moves newer rows to the table.
-func (m *Compaction) renew(rows int64) (more bool, err error) {
-	s := m.stored
-	first, more, err := duckdb.One[int64](m.c, fmt.Sprintf("SELECT min(rowid) FROM %s WHERE lo <= %d", s.Newer,
-		uint64(m.upTo)))
-	if err != nil || !more {
+// drain takes the first rows out of a table whose commit was merged when the compaction began, into another one if that is
+// named.
+func (m *Compaction) drain(from, commit, into string, rows int64) (more bool, err error) {
+	due := fmt.Sprintf("FROM %s WHERE %s <= %d", from, commit, uint64(m.upTo))
+	bounds, err := m.c.Rows("SELECT min(rowid), max(rowid) " + due)
+	if err != nil || bounds[0][0] == nil {
 		return false, err
 	}
-	some := fmt.Sprintf("FROM %s WHERE rowid >= %d AND rowid < %d AND lo <= %d", s.Newer, first, first+rows, uint64(m.upTo))
-	return true, m.c.ExecAll("INSERT INTO "+s.Base+" "+some, "DELETE "+some)
+	first, last := bounds[0][0].(int64), bounds[0][1].(int64)
+	due += fmt.Sprintf(" AND rowid < %d", first+rows)
+	if into != "" {
+		if err := m.c.Exec("INSERT INTO " + into + " " + due); err != nil {
+			return false, err
+		}
+	}
+	return first+rows <= last, m.c.Exec("DELETE " + due)
 }
 
 // Finish notes, in the open transaction, what is left beside the table, which came while it was compacted.
@@ -137,7 +205,7 @@ func (t Writer) Finish() error {
 	}
 	t.Delta, t.Changed = left, true
 	if left > 0 {
-		return rewriteSmall(t.w, s.Newer) // deleted rows cost memory until the next checkpoint
+		return rewriteSmall(t.w, s.Newer, s.Ended) // deleted rows cost memory until the next checkpoint
 	}
 	return t.w.ExecAll(append(t.Current().createBeside(t.OID, Keys(t.Shape())),
 		t.show("FROM "+s.Base))...)

@@ -20,7 +20,7 @@ func (t Writer) newGen(version int32) error {
 	if err := t.w.ExecAll(g.Create(t.OID, Keys(t.ShapeVersion(version)))...); err != nil {
 		return err
 	}
-	return t.ShowLarge()
+	return t.Show()
 }
 
 // places are those of all columns.
@@ -223,7 +223,7 @@ func (t Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 	t.Gens, t.Version, t.Synced, t.Filter, t.Await, t.Note = append(t.Gens, g), g.Version, true, f, nil, ""
 	t.Shaped, t.Unlogged, t.Unfilled, t.Changed = nil, false, false, true
 	t.turn(last, at)
-	return closed, t.ShowLarge()
+	return closed, t.Show()
 }
 
 // knownUntil is until when a table surely was as it is stored, now that its rows come anew, in another shape. closed is
@@ -273,7 +273,7 @@ func (t Writer) Expires(upTo history.LSN) (bool, error) {
 	}
 	var ended []string
 	if t.LostBefore(upTo) {
-		ended = append(ended, "("+t.uncompacted()+")")
+		ended = append(ended, "("+t.uncompacted(t.Current())+")")
 	}
 	if t.Renewed.LSN > 0 {
 		for _, g := range t.Gens {
@@ -328,7 +328,7 @@ func (t Writer) Forget(upTo history.LSN) error {
 	}
 	*t.Shapes = nil
 	*t.Table = Table{OID: t.OID, Shapes: t.Shapes, Dropped: t.Dropped, DroppedTime: t.DroppedTime, Expired: upTo,
-		Parts: t.endedParts(), Changed: true, compacted: t.compacted}
+		Parts: t.endedParts(), Changed: true}
 	return nil
 }
 
@@ -340,7 +340,7 @@ func (t *Table) Forgotten() bool { return t.Dropped != 0 && len(t.Gens) == 0 && 
 func (t *Table) Succeed(copied bool) {
 	was := *t
 	*t = Table{OID: t.OID, Shapes: t.Shapes, Version: t.Version, Gens: t.Gens, Large: t.Large, Away: t.Away, Left: t.Left,
-		Parts: t.endedParts(), Expired: t.Expired, Before: t.Dropped, Changed: true, compacted: t.compacted}
+		Parts: t.endedParts(), Expired: t.Expired, Before: t.Dropped, Changed: true}
 	if !copied {
 		t.Dropped, t.DroppedTime, t.Synced, t.Note = was.Dropped, was.DroppedTime, true, was.Note
 	}
@@ -396,9 +396,10 @@ func (t *Table) Exports() (all []Export) {
 		}
 		s := g.Stored(t.OID)
 		now, past := "SELECT "+g.Outward("lo")+" FROM "+s.Base, "SELECT "+g.Outward("lo", "hi")+" FROM "+s.Past
-		if i == len(t.Gens)-1 { // what is not compacted is exported as if it were
-			now = "SELECT " + g.Outward("lo") + " FROM (" + t.uncompacted() + ") WHERE hi IS NULL"
-			past += " UNION ALL SELECT " + g.Outward("lo", "hi") + " FROM (" + t.uncompacted() + ") WHERE " + t.kept("lo", "hi")
+		if i == len(t.Gens)-1 && t.Delta > 0 { // what is not compacted is exported as if it were
+			now = "SELECT " + g.Outward("lo") + " FROM (" + t.beside() + ")"
+			past += " UNION ALL SELECT " + g.Outward("lo", "hi") + " FROM (" + t.uncompacted(g) + ") WHERE " +
+				kept("lo", "hi", t.Expired)
 		}
 		all = append(all, Export{s.Base, now}, Export{s.Past, past})
 	}
@@ -445,5 +446,5 @@ func (g *Generation) Remove(w *duckdb.Conn, oid uint32, key, large []int, rows [
 		return err
 	}
 	defer wanted.Close()
-	return w.Exec(g.deleteSQL(g.Stored(oid).Base, wanted, key, large))
+	return w.Exec(g.deleteSQL(g.Stored(oid).Base, wanted.SQL("w"), key, large))
 }

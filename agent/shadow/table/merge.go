@@ -57,7 +57,8 @@ func (f *merger) apply(entries []Entry) error {
 			}
 		}
 	}
-	if err := f.write(); err != nil || f.t.Delta > 2*small { // with so much beside it, counting would be for nothing
+	// with so much beside it, counting would be for nothing; a compaction needs the tables to stay
+	if err := f.write(); err != nil || f.t.Delta > 2*small || f.t.Compacting() != nil {
 		return err
 	}
 	return rewriteSmall(f.t.w, f.added...)
@@ -178,13 +179,13 @@ func (f *merger) write() error {
 	}
 	return f.load(into, []string{"UBIGINT"}, func(v *version) bool {
 		if v.hi == 0 && f.beside {
-			f.t.Delta++
+			f.t.Delta, f.t.newest = f.t.Delta+1, v.lo
 		}
 		return v.hi == 0
 	})
 }
 
-// endOlderRows moves the replaced rows of the current table into its history.
+// endOlderRows moves the replaced rows of the current table into its history, or notes their keys beside it.
 func (f *merger) endOlderRows() error {
 	cols := f.keys
 	if cols == nil {
@@ -198,32 +199,33 @@ func (f *merger) endOlderRows() error {
 		return err
 	}
 	defer ended.Close()
-	s := f.t.Stored()
-	f.adds(s.Past)
-	if f.keys == nil {
-		return f.t.endEqual(ended.SQL("w"), f.t.large(f.t.Current()))
-	}
-	from, same := s.Base, f.t.match("b", "w", cols)
+	s, g := f.t.Stored(), f.t.Current()
 	if f.beside {
 		f.adds(s.Ended)
-		from = s.Newer
 		f.t.Delta += int64(len(f.ended))
-		// the keys without a newer row have theirs in the large table
-		older, _, err := duckdb.One[int64](f.t.w, fmt.Sprintf("INSERT INTO %s SELECT w.* FROM %s ANTI JOIN (FROM %s b SEMI "+
-			"JOIN %[2]s ON %[4]s) b ON %[4]s", s.Ended, ended.SQL("w"), from, same))
-		if err != nil || int(older) == len(f.ended) {
-			return err
+		// Of a transaction that is merged in parts, commits cannot tell which version is the last: the others go at once.
+		if first := f.ended[0].hi; first == f.t.newest {
+			own := fmt.Sprintf("%s WHERE n = %d", ended.SQL("w"), uint64(first))
+			if err := f.t.w.Exec(fmt.Sprintf("%s AND lo = %d", g.deleteSQL(s.Newer, own, cols, f.t.large(g)),
+				uint64(first))); err != nil {
+				return err
+			}
 		}
+		return f.t.w.Exec("INSERT INTO " + s.Ended + " FROM " + ended.SQL("w"))
 	}
-	return f.t.w.ExecAll(fmt.Sprintf("INSERT INTO %s SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Past, from,
-		ended.SQL("w"), same), f.t.Current().deleteSQL(from, ended, cols, f.t.large(f.t.Current())))
+	f.adds(s.Past)
+	if f.keys == nil {
+		return f.t.endEqual(ended.SQL("w"), f.t.large(g))
+	}
+	return f.t.w.ExecAll(fmt.Sprintf("INSERT INTO %s SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Past, s.Base,
+		ended.SQL("w"), f.t.match("b", "w", cols)), g.deleteSQL(s.Base, ended.SQL("w"), cols, f.t.large(g)))
 }
 
-// deleteSQL deletes the rows of a table that have one of some keys. With DELETE ... USING, an inner join, DuckDB would
-// make a table of all numbers between the least and the greatest key, up to a million, where the key is one integer.
-func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []int) string {
+// deleteSQL deletes the rows of a table that have a key of the relation w. With DELETE ... USING, an inner join, DuckDB
+// would make a table of all numbers between the least and the greatest key, up to a million, where the key is one integer.
+func (g *Generation) deleteSQL(from, w string, cols, large []int) string {
 	return fmt.Sprintf("DELETE FROM %s b WHERE (%s) IN (SELECT %s FROM %s)", from,
-		strings.Join(g.keyed("b", cols, large), ", "), strings.Join(g.keyed("w", cols, large), ", "), keys.SQL("w"))
+		strings.Join(g.keyed("b", cols, large), ", "), strings.Join(g.keyed("w", cols, large), ", "), w)
 }
 
 // endEqual moves rows of a table without a key into the history: for each of the relation ended an equal one, which the

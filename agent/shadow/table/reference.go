@@ -173,21 +173,6 @@ func (t *Table) show(rows string) string {
 	return "CREATE OR REPLACE VIEW " + t.Stored().View + " AS " + t.read(rows)
 }
 
-// current selects the current rows, whatever is compacted of them.
-func (t *Table) current() string {
-	if t.Delta == 0 {
-		return "FROM " + t.Stored().Base
-	}
-	return t.beside()
-}
-
-// beside is current for a large table with changes beside it.
-func (t *Table) beside() string {
-	s := t.Stored()
-	return fmt.Sprintf("SELECT * FROM %s b ANTI JOIN %s e ON %s UNION ALL FROM %s", s.Base, s.Ended,
-		t.match("e", "b", Keys(t.Shape())), s.Newer)
-}
-
 // Referring is what to select the current rows from as they are stored, with references to large values.
 func (t *Table) Referring() string {
 	if len(t.Large) == 0 {
@@ -210,12 +195,13 @@ func (t Writer) Refer(rel *change.Relation, cols []int) error {
 		t.Large = union(t.Large, []string{rel.Columns[i].Name})
 	}
 	t.Changed = true
-	return t.ShowLarge()
+	return t.Show()
 }
 
-// ShowLarge has the view of the current rows show large values.
-func (t Writer) ShowLarge() error {
-	if len(t.Large) == 0 || len(t.Gens) == 0 {
+// Show makes the view of the current rows anew, where it has more to do than to name a table: for large values, or for
+// changes beside it.
+func (t Writer) Show() error {
+	if len(t.Large) == 0 && t.Delta == 0 || len(t.Gens) == 0 {
 		return nil
 	}
 	return t.w.Exec(t.show(t.current()))

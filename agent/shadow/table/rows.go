@@ -141,7 +141,7 @@ func (t History) asOf(i int, at history.LSN, then bool) (Rows, error) {
 		cols[k] = c + " AS " + duckdb.Ident(types.Column(name))
 	}
 	r.SQL = fmt.Sprintf("SELECT %[1]s FROM (%[2]s) WHERE lo <= %[4]d AND (hi IS NULL OR hi > %[4]d) UNION ALL SELECT "+
-		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), t.remaining(g), t.past(g, at, at), uint64(at))
+		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), t.uncompacted(g), t.past(g, at, at), uint64(at))
 	return r, nil
 }
 
@@ -183,26 +183,6 @@ func beforeChrist(text, typ string) string {
 	return date
 }
 
-// uncompacted is the SELECT of the versions that are not in the history yet: the columns of the current generation,
-// lo, and hi, which is NULL while a version is current.
-func (t *Table) uncompacted() string {
-	k, s := Keys(t.Shape()), t.Stored()
-	if k == nil {
-		return "SELECT *, NULL::UBIGINT AS hi FROM " + s.Base
-	}
-	return fmt.Sprintf("SELECT b.*, e.hi FROM %s b LEFT JOIN (SELECT %smin(hi) AS hi FROM %s GROUP BY ALL) e ON %s "+
-		"UNION ALL SELECT *, NULL FROM %s", s.Base, list("c%d, ", k), s.Ended, t.match("b", "e", k), s.Newer)
-}
-
-// remaining is the SELECT of a generation's versions that are not in its history: with an hi if they ended and are
-// not compacted.
-func (t *Table) remaining(g *Generation) string {
-	if g.N == t.Current().N && t.Delta > 0 {
-		return t.uncompacted()
-	}
-	return "SELECT *, NULL::UBIGINT AS hi FROM " + g.Stored(t.OID).Base
-}
-
 // Snapshot is the commits that a snapshot shows: those up to a position, but for some.
 type Snapshot struct {
 	UpTo   history.LSN
@@ -226,7 +206,7 @@ func (t *Table) counted(v Snapshot) string {
 	cols := list("c%d, ", t.Current().places())
 	return t.read(fmt.Sprintf("SELECT * FROM (SELECT %[1]s%[2]s - CASE WHEN hi IS NULL THEN 0 ELSE %[3]s END AS times FROM "+
 		"(%[4]s) WHERE lo <= %[5]d UNION ALL SELECT %[1]s%[2]s - %[3]s AS times FROM %[6]s WHERE lo <= %[5]d) WHERE times <> 0",
-		cols, v.Contains("lo"), v.Contains("hi"), t.uncompacted(), uint64(v.UpTo), t.Stored().Past))
+		cols, v.Contains("lo"), v.Contains("hi"), t.uncompacted(t.Current()), uint64(v.UpTo), t.Stored().Past))
 }
 
 // unite joins tables' rows under the first one's column names. A column that one of them keeps as text comes as text
@@ -282,9 +262,12 @@ func (t *Table) Summary(merged history.LSN) string {
 	for i := range t.Gens {
 		old += " + (SELECT count(*) FROM " + t.Gens[i].Stored(t.OID).Past + ")"
 	}
+	if Keys(rel) != nil {
+		old += " + (SELECT count(*) FROM " + t.Stored().Newer + ")"
+	}
 	return fmt.Sprintf("SELECT %s, %d::UINTEGER, %d::INTEGER, %s, (SELECT count(*) FROM %s), (SELECT count(*) FROM "+
-		"%[5]s)%s, %d::UBIGINT, %s::VARCHAR", duckdb.Quote(QualifiedName(rel)), t.OID, t.Version,
-		duckdb.Quote(identityNames[rel.Identity]), t.Stored().View, old, uint64(merged), t.remark())
+		"%s)%s, %d::UBIGINT, %s::VARCHAR", duckdb.Quote(QualifiedName(rel)), t.OID, t.Version,
+		duckdb.Quote(identityNames[rel.Identity]), t.Stored().View, t.Stored().Base, old, uint64(merged), t.remark())
 }
 
 var identityNames = map[change.Identity]string{change.IdentityDefault: "default", change.IdentityFull: "full",

@@ -58,7 +58,8 @@ type Table struct {
 	Used    Mark    // the last transaction or reading whose rows came in the current shape, of this process
 	Changed bool    // since the state was last stored
 
-	compacted int // how often Compact has moved the rows, of this process
+	compaction *Compaction // the last one that began, of this process
+	newest     history.LSN // the last commit that has versions in Newer, of this process
 }
 
 // Shapes are a table's names and columns: the first one is version 1.
@@ -73,8 +74,8 @@ type Generation struct {
 }
 
 // Stored are a generation's tables in DuckDB: Base has the current rows, Past the versions that they replaced. Where
-// rows have keys, newer rows that are not compacted yet stand in Newer, and the keys of rows of Base that they or a
-// deletion ended in Ended; View is a view of the current rows, whatever is compacted of them.
+// rows have keys, versions that are not compacted yet stand in Newer, and the keys of those that have ended meanwhile in
+// Ended; View is a view of the current rows, whatever is compacted of them.
 type Stored struct{ Base, Past, Newer, Ended, View string }
 
 // Stored names a generation's tables.

@@ -31,7 +31,7 @@ func (t History) versions(p history.Ref) (Rows, error) {
 	now := &t.Gens[last-1]
 	r := named(shape, now)
 	parts := []string{fmt.Sprintf("SELECT %slo, coalesce(hi, %s)::UBIGINT AS hi FROM (%s) WHERE lo <= %d AND (hi IS "+
-		"NULL OR hi > %d AND hi > lo)", list("c%d, ", now.places()), ended, t.remaining(now), uint64(to), uint64(from))}
+		"NULL OR hi > %d AND hi > lo)", list("c%d, ", now.places()), ended, t.uncompacted(now), uint64(to), uint64(from))}
 	for n := range last {
 		g := &t.Gens[n]
 		if t.Epochs.left(g.N) <= from {
