@@ -137,6 +137,7 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 			return err
 		}
 	}
+	merged := d.pos.mergedN
 	for i := range tx.Changes {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -145,8 +146,9 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 			return err
 		}
 	}
-	// what is left at the end too: who asked for a table before must not see a part of the transaction
-	if d.open && (d.full() || tx.Last) {
+	// No transaction is committed half merged, as a large one or a change of columns in its midst would leave it: who asked
+	// for a table before would see a part of it, and a compaction would take the part for all.
+	if d.open && d.full() || tx.Last && (d.open || d.pos.mergedN != merged) {
 		if err := d.mergePending(tx.CommitLSN, nil); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
+	"foreshadow/sql/types"
 )
 
 // TestAside makes the same random changes in a shadow that changes its tables in place and in one that keeps newer
@@ -104,6 +106,7 @@ func (s *steps) take(t *testing.T, rows int64) {
 		}
 	}
 	if s.m == nil {
+		s.d.lastAsked.Store(time.Now().UnixNano()) // however slow the test is
 		var err error
 		if s.m, err = s.d.beginCompaction(t.Context()); err != nil {
 			t.Fatal(err)
@@ -335,6 +338,61 @@ func TestViewOfFormat5(t *testing.T) {
 	d = still(t, Options{Dir: dir})
 	put(t, d, 30, change.Change{Op: change.Update, Relation: items(), After: row("1", "third", "0")})
 	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|third|0" {
+		t.Errorf("the table has %s", got)
+	}
+}
+
+// TestMigrationBetweenUpdates changes a large table before and after another one gets a column, in one transaction. What
+// came before is merged for the new column's sake. Then a compaction begins, or the state is read again.
+func TestMigrationBetweenUpdates(t *testing.T) {
+	t.Parallel()
+	wider := numbers
+	wider.Columns = append(slices.Clone(numbers.Columns), change.Column{Name: "x", TypeOID: types.Int8, TypMod: -1, AttNum: 3})
+	update := func(id, body string) change.Change {
+		return change.Change{Op: change.Update, Relation: items(), After: row(id, body, "0")}
+	}
+	for _, rollback := range []bool{false, true} {
+		d := still(t, Options{Dir: t.TempDir()})
+		load(t, d, items(), 10, row("1", "old", "0"), row("2", "old", "0"))
+		load(t, d, &numbers, 10)
+		source(t, d, history.Ref{OID: items().OID})
+		put(t, d, 20, update("1", "first"), change.Change{Op: change.Insert, Relation: &wider, After: row("1", "1", "1")},
+			update("1", "new"), update("2", "new"))
+		if rollback {
+			rollBack(d)
+		}
+		steps := &steps{d: d}
+		for steps.finished == 0 {
+			steps.take(t, 10)
+			rows := "FROM (" + source(t, d, history.Ref{OID: items().OID}) + ") ORDER BY ALL"
+			if got := ask(t, d, rows); got != "1|new|0\n2|new|0" {
+				t.Fatalf("with a rollback %t, the table has\n%s", rollback, got)
+			}
+		}
+		steps.leave()
+	}
+}
+
+// rollBack has a transaction of the writer's fail.
+func rollBack(d *DB) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_ = d.transact(func() error { return errors.New("on purpose") })
+}
+
+// TestRollbackInStep holds that a step that was open during a rollback is not in the way of what comes next.
+func TestRollbackInStep(t *testing.T) {
+	t.Parallel()
+	d := still(t, Options{Dir: t.TempDir()})
+	load(t, d, items(), 10, row("1", "old", "0"))
+	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "new", "0")})
+	source(t, d, history.Ref{OID: items().OID})
+	steps := &steps{d: d}
+	defer steps.leave()
+	steps.take(t, 10)
+	rollBack(d)
+	put(t, d, 30, change.Change{Op: change.Truncate, Relation: items()})
+	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "" {
 		t.Errorf("the table has %s", got)
 	}
 }

@@ -135,6 +135,9 @@ func (d *state) newTable(oid uint32) *table.Table { return table.NewTable(oid, d
 
 // reload reads the committed state; it is used at the start and after a rollback.
 func (d *state) reload() error {
+	for _, t := range d.tables {
+		t.EndCompaction()
+	}
 	d.tables, d.shapes = table.Set{}, map[uint32]*table.Shapes{}
 	d.known, d.pending = map[uint32]*known{}, map[uint32]*table.Pending{}
 	d.pendingCount, d.pendingBytes = 0, 0

@@ -43,9 +43,7 @@ func (t Writer) Compact() error {
 	if t.Delta == 0 {
 		return nil
 	}
-	if m := t.Compacting(); m != nil {
-		m.Close()
-	}
+	t.EndCompaction()
 	t.Delta, t.Changed = 0, true
 	s, k := t.Stored(), Keys(t.Shape())
 	return t.w.ExecAll(append([]string{

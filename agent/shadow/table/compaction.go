@@ -16,7 +16,7 @@ import (
 //
 // Find and Step need no lock: they take long, since DuckDB looks at all of a table to find a row by its number. Whoever
 // calls Commit holds the lock over the tables, with no transaction open. Merges only append to what a step changes;
-// all else ends the compaction first, see Writer.Compact.
+// all else calls EndCompaction first.
 type Compaction struct {
 	OID     uint32
 	stored  Stored
@@ -89,6 +89,13 @@ func (t *Table) Compacting() *Compaction {
 		return nil
 	}
 	return t.compaction
+}
+
+// EndCompaction closes the compaction that is under way, if any, whose open step would be in the way of other changes.
+func (t *Table) EndCompaction() {
+	if m := t.Compacting(); m != nil {
+		m.Close()
+	}
 }
 
 // Close ends the compaction. A step that is not committed has no effect. It may be called by another goroutine, and twice.

@@ -204,7 +204,7 @@ func (f *merger) endOlderRows() error {
 		f.adds(s.Ended)
 		f.t.Delta += int64(len(f.ended))
 		// Of a transaction that is merged in parts, commits cannot tell which version is the last: the others go at once.
-		if first := f.ended[0].hi; first == f.t.newest {
+		if first := f.ended[0].hi; first == f.t.newest || f.t.newest == 0 {
 			own := fmt.Sprintf("%s WHERE n = %d", ended.SQL("w"), uint64(first))
 			if err := f.t.w.Exec(fmt.Sprintf("%s AND lo = %d", g.deleteSQL(s.Newer, own, cols, f.t.large(g)),
 				uint64(first))); err != nil {

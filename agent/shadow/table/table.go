@@ -59,7 +59,7 @@ type Table struct {
 	Changed bool    // since the state was last stored
 
 	compaction *Compaction // the last one that began, of this process
-	newest     history.LSN // the last commit that has versions in Newer, of this process
+	newest     history.LSN // the last commit that has versions in Newer; 0 until this process has added one
 }
 
 // Shapes are a table's names and columns: the first one is version 1.
