@@ -1,8 +1,10 @@
 package rewrite
 
 import (
+	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -11,32 +13,55 @@ import (
 
 // What reads PostgreSQL's syntax trees, whatever the statement.
 
-// visit calls f for a node and, while it answers true, for all nodes below, in the order of their fields: Range of
-// protobuf has one of its own in each build.
+// visit calls f for a node and, while it answers true, for all nodes below, in the order of their fields.
 func visit(n proto.Message, f func(proto.Message) bool) {
 	if !f(n) {
 		return
 	}
-	if n, ok := n.(*pg.Node); ok { // one field of hundreds is set
-		if c := content(n); c != nil {
-			visit(c, f)
-		}
+	m := reflect.ValueOf(n).Elem() // protobuf's own reflection takes five times as long
+	if !m.IsValid() {
 		return
 	}
-	m := n.ProtoReflect()
-	fields := m.Descriptor().Fields()
-	for i := range fields.Len() {
-		fd := fields.Get(i)
-		switch {
-		case fd.Message() == nil || !m.Has(fd):
-		case fd.IsList():
-			for list, j := m.Get(fd).List(), 0; j < list.Len(); j++ {
-				visit(list.Get(j).Message().Interface(), f)
+	for _, i := range branches(m.Type()) {
+		switch field := m.Field(i); {
+		case field.IsNil():
+		case field.Kind() == reflect.Slice:
+			for j := range field.Len() {
+				visit(field.Index(j).Interface().(proto.Message), f)
 			}
+		case field.Kind() == reflect.Interface:
+			visit(oneOf(field), f)
 		default:
-			visit(m.Get(fd).Message().Interface(), f)
+			visit(field.Interface().(proto.Message), f)
 		}
 	}
+}
+
+var branchesOf sync.Map
+
+// branches are the fields of a kind of node that hold nodes: one, a list, or one of several kinds.
+func branches(t reflect.Type) []int {
+	if known, ok := branchesOf.Load(t); ok {
+		return known.([]int)
+	}
+	var found []int
+	for i := range t.NumField() {
+		field := t.Field(i)
+		holds := field.Type
+		if holds.Kind() == reflect.Slice {
+			holds = holds.Elem()
+		}
+		if field.IsExported() && (holds.Kind() == reflect.Pointer || holds.Kind() == reflect.Interface) {
+			found = append(found, i)
+		}
+	}
+	branchesOf.Store(t, found)
+	return found
+}
+
+// oneOf is the node in a field that holds one of several kinds.
+func oneOf(field reflect.Value) proto.Message {
+	return field.Elem().Elem().Field(0).Interface().(proto.Message)
 }
 
 // each calls f for every node of a kind.
@@ -51,11 +76,10 @@ func each[N proto.Message](in proto.Message, f func(N)) {
 
 // content is what a node holds, or nil.
 func content(n *pg.Node) proto.Message {
-	m := n.ProtoReflect()
-	if fd := m.WhichOneof(m.Descriptor().Oneofs().Get(0)); fd != nil {
-		return m.Get(fd).Message().Interface()
+	if n.GetNode() == nil {
+		return nil
 	}
-	return nil
+	return oneOf(reflect.ValueOf(&n.Node).Elem())
 }
 
 // location is where a node stands, or 0.
