@@ -147,7 +147,7 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 		}
 	}
 	// No transaction is committed half merged, as a large one or a change of columns in its midst would leave it: who asked
-	// for a table before would see a part of it, and a compaction would take the part for all.
+	// for a table before would see a part of it.
 	if d.open && d.full() || tx.Last && (d.open || d.pos.mergedN != merged) {
 		if err := d.mergePending(tx.CommitLSN, nil); err != nil {
 			return err

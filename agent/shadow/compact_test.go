@@ -317,33 +317,42 @@ func TestOpenStep(t *testing.T) {
 	}
 }
 
-// TestViewOfFormat5 goes on from changes beside a table as releases before format 6 left them. Their view takes every newer row
-// for a current one.
-func TestViewOfFormat5(t *testing.T) {
+// TestBesideOfFormat5 goes on from what releases before format 6 left beside tables, with changes or without.
+func TestBesideOfFormat5(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	d, err := Open(Options{Dir: dir, Direct: -1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	load(t, d, items(), 10, row("1", "first", "0"))
-	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
-	d.mu.Lock()
-	err = errors.Join(d.mergeAll(), d.w.Exec("CREATE OR REPLACE VIEW v10_1 AS FROM b10_1 ANTI JOIN e10_1 USING (c0) "+
-		"UNION ALL FROM n10_1"))
-	d.mu.Unlock()
-	if err := errors.Join(err, d.Close()); err != nil {
-		t.Fatal(err)
-	}
-	d = still(t, Options{Dir: dir})
-	put(t, d, 30, change.Change{Op: change.Update, Relation: items(), After: row("1", "third", "0")})
-	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|third|0" {
-		t.Errorf("the table has %s", got)
+	for _, compacted := range []bool{false, true} {
+		dir := t.TempDir()
+		d, err := Open(Options{Dir: dir, Direct: -1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		load(t, d, items(), 10, row("1", "first", "0"), row("2", "first", "0"))
+		put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")},
+			change.Change{Op: change.Update, Relation: items(), After: row("2", "second", "0")})
+		d.mu.Lock()
+		err = d.transactMerged(func() (err error) {
+			items, rows := d.tables[items().OID], "FROM b10_1 ANTI JOIN e10_1 USING (c0) UNION ALL FROM n10_1"
+			if items.Merges, items.Changed = 0, true; compacted {
+				rows, err = "FROM b10_1", items.Writer(d.w).Compact()
+			}
+			return errors.Join(err, d.w.ExecAll("ALTER TABLE n10_1 DROP m", "ALTER TABLE e10_1 DROP m",
+				"CREATE OR REPLACE VIEW v10_1 AS "+rows))
+		})
+		d.mu.Unlock()
+		if err := errors.Join(err, d.Close()); err != nil {
+			t.Fatal(err)
+		}
+		d = still(t, Options{Dir: dir})
+		put(t, d, 30, change.Change{Op: change.Update, Relation: items(), After: row("1", "third", "0")})
+		if got := ask(t, d, "FROM ("+source(t, d, history.Ref{OID: items().OID})+") ORDER BY 1"); got != "1|third|0\n2|second|0" {
+			t.Errorf("compacted %t, the table has\n%s", compacted, got)
+		}
 	}
 }
 
 // TestMigrationBetweenUpdates changes a large table before and after another one gets a column, in one transaction. What
-// came before is merged for the new column's sake. Then a compaction begins, or the state is read again.
+// came before is merged for the new column's sake. A statement that has asked for the table before sees the whole
+// transaction, also while the table is compacted, and after the state was read again.
 func TestMigrationBetweenUpdates(t *testing.T) {
 	t.Parallel()
 	wider := numbers
@@ -355,7 +364,7 @@ func TestMigrationBetweenUpdates(t *testing.T) {
 		d := still(t, Options{Dir: t.TempDir()})
 		load(t, d, items(), 10, row("1", "old", "0"), row("2", "old", "0"))
 		load(t, d, &numbers, 10)
-		source(t, d, history.Ref{OID: items().OID})
+		rows := "FROM (" + source(t, d, history.Ref{OID: items().OID}) + ") ORDER BY ALL"
 		put(t, d, 20, update("1", "first"), change.Change{Op: change.Insert, Relation: &wider, After: row("1", "1", "1")},
 			update("1", "new"), update("2", "new"))
 		if rollback {
@@ -364,7 +373,6 @@ func TestMigrationBetweenUpdates(t *testing.T) {
 		steps := &steps{d: d}
 		for steps.finished == 0 {
 			steps.take(t, 10)
-			rows := "FROM (" + source(t, d, history.Ref{OID: items().OID}) + ") ORDER BY ALL"
 			if got := ask(t, d, rows); got != "1|new|0\n2|new|0" {
 				t.Fatalf("with a rollback %t, the table has\n%s", rollback, got)
 			}
@@ -393,6 +401,25 @@ func TestRollbackInStep(t *testing.T) {
 	rollBack(d)
 	put(t, d, 30, change.Change{Op: change.Truncate, Relation: items()})
 	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "" {
+		t.Errorf("the table has %s", got)
+	}
+}
+
+// TestKeyAfterEmptyMerge gives a large table another key after a merge that has left nothing beside it.
+func TestKeyAfterEmptyMerge(t *testing.T) {
+	t.Parallel()
+	d := still(t, Options{Dir: t.TempDir()})
+	load(t, d, items(), 10, row("1", "stays", "7"))
+	put(t, d, 20, change.Change{Op: change.Insert, Relation: items(), After: row("2", "goes", "8")},
+		change.Change{Op: change.Delete, Relation: items(), Before: row("2", "-", "-")})
+	source(t, d, history.Ref{OID: items().OID})
+	rel := items()
+	rel.Columns[0].Key, rel.Columns[2].Key = false, true
+	if err := d.Reshape(t.Context(), rel, &table.Filter{LSN: 30, Xmin: 30, Xmax: 30},
+		table.Mark{LSN: 30, Time: stamp(30)}); err != nil {
+		t.Fatal(err)
+	}
+	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|stays|7" {
 		t.Errorf("the table has %s", got)
 	}
 }

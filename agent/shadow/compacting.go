@@ -104,12 +104,7 @@ func (d *state) beginCompaction(ctx context.Context) (*table.Compaction, error) 
 	if err != nil {
 		return nil, err
 	}
-	m, err := t.Compaction(ctx, c)
-	if err != nil {
-		c.Close()
-		return nil, err
-	}
-	return m, nil
+	return t.Compaction(ctx, c), nil
 }
 
 // endStep commits a step of so many rows, unless it failed, and says how many the next one should take: 0 if there is none.

@@ -297,7 +297,8 @@ func (r *replay) conclude() error {
 		if len(now.Gens)+len(t.Gens) > 0 && !reflect.DeepEqual(now.Gens, t.Gens) {
 			return fmt.Errorf("the storage of table %d is not as it was: the segments do not fit together", t.OID)
 		}
-		t.Delta, t.MergedN = now.Delta, now.MergedN // when tables are merged and compacted is no part of their history
+		// when tables are merged and compacted is no part of their history
+		t.Delta, t.Merges, t.MergedN = now.Delta, now.Merges, now.MergedN
 		t.Shapes, t.Changed = d.shapesOf(t.OID), true
 		d.tables[t.OID] = t
 	}

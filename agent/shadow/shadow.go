@@ -241,7 +241,8 @@ func (d *DB) prepare() (err error) {
 		return err
 	}
 	for _, t := range d.tables {
-		if err := errors.Join(t.Writer(d.w).DropLeftovers(), t.Writer(d.w).Show()); err != nil {
+		w := t.Writer(d.w)
+		if err := errors.Join(w.DropLeftovers(), w.Number(), w.ShowLarge()); err != nil {
 			return err
 		}
 	}

@@ -29,12 +29,15 @@ func (f *merger) choose() error {
 			return err
 		}
 	}
-	f.beside = true
-	f.t.Changed = true
-	if f.t.Delta > 0 {
-		return nil
+	var prepare []string
+	if f.t.Delta == 0 && f.t.Merges == 0 { // an earlier release may have made them, without the merges' numbers
+		prepare = f.t.Current().createBeside(f.t.OID, f.keys)
 	}
-	return f.t.w.Exec(f.t.show(f.t.beside()))
+	if f.t.Delta == 0 {
+		prepare = append(prepare, f.t.show(f.t.beside()))
+	}
+	f.beside, f.t.Merges, f.t.Changed = true, f.t.Merges+1, true
+	return f.t.w.ExecAll(prepare...)
 }
 
 // Compact brings a table and what is merged beside it together, in the open transaction. It takes a pass over the
@@ -52,8 +55,8 @@ func (t Writer) Compact() error {
 		fmt.Sprintf("INSERT INTO %s SELECT b.*, v.hi FROM %s b JOIN victims v ON b.rowid = v.r WHERE %s", s.Past, s.Base,
 			kept("b.lo", "v.hi", t.Expired)),
 		"DELETE FROM " + s.Base + " WHERE rowid IN (SELECT r FROM victims)",
-		fmt.Sprintf("INSERT INTO %s SELECT b.*, e.hi FROM %s b JOIN %s WHERE %s", s.Past, s.Newer, t.newerEnds(),
-			kept("b.lo", "e.hi", t.Expired)),
+		fmt.Sprintf("INSERT INTO %s SELECT b.* EXCLUDE (m), e.hi FROM %s b JOIN %s WHERE %s", s.Past, s.Newer,
+			t.newerEnds(), kept("b.lo", "e.hi", t.Expired)),
 		"INSERT INTO " + s.Base + " " + t.newerCurrent(),
 		"DROP TABLE victims",
 		t.show("FROM " + s.Base),

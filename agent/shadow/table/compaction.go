@@ -20,9 +20,9 @@ import (
 type Compaction struct {
 	OID     uint32
 	stored  Stored
+	columns string      // of a row b, up to lo
 	victims [2]victims  // of the first two stages
-	same    string      // joins a row b with its victim v
-	upTo    history.LSN // what had been merged when it began
+	upTo    int64       // the last merge before it began
 	expired history.LSN // Table.Expired, as the steps know it
 
 	committed, stepped progress
@@ -33,7 +33,7 @@ type Compaction struct {
 	c      *duckdb.Conn
 }
 
-// The stages of a compaction. They deal with what was there when it began.
+// The stages of a compaction. They deal with what was merged before it began; the first two may take later ends along.
 const (
 	endBase  = iota // the table's rows that had ended go to the history
 	endNewer        // so do the newer ones
@@ -51,7 +51,8 @@ type progress struct {
 // victims are the rows of a table that have ended.
 type victims struct {
 	of    string
-	find  string // the SELECT of their numbers r, their keys, lo and hi
+	find  string // the SELECT of their numbers r, of what tells them from all others, and of hi
+	same  string // joins a row b with its victim v
 	found int64
 }
 
@@ -62,25 +63,18 @@ func (v *victims) list() string { return "victims_" + v.of }
 var ErrRenumbered = errors.New("rows have other numbers")
 
 // Compaction begins one, on a connection of its own, which ends with it.
-func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn) (*Compaction, error) {
-	if err := c.Exec("BEGIN"); err != nil {
-		return nil, err
-	}
+func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn) *Compaction {
 	s, keys := t.Stored(), Keys(t.Shape())
-	upTo, _, err := duckdb.One[int64](c, fmt.Sprintf("SELECT greatest((SELECT max(hi) FROM %s), (SELECT max(lo) FROM "+
-		"%s))::BIGINT", s.Ended, s.Newer)) // DuckDB's snapshot is that of the first statement
-	if err != nil {
-		return nil, err
-	}
-	m := &Compaction{OID: t.OID, stored: s, upTo: history.LSN(upTo), expired: t.Expired, c: c,
-		same: "b.rowid = v.r AND b.lo = v.lo AND " + t.match("b", "v", keys)}
-	rows := "SELECT b.rowid AS r, " + list("b.c%d, ", keys) + "b.lo, "
-	m.victims[endBase] = victims{of: s.Base,
-		find: fmt.Sprintf("%smin(e.hi) AS hi FROM %s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, s.Ended, t.sameKey())}
-	m.victims[endNewer] = victims{of: s.Newer, find: fmt.Sprintf("%se.hi FROM %s b JOIN %s", rows, s.Newer, t.newerEnds())}
+	m := &Compaction{OID: t.OID, stored: s, columns: list("b.c%d, ", t.Current().places()) + "b.lo", upTo: t.Merges,
+		expired: t.Expired, c: c}
+	rows, same := "SELECT b.rowid AS r, "+list("b.c%d, ", keys), "b.rowid = v.r AND "+t.match("b", "v", keys)
+	m.victims[endBase] = victims{of: s.Base, same: same + " AND b.lo = v.lo", find: fmt.Sprintf("%sb.lo, min(e.hi) AS hi FROM "+
+		"%s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, s.Ended, t.sameKey())}
+	m.victims[endNewer] = victims{of: s.Newer, same: same + " AND b.m = v.m", find: fmt.Sprintf("%sb.m, e.hi FROM %s b JOIN %s",
+		rows, s.Newer, t.newerEnds())}
 	m.ctx, m.cancel = context.WithCancel(ctx)
 	t.compaction = m
-	return m, nil
+	return m
 }
 
 // Compacting gives the compaction that is under way, or nil.
@@ -117,17 +111,18 @@ func (m *Compaction) run(statements func() error) error {
 	return statements()
 }
 
-// Find looks for the rows that have ended.
+// Find looks for the rows that have ended. The last ones go first: a checkpoint gives other numbers to all rows behind those
+// that it clears away.
 func (m *Compaction) Find() error {
 	return m.run(func() (err error) {
 		for i := range m.victims {
 			v := &m.victims[i]
 			if v.found, _, err = duckdb.One[int64](m.c, fmt.Sprintf("CREATE TEMP TABLE %s AS SELECT *, row_number() OVER "+
-				"(ORDER BY r) AS n FROM (%s)", v.list(), v.find)); err != nil {
+				"(ORDER BY r DESC) AS n FROM (%s)", v.list(), v.find)); err != nil {
 				return err
 			}
 		}
-		return m.c.Exec("COMMIT")
+		return nil
 	})
 }
 
@@ -143,9 +138,9 @@ func (m *Compaction) Step(rows int64) error {
 		case endBase, endNewer:
 			more, err = m.end(&m.victims[at.stage], at.moved, rows)
 		case forget:
-			more, err = m.drain(m.stored.Ended, "hi", "", rows)
+			more, err = m.drain(m.stored.Ended, "", rows)
 		case renew:
-			more, err = m.drain(m.stored.Newer, "lo", m.stored.Base, rows)
+			more, err = m.drain(m.stored.Newer, m.stored.Base, rows)
 		}
 		if m.stepped = (progress{at.stage, at.moved + rows}); !more {
 			m.stepped = progress{stage: at.stage + 1}
@@ -167,27 +162,26 @@ func (m *Compaction) Commit(t *Table) (staged bool, err error) {
 // Finished says that no step is left: Writer.Finish is next.
 func (m *Compaction) Finished() bool { return m.committed.stage == finished }
 
-// end moves rows that have ended to the history. Their keys and commits tell whether they still have the numbers of before.
+// end moves rows that have ended to the history. Their keys tell whether they still have the numbers of before.
 func (m *Compaction) end(v *victims, moved, rows int64) (more bool, err error) {
 	if rows = min(rows, v.found-moved); rows == 0 {
 		return false, nil
 	}
 	some := fmt.Sprintf("v.n > %d AND v.n <= %d", moved, moved+rows)
-	if err := m.c.Exec(fmt.Sprintf("INSERT INTO %s SELECT b.*, v.hi FROM %s b JOIN %s v ON %s WHERE %s AND %s",
-		m.stored.Past, v.of, v.list(), m.same, some, kept("b.lo", "v.hi", m.expired))); err != nil {
+	if err := m.c.Exec(fmt.Sprintf("INSERT INTO %s SELECT %s, v.hi FROM %s b JOIN %s v ON %s WHERE %s AND %s",
+		m.stored.Past, m.columns, v.of, v.list(), v.same, some, kept("b.lo", "v.hi", m.expired))); err != nil {
 		return false, err
 	}
-	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", v.of, v.list(), m.same, some))
+	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", v.of, v.list(), v.same, some))
 	if err == nil && n != rows {
 		err = ErrRenumbered
 	}
 	return moved+rows < v.found, err
 }
 
-// drain takes the first rows out of a table whose commit was merged when the compaction began, into another one if that is
-// named.
-func (m *Compaction) drain(from, commit, into string, rows int64) (more bool, err error) {
-	due := fmt.Sprintf("FROM %s WHERE %s <= %d", from, commit, uint64(m.upTo))
+// drain takes the first rows out of a table that were merged before the compaction began, into another one if that is named.
+func (m *Compaction) drain(from, into string, rows int64) (more bool, err error) {
+	due := fmt.Sprintf("FROM %s b WHERE m <= %d", from, m.upTo)
 	bounds, err := m.c.Rows("SELECT min(rowid), max(rowid) " + due)
 	if err != nil || bounds[0][0] == nil {
 		return false, err
@@ -195,7 +189,7 @@ func (m *Compaction) drain(from, commit, into string, rows int64) (more bool, er
 	first, last := bounds[0][0].(int64), bounds[0][1].(int64)
 	due += fmt.Sprintf(" AND rowid < %d", first+rows)
 	if into != "" {
-		if err := m.c.Exec("INSERT INTO " + into + " " + due); err != nil {
+		if err := m.c.Exec("INSERT INTO " + into + " SELECT " + m.columns + " " + due); err != nil {
 			return false, err
 		}
 	}

@@ -20,7 +20,7 @@ func (t Writer) newGen(version int32) error {
 	if err := t.w.ExecAll(g.Create(t.OID, Keys(t.ShapeVersion(version)))...); err != nil {
 		return err
 	}
-	return t.Show()
+	return t.ShowLarge()
 }
 
 // places are those of all columns.
@@ -66,16 +66,6 @@ func (g *Generation) Create(oid uint32, keys []int) []string {
 		"CREATE OR REPLACE VIEW " + s.View + " AS FROM " + s.Base,
 	}
 	return append(made, g.createBeside(oid, keys)...)
-}
-
-// createBeside gives the statements that make what stands beside a large table, for rows with keys.
-func (g *Generation) createBeside(oid uint32, keys []int) []string {
-	if keys == nil {
-		return nil
-	}
-	s := g.Stored(oid)
-	return []string{"CREATE OR REPLACE TABLE " + s.Newer + " (" + g.Define(nil) + "lo UBIGINT)",
-		"CREATE OR REPLACE TABLE " + s.Ended + " (" + g.Define(keys) + "hi UBIGINT)"}
 }
 
 // Outward lists a generation's columns as Parquet can hold them, and others behind them. Only an interval loses
@@ -186,7 +176,8 @@ func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 		if sameKeys {
 			return nil
 		}
-		return t.w.ExecAll(t.Current().createBeside(t.OID, Keys(to))...) // the place for ended keys is for other columns
+		// the place for ended keys is for other columns
+		return t.w.ExecAll(append(t.Current().createBeside(t.OID, Keys(to)), t.show(t.current()))...)
 	}
 	for i, j := range plan {
 		if c := &to.Columns[i]; j < 0 && c.Missing != nil && !duckdb.Fits(FieldType(c).DuckDB, []byte(*c.Missing)) {
@@ -223,7 +214,7 @@ func (t Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 	t.Gens, t.Version, t.Synced, t.Filter, t.Await, t.Note = append(t.Gens, g), g.Version, true, f, nil, ""
 	t.Shaped, t.Unlogged, t.Unfilled, t.Changed = nil, false, false, true
 	t.turn(last, at)
-	return closed, t.Show()
+	return closed, t.ShowLarge()
 }
 
 // knownUntil is until when a table surely was as it is stored, now that its rows come anew, in another shape. closed is
@@ -446,5 +437,5 @@ func (g *Generation) Remove(w *duckdb.Conn, oid uint32, key, large []int, rows [
 		return err
 	}
 	defer wanted.Close()
-	return w.Exec(g.deleteSQL(g.Stored(oid).Base, wanted.SQL("w"), key, large))
+	return w.Exec(g.deleteSQL(g.Stored(oid).Base, wanted, key, large))
 }

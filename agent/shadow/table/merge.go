@@ -169,20 +169,19 @@ func (f *merger) write() error {
 		}
 	}
 	// one that its own transaction replaced was never seen
-	if err := f.load(f.t.Stored().Past, []string{"UBIGINT", "UBIGINT"},
-		func(v *version) bool { return v.hi > v.lo }); err != nil {
+	s := f.t.Stored()
+	if _, err := f.load(s.Past, func(v *version) bool { return v.hi > v.lo },
+		func(v *version) uint64 { return uint64(v.hi) }); err != nil {
 		return err
 	}
-	into := f.t.Stored().Base
-	if f.beside {
-		into = f.t.Stored().Newer
+	current := func(v *version) bool { return v.hi == 0 }
+	if !f.beside {
+		_, err := f.load(s.Base, current, nil)
+		return err
 	}
-	return f.load(into, []string{"UBIGINT"}, func(v *version) bool {
-		if v.hi == 0 && f.beside {
-			f.t.Delta, f.t.newest = f.t.Delta+1, v.lo
-		}
-		return v.hi == 0
-	})
+	added, err := f.load(s.Newer, current, func(*version) uint64 { return uint64(f.t.Merges) })
+	f.t.Delta += added
+	return err
 }
 
 // endOlderRows moves the replaced rows of the current table into its history, or notes their keys beside it.
@@ -203,29 +202,21 @@ func (f *merger) endOlderRows() error {
 	if f.beside {
 		f.adds(s.Ended)
 		f.t.Delta += int64(len(f.ended))
-		// Of a transaction that is merged in parts, commits cannot tell which version is the last: the others go at once.
-		if first := f.ended[0].hi; first == f.t.newest || f.t.newest == 0 {
-			own := fmt.Sprintf("%s WHERE n = %d", ended.SQL("w"), uint64(first))
-			if err := f.t.w.Exec(fmt.Sprintf("%s AND lo = %d", g.deleteSQL(s.Newer, own, cols, f.t.large(g)),
-				uint64(first))); err != nil {
-				return err
-			}
-		}
-		return f.t.w.Exec("INSERT INTO " + s.Ended + " FROM " + ended.SQL("w"))
+		return f.t.w.Exec(fmt.Sprintf("INSERT INTO %s SELECT *, %d FROM %s", s.Ended, f.t.Merges, ended.SQL("w")))
 	}
 	f.adds(s.Past)
 	if f.keys == nil {
 		return f.t.endEqual(ended.SQL("w"), f.t.large(g))
 	}
 	return f.t.w.ExecAll(fmt.Sprintf("INSERT INTO %s SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Past, s.Base,
-		ended.SQL("w"), f.t.match("b", "w", cols)), g.deleteSQL(s.Base, ended.SQL("w"), cols, f.t.large(g)))
+		ended.SQL("w"), f.t.match("b", "w", cols)), g.deleteSQL(s.Base, ended, cols, f.t.large(g)))
 }
 
-// deleteSQL deletes the rows of a table that have a key of the relation w. With DELETE ... USING, an inner join, DuckDB
-// would make a table of all numbers between the least and the greatest key, up to a million, where the key is one integer.
-func (g *Generation) deleteSQL(from, w string, cols, large []int) string {
+// deleteSQL deletes the rows of a table that have one of some keys. With DELETE ... USING, an inner join, DuckDB would
+// make a table of all numbers between the least and the greatest key, up to a million, where the key is one integer.
+func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []int) string {
 	return fmt.Sprintf("DELETE FROM %s b WHERE (%s) IN (SELECT %s FROM %s)", from,
-		strings.Join(g.keyed("b", cols, large), ", "), strings.Join(g.keyed("w", cols, large), ", "), w)
+		strings.Join(g.keyed("b", cols, large), ", "), strings.Join(g.keyed("w", cols, large), ", "), keys.SQL("w"))
 }
 
 // endEqual moves rows of a table without a key into the history: for each of the relation ended an equal one, which the
@@ -267,8 +258,8 @@ func findEqual(base, ended string, types []string, large []int) string {
 		ended)
 }
 
-// load appends some of the versions that were made to a table that ends in lo, or in lo and hi.
-func (f *merger) load(table string, bounds []string, wanted func(*version) bool) (err error) {
+// load appends some of the versions that were made to a table that ends in lo, or in lo and what last gives, and counts them.
+func (f *merger) load(table string, wanted func(*version) bool, last func(*version) uint64) (rows int64, err error) {
 	var w *duckdb.Appender
 	n := len(f.t.Current().Types)
 	for i := range f.made {
@@ -278,9 +269,12 @@ func (f *merger) load(table string, bounds []string, wanted func(*version) bool)
 		}
 		if w == nil {
 			f.adds(table)
-			if w, err = f.t.w.Appender(table, append(append([]string{}, f.t.Current().Types...),
-				bounds...)); err != nil {
-				return err
+			types := append(slices.Clone(f.t.Current().Types), "UBIGINT")
+			if last != nil {
+				types = append(types, "UBIGINT")
+			}
+			if w, err = f.t.w.Appender(table, types); err != nil {
+				return 0, err
 			}
 			defer w.Close()
 		}
@@ -289,20 +283,21 @@ func (f *merger) load(table string, bounds []string, wanted func(*version) bool)
 			err = SetRow(w, row)
 		}
 		if err != nil {
-			return err
+			return 0, err
 		}
 		duckdb.Set(w, n, uint64(v.lo))
-		if len(bounds) == 2 {
-			duckdb.Set(w, n+1, uint64(v.hi))
+		if last != nil {
+			duckdb.Set(w, n+1, last(v))
 		}
 		if err := w.Next(); err != nil {
-			return err
+			return 0, err
 		}
+		rows++
 	}
 	if w == nil {
-		return nil
+		return 0, nil
 	}
-	return w.Flush()
+	return rows, w.Flush()
 }
 
 // SetRow sets the first columns of an appender's current row.

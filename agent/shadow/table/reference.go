@@ -195,13 +195,12 @@ func (t Writer) Refer(rel *change.Relation, cols []int) error {
 		t.Large = union(t.Large, []string{rel.Columns[i].Name})
 	}
 	t.Changed = true
-	return t.Show()
+	return t.ShowLarge()
 }
 
-// Show makes the view of the current rows anew, where it has more to do than to name a table: for large values, or for
-// changes beside it.
-func (t Writer) Show() error {
-	if len(t.Large) == 0 && t.Delta == 0 || len(t.Gens) == 0 {
+// ShowLarge has the view of the current rows show large values.
+func (t Writer) ShowLarge() error {
+	if len(t.Large) == 0 || len(t.Gens) == 0 {
 		return nil
 	}
 	return t.w.Exec(t.show(t.current()))

@@ -31,6 +31,7 @@ type Table struct {
 	Note        string `json:",omitempty"`
 	Unknown     int64  `json:",omitempty"`        // values that were not sent and could not be found
 	Delta       int64  `json:"Pending,omitempty"` // changes that are merged and not compacted
+	Merges      int64  `json:",omitempty"`        // how many there were beside it
 	// the last number of the journal that is merged, where others stand further back
 	MergedN  int64         `json:"FoldedN,omitempty"`
 	Parts    []part        `json:",omitempty"` // oldest first
@@ -59,7 +60,6 @@ type Table struct {
 	Changed bool    // since the state was last stored
 
 	compaction *Compaction // the last one that began, of this process
-	newest     history.LSN // the last commit that has versions in Newer; 0 until this process has added one
 }
 
 // Shapes are a table's names and columns: the first one is version 1.
