@@ -285,7 +285,7 @@ func still(t *testing.T, o Options) *DB {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { d.Close() })
+	t.Cleanup(d.shut)
 	d.stop()
 	d.parts.Wait()
 	return d
@@ -347,6 +347,35 @@ func TestBesideOfFormat5(t *testing.T) {
 		if got := ask(t, d, "FROM ("+source(t, d, history.Ref{OID: items().OID})+") ORDER BY 1"); got != "1|third|0\n2|second|0" {
 			t.Errorf("compacted %t, the table has\n%s", compacted, got)
 		}
+	}
+}
+
+// TestCopyOfFormat5 finishes a copy that a release before format 6 began and was killed in, with changes of the table pending.
+func TestCopyOfFormat5(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	d := still(t, Options{Dir: dir})
+	load(t, d, items(), 10, row("1", "first", "0"))
+	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
+	l, err := d.Load(t.Context(), items(), 25, stamp(25), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(l.Row(row("1", "second", "0")), l.own.Commit(change.Extent{}),
+		d.w.ExecAll("ALTER TABLE n10_2 DROP m", "ALTER TABLE e10_2 DROP m")); err != nil {
+		t.Fatal(err)
+	}
+	d.shut()
+	d = still(t, Options{Dir: dir})
+	if l, err = d.Unfinished(items().OID); err != nil || l == nil {
+		t.Fatal(l, err)
+	}
+	if err := l.Commit(); err != nil {
+		t.Fatal(err)
+	}
+	put(t, d, 30, change.Change{Op: change.Update, Relation: items(), After: row("1", "third", "0")})
+	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|third|0" {
+		t.Errorf("the table has %s", got)
 	}
 }
 

@@ -69,7 +69,6 @@ func (d *state) compactDue(ctx context.Context) error {
 	if m == nil {
 		return err
 	}
-	defer m.Close()
 	began := time.Now()
 	err = m.Find()
 	took := time.Since(began)
@@ -78,7 +77,11 @@ func (d *state) compactDue(ctx context.Context) error {
 			err = m.Step(rows)
 		}
 		took += time.Since(began)
-		took += d.inTurn(func() { rows, err = d.endStep(m, rows, err) })
+		took += d.inTurn(func() {
+			if rows, err = d.endStep(m, rows, err); rows == 0 {
+				m.Close() // a step that is left open is undone before others have the lock
+			}
+		})
 	}
 	if err != nil {
 		return err

@@ -87,8 +87,8 @@ func (t *Table) Compacting() *Compaction {
 
 // EndCompaction closes the compaction that is under way, if any, whose open step would be in the way of other changes.
 func (t *Table) EndCompaction() {
-	if m := t.Compacting(); m != nil {
-		m.Close()
+	if t.compaction != nil {
+		t.compaction.Close()
 	}
 }
 

@@ -212,7 +212,7 @@ func (t Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 	}
 	last, closed := t.knownUntil(g.Version, looked, at)
 	t.Gens, t.Version, t.Synced, t.Filter, t.Await, t.Note = append(t.Gens, g), g.Version, true, f, nil, ""
-	t.Shaped, t.Unlogged, t.Unfilled, t.Changed = nil, false, false, true
+	t.Shaped, t.Unlogged, t.Unfilled, t.Merges, t.Changed = nil, false, false, 0, true
 	t.turn(last, at)
 	return closed, t.ShowLarge()
 }

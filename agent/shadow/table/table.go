@@ -31,7 +31,7 @@ type Table struct {
 	Note        string `json:",omitempty"`
 	Unknown     int64  `json:",omitempty"`        // values that were not sent and could not be found
 	Delta       int64  `json:"Pending,omitempty"` // changes that are merged and not compacted
-	Merges      int64  `json:",omitempty"`        // how many there were beside it
+	Merges      int64  `json:",omitempty"`        // how many there were beside it since its copy
 	// the last number of the journal that is merged, where others stand further back
 	MergedN  int64         `json:"FoldedN,omitempty"`
 	Parts    []part        `json:",omitempty"` // oldest first
