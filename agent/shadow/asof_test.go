@@ -169,6 +169,24 @@ func TestVersions(t *testing.T) {
 	}
 }
 
+// TestVersionsOfPartitioned holds that all versions of a partitioned table begin with the history of its partitions, which is
+// later than they were seen to be partitions once they were copied, or some of it has expired.
+func TestVersionsOfPartitioned(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	load(t, d, items(), 10, row("1", "first", "0"))
+	if err := d.Place(t.Context(), map[uint32][]uint32{items().OID: {4}}, table.Mark{LSN: 5, Time: stamp(5)},
+		table.Mark{}); err != nil {
+		t.Fatal(err)
+	}
+	put(t, d, 20, change.Change{Op: change.Update, Relation: items(), After: row("1", "second", "0")})
+	all := source(t, d, history.Ref{OID: 4, Versions: true})
+	if got := ask(t, d, "SELECT string_agg(body, ' ' ORDER BY body) FROM ("+all+")"); got != "first second" {
+		t.Errorf("the versions are %s", got)
+	}
+}
+
 // TestAsOfAddedColumn holds that older rows have the value that a column was added with, whatever its text.
 func TestAsOfAddedColumn(t *testing.T) {
 	t.Parallel()

@@ -76,7 +76,7 @@ func (t *Table) partAt(of uint32, at history.AsOf) (bool, error) {
 }
 
 // stayedPart refuses an interval in which a table became a part, or may have. One from the beginning begins where it
-// is first known to be one.
+// is first known to be one and has a history.
 func (t *Table) stayedPart(p history.Ref) (history.Ref, error) {
 	i := slices.IndexFunc(t.Parts, func(m part) bool {
 		return m.Of == p.OID && (m.Out == (Mark{}) || p.AsOf != (history.AsOf{}) && notAfter(p.AsOf, m.Last))
@@ -87,7 +87,7 @@ func (t *Table) stayedPart(p history.Ref) (history.Ref, error) {
 	}
 	in := t.Parts[i].In
 	if p.Since == (history.AsOf{}) {
-		p.Since.LSN = in.LSN
+		p.Since.LSN = max(in.LSN, t.Since)
 	}
 	if !notBefore(p.Since, in) {
 		return p, sqlerr.New(sqlerr.SnapshotTooOld, "table %q became a partition within the interval", t.Shape().Name).
