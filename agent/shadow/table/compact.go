@@ -22,10 +22,8 @@ func (f *merger) choose() error {
 	if f.keys == nil {
 		return nil
 	}
-	if f.t.Delta == 0 {
-		rows, _, err := duckdb.One[int64](f.t.w, fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s LIMIT %d)",
-			f.t.Stored().Base, max(f.direct, 0)+1))
-		if err != nil || rows <= f.direct {
+	if f.t.Delta == 0 && f.t.rows <= f.direct {
+		if err := f.t.count(); err != nil || f.t.rows <= f.direct {
 			return err
 		}
 	}
@@ -38,6 +36,12 @@ func (f *merger) choose() error {
 	}
 	f.beside, f.t.Merges, f.t.Changed = true, f.t.Merges+1, true
 	return f.t.w.ExecAll(prepare...)
+}
+
+// count counts a table's rows. That takes long where many are deleted, so a large one's are left to its compactions.
+func (t Writer) count() (err error) {
+	t.rows, _, err = duckdb.One[int64](t.w, "SELECT count(*) FROM "+t.Stored().Base)
+	return err
 }
 
 // Compact brings a table and what is merged beside it together, in the open transaction. It takes a pass over the
@@ -87,7 +91,10 @@ func (t Writer) CompactDue() (bool, error) {
 	if t.Delta < compactChanges {
 		return false, nil
 	}
-	// counting would take long; deleted rows that are still stored cost a pass their time too
-	rows, _, err := duckdb.One[int64](t.w, "SELECT estimated_size FROM duckdb_tables() WHERE table_name = $1", t.Stored().Base)
-	return t.Delta >= rows/compactShare, err
+	if t.rows == 0 {
+		if err := t.count(); err != nil {
+			return false, err
+		}
+	}
+	return t.Delta >= t.rows/compactShare, nil
 }

@@ -25,6 +25,7 @@ type Compaction struct {
 	upTo    int64       // the last merge before it began
 	expired history.LSN // Table.Expired, as the steps know it
 
+	rows               int64 // of the table when it began
 	committed, stepped progress
 
 	ctx    context.Context // ends with the compaction
@@ -122,7 +123,8 @@ func (m *Compaction) Find() error {
 				return err
 			}
 		}
-		return nil
+		m.rows, _, err = duckdb.One[int64](m.c, "SELECT count(*) FROM "+m.stored.Base)
+		return err
 	})
 }
 
@@ -204,7 +206,7 @@ func (t Writer) Finish() error {
 	if err != nil {
 		return err
 	}
-	t.Delta, t.Changed = left, true
+	t.Delta, t.rows, t.Changed = left, t.compaction.rows, true
 	if left > 0 {
 		return rewriteSmall(t.w, s.Newer, s.Ended) // deleted rows cost memory until the next checkpoint
 	}

@@ -158,6 +158,7 @@ func (t Writer) endAll(lsn history.LSN) error {
 		return err
 	}
 	s := t.Stored()
+	t.rows = 0
 	return t.w.ExecAll(fmt.Sprintf("INSERT INTO %s SELECT *, %d FROM %s WHERE lo < %[2]d", s.Past, uint64(lsn), s.Base),
 		"DELETE FROM "+s.Base)
 }

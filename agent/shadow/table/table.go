@@ -59,6 +59,7 @@ type Table struct {
 	Used    Mark    // the last transaction or reading whose rows came in the current shape, of this process
 	Changed bool    // since the state was last stored
 
+	rows       int64       // of Base when they were last counted, by this process
 	compaction *Compaction // the last one that began, of this process
 }
 
