@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +15,9 @@ import (
 	"foreshadow/sql/types"
 )
 
+// scattered is a stride at which the keys of a table lie in no order, and all occur.
+const scattered = 7_368_787
+
 // BenchmarkTableSize measures what a change costs on tables of growing size: random updates, stored and merged in
 // full batches, as many as it takes to compact the largest table more than once; and the time that a reader waits
 // while a hundred of them come every 10 ms, most of the time and at worst, while the table is compacted. The costs of the
@@ -24,7 +28,7 @@ func BenchmarkTableSize(b *testing.B) {
 	for _, size := range []struct {
 		name         string
 		rows, stride int
-	}{{"1M", 1e6, 1}, {"10M", 1e7, 1}, {"10M-scattered", 1e7, 7_368_787}, {"50M", 5e7, 1}, {"50M-scattered", 5e7, 7_368_787},
+	}{{"1M", 1e6, 1}, {"10M", 1e7, 1}, {"10M-scattered", 1e7, scattered}, {"50M", 5e7, 1}, {"50M-scattered", 5e7, scattered},
 		{"100M", 1e8, 1}} {
 		b.Run(size.name, func(b *testing.B) {
 			for rows := size.rows; b.Loop(); {
@@ -39,13 +43,7 @@ func BenchmarkTableSize(b *testing.B) {
 				waits := u.waits(b, d)
 				b.ReportMetric(time.Since(began).Seconds(), "s/compaction")
 				wait := waits[len(waits)/2]
-				if n := ask(b, d, "SELECT count(*), sum(balance) FROM ("+source(b, d, history.Ref{OID: u.rel.OID})+
-					")"); n != fmt.Sprintf("%d|%d", rows, u.sum) {
-					b.Fatalf("the table is %s, want %d|%d", n, rows, u.sum)
-				}
-				if err := d.Close(); err != nil {
-					b.Fatal(err)
-				}
+				u.finish(b, d)
 				if rows == 1_000_000 {
 					change1, wait1 = each, wait
 				}
@@ -62,8 +60,51 @@ func BenchmarkTableSize(b *testing.B) {
 	}
 }
 
-// waits reads the table again and again while it changes, from before a compaction begins until after its end, and gives
-// the times that this took in their order.
+// BenchmarkWholeUpdate measures what a change costs in one transaction that updates all rows of a table whose keys lie in no
+// order, against that in the smallest one.
+func BenchmarkWholeUpdate(b *testing.B) {
+	const part = 10_000
+	var smallest time.Duration
+	for _, rows := range []int{1e6, 1e7} {
+		b.Run(fmt.Sprintf("%dM", rows/1e6), func(b *testing.B) {
+			for b.Loop() {
+				d, u := accounts(b, rows, scattered, 1)
+				began := time.Now()
+				for first := 0; first < rows; first += part {
+					tx := change.Tx{XID: 5, CommitLSN: 500, EndLSN: 501, CommitTime: stamp(500), Last: first+part == rows}
+					for i := first; i < first+part; i++ {
+						tx.Changes = append(tx.Changes, change.Change{Op: change.Update, Relation: u.rel, Seq: int64(i),
+							After: row(fmt.Sprint(i*scattered%rows), "1", "a customer", "2026-02-01 00:00:00+00")})
+					}
+					if err := d.Append(b.Context(), []change.Tx{tx}); err != nil {
+						b.Fatal(err)
+					}
+				}
+				each := time.Since(began) / time.Duration(rows)
+				smallest = cmp.Or(smallest, each)
+				b.ReportMetric(float64(each.Nanoseconds())/1e3, "us/change")
+				b.ReportMetric(float64(each)/float64(smallest), "x-change-at-1M")
+				u.sum = rows
+				u.finish(b, d)
+			}
+		})
+	}
+}
+
+// finish holds that the table has all its rows and the sum of their balances, and closes the shadow.
+func (u *updates) finish(b *testing.B, d *DB) {
+	b.Helper()
+	got := ask(b, d, "SELECT count(*), sum(balance) FROM ("+source(b, d, history.Ref{OID: u.rel.OID})+")")
+	if want := fmt.Sprintf("%d|%d", u.rows, u.sum); got != want {
+		b.Fatalf("the table is %s, want %s", got, want)
+	}
+	if err := d.Close(); err != nil {
+		b.Fatal(err)
+	}
+}
+
+// waits reads the table again and again while it changes, until a compaction has ended, and gives the times that this
+// took in their order.
 func (u *updates) waits(b *testing.B, d *DB) (all []time.Duration) {
 	b.Helper()
 	d.mu.Lock()
