@@ -2,23 +2,18 @@ package agent
 
 import (
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/pgtest"
 )
 
 // TestStorageAway holds that an agent with a history starts without its object storage, and one without any does not.
 func TestStorageAway(t *testing.T) {
 	t.Parallel()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := ln.Addr().String()
-	_ = ln.Close()
+	addr := pgtest.FreeAddress(t)
 	s, err := config.Default()
 	if err != nil {
 		t.Fatal(err)

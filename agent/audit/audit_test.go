@@ -20,6 +20,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"foreshadow/agent/pgtest"
 	"foreshadow/cluster/state"
 )
 
@@ -212,12 +213,7 @@ func TestSyslog(t *testing.T) {
 	web := httptest.NewTLSServer(nil) // for its certificate
 	defer web.Close()
 	for _, scheme := range []string{"tcp", "tls"} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		addr := l.Addr().String()
-		_ = l.Close()
+		addr := pgtest.FreeAddress(t)
 		h := &history{}
 		h.grow(3)
 		trail, err := Open(Options{Dir: t.TempDir(), Syslog: scheme + "://" + addr, Decisions: h, Agent: "a1",
@@ -229,7 +225,8 @@ func TestSyslog(t *testing.T) {
 		if _, err := s.round(t.Context()); err == nil || s.behind() != 3 {
 			t.Errorf("a server that is down: %v, %d behind", err, s.behind())
 		}
-		if l, err = net.Listen("tcp", addr); err != nil {
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
 			t.Fatal(err)
 		}
 		defer l.Close()

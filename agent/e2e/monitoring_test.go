@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -17,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"foreshadow/agent/pgtest"
 )
 
 var prometheus = flag.String("prometheus", "", "folder of prometheus and promtool, for TestMonitoring")
@@ -95,12 +96,7 @@ func startPrometheus(t *testing.T, target string) (ask func(what, query string) 
 rule_files: [%q]
 scrape_configs: [{job_name: foreshadow, static_configs: [{targets: [%q]}]}]
 `, alerts, target))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
+	addr := pgtest.FreeAddress(t)
 	var log strings.Builder
 	cmd := exec.Command(filepath.Join(*prometheus, "prometheus"), "--config.file="+filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+addr)

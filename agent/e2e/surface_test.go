@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
 )
 
@@ -66,12 +67,7 @@ func showsStatus(t *testing.T, d *dev) {
 		code != min(1, len(now.Attention)) {
 		t.Errorf("exit status %d, %v: %s", code, err, out)
 	}
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(closed.Addr().String())
-	_ = closed.Close()
+	_, port, _ := net.SplitHostPort(pgtest.FreeAddress(t))
 	if out, code := run(port); code != 2 || !strings.Contains(out, "does not answer") || strings.Contains(out, "\x1b") {
 		t.Errorf("an agent that is down: exit status %d: %s", code, out)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,12 +28,7 @@ func newSite(t testing.TB, settings ...string) *site {
 	pg.CreateDatabase(t, "shop")
 	pg.Exec(t, "shop", `CREATE TABLE orders (id int PRIMARY KEY, note text);
 		INSERT INTO orders SELECT i, repeat('x', 100) FROM generate_series(1, 20000) i`)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return &site{pg: pg, o: Options{Dir: filepath.Join(pgtest.Dir(t), "successors"), Listen: l.Addr().String(),
+	return &site{pg: pg, o: Options{Dir: filepath.Join(pgtest.Dir(t), "successors"), Listen: pgtest.FreeAddress(t),
 		DSN: pg.DSN("foreshadow", "shop"), CheckEvery: 100 * time.Millisecond, Rehearsed: time.Now,
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil))}}
 }

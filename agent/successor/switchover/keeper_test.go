@@ -3,7 +3,6 @@ package switchover
 import (
 	"context"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,19 +23,14 @@ func TestKeeper(t *testing.T) {
 	p.run("CREATE DATABASE shop")
 	p.run("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
 	p.either = p.primary.DSN("postgres")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	dsn := strings.NewReplacer("user=postgres", "user=foreshadow", "dbname=postgres", "dbname=shop").Replace(p.either)
 	dir, link := pgtest.Dir(t), filepath.Join(pgtest.Dir(t), "link")
 	if err := os.Symlink(dir, link); err != nil {
 		t.Fatal(err)
 	}
-	k, err := successor.New(successor.Options{Dir: filepath.Join(link, "successors"), Listen: l.Addr().String(), DSN: dsn,
+	k, err := successor.New(successor.Options{Dir: filepath.Join(link, "successors"), Listen: pgtest.FreeAddress(t), DSN: dsn,
 		CheckEvery: 100 * time.Millisecond, Rehearsed: time.Now, Log: log})
-	_ = l.Close()
 	if err != nil {
 		t.Fatal(err)
 	}
