@@ -1,10 +1,10 @@
 package shadow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -27,18 +27,9 @@ func TestAside(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			var dbs [2]*DB
-			for i := range dbs {
-				d, err := Open(Options{Dir: t.TempDir(), MemoryLimit: "256MB", Threads: 1,
-					Direct: []int64{1 << 40, -1}[i], Log: slog.New(slog.DiscardHandler)})
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer d.Close()
-				d.stop() // nothing is merged by itself
-				d.parts.Wait()
+			dbs := [2]*DB{still(t, Options{Dir: t.TempDir(), Direct: 1 << 40}), still(t, Options{Dir: t.TempDir()})}
+			for _, d := range dbs {
 				load(t, d, items(), 10, row("1", "first", "0"), row("2", "second", "0"), row("3", "third", "0"))
-				dbs[i] = d
 			}
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			live := map[int]bool{1: true, 2: true, 3: true}
@@ -277,10 +268,10 @@ func TestCompactsWhatIsRead(t *testing.T) {
 	}
 }
 
-// still opens a shadow in which every table is large and nothing happens by itself.
+// still opens a shadow in which nothing happens by itself. Every table is large, unless Direct is set.
 func still(t *testing.T, o Options) *DB {
 	t.Helper()
-	o.MemoryLimit, o.Threads, o.Direct = "256MB", 1, -1
+	o.MemoryLimit, o.Threads, o.Direct = "256MB", 1, cmp.Or(o.Direct, -1)
 	d, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
