@@ -122,7 +122,7 @@ func (c *Conn) inOrder() error {
 	if c.ordered {
 		return nil
 	}
-	err := c.Exec("SET SESSION preserve_insertion_order = true")
+	err := c.ExecAlone("SET SESSION preserve_insertion_order = true")
 	c.ordered = err == nil
 	return err
 }

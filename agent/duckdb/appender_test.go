@@ -2,6 +2,7 @@ package duckdb
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"path/filepath"
 	"strconv"
@@ -109,7 +110,7 @@ func TestLongTransactionNeedsLittleMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if err := c.ExecAll("CREATE TABLE numbers (n BIGINT, twice BIGINT)", "BEGIN"); err != nil {
+	if err := errors.Join(c.Exec("CREATE TABLE numbers (n BIGINT, twice BIGINT)"), c.Begin()); err != nil {
 		t.Fatal(err)
 	}
 	w, err := c.Appender("numbers", []string{"BIGINT", "BIGINT"})

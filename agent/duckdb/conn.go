@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,18 +20,20 @@ import (
 type Conn struct {
 	db      *DB
 	c       duck.Connection
-	zone    string     // its TimeZone
-	ordered bool       // see inOrder
-	mu      sync.Mutex // between Interrupt and Close
-	closed  bool
+	zone    string // its TimeZone
+	ordered bool   // see inOrder
+	begun   bool   // a transaction is open
+
+	mu        sync.Mutex // between Interrupt and what follows
+	closed    bool
+	sheltered bool // see control
 }
 
-// Return ends the use of a borrowed connection and keeps it for the next one. It must have no temporary table and no
-// open transaction, which DuckDB keeps after a query whose rows were not read to their end.
+// Return ends the use of a borrowed connection and keeps it for the next one. It must have no temporary table.
 func (c *Conn) Return() {
 	d := c.db
 	d.mu.Lock()
-	if d.closed || d.Invalid() || len(d.idle) >= maxIdle {
+	if d.closed || d.Invalid() || c.begun || len(d.idle) >= maxIdle {
 		d.mu.Unlock()
 		c.Close()
 		return
@@ -45,7 +48,7 @@ func (c *Conn) SetTimeZone(zone string) error {
 	if c.zone == zone {
 		return nil
 	}
-	err := c.Exec("SET TimeZone = " + Quote(zone))
+	err := c.ExecAlone("SET TimeZone = " + Quote(zone))
 	if err == nil {
 		c.zone = zone
 	}
@@ -101,7 +104,7 @@ func (c *Conn) Within(ctx context.Context) (stop func()) {
 func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.closed {
+	if !c.closed && !c.sheltered {
 		duck.Interrupt(c.c)
 	}
 }
@@ -115,21 +118,19 @@ func (c *Conn) failed(typ ErrorType, message string) error {
 	return err
 }
 
-// Commit ends the transaction. One that DuckDB did not simply refuse may be durable all the same, which only the file
-// can tell, opened again.
-func (c *Conn) Commit() error {
-	err := c.Exec("COMMIT")
-	if err == nil {
-		return nil
+// Exec runs one statement, or several when there are no arguments, and throws its rows away. Unless a transaction is open,
+// they have one together.
+func (c *Conn) Exec(sql string, args ...any) error {
+	end, err := c.enclose()
+	if err != nil {
+		return err
 	}
-	if !Is(err, Transaction) {
-		c.db.Invalidate()
-	}
-	return fmt.Errorf("commit: %w", err)
+	err = c.ExecAlone(sql, args...)
+	return cmp.Or(err, end(err == nil))
 }
 
-// Exec runs one statement, or several when there are no arguments, and throws its rows away.
-func (c *Conn) Exec(sql string, args ...any) error {
+// ExecAlone is Exec without a transaction around it, for statements that read no table, such as CHECKPOINT.
+func (c *Conn) ExecAlone(sql string, args ...any) error {
 	if c.db.Invalid() {
 		return ErrInvalid
 	}
@@ -279,12 +280,7 @@ func (c *Conn) Rows(sql string, args ...any) (out [][]any, err error) {
 
 // Each runs a query and gives its rows one by one. It ends with ctx.
 func (c *Conn) Each(ctx context.Context, sql string, args []any, do func(cols []result.Column, i int) error) error {
-	defer c.Within(ctx)()
-	s, err := c.prepare(sql, args)
-	if err != nil {
-		return err
-	}
-	r, err := c.open(s, nil)
+	r, err := c.stream(ctx, sql, args, nil, true)
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func TestValues(t *testing.T) {
 func TestLeave(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
-	if err := c.ExecAll("CREATE TABLE t AS SELECT 'value ' || i AS v FROM range(100_000) r(i)", "CHECKPOINT"); err != nil {
+	if err := c.ExecAlone("CREATE TABLE t AS SELECT 'value ' || i AS v FROM range(100_000) r(i); CHECKPOINT"); err != nil {
 		t.Fatal(err)
 	}
 	reader, err := d.Connect()
@@ -92,13 +92,13 @@ func TestLeave(t *testing.T) {
 	if err := c.Exec("UPDATE t SET v = 'later'"); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Exec("CHECKPOINT"); err == nil {
+	if err := c.ExecAlone("CHECKPOINT"); err == nil {
 		t.Error("a checkpoint does not wait for a reader: there is no need to leave")
 	}
 	if ended, err := r.Leave(); ended || err != nil {
 		t.Errorf("%v, %v, though rows are left", ended, err)
 	}
-	if err := c.Exec("CHECKPOINT"); err != nil {
+	if err := c.ExecAlone("CHECKPOINT"); err != nil {
 		t.Error(err)
 	}
 	if got := string(b.Columns[0].Bytes[7]); got != "value 7" {
@@ -264,7 +264,7 @@ func TestReturnedHoldsNothing(t *testing.T) {
 	d, w := start(t)
 	blocks := func() int64 {
 		t.Helper()
-		if err := w.Exec("CHECKPOINT"); err != nil {
+		if err := w.ExecAlone("CHECKPOINT"); err != nil {
 			t.Fatal(err)
 		}
 		n, _, err := One[int64](w, "SELECT used_blocks FROM pragma_database_size()")

@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,9 @@ type Rows struct {
 	cols   []*decoder
 	batch  result.Batch
 	count  int64
-	stop   func()
+	stop   func()                  // of Within
+	end    func(commit bool) error // of enclose
+	writes bool
 	once   sync.Once // of Close
 	left   sync.Once // of the result's end
 	done   bool
@@ -42,50 +45,40 @@ var ErrNotQuery = errors.New("the statement is not a query")
 // ctx interrupts it at any time. Fields are what its columns are announced as; where they are nil, DuckDB's types
 // decide.
 func (c *Conn) Query(ctx context.Context, sql string, args []any, fields []result.Field) (*Rows, error) {
-	stop := c.Within(ctx)
-	r, err := c.query(sql, args, fields)
+	return c.stream(ctx, sql, args, fields, false)
+}
+
+// stream runs a statement up to its first rows.
+func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []result.Field, mayWrite bool) (*Rows, error) {
+	end, err := c.enclose()
 	if err != nil {
-		stop()
 		return nil, err
 	}
-	r.stop = stop
+	r := &Rows{c: c, fields: fields, stop: c.Within(ctx), end: end}
+	if r.s, err = c.prepare(sql, args); err == nil {
+		err = r.execute(mayWrite)
+	}
+	if err != nil {
+		return nil, r.leave(err)
+	}
 	return r, nil
 }
 
-func (c *Conn) query(sql string, args []any, fields []result.Field) (*Rows, error) {
-	s, err := c.prepare(sql, args)
-	if err != nil {
-		return nil, err
+func (r *Rows) execute(mayWrite bool) error {
+	k := duck.PreparedStatementType(r.s.p)
+	r.writes = k != duck.StatementTypeSelect && k != duck.StatementTypeExplain
+	if r.writes && !mayWrite {
+		return ErrNotQuery
 	}
-	if k := duck.PreparedStatementType(s.p); k != duck.StatementTypeSelect && k != duck.StatementTypeExplain {
-		s.close()
-		return nil, ErrNotQuery
-	}
-	return c.open(s, fields)
-}
-
-// open executes a prepared statement as a stream and takes it over.
-func (c *Conn) open(s *prepared, fields []result.Field) (*Rows, error) {
-	r := &Rows{c: c, s: s, fields: fields}
 	var pending duck.PendingResult
-	if duck.PendingPreparedStreaming(s.p, &pending) != duck.StateSuccess || !work(pending) {
-		err := c.failed(duck.ErrorTypeInvalid, duck.PendingError(pending))
-		duck.DestroyPending(&pending)
-		s.close()
-		return nil, err
+	defer duck.DestroyPending(&pending)
+	if duck.PendingPreparedStreaming(r.s.p, &pending) != duck.StateSuccess || !work(pending) {
+		return r.c.failed(duck.ErrorTypeInvalid, duck.PendingError(pending))
 	}
-	state := duck.ExecutePending(pending, &r.res)
-	duck.DestroyPending(&pending)
-	if state != duck.StateSuccess {
-		err := c.failed(duck.ResultErrorType(&r.res), duck.ResultError(&r.res))
-		r.Close()
-		return nil, err
+	if duck.ExecutePending(pending, &r.res) != duck.StateSuccess {
+		return r.c.failed(duck.ResultErrorType(&r.res), duck.ResultError(&r.res))
 	}
-	if err := r.describe(); err != nil {
-		r.Close()
-		return nil, err
-	}
-	return r, nil
+	return r.describe()
 }
 
 // describe prepares the columns' decoders, and the fields unless they were announced.
@@ -158,9 +151,12 @@ func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 		duck.DestroyDataChunk(&r.chunk)
 		r.chunk = duck.FetchChunk(r.res)
 		if r.chunk.Ptr == nil {
-			r.done = true
+			var err error
 			if message := duck.ResultError(&r.res); message != "" {
-				return nil, r.c.failed(duck.ResultErrorType(&r.res), message)
+				err = r.c.failed(duck.ResultErrorType(&r.res), message)
+			}
+			if err = r.leave(err); err != nil {
+				return nil, err
 			}
 			r.ended = true
 			break
@@ -182,7 +178,7 @@ func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 	return nil, io.EOF
 }
 
-// Ended says that the last row has been read, with which DuckDB ends the query's transaction.
+// Ended says that the last row has been read.
 func (r *Rows) Ended() bool { return r.ended }
 
 // Leave ends the statement and its transaction, whose snapshot would keep checkpoints from their work. The last batch
@@ -194,24 +190,25 @@ func (r *Rows) Leave() (ended bool, err error) {
 		r.ended = next.Ptr == nil && duck.ResultError(&r.res) == ""
 		duck.DestroyDataChunk(&next)
 	}
-	r.leave()
-	return r.ended, r.c.Exec("SELECT 1") // a connection ends the transaction of a stream with its next statement
+	return r.ended, r.leave(nil)
 }
 
 // Close ends the statement; it may be called more than once.
 func (r *Rows) Close() error {
 	r.once.Do(func() { duck.DestroyDataChunk(&r.chunk) })
-	r.leave()
-	return nil
+	return r.leave(nil)
 }
 
-func (r *Rows) leave() {
+// leave ends the statement, which has failed if err says so.
+func (r *Rows) leave(err error) error {
 	r.left.Do(func() {
 		r.done = true
 		duck.DestroyResult(&r.res) // which waits for the tasks under way
-		r.s.close()
-		if r.stop != nil {
-			r.stop()
+		if r.s != nil {
+			r.s.close()
 		}
+		r.stop()
+		err = cmp.Or(err, r.end(err == nil && r.writes))
 	})
+	return err
 }

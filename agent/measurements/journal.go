@@ -81,13 +81,13 @@ func (j *Journal) transact(f func(c *duckdb.Conn) error) error {
 		return err
 	}
 	defer c.Close()
-	if err := c.Exec("BEGIN"); err != nil {
+	if err := c.Begin(); err != nil {
 		return err
 	}
 	before := j.last
 	if err := f(c); err != nil {
 		j.last = before
-		_ = c.Exec("ROLLBACK")
+		_ = c.Rollback()
 		return err
 	}
 	return c.Commit()

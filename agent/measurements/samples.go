@@ -97,7 +97,7 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 		return nil, err
 	}
 	defer c.Close()
-	if err := c.Exec("BEGIN"); err != nil { // no series may come between the two queries
+	if err := c.Begin(); err != nil { // no series may come between the two queries
 		return nil, err
 	}
 	rows, err := c.Rows("SELECT id, kind, object, measure, unit, source, text, step_us FROM series")

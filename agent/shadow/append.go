@@ -42,7 +42,7 @@ func (d stream) Append(ctx context.Context, txs []change.Tx) error {
 			continue
 		}
 		if !began {
-			if err := d.w.Exec("BEGIN"); err != nil {
+			if err := d.w.Begin(); err != nil {
 				return err
 			}
 			began = true
@@ -175,7 +175,7 @@ func (d stream) split() error {
 	if err := d.commit(); err != nil {
 		return err
 	}
-	if err := d.w.Exec("BEGIN"); err != nil {
+	if err := d.w.Begin(); err != nil {
 		return err
 	}
 	d.open, d.before = true, d.tables.Copy()

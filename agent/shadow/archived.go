@@ -117,7 +117,7 @@ func (a archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
 	if err := d.mergeAll(); err != nil {
 		return nil, err
 	}
-	if err := c.Exec("BEGIN"); err != nil {
+	if err := c.Begin(); err != nil {
 		return nil, err
 	}
 	if _, err := c.Rows("FROM position"); err != nil { // DuckDB's snapshot is that of the first statement

@@ -152,7 +152,7 @@ func (d retention) leaving(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *tab
 	if c, err = d.connect(); err != nil {
 		return nil, nil, 0, err
 	}
-	err = c.Exec("BEGIN")
+	err = c.Begin()
 	if err == nil {
 		_, err = c.Rows("FROM position") // DuckDB's snapshot is that of the first statement
 	}

@@ -119,7 +119,7 @@ func onDisk(b *testing.B, d *DB, dir string) (file, segments int) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.w.Exec("CHECKPOINT"); err != nil {
+	if err := d.w.ExecAlone("CHECKPOINT"); err != nil {
 		b.Fatal(err)
 	}
 	used, _, err := duckdb.One[int64](d.w, "SELECT used_blocks * block_size FROM pragma_database_size()")

@@ -121,8 +121,10 @@ func copyFile(o Options, from, to string) error {
 		return err
 	}
 	defer c.Close()
-	if err := c.ExecAll("CHECKPOINT", fmt.Sprintf("ATTACH %s AS anew (BLOCK_SIZE %d)", duckdb.Quote(to), smallBlock),
-		"COPY FROM DATABASE shadow TO anew (SCHEMA)"); err != nil {
+	if err := c.ExecAlone(fmt.Sprintf("CHECKPOINT; ATTACH %s AS anew (BLOCK_SIZE %d)", duckdb.Quote(to), smallBlock)); err != nil {
+		return err
+	}
+	if err := c.Exec("COPY FROM DATABASE shadow TO anew (SCHEMA)"); err != nil {
 		return err
 	}
 	tables, err := c.Rows("SELECT table_name FROM duckdb_tables() WHERE database_name = 'shadow'")
@@ -134,5 +136,5 @@ func copyFile(o Options, from, to string) error {
 			return err
 		}
 	}
-	return c.ExecAll("CHECKPOINT anew", "DETACH anew")
+	return c.ExecAlone("CHECKPOINT anew; DETACH anew")
 }

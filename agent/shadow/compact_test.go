@@ -294,7 +294,7 @@ func TestOpenStep(t *testing.T) {
 	steps := &steps{d: d}
 	defer steps.leave()
 	steps.take(t, 10)
-	if err := d.w.Exec("CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
+	if err := d.w.ExecAlone("CHECKPOINT"); !duckdb.Is(err, duckdb.Transaction) {
 		t.Errorf("a checkpoint within a step gives %v", err)
 	}
 	if err := d.Expire(t.Context(), stamp(65)); err != nil {

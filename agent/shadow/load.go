@@ -184,7 +184,7 @@ func (l *Load) Part() (p *Part, err error) {
 		return nil, err
 	}
 	// DuckDB would keep five row groups, and compress them all while other transactions wait for this one's commit
-	if err = p.c.Exec("SET SESSION write_buffer_row_group_count = 1; BEGIN"); err == nil {
+	if err = errors.Join(p.c.ExecAlone("SET SESSION write_buffer_row_group_count = 1"), p.c.Begin()); err == nil {
 		p.w, err = p.c.Appender(l.base(), append(slices.Clone(l.Gen.Types), "UBIGINT"))
 	}
 	if err != nil {
@@ -345,7 +345,7 @@ func (p *Part) Abort() {
 		p.w = nil
 	}
 	if p.c != nil {
-		_ = p.c.Exec("ROLLBACK")
+		_ = p.c.Rollback()
 		p.c.Close()
 		p.c = nil
 	}

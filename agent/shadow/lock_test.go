@@ -64,7 +64,7 @@ func TestReadersBesideCheckpoint(t *testing.T) {
 		if n, err := d.Count(t.Context(), 10, 0); err != nil || n != 1 {
 			t.Errorf("%d rows: %v", n, err)
 		}
-		return c.Exec("CHECKPOINT")
+		return c.ExecAlone("CHECKPOINT")
 	})
 	d.mu.Unlock()
 	if err != nil {

@@ -42,7 +42,7 @@ func TestWithin(t *testing.T) {
 		}
 	}
 	d.mu.Lock() // the last row group has no rows left
-	err := d.w.Exec("CHECKPOINT; INSERT INTO changes (lsn, commit_time) VALUES (500, NULL), (501, now()); " +
+	err := d.w.ExecAlone("CHECKPOINT; INSERT INTO changes (lsn, commit_time) VALUES (500, NULL), (501, now()); " +
 		"DELETE FROM changes WHERE lsn >= 500")
 	d.mu.Unlock()
 	profile := source(t, d, history.Ref{Name: "change_profile"})

@@ -25,7 +25,7 @@ func TestManyTables(t *testing.T) {
 			change.Change{Op: change.Delete, Relation: &rel, Before: row("1", "-", "-")})
 	}
 	d.mu.Lock()
-	err := d.w.Exec("FORCE CHECKPOINT") // waits for who writes beside
+	err := d.w.ExecAlone("FORCE CHECKPOINT") // waits for who writes beside
 	d.mu.Unlock()
 	if err != nil {
 		t.Fatal(err)

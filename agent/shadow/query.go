@@ -50,7 +50,7 @@ func (d reader) Together(ctx context.Context, do func(query func(history.Query) 
 		return err
 	}
 	defer c.Close()
-	if err := c.Exec("BEGIN TRANSACTION"); err != nil {
+	if err := c.Begin(); err != nil {
 		return err
 	}
 	var read []func()

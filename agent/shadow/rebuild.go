@@ -233,7 +233,7 @@ func build(ctx context.Context, o Options, m *archive.Manifest, tell func(string
 	if err := d.setPlace(m.Place); err != nil {
 		return err
 	}
-	return d.w.Exec("CHECKPOINT")
+	return d.w.ExecAlone("CHECKPOINT")
 }
 
 // restore fills the new file from a checkpoint.

@@ -186,7 +186,7 @@ func (c cutoffs) aged(age time.Duration) (table.Mark, error) {
 		return table.Mark{}, err
 	}
 	defer conn.Close()
-	if err := conn.Exec("BEGIN"); err != nil {
+	if err := conn.Begin(); err != nil {
 		return table.Mark{}, err
 	}
 	m, err := table.SurelyCommitted(conn.Rows, c.now.Add(-age))

@@ -207,7 +207,7 @@ func (d *DB) openFile(o Options, name string) (err error) {
 // prepare makes the tables, reads the state and merges what an earlier process left unmerged.
 func (d *DB) prepare() (err error) {
 	// nothing can be read or written through DuckDB but its own file, the segments and what was fetched
-	if err := d.w.Exec("SET allowed_directories = [" + duckdb.Quote(d.archive.Dir) + ", " +
+	if err := d.w.ExecAlone("SET allowed_directories = [" + duckdb.Quote(d.archive.Dir) + ", " +
 		duckdb.Quote(filepath.Join(d.options.Dir, fetchedName)) + "]; SET enable_external_access = false"); err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (d *DB) prepare() (err error) {
 	if err := d.keepOlder(); err != nil {
 		return err
 	}
-	if err := d.w.Exec(schemaSQL + measurements.Schema); err != nil {
+	if err := d.w.ExecAlone(schemaSQL + measurements.Schema); err != nil {
 		return err
 	}
 	if err := errors.Join(d.readMemory(), d.boundSpill()); err != nil {
@@ -255,7 +255,7 @@ func (d *DB) keepOlder() error {
 	if err != nil || !older {
 		return err
 	}
-	return d.w.ExecAll("ALTER TABLE log RENAME TO older_log", "CHECKPOINT")
+	return d.w.ExecAlone("ALTER TABLE log RENAME TO older_log; CHECKPOINT")
 }
 
 // Close merges and seals what is left, as far as it can, and closes the file. Open Rows must be closed before.
@@ -277,7 +277,7 @@ func (d *DB) Close() error {
 	}
 	if err == nil {
 		d.leaveOffsite()
-		err = d.w.Exec("CHECKPOINT")
+		err = d.w.ExecAlone("CHECKPOINT")
 	}
 	d.shut()
 	return err
@@ -345,7 +345,7 @@ func (d *state) relieve() {
 	used, _, err := duckdb.One[float64](d.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
 		"'IN_MEMORY_TABLE'")
 	if err == nil && (used > d.memory/4 || d.logged() > longLog) {
-		err = d.besideReaders(func(c *duckdb.Conn) error { return c.Exec("CHECKPOINT") })
+		err = d.besideReaders(func(c *duckdb.Conn) error { return c.ExecAlone("CHECKPOINT") })
 	}
 	if err != nil {
 		d.log.Debug("a checkpoint was put off", "error", err) // somebody else writes
@@ -425,7 +425,7 @@ func (d *state) boundSpill() error {
 	if err != nil {
 		return err
 	}
-	return c.Exec(fmt.Sprintf("SET max_temp_directory_size = '%d bytes'", spilled+max(free-d.archive.Reserve(), 0)))
+	return c.ExecAlone(fmt.Sprintf("SET max_temp_directory_size = '%d bytes'", spilled+max(free-d.archive.Reserve(), 0)))
 }
 
 // reopenFree is how many bytes of disk an attempt to open the file again needs.
@@ -472,7 +472,7 @@ func (d *DB) reopen() error {
 func (d *DB) SetMemory(limit string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.w.Exec("SET memory_limit = '" + strings.ReplaceAll(limit, "'", "''") + "'"); err != nil {
+	if err := d.w.ExecAlone("SET memory_limit = '" + strings.ReplaceAll(limit, "'", "''") + "'"); err != nil {
 		return err
 	}
 	d.options.MemoryLimit = limit

@@ -164,7 +164,7 @@ func accounts(b *testing.B, rows, stride int, seed uint64) (*DB, *updates) {
 	if err := d.w.Exec(fmt.Sprintf(sql, d.tables[10].Stored().Base, stride, rows)); err != nil {
 		b.Fatal(err)
 	}
-	if err := d.w.Exec("CHECKPOINT"); err != nil {
+	if err := d.w.ExecAlone("CHECKPOINT"); err != nil {
 		b.Fatal(err)
 	}
 	return d, &updates{rel: rel, rows: rows, rnd: rand.New(rand.NewPCG(seed, 0)), lsn: 10, got: map[int]int{}}

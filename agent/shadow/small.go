@@ -138,7 +138,7 @@ func (d loads) storeSmall(all []*Small, copies []*Load) error {
 		return err
 	}
 	defer c.Close()
-	if err := c.Exec("BEGIN"); err != nil {
+	if err := c.Begin(); err != nil {
 		return err
 	}
 	oids := make([]uint32, len(copies))

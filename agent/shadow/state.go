@@ -265,7 +265,7 @@ func (d *state) transact(f func() error) error {
 	if d.open {
 		return f()
 	}
-	if err := d.w.Exec("BEGIN"); err != nil {
+	if err := d.w.Begin(); err != nil {
 		return err
 	}
 	err := f()
@@ -298,10 +298,10 @@ func (d *state) transactMerged(f func() error) error {
 // commit ends the writer's transaction. An error can come after the commit became durable, which only the file can
 // tell, opened again.
 func (d *state) commit() error {
-	if err := d.w.Exec("COMMIT"); err != nil {
+	if err := d.w.Commit(); err != nil {
 		d.db.Load().Invalidate()
 		d.rollback()
-		return fmt.Errorf("commit: %w", err)
+		return err
 	}
 	d.open, d.before, d.stored = false, nil, d.pos
 	octal, large := false, false
@@ -323,7 +323,7 @@ func (d *state) rollback() {
 	d.values.Abort()
 	d.out, d.values, d.happened, d.shaped = nil, nil, nil, nil
 	d.open, d.before = false, nil
-	if err := d.w.Exec("ROLLBACK"); err != nil {
+	if err := d.w.Rollback(); err != nil {
 		d.log.Debug("rolling back", "error", err)
 	}
 	if d.db.Load().Invalid() {

@@ -225,7 +225,7 @@ func (a *Archive) sealOnce() error {
 		return err
 	}
 	defer c.Close()
-	if err := c.Exec("BEGIN"); err != nil {
+	if err := c.Begin(); err != nil {
 		return err
 	}
 	now := a.manifest.Load()

@@ -131,8 +131,11 @@ func (m *Compaction) Find() error {
 // Step does a part of the work, about as many rows as are wanted, in a transaction that Commit ends.
 func (m *Compaction) Step(rows int64) error {
 	return m.run(func() (err error) {
+		if err := m.c.Begin(); err != nil {
+			return err
+		}
 		// An UPDATE keeps checkpoints off until the commit. They give rows other numbers, and can block a DELETE for good.
-		if err := m.c.ExecAll("BEGIN", "UPDATE "+m.stored.Ended+" SET hi = 0 WHERE false"); err != nil {
+		if err := m.c.Exec("UPDATE " + m.stored.Ended + " SET hi = 0 WHERE false"); err != nil {
 			return err
 		}
 		at, more := m.committed, false
@@ -155,7 +158,7 @@ func (m *Compaction) Step(rows int64) error {
 func (m *Compaction) Commit(t *Table) (staged bool, err error) {
 	if t.Expired != m.expired { // the step is taken again, without the versions that have expired meanwhile
 		m.expired = t.Expired
-		return false, m.c.Exec("ROLLBACK")
+		return false, m.c.Rollback()
 	}
 	staged, m.committed = m.stepped.stage > m.committed.stage, m.stepped
 	return staged, m.c.Commit()
