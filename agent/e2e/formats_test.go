@@ -12,7 +12,7 @@ import (
 
 // formats are folders that released versions have written, primary included: testdata/format-N.tar.xz is what `foreshadow dev` left, without the mirror,
 // which every start makes anew.
-var formats = map[string][]struct{ login, query, want string }{
+var formats = map[string][]question{
 	"format-1": { // commit 87d68dd, after a clean end
 		{"analyst", "SELECT count(*), count(*) FILTER (WHERE note = 'changed'), sum(extra) FROM orders", "95|10|666"},
 		{"analyst", "SELECT count(*), count(*) FILTER (WHERE note = 'changed') FROM orders AS OF '2026-12-19 18:28:35+00'", "100|0"},
@@ -45,13 +45,25 @@ var formats = map[string][]struct{ login, query, want string }{
 		{"analyst", "SELECT count(*), sum(length(after->>'content')) FROM foreshadow.change_log WHERE relation = 'public.large'", "4|590000"},
 		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
 	},
+	"format-4": mergedTwice, // commit 568b4169
 	"format-5": { // commit b2f4fc9a, after a clean end, with changes beside a large table
 		{"analyst", "SELECT count(*), sum(n) FROM many", "100095|13"},
 		{"analyst", "SELECT count(*), sum(n) FROM many VERSIONS BETWEEN MINVALUE AND MAXVALUE", "100113|16"},
 		{"analyst", "SELECT id, length(content) FROM few VERSIONS BETWEEN MINVALUE AND MAXVALUE ORDER BY 2", "1|5\n1|120000"},
 		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
 	},
+	"format-6": mergedTwice, // commit 0a67d8ff
 }
+
+// mergedTwice is of folders, after a clean end, with two merges beside a large table, the second of rows of the first.
+var mergedTwice = []question{
+	{"analyst", "SELECT count(*), sum(n) FROM many", "100095|11"},
+	{"analyst", "SELECT count(*), sum(n) FROM many VERSIONS BETWEEN MINVALUE AND MAXVALUE", "100113|16"},
+	{"analyst", "SELECT id, length(content), note FROM few ORDER BY id", "1|120000|\n2|3|a"},
+	{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps", "0"},
+}
+
+type question struct{ login, query, want string }
 
 // TestFormats goes on from such folders. Then the database file is lost, and the segments alone tell the same.
 func TestFormats(t *testing.T) {
