@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/pgtest"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -104,12 +104,7 @@ func freePeers(t testing.TB, n int) []raftnode.Peer {
 	t.Helper()
 	var peers []raftnode.Peer
 	for i := range n {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer ln.Close()
-		peers = append(peers, raftnode.Peer{ID: fmt.Sprintf("agent-%d", i+1), Addr: fmt.Sprintf("localhost:%d", ln.Addr().(*net.TCPAddr).Port)})
+		peers = append(peers, raftnode.Peer{ID: fmt.Sprintf("agent-%d", i+1), Addr: fmt.Sprintf("localhost:%d", pgtest.FreePort(t))})
 	}
 	return peers
 }

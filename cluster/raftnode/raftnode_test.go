@@ -16,6 +16,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
+
+	"foreshadow/agent/pgtest"
 )
 
 // TestMain makes sure that closed nodes leave no goroutine behind.
@@ -135,12 +137,7 @@ func newGroup(t *testing.T) *group {
 // freeAddr is a loopback address nobody listens on, under a name.
 func freeAddr(t *testing.T) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return fmt.Sprintf("localhost:%d", ln.Addr().(*net.TCPAddr).Port)
+	return fmt.Sprintf("localhost:%d", pgtest.FreePort(t))
 }
 
 // start opens nodes.
