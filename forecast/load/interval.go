@@ -37,10 +37,10 @@ func (r *run) residuals() (all []residual, origins int) {
 	return all, origins
 }
 
-// halfWidths are half the widths of the intervals at each step, on the model's scale.
-func (r *run) halfWidths() []float64 {
+// bounds are the ends of the intervals at each step, on the model's scale.
+func (r *run) bounds() (lo, hi []float64) {
 	all, used := r.residuals()
-	half := r.spread(all, -1, r.changes(used))
+	half, meanError := r.spread(all, -1, r.changes(used))
 	if used < fewOrigins {
 		for k, rough := range r.rough() {
 			half[k] = max(half[k], rough)
@@ -57,7 +57,7 @@ func (r *run) halfWidths() []float64 {
 			out[k] = half[len(half)-1] * math.Sqrt(float64(k+1)/float64(len(half)))
 		}
 	}
-	return out
+	return r.ends(len(r.p.onScale), r.chosen[len(r.origins)], out, meanError)
 }
 
 // extent is the range of a number of values.
@@ -150,10 +150,11 @@ func (r *run) changes(used int) []float64 {
 }
 
 // spread returns the half widths that the residuals suggest, without those of one origin, or their mean with changes if
-// there are any: the usual error at each step times the conformal quantile of all errors relative to it.
-func (r *run) spread(all []residual, without int, changes []float64) []float64 {
+// there are any: the usual error at each step times the conformal quantile of all errors relative to it. mean is that of the
+// residuals.
+func (r *run) spread(all []residual, without int, changes []float64) (out []float64, mean float64) {
 	usual, mean := r.usualErrors(all, without)
-	out := make([]float64, r.tested)
+	out = make([]float64, r.tested)
 	if mean > 0 {
 		relative := make([]float64, 0, len(all))
 		for _, res := range all {
@@ -166,23 +167,10 @@ func (r *run) spread(all []residual, without int, changes []float64) []float64 {
 			out[k] = r.margin() * most * usual[k]
 		}
 	}
-	shocks := r.shocks(mean)
-	for k := range out {
-		if changes != nil {
-			out[k] = (out[k] + changes[k]) / 2
-		}
-		out[k] *= shocks
+	for k, change := range changes {
+		out[k] = (out[k] + change) / 2
 	}
-	return out
-}
-
-// shocks is the factor by which intervals are widened for shocks that the history does not show. Series meet them that
-// wander without rhythm: their values resemble the neighbouring ones, and their errors are as large as their spread. It
-// grows with the level as a correction for heavy tails does (Cornish and Fisher, 1938).
-func (r *run) shocks(meanError float64) float64 {
-	neighbours, _ := covariance(r.p.onScale, r.p.onScale, 1)
-	tail := min(meanError, 1) * forecast.NormalQuantile((1+r.level/100)/2) / 2
-	return 1 + max(neighbours, 0)*tail*tail
+	return out, mean
 }
 
 // nearSteps is how many steps on either side count as the same time after an origin.
@@ -262,11 +250,19 @@ func (r *run) covered() float64 {
 	}
 	changes, inside := r.changes(used), 0
 	for i, origin := range r.origins {
-		half, before := r.spread(all, i, changes), extentOf(r.p.filled[:origin])
+		half, meanError := r.spread(all, i, changes)
+		for k := range half {
+			half[k] *= r.p.variability(origin + k)
+		}
+		lo, hi := r.ends(origin, r.chosen[i], half, meanError)
+		before := extentOf(r.p.filled[:origin])
 		for _, res := range all {
+			if res.origin != i {
+				continue
+			}
 			least, most := before.after(res.step + 1)
-			v := r.p.values[origin+res.step]
-			if res.origin == i && res.amount <= half[res.step] && least <= v && v <= most {
+			v, z := r.p.values[origin+res.step], r.p.onScale[origin+res.step]
+			if lo[res.step]-rounding <= z && z <= hi[res.step]+rounding && least <= v && v <= most {
 				inside++
 			}
 		}

@@ -51,7 +51,8 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Result, err
 		}
 	}
 	r := newRun(p, horizon, opt)
-	path, half := r.chosen[len(r.origins)], r.halfWidths()
+	path := r.chosen[len(r.origins)]
+	lows, highs := r.bounds()
 	result := forecast.Result{
 		Series: s, Model: r.model + p.seasonText(), Level: r.level,
 		From: now.Start.Add(time.Duration(p.first) * s.Step), To: s.End(),
@@ -59,7 +60,7 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Result, err
 	}
 	result.Series.Values = nil
 	for k := range result.Points {
-		mean, lo, hi := p.interval(path[k], half[k], k+1)
+		mean, lo, hi := p.interval(path[k], lows[k], highs[k], k+1)
 		if line != nil {
 			mean, lo, hi = line.put(k+1, mean, lo, hi, nonNegative)
 		}
@@ -78,12 +79,12 @@ func (t *trend) put(step int, mean, lo, hi float64, nonNegative bool) (float64, 
 	return mean, lo, hi
 }
 
-// interval converts a point and a half width at a number of steps ahead from the model's scale to ordered values.
-func (p *prepared) interval(path, half float64, step int) (mean, lo, hi float64) {
+// interval converts a point and its ends at a number of steps ahead from the model's scale to ordered values.
+func (p *prepared) interval(path, low, high float64, step int) (mean, lo, hi float64) {
 	least, most := p.extent.after(step)
 	mean = p.floor(p.scale.back(path))
-	lo = min(max(p.floor(p.scale.back(path-half)), least), mean)
-	hi = max(min(p.floor(p.scale.back(path+half)), most), mean)
+	lo = min(max(p.floor(p.scale.back(low)), least), mean)
+	hi = max(min(p.floor(p.scale.back(high)), most), mean)
 	return mean, lo, hi
 }
 
