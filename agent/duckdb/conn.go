@@ -352,13 +352,13 @@ func (c *Conn) CreateTemp(t result.Table) error {
 	for i, col := range t.Columns {
 		columns[i], marks[i] = Ident(col.Name)+" "+col.Type, "$"+strconv.Itoa(i+1)
 	}
-	if err := c.Exec("CREATE OR REPLACE TEMP TABLE " + Ident(t.Name) + " (" + strings.Join(columns, ", ") +
+	if err := c.ExecAlone("CREATE OR REPLACE TEMP TABLE " + Ident(t.Name) + " (" + strings.Join(columns, ", ") +
 		")"); err != nil {
 		return err
 	}
 	insert := "INSERT INTO " + Ident(t.Name) + " VALUES (" + strings.Join(marks, ", ") + ")"
 	for _, row := range t.Rows {
-		if err := c.Exec(insert, row...); err != nil {
+		if err := c.ExecAlone(insert, row...); err != nil {
 			return err
 		}
 	}

@@ -19,6 +19,7 @@ type DB struct {
 	db      duck.Database
 	invalid atomic.Bool
 	texts   atomic.Int64 // see LimitTexts
+	limited limited
 
 	mu      sync.Mutex // guards what follows
 	conns   map[*Conn]bool

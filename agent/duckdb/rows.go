@@ -29,8 +29,7 @@ type Rows struct {
 	cols   []*decoder
 	batch  result.Batch
 	count  int64
-	stop   func()                  // of Within
-	end    func(commit bool) error // of enclose
+	end    func(commit bool) error // of all that stream began
 	writes bool
 	once   sync.Once // of Close
 	left   sync.Once // of the result's end
@@ -50,11 +49,21 @@ func (c *Conn) Query(ctx context.Context, sql string, args []any, fields []resul
 
 // stream runs a statement up to its first rows.
 func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []result.Field, mayWrite bool) (*Rows, error) {
-	end, err := c.enclose()
+	leave, err := c.db.limited.enter(ctx, sql)
 	if err != nil {
 		return nil, err
 	}
-	r := &Rows{c: c, fields: fields, stop: c.Within(ctx), end: end}
+	end, err := c.enclose()
+	if err != nil {
+		leave()
+		return nil, err
+	}
+	stop := c.Within(ctx)
+	r := &Rows{c: c, fields: fields, end: func(commit bool) error {
+		stop()
+		leave()
+		return end(commit)
+	}}
 	if r.s, err = c.prepare(sql, args); err == nil {
 		err = r.execute(mayWrite)
 	}
@@ -207,7 +216,6 @@ func (r *Rows) leave(err error) error {
 		if r.s != nil {
 			r.s.close()
 		}
-		r.stop()
 		err = cmp.Or(err, r.end(err == nil && r.writes))
 	})
 	return err

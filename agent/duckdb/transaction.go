@@ -20,7 +20,8 @@ func (c *Conn) Commit() error {
 	if err == nil {
 		return nil
 	}
-	if !Is(err, Transaction) {
+	// without the memory to begin with it, the transaction is still there
+	if refused := Is(err, Transaction) || Is(err, OutOfMemory) && c.Rollback() == nil; !refused {
 		c.db.Invalidate()
 	}
 	return fmt.Errorf("commit: %w", err)

@@ -83,7 +83,7 @@ func thinDay(c *duckdb.Conn, from, to time.Time) (found bool, err error) {
 		"AND points.ts BETWEEN h.first AND h.last", from, to); err != nil {
 		return false, err
 	}
-	return true, c.Exec("INSERT INTO points SELECT id, last, value FROM hours")
+	return true, c.Exec(duckdb.InsertSQL("points", "SELECT id, last, value FROM hours", n))
 }
 
 // ForgetExpectations removes those of the minutes that had ended by a time.

@@ -93,14 +93,16 @@ func (d reader) some(
 func (d reader) queryOf(
 	ctx context.Context, oid uint32, asOf history.LSN, before, after string, q history.Query,
 ) (result.Rows, error) {
-	reading, done := d.Reading(ctx)
+	ctx, done := d.Reading(ctx)
 	defer done()
-	sql, err := d.Source(reading, history.Ref{OID: oid, AsOf: history.AsOf{LSN: asOf}})
-	if err != nil {
-		return nil, err
-	}
-	q.SQL = before + sql + after
-	return d.Query(ctx, q)
+	return history.Fresh(func() (result.Rows, error) {
+		sql, err := d.Source(ctx, history.Ref{OID: oid, AsOf: history.AsOf{LSN: asOf}})
+		if err != nil {
+			return nil, err
+		}
+		q.SQL = before + sql + after
+		return d.Query(ctx, q)
+	})
 }
 
 // fields describes a captured table's columns as PostgreSQL would.
@@ -137,6 +139,12 @@ func (d reader) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query)
 	}
 	sql, receipts := d.withReceipts(c, q.SQL, args)
 	r, err := c.Query(ctx, sql, args, q.Fields)
+	if !d.fresh(ctx) && ctx.Err() == nil {
+		if err == nil {
+			_ = r.Close() // it is made again
+		}
+		return nil, history.ErrStale
+	}
 	if err != nil {
 		return nil, queryError(ctx, err)
 	}

@@ -3,8 +3,11 @@ package shadow
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 
+	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
 
@@ -15,20 +18,31 @@ type readings struct {
 }
 
 // reading is what somebody reads: as of the position, and after it, nothing expires meanwhile.
-type reading struct{ from history.LSN }
+type reading struct {
+	from    history.LSN
+	sources []present // those that its queries are made of
+}
+
+// present is the SELECT of rows as they are now. It names their storage, which a change of columns or a copy leaves behind.
+type present struct {
+	sql   string
+	turns int64 // state.turns when it was written
+	write func(table.Log) (string, error)
+}
 
 // readingKey finds a reading in a context.
 type readingKey struct{}
 
 // Reading keeps the times for which Source and Diff are asked under its context from expiring until done is called:
-// the rows are there when the query begins. Once it has begun, it sees them in its own snapshot.
+// the rows are there when the query begins. Once it has begun, it sees them in its own snapshot. A query under the context
+// ends with history.ErrStale if the current rows of its sources have gone elsewhere meanwhile.
 func (s *readings) Reading(ctx context.Context) (within context.Context, done func()) {
 	return s.ReadingFrom(ctx, math.MaxUint64)
 }
 
 // ReadingFrom is Reading that keeps everything as of a position from the beginning.
 func (s *readings) ReadingFrom(ctx context.Context, from history.LSN) (within context.Context, done func()) {
-	r := &reading{from}
+	r := &reading{from: from}
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	s.all[r] = true
@@ -64,5 +78,42 @@ func (s *readings) held(before history.LSN) bool {
 			return true
 		}
 	}
+	return false
+}
+
+// selecting writes a SELECT up to a time. One up to now is noted in the context's reading, for fresh. mu is held.
+func (d reader) selecting(
+	ctx context.Context, upTo history.AsOf, log table.Log, write func(table.Log) (string, error),
+) (string, error) {
+	sql, err := write(log)
+	if r, ok := ctx.Value(readingKey{}).(*reading); ok && err == nil && upTo == (history.AsOf{}) {
+		d.readings.lock.Lock()
+		defer d.readings.lock.Unlock()
+		r.sources = append(r.sources, present{sql, d.turns.Load(), write})
+	}
+	return sql, err
+}
+
+// fresh says that the sources of a query that has begun show what its snapshot has: they would still be written the same.
+func (d reader) fresh(ctx context.Context) bool {
+	r, ok := ctx.Value(readingKey{}).(*reading)
+	if !ok {
+		return true
+	}
+	d.readings.lock.Lock()
+	sources := r.sources
+	d.readings.lock.Unlock()
+	if len(sources) == 0 || sources[0].turns == d.turns.Load() {
+		return true
+	}
+	d.mu.Read()
+	defer d.mu.Unlock()
+	log := d.fetching(func(archive.File) {})
+	if !slices.ContainsFunc(sources, func(s present) bool { sql, err := s.write(log); return err != nil || sql != s.sql }) {
+		return true
+	}
+	d.readings.lock.Lock()
+	defer d.readings.lock.Unlock()
+	r.sources = nil // they are asked for again
 	return false
 }

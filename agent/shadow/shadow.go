@@ -345,7 +345,7 @@ func (d *state) relieve() {
 	used, _, err := duckdb.One[float64](d.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
 		"'IN_MEMORY_TABLE'")
 	if err == nil && (used > d.memory/4 || d.logged() > longLog) {
-		err = d.besideReaders(func(c *duckdb.Conn) error { return c.ExecAlone("CHECKPOINT") })
+		err = d.besideReaders((*duckdb.Conn).Checkpoint)
 	}
 	if err != nil {
 		d.log.Debug("a checkpoint was put off", "error", err) // somebody else writes

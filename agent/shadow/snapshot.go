@@ -19,7 +19,7 @@ func (d reader) PositionAt(_ context.Context, at time.Time) (history.LSN, time.T
 	if err := table.RefuseFuture(history.AsOf{Time: at}); err != nil {
 		return 0, at, err
 	}
-	last, err := table.LastCommit(d.w.Rows, at)
+	last, err := table.LastCommit(d.history().Read, at)
 	if err != nil {
 		return 0, at, err
 	}

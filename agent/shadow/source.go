@@ -26,7 +26,7 @@ type reader struct {
 
 // Source gives the DuckDB SELECT that yields a relation under its own column names. It merges first what is not
 // merged yet of it, so that the answer holds everything captured up to now; all relations show the same point in
-// time. A past that expires before the query has begun is missing in it: see Reading.
+// time. It must be asked for, and its query begun, within a Reading.
 func (d reader) Source(ctx context.Context, ref history.Ref) (sql string, err error) {
 	return d.fetched(ctx, func(log table.Log) (string, error) { return d.source(ctx, ref, log) })
 }
@@ -43,7 +43,7 @@ func (d reader) source(ctx context.Context, ref history.Ref, log table.Log) (str
 	if err := d.mergeFor(ref.OID); err != nil {
 		return "", err
 	}
-	sql, err := d.committed().Rows(log, ref)
+	sql, err := d.selecting(ctx, ref.AsOf, log, func(log table.Log) (string, error) { return d.committed().Rows(log, ref) })
 	if err == nil && sql == "" {
 		err = sqlerr.New(sqlerr.UndefinedTable, "the table is not captured").
 			WithHint("See foreshadow.operations for tables being copied, and foreshadow.capture_status for those left out.")
@@ -65,12 +65,25 @@ func (d reader) diff(ctx context.Context, oid uint32, before, after history.AsOf
 	if err := d.mergeFor(oid); err != nil {
 		return "", err
 	}
-	t := d.committed()[oid]
-	if t == nil || len(t.Epochs) == 0 {
-		return "", sqlerr.New(sqlerr.FeatureNotSupported, "only captured tables can be compared").
-			WithHint("Of a partitioned table, compare the partitions.")
+	return d.selecting(ctx, after, log, func(log table.Log) (string, error) {
+		t := d.committed()[oid]
+		if t == nil || len(t.Epochs) == 0 {
+			return "", sqlerr.New(sqlerr.FeatureNotSupported, "only captured tables can be compared").
+				WithHint("Of a partitioned table, compare the partitions.")
+		}
+		return t.History(log).Diff(before, after)
+	})
+}
+
+// fetching is the log for SELECTs that may read files of the object storage, of which it tells.
+func (d reader) fetching(needs func(archive.File)) table.Log {
+	log := d.history()
+	log.Fetch = func(a *table.Away) string {
+		f := awayFile(a)
+		needs(f)
+		return duckdb.ReadParquet(d.options.away.Path(&f))
 	}
-	return t.History(log).Diff(before, after)
+	return log
 }
 
 // fetched makes a SELECT under the lock, and then fetches what it reads from the object storage.
@@ -79,15 +92,11 @@ func (d reader) fetched(ctx context.Context, write func(table.Log) (string, erro
 	sql, err := func() (string, error) {
 		d.mu.Read()
 		defer d.mu.Unlock() // a statement that panics ends alone
-		log := d.history()
-		log.Fetch = func(a *table.Away) string {
-			f := awayFile(a)
+		return write(d.fetching(func(f archive.File) {
 			if !slices.Contains(files, f) {
 				files = append(files, f)
 			}
-			return duckdb.ReadParquet(d.options.away.Path(&f))
-		}
-		return write(log)
+		}))
 	}()
 	if err != nil || len(files) == 0 {
 		return sql, err

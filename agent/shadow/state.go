@@ -75,6 +75,7 @@ type state struct {
 	gaps      atomic.Pointer[Gaps]
 	octal     atomic.Pointer[[]string] // the tables that have text that is no UTF-8
 	showing   atomic.Pointer[[]string] // see listShowing
+	turns     atomic.Int64             // how often a table has got another SELECT, see reader.fresh
 	lastAsked atomic.Int64             // nanoseconds of Unix time
 	kick      chan struct{}            // wakes the background, which merges
 }
@@ -116,7 +117,11 @@ func (d *state) happenLost(t *table.Table) error {
 
 // history is what tables ask of the log.
 func (d *state) history() table.Log {
-	return table.Log{Conn: d.w, Commit: d.pos.Commit, End: func() history.LSN {
+	read := d.w.Rows
+	if d.open { // the writer sees its first parts
+		read = d.read
+	}
+	return table.Log{Read: read, Commit: d.pos.Commit, End: func() history.LSN {
 		return max(d.committed().Reach(table.Mark{LSN: d.stored.Commit}).LSN, d.stored.End)
 	}}
 }
@@ -298,6 +303,11 @@ func (d *state) transactMerged(f func() error) error {
 // commit ends the writer's transaction. An error can come after the commit became durable, which only the file can
 // tell, opened again.
 func (d *state) commit() error {
+	for _, t := range d.tables {
+		if t.Changed && t.Turned() {
+			d.turns.Add(1) // before anybody can see it
+		}
+	}
 	if err := d.w.Commit(); err != nil {
 		d.db.Load().Invalidate()
 		d.rollback()

@@ -77,6 +77,11 @@ func (p *shadowPortal) start(r *running, duckDB byDuckDB, postgres byPostgres) (
 	defer leave()
 	ctx, done := s.source.Shadow.Reading(r)
 	defer done()
+	return history.Fresh(func() (result.Rows, error) { return p.answer(ctx, k, duckDB, postgres) })
+}
+
+// answer tries DuckDB, unless that is known to be of no use, and then PostgreSQL.
+func (p *shadowPortal) answer(ctx context.Context, k *known, duckDB byDuckDB, postgres byPostgres) (result.Rows, error) {
 	refusal := p.st.refusal
 	if k.failed != nil {
 		refusal = k.failed

@@ -3,6 +3,7 @@
 package history
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -15,6 +16,23 @@ import (
 // ErrColumns ends a query that was made for other columns than a table has in the shadow.
 var ErrColumns = sqlerr.New(sqlerr.ObjectNotInState, "the columns of a table have just changed on the primary").
 	WithHint("Try again in a moment; foreshadow.capture_status shows how far capture is.")
+
+// ErrStale ends a query whose tables were stored anew after their sources were asked for. It can be made again at once.
+var ErrStale = sqlerr.New(sqlerr.ObjectNotInState, "a table was changed or copied while the statement began").
+	WithHint("Try again.")
+
+// staleTries is how often a query is made at most.
+const staleTries = 5
+
+// Fresh makes and starts a query again while it ends with ErrStale.
+func Fresh[T any](start func() (T, error)) (rows T, err error) {
+	for range staleTries {
+		if rows, err = start(); !errors.Is(err, ErrStale) {
+			break
+		}
+	}
+	return rows, err
+}
 
 // LSN is a position in the primary's write-ahead log.
 type LSN uint64

@@ -51,17 +51,17 @@ func (t Writer) Compact() error {
 		return nil
 	}
 	t.EndCompaction()
+	s, k, most := t.Stored(), Keys(t.Shape()), t.Delta
 	t.Delta, t.Changed = 0, true
-	s, k := t.Stored(), Keys(t.Shape())
 	return t.w.ExecAll(append([]string{
 		fmt.Sprintf("CREATE OR REPLACE TEMP TABLE victims AS SELECT b.rowid AS r, min(e.hi) AS hi FROM %s b JOIN %s e "+
 			"ON %s GROUP BY b.rowid", s.Base, s.Ended, t.sameKey()),
-		fmt.Sprintf("INSERT INTO %s SELECT b.*, v.hi FROM %s b JOIN victims v ON b.rowid = v.r WHERE %s", s.Past, s.Base,
-			kept("b.lo", "v.hi", t.Expired)),
+		duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.*, v.hi FROM %s b JOIN victims v ON b.rowid = v.r WHERE %s", s.Base,
+			kept("b.lo", "v.hi", t.Expired)), most),
 		"DELETE FROM " + s.Base + " WHERE rowid IN (SELECT r FROM victims)",
-		fmt.Sprintf("INSERT INTO %s SELECT b.* EXCLUDE (m), e.hi FROM %s b JOIN %s WHERE %s", s.Past, s.Newer,
-			t.newerEnds(), kept("b.lo", "e.hi", t.Expired)),
-		"INSERT INTO " + s.Base + " " + t.newerCurrent(),
+		duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.* EXCLUDE (m), e.hi FROM %s b JOIN %s WHERE %s", s.Newer,
+			t.newerEnds(), kept("b.lo", "e.hi", t.Expired)), most),
+		duckdb.InsertSQL(s.Base, t.newerCurrent(), most),
 		"DROP TABLE victims",
 		t.show("FROM " + s.Base),
 		// made anew, since a deleted row costs memory until the next checkpoint

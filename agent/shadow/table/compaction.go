@@ -173,8 +173,8 @@ func (m *Compaction) end(v *victims, moved, rows int64) (more bool, err error) {
 		return false, nil
 	}
 	some := fmt.Sprintf("v.n > %d AND v.n <= %d", moved, moved+rows)
-	if err := m.c.Exec(fmt.Sprintf("INSERT INTO %s SELECT %s, v.hi FROM %s b JOIN %s v ON %s WHERE %s AND %s",
-		m.stored.Past, m.columns, v.of, v.list(), v.same, some, kept("b.lo", "v.hi", m.expired))); err != nil {
+	if err := m.c.Exec(duckdb.InsertSQL(m.stored.Past, fmt.Sprintf("SELECT %s, v.hi FROM %s b JOIN %s v ON %s WHERE %s AND %s",
+		m.columns, v.of, v.list(), v.same, some, kept("b.lo", "v.hi", m.expired)), rows)); err != nil {
 		return false, err
 	}
 	n, _, err := duckdb.One[int64](m.c, fmt.Sprintf("DELETE FROM %s b USING %s v WHERE %s AND %s", v.of, v.list(), v.same, some))
@@ -194,7 +194,7 @@ func (m *Compaction) drain(from, into string, rows int64) (more bool, err error)
 	first, last := bounds[0][0].(int64), bounds[0][1].(int64)
 	due += fmt.Sprintf(" AND rowid < %d", first+rows)
 	if into != "" {
-		if err := m.c.Exec("INSERT INTO " + into + " SELECT " + m.columns + " " + due); err != nil {
+		if err := m.c.Exec(duckdb.InsertSQL(into, "SELECT "+m.columns+" "+due, rows)); err != nil {
 			return false, err
 		}
 	}

@@ -159,8 +159,8 @@ func (t Writer) endAll(lsn history.LSN) error {
 	}
 	s := t.Stored()
 	t.rows = 0
-	return t.w.ExecAll(fmt.Sprintf("INSERT INTO %s SELECT *, %d FROM %s WHERE lo < %[2]d", s.Past, uint64(lsn), s.Base),
-		"DELETE FROM "+s.Base)
+	return t.w.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT *, %d FROM %s WHERE lo < %[1]d", uint64(lsn), s.Base),
+		duckdb.Any), "DELETE FROM "+s.Base)
 }
 
 func (f *merger) write() error {
@@ -199,18 +199,18 @@ func (f *merger) endOlderRows() error {
 		return err
 	}
 	defer ended.Close()
-	s, g := f.t.Stored(), f.t.Current()
+	s, g, n := f.t.Stored(), f.t.Current(), int64(len(f.ended))
 	if f.beside {
 		f.adds(s.Ended)
-		f.t.Delta += int64(len(f.ended))
-		return f.t.w.Exec(fmt.Sprintf("INSERT INTO %s SELECT *, %d FROM %s", s.Ended, f.t.Merges, ended.SQL("w")))
+		f.t.Delta += n
+		return f.t.w.Exec(duckdb.InsertSQL(s.Ended, fmt.Sprintf("SELECT *, %d FROM %s", f.t.Merges, ended.SQL("w")), n))
 	}
 	f.adds(s.Past)
 	if f.keys == nil {
-		return f.t.endEqual(ended.SQL("w"), f.t.large(g))
+		return f.t.endEqual(ended.SQL("w"), n, f.t.large(g))
 	}
-	return f.t.w.ExecAll(fmt.Sprintf("INSERT INTO %s SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Past, s.Base,
-		ended.SQL("w"), f.t.match("b", "w", cols)), g.deleteSQL(s.Base, ended, cols, f.t.large(g)))
+	return f.t.w.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.*, w.n FROM %s b JOIN %s ON %s WHERE b.lo < w.n", s.Base,
+		ended.SQL("w"), f.t.match("b", "w", cols)), n), g.deleteSQL(s.Base, ended, cols, f.t.large(g)))
 }
 
 // deleteSQL deletes the rows of a table that have one of some keys. With DELETE ... USING, an inner join, DuckDB would
@@ -221,11 +221,11 @@ func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []i
 }
 
 // endEqual moves rows of a table without a key into the history: for each of the relation ended an equal one, which the
-// commit n ended. Columns in large may have references.
-func (t Writer) endEqual(ended string, large []int) error {
+// commit n ended. It has at most so many rows. Columns in large may have references.
+func (t Writer) endEqual(ended string, most int64, large []int) error {
 	s := t.Stored()
 	return t.w.ExecAll("CREATE OR REPLACE TEMP TABLE victims AS "+findEqual(s.Base, ended, t.Current().Types, large),
-		fmt.Sprintf("INSERT INTO %s SELECT b.*, v.n FROM %s b JOIN victims v ON b.rowid = v.r WHERE b.lo < v.n", s.Past, s.Base),
+		duckdb.InsertSQL(s.Past, "SELECT b.*, v.n FROM "+s.Base+" b JOIN victims v ON b.rowid = v.r WHERE b.lo < v.n", most),
 		"DELETE FROM "+s.Base+" WHERE rowid IN (SELECT r FROM victims)", "DROP TABLE victims")
 }
 
@@ -399,11 +399,12 @@ func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 	}
 	defer given.Close()
 	adding := "SELECT " + values + "%d::%s AS %s FROM " + given.SQL("differing") + ", unnest(range(%s)) WHERE n %s 0"
-	if err := t.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", g.texts()); err != nil {
+	if err := t.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", duckdb.Any,
+		g.texts()); err != nil {
 		return err
 	}
-	if err := t.w.Exec("INSERT INTO " + t.Stored().Base + " " + fmt.Sprintf(adding, uint64(at), "UBIGINT", "lo", "n",
-		">")); err != nil {
+	if err := t.w.Exec(duckdb.InsertSQL(t.Stored().Base, fmt.Sprintf(adding, uint64(at), "UBIGINT", "lo", "n", ">"),
+		duckdb.Any)); err != nil {
 		return err
 	}
 	return rewriteSmall(t.w, t.Stored().Base, t.Stored().Past)

@@ -59,8 +59,29 @@ type Table struct {
 	Used    Mark    // the last transaction or reading whose rows came in the current shape, of this process
 	Changed bool    // since the state was last stored
 
+	seen       storage     // see Turned
 	rows       int64       // of Base when they were last counted, by this process
 	compaction *Compaction // the last one that began, of this process
+}
+
+// storage is what the SELECT of the current rows depends on, of a table and of those that it is a part of.
+type storage struct {
+	generations, memberships, left int
+	version                        int32
+	synced, unfilled               bool
+	dropped                        history.LSN
+}
+
+// Turned says that this may be another SELECT than when it was last asked.
+func (t *Table) Turned() bool {
+	before := t.seen
+	t.seen = storage{len(t.Gens), len(t.Parts), 0, t.Version, t.Synced, t.Unfilled, t.Dropped}
+	for _, p := range t.Parts {
+		if p.Out != (Mark{}) {
+			t.seen.left++
+		}
+	}
+	return t.seen != before
 }
 
 // Shapes are a table's names and columns: the first one is version 1.

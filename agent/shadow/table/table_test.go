@@ -59,7 +59,7 @@ func TestMerge(t *testing.T) {
 		}
 		check := func(when string) {
 			t.Helper()
-			log := Log{Conn: c, Commit: 30, End: func() history.LSN { return 30 }}
+			log := Log{Read: c.Rows, Commit: 30, End: func() history.LSN { return 30 }}
 			for at, want := range map[history.LSN]string{0: "[2 z] [3 w]", 10: "[1 x] [2 y]", 20: "[1 x] [2 z]",
 				30: "[2 z] [3 w]"} {
 				r, err := tbl.History(log).Rows(history.Ref{AsOf: history.AsOf{LSN: at}})

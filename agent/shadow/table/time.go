@@ -37,7 +37,7 @@ func notBefore(a history.AsOf, m Mark) bool {
 
 // Log is what a table must know of the change log to find a point in time in its own history.
 type Log struct {
-	Conn   *duckdb.Conn       // in whose transaction the log is read
+	Read   Read               // what is committed of it
 	Commit history.LSN        // the last one that is stored
 	End    func() history.LSN // the last position that may be asked for
 	Fetch  func(*Away) string // the table function that reads a file, which is fetched before the query begins
@@ -111,13 +111,13 @@ var disorderedSQL string
 
 // LastCommit is the position of the last commit at or before a time; 0 if there is none.
 func (l Log) LastCommit(at time.Time) (history.LSN, error) {
-	m, err := LastCommit(l.Conn.Rows, at)
+	m, err := LastCommit(l.Read, at)
 	return m.LSN, err
 }
 
 // empty says that there is no commit after a position, up to another one.
 func (l Log) empty(after, upTo history.LSN) (bool, error) {
-	rows, err := l.Conn.Rows("SELECT 1 FROM log WHERE lsn > $1 AND lsn <= $2 LIMIT 1", uint64(after), uint64(upTo))
+	rows, err := l.Read("SELECT 1 FROM log WHERE lsn > $1 AND lsn <= $2 LIMIT 1", uint64(after), uint64(upTo))
 	return len(rows) == 0, err
 }
 

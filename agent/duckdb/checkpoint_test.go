@@ -1,0 +1,57 @@
+package duckdb
+
+import (
+	"context"
+	"errors"
+	"testing"
+)
+
+// TestCheckpointBesideLimit holds that rows keep their numbers while a query with a LIMIT runs, and only then.
+func TestCheckpointBesideLimit(t *testing.T) {
+	t.Parallel()
+	d, w := start(t)
+	c, err := d.Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := errors.Join(w.Exec("CREATE TABLE t AS SELECT range AS n FROM range($1)", 2*rowGroup), w.Checkpoint(),
+		w.Exec("DELETE FROM t WHERE n < $1", rowGroup)); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		beside string
+		first  int64
+	}{{"FROM t LIMIT 100000", rowGroup}, {"FROM t", 0}} {
+		if err := w.Exec("INSERT INTO t VALUES (-1)"); err != nil { // or there is nothing to write
+			t.Fatal(err)
+		}
+		r, err := c.Query(t.Context(), step.beside, nil, nil)
+		if err == nil {
+			err = errors.Join(w.Checkpoint(), r.Close())
+		}
+		first, _, failed := One[int64](w, "SELECT min(rowid) FROM t WHERE n > 0")
+		if err = errors.Join(err, failed); err != nil || first != step.first {
+			t.Errorf("beside %s the first row has the number %d, want %d: %v", step.beside, first, step.first, err)
+		}
+	}
+}
+
+// TestLimitWaits holds that a query with a LIMIT does not begin during a checkpoint, and that others do.
+func TestLimitWaits(t *testing.T) {
+	t.Parallel()
+	d, c := start(t)
+	end := d.limited.exclude()
+	if _, err := c.Rows("SELECT 1"); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := c.Query(ctx, "SELECT 1 LIMIT 1", nil, nil); !errors.Is(err, context.Canceled) {
+		t.Fatalf("during a checkpoint: %v", err)
+	}
+	go end()
+	if _, err := c.Rows("SELECT 1 LIMIT 1"); err != nil {
+		t.Fatal(err)
+	}
+}
