@@ -123,6 +123,22 @@ func (s shadows) Whole(ctx context.Context, tables []uint32) (waited bool, err e
 	return s.ingest.Whole(ctx, tables)
 }
 
+// Received is how far capture is.
+func (s shadows) Received() history.LSN {
+	if s.ingest == nil {
+		return 0
+	}
+	return s.ingest.Received()
+}
+
+// Even waits for the stream to pass new copies.
+func (s shadows) Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
+	if s.ingest == nil {
+		return false, nil
+	}
+	return s.ingest.Even(ctx, tables, from)
+}
+
 // Arrived waits for the rows of a new table.
 func (s shadows) Arrived(ctx context.Context, oid uint32) bool {
 	return s.ingest != nil && s.ingest.Arrived(ctx, oid)

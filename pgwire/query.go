@@ -3,6 +3,7 @@ package pgwire
 import (
 	"bytes"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -43,7 +44,11 @@ func (c *client) runAll(ctx context.Context, query string) error {
 		c.out.send(&pgproto3.EmptyQueryResponse{})
 	}
 	for _, t := range texts {
-		if err := c.simple(ctx, t); err != nil {
+		err := c.simple(ctx, t)
+		if errors.Is(err, session.ErrResultType) { // the schema has changed since it was prepared, which was just now
+			err = c.simple(ctx, t)
+		}
+		if err != nil {
 			return err
 		}
 		c.measure(sqlerr.Success)

@@ -32,14 +32,19 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 				WithHint("Use an earlier AS OF time, or try again; foreshadow.capture_status shows how far capture is.")
 		case waited > time.Second && !flushed:
 			flushed = true
-			if err := g.o.Source.Flush(ctx); err != nil {
-				g.o.Log.Debug("the end of the primary's log could not be flushed", "error", err)
-			}
+			g.flush(ctx)
 		}
 		g.limits.measureSoon()
 		if err := sleep(ctx, pause); err != nil {
 			return err
 		}
+	}
+}
+
+// flush has the primary send the end of its log, which it may hold back for seconds.
+func (g *Ingest) flush(ctx context.Context) {
+	if err := g.o.Source.Flush(ctx); err != nil {
+		g.o.Log.Debug("the end of the primary's log could not be flushed", "error", err)
 	}
 }
 

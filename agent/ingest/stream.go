@@ -192,6 +192,7 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 			continue // the shadow accepts nothing else before its last part
 		}
 		if idle > stored {
+			g.o.Store.Passed(idle)
 			g.progress.update(func(s *Status) { s.Received = max(s.Received, idle) })
 			if asked || time.Since(advanced) > advanceInterval || idle-stored > 16<<20 {
 				if err := g.o.Store.Advance(ctx, idle); err != nil {

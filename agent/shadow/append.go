@@ -102,6 +102,13 @@ func (d stream) Abort() {
 	}
 }
 
+// Passed is Advance that is not stored, and costs nothing: the position may be asked for.
+func (d stream) Passed(to history.LSN) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.passed = to
+}
+
 // Advance stores that everything up to a position was received, with nothing to store. It may be confirmed to the
 // primary once it is sealed, see Sealed.
 func (d stream) Advance(_ context.Context, to history.LSN) error {

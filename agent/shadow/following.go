@@ -153,7 +153,7 @@ func (d stream) restart(from history.LSN) {
 		t.Await, t.Filter = nil, nil
 	}
 	// the first commit may stand exactly at the position
-	d.pos.Commit, d.pos.Proof, d.pos.End, d.pos.merged = from-1, from-1, from, from
+	d.pos.Commit, d.pos.Proof, d.pos.End, d.pos.merged, d.passed = from-1, from-1, from, from, 0
 }
 
 // Promoted notes that the primary is on another timeline, which left the one that was followed at a position and has
@@ -169,7 +169,7 @@ func (d stream) Promoted(_ context.Context, id Identity, left history.LSN) error
 	}
 	d.archive.Lower(left, false)
 	err := d.transact(func() error {
-		d.pos.End = min(d.pos.End, left)
+		d.pos.End, d.passed = min(d.pos.End, left), min(d.passed, left)
 		if d.looked.LSN > left {
 			d.looked.LSN = left
 		}

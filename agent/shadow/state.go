@@ -41,12 +41,13 @@ type state struct {
 	cut       bool                 // these parts were lost; nothing is appended until the transaction is given up
 	replaying bool                 // what is stored comes from the segments
 	pos       position
-	stored    position  // as committed
-	heard     time.Time // when the last transaction came, or the process began
-	events    int64     // the last number in the journal
-	happened  []record  // events of the open transaction
-	shaped    [][]any   // rows of the table shapes that it adds
-	forgot    int64     // up to where the journal was emptied
+	stored    position    // as committed
+	passed    history.LSN // see Passed
+	heard     time.Time   // when the last transaction came, or the process began
+	events    int64       // the last number in the journal
+	happened  []record    // events of the open transaction
+	shaped    [][]any     // rows of the table shapes that it adds
+	forgot    int64       // up to where the journal was emptied
 	tables    table.Set
 	before    table.Set // the tables as committed, while a large transaction is open
 	shapes    map[uint32]*table.Shapes
@@ -75,6 +76,7 @@ type state struct {
 	gaps      atomic.Pointer[Gaps]
 	octal     atomic.Pointer[[]string] // the tables that have text that is no UTF-8
 	showing   atomic.Pointer[[]string] // see listShowing
+	copied    atomic.Uint64            // no table's copy is of a later position, see Ahead
 	turns     atomic.Int64             // how often a table has got another SELECT, see reader.fresh
 	lastAsked atomic.Int64             // nanoseconds of Unix time
 	kick      chan struct{}            // wakes the background, which merges
@@ -122,7 +124,7 @@ func (d *state) history() table.Log {
 		read = d.read
 	}
 	return table.Log{Read: read, Commit: d.pos.Commit, End: func() history.LSN {
-		return max(d.committed().Reach(table.Mark{LSN: d.stored.Commit}).LSN, d.stored.End)
+		return max(d.committed().Reach(table.Mark{LSN: d.stored.Commit}).LSN, d.stored.End, d.passed)
 	}}
 }
 
@@ -184,6 +186,7 @@ func (d *state) reload() error {
 			return fmt.Errorf("read table state: %w", err)
 		}
 		t.Shapes = d.shapesOf(t.OID)
+		d.noteCopy(t)
 		d.tables[t.OID], octal, large = t, octal || t.Octal, large || len(t.Large) > 0
 	}
 	if large {
@@ -306,6 +309,7 @@ func (d *state) commit() error {
 	for _, t := range d.tables {
 		if t.Changed && t.Turned() {
 			d.turns.Add(1) // before anybody can see it
+			d.noteCopy(t)
 		}
 	}
 	if err := d.w.Commit(); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/ast"
+	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
@@ -44,6 +45,9 @@ type known struct {
 	rights rights
 	failed error // a constant's, which the statement may never come to; the fold then has none
 	moved  bool  // the statement's names may stand for other tables than when it was prepared; nothing else is known
+
+	received history.LSN // up to where the log was stored before sources were asked for
+	current  []uint32    // the tables of those sources that give today's rows
 }
 
 // zone is the session's. A fixed offset of whole hours has a name that the shadow's engine reads as PostgreSQL does.

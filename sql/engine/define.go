@@ -29,7 +29,11 @@ func (d *definer) define(ctx context.Context, plan *rewrite.Plan) ([]string, err
 		if out[i], err = d.source(ctx, u); err != nil {
 			return nil, err
 		}
-		if u.Relation != nil && u.Relation.Parent && !u.Only && d.today(u) {
+		if u.Relation == nil || !d.today(u) {
+			continue
+		}
+		d.current = append(d.current, u.Relation.OID)
+		if u.Relation.Parent && !u.Only {
 			parents = append(parents, u.Relation.OID)
 		}
 	}

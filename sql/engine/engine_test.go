@@ -180,6 +180,8 @@ func (fakeShadow) Source(context.Context, history.Ref) (string, error)          
 func (fakeShadow) Renew(context.Context, uint32) []*sqlerr.Error                   { return nil }
 func (fakeShadow) CatchUp(context.Context) error                                   { return nil }
 func (fakeShadow) Arrived(context.Context, uint32) bool                            { return false }
+func (fakeShadow) Received() history.LSN                                           { return 0 }
+func (fakeShadow) Even(context.Context, []uint32, history.LSN) (bool, error)       { return false, nil }
 func (fakeShadow) Whole(context.Context, []uint32) (bool, error)                   { return false, nil }
 func (fakeShadow) Moment(_ context.Context, at history.AsOf) (history.AsOf, error) { return at, nil }
 func (fakeShadow) At(context.Context, history.Named, history.AsOf) (*history.Shape, error) {

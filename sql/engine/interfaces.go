@@ -105,6 +105,11 @@ type Shadow interface {
 	// last visible transaction committed. waited says that it had not at first, so that sources have to be asked for
 	// again.
 	Whole(ctx context.Context, tables []uint32) (waited bool, err error)
+	// Received is up to where the primary's log is stored.
+	Received() history.LSN
+	// Even waits until these tables show the same point in time, as one that has just been copied does not. from is what was
+	// Received before their sources were asked for; again says that they have to be asked for again.
+	Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error)
 	// Arrived waits until a table that is new on the primary has its rows, and says whether it has.
 	Arrived(ctx context.Context, oid uint32) bool
 	// CatchUp waits, for a limited time, until the tables have the columns that they have on the primary.

@@ -77,7 +77,10 @@ func (p *shadowPortal) start(r *running, duckDB byDuckDB, postgres byPostgres) (
 	defer leave()
 	ctx, done := s.source.Shadow.Reading(r)
 	defer done()
-	return history.Fresh(func() (result.Rows, error) { return p.answer(ctx, k, duckDB, postgres) })
+	return history.Fresh(func() (result.Rows, error) {
+		k.received, k.current = s.source.Shadow.Received(), nil
+		return p.answer(ctx, k, duckDB, postgres)
+	})
 }
 
 // answer tries DuckDB, unless that is known to be of no use, and then PostgreSQL.
@@ -268,5 +271,9 @@ func (st *shadowStatement) query(
 		return history.Query{}, err
 	}
 	q.SQL = plan.SQL(definitions)
-	return q, nil
+	again, err := st.s.source.Shadow.Even(ctx, k.current, k.received)
+	if again {
+		return q, history.ErrStale
+	}
+	return q, err
 }

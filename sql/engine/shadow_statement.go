@@ -286,9 +286,7 @@ func (st *shadowStatement) replace(ctx context.Context, spans map[ast.Period]spa
 		})
 	if !same {
 		_ = prepared.Close()
-		return sqlerr.New(sqlerr.FeatureNotSupported, "cached plan must not change result type").
-			WithRoutine("RevalidateCachedQuery").
-			WithHint("Its columns differ at these times. Prepare it again or, if that does not help, name the columns instead of *.")
+		return session.ErrResultType
 	}
 	st.forget()
 	*st = *fresh

@@ -10,6 +10,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
+// ErrResultType ends a statement, before its first row, whose columns are not those that it was prepared with.
+var ErrResultType = sqlerr.New(sqlerr.FeatureNotSupported, "cached plan must not change result type").
+	WithRoutine("RevalidateCachedQuery").
+	WithHint("Its columns differ at these times. Prepare it again or, if that does not help, name the columns instead of *.")
+
 // Startup is what is known of a client once it has proved who it is.
 type Startup struct {
 	User, Database string

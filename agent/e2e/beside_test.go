@@ -1,0 +1,95 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+const twins = `CREATE ROLE analyst LOGIN;
+CREATE TABLE a (id int PRIMARY KEY, v int, step int, f int); CREATE TABLE b (id int PRIMARY KEY, v int);
+INSERT INTO a VALUES (1, 0, 0, 0); INSERT INTO b VALUES (1, 0);
+GRANT SELECT ON a, b TO analyst;`
+
+// TestReadersBesideMigrations reads two tables that every transaction changes alike, while one of them is altered and copied
+// again. A statement sees them equal, or is told to try again. Then the primary is quiet, and the last position can be read.
+func TestReadersBesideMigrations(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "twins.sql")
+	if err := os.WriteFile(file, []byte(twins), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d := startDev(t, "", "--init", file)
+	var clients sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	defer func() { stop(); clients.Wait() }()
+	again := func(pause time.Duration, do func() error) {
+		clients.Go(func() {
+			tick := time.NewTicker(pause)
+			defer tick.Stop()
+			for ; ctx.Err() == nil; <-tick.C {
+				if err := do(); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	writer := d.onPrimary(t)
+	again(5*time.Millisecond, func() error {
+		_, err := writer.Exec(t.Context(), "WITH x AS (UPDATE a SET v = v + 1) UPDATE b SET v = v + 1")
+		return err
+	})
+	var seen atomic.Value
+	for range 2 {
+		reader := d.connect(t, "analyst", "shop").PgConn()
+		again(5*time.Millisecond, func() error {
+			all, err := reader.Exec(t.Context(), "SELECT a.step, a.v - b.v, * FROM a, b").ReadAll()
+			if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "55000" {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+			if rows := all[0].Rows; len(rows) != 1 || string(rows[0][1]) != "0" {
+				return fmt.Errorf("the tables differ: %s", rows)
+			}
+			seen.Store(string(all[0].Rows[0][0]))
+			return nil
+		})
+	}
+	primary := d.onPrimary(t)
+	for i, change := range []string{"ALTER f TYPE bigint", "ADD e int DEFAULT 5", "ALTER f TYPE text", "DROP e"} {
+		step := fmt.Sprint(i + 1)
+		if _, err := primary.Exec(t.Context(), "ALTER TABLE a "+change+"; UPDATE a SET step = "+step); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, time.Minute, change+" is seen", func() bool { return seen.Load() == step || t.Failed() })
+	}
+	stop()
+	clients.Wait()
+
+	reader := d.connect(t, "analyst", "shop")
+	for range 3 { // the log moves on without a change, more often than that is stored
+		var at string
+		err := primary.QueryRow(t.Context(), "SELECT pg_current_wal_insert_lsn()::text, pg_current_xact_id()").Scan(&at, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, time.Minute, "it is received", func() bool {
+			return d.value(t, "analyst", "shop", "SELECT received_lsn > '"+at+"' FROM foreshadow.capture_status") == "t"
+		})
+		if _, err := reader.Exec(t.Context(), "BEGIN; SELECT set_config('foreshadow.as_of', received_lsn::text, true) "+
+			"FROM foreshadow.capture_status; SELECT v FROM b; COMMIT"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

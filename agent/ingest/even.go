@@ -1,0 +1,38 @@
+package ingest
+
+import (
+	"context"
+	"time"
+
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// Received is up to where the stream is stored.
+func (g *Ingest) Received() history.LSN { return g.progress.now().Received }
+
+// Even waits until tables that are read together show the same point in time. A table that was copied has the rows of a later
+// one, until the stream has passed its snapshot. from is what was Received before their sources were asked for; again says
+// that they must be asked for again.
+func (g *Ingest) Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
+	name, until := g.o.Store.Ahead(tables, from)
+	if name == "" {
+		return false, nil
+	}
+	for began, flushed := time.Now(), false; g.Received() < until; {
+		switch waited := time.Since(began); {
+		case g.Status().State == stopped:
+			return false, nil // a database that was left changes no more
+		case waited > partitionWait:
+			return false, sqlerr.New(sqlerr.ObjectNotInState, "table %s has just been copied, and is ahead of the others", name).
+				WithHint("Read it alone, or try again; foreshadow.capture_status shows how far capture is.")
+		case waited > time.Second && !flushed:
+			flushed = true
+			g.flush(ctx)
+		}
+		if err := sleep(ctx, readDelay); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
