@@ -33,6 +33,9 @@ func (c *client) query(ctx context.Context, body []byte) error {
 	return c.finish(ctx)
 }
 
+// simpleTries is how often a statement of a simple query is prepared at most, if the schema changes each time before it runs.
+const simpleTries = 5
+
 // runAll runs the statements of a query string until one fails.
 func (c *client) runAll(ctx context.Context, query string) error {
 	c.trace = traceOf(query)
@@ -45,7 +48,7 @@ func (c *client) runAll(ctx context.Context, query string) error {
 	}
 	for _, t := range texts {
 		err := c.simple(ctx, t)
-		if errors.Is(err, session.ErrResultType) { // the schema has changed since it was prepared, which was just now
+		for try := 1; try < simpleTries && errors.Is(err, session.ErrResultType); try++ {
 			err = c.simple(ctx, t)
 		}
 		if err != nil {
