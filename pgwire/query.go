@@ -47,11 +47,7 @@ func (c *client) runAll(ctx context.Context, query string) error {
 		c.out.send(&pgproto3.EmptyQueryResponse{})
 	}
 	for _, t := range texts {
-		err := c.simple(ctx, t)
-		for try := 1; try < simpleTries && errors.Is(err, session.ErrResultType); try++ {
-			err = c.simple(ctx, t)
-		}
-		if err != nil {
+		if err := c.simple(ctx, t, simpleTries); err != nil {
 			return err
 		}
 		c.measure(sqlerr.Success)
@@ -61,7 +57,7 @@ func (c *client) runAll(ctx context.Context, query string) error {
 }
 
 // simple prepares, binds and runs one statement, with all results as text but for those of a binary cursor.
-func (c *client) simple(ctx context.Context, t session.Text) error {
+func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 	recoding := c.recodes(&t)
 	prepared, err := c.prepare(ctx, t, nil)
 	if err != nil {
@@ -86,7 +82,12 @@ func (c *client) simple(ctx context.Context, t session.Text) error {
 	if p.formats, err = encode.Formats(formats, len(p.fields)); err != nil {
 		return err
 	}
-	if err := c.start(ctx, p, 0); err != nil { // which has no row description in PostgreSQL either
+	err = c.start(ctx, p, 0)
+	// one without rows, such as CREATE TABLE AS, has done something by then
+	if errors.Is(err, session.ErrResultType) && tries > 1 && (p.fields != nil || p.copies()) {
+		return c.simple(ctx, t, tries-1)
+	}
+	if err != nil { // which has no row description in PostgreSQL either
 		return err
 	}
 	if p.fields != nil && !p.copies() {

@@ -280,7 +280,7 @@ func (c *Conn) Rows(sql string, args ...any) (out [][]any, err error) {
 
 // Each runs a query and gives its rows one by one. It ends with ctx.
 func (c *Conn) Each(ctx context.Context, sql string, args []any, do func(cols []result.Column, i int) error) error {
-	r, err := c.stream(ctx, sql, args, nil, true)
+	r, err := c.stream(ctx, sql, args, nil, func(bool) error { return nil })
 	if err != nil {
 		return err
 	}

@@ -1,10 +1,5 @@
 package duckdb
 
-import "math"
-
-// Any stands for a number of rows that is not known.
-const Any = math.MaxInt64
-
 // rowGroup is how many rows DuckDB stores together.
 const rowGroup = 122_880
 

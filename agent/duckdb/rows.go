@@ -44,11 +44,22 @@ var ErrNotQuery = errors.New("the statement is not a query")
 // ctx interrupts it at any time. Fields are what its columns are announced as; where they are nil, DuckDB's types
 // decide.
 func (c *Conn) Query(ctx context.Context, sql string, args []any, fields []result.Field) (*Rows, error) {
-	return c.stream(ctx, sql, args, fields, false)
+	return c.QueryIf(ctx, sql, args, fields, func() error { return nil })
 }
 
-// stream runs a statement up to its first rows.
-func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []result.Field, mayWrite bool) (*Rows, error) {
+// QueryIf is Query that asks a function whether to go on, once it has its snapshot; also if it cannot be planned.
+func (c *Conn) QueryIf(ctx context.Context, sql string, args []any, fields []result.Field, may func() error) (*Rows, error) {
+	return c.stream(ctx, sql, args, fields, func(writes bool) error {
+		if writes {
+			return ErrNotQuery
+		}
+		return may()
+	})
+}
+
+// stream runs a statement up to its first rows, if may lets it.
+func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []result.Field,
+	may func(writes bool) error) (*Rows, error) {
 	leave, err := c.db.limited.enter(ctx, sql)
 	if err != nil {
 		return nil, err
@@ -65,7 +76,11 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 		return end(commit)
 	}}
 	if r.s, err = c.prepare(sql, args); err == nil {
-		err = r.execute(mayWrite)
+		k := duck.PreparedStatementType(r.s.p)
+		r.writes = k != duck.StatementTypeSelect && k != duck.StatementTypeExplain
+	}
+	if err = cmp.Or(may(r.writes), err); err == nil {
+		err = r.execute()
 	}
 	if err != nil {
 		return nil, r.leave(err)
@@ -73,12 +88,7 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 	return r, nil
 }
 
-func (r *Rows) execute(mayWrite bool) error {
-	k := duck.PreparedStatementType(r.s.p)
-	r.writes = k != duck.StatementTypeSelect && k != duck.StatementTypeExplain
-	if r.writes && !mayWrite {
-		return ErrNotQuery
-	}
+func (r *Rows) execute() error {
 	var pending duck.PendingResult
 	defer duck.DestroyPending(&pending)
 	if duck.PendingPreparedStreaming(r.s.p, &pending) != duck.StateSuccess || !work(pending) {

@@ -66,6 +66,17 @@ func TestReadersBesideMigrations(t *testing.T) {
 			return nil
 		})
 	}
+	copier := d.connect(t, "analyst", "shop").PgConn()
+	again(5*time.Millisecond, func() error { // which cannot simply be run again
+		all, err := copier.Exec(t.Context(), "CREATE TEMP TABLE IF NOT EXISTS z AS SELECT * FROM a; DROP TABLE z").ReadAll()
+		if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == "55000" || e.Code == "0A000") {
+			return nil
+		}
+		if err == nil && all[0].CommandTag.RowsAffected() != 1 {
+			err = fmt.Errorf("the copy of a row ends with %s", all[0].CommandTag)
+		}
+		return err
+	})
 	primary := d.onPrimary(t)
 	for i, change := range []string{"ALTER f TYPE bigint", "ADD e int DEFAULT 5", "ALTER f TYPE text", "DROP e"} {
 		step := fmt.Sprint(i + 1)

@@ -276,8 +276,8 @@ func (u *unstreamed) forQuery(ctx context.Context, oid uint32) (aged []Outdated)
 	return aged
 }
 
-// RenewAll is Renew for all tables. It then waits for the stream to reach the time of those reads, so that the shadow
-// shows all tables as of one point in time.
+// RenewAll is Renew for all tables. It then waits for the stream to reach the time of those reads and of new copies, so
+// that the shadow shows all tables as of one point in time.
 func (g *Ingest) RenewAll(ctx context.Context) error {
 	for _, oid := range g.unstreamed.oids() {
 		g.Renew(ctx, oid)
@@ -288,7 +288,7 @@ func (g *Ingest) RenewAll(ctx context.Context) error {
 	}
 	within, cancel := context.WithTimeout(ctx, renewPatience)
 	defer cancel()
-	if err := g.unstreamed.waitForStream(within, at); err != nil {
+	if err := g.unstreamed.waitForStream(within, max(at, g.o.Store.Copied())); err != nil {
 		return ctx.Err() // capture is behind, which its status shows
 	}
 	return nil

@@ -1,6 +1,8 @@
 package shadow
 
 import (
+	"reflect"
+
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
@@ -12,10 +14,13 @@ func (d *state) noteCopy(t *table.Table) {
 	}
 }
 
+// Copied is a position that no table's copy is ahead of.
+func (d reader) Copied() history.LSN { return history.LSN(d.copied.Load()) }
+
 // Ahead looks among tables and their parts for the one whose copy may have the latest commits after a position of the stream,
-// and says up to which. The name is empty if there is none, or no other table to be ahead of.
+// and says up to which. The name is empty if there is none, or all of them were copied in one snapshot.
 func (d reader) Ahead(oids []uint32, of history.LSN) (name string, until history.LSN) {
-	if history.LSN(d.copied.Load()) <= of {
+	if d.Copied() <= of {
 		return "", 0
 	}
 	d.mu.Read()
@@ -28,10 +33,16 @@ func (d reader) Ahead(oids []uint32, of history.LSN) (name string, until history
 			}
 		}
 	}
+	var latest *table.Table
 	for _, t := range read {
-		if len(read) > 1 && t.Filter != nil && t.Filter.LSN > max(of, until) {
-			name, until = table.QualifiedName(t.Shape()), t.Filter.LSN
+		if t.Filter != nil && t.Filter.LSN > max(of, until) {
+			latest, until = t, t.Filter.LSN
 		}
 	}
-	return name, until
+	for _, t := range read {
+		if latest != nil && !reflect.DeepEqual(t.Filter, latest.Filter) {
+			return table.QualifiedName(latest.Shape()), until
+		}
+	}
+	return "", 0
 }

@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -44,8 +45,8 @@ func TestLockRests(t *testing.T) {
 	})
 }
 
-// TestReadersBesideCheckpoint reads every way of a statement while DuckDB's file has its checkpoint. Of a table that was
-// asked for before, everything that is stored is there.
+// TestReadersBesideCheckpoint reads current rows while DuckDB's file has its checkpoint, and a reader of the past waits. Of a
+// table that was asked for before, everything that is stored is there.
 func TestReadersBesideCheckpoint(t *testing.T) {
 	t.Parallel()
 	d := start(t, t.TempDir())
@@ -55,16 +56,19 @@ func TestReadersBesideCheckpoint(t *testing.T) {
 	shows(t, d, ref, "1|a|1")
 	put(t, d, 10, change.Change{Op: change.Update, Relation: rel, After: row("1", "b", "2")})
 	d.mu.Lock()
+	var later sync.WaitGroup
+	defer later.Wait()
 	err := d.besideReaders(func(c *duckdb.Conn) error {
+		later.Go(func() {
+			if at, err := d.Moment(t.Context(), history.AsOf{Time: stamp(10)}); err != nil || at.LSN != 10 {
+				t.Errorf("the last commit is %s: %v", at.LSN, err)
+			}
+		})
 		shows(t, d, ref, "1|b|2")
-		shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 1}}, "1|a|1")
-		if at, err := d.Moment(t.Context(), history.AsOf{Time: stamp(10)}); err != nil || at.LSN != 10 {
-			t.Errorf("the last commit is %s: %v", at.LSN, err)
-		}
 		if n, err := d.Count(t.Context(), 10, 0); err != nil || n != 1 {
 			t.Errorf("%d rows: %v", n, err)
 		}
-		return c.ExecAlone("CHECKPOINT")
+		return c.Checkpoint()
 	})
 	d.mu.Unlock()
 	if err != nil {

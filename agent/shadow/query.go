@@ -138,13 +138,7 @@ func (d reader) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query)
 		args[i] = p
 	}
 	sql, receipts := d.withReceipts(c, q.SQL, args)
-	r, err := c.Query(ctx, sql, args, q.Fields)
-	if !d.fresh(ctx) && ctx.Err() == nil {
-		if err == nil {
-			_ = r.Close() // it is made again
-		}
-		return nil, history.ErrStale
-	}
+	r, err := c.QueryIf(ctx, sql, args, q.Fields, func() error { return d.fresh(ctx) })
 	if err != nil {
 		return nil, queryError(ctx, err)
 	}

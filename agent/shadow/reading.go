@@ -3,11 +3,8 @@ package shadow
 import (
 	"context"
 	"math"
-	"slices"
 	"sync"
 
-	"foreshadow/agent/shadow/archive"
-	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
 
@@ -25,9 +22,9 @@ type reading struct {
 
 // present is the SELECT of rows as they are now. It names their storage, which a change of columns or a copy leaves behind.
 type present struct {
+	ref   history.Ref
 	sql   string
 	turns int64 // state.turns when it was written
-	write func(table.Log) (string, error)
 }
 
 // readingKey finds a reading in a context.
@@ -81,39 +78,36 @@ func (s *readings) held(before history.LSN) bool {
 	return false
 }
 
-// selecting writes a SELECT up to a time. One up to now is noted in the context's reading, for fresh. mu is held.
-func (d reader) selecting(
-	ctx context.Context, upTo history.AsOf, log table.Log, write func(table.Log) (string, error),
-) (string, error) {
-	sql, err := write(log)
-	if r, ok := ctx.Value(readingKey{}).(*reading); ok && err == nil && upTo == (history.AsOf{}) {
-		d.readings.lock.Lock()
-		defer d.readings.lock.Unlock()
-		r.sources = append(r.sources, present{sql, d.turns.Load(), write})
+// note tells the context's reading of a SELECT of current rows.
+func (s *readings) note(ctx context.Context, p present) {
+	if r, ok := ctx.Value(readingKey{}).(*reading); ok {
+		s.lock.Lock()
+		defer s.lock.Unlock()
+		r.sources = append(r.sources, p)
 	}
-	return sql, err
 }
 
-// fresh says that the sources of a query that has begun show what its snapshot has: they would still be written the same.
-func (d reader) fresh(ctx context.Context) bool {
+// fresh gives history.ErrStale unless the sources of a query show what its snapshot has: they would still be written the same.
+func (d reader) fresh(ctx context.Context) error {
 	r, ok := ctx.Value(readingKey{}).(*reading)
 	if !ok {
-		return true
+		return nil
 	}
 	d.readings.lock.Lock()
 	sources := r.sources
 	d.readings.lock.Unlock()
 	if len(sources) == 0 || sources[0].turns == d.turns.Load() {
-		return true
+		return nil
 	}
 	d.mu.Read()
 	defer d.mu.Unlock()
-	log := d.fetching(func(archive.File) {})
-	if !slices.ContainsFunc(sources, func(s present) bool { sql, err := s.write(log); return err != nil || sql != s.sql }) {
-		return true
+	for _, s := range sources {
+		if sql, err := d.committed().Rows(d.history(), s.ref); err != nil || sql != s.sql {
+			d.readings.lock.Lock()
+			defer d.readings.lock.Unlock()
+			r.sources = nil // they are asked for again
+			return history.ErrStale
+		}
 	}
-	d.readings.lock.Lock()
-	defer d.readings.lock.Unlock()
-	r.sources = nil // they are asked for again
-	return false
+	return nil
 }

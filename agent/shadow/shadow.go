@@ -300,7 +300,7 @@ func (d *DB) leaveOffsite() {
 func (d reader) Position(context.Context) (history.LSN, time.Time, error) {
 	d.mu.Read()
 	defer d.mu.Unlock()
-	m := d.committed().Reach(table.Mark{LSN: d.stored.Commit, Time: d.stored.Time})
+	m := d.reach()
 	return m.LSN, m.Time, nil
 }
 

@@ -14,7 +14,7 @@ import (
 // PositionAt gives the last position that anything stored up to a time has, and when that was: of a commit or, as
 // Position does, of the reading of a table after it. It is 0 before the history.
 func (d reader) PositionAt(_ context.Context, at time.Time) (history.LSN, time.Time, error) {
-	d.mu.Read()
+	d.lockFor(true)
 	defer d.mu.Unlock()
 	if err := table.RefuseFuture(history.AsOf{Time: at}); err != nil {
 		return 0, at, err

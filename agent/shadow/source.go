@@ -28,7 +28,7 @@ type reader struct {
 // merged yet of it, so that the answer holds everything captured up to now; all relations show the same point in
 // time. It must be asked for, and its query begun, within a Reading.
 func (d reader) Source(ctx context.Context, ref history.Ref) (sql string, err error) {
-	return d.fetched(ctx, func(log table.Log) (string, error) { return d.source(ctx, ref, log) })
+	return d.fetched(ctx, ofThePast(ref), func(log table.Log) (string, error) { return d.source(ctx, ref, log) })
 }
 
 func (d reader) source(ctx context.Context, ref history.Ref, log table.Log) (string, error) {
@@ -43,7 +43,10 @@ func (d reader) source(ctx context.Context, ref history.Ref, log table.Log) (str
 	if err := d.mergeFor(ref.OID); err != nil {
 		return "", err
 	}
-	sql, err := d.selecting(ctx, ref.AsOf, log, func(log table.Log) (string, error) { return d.committed().Rows(log, ref) })
+	sql, err := d.committed().Rows(log, ref)
+	if err == nil && sql != "" && !ofThePast(ref) {
+		d.note(ctx, present{ref, sql, d.turns.Load()})
+	}
 	if err == nil && sql == "" {
 		err = sqlerr.New(sqlerr.UndefinedTable, "the table is not captured").
 			WithHint("See foreshadow.operations for tables being copied, and foreshadow.capture_status for those left out.")
@@ -56,7 +59,7 @@ func (d reader) source(ctx context.Context, ref history.Ref, log table.Log) (str
 // (text[]), in PostgreSQL's text forms. The columns that both of them have are compared, by their numbers in the
 // catalog.
 func (d reader) Diff(ctx context.Context, oid uint32, before, after history.AsOf) (string, error) {
-	return d.fetched(ctx, func(log table.Log) (string, error) { return d.diff(ctx, oid, before, after, log) })
+	return d.fetched(ctx, true, func(log table.Log) (string, error) { return d.diff(ctx, oid, before, after, log) })
 }
 
 func (d reader) diff(ctx context.Context, oid uint32, before, after history.AsOf, log table.Log) (string, error) {
@@ -65,38 +68,40 @@ func (d reader) diff(ctx context.Context, oid uint32, before, after history.AsOf
 	if err := d.mergeFor(oid); err != nil {
 		return "", err
 	}
-	return d.selecting(ctx, after, log, func(log table.Log) (string, error) {
-		t := d.committed()[oid]
-		if t == nil || len(t.Epochs) == 0 {
-			return "", sqlerr.New(sqlerr.FeatureNotSupported, "only captured tables can be compared").
-				WithHint("Of a partitioned table, compare the partitions.")
-		}
-		return t.History(log).Diff(before, after)
-	})
+	t := d.committed()[oid]
+	if t == nil || len(t.Epochs) == 0 {
+		return "", sqlerr.New(sqlerr.FeatureNotSupported, "only captured tables can be compared").
+			WithHint("Of a partitioned table, compare the partitions.")
+	}
+	return t.History(log).Diff(before, after)
 }
 
-// fetching is the log for SELECTs that may read files of the object storage, of which it tells.
-func (d reader) fetching(needs func(archive.File)) table.Log {
-	log := d.history()
-	log.Fetch = func(a *table.Away) string {
-		f := awayFile(a)
-		needs(f)
-		return duckdb.ReadParquet(d.options.away.Path(&f))
+// ofThePast says that other rows are wanted than the current ones.
+func ofThePast(ref history.Ref) bool { return ref.Versions || ref.AsOf != (history.AsOf{}) }
+
+// lockFor takes the lock for a reader. One of the past waits for the end of a checkpoint without it, since its queries of the
+// log would wait with it, and hold up all others.
+func (d reader) lockFor(past bool) {
+	if d.mu.Read(); past {
+		d.mu.wake()
 	}
-	return log
 }
 
 // fetched makes a SELECT under the lock, and then fetches what it reads from the object storage.
-func (d reader) fetched(ctx context.Context, write func(table.Log) (string, error)) (string, error) {
+func (d reader) fetched(ctx context.Context, past bool, write func(table.Log) (string, error)) (string, error) {
 	var files []archive.File
 	sql, err := func() (string, error) {
-		d.mu.Read()
+		d.lockFor(past)
 		defer d.mu.Unlock() // a statement that panics ends alone
-		return write(d.fetching(func(f archive.File) {
+		log := d.history()
+		log.Fetch = func(a *table.Away) string {
+			f := awayFile(a)
 			if !slices.Contains(files, f) {
 				files = append(files, f)
 			}
-		}))
+			return duckdb.ReadParquet(d.options.away.Path(&f))
+		}
+		return write(log)
 	}()
 	if err != nil || len(files) == 0 {
 		return sql, err
@@ -110,7 +115,7 @@ func (d reader) Moment(_ context.Context, a history.AsOf) (history.AsOf, error) 
 	if a.Time.IsZero() {
 		return a, nil
 	}
-	d.mu.Read()
+	d.lockFor(true)
 	defer d.mu.Unlock()
 	if err := table.RefuseFuture(a); err != nil {
 		return a, err
@@ -122,14 +127,14 @@ func (d reader) Moment(_ context.Context, a history.AsOf) (history.AsOf, error) 
 
 // At tells which table had a name at a time, and with which columns; nil when none that was captured had it.
 func (d reader) At(_ context.Context, n history.Named, a history.AsOf) (*history.Shape, error) {
-	d.mu.Read()
+	d.lockFor(a != history.AsOf{})
 	defer d.mu.Unlock()
 	return d.committed().At(d.history(), d.parents, n, a)
 }
 
 // LSNAt gives the position of the last transaction that had committed at a time, by the primary's clock.
 func (d reader) LSNAt(_ context.Context, at time.Time) (history.LSN, error) {
-	d.mu.Read()
+	d.lockFor(true)
 	defer d.mu.Unlock()
 	lsn, err := d.history().LastCommit(at)
 	if err == nil && lsn == 0 {

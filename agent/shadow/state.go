@@ -117,6 +117,11 @@ func (d *state) happenLost(t *table.Table) error {
 	return d.happen(event{Lose: &t.OID})
 }
 
+// reach is the last commit, or the last copy or reading of a table after it.
+func (d *state) reach() table.Mark {
+	return d.committed().Reach(table.Mark{LSN: d.stored.Commit, Time: d.stored.Time}, max(d.stored.End, d.passed))
+}
+
 // history is what tables ask of the log.
 func (d *state) history() table.Log {
 	read := d.w.Rows
@@ -124,7 +129,7 @@ func (d *state) history() table.Log {
 		read = d.read
 	}
 	return table.Log{Read: read, Commit: d.pos.Commit, End: func() history.LSN {
-		return max(d.committed().Reach(table.Mark{LSN: d.stored.Commit}).LSN, d.stored.End, d.passed)
+		return max(d.reach().LSN, d.stored.End, d.passed)
 	}}
 }
 

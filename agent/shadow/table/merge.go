@@ -157,10 +157,13 @@ func (t Writer) endAll(lsn history.LSN) error {
 	if err := t.Compact(); err != nil {
 		return err
 	}
-	s := t.Stored()
+	if err := t.count(); err != nil {
+		return err
+	}
+	s, rows := t.Stored(), t.rows
 	t.rows = 0
 	return t.w.ExecAll(duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT *, %d FROM %s WHERE lo < %[1]d", uint64(lsn), s.Base),
-		duckdb.Any), "DELETE FROM "+s.Base)
+		rows), "DELETE FROM "+s.Base)
 }
 
 func (f *merger) write() error {
@@ -384,8 +387,9 @@ func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 		texts.Types[i] = "VARCHAR"
 		values += fmt.Sprintf("%s AS c%d, ", inText(fmt.Sprintf("c%d", i), typ), i)
 	}
-	differing := make([][]change.Value, len(rows))
+	differing, most := make([][]change.Value, len(rows)), int64(0)
 	for k, row := range rows {
+		most += max(times[k], -times[k])
 		differing[k] = make([]change.Value, len(row))
 		for i, v := range row {
 			if v != nil {
@@ -399,12 +403,11 @@ func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 	}
 	defer given.Close()
 	adding := "SELECT " + values + "%d::%s AS %s FROM " + given.SQL("differing") + ", unnest(range(%s)) WHERE n %s 0"
-	if err := t.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", duckdb.Any,
-		g.texts()); err != nil {
+	if err := t.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", most, g.texts()); err != nil {
 		return err
 	}
 	if err := t.w.Exec(duckdb.InsertSQL(t.Stored().Base, fmt.Sprintf(adding, uint64(at), "UBIGINT", "lo", "n", ">"),
-		duckdb.Any)); err != nil {
+		most)); err != nil {
 		return err
 	}
 	return rewriteSmall(t.w, t.Stored().Base, t.Stored().Past)

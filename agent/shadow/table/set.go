@@ -215,13 +215,17 @@ func (s Set) Relations(unlogged bool) (out []change.Relation) {
 }
 
 // Reach is the latest position at which every table can be read: the last commit, or the reading of a table after it.
-func (s Set) Reach(commit Mark) Mark {
+// A copy counts once the stream has come as far: until then the other tables lack commits before it.
+func (s Set) Reach(commit Mark, stream history.LSN) Mark {
 	for _, t := range s {
 		e := t.Epochs.Last()
 		if !t.Synced || e == nil {
 			continue
 		}
 		for _, m := range []Mark{e.In, t.Renewed} {
+			if t.Filter != nil && m.LSN == t.Filter.LSN && m.LSN > stream {
+				continue
+			}
 			commit.LSN = max(commit.LSN, m.LSN)
 			if m.Time.After(commit.Time) {
 				commit.Time = m.Time

@@ -1,0 +1,44 @@
+package shadow
+
+import (
+	"testing"
+
+	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// TestAhead copies two tables in a snapshot that the stream has not come to. Until it has, their position is none to read
+// others at.
+func TestAhead(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	load(t, d, items(), 10, row("1", "a", "1"))
+	for _, oid := range []uint32{11, 12} {
+		rel := items()
+		rel.OID = oid
+		l, err := d.Load(t.Context(), rel, 100, stamp(100), &table.Filter{LSN: 100, Xmin: 7, Xmax: 7})
+		if err == nil {
+			err = l.Commit()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		tables       []uint32
+		stream, want history.LSN
+	}{{[]uint32{10, 11}, 99, 100}, {[]uint32{10, 11}, 100, 0}, {[]uint32{11}, 99, 0}, {[]uint32{11, 12}, 99, 0}} {
+		if _, until := d.Ahead(c.tables, c.stream); until != c.want {
+			t.Errorf("tables %v are ahead of %d until %d, want %d", c.tables, c.stream, until, c.want)
+		}
+	}
+	for stream, want := range []history.LSN{10, 100} {
+		d.Passed(history.LSN(99 + stream))
+		_, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 100}})
+		if at, _, _ := d.Position(t.Context()); at != want || (sqlerr.Code(err) == sqlerr.SnapshotTooOld) != (want < 100) {
+			t.Errorf("with the stream at %d the position is %d, want %d; AS OF 100: %v", 99+stream, at, want, err)
+		}
+	}
+}
