@@ -1,8 +1,10 @@
 package shadow
 
 import (
+	"errors"
 	"testing"
 
+	"foreshadow/agent/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
@@ -41,4 +43,26 @@ func TestAhead(t *testing.T) {
 			t.Errorf("with the stream at %d the position is %d, want %d; AS OF 100: %v", 99+stream, at, want, err)
 		}
 	}
+}
+
+// TestCopiedOnce holds that a table that was copied after a rewrite, with the columns that it had, is not lost again when the
+// stream passes the copy's snapshot.
+func TestCopiedOnce(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	before, after := items(), items()
+	before.Trace = &change.Trace{File: 1, Width: 3, Changed: map[int16]uint32{3: 5}}
+	after.Trace = &change.Trace{File: 2, Width: 3, Changed: map[int16]uint32{3: 15}}
+	load(t, d, before, 10, row("1", "a", "1"))
+	l, err := d.Load(t.Context(), after, 25, stamp(25), &table.Filter{LSN: 25, Xmin: 21, Xmax: 21})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(l.Row(row("1", "a", "2")), l.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	put(t, d, 20, change.Change{Op: change.Update, Relation: after, After: row("1", "a", "2")})
+	put(t, d, 30, change.Change{Op: change.Update, Relation: after, After: row("1", "a", "3")})
+	shows(t, d, history.Ref{OID: 10}, "1|a|3")
 }

@@ -24,7 +24,8 @@ func (d stream) resolve(message *change.Relation, tx *change.Tx) (*known, error)
 	if t != nil && t.Version > 0 && !d.replaying { // the segments tell the version itself
 		rel = table.Numbered(rel, t.Shape())
 		if now := t.Shape(); d.adopted[message.OID] == message && table.SchemaRenamed(rel, now) {
-			rel = now // its schema was renamed since, which the stream does not tell
+			renamed := *now // its schema was renamed since, which the stream does not tell
+			renamed.Trace, rel = rel.Trace, &renamed
 		}
 	}
 	d.adopted[message.OID] = message
