@@ -79,6 +79,7 @@ type steps struct {
 	d        *DB
 	m        *table.Compaction
 	failed   error // of the open step
+	begun    int
 	finished int
 }
 
@@ -99,7 +100,12 @@ func (s *steps) take(t *testing.T, rows int64) {
 	if s.m == nil {
 		s.d.lastAsked.Store(time.Now().UnixNano()) // however slow the test is
 		var err error
-		if s.m, err = s.d.beginCompaction(t.Context()); err != nil {
+		memory := s.d.memory
+		if s.begun++; s.begun%2 == 0 { // it is enough for the first merges only
+			s.d.memory = float64(s.begun * rowMemory)
+		}
+		s.m, err = s.d.beginCompaction(t.Context())
+		if s.d.memory = memory; err != nil {
 			t.Fatal(err)
 		}
 		if s.m == nil {
@@ -190,6 +196,11 @@ func compactAlong(ctx context.Context, d *DB, onStep func(string)) error {
 	if _, err := d.Source(ctx, history.Ref{OID: numbers.OID}); err != nil {
 		return err
 	}
+	return compactOnce(ctx, d, onStep)
+}
+
+// compactOnce takes all steps of a compaction, if one is due.
+func compactOnce(ctx context.Context, d *DB, onStep func(string)) error {
 	m, err := d.beginCompaction(ctx)
 	if m == nil || err != nil {
 		return err
@@ -441,5 +452,26 @@ func TestKeyAfterEmptyMerge(t *testing.T) {
 	}
 	if got := ask(t, d, source(t, d, history.Ref{OID: items().OID})); got != "1|stays|7" {
 		t.Errorf("the table has %s", got)
+	}
+}
+
+// TestCompactionInRounds holds that a compaction takes on no more than its memory allows, and that later ones do the rest.
+func TestCompactionInRounds(t *testing.T) {
+	t.Parallel()
+	d := still(t, Options{Dir: t.TempDir()})
+	ref := history.Ref{OID: 10}
+	load(t, d, items(), 1, row("1", "a", "0"), row("2", "b", "0"))
+	for lsn := history.LSN(10); lsn < 16; lsn++ {
+		put(t, d, lsn, change.Change{Op: change.Update, Relation: items(), After: row("1", "a", fmt.Sprint(uint64(lsn)))})
+		source(t, d, ref)
+	}
+	d.memory = 4 * rowMemory // two merges, each of an ended row and a newer one
+	for _, left := range []int64{8, 4, 0} {
+		d.compactTook = 0
+		if err := compactOnce(t.Context(), d, func(string) {}); err != nil || d.tables[10].Delta != left {
+			t.Fatalf("%d rows wait, want %d: %v", d.tables[10].Delta, left, err)
+		}
+		shows(t, d, ref, "1|a|15", "2|b|0")
+		shows(t, d, history.Ref{OID: 10, AsOf: history.AsOf{LSN: 12}}, "1|a|12", "2|b|0")
 	}
 }

@@ -22,6 +22,10 @@ const (
 	mostRows   = 500_000
 )
 
+// rowMemory is how many bytes of DuckDB's memory there must be for each row that waits for one compaction. It takes a part of
+// them: the rest is for sealing and for readers.
+const rowMemory = 100
+
 // compacting compacts large tables in the background, one at a time.
 func (d *state) compacting(ctx context.Context) {
 	tick := time.NewTicker(500 * time.Millisecond)
@@ -107,7 +111,7 @@ func (d *state) beginCompaction(ctx context.Context) (*table.Compaction, error) 
 	if err != nil {
 		return nil, err
 	}
-	return t.Compaction(ctx, c), nil
+	return t.Compaction(ctx, c, int64(d.memory/rowMemory)), nil
 }
 
 // endStep commits a step of so many rows, unless it failed, and says how many the next one should take: 0 if there is none.

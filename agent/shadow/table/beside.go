@@ -57,7 +57,7 @@ func (t *Table) uncompacted(g *Generation) string {
 		return "SELECT *, NULL::UBIGINT AS hi FROM " + s.Base
 	}
 	return fmt.Sprintf("SELECT b.*, e.hi FROM %s b LEFT JOIN %s e ON %s UNION ALL SELECT b.* EXCLUDE (m), e.hi FROM %s b "+
-		"LEFT JOIN %s", s.Base, t.endsByKey("min(hi) AS hi"), t.sameKey(), s.Newer, t.newerEnds())
+		"LEFT JOIN %s", s.Base, t.endsByKey("min(hi) AS hi"), t.sameKey(), s.Newer, t.newerEnds(s.Newer, s.Ended))
 }
 
 // endsByKey is a relation of the ended keys, each once, with an aggregate of its entries.
@@ -66,12 +66,12 @@ func (t *Table) endsByKey(aggregate string) string {
 }
 
 // newerEnds joins a row b of Newer, if it has ended, with the commit e.hi that ended it. A key may have thousands of
-// versions there, too many to compare each with all of its ends.
-func (t *Table) newerEnds() string {
-	s, key := t.Stored(), strings.TrimSuffix(list("c%d, ", Keys(t.Shape())), ", ")
+// versions there, too many to compare each with all of its ends. newer and ended are those tables, or their first merges.
+func (t *Table) newerEnds(newer, ended string) string {
+	key := strings.TrimSuffix(list("c%d, ", Keys(t.Shape())), ", ")
 	return fmt.Sprintf("(FROM (SELECT %[1]s, m, ends, lead(ends IGNORE NULLS) OVER (PARTITION BY %[1]s ORDER BY m, ends NULLS "+
 		"LAST) AS hi FROM (SELECT %[2]s, m, NULL::UBIGINT AS ends FROM %[3]s k UNION ALL SELECT %[2]s, m, hi FROM %[4]s k)) "+
-		"WHERE ends IS NULL AND hi IS NOT NULL) e ON %[5]s AND e.m = b.m", key, t.keyColumns("k"), s.Newer, s.Ended, t.sameKey())
+		"WHERE ends IS NULL AND hi IS NOT NULL) e ON %[5]s AND e.m = b.m", key, t.keyColumns("k"), newer, ended, t.sameKey())
 }
 
 // sameKey compares the keys of the relations b and e.

@@ -60,7 +60,7 @@ func (t Writer) Compact() error {
 			kept("b.lo", "v.hi", t.Expired)), most),
 		"DELETE FROM " + s.Base + " WHERE rowid IN (SELECT r FROM victims)",
 		duckdb.InsertSQL(s.Past, fmt.Sprintf("SELECT b.* EXCLUDE (m), e.hi FROM %s b JOIN %s WHERE %s", s.Newer,
-			t.newerEnds(), kept("b.lo", "e.hi", t.Expired)), most),
+			t.newerEnds(s.Newer, s.Ended), kept("b.lo", "e.hi", t.Expired)), most),
 		duckdb.InsertSQL(s.Base, t.newerCurrent(), most),
 		"DROP TABLE victims",
 		t.show("FROM " + s.Base),

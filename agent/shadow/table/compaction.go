@@ -22,7 +22,8 @@ type Compaction struct {
 	stored  Stored
 	columns string      // of a row b, up to lo
 	victims [2]victims  // of the first two stages
-	upTo    int64       // the last merge before it began
+	upTo    int64       // the last merge that it deals with
+	most    int64       // rows of the first merges, where it deals with these only; otherwise 0
 	expired history.LSN // Table.Expired, as the steps know it
 
 	rows               int64 // of the table when it began
@@ -34,7 +35,7 @@ type Compaction struct {
 	c      *duckdb.Conn
 }
 
-// The stages of a compaction. They deal with what was merged before it began; the first two may take later ends along.
+// The stages of a compaction. They deal with the merges up to one; the first two may take later ends along.
 const (
 	endBase  = iota // the table's rows that had ended go to the history
 	endNewer        // so do the newer ones
@@ -63,16 +64,21 @@ func (v *victims) list() string { return "victims_" + v.of }
 // ErrRenumbered says that the rest is left for another compaction, since a checkpoint gave rows other numbers.
 var ErrRenumbered = errors.New("rows have other numbers")
 
-// Compaction begins one, on a connection of its own, which ends with it.
-func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn) *Compaction {
+// Compaction begins one, on a connection of its own, which ends with it. It deals with the first merges, of which about so many
+// rows wait, since it needs memory for each.
+func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn, most int64) *Compaction {
 	s, keys := t.Stored(), Keys(t.Shape())
 	m := &Compaction{OID: t.OID, stored: s, columns: list("b.c%d, ", t.Current().places()) + "b.lo", upTo: t.Merges,
 		expired: t.Expired, c: c}
+	newer, ended := s.Newer, s.Ended
+	if t.Delta > most {
+		m.most, newer, ended = most, "first_newer", "first_ended"
+	}
 	rows, same := "SELECT b.rowid AS r, "+list("b.c%d, ", keys), "b.rowid = v.r AND "+t.match("b", "v", keys)
 	m.victims[endBase] = victims{of: s.Base, same: same + " AND b.lo = v.lo", find: fmt.Sprintf("%sb.lo, min(e.hi) AS hi FROM "+
-		"%s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, s.Ended, t.sameKey())}
+		"%s b JOIN %s e ON %s GROUP BY ALL", rows, s.Base, ended, t.sameKey())}
 	m.victims[endNewer] = victims{of: s.Newer, same: same + " AND b.m = v.m", find: fmt.Sprintf("%sb.m, e.hi FROM %s b JOIN %s",
-		rows, s.Newer, t.newerEnds())}
+		rows, s.Newer, t.newerEnds(newer, ended))}
 	m.ctx, m.cancel = context.WithCancel(ctx)
 	t.compaction = m
 	return m
@@ -116,6 +122,11 @@ func (m *Compaction) run(statements func() error) error {
 // that it clears away.
 func (m *Compaction) Find() error {
 	return m.run(func() (err error) {
+		if m.most > 0 {
+			if err := m.limit(); err != nil {
+				return err
+			}
+		}
 		for i := range m.victims {
 			v := &m.victims[i]
 			if v.found, _, err = duckdb.One[int64](m.c, fmt.Sprintf("CREATE TEMP TABLE %s AS SELECT *, row_number() OVER "+
@@ -126,6 +137,21 @@ func (m *Compaction) Find() error {
 		m.rows, _, err = duckdb.One[int64](m.c, "SELECT count(*) FROM "+m.stored.Base)
 		return err
 	})
+}
+
+// limit leaves later merges to another compaction, as if they had come during this one.
+func (m *Compaction) limit() error {
+	s := m.stored
+	last, found, err := duckdb.One[int64](m.c, fmt.Sprintf("SELECT min(m) FROM (SELECT m, sum(count(*)) OVER (ORDER BY m) AS n "+
+		"FROM (SELECT m FROM %s UNION ALL SELECT m FROM %s) GROUP BY m) WHERE n >= %d", s.Newer, s.Ended, m.most))
+	if err != nil {
+		return err
+	}
+	if found {
+		m.upTo = min(m.upTo, last)
+	}
+	const view = "CREATE TEMP VIEW %s AS FROM %s WHERE m <= %d"
+	return m.c.ExecAll(fmt.Sprintf(view, "first_newer", s.Newer, m.upTo), fmt.Sprintf(view, "first_ended", s.Ended, m.upTo))
 }
 
 // Step does a part of the work, about as many rows as are wanted, in a transaction that Commit ends.
@@ -184,7 +210,7 @@ func (m *Compaction) end(v *victims, moved, rows int64) (more bool, err error) {
 	return moved+rows < v.found, err
 }
 
-// drain takes the first rows out of a table that were merged before the compaction began, into another one if that is named.
+// drain takes the first rows out of a table that the compaction deals with, into another one if that is named.
 func (m *Compaction) drain(from, into string, rows int64) (more bool, err error) {
 	due := fmt.Sprintf("FROM %s b WHERE m <= %d", from, m.upTo)
 	bounds, err := m.c.Rows("SELECT min(rowid), max(rowid) " + due)
