@@ -158,7 +158,7 @@ func (s shadows) Renew(ctx context.Context, oid uint32) (notices []*sqlerr.Error
 		return nil
 	}
 	for _, a := range s.ingest.Renew(ctx, oid) {
-		age := "from before the agent started"
+		age := "of unknown age"
 		if !a.Read.IsZero() {
 			age = fmt.Sprintf("%s old", time.Since(a.Read).Round(time.Second))
 		}
