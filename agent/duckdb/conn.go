@@ -18,11 +18,12 @@ import (
 
 // Conn is one connection, used by one goroutine at a time. Only Interrupt may be called from another.
 type Conn struct {
-	db      *DB
-	c       duck.Connection
-	zone    string // its TimeZone
-	ordered bool   // see inOrder
-	begun   bool   // a transaction is open
+	db       *DB
+	c        duck.Connection
+	zone     string               // its TimeZone
+	ordered  bool                 // see inOrder
+	begun    bool                 // a transaction is open
+	controls map[string]*prepared // see control
 
 	mu        sync.Mutex // between Interrupt and what follows
 	closed    bool
@@ -68,6 +69,10 @@ func (c *Conn) disconnect() {
 	defer c.mu.Unlock()
 	if !c.closed {
 		c.closed = true
+		for _, s := range c.controls {
+			s.close()
+		}
+		clear(c.controls)
 		duck.Disconnect(&c.c)
 	}
 }

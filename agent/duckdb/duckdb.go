@@ -110,7 +110,7 @@ func (d *DB) Interrupt(but *Conn) (others int) {
 
 // Connect opens a connection, in the time zone UTC.
 func (d *DB) Connect() (*Conn, error) {
-	c := &Conn{db: d}
+	c := &Conn{db: d, controls: map[string]*prepared{}}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.Invalid() {

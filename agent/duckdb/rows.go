@@ -29,7 +29,7 @@ type Rows struct {
 	cols   []*decoder
 	batch  result.Batch
 	count  int64
-	end    func(commit bool) error // of all that stream began
+	end    func(wrote bool) error // of all that stream began
 	writes bool
 	once   sync.Once // of Close
 	left   sync.Once // of the result's end
@@ -70,10 +70,10 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 		return nil, err
 	}
 	stop := c.Within(ctx)
-	r := &Rows{c: c, fields: fields, end: func(commit bool) error {
+	r := &Rows{c: c, fields: fields, end: func(wrote bool) error {
 		stop()
 		leave()
-		return end(commit)
+		return end(wrote)
 	}}
 	if r.s, err = c.prepare(sql, args); err == nil {
 		k := duck.PreparedStatementType(r.s.p)
