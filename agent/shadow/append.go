@@ -106,7 +106,7 @@ func (d stream) Abort() {
 func (d stream) Passed(to history.LSN) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.passed = to
+	d.passed = max(d.passed, to)
 }
 
 // Advance stores that everything up to a position was received, with nothing to store. It may be confirmed to the
