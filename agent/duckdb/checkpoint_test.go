@@ -10,11 +10,7 @@ import (
 func TestCheckpointBesideLimit(t *testing.T) {
 	t.Parallel()
 	d, w := start(t)
-	c, err := d.Connect()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := connect(t, d)
 	if err := errors.Join(w.Exec("CREATE TABLE t AS SELECT range AS n FROM range($1)", 2*rowGroup), w.Checkpoint(),
 		w.Exec("DELETE FROM t WHERE n < $1", rowGroup)); err != nil {
 		t.Fatal(err)

@@ -23,12 +23,18 @@ func start(t *testing.T) (*DB, *Conn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(d.Close)
+	return d, connect(t, d)
+}
+
+// connect opens a connection for the test's time.
+func connect(t *testing.T, d *DB) *Conn {
+	t.Helper()
 	c, err := d.Connect()
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	return d, c
+	return c
 }
 
 // TestValues holds that what an appender reads of PostgreSQL's texts comes back from a query, and from a parameter.
@@ -75,11 +81,7 @@ func TestLeave(t *testing.T) {
 	if err := c.ExecAlone("CREATE TABLE t AS SELECT 'value ' || i AS v FROM range(100_000) r(i); CHECKPOINT"); err != nil {
 		t.Fatal(err)
 	}
-	reader, err := d.Connect()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer reader.Close()
+	reader := connect(t, d)
 	r, err := reader.Query(t.Context(), "SELECT v FROM t", nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -146,11 +148,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	c, err := d.Connect()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := connect(t, d)
 	if err := os.Symlink("/dev/full", file+".wal"); err != nil {
 		t.Fatal(err)
 	}

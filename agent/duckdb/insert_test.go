@@ -18,11 +18,7 @@ func TestInsertIsSeenAtItsCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d, w := start(t)
-			c, err := d.Connect()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Close()
+			c := connect(t, d)
 			for range 3 {
 				if err := errors.Join(w.Exec("CREATE OR REPLACE TABLE new (n BIGINT)"),
 					w.Exec("CREATE OR REPLACE TABLE old AS SELECT range AS n FROM range($1)", rows),

@@ -43,11 +43,7 @@ func TestPlanFitsItsRows(t *testing.T) {
 			if err := w.Exec("CREATE TABLE t AS SELECT 1 AS n"); err != nil {
 				t.Fatal(err)
 			}
-			c, err := d.Connect()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Close()
+			c := connect(t, d)
 			var last atomic.Int64
 			last.Store(1)
 			var writer sync.WaitGroup
@@ -76,12 +72,8 @@ func TestPlanFitsItsRows(t *testing.T) {
 func TestOwnTransactionEnds(t *testing.T) {
 	t.Parallel()
 	d, c := start(t)
-	other, err := d.Connect()
-	if err == nil {
-		defer other.Close()
-		err = c.Exec("CREATE TABLE t (n INTEGER)")
-	}
-	if err != nil {
+	other := connect(t, d)
+	if err := c.Exec("CREATE TABLE t (n INTEGER)"); err != nil {
 		t.Fatal(err)
 	}
 	sees := func(want int64, after string) {
