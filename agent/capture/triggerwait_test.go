@@ -15,7 +15,7 @@ func TestPublicationTriggerWaitsOnce(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	if pg.Version() < 15 {
-		t.Skip("publications may have unlogged tables before 15")
+		t.Skip("SKIPPED: publications may have unlogged tables before 15")
 	}
 	pg.Exec(t, "postgres", "CREATE TABLE other (id int); CREATE PUBLICATION foreshadow FOR TABLE other")
 	run(t, pg.Conn(t, "postgres"), deployed.PublicationTrigger)

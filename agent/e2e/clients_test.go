@@ -60,7 +60,7 @@ func TestClients(t *testing.T) {
 	for _, c := range clients {
 		t.Run(c.name, func(t *testing.T) {
 			if !c.always && !*allClients {
-				t.Skip("run by make clients only")
+				t.Skip("SKIPPED: run by make clients only")
 			}
 			want := c.run(t, primary)
 			got, own, _ := strings.Cut(c.run(t, agent), ownPart+"\n")

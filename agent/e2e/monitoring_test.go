@@ -29,7 +29,7 @@ var quiet = []string{"Limits that end first", "Errors", "Oldest request", "Predi
 // asks.
 func TestMonitoring(t *testing.T) {
 	if *prometheus == "" {
-		t.Skip("make monitoring runs it")
+		t.Skip("SKIPPED: make monitoring runs it")
 	}
 	d := startDev(t, "")
 	admin := regexp.MustCompile(`msg="admin listening" addr=(\S+)`).FindStringSubmatch(d.text())
