@@ -223,6 +223,9 @@ func (g *Ingest) session(ctx context.Context) error {
 	if err := g.recognize(ctx, &cat, false); err != nil {
 		return err
 	}
+	if err := g.o.Store.NoteLabels(ctx, cat.Labels); err != nil {
+		return err
+	}
 	whole, err := g.copyTables(ctx, cat, snap)
 	if err != nil {
 		return err

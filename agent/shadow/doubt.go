@@ -117,11 +117,11 @@ func oneStep(was, now []int16) bool {
 	return len(was) == len(now)+1 && !slices.ContainsFunc(now, func(n int16) bool { return !slices.Contains(was, n) })
 }
 
-func putText[V any](byType map[uint32]map[string]V, typ uint32, text string, v V) {
+func putText[K string | uint32, V any](byType map[uint32]map[K]V, typ uint32, key K, v V) {
 	if byType[typ] == nil {
-		byType[typ] = map[string]V{}
+		byType[typ] = map[K]V{}
 	}
-	byType[typ][text] = v
+	byType[typ][key] = v
 }
 
 // readOld reads what expectOld remembered, with the texts that stand for a value now.

@@ -37,9 +37,14 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 	}
 	writers := map[uint32]uint32{}
 	written, untouched, err := remember(d, "written", &writers, now.Written)
-	if err != nil || same && alike && untouched {
+	if err != nil {
 		return err
 	}
+	var first firstLabels
+	if _, err := d.readMeta("first", &first); err != nil || same && alike && untouched && first.Texts == nil {
+		return err
+	}
+	first.complete(change.Labels{Texts: was, Made: had, Written: writers}, now)
 	maps.DeleteFunc(had, func(typ uint32, m change.Made) bool {
 		return now.Made[typ].Kind == 0 || slices.Equal(m.Atts, now.Made[typ].Atts)
 	})
@@ -70,7 +75,8 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 		if err := d.loseDoubtful(e, rewritten, doubtful, now); err != nil {
 			return err
 		}
-		if err := d.setMeta(map[string]string{"labels": labels, "composites": made, "written": written}); err != nil {
+		if err := d.setMeta(map[string]string{"labels": labels, "composites": made, "written": written,
+			"first": "{}"}); err != nil {
 			return err
 		}
 		return d.readOld()

@@ -133,3 +133,62 @@ func TestRelabelWhileRead(t *testing.T) {
 	}
 	shows(t, d, history.Ref{OID: 1}, "1|happy")
 }
+
+// TestRelabelAfterCopy changes texts between a table's copy and the first look that the stream passes, with a restart in
+// between.
+func TestRelabelAfterCopy(t *testing.T) {
+	t.Parallel()
+	const mood, pair, regclass = 20_000, 20_001, 2205
+	texts := func(typ uint32, written uint32, all ...string) change.Labels {
+		l := change.Labels{Texts: map[uint32]map[uint32]string{}, Written: map[uint32]uint32{}}
+		for n, text := range all {
+			putText(l.Texts, typ, uint32(30_000+n), text)
+			l.Written[uint32(30_000+n)] = written
+		}
+		return l
+	}
+	atts := func(numbers ...int16) change.Labels {
+		return change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{
+			pair: {Kind: 'c', Of: slices.Repeat([]uint32{types.Int4}, len(numbers)), Atts: numbers}}}
+	}
+	for name, c := range map[string]struct {
+		typ          uint32
+		before, now  change.Labels
+		copied, want string // want is empty if the table is copied again
+	}{
+		"nothing changes":      {mood, texts(mood, 1, "a", "b"), texts(mood, 1, "a", "b"), "a", "a"},
+		"a label is new":       {mood, texts(mood, 1, "a"), texts(mood, 1, "a", "b"), "a", "a"},
+		"a label is renamed":   {mood, texts(mood, 1, "a"), texts(mood, 2, "old"), "a", "old"},
+		"its text is reused":   {mood, texts(mood, 1, "a"), texts(mood, 2, "old", "a"), "a", ""},
+		"labels are exchanged": {mood, texts(mood, 1, "a", "b"), texts(mood, 2, "b", "a"), "a", ""},
+		"no look had the text": {mood, texts(mood, 1, "a"), texts(mood, 1, "a"), "gone", ""},
+		"a table is renamed":   {regclass, texts(regclass, 0, "a"), texts(regclass, 0, "b"), "a", "b"},
+		"a table is dropped":   {regclass, texts(regclass, 0, "a"), texts(regclass, 0), "a", "30000"},
+		"an attribute is new":  {pair, atts(1, 2), atts(1, 2, 3), "(1,2)", "(1,2,)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			d := start(t, dir)
+			defer func() { d.Close() }()
+			if err := d.NoteLabels(t.Context(), c.before); err != nil {
+				t.Fatal(err)
+			}
+			load(t, d, &change.Relation{OID: 1, Schema: "public", Name: "t", Identity: change.IdentityDefault,
+				Columns: []change.Column{
+					{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1},
+					{Name: "v", TypeOID: c.typ, TypMod: -1, AttNum: 2}}}, 10, row("1", c.copied))
+			d.Close()
+			d = start(t, dir)
+			if err := errors.Join(d.NoteLabels(t.Context(), c.now), d.Relabel(t.Context(), c.now),
+				d.Relabel(t.Context(), c.now)); err != nil {
+				t.Fatal(err)
+			}
+			if again := len(d.Unsynced()) > 0; again != (c.want == "") {
+				t.Fatalf("copied again: %v", again)
+			} else if !again {
+				shows(t, d, history.Ref{OID: 1}, "1|"+c.want)
+			}
+		})
+	}
+}

@@ -45,7 +45,10 @@ func TestUnsealed(t *testing.T) {
 		if err := os.Rename(c.from, c.to); err != nil {
 			t.Fatal(err)
 		}
-		for (d.Unsealed() != nil) != c.fails {
+		for deadline := time.Now().Add(time.Minute); (d.Unsealed() != nil) != c.fails; {
+			if time.Now().After(deadline) {
+				t.Fatalf("with the segments in %s: %v", c.to, d.Unsealed())
+			}
 			at += 10
 			if err := d.Append(t.Context(), []change.Tx{numberedTx(at)}); err != nil {
 				t.Fatal(err)

@@ -1,0 +1,68 @@
+package shadow
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+
+	"foreshadow/agent/change"
+)
+
+// firstLabels are the texts with which rows were read before Relabel had seen them. A copy runs ahead of the stream, which
+// may pass no look at the catalog for long, and texts can change meanwhile.
+type firstLabels change.Labels
+
+// NoteLabels remembers the texts that tables are about to be read with, as far as they are new. The next Relabel must have
+// a later catalog.
+func (d labels) NoteLabels(_ context.Context, now change.Labels) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var known change.Labels
+	first := firstLabels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{}, Written: map[uint32]uint32{}}
+	for key, to := range map[string]any{"labels": &known.Texts, "composites": &known.Made, "first": &first} {
+		if _, err := d.readMeta(key, to); err != nil {
+			return err
+		}
+	}
+	if !first.add(known, now) {
+		return nil
+	}
+	b, err := json.Marshal(first)
+	if err != nil {
+		return err
+	}
+	return d.transact(func() error { return d.setMeta(map[string]string{"first": string(b)}) })
+}
+
+// add takes what is neither known nor noted already, and says whether there was any.
+func (f *firstLabels) add(known, now change.Labels) (added bool) {
+	for typ, texts := range now.Texts {
+		for n, text := range texts {
+			_, old := known.Texts[typ][n]
+			if _, noted := f.Texts[typ][n]; !old && !noted {
+				putText(f.Texts, typ, n, text)
+				f.Written[n], added = now.Written[n], true
+			}
+		}
+	}
+	for typ, m := range now.Made {
+		if m.Kind == 'c' && known.Made[typ].Kind == 0 && f.Made[typ].Kind == 0 {
+			f.Made[typ], added = m, true
+		}
+	}
+	return added
+}
+
+// complete adds to what the last look showed those texts that have changed since they were noted. The others count as new,
+// so that rows are still checked for labels that no look has shown.
+func (f *firstLabels) complete(was, now change.Labels) {
+	for typ, texts := range f.Texts {
+		for n, text := range texts {
+			if now.Texts[typ][n] != text || now.Written[n] != f.Written[n] {
+				putText(was.Texts, typ, n, text)
+				was.Written[n] = f.Written[n]
+			}
+		}
+	}
+	maps.Copy(was.Made, f.Made)
+}
