@@ -19,10 +19,12 @@ type long struct {
 	at     uintptr
 }
 
-// blockSize is how much memory longs takes first, and keptBlock how much it keeps for the next strings.
+// blockSize is how much memory longs takes first, and keptBlock how much it keeps for the next strings. That is more than
+// waits for DuckDB to take it over (maxWaiting), so that one block does for all rows but the largest.
 const (
-	blockSize = 64 << 10
-	keptBlock = 2 << 20
+	blockSize  = 64 << 10
+	keptBlock  = 2 << 20
+	maxWaiting = keptBlock * 3 / 4
 )
 
 // longs holds the bytes of a chunk's long strings, pinned, until DuckDB has taken the chunk and with it a copy of them.
@@ -32,9 +34,6 @@ type longs struct {
 	pins  runtime.Pinner
 	octal bool // some text was no UTF-8
 }
-
-// maxWaiting is how many bytes of long strings wait for DuckDB to take them over.
-const maxWaiting = 4 << 20
 
 // keep copies a string, unless it goes to DuckDB with its row: it may be as large as memory allows.
 func (l *longs) keep(v []byte) uintptr {
