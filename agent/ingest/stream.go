@@ -23,6 +23,7 @@ const (
 	readDelay       = 10 * time.Millisecond // while clients are querying
 	readLately      = 2 * time.Second
 	batchChanges    = 10_000
+	burstChanges    = 1_000 // are worth a batch once no more come
 	queueBytes      = 16 << 20
 	advanceInterval = 5 * time.Second
 )
@@ -92,6 +93,13 @@ func (q *queue) batchReady() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.txs) == 0 || q.replyRequested || q.changes >= batchChanges || q.bytes >= queueBytes/2
+}
+
+// waiting counts the changes.
+func (q *queue) waiting() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.changes
 }
 
 // take empties the queue. idle is after all transactions.
@@ -211,18 +219,18 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 }
 
 // collect waits for more transactions to share a commit of the store; less while clients are querying, who expect
-// recent data.
+// recent data, and not beyond the end of a burst.
 func (g *Ingest) collect(ctx context.Context, q *queue) error {
 	read := func() bool { return time.Since(g.o.Store.Asked()) < readLately }
 	for began := time.Now(); !q.batchReady(); {
-		pause := askDelay
+		pause, before := askDelay, q.waiting()
 		if read() {
 			pause = readDelay
 		}
 		if sleep(ctx, pause) != nil {
 			return ctx.Err()
 		}
-		if read() || time.Since(began) >= batchDelay {
+		if read() || time.Since(began) >= batchDelay || before >= burstChanges && q.waiting() == before {
 			return nil
 		}
 	}
