@@ -13,8 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/capture"
+	"foreshadow/agent/ingest"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/pgtest"
+	"foreshadow/agent/shadow"
+	"foreshadow/sql/history"
+	"foreshadow/sql/result"
 )
 
 var millions = flag.Int("millions", 1, "how many million rows BenchmarkBuildInstance builds")
@@ -38,10 +43,15 @@ func BenchmarkBuildInstance(b *testing.B) {
 	size := float64(*millions)
 	p := newPrimary(b, fmt.Sprintf(benchSQL, *millions))
 	p.growth = map[string]float64{"public.customers": 60e3 * size, "public.orders": 340e3 * size, "public.items": 600e3 * size}
+	source := p.source()
+	source.Store = captured(b, p)
 	for n := 0; b.Loop(); n++ {
 		dir := filepath.Join(pgtest.Dir(b), "instances")
 		phases := &phaseTimes{b: b, dir: filepath.Join(dir, "data", "bench")}
-		o := newOrchestrator(b, p, func(o *orchestrator.Options) { o.Dir, o.Log = dir, slog.New(phases) })
+		o := newOrchestrator(b, p, func(o *orchestrator.Options) {
+			o.Dir, o.Log = dir, slog.New(phases)
+			o.Source = func(string) (orchestrator.Source, error) { return source, nil }
+		})
 		start := time.Now()
 		build(b, o, "bench", nil)
 		took := time.Since(start)
@@ -58,6 +68,47 @@ func BenchmarkBuildInstance(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// shadowed has the rows of a primary in a real shadow: its stand-in would take longer to give them than they take to load.
+type shadowed struct {
+	*primary
+	db *shadow.DB
+}
+
+func (s shadowed) Rows(ctx context.Context, oid uint32, _ history.LSN) (result.Rows, error) {
+	return s.db.Rows(ctx, oid, 0)
+}
+
+// captured copies a primary into a shadow.
+func captured(b *testing.B, p *primary) shadowed {
+	b.Helper()
+	db, err := shadow.Open(shadow.Options{Dir: b.TempDir(), MemoryLimit: "1GB"})
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = db.Close() })
+	source, err := capture.New(capture.Options{DSN: p.DSN("postgres", p.db)})
+	if err != nil {
+		b.Fatal(err)
+	}
+	in, err := ingest.New(ingest.Options{Name: "bench", Source: source, Store: db})
+	if err != nil {
+		b.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(within(b))
+	defer stop()
+	go func() {
+		select {
+		case <-in.Ready():
+			stop()
+		case <-ctx.Done():
+		}
+	}()
+	if err := in.Run(ctx); err != nil {
+		b.Fatal(err)
+	}
+	return shadowed{p, db}
 }
 
 // copyAndIndex times a plain COPY of the built rows into an empty database of the primary's server, with indexes and
