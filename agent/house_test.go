@@ -44,6 +44,7 @@ var house = map[string]struct {
 	"sql/history":                  {words, "positions, points in time, relations as they were"},
 	"sql/catalog":                  {words, "the definition of schema foreshadow"},
 	"sql/lexer":                    {words, "text to tokens"},
+	"sql/numeric":                  {words, "the arithmetic of numeric"},
 	"sql/sqlerr":                   {words, "errors as users see them"},
 	"sql/types":                    {words, "PostgreSQL's types and how each is carried"},
 	"sql/result":                   {words, "rows in batches"},

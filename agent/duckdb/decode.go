@@ -34,16 +34,6 @@ func (s *stringT) bytes() []byte {
 	return unsafe.Slice(s.ptr, s.length)
 }
 
-type hugeint struct {
-	lower uint64
-	upper int64
-}
-
-func (h hugeint) big() *big.Int {
-	v := new(big.Int).Lsh(big.NewInt(h.upper), 64)
-	return v.Add(v, new(big.Int).SetUint64(h.lower))
-}
-
 func newDecoder(t duck.LogicalType) *decoder {
 	d := &decoder{id: duck.GetTypeId(t)}
 	if d.id == duck.TypeDecimal {
@@ -129,7 +119,7 @@ func readHuge(_ *decoder, data unsafe.Pointer, n int, c *result.Column) {
 func bigs(c *result.Column, data unsafe.Pointer, n int) {
 	c.Bigs = grow(c.Bigs, n)
 	for i, v := range unsafe.Slice((*hugeint)(data), n) {
-		c.Bigs[i] = v.big()
+		c.Bigs[i] = v.get(new(big.Int))
 	}
 }
 

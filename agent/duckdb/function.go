@@ -123,3 +123,25 @@ func foreshadowFunction(info, input, output unsafe.Pointer) {
 		}
 	}
 }
+
+// nullsOf has a bit for each of n rows, which is set where one of the vectors is NULL.
+func nullsOf(n int, vectors ...duck.Vector) []uint64 {
+	null := make([]uint64, (n+63)/64)
+	for _, v := range vectors {
+		if valid := duck.VectorGetValidity(v); valid != nil {
+			for i, bits := range unsafe.Slice((*uint64)(valid), len(null)) {
+				null[i] |= ^bits
+			}
+		}
+	}
+	return null
+}
+
+// setNulls makes those rows of a vector NULL whose bits are set, and no others.
+func setNulls(v duck.Vector, null []uint64) {
+	duck.VectorEnsureValidityWritable(v)
+	valid := unsafe.Slice((*uint64)(duck.VectorGetValidity(v)), len(null))
+	for i := range valid {
+		valid[i] = ^null[i]
+	}
+}

@@ -1,0 +1,197 @@
+package duckdb
+
+// extern void foreshadowNumeric(void *info, void *input, void *output);
+import "C"
+
+import (
+	"errors"
+	"fmt"
+	"unsafe"
+
+	duck "github.com/duckdb/duckdb-go-bindings"
+
+	"foreshadow/sql/numeric"
+)
+
+// numericFunction is a function of SQL that computes as PostgreSQL's numeric does. Its arguments are DECIMALs, texts as
+// PostgreSQL writes numbers, or a STRUCT(s INTEGER, v HUGEINT) of the scale and the unscaled value. It gives such a struct
+// with s as a BIGINT, which has to be cast. By that cast DuckDB knows that the call can fail, and does not move it before
+// the conditions that guard it; its C interface has no way to say so.
+type numericFunction struct {
+	args int
+	do   func(z, x, y *numeric.Number) error // nil gives the argument's text
+}
+
+var numericFunctions = map[string]numericFunction{
+	"numeric_of":      {1, func(z, x, _ *numeric.Number) error { return z.Round(x, x.Scale, numeric.Exact) }},
+	"numeric_key":     {1, func(z, x, _ *numeric.Number) error { return z.Key(x) }},
+	"numeric_text":    {args: 1},
+	"numeric_add":     infallible((*numeric.Number).Add),
+	"numeric_sub":     infallible((*numeric.Number).Sub),
+	"numeric_mul":     infallible((*numeric.Number).Mul),
+	"numeric_compare": infallible((*numeric.Number).Compare),
+	"numeric_div":     {2, (*numeric.Number).Div},
+	"numeric_round":   rounding(numeric.Nearest),
+	"numeric_trunc":   rounding(numeric.TowardZero),
+	"numeric_floor":   rounding(numeric.Down),
+	"numeric_ceil":    rounding(numeric.Up),
+	"numeric_exact":   rounding(numeric.Exact),
+}
+
+func infallible(do func(z, x, y *numeric.Number)) numericFunction {
+	return numericFunction{2, func(z, x, y *numeric.Number) error { do(z, x, y); return nil }}
+}
+
+// rounding takes the scale as its second argument.
+func rounding(how numeric.Rounding) numericFunction {
+	return numericFunction{2, func(z, x, y *numeric.Number) error { return z.Round(x, int(y.Units.Int64()), how) }}
+}
+
+// registerNumerics adds the numericFunctions to a file's SQL.
+func (d *DB) registerNumerics(c duck.Connection) error {
+	all := []duck.LogicalType{duck.CreateLogicalType(duck.TypeBigInt), duck.CreateLogicalType(duck.TypeHugeInt),
+		duck.CreateLogicalType(duck.TypeAny), duck.CreateLogicalType(duck.TypeVarchar)}
+	all = append(all, duck.CreateStructType(all[:2], []string{"s", "v"}))
+	defer func() {
+		for i := range all {
+			duck.DestroyLogicalType(&all[i])
+		}
+	}()
+	argument, text, number := all[2], all[3], all[4]
+	for name, nf := range numericFunctions {
+		f := duck.CreateScalarFunction()
+		duck.ScalarFunctionSetName(f, name)
+		for range nf.args {
+			duck.ScalarFunctionAddParameter(f, argument)
+		}
+		if duck.ScalarFunctionSetReturnType(f, number); nf.do == nil {
+			duck.ScalarFunctionSetReturnType(f, text)
+		}
+		if name == "numeric_div" { // or one that stands twice would be computed for all rows, also within a coalesce
+			duck.ScalarFunctionSetVolatile(f)
+		}
+		duck.ScalarFunctionSetExtraInfo(f, d.hold(nf), nil)
+		duck.ScalarFunctionSetFunction(f, C.foreshadowNumeric)
+		state := duck.RegisterScalarFunction(c, f)
+		if duck.DestroyScalarFunction(&f); state != duck.StateSuccess {
+			return fmt.Errorf("define function %s", name)
+		}
+	}
+	return nil
+}
+
+// foreshadowNumeric is what DuckDB calls for a chunk of rows.
+//
+//export foreshadowNumeric
+func foreshadowNumeric(info, input, output unsafe.Pointer) {
+	call := duck.FunctionInfo{Ptr: info}
+	f, _ := (*defined)(duck.ScalarFunctionGetExtraInfo(call)).number.Value().(numericFunction)
+	switch err := f.run(duck.DataChunk{Ptr: input}, duck.Vector{Ptr: output}); {
+	case errors.Is(err, numeric.ErrDivision):
+		duck.ScalarFunctionSetError(call, "FS22012:division by zero")
+	case errors.Is(err, numeric.ErrText):
+		duck.ScalarFunctionSetError(call, "FS0A000:NaN and infinity as numeric are not supported by the shadow")
+	case errors.Is(err, numeric.ErrInexact), errors.Is(err, errDigits):
+		duck.ScalarFunctionSetError(call, "FS22003:"+errDigits.Error())
+	case err != nil:
+		duck.ScalarFunctionSetError(call, err.Error())
+	}
+}
+
+func (f numericFunction) run(in duck.DataChunk, out duck.Vector) (err error) {
+	n := int(duck.DataChunkGetSize(in))
+	args, vectors := make([]numberReader, f.args), make([]duck.Vector, f.args)
+	for k := range args {
+		vectors[k] = duck.DataChunkGetVector(in, duck.IdxT(k))
+		if args[k], err = newNumberReader(vectors[k], n); err != nil {
+			return err
+		}
+	}
+	null := nullsOf(n, vectors...)
+	write := f.writer(out, n, null)
+	var x [2]numeric.Number
+	for i := range n {
+		if null[i/64]&(1<<(i%64)) != 0 {
+			continue
+		}
+		for k, read := range args {
+			if err := read(&x[k], i); err != nil {
+				return err
+			}
+		}
+		if err := write(i, &x[0], &x[1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writer makes the rows NULL whose bits are set, and gives what computes one of the others.
+func (f numericFunction) writer(out duck.Vector, n int, null []uint64) func(i int, x, y *numeric.Number) error {
+	if setNulls(out, null); f.do == nil {
+		var text []byte
+		return func(i int, x, _ *numeric.Number) error {
+			text = x.Append(text[:0])
+			duck.UnsafeVectorAssignStringElementLen(out, duck.IdxT(i), text)
+			return nil
+		}
+	}
+	part := func(k duck.IdxT) unsafe.Pointer {
+		v := duck.StructVectorGetChild(out, k)
+		setNulls(v, null)
+		return duck.VectorGetData(v)
+	}
+	scales, units := unsafe.Slice((*int64)(part(0)), n), unsafe.Slice((*hugeint)(part(1)), n)
+	var z numeric.Number
+	return func(i int, x, y *numeric.Number) error {
+		if err := f.do(&z, x, y); err != nil {
+			return err
+		}
+		scales[i] = int64(z.Scale)
+		return units[i].set(&z.Units)
+	}
+}
+
+// numberReader reads a row of a vector that is not NULL.
+type numberReader func(z *numeric.Number, i int) error
+
+func newNumberReader(v duck.Vector, n int) (numberReader, error) {
+	t := duck.VectorGetColumnType(v)
+	defer duck.DestroyLogicalType(&t)
+	id, scale := duck.GetTypeId(t), 0
+	if id == duck.TypeDecimal {
+		id, scale = duck.DecimalInternalType(t), int(duck.DecimalScale(t))
+	}
+	switch data := duck.VectorGetData(v); id {
+	case duck.TypeSmallInt:
+		return unitsOf(unsafe.Slice((*int16)(data), n), scale), nil
+	case duck.TypeInteger:
+		return unitsOf(unsafe.Slice((*int32)(data), n), scale), nil
+	case duck.TypeBigInt:
+		return unitsOf(unsafe.Slice((*int64)(data), n), scale), nil
+	case duck.TypeHugeInt:
+		all := unsafe.Slice((*hugeint)(data), n)
+		return func(z *numeric.Number, i int) error { all[i].get(&z.Units); z.Scale = scale; return nil }, nil
+	case duck.TypeVarchar:
+		all := unsafe.Slice((*stringT)(data), n)
+		return func(z *numeric.Number, i int) error { return z.Parse(all[i].bytes()) }, nil
+	case duck.TypeStruct:
+		if duck.StructTypeChildCount(t) == 2 && hasType(duck.StructVectorGetChild(v, 0), duck.TypeInteger) &&
+			hasType(duck.StructVectorGetChild(v, 1), duck.TypeHugeInt) {
+			scales := unsafe.Slice((*int32)(duck.VectorGetData(duck.StructVectorGetChild(v, 0))), n)
+			all := unsafe.Slice((*hugeint)(duck.VectorGetData(duck.StructVectorGetChild(v, 1))), n)
+			return func(z *numeric.Number, i int) error { all[i].get(&z.Units); z.Scale = int(scales[i]); return nil }, nil
+		}
+	}
+	return nil, errors.New("an argument of this type is no numeric")
+}
+
+func hasType(v duck.Vector, id duck.Type) bool {
+	t := duck.VectorGetColumnType(v)
+	defer duck.DestroyLogicalType(&t)
+	return duck.GetTypeId(t) == id
+}
+
+func unitsOf[T int16 | int32 | int64](all []T, scale int) numberReader {
+	return func(z *numeric.Number, i int) error { z.Units.SetInt64(int64(all[i])); z.Scale = scale; return nil }
+}

@@ -1,0 +1,236 @@
+// Package numeric computes as PostgreSQL's numeric does, to the last digit that it shows.
+package numeric
+
+import (
+	"bytes"
+	"errors"
+	"math/big"
+	"strconv"
+)
+
+// Number is Units * 10^-Scale, shown with Scale digits after the point. Its methods set it to their result, and use its
+// memory again; it must not be one of their operands.
+type Number struct {
+	Units big.Int
+	Scale int
+	a, b  big.Int // for steps in between
+}
+
+// Errors of the operations.
+var (
+	ErrDivision = errors.New("division by zero")
+	ErrText     = errors.New("the text is no finite number")
+	ErrInexact  = errors.New("the number has more digits after the point")
+)
+
+// Parse reads a finite number as PostgreSQL writes it.
+func (z *Number) Parse(text []byte) error {
+	digits, negative := bytes.CutPrefix(text, []byte("-"))
+	var small uint64
+	point, n := -1, 0
+	z.Units.SetUint64(0)
+	for i, c := range digits {
+		switch {
+		case c == '.' && point < 0:
+			point = i
+			continue
+		case c < '0' || c > '9':
+			return ErrText
+		case n == wordDigits:
+			z.push(small, n)
+			small, n = 0, 0
+		}
+		small, n = 10*small+uint64(c-'0'), n+1
+	}
+	if n == 0 {
+		return ErrText
+	}
+	if z.push(small, n); negative {
+		z.Units.Neg(&z.Units)
+	}
+	if z.Scale = 0; point >= 0 {
+		z.Scale = len(digits) - point - 1
+	}
+	return nil
+}
+
+// wordDigits is how many digits always fit into eight bytes.
+const wordDigits = 19
+
+// push puts n more digits behind the units.
+func (z *Number) push(digits uint64, n int) {
+	if z.Units.Sign() == 0 {
+		z.Units.SetUint64(digits)
+		return
+	}
+	z.Units.Add(z.a.Mul(&z.Units, power(n)), z.b.SetUint64(digits))
+}
+
+// Append writes the number as PostgreSQL does.
+func (z *Number) Append(b []byte) []byte {
+	if z.Units.Sign() < 0 {
+		b = append(b, '-')
+	}
+	var room [40]byte
+	digits := room[:0]
+	if z.a.Abs(&z.Units).IsUint64() {
+		digits = strconv.AppendUint(digits, z.a.Uint64(), 10)
+	} else {
+		digits = z.a.Append(digits, 10)
+	}
+	whole := len(digits) - z.Scale
+	if whole > 0 {
+		b, digits = append(b, digits[:whole]...), digits[whole:]
+	} else {
+		b = append(b, '0')
+	}
+	if z.Scale > 0 {
+		b = append(b, '.')
+	}
+	for range -whole {
+		b = append(b, '0')
+	}
+	return append(b, digits...)
+}
+
+// aligned gives the units of two numbers at the larger of their scales, which z takes.
+func (z *Number) aligned(x, y *Number) (a, b *big.Int) {
+	z.Scale = max(x.Scale, y.Scale)
+	return shifted(&z.a, &x.Units, z.Scale-x.Scale), shifted(&z.b, &y.Units, z.Scale-y.Scale)
+}
+
+// shifted is x * 10^n, in to unless that is x itself.
+func shifted(to, x *big.Int, n int) *big.Int {
+	if n == 0 {
+		return x
+	}
+	return to.Mul(x, power(n))
+}
+
+// Add is x + y.
+func (z *Number) Add(x, y *Number) { z.Units.Add(z.aligned(x, y)) }
+
+// Sub is x - y.
+func (z *Number) Sub(x, y *Number) { z.Units.Sub(z.aligned(x, y)) }
+
+// Mul is x * y.
+func (z *Number) Mul(x, y *Number) {
+	z.Units.Mul(&x.Units, &y.Units)
+	z.Scale = x.Scale + y.Scale
+}
+
+// Compare is -1, 0 or 1 where x is less than y, equal or greater.
+func (z *Number) Compare(x, y *Number) {
+	a, b := z.aligned(x, y)
+	z.Units.SetInt64(int64(a.Cmp(b)))
+	z.Scale = 0
+}
+
+// maxScale is the most digits that PostgreSQL gives a quotient after the point.
+const maxScale = 1000
+
+// Div is x / y. It has at least 16 significant digits as far as the first groups of four digits tell, and never fewer after
+// the point than an operand.
+func (z *Number) Div(x, y *Number) error {
+	if y.Units.Sign() == 0 {
+		return ErrDivision
+	}
+	xWeight, xFirst := x.leading()
+	yWeight, yFirst := y.leading()
+	weight := xWeight - yWeight
+	if xFirst <= yFirst {
+		weight--
+	}
+	z.Scale = min(max(16-4*weight, x.Scale, y.Scale), maxScale)
+	n := z.Scale + y.Scale - x.Scale
+	z.quotient(shifted(&z.a, &x.Units, max(n, 0)), shifted(&z.b, &y.Units, max(-n, 0)), Nearest)
+	return nil
+}
+
+// leading gives the first digit of the number in base 10000, and its weight; 0 and 0 for zero.
+func (z *Number) leading() (weight int, first uint64) {
+	if z.Units.Sign() == 0 {
+		return 0, 0
+	}
+	weight = (digits(&z.Units) - 1 - z.Scale) >> 2
+	cut := z.Scale + 4*weight
+	switch z.a.Abs(&z.Units); {
+	case cut < 0:
+		return weight, z.a.Uint64() * power(-cut).Uint64()
+	case z.a.IsUint64():
+		return weight, z.a.Uint64() / power(cut).Uint64()
+	}
+	return weight, z.b.Quo(&z.a, power(cut)).Uint64()
+}
+
+// Rounding says where a number goes that lies between two others.
+type Rounding uint8
+
+// The roundings. Nearest takes a half away from zero; Exact refuses.
+const (
+	Nearest Rounding = iota
+	TowardZero
+	Down
+	Up
+	Exact
+)
+
+// Round is x with so many digits after the point.
+func (z *Number) Round(x *Number, scale int, how Rounding) error {
+	if z.Scale = scale; scale >= x.Scale {
+		z.Units.Mul(&x.Units, power(scale-x.Scale))
+	} else if !z.quotient(&x.Units, power(x.Scale-scale), how) && how == Exact {
+		return ErrInexact
+	}
+	return nil
+}
+
+// quotient sets the units to n / d, and says whether nothing was left. n may be z.a, d may be z.b.
+func (z *Number) quotient(n, d *big.Int, how Rounding) (exact bool) {
+	sign := n.Sign() * d.Sign()
+	if z.Units.QuoRem(n, d, &z.a); z.a.Sign() == 0 {
+		return true
+	}
+	if how == Nearest && z.a.Lsh(&z.a, 1).CmpAbs(d) >= 0 || how == Down && sign < 0 || how == Up && sign > 0 {
+		z.Units.Add(&z.Units, z.a.SetInt64(int64(sign)))
+	}
+	return false
+}
+
+// KeyDigits is how many digits a Key has, unless its number has more.
+const KeyDigits = 38
+
+// Key is no number, but a pair that is equal for equal numbers and ordered as they are: Scale tells where the first digit
+// stands, and Units has the digits from there.
+func (z *Number) Key(x *Number) error {
+	const positive = 1 << 30
+	n := digits(&x.Units)
+	err := z.Round(x, x.Scale+KeyDigits-n, Exact)
+	z.Scale = x.Units.Sign() * (positive + n - x.Scale)
+	return err
+}
+
+// digits counts the decimal digits of a number; zero has none.
+func digits(x *big.Int) int {
+	n := x.BitLen() * 30102 / 100000 // never too many
+	for x.CmpAbs(power(n)) >= 0 {
+		n++
+	}
+	return n
+}
+
+// power is 10^n, which must not be changed.
+func power(n int) *big.Int {
+	if n < len(powers) {
+		return &powers[n]
+	}
+	return new(big.Int).Exp(&powers[1], big.NewInt(int64(n)), nil)
+}
+
+var powers = func() (all [80]big.Int) {
+	all[0].SetInt64(1)
+	for n := 1; n < len(all); n++ {
+		all[n].Mul(&all[n-1], big.NewInt(10))
+	}
+	return all
+}()
