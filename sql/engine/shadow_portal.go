@@ -184,7 +184,7 @@ func (st *shadowStatement) filled(ctx context.Context, k *known) rewrite.Input {
 		return st.s.alike(ctx, zone)
 	}
 	in.Values, in.ISODates, in.Plain = slices.Clone(k.answer[len(settings)+st.computed:]), yes(k.answer[2]), k.plain()
-	in.Dollars = k.dollars()
+	in.Dollars, in.UTC = k.dollars(), isUTC(k.zone())
 	return in
 }
 
@@ -196,10 +196,21 @@ func (p *shadowPortal) translated(ctx context.Context, k *known) (result.Rows, e
 	if in.Formats, err = p.writable(k.usual()); err != nil {
 		return nil, err
 	}
-	plan, err := p.st.q.Translate(in)
-	if err != nil {
-		return nil, err
+	for {
+		plan, err := p.st.q.Translate(in)
+		if err != nil {
+			return nil, err
+		}
+		rows, err := p.begin(ctx, plan, k)
+		if err == nil || !plan.Narrow || sqlerr.Code(err) != sqlerr.NumericOutOfRange {
+			return rows, err
+		}
+		in.Wide = true
 	}
+}
+
+// begin runs a plan up to its first rows.
+func (p *shadowPortal) begin(ctx context.Context, plan *rewrite.Plan, k *known) (result.Rows, error) {
 	query, err := p.st.query(ctx, plan, p.st.fields, k)
 	if err != nil {
 		return nil, err

@@ -63,23 +63,38 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 }
 
 // sum widens as PostgreSQL does: integers to bigint, bigint to numeric, numerics keep the largest scale.
-func sum(_ *converter, v value, run running) value {
+func sum(c *converter, v value, run running) value {
 	switch {
 	case v.oid == types.Int2, v.oid == types.Int4:
 		return of(types.Int8, cast(run("sum", v.sql), "BIGINT"))
 	case v.dyn:
-		total := run("sum", "("+v.sql+").v * "+pow10("24 - ("+v.sql+").s"))
-		scale := run("max", "("+v.sql+").s")
-		return dynamic(let("{v: "+total+", s: "+scale+"}",
-			"CASE WHEN x.v IS NOT NULL THEN {v: x.v // "+pow10("24 - x.s")+", s: x.s} END"))
+		return sumVarying(c, v, run)
 	case v.oid == types.Int8, v.oid == types.Numeric:
 		return inDecimal(run("sum", v.sql), 38, v.s)
 	case v.oid == types.Float8:
 		return of(v.oid, bounded(run, v.sql, "sum"))
 	case v.oid == types.Interval:
-		return of(v.oid, run("sum", v.sql))
+		return sumIntervals(v, run)
 	}
 	return refuse(v.at, "sum of this type is not supported by the shadow")
+}
+
+// sumVarying adds numerics of varying scale at one that is large enough, and shows the largest that they have.
+func sumVarying(c *converter, v value, run running) value {
+	if number, scale, ok := v.split(); ok {
+		total := inDecimal(run("sum", number.sql), 38, number.s)
+		scale = run("max", firstScale([]string{number.sql}, []string{scale}))
+		return dynamic(numeric("exact", total.sql, scale)).madeOf(total, scale)
+	}
+	shown := func(v value) value {
+		const scale = 24 // which leaves 14 digits before the point
+		return dynamic(numeric("exact", unscale(run("sum", units(v, scale)), scale).sql, run("max", "("+v.sql+").s")))
+	}
+	if c.narrow() {
+		return shown(v)
+	}
+	whole := rounded("trunc", v, 0)
+	return c.arithmetic("+", inDecimal(run("sum", whole.sql), 38, 0), shown(c.arithmetic("-", v, whole)))
 }
 
 // bounded is an aggregate of floats none of which is so large that PostgreSQL may find an overflow, in the sum or in
@@ -91,13 +106,15 @@ func bounded(run running, arg, f string) string {
 
 // average of exact numbers is the numeric division of the sum by the count, which is NULL for no rows.
 func average(c *converter, v value, run running) value {
-	counted := v.sql
+	counted := v.amount().sql
 	switch {
 	case isFloat(v.oid):
 		return of(types.Float8, bounded(run, cast(v.sql, "DOUBLE"), "avg"))
+	case v.oid == types.Interval:
+		return averageInterval(v, run)
 	case !isNumber(v.oid):
 		refuse(v.at, "avg of this type is not supported by the shadow")
-	case v.dyn:
+	case v.amount().dyn:
 		counted = "(" + v.sql + ").v"
 	}
 	total := inDecimal(run("sum", v.sql), 38, 0)
@@ -112,7 +129,7 @@ func extreme(f string) aggregate {
 		ranked := c.ranked(v)
 		c.comparable(ranked, true)
 		v.konst, v.shifted = false, false // of no rows it is NULL
-		if key := ranked.key(); key != v.sql {
+		if key := ranked.amount().key(); key != v.sql {
 			arg := v.sql
 			if v.sql = run("arg_"+f, arg+", "+key); v.oid == types.Interval {
 				v.sql = "CASE WHEN " + looks(f, arg, run) + " THEN " +
@@ -135,8 +152,7 @@ func extreme(f string) aggregate {
 func looks(f, arg string, run running) string {
 	extreme := func(sign string) string {
 		return "(" + run(f, let(arg, "CASE WHEN x IS NOT NULL THEN {k: "+intervalKey+", l: "+sign+
-			"(CAST(date_part('year', x) * 12 + date_part('month', x) AS HUGEINT) * 4294967296 + date_part('day', x))} "+
-			"END")) + ").l"
+			"("+cast(monthsOf("x"), "HUGEINT")+" * 4294967296 + day(x))} END")) + ").l"
 	}
 	return extreme("") + " <> -" + extreme("-")
 }

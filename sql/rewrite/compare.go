@@ -83,7 +83,7 @@ func (c *converter) styled(oid uint32) bool {
 func (c *converter) comparands(op string, l, r value) (value, value) {
 	refuseIf(c.in.Own["="], l.at, ownOperator, op)
 	ordered := op != "=" && op != "<>" && !strings.HasPrefix(op, "IS ")
-	l, r = numbered(l), numbered(r)
+	l, r = numbered(l).amount(), numbered(r).amount()
 	switch {
 	case l.undecided() && r.undecided():
 		l, r = l.decided(), r.decided()
@@ -120,12 +120,15 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 		l, r = of(types.Int8, cast(l.sql, "BIGINT")), of(types.Int8, cast(r.sql, "BIGINT"))
 	case isDateTime(l.oid) && isDateTime(r.oid):
 		oid := laterDateTime(l.oid, r.oid)
+		if c.in.UTC && (l.konst && l.oid == types.TimestampTZ || r.konst && r.oid == types.TimestampTZ) {
+			oid = types.Timestamp // the constant is cast, so that DuckDB can pass over rows by it
+		}
 		l, r = c.explicit(l, oid), c.explicit(r, oid)
 	default:
 		refuse(l.at, noOperator, op, l.typeName(), r.typeName())
 	}
 	if l.dyn != r.dyn {
-		l, r = dynamic(dyn(l)), dynamic(dyn(r))
+		l, r = varying(l), varying(r)
 	}
 	return l, r
 }
@@ -133,7 +136,7 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 func (c *converter) compare(op string, l, r value) value {
 	l, r = c.comparands(op, l, r)
 	if l.dyn && strings.ContainsAny(op, "<>") && op != "<>" {
-		return of(types.Bool, dynOrder(op, l.sql, r.sql))
+		return of(types.Bool, "("+numeric("compare", l.operand(), r.operand())+".v "+op+" 0)")
 	}
 	return of(types.Bool, "("+l.key()+" "+op+" "+r.key()+")")
 }

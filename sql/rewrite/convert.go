@@ -15,6 +15,8 @@ type converter struct {
 	in        *Input
 	constants *constants
 	collation Collation // the database's
+	mayNarrow bool      // see Plan.Narrow
+	narrowed  bool
 }
 
 // as is an implicit cast: literals are read, numbers widened, dates made timestamps.
@@ -101,11 +103,16 @@ func (c *converter) explicit(v value, oid uint32) value {
 		if v.oid == types.TimestampTZ || oid == types.TimestampTZ {
 			c.zoned("", v.at)
 		}
-		// DuckDB 1.5.6 would take a column's least and greatest date for midnights in UTC, and leave out rows by them
-		if v.oid == types.TimestampTZ && oid != types.Timestamp || v.oid == types.Date && oid == types.TimestampTZ {
-			v.sql = cast(v.sql, "TIMESTAMP")
+		// by way of a timestamp: DuckDB 1.5.6 would take a column's least and greatest date for midnights in UTC, and leave
+		// out rows by them
+		switch {
+		case v.oid == types.TimestampTZ:
+			out.sql = cast(c.local(v.sql), duck)
+		case oid == types.TimestampTZ:
+			out.sql = c.instant(cast(v.sql, "TIMESTAMP"))
+		default:
+			out.sql = cast(v.sql, duck)
 		}
-		out.sql = cast(v.sql, duck)
 	case isText(v.oid) && oid == types.Numeric:
 		number := parsed(v.sql, oid, "CASE WHEN regexp_full_match(x, '[-+]?"+numeral+"') AND strlen(x) <= 36 THEN x "+
 			"WHEN regexp_full_match(lower(x), '[-+]?("+numeral+"(e[-+]?[0-9]+)?|inf(inity)?)|nan|[-+]?[0-9][0-9a-fx_.]*') THEN "+
@@ -143,7 +150,7 @@ func (c *converter) text(v value) string {
 	case v.oid == types.BPChar && !v.opaque:
 		return v.trimmed()
 	case v.dyn:
-		return dynText(v.sql)
+		return dynText(v)
 	case v.oid == types.Numeric && v.p == v.s: // DuckDB leaves out the 0 before the point
 		return cast(inDecimal(v.sql, v.p+1, v.s).sql, "VARCHAR")
 	case isInt(v.oid), v.oid == types.Numeric, v.oid == types.Bool, v.oid == types.UUID, v.oid == types.OID:
@@ -283,9 +290,18 @@ func (c *converter) like(v, to value) string {
 	case to.oid != types.Numeric || to.opaque:
 		return v.sql
 	case to.dyn:
-		return dyn(v)
+		return varying(v).sql
 	}
 	return cast(v.sql, to.duck())
+}
+
+// allLike is like for several values.
+func (c *converter) allLike(values []value, to value) []string {
+	out := make([]string, len(values))
+	for i, v := range values {
+		out[i] = c.like(v, to)
+	}
+	return out
 }
 
 // unify casts two values to PostgreSQL's common type for UNION, CASE, COALESCE and their like.
@@ -328,7 +344,7 @@ func (c *converter) unify(l, r value, at int32) (value, value) {
 	case !l.dyn && !r.dyn && (l.s == r.s || c.constants.pending()):
 		return sameDecimal(l, r)
 	}
-	return dynamic(dyn(l)), dynamic(dyn(r)) // a DECIMAL has one scale
+	return varying(l), varying(r) // a DECIMAL has one scale
 }
 
 // commonType is PostgreSQL's choice for two values, one of which has a type.

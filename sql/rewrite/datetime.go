@@ -20,18 +20,20 @@ func dateTrunc(c *converter, args []value, at int32) value {
 		v = c.explicit(v, types.TimestampTZ)
 		c.zoned("", at)
 	}
-	if v.oid == types.TimestampTZ && (unit == "hour" || unit == "minute") { // an hour may come twice, which DuckDB forgets
+	// an hour may come twice, which DuckDB forgets
+	if v.oid == types.TimestampTZ && (unit == "hour" || unit == "minute") && !c.in.UTC {
 		local := "CAST(x AS TIMESTAMP)"
 		return of(v.oid, let(v.sql,
 			"CASE WHEN isfinite(x) THEN make_timestamptz(epoch_us(x) - (epoch_us("+local+") - epoch_us("+
 				call("date_trunc", quoteLiteral(unit), local)+"))) ELSE x END"))
 	}
-	duck, text := types.Of(v.oid, -1).DuckDB, v.sql
-	if v.oid == types.TimestampTZ && !strings.Contains(unit, "second") {
+	trunc := func(text string) string { return call("date_trunc", quoteLiteral(unit), text) }
+	duck := types.Of(v.oid, -1).DuckDB
+	cut := cast(trunc(v.sql), duck)
+	if v.oid == types.TimestampTZ && (c.in.UTC || !strings.Contains(unit, "second")) {
 		// DuckDB's own would begin a quarter at 1:00 whose second month has no midnight on its first day
-		text = cast(text, "TIMESTAMP")
+		cut = c.instant(trunc(c.local(v.sql)))
 	}
-	cut := cast(call("date_trunc", quoteLiteral(unit), text), duck)
 	// which is cut itself: DuckDB forgets NULL when it compares date_trunc with a constant
 	return of(v.oid, call("greatest", cut, cast("NULL", duck)))
 }
@@ -66,9 +68,7 @@ func extract(c *converter, args []value, at int32) value {
 	case field == "epoch" && v.oid == types.Date:
 		return finiteOnly(v, inDecimal("epoch_us("+v.sql+") // 1000000", 38, 0))
 	case field == "epoch" && v.oid == types.Interval:
-		return micros(let(v.sql, "CAST((365.25 * date_part('year', x) + 30 * date_part('month', x) + date_part('day', x)) "+
-			"* 86400000000 AS BIGINT) + date_part('hour', x) * 3600000000 + date_part('minute', x) * 60000000 + "+
-			"date_part('microseconds', x)"))
+		return micros(let(v.sql, "(1461 * year(x) + 120 * month(x) + 4 * day(x)) * 21600000000 + "+clockOf("x")))
 	case field == "epoch":
 		return finiteOnly(v, micros("epoch_us("+v.sql+")"))
 	}
@@ -109,6 +109,9 @@ func timezone(c *converter, args []value, at int32) value {
 	c.zoned(zone, at)
 	oid, ok := map[uint32]uint32{types.Timestamp: types.TimestampTZ, types.TimestampTZ: types.Timestamp}[args[1].oid]
 	refuseIf(!ok, at, "AT TIME ZONE of this type is not supported by the shadow")
+	if zone == "UTC" {
+		return of(oid, inUTC(args[1].sql, oid))
+	}
 	return of(oid, call("timezone", quoteLiteral(zone), args[1].sql))
 }
 
@@ -159,10 +162,10 @@ func (c *converter) timeOperator(op string, l, r value, at int32) value {
 	case r.oid == types.Date && l.oid == types.Int4 && op == "+":
 		return of(types.Date, "("+r.sql+" + "+l.sql+")")
 	case (l.oid == types.Date || l.oid == types.Timestamp) && r.oid == types.Interval && additive:
-		return of(types.Timestamp, inTurn(op, of(types.Timestamp, cast(l.sql, "TIMESTAMP")), r))
+		return of(types.Timestamp, c.inTurn(op, of(types.Timestamp, cast(l.sql, "TIMESTAMP")), r))
 	case l.oid == types.TimestampTZ && r.oid == types.Interval && additive:
 		c.zoned("", at)
-		return of(types.TimestampTZ, inTurn(op, l, r))
+		return of(types.TimestampTZ, c.inTurn(op, l, r))
 	case l.oid == types.Interval && isDateTime(r.oid) && op == "+":
 		return c.timeOperator(op, r, l, at)
 	case isDateTime(l.oid) && isDateTime(r.oid) && op == "-":
@@ -189,18 +192,16 @@ func finite(difference string, l, r value) string {
 // inTurn adds an interval's months, then its days, then its time, each by the local clock, as PostgreSQL does
 // whatever their signs. The parts of a constant are added by operators that look different, since DuckDB takes t + '1
 // month' and t + '30 days' for one expression, and computes it once.
-func inTurn(op string, l, r value) string {
+func (c *converter) inTurn(op string, l, r value) string {
 	parts := constantInterval.FindStringSubmatch(r.sql)
 	switch {
 	case parts == nil && l.oid == types.TimestampTZ:
 		text := let("{t: "+l.sql+", i: "+r.sql+"}",
-			"{t: x.t, m: CAST(date_part('year', x.i) * 12 + date_part('month', x.i) AS INTEGER), "+
-				"d: CAST(date_part('day', x.i) AS INTEGER), us: date_part('hour', x.i) * 3600000000 + "+
-				"date_part('minute', x.i) * 60000000 + date_part('microseconds', x.i)}")
+			"{t: x.t, m: "+cast(monthsOf("x.i"), "INTEGER")+", d: CAST(day(x.i) AS INTEGER), us: "+clockOf("x.i")+"}")
 		text = let(text, "{t: CASE WHEN x.m = 0 THEN x.t ELSE "+
-			byClock("x.t", op+" to_months(x.m)")+" END, d: x.d, us: x.us}")
+			c.byClock("x.t", op+" to_months(x.m)")+" END, d: x.d, us: x.us}")
 		return let(text, "CASE WHEN x.d = 0 THEN x.t ELSE "+
-			byClock("x.t", op+" to_days(x.d)")+" END "+op+" to_microseconds(x.us)")
+			c.byClock("x.t", op+" to_days(x.d)")+" END "+op+" to_microseconds(x.us)")
 	case parts == nil:
 		return "(" + l.sql + " " + op + " " + r.sql + ")"
 	}
@@ -213,7 +214,7 @@ func inTurn(op string, l, r value) string {
 	}
 	add := func(text, what string) string { return "(" + text + " " + what + ")" }
 	if l.oid == types.TimestampTZ {
-		add = byClock
+		add = c.byClock
 	}
 	text := l.sql
 	if parts[1] != "0" {
@@ -230,8 +231,27 @@ func inTurn(op string, l, r value) string {
 
 // byClock adds to the local time, of which an hour that the clock shows twice is the later one, as in PostgreSQL;
 // DuckDB's own addition takes the earlier one where the clock is turned back at midnight.
-func byClock(text, what string) string {
-	return "CAST(CAST(" + text + " AS TIMESTAMP) " + what + " AS TIMESTAMPTZ)"
+func (c *converter) byClock(text, what string) string { return c.instant(c.local(text) + " " + what) }
+
+// local casts a timestamptz to a timestamp.
+func (c *converter) local(text string) string {
+	if c.in.UTC {
+		return inUTC(text, types.Timestamp)
+	}
+	return cast(text, "TIMESTAMP")
+}
+
+// instant casts a timestamp to a timestamptz.
+func (c *converter) instant(text string) string {
+	if c.in.UTC {
+		return inUTC(cast(text, "TIMESTAMP"), types.TimestampTZ)
+	}
+	return cast(text, "TIMESTAMPTZ")
+}
+
+// inUTC casts to one of these two types from the other by the shadow's own function, which needs no calendar.
+func inUTC(text string, to uint32) string {
+	return call("utc_"+strings.ToLower(types.Of(to, -1).DuckDB), text)
 }
 
 // constantInterval is how literal prints one.

@@ -180,27 +180,34 @@ func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
 	if n.Defresult != nil {
 		last = e.value(s, n.Defresult)
 	}
-	out := e.convert.settled(append(results, last))
-	var b strings.Builder
-	b.WriteString("CASE")
-	for i, c := range conditions {
-		b.WriteString(" WHEN " + c + " THEN " + e.convert.like(results[i], out))
+	results = append(results, last)
+	choice := func(texts []string) string {
+		var b strings.Builder
+		b.WriteString("CASE")
+		for i, c := range conditions {
+			b.WriteString(" WHEN " + c + " THEN " + texts[i])
+		}
+		return b.String() + " ELSE " + texts[len(conditions)] + " END"
 	}
-	out.sql = b.String() + " ELSE " + e.convert.like(last, out) + " END"
-	return out
+	out := e.convert.settled(results)
+	out.sql = choice(e.convert.allLike(results, out))
+	return picked(out, results, choice, func(_, scales []string) string { return choice(scales) })
 }
 
 // variadic calls a function whose arguments and result share a type.
 func (e *expressions) variadic(s *scope, f string, args []*pg.Node) value {
+	choice := func(texts []string) string {
+		if len(texts) == 1 { // a least of one is ours: see hidden
+			return texts[0]
+		}
+		return call(f, texts...)
+	}
 	values := e.list(s, args)
 	out := e.convert.settled(values)
-	for i, v := range values {
-		values[i].sql = e.convert.like(v, out)
+	if out.sql = choice(e.convert.allLike(values, out)); f != "coalesce" {
+		return out
 	}
-	if out.sql = values[0].sql; len(values) > 1 { // a least of one is ours: see hidden
-		out.sql = call(f, texts(values)...)
-	}
-	return out
+	return picked(out, values, choice, firstScale)
 }
 
 // minMax is GREATEST and LEAST, which pass over NULL in both engines.

@@ -194,7 +194,7 @@ func absolute(_ *converter, args []value, at int32) value {
 	v := args[0]
 	switch {
 	case v.dyn:
-		return dynamic(let(v.sql, "CASE WHEN x.v IS NOT NULL THEN {v: abs(x.v), s: x.s} END"))
+		return dynamic(let(v.sql, "CASE WHEN x.v IS NOT NULL THEN {s: x.s, v: abs(x.v)} END"))
 	case !isNumber(v.oid):
 		refuse(at, "this form of abs is not supported by the shadow")
 	}
@@ -204,7 +204,7 @@ func absolute(_ *converter, args []value, at int32) value {
 
 // rounding is round and trunc, with the number of digits as a constant.
 func rounding(name string) []function {
-	rounded := func(c *converter, args []value, at int32) value {
+	do := func(c *converter, args []value, at int32) value {
 		v, digits := args[0], 0
 		if len(args) == 2 {
 			digits = c.constInt(args[1], "the number of digits")
@@ -223,30 +223,28 @@ func rounding(name string) []function {
 		}
 		return round(v, digits, name == "trunc")
 	}
-	return []function{{1, rounded}, {2, rounded}}
+	return []function{{1, do}, {2, do}}
 }
 
-// wholes is ceil and floor. Of a struct it is the truncated quotient, moved by one towards the wanted side.
+// wholes is ceil and floor.
 func wholes(f string) func(*converter, []value, int32) value {
-	step := map[string]string{"ceil": "CASE WHEN x.v > 0 AND x.v % x.d <> 0 THEN 1 ELSE 0 END",
-		"floor": "CASE WHEN x.v < 0 AND x.v % x.d <> 0 THEN -1 ELSE 0 END"}[f]
 	return func(_ *converter, args []value, at int32) value {
-		v := args[0]
+		v := args[0].amount()
 		switch {
 		case isFloat(v.oid), isInt(v.oid):
 			return of(types.Float8, call(f, toNumber(v, types.Float8).sql))
 		case v.oid != types.Numeric:
 			refuse(at, "%s of this type is not supported by the shadow", f)
 		case v.dyn:
-			return unscale(let(let(v.sql, "{v: x.v, d: "+pow10("x.s")+"}"), "x.v // x.d + "+step), 0)
+			return rounded(f, v, 0)
 		}
 		return inDecimal(call(f, v.sql), v.p-v.s+1, 0)
 	}
 }
 
-func modulo(_ *converter, args []value, at int32) value {
+func modulo(c *converter, args []value, at int32) value {
 	refuseIf(!isNumber(args[0].oid) || !isNumber(args[1].oid), at, "this form of mod is not supported by the shadow")
-	return number("%", args[0], args[1], at)
+	return c.number("%", args[0], args[1], at)
 }
 
 // floats are functions of float8; the numeric ones of the same name have digits of their own and are refused. PostgreSQL

@@ -10,57 +10,38 @@ import (
 )
 
 // PostgreSQL's numeric keeps a display scale with every value. As long as the scale follows from the types it is a
-// DECIMAL; division, averages and casts from float choose it from the operands (select_div_scale in numeric.c), and
-// give a struct of the unscaled number v and its scale s. The formulas bind their operands once, through a one-element
-// list and a lambda, as nested text would double with each level. Numbers beyond 38 digits raise an error rather than
-// lose a digit.
+// DECIMAL; division, averages and casts from float choose it from the operands, and give a struct of the scale s and the
+// unscaled number v. The shadow's functions numeric_add and so on compute with such structs, DECIMALs and texts alike.
+// Numbers beyond 38 digits raise an error rather than lose a digit.
 
-// let prints body with x bound to the value of in.
+// let prints body with x bound to the value of in, as nested text would double with each level.
 func let(in, body string) string { return "list_transform([" + in + "], lambda x: " + body + ")[1]" }
 
-// pow10 prints 10^n as a HUGEINT; n may be an expression.
-func pow10(n string) string { return "CAST(rpad('1', CAST(" + n + " AS INTEGER) + 1, '0') AS HUGEINT)" }
+// dynType is the struct's type.
+const dynType = "STRUCT(s INTEGER, v HUGEINT)"
 
-// roundDiv prints n / d as whole numbers, rounded half away from zero. Both are plain names.
-func roundDiv(n, d string) string {
-	return fmt.Sprintf("(%s // %s + CASE WHEN abs(%s %% %s) >= abs(%s) - abs(%s %% %s) THEN CASE "+
-		"WHEN (%s < 0) = (%s < 0) THEN 1 ELSE -1 END ELSE 0 END)",
-		n, d, n, d, d, n, d, n, d)
-}
+// numeric prints a call of one of the shadow's functions that give the struct.
+func numeric(f string, args ...string) string { return cast(call("numeric_"+f, args...), dynType) }
 
-// numbered reads a numeric without a precision, which the shadow keeps as text, into the struct. What is no number of
-// 38 digits is an error of DuckDB's.
+// dynText is the text PostgreSQL shows for a numeric of varying scale.
+func dynText(v value) string { return call("numeric_text", v.sql) }
+
+// numbered reads a numeric without a precision, which the shadow keeps as text, into the struct.
 func numbered(v value) value {
 	if v.oid != types.Numeric || !v.opaque || v.kept {
 		return v
 	}
-	parse := func(x string) string {
-		return fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN {v: CAST(replace(%[1]s, '.', '') AS HUGEINT), s: CAST(CASE "+
-			"WHEN contains(%[1]s, '.') THEN strlen(%[1]s) - strpos(%[1]s, '.') ELSE 0 END AS INTEGER)} END", x)
-	}
-	n := dynamic("(" + parse(v.sql) + ")")
-	if strings.ContainsAny(v.sql, "( ") {
-		n = dynamic(let(v.sql, parse("x")))
-	}
-	n.at, n.konst = v.at, v.konst
-	return n
+	return varying(v)
 }
 
-// dyn turns any exact number into the struct.
-func dyn(v value) string {
-	v = toNumeric(numbered(v))
+// varying turns any exact number into the struct.
+func varying(v value) value {
 	if v.dyn {
-		return v.sql
+		return v
 	}
-	return fmt.Sprintf("(CASE WHEN %s IS NOT NULL THEN {v: %s, s: %d} END)", v.sql, units(v.sql, v.s), v.s)
-}
-
-// units is a DECIMAL as a whole number of units of its scale.
-func units(sql string, scale int) string {
-	if scale > 0 {
-		sql = fmt.Sprintf("%s * CAST(1%s AS DECIMAL(%d,0))", sql, strings.Repeat("0", scale), scale+1)
-	}
-	return cast(sql, "HUGEINT")
+	n := dynamic(numeric("of", v.operand()))
+	n.at, n.konst, n.origin = v.at, v.konst, origin{sql: n.sql, operand: v.operand()}
+	return n
 }
 
 // inDecimal casts to a DECIMAL.
@@ -136,7 +117,7 @@ func narrowed(text string, oid uint32) string {
 }
 
 // number is arithmetic by PostgreSQL's types: the wider one, with its overflow and division by zero.
-func number(op string, l, r value, at int32) value {
+func (c *converter) number(op string, l, r value, at int32) value {
 	refuseIf(!strings.Contains("+-*/%", op), at, "operator %s is not supported by the shadow", op)
 	oid := wider(l.oid, r.oid)
 	if isFloat(oid) && l.oid != r.oid {
@@ -146,7 +127,7 @@ func number(op string, l, r value, at int32) value {
 		if op == "/" {
 			return divide(l, r)
 		}
-		return arithmetic(op, l, r)
+		return c.arithmetic(op, l, r)
 	}
 	l, r = toNumber(l, oid), toNumber(r, oid)
 	switch {
@@ -193,60 +174,56 @@ func floatOperator(op string, l, r value) string {
 			" WHEN x.r = 0 AND x.l THEN "+fail("22003", "value out of range: underflow")+" ELSE x.r END")
 }
 
-// divide is PostgreSQL's numeric division: at least 16 significant digits, never fewer than either operand shows.
-func divide(l, r value) value {
-	wa, fa := weigh("x.a.v", "x.ta", "x.a.s")
-	wb, fb := weigh("x.b.v", "x.tb", "x.b.s")
-	texts := let("{a: "+dyn(l)+", b: "+dyn(r)+"}",
-		"{a: x.a, b: x.b, ta: CAST(abs(x.a.v) AS VARCHAR), tb: CAST(abs(x.b.v) AS VARCHAR)}")
-	weights := let(texts, fmt.Sprintf("{a: x.a, b: x.b, q: %s - %s - CASE WHEN %s <= %s THEN 1 ELSE 0 END}",
-		wa, wb, fa, fb))
-	scale := let(weights, "{a: x.a, b: x.b, r: greatest(16 - 4 * x.q, x.a.s, x.b.s, 0)}")
-	scaled := let(scale, "{n: x.a.v * "+pow10("x.r + x.b.s - x.a.s")+", d: x.b.v, r: x.r}")
-	return dynamic(let(scaled, fmt.Sprintf("CASE WHEN x.n IS NULL OR x.d IS NULL THEN NULL WHEN x.d = 0 THEN %s "+
-		"ELSE {v: %s, s: x.r} END",
-		fail("22012", "division by zero"), roundDiv("x.n", "x.d"))))
-}
-
-// weigh prints the weight and the leading digit of a number in base 10000, from its unscaled value, its text and its
-// scale.
-func weigh(v, text, s string) (weight, first string) {
-	e := fmt.Sprintf("(length(%s) - %s - 1)", text, s)
-	w := fmt.Sprintf("CAST(floor(%s / 4) AS INTEGER)", e)
-	n := fmt.Sprintf("CAST(%s - 4 * %s + 1 AS INTEGER)", e, w)
-	return fmt.Sprintf("CASE WHEN %s = 0 THEN 0 ELSE %s END", v, w),
-		fmt.Sprintf("CASE WHEN %s = 0 THEN 0 ELSE CAST(rpad(substr(%s, 1, %s), %s, '0') AS INTEGER) END", v, text, n, n)
-}
+// divide is PostgreSQL's numeric division.
+func divide(l, r value) value { return dynamic(numeric("div", l.operand(), r.operand())) }
 
 // arithmetic adds, subtracts and multiplies numerics.
-func arithmetic(op string, l, r value) value {
+func (c *converter) arithmetic(op string, l, r value) value {
 	l, r = toNumeric(l), toNumeric(r)
 	if !l.dyn && !r.dyn {
-		text := "(" + l.sql + " " + op + " " + r.sql + ")"
-		if op == "*" {
-			refuseIf(l.s+r.s > 38, l.at, "this product has more digits than the shadow can hold")
-			return fixed(text, l.p+r.p, l.s+r.s)
-		}
-		s := max(l.s, r.s)
-		if op == "%" { // DuckDB takes wide decimals for floats there
-			l, r = inDecimal(l.sql, l.p-l.s+s, s), inDecimal(r.sql, r.p-r.s+s, s)
-			in := "{a: " + units(l.sql, s) + ", b: " + units(r.sql, s) + "}"
-			rest := let(in, "CASE WHEN x.b = 0 THEN "+fail("22012", "division by zero")+" ELSE x.a % x.b END")
-			return unscale(rest, s)
-		}
-		return fixed(text, max(l.p-l.s, r.p-r.s)+s+1, s)
+		return c.decimals(op, l, r)
 	}
-	in := "{a: " + dyn(l) + ", b: " + dyn(r) + "}"
-	known := "CASE WHEN x.a IS NOT NULL AND x.b IS NOT NULL THEN "
+	refuseIf(op == "%", l.at, "operator %s of numerics of varying scale is not supported by the shadow", op)
+	f, scales := map[string]string{"+": "add", "-": "sub", "*": "mul"}[op], "greatest(%s, %s)"
+	if op == "*" {
+		scales = "(%s + %s)"
+	}
+	out := dynamic(numeric(f, l.operand(), r.operand()))
+	a, aScale, aSplit := l.split()
+	b, bScale, bSplit := r.split()
+	if !aSplit || !bSplit || a.s+b.s > maxScale {
+		return out
+	}
+	return out.madeOf(c.decimals(op, a, b), fmt.Sprintf(scales, aScale, bScale))
+}
+
+// narrowDigits is how many digits a DECIMAL of eight bytes has. What DuckDB computes of two such has no more, and may
+// overflow; with one of more digits it takes nine times as long.
+const narrowDigits = 18
+
+// narrow says whether the plan may take a way that is faster and can overflow, and notes that it does.
+func (c *converter) narrow() bool {
+	c.narrowed = c.mayNarrow
+	return c.mayNarrow
+}
+
+// decimals is arithmetic of numerics whose scales are known.
+func (c *converter) decimals(op string, l, r value) value {
+	s := max(l.s, r.s)
+	p := max(l.p-l.s, r.p-r.s) + s + 1
 	switch op {
 	case "*":
-		return dynamic(let(in, known+"{v: x.a.v * x.b.v, s: x.a.s + x.b.s} END"))
-	case "+", "-":
-		s := "greatest(x.a.s, x.b.s)"
-		return dynamic(let(in, known+fmt.Sprintf("{v: x.a.v * %s %s x.b.v * %s, s: %s} END", pow10(s+" - x.a.s"), op,
-			pow10(s+" - x.b.s"), s)))
+		refuseIf(l.s+r.s > 38, l.at, "this product has more digits than the shadow can hold")
+		p, s = l.p+r.p, l.s+r.s
+	case "%": // DuckDB takes wide decimals for floats there
+		in := "{a: " + units(l, s) + ", b: " + units(r, s) + "}"
+		rest := let(in, "CASE WHEN x.b = 0 THEN "+fail("22012", "division by zero")+" ELSE x.a % x.b END")
+		return unscale(rest, s)
 	}
-	return refuse(l.at, "operator %s of numerics of varying scale is not supported by the shadow", op)
+	if p > narrowDigits && max(l.p, r.p) <= narrowDigits && !c.narrow() {
+		l = inDecimal(l.sql, narrowDigits+1, l.s)
+	}
+	return fixed("("+l.sql+" "+op+" "+r.sql+")", p, s)
 }
 
 // sameDecimal casts two numerics of known scales to the larger one.
@@ -258,24 +235,26 @@ func sameDecimal(l, r value) (value, value) {
 // round rounds half away from zero, or truncates, to a scale that is known.
 func round(v value, scale int, truncate bool) value {
 	refuseIf(scale < 0 || scale > 37, v.at, "rounding to this many digits is not supported by the shadow")
-	v = toNumeric(v)
+	v = toNumeric(v.amount())
 	switch {
-	case v.dyn:
-	case scale >= v.s:
+	case !v.dyn && scale >= v.s:
 		return inDecimal(v.sql, v.p+scale-v.s, scale)
 	case truncate:
-		v = dynamic(dyn(v))
-	default:
-		return inDecimal(v.sql, v.p-v.s+scale+1, scale)
+		return rounded("trunc", v, scale)
+	case v.dyn:
+		return rounded("round", v, scale)
 	}
-	n := strconv.Itoa(scale)
-	div := roundDiv("x.v", "x.d")
-	if truncate {
-		div = "x.v // x.d"
-	}
-	parts := let(v.sql, "{v: x.v, s: x.s, d: "+pow10("greatest(x.s - "+n+", 0)")+"}")
-	return unscale(let(parts, fmt.Sprintf("CASE WHEN x.s > %s THEN %s ELSE x.v * %s END", n, div,
-		pow10("greatest("+n+" - x.s, 0)"))), scale)
+	return inDecimal(v.sql, v.p-v.s+scale+1, scale)
+}
+
+// rounded brings an exact number to a scale by one of the shadow's functions.
+func rounded(f string, v value, scale int) value {
+	return unscale(numeric(f, v.operand(), strconv.Itoa(scale))+".v", scale)
+}
+
+// units is an exact number as a whole number of units of a scale, which must not lose a digit.
+func units(v value, scale int) string {
+	return numeric("exact", v.operand(), strconv.Itoa(scale)) + ".v"
 }
 
 // unscale turns an unscaled number into a DECIMAL of a known scale.
@@ -288,35 +267,11 @@ func unscale(v string, scale int) value {
 		scale), 38, scale)
 }
 
-// dynText is the text PostgreSQL shows for a numeric of varying scale.
-func dynText(v string) string {
-	digits := let(v, "{v: x.v, s: x.s, t: CAST(abs(x.v) AS VARCHAR)}")
-	padded := let(digits, "{v: x.v, s: x.s, t: lpad(x.t, greatest(x.s + 1, CAST(length(x.t) AS INTEGER)), '0')}")
-	return let(padded, "CASE WHEN x.v < 0 THEN '-' ELSE '' END || CASE WHEN x.s = 0 THEN x.t "+
-		"ELSE left(x.t, -x.s) || '.' || right(x.t, x.s) END")
-}
-
-// dynKey is what numerics of varying scale are compared by: the whole part, and the fraction as 37 digits.
-func dynKey(v string) string {
-	one := let(v, "{v: x.v, s: x.s, d: "+pow10("x.s")+"}")
-	return let(one, "CASE WHEN x.v IS NOT NULL THEN {w: x.v // x.d, f: (x.v % x.d) * "+pow10("37 - x.s")+"} END")
-}
-
-// dynOrder compares two numerics of varying scale by <, <=, > or >=: as doubles, unless these are as good as equal.
-func dynOrder(op, a, b string) string {
-	exact := let("{a: "+dynKey("x.a")+", b: "+dynKey("x.b")+"}", "CASE WHEN x.a IS NOT NULL AND x.b IS NOT NULL THEN "+
-		"x.a.w "+op[:1]+" x.b.w OR x.a.w = x.b.w AND x.a.f "+op+" x.b.f END")
-	near := let("{a: "+a+", b: "+b+"}", "{a: x.a, b: x.b, p: CAST(x.a.v AS DOUBLE) / pow(10, x.a.s), "+
-		"q: CAST(x.b.v AS DOUBLE) / pow(10, x.b.s)}")
-	return let(near, "CASE WHEN greatest(x.a.s, x.b.s) <= 300 AND abs(x.p - x.q) > 1e-9 * greatest(abs(x.p), abs(x.q)) THEN x.p "+op[:1]+" x.q ELSE "+
-		exact+" END")
-}
-
 // float turns an exact number into a double, correctly rounded.
 func float(v value, duck string) string {
-	switch {
+	switch v = v.amount(); {
 	case v.dyn:
-		return cast(dynText(v.sql), duck)
+		return cast(dynText(v), duck)
 	case v.oid == types.Numeric && v.p > 15:
 		return cast(cast(v.sql, "VARCHAR"), duck)
 	}
@@ -332,7 +287,6 @@ func fromFloat(v value) value {
 	text := let(cast(v.sql, "DOUBLE"), "CASE WHEN isfinite(x) THEN printf('%."+digits+"g', x) WHEN x IS NOT NULL THEN "+
 		fail("0A000", "NaN and infinity as numeric are not supported by the shadow")+" END")
 	parts := let(text, "{m: split_part(x, 'e', 1), e: coalesce(TRY_CAST(split_part(x, 'e', 2) AS INTEGER), 0)}")
-	whole := let(parts, "{m: x.m, e: x.e - length(split_part(x.m, '.', 2))}")
-	return dynamic(let(whole, "CASE WHEN x.m IS NOT NULL THEN {v: CAST(replace(x.m, '.', '') AS HUGEINT) * "+
-		pow10("greatest(x.e, 0)")+", s: CAST(greatest(-x.e, 0) AS INTEGER)} END"))
+	plain := let(parts, "{s: CAST(length(split_part(x.m, '.', 2)) - x.e AS INTEGER), v: CAST(replace(x.m, '.', '') AS HUGEINT)}")
+	return dynamic(let(plain, "CASE WHEN x.v IS NOT NULL THEN "+numeric("exact", "x", "greatest(x.s, 0)")+" END"))
 }

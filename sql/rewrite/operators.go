@@ -109,7 +109,7 @@ func (e *expressions) plainOperator(s *scope, n *pg.A_Expr, op string) value {
 	refuseIf(l.opaque || r.opaque, n.Location, "values of this type cannot be computed with in the shadow")
 	switch {
 	case isNumber(l.oid) && isNumber(r.oid):
-		return number(op, l, r, n.Location)
+		return e.convert.number(op, l, r, n.Location)
 	case isDateTime(l.oid) || isDateTime(r.oid) || l.oid == types.Interval || r.oid == types.Interval ||
 		l.oid == types.Time:
 		return e.convert.timeOperator(op, l, r, n.Location)
@@ -161,7 +161,7 @@ func unary(op string, v value, at int32) value {
 		refuse(at, "operator %s is not supported by the shadow", op)
 	case op == "+":
 	case v.dyn:
-		return dynamic(let(v.sql, "CASE WHEN x.v IS NOT NULL THEN {v: -x.v, s: x.s} END"))
+		return dynamic(numeric("sub", "0", v.operand()))
 	default:
 		v.sql = "(-" + v.sql + ")"
 	}
@@ -227,7 +227,8 @@ func (e *expressions) like(s *scope, n *pg.A_Expr, op string) value {
 // concat joins texts; other types are printed as PostgreSQL prints them.
 func (c *converter) concat(l, r value, at int32) value {
 	l, r = l.decided(), r.decided()
-	if !isText(l.oid) && !isText(r.oid) || l.opaque || r.opaque {
+	textual := func(v value) bool { return isText(v.oid) || v.oid == types.BPChar }
+	if !textual(l) && !textual(r) || l.opaque || r.opaque {
 		refuse(at, "operator || of these types is not supported by the shadow")
 	}
 	return of(types.Text, "("+c.text(l)+" || "+c.text(r)+")")

@@ -34,7 +34,7 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top boo
 	var parts []string
 	for _, item := range items {
 		by := item.GetSortBy()
-		v := e.convert.ranked(numbered(e.sortExpr(s, by.Node, targets)).decided())
+		v := e.convert.ranked(numbered(e.sortExpr(s, by.Node, targets)).amount().decided())
 		e.convert.comparable(v, true)
 		if v.konst {
 			continue // PostgreSQL accepts a constant, which orders nothing; DuckDB does not

@@ -55,11 +55,13 @@ type Input struct {
 	Dollars bool
 	// DuckDB counts in a time zone as PostgreSQL does, "" being the session's; nil before it runs
 	Alike    func(zone string) bool
+	UTC      bool // the session's time zone is that
 	Fallback bool // the rows go to PostgreSQL, which reads the text of columns that are kept as text
 	// functions and operators that may stand for versions of the primary's users: = for all comparisons, :: for casts
 	Own map[string]bool
 	// functions that may not give one row for each, such as aggregates
 	Gathering map[string]bool
+	Wide      bool // the plan must not be narrow
 }
 
 // relation is what a name stands for; nil if that is nothing of the shadow's.
@@ -98,6 +100,9 @@ type Plan struct {
 	body      string
 	Uses      []Use
 	Constants []Constant // those of Input, and then what the translation added
+	// It computes with numerics in fewer digits than they can have. That is much faster, and an overflow is an error, after
+	// which Input.Wide helps. Only a statement with aggregates is narrow, since others may have sent rows by then.
+	Narrow bool
 }
 
 // maxSQL bounds the text for DuckDB, which may be much longer than PostgreSQL's.
@@ -131,6 +136,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		convert.collation = convert.collation.with(r.Default)
 	}
 	sel, names := q.stmt.GetSelectStmt(), new(aliases)
+	each(sel, func(n *pg.SelectStmt) { convert.mayNarrow = convert.mayNarrow || !in.Wide && aggregated(n.TargetList) })
 	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}}
 	from := &sources{q: q, in: &in, exprs: exprs, aliases: names,
 		inOrder: sync.OnceValue(func() bool { return showsOrder(sel) })}
@@ -142,7 +148,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 	if len(body) > maxSQL {
 		raise(sqlerr.ProgramLimitExceeded, "the statement is too complex for the shadow")
 	}
-	return &Plan{body: body, Uses: from.uses, Constants: asked.list}, nil
+	return &Plan{body: body, Uses: from.uses, Constants: asked.list, Narrow: convert.narrowed}, nil
 }
 
 // place points a refusal at a character of the statement.

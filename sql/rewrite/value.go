@@ -9,13 +9,15 @@ import (
 )
 
 // value is a translated expression: DuckDB's text with PostgreSQL's type. A numeric has a fixed precision and scale,
-// or is dyn: a STRUCT(v HUGEINT, s INTEGER), because PostgreSQL's division chooses the scale of each result from its
+// or is dyn: a STRUCT(s INTEGER, v HUGEINT), because PostgreSQL's division chooses the scale of each result from its
 // operands.
 type value struct {
 	sql  string
 	oid  uint32
 	p, s int
 	dyn  bool
+	// origin is a cheaper form of a dyn.
+	origin origin
 	// lit is the text of a constant whose type is not decided yet; null is an undecided NULL.
 	lit  *string
 	null bool
@@ -96,7 +98,7 @@ func (v value) decided() value {
 func (v value) duck() string {
 	switch {
 	case v.dyn:
-		return "STRUCT(v HUGEINT, s INTEGER)"
+		return dynType
 	case v.oid == types.Numeric:
 		return decimal(v.p, v.s)
 	}
@@ -172,7 +174,7 @@ func padded(v value) value {
 func (v value) key() string {
 	switch {
 	case v.dyn:
-		return dynKey(v.sql)
+		return numeric("key", v.operand())
 	case v.oid == types.BPChar:
 		return v.trimmed()
 	case v.equal == ByLowerCase:
@@ -182,11 +184,6 @@ func (v value) key() string {
 	}
 	return v.sql
 }
-
-// intervalKey is what an interval x is compared by: a month is thirty days and a day is 24 hours, in all of the range.
-const intervalKey = "CAST((date_part('year', x) * 12 + date_part('month', x)) * 30 + date_part('day', x) AS " +
-	"HUGEINT) * 86400000000 + date_part('hour', x) * 3600000000 + date_part('minute', " +
-	"x) * 60000000 + date_part('microseconds', x)"
 
 // text is the literal text of an argument, for functions whose meaning hangs on it.
 func (v value) text(what string) string {

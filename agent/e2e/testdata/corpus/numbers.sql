@@ -235,3 +235,38 @@ SELECT id FROM tame WHERE power(g, 0.5) = 1.414213562373095;
 
 -- translated
 SELECT power(w, 0.5), power(g, 2) FROM tame WHERE w > 0 ORDER BY id;
+
+-- Numerics of several scales in one column, whose digits after the point depend on the row.
+-- translated
+SELECT id, coalesce(p, 0), coalesce(p, q, 1), coalesce(p, 0) * coalesce(q, 1.5), coalesce(p, 0) - q, round(coalesce(p, 0), 1), trunc(coalesce(q, 7), 2),
+  ceil(coalesce(p, 0)), coalesce(p, 0)::float8, coalesce(p, 0)::int, -coalesce(p, 0), abs(coalesce(p, 0)), coalesce(p, 0) / 3 FROM tame ORDER BY coalesce(p, 0), id;
+
+-- translated
+SELECT g, sum(CASE WHEN b THEN p ELSE 0 END), sum(CASE WHEN id > 99 THEN p ELSE 0 END), avg(CASE WHEN b THEN q WHEN NOT b THEN i4 END),
+  sum(CASE WHEN id > 99 THEN p WHEN id > 98 THEN 0 END), sum(CASE WHEN p IS NULL THEN p ELSE 1 END), max(coalesce(p, 0)), min(coalesce(q, 1000)),
+  sum(coalesce(p, 0) * coalesce(q, 1)) FILTER (WHERE id > 20), 100.0 * sum(CASE WHEN b THEN p ELSE 0 END) / sum(p)
+FROM tame GROUP BY g HAVING sum(coalesce(p, 0)) > -1000 ORDER BY sum(CASE WHEN b THEN p ELSE 0 END), g;
+
+-- translated
+SELECT id, sum(coalesce(p, 0)) OVER w, avg(coalesce(q, 0)) OVER w, sum(p / 3) OVER w FROM tame WINDOW w AS (ORDER BY id ROWS 0 PRECEDING) ORDER BY id;
+
+-- translated
+SELECT id, coalesce(p, 0) > q, coalesce(p, 0) = 0, coalesce(p, 0) IN (0, -20.81), coalesce(p, 0) <= q / 3, coalesce(p, 0) = (p * 3) / 3, coalesce(p, 0) >= w,
+  nullif(coalesce(p, 0), 0), coalesce(p, 0) = ANY (SELECT coalesce(q, 0) FROM tame) FROM tame ORDER BY id;
+
+-- translated
+SELECT id, p > (SELECT avg(p) FROM tame), p <= (SELECT avg(p) FROM tame b WHERE b.id = a.id), i4 < (SELECT coalesce(avg(p), 0) FROM tame b WHERE b.id = a.id + 20)
+FROM tame a ORDER BY id;
+
+-- translated
+SELECT id FROM tame WHERE g <> 0 AND p / g > 1 ORDER BY p / g DESC, id;
+
+-- translated
+SELECT id, coalesce(g, p / g), coalesce(g + 1, p / g) FROM tame ORDER BY id;
+
+-- More than 18 digits, of operands that have fewer.
+-- translated
+SELECT id, (q * 1000000)::numeric(18,6) * (p * 100000)::numeric(10,2), (q * 1000000)::numeric(18,6) / 3, (i8 * 10000000000)::numeric(15,0) + q FROM tame ORDER BY id;
+
+-- translated
+SELECT g, sum((q * 1000000)::numeric(18,6) * (p * 100000)::numeric(10,2)), sum(coalesce(q, 0) * 1000000000 * q), sum(i8 * 1000000000000 / 7.0) FROM tame GROUP BY g ORDER BY g;

@@ -158,3 +158,6 @@ SELECT md5(string_agg(n::text, ',')) FROM (SELECT n FROM generate_series(1, 2000
 
 -- translated
 WITH q AS (SELECT id, v, g FROM tame ORDER BY i4 NULLS FIRST, id DESC) SELECT string_agg(v, ','), count(*) FROM (SELECT g, v FROM q WHERE id > 2) x;
+
+-- translated
+SELECT id, c || c, c || id, id || c, length(c || c) FROM odd ORDER BY id;

@@ -175,3 +175,9 @@ SET TimeZone = 'Africa/Cairo';
 
 -- translated
 SELECT date_trunc('quarter', tz), date_trunc('month', tz), count(*) FROM (SELECT timestamptz '2014-05-30 12:00+00' + id * interval '10 days' AS tz FROM tame) x GROUP BY 1, 2 ORDER BY 1, 2;
+
+-- translated
+SELECT g, sum(iv), avg(iv), avg(iv * -7), sum(ts - timestamp '2026-03-01'), avg(tz - ts), avg(iv) FILTER (WHERE id > 99), sum(iv) FILTER (WHERE id > 99) FROM tame GROUP BY ROLLUP (g) ORDER BY g;
+
+-- translated
+SELECT id, sum(iv) OVER w, avg(iv) OVER w, avg(iv * (id - 20)) OVER w, extract(epoch FROM avg(iv * 13) OVER w) FROM tame WINDOW w AS (ORDER BY id ROWS 10 PRECEDING) ORDER BY id;

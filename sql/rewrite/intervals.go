@@ -1,0 +1,53 @@
+package rewrite
+
+import (
+	"fmt"
+
+	"foreshadow/sql/types"
+)
+
+// An interval has months, days and a time, which PostgreSQL keeps apart. They are read by year(), day() and so on: within a
+// lambda DuckDB would read the first argument of date_part anew for each row.
+
+// monthsOf is an interval's months.
+func monthsOf(interval string) string {
+	return fmt.Sprintf("(year(%[1]s) * 12 + month(%[1]s))", interval)
+}
+
+// clockOf is an interval's time in microseconds.
+func clockOf(interval string) string {
+	return fmt.Sprintf("(hour(%[1]s) * 3600000000 + minute(%[1]s) * 60000000 + microsecond(%[1]s))", interval)
+}
+
+// intervalKey is what an interval x is compared by: a month is thirty days and a day is 24 hours, in all of the range.
+var intervalKey = "CAST(" + monthsOf("x") + " * 30 + day(x) AS HUGEINT) * 86400000000 + " + clockOf("x")
+
+// intervalOf makes an interval of its parts. Those that are doubles are rounded half to even.
+func intervalOf(months, days, micros string) string {
+	return fmt.Sprintf("to_months(%s) + to_days(%s) + to_microseconds(%s)", cast(months, "INTEGER"), cast(days, "INTEGER"),
+		cast(micros, "BIGINT"))
+}
+
+// partSums adds up each part of some intervals, and counts them. An infinite one has the most months that there can be.
+func partSums(v value, run running) string {
+	months := let(v.sql, "CASE WHEN abs("+monthsOf("x")+") >= 2147483647 THEN "+
+		fail("0A000", "infinite intervals cannot be added up in the shadow")+" ELSE "+monthsOf("x")+" END")
+	return fmt.Sprintf("{m: %s, d: %s, us: %s, n: %s}", cast(run("sum", months), "INTEGER"),
+		cast(run("sum", call("day", v.sql)), "INTEGER"), cast(run("sum", let(v.sql, clockOf("x"))), "BIGINT"), run("count", v.sql))
+}
+
+func sumIntervals(v value, run running) value {
+	return of(types.Interval, let(partSums(v, run), intervalOf("x.m", "x.d", "x.us")))
+}
+
+// averageInterval divides each part as a double. What is left of a month goes to the days, and what is left of a day to the
+// time, each rounded to a millionth.
+func averageInterval(v value, run running) value {
+	millionths := func(of string) string { return cast("("+of+") * 1e6", "BIGINT") + " / 1e6" }
+	text := let(partSums(v, run), "{m: x.m / x.n, d: x.d / x.n, us: x.us / x.n}")
+	text = let(text, "{m: trunc(x.m), d: x.d, us: x.us, days: "+millionths("(x.m - trunc(x.m)) * 30")+"}")
+	text = let(text, "{m: x.m, d: trunc(x.d) + trunc(x.days), us: x.us, s: "+
+		millionths("(x.d - trunc(x.d) + x.days - trunc(x.days)) * 86400")+"}")
+	return of(types.Interval, let(text, intervalOf("x.m", "x.d + trunc(x.s / 86400)",
+		"x.us + (x.s - trunc(x.s / 86400) * 86400) * 1e6")))
+}
