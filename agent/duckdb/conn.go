@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
@@ -28,6 +29,8 @@ type Conn struct {
 	mu        sync.Mutex // between Interrupt and what follows
 	closed    bool
 	sheltered bool // see control
+
+	interrupted atomic.Bool // since the last query began
 }
 
 // Return ends the use of a borrowed connection and keeps it for the next one. It must have no temporary table.
@@ -110,6 +113,7 @@ func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed && !c.sheltered {
+		c.interrupted.Store(true)
 		duck.Interrupt(c.c)
 	}
 }

@@ -347,3 +347,19 @@ func TestBorrow(t *testing.T) {
 	}
 	again.Close()
 }
+
+// TestErrorWhileStreaming holds that an error of another thread is not taken for an interruption.
+func TestErrorWhileStreaming(t *testing.T) {
+	t.Parallel()
+	_, c := start(t)
+	if err := c.ExecAlone("SET threads = 4; SET preserve_insertion_order = false; CREATE TABLE many AS FROM range(1000000) r(i)"); err != nil {
+		t.Fatal(err)
+	}
+	for n := range 20 {
+		err := c.Each(t.Context(), "SELECT CASE WHEN i = $1 THEN error('odd') ELSE i END FROM many", []any{400_000 + 30_000*n},
+			func([]result.Column, int) error { return nil })
+		if !Is(err, InvalidInput) {
+			t.Fatal(err)
+		}
+	}
+}

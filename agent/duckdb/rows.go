@@ -40,6 +40,11 @@ type Rows struct {
 // ErrNotQuery is Query's answer to a statement that is neither a SELECT nor an EXPLAIN.
 var ErrNotQuery = errors.New("the statement is not a query")
 
+// errUntold stands for the error of another thread, of which DuckDB 1.5.6 may tell a stream's reader only that it has
+// interrupted the query.
+var errUntold = &Error{Type: InvalidInput, Message: "FS22000:a row could not be computed, as after a division by zero " +
+	"or an overflow"}
+
 // Query runs a SELECT and streams its rows, which must be closed before the connection runs anything else. Cancelling
 // ctx interrupts it at any time. Fields are what its columns are announced as; where they are nil, DuckDB's types
 // decide.
@@ -69,6 +74,7 @@ func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []resu
 		leave()
 		return nil, err
 	}
+	c.interrupted.Store(false)
 	stop := c.Within(ctx)
 	r := &Rows{c: c, fields: fields, end: func(wrote bool) error {
 		stop()
@@ -173,6 +179,9 @@ func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 			var err error
 			if message := duck.ResultError(&r.res); message != "" {
 				err = r.c.failed(duck.ResultErrorType(&r.res), message)
+			}
+			if Is(err, Interrupted) && !r.c.interrupted.Load() {
+				err = errUntold
 			}
 			if err = r.leave(err); err != nil {
 				return nil, err
