@@ -14,9 +14,8 @@ import (
 )
 
 // numericFunction is a function of SQL that computes as PostgreSQL's numeric does. Its arguments are DECIMALs, texts as
-// PostgreSQL writes numbers, or a STRUCT(s INTEGER, v HUGEINT) of the scale and the unscaled value. It gives such a struct
-// with s as a BIGINT, which has to be cast. By that cast DuckDB knows that the call can fail, and does not move it before
-// the conditions that guard it; its C interface has no way to say so.
+// PostgreSQL writes numbers, or what it gives itself: a STRUCT(s INTEGER, v HUGEINT) of the scale and the unscaled value.
+// DuckDB's C interface cannot be told that a function may fail: the caller must keep it behind conditions that guard it.
 type numericFunction struct {
 	args int
 	do   func(z, x, y *numeric.Number) error // nil gives the argument's text
@@ -49,7 +48,7 @@ func rounding(how numeric.Rounding) numericFunction {
 
 // registerNumerics adds the numericFunctions to a file's SQL.
 func (d *DB) registerNumerics(c duck.Connection) error {
-	all := []duck.LogicalType{duck.CreateLogicalType(duck.TypeBigInt), duck.CreateLogicalType(duck.TypeHugeInt),
+	all := []duck.LogicalType{duck.CreateLogicalType(duck.TypeInteger), duck.CreateLogicalType(duck.TypeHugeInt),
 		duck.CreateLogicalType(duck.TypeAny), duck.CreateLogicalType(duck.TypeVarchar)}
 	all = append(all, duck.CreateStructType(all[:2], []string{"s", "v"}))
 	defer func() {
@@ -141,13 +140,13 @@ func (f numericFunction) writer(out duck.Vector, n int, null []uint64) func(i in
 		setNulls(v, null)
 		return duck.VectorGetData(v)
 	}
-	scales, units := unsafe.Slice((*int64)(part(0)), n), unsafe.Slice((*hugeint)(part(1)), n)
+	scales, units := unsafe.Slice((*int32)(part(0)), n), unsafe.Slice((*hugeint)(part(1)), n)
 	var z numeric.Number
 	return func(i int, x, y *numeric.Number) error {
 		if err := f.do(&z, x, y); err != nil {
 			return err
 		}
-		scales[i] = int64(z.Scale)
+		scales[i] = int32(z.Scale)
 		return units[i].set(&z.Units)
 	}
 }

@@ -9,9 +9,6 @@ import (
 	"foreshadow/agent/pgtest"
 )
 
-// number is how statements call a function that gives the struct.
-func number(call string) string { return "CAST(numeric_" + call + " AS STRUCT(s INTEGER, v HUGEINT))" }
-
 // randomNumber has up to so many digits, often the same ones, so that quotients end in halves and nines.
 func randomNumber(rnd *rand.Rand, most int) string {
 	from := []string{"0123456789", "09", "05", "01", "9"}[rnd.IntN(5)]
@@ -27,8 +24,8 @@ func TestNumerics(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	_, c := start(t)
-	text := func(call string) string { return "numeric_text(" + number(call) + ")" }
-	key := func(of string) string { return number("key(" + of + ")") }
+	text := func(call string) string { return "numeric_text(numeric_" + call + ")" }
+	key := func(of string) string { return "numeric_key(" + of + ")" }
 	for _, f := range []struct {
 		postgres, ours string
 		digits         int
@@ -59,7 +56,7 @@ func TestNumerics(t *testing.T) {
 	}
 }
 
-// TestNumericErrors holds that no digit is lost silently, and that a condition keeps rows from a call that would fail.
+// TestNumericErrors holds that no digit is lost silently.
 func TestNumericErrors(t *testing.T) {
 	t.Parallel()
 	_, c := start(t)
@@ -68,15 +65,8 @@ func TestNumericErrors(t *testing.T) {
 		"exact(1.25, 1)": "FS22003", "mul('" + strings.Repeat("9", 20) + "', '" + strings.Repeat("9", 19) + "')": "FS22003",
 		"key('1" + strings.Repeat("0", 37) + "1')": "FS22003", "of(1e0::DOUBLE)": "no numeric", "of({s: 1, v: 1})": "no numeric",
 	} {
-		if _, err := c.Rows("SELECT " + number(call) + ".s"); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := c.Rows("SELECT numeric_" + call + ".s"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", call, err, want)
 		}
-	}
-	if err := c.Exec("CREATE TABLE mixed AS SELECT i, CASE WHEN i % 100 = 0 THEN 'NaN' ELSE '1' END AS a FROM range(300000) r(i)"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Rows("SELECT count(*) FROM mixed WHERE NOT regexp_matches('0' || i, '00$') AND " + number("of(a)") +
-		".s > 0"); err != nil {
-		t.Error(err)
 	}
 }

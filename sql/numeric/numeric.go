@@ -113,10 +113,16 @@ func (z *Number) Add(x, y *Number) { z.Units.Add(z.aligned(x, y)) }
 // Sub is x - y.
 func (z *Number) Sub(x, y *Number) { z.Units.Sub(z.aligned(x, y)) }
 
+// storedScale is the most digits that PostgreSQL keeps after the point.
+const storedScale = 16383
+
 // Mul is x * y.
 func (z *Number) Mul(x, y *Number) {
 	z.Units.Mul(&x.Units, &y.Units)
-	z.Scale = x.Scale + y.Scale
+	if z.Scale = x.Scale + y.Scale; z.Scale > storedScale {
+		z.quotient(z.a.Set(&z.Units), power(z.Scale-storedScale), Nearest)
+		z.Scale = storedScale
+	}
 }
 
 // Compare is -1, 0 or 1 where x is less than y, equal or greater.

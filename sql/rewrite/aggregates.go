@@ -31,8 +31,10 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 		g.raw++
 		defer func() { g.raw-- }()
 	}
+	filter := ""
 	if n.AggFilter != nil {
-		suffix = " FILTER (WHERE " + e.filter(s, n.AggFilter) + ")" + suffix
+		filter = e.filter(s, n.AggFilter)
+		suffix = " FILTER (WHERE " + filter + ")" + suffix
 	}
 	plain := !n.AggDistinct && len(n.AggOrder) == 0
 	switch {
@@ -53,6 +55,9 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	ranked := (name == "min" || name == "max") && e.convert.in.Types[v.oid].Labels != nil
 	if v.opaque && !ranked && (name != "count" || n.AggDistinct && v.equal == ByPostgres) {
 		refuse(n.Location, "values of this type cannot be computed with in the shadow")
+	}
+	if filter != "" && fallible(n.Args[0]) { // DuckDB computes the argument of all rows
+		v.sql = "CASE WHEN " + filter + " THEN " + v.sql + " END"
 	}
 	distinct := ""
 	if n.AggDistinct {
@@ -79,16 +84,18 @@ func sum(c *converter, v value, run running) value {
 	return refuse(v.at, "sum of this type is not supported by the shadow")
 }
 
+// sumScale is the scale at which numerics are added that may have any. It leaves 14 digits before the point.
+const sumScale = 24
+
 // sumVarying adds numerics of varying scale at one that is large enough, and shows the largest that they have.
 func sumVarying(c *converter, v value, run running) value {
-	if number, scale, ok := v.split(); ok {
+	if number, scale, ok := v.split(); ok && number.s <= sumScale {
 		total := inDecimal(run("sum", number.sql), 38, number.s)
 		scale = run("max", firstScale([]string{number.sql}, []string{scale}))
-		return dynamic(numeric("exact", total.sql, scale)).madeOf(total, scale)
+		return shownWith(total, scale)
 	}
 	shown := func(v value) value {
-		const scale = 24 // which leaves 14 digits before the point
-		return dynamic(numeric("exact", unscale(run("sum", units(v, scale)), scale).sql, run("max", "("+v.sql+").s")))
+		return dynamic(numeric("exact", unscale(run("sum", units(v, sumScale)), sumScale).sql, run("max", "("+v.sql+").s")))
 	}
 	if c.narrow() {
 		return shown(v)

@@ -149,10 +149,8 @@ func (c *converter) text(v value) string {
 		return v.sql
 	case v.oid == types.BPChar && !v.opaque:
 		return v.trimmed()
-	case v.dyn:
-		return dynText(v)
-	case v.oid == types.Numeric && v.p == v.s: // DuckDB leaves out the 0 before the point
-		return cast(inDecimal(v.sql, v.p+1, v.s).sql, "VARCHAR")
+	case v.oid == types.Numeric && !v.opaque:
+		return numericText(v)
 	case isInt(v.oid), v.oid == types.Numeric, v.oid == types.Bool, v.oid == types.UUID, v.oid == types.OID:
 		return cast(v.sql, "VARCHAR")
 	case isDateTime(v.oid) && c.in.ISODates:

@@ -75,6 +75,11 @@ func extract(c *converter, args []value, at int32) value {
 	return refuse(at, "extract of %s is not supported by the shadow", field)
 }
 
+func isFinite(_ *converter, args []value, at int32) value {
+	refuseIf(!isDateTime(args[0].oid), at, "isfinite of this type is not supported by the shadow")
+	return of(types.Bool, call("isfinite", args[0].sql))
+}
+
 // finiteOnly leaves a field of an infinite timestamp to PostgreSQL.
 func finiteOnly(at, field value) value {
 	if isDateTime(at.oid) {
@@ -176,9 +181,9 @@ func (c *converter) timeOperator(op string, l, r value, at int32) value {
 	case l.oid == types.Interval && r.oid == types.Interval && additive && !l.konst && !r.konst: // see inTurn
 		return of(types.Interval, plain)
 	case l.oid == types.Interval && isInt(r.oid) && op == "*":
-		return of(types.Interval, "("+l.sql+" * "+cast(r.sql, "BIGINT")+")")
+		return multiple(l, r)
 	case r.oid == types.Interval && isInt(l.oid) && op == "*":
-		return of(types.Interval, "("+r.sql+" * "+cast(l.sql, "BIGINT")+")")
+		return multiple(r, l)
 	}
 	return refuse(at, noOperator, op, l.typeName(), r.typeName())
 }

@@ -204,10 +204,16 @@ func (e *expressions) variadic(s *scope, f string, args []*pg.Node) value {
 	}
 	values := e.list(s, args)
 	out := e.convert.settled(values)
-	if out.sql = choice(e.convert.allLike(values, out)); f != "coalesce" {
-		return out
+	if out.sql = choice(e.convert.allLike(values, out)); f == "coalesce" {
+		return picked(out, values, choice, firstScale)
 	}
-	return picked(out, values, choice, firstScale)
+	return picked(out, values, choice, func(numbers, scales []string) string { // of equal ones PostgreSQL keeps the first
+		text := "CASE " + choice(numbers)
+		for i := range numbers {
+			text += " WHEN " + numbers[i] + " THEN " + scales[i]
+		}
+		return text + " END"
+	})
 }
 
 // minMax is GREATEST and LEAST, which pass over NULL in both engines.
@@ -219,8 +225,12 @@ func (e *expressions) minMax(s *scope, n *pg.MinMaxExpr) value {
 	v := e.variadic(s, f, n.Args)
 	e.convert.comparable(v, true)
 	refuseIf(v.oid == types.Interval, n.Location, "%s of intervals is not supported by the shadow", f)
-	refuseIf(v.dyn, n.Location, "%s of numerics of different scales is not supported by the shadow", f)
-	return v
+	if !v.dyn {
+		return v
+	}
+	number, scale, ok := v.split()
+	refuseIf(!ok, n.Location, "%s of numerics of varying scale is not supported by the shadow", f)
+	return shownWith(number, scale)
 }
 
 // collate accepts the byte order, which is the shadow's.

@@ -42,6 +42,7 @@ var functions = map[string][]function{
 	"sign": {{1, sign}}, "float8": castTo(types.Float8), "int4": castTo(types.Int4), "int8": castTo(types.Int8),
 	"numeric": castTo(types.Numeric),
 	// time
+	"isfinite":   {{1, isFinite}},
 	"date_trunc": {{2, dateTrunc}}, "extract": {{2, extract}}, "date_part": {{2, datePart}}, "timezone": {{2, timezone}},
 	"date": castTo(types.Date), "to_timestamp": {{1, toTimestamp}}, "to_char": {{2, toChar}},
 }

@@ -28,8 +28,19 @@ func intervalOf(months, days, micros string) string {
 		cast(micros, "BIGINT"))
 }
 
+// multiple is an interval times a whole number. A constant is taken apart: DuckDB takes 1 month * n and 30 days * n for one
+// expression, and computes it once.
+func multiple(v, n value) value {
+	times := cast(n.sql, "BIGINT")
+	if parts := constantInterval.FindStringSubmatch(v.sql); parts != nil {
+		return of(v.oid, let(times, intervalOf("x * "+parts[1], "x * "+parts[2], "x * "+parts[3])))
+	}
+	return of(v.oid, "("+v.sql+" * "+times+")")
+}
+
 // partSums adds up each part of some intervals, and counts them. An infinite one has the most months that there can be.
 func partSums(v value, run running) string {
+	refuseIf(v.konst, v.at, "constant intervals are not added up in the shadow") // see multiple
 	months := let(v.sql, "CASE WHEN abs("+monthsOf("x")+") >= 2147483647 THEN "+
 		fail("0A000", "infinite intervals cannot be added up in the shadow")+" ELSE "+monthsOf("x")+" END")
 	return fmt.Sprintf("{m: %s, d: %s, us: %s, n: %s}", cast(run("sum", months), "INTEGER"),

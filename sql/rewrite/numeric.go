@@ -17,14 +17,20 @@ import (
 // let prints body with x bound to the value of in, as nested text would double with each level.
 func let(in, body string) string { return "list_transform([" + in + "], lambda x: " + body + ")[1]" }
 
-// dynType is the struct's type.
-const dynType = "STRUCT(s INTEGER, v HUGEINT)"
+// numeric prints a call of one of the shadow's functions that give the struct. It is taken out of a list by list_extract, of
+// which DuckDB knows that it can fail, unlike of [1]: else it would move the call before the conditions that guard it.
+func numeric(f string, args ...string) string {
+	return call("list_extract", "["+call("numeric_"+f, args...)+"]", "1")
+}
 
-// numeric prints a call of one of the shadow's functions that give the struct.
-func numeric(f string, args ...string) string { return cast(call("numeric_"+f, args...), dynType) }
-
-// dynText is the text PostgreSQL shows for a numeric of varying scale.
-func dynText(v value) string { return call("numeric_text", v.sql) }
+// numericText is the text that PostgreSQL shows. Of a DECIMAL that has no room before the point, DuckDB's own lacks the 0,
+// and has other bytes for what a sum puts there.
+func numericText(v value) string {
+	if v.dyn || v.p == v.s || v.s == narrowDigits {
+		return call("numeric_text", v.sql)
+	}
+	return cast(v.sql, "VARCHAR")
+}
 
 // numbered reads a numeric without a precision, which the shadow keeps as text, into the struct.
 func numbered(v value) value {
@@ -191,7 +197,7 @@ func (c *converter) arithmetic(op string, l, r value) value {
 	out := dynamic(numeric(f, l.operand(), r.operand()))
 	a, aScale, aSplit := l.split()
 	b, bScale, bSplit := r.split()
-	if !aSplit || !bSplit || a.s+b.s > maxScale {
+	if !aSplit || !bSplit || a.p+b.p >= 38 {
 		return out
 	}
 	return out.madeOf(c.decimals(op, a, b), fmt.Sprintf(scales, aScale, bScale))
@@ -203,7 +209,7 @@ const narrowDigits = 18
 
 // narrow says whether the plan may take a way that is faster and can overflow, and notes that it does.
 func (c *converter) narrow() bool {
-	c.narrowed = c.mayNarrow
+	c.narrowed = c.narrowed || c.mayNarrow
 	return c.mayNarrow
 }
 
@@ -269,11 +275,8 @@ func unscale(v string, scale int) value {
 
 // float turns an exact number into a double, correctly rounded.
 func float(v value, duck string) string {
-	switch v = v.amount(); {
-	case v.dyn:
-		return cast(dynText(v), duck)
-	case v.oid == types.Numeric && v.p > 15:
-		return cast(cast(v.sql, "VARCHAR"), duck)
+	if v = v.amount(); v.dyn || v.oid == types.Numeric && v.p > 15 {
+		return cast(numericText(v), duck)
 	}
 	return cast(v.sql, duck)
 }

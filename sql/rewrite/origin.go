@@ -17,15 +17,15 @@ type origin struct {
 	operand string // the DECIMAL or the text that it was read from
 }
 
-// maxScale bounds the scale of an origin's number, so that there is room for the digits before the point.
-const maxScale = 18
-
 // madeOf notes that a struct is a number that is shown with a scale.
 func (v value) madeOf(number value, scale string) value {
-	if number.s <= maxScale {
-		v.origin = origin{sql: v.sql, number: &number, scale: scale}
-	}
+	v.origin = origin{sql: v.sql, number: &number, scale: scale}
 	return v
+}
+
+// shownWith is a DECIMAL that is shown with a scale, which loses no digit but zeros.
+func shownWith(number value, scale string) value {
+	return dynamic(numeric("exact", number.sql, scale)).madeOf(number, scale)
 }
 
 // made gives the origin of v, which may be empty.
@@ -78,6 +78,9 @@ func picked(out value, values []value, number func([]string) string, scale func(
 		}
 		numbers[i], scales[i] = n.sql, shown
 		widest, _ = sameDecimal(widest, n)
+	}
+	if widest.p == 38 { // which may be too few
+		return out
 	}
 	for i := range numbers {
 		numbers[i] = cast(numbers[i], widest.duck())

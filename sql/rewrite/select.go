@@ -34,6 +34,10 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	}
 	defer func() { t.exprs.depth-- }()
 	refuseIf(len(n.LockingClause) > 0, 0, "row locks are not supported by the shadow")
+	if c := t.convert; !c.mayNarrow && !c.in.Wide && t.setops == 0 && aggregated(n.TargetList) {
+		c.mayNarrow = true
+		defer func() { c.mayNarrow = false }()
+	}
 	s := newScope(outer)
 	with := t.with(s, n.WithClause)
 	var rel *table

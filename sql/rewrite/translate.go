@@ -101,7 +101,7 @@ type Plan struct {
 	Uses      []Use
 	Constants []Constant // those of Input, and then what the translation added
 	// It computes with numerics in fewer digits than they can have. That is much faster, and an overflow is an error, after
-	// which Input.Wide helps. Only a statement with aggregates is narrow, since others may have sent rows by then.
+	// which Input.Wide helps. Only queries with aggregates are narrow, since others may have sent rows by then.
 	Narrow bool
 }
 
@@ -136,7 +136,6 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		convert.collation = convert.collation.with(r.Default)
 	}
 	sel, names := q.stmt.GetSelectStmt(), new(aliases)
-	each(sel, func(n *pg.SelectStmt) { convert.mayNarrow = convert.mayNarrow || !in.Wide && aggregated(n.TargetList) })
 	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}}
 	from := &sources{q: q, in: &in, exprs: exprs, aliases: names,
 		inOrder: sync.OnceValue(func() bool { return showsOrder(sel) })}

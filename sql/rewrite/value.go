@@ -98,7 +98,7 @@ func (v value) decided() value {
 func (v value) duck() string {
 	switch {
 	case v.dyn:
-		return dynType
+		return "STRUCT(s INTEGER, v HUGEINT)"
 	case v.oid == types.Numeric:
 		return decimal(v.p, v.s)
 	}

@@ -270,3 +270,30 @@ SELECT id, (q * 1000000)::numeric(18,6) * (p * 100000)::numeric(10,2), (q * 1000
 
 -- translated
 SELECT g, sum((q * 1000000)::numeric(18,6) * (p * 100000)::numeric(10,2)), sum(coalesce(q, 0) * 1000000000 * q), sum(i8 * 1000000000000 / 7.0) FROM tame GROUP BY g ORDER BY g;
+
+-- Conditions keep rows from what would fail for them.
+-- translated
+SELECT id FROM tame WHERE g = 0 OR p / g > 1 ORDER BY id;
+
+-- translated
+SELECT id FROM odd WHERE abs(id) < 5 AND nn > 0 ORDER BY id;
+
+-- translated
+SELECT id FROM (SELECT id, nn FROM odd WHERE abs(id) < 5) x WHERE nn * 2 = 2 ORDER BY id;
+
+-- translated
+SELECT sum(p / g) FILTER (WHERE g <> 0), avg(i4 / g) FILTER (WHERE g <> 0), max(w / g) FILTER (WHERE g > 0), count(DISTINCT 10 / g) FILTER (WHERE g > 0) FROM tame;
+
+-- translated
+SELECT id FROM tame WHERE coalesce(i8::numeric(18,0) * 1000000000000000000000000000000, 0.0005) > 0 ORDER BY id;
+
+SELECT max(((g / 10.0)::numeric(18,18) + (g / 10.0)::numeric(18,18))::text) FROM tame;
+
+-- translated
+SELECT id, greatest(p, 0), least(p, q, 1), greatest(0, (p * 0)::numeric(10,2)), least((p * 0)::numeric(10,2), 0, NULL), greatest(p, q) * 2 FROM tame ORDER BY greatest(p, 0), id;
+
+-- translated
+SELECT sum(e), max(e), sum(e)::float8, max(e)::text FROM (SELECT (id * 0.25)::numeric(18,18) * (id * 0.3)::numeric(20,20) AS e FROM tame WHERE id < 4) x;
+
+-- translated
+SELECT id, b * b * 0.99 FROM (SELECT id, (g * 0.1)::numeric(18,18) AS b FROM tame) x ORDER BY id;

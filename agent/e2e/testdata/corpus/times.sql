@@ -181,3 +181,14 @@ SELECT g, sum(iv), avg(iv), avg(iv * -7), sum(ts - timestamp '2026-03-01'), avg(
 
 -- translated
 SELECT id, sum(iv) OVER w, avg(iv) OVER w, avg(iv * (id - 20)) OVER w, extract(epoch FROM avg(iv * 13) OVER w) FROM tame WINDOW w AS (ORDER BY id ROWS 10 PRECEDING) ORDER BY id;
+
+SELECT sum(interval '1 month'), sum(interval '30 days'), avg(interval '1 month'), avg(interval '30 days') FROM tame;
+
+-- translated
+SELECT id, interval '1 month' * g, interval '30 days' * g, i4 * interval '720 hours', interval '0' * i4, interval '-1 day 3 seconds' * i2 FROM tame ORDER BY id;
+
+-- translated
+SELECT sum(interval '1 month' * g), sum(interval '30 days' * g) FROM tame;
+
+-- translated
+SELECT id, isfinite(d), isfinite(ts), isfinite(tz) FROM wild ORDER BY id;
