@@ -133,6 +133,9 @@ func average(c *converter, v value, run running) value {
 
 func extreme(f string) aggregate {
 	return func(c *converter, v value, run running) value {
+		if micros := v.made().micros; micros != "" {
+			return elapsed(run(f, micros))
+		}
 		ranked := c.ranked(v)
 		c.comparable(ranked, true)
 		v.konst, v.shifted = false, false // of no rows it is NULL

@@ -67,6 +67,8 @@ func extract(c *converter, args []value, at int32) value {
 		return finiteOnly(v, micros(call("date_part", "'microseconds'", v.sql)))
 	case field == "epoch" && v.oid == types.Date:
 		return finiteOnly(v, inDecimal("epoch_us("+v.sql+") // 1000000", 38, 0))
+	case field == "epoch" && v.made().micros != "":
+		return micros(v.made().micros)
 	case field == "epoch" && v.oid == types.Interval:
 		return micros(let(v.sql, "(1461 * year(x) + 120 * month(x) + 4 * day(x)) * 21600000000 + "+clockOf("x")))
 	case field == "epoch":
@@ -176,8 +178,7 @@ func (c *converter) timeOperator(op string, l, r value, at int32) value {
 	case isDateTime(l.oid) && isDateTime(r.oid) && op == "-":
 		oid := laterDateTime(l.oid, r.oid)
 		l, r = c.explicit(l, oid), c.explicit(r, oid)
-		return of(types.Interval, let(finite("epoch_us("+l.sql+") - epoch_us("+r.sql+")", l, r),
-			"to_days(CAST(x // 86400000000 AS INTEGER)) + to_microseconds(x % 86400000000)"))
+		return elapsed(finite("epoch_us("+l.sql+") - epoch_us("+r.sql+")", l, r))
 	case l.oid == types.Interval && r.oid == types.Interval && additive && !l.konst && !r.konst: // see inTurn
 		return of(types.Interval, plain)
 	case l.oid == types.Interval && isInt(r.oid) && op == "*":

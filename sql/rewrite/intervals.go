@@ -28,6 +28,13 @@ func intervalOf(months, days, micros string) string {
 		cast(micros, "BIGINT"))
 }
 
+// elapsed is the interval between two times that are so many microseconds apart.
+func elapsed(micros string) value {
+	v := of(types.Interval, let(micros, "to_days(CAST(x // 86400000000 AS INTEGER)) + to_microseconds(x % 86400000000)"))
+	v.origin = origin{sql: v.sql, micros: micros}
+	return v
+}
+
 // multiple is an interval times a whole number. A constant is taken apart: DuckDB takes 1 month * n and 30 days * n for one
 // expression, and computes it once.
 func multiple(v, n value) value {

@@ -8,13 +8,14 @@ import (
 	"foreshadow/sql/types"
 )
 
-// origin is what a numeric of varying scale was made of. Computing with the struct takes several times as long as with
-// a DECIMAL, and coalesce(amount, 0) is such a struct only because its 0 is shown without digits after the point.
+// origin is what a numeric of varying scale, or an interval, was made of. Computing with these takes several times as long:
+// coalesce(amount, 0) is a struct only because its 0 is shown without digits after the point.
 type origin struct {
-	sql     string // of the struct; a value that has got another text has no origin
+	sql     string // of what was made; a value that has got another text has no origin
 	number  *value // the same number as a DECIMAL of the largest scale that it can have; nil if there is none
 	scale   string // with which number is shown
 	operand string // the DECIMAL or the text that it was read from
+	micros  string // between the two times whose difference it is
 }
 
 // madeOf notes that a struct is a number that is shown with a scale.

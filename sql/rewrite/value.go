@@ -16,7 +16,7 @@ type value struct {
 	oid  uint32
 	p, s int
 	dyn  bool
-	// origin is a cheaper form of a dyn.
+	// origin is a cheaper form of a dyn, or of an interval.
 	origin origin
 	// lit is the text of a constant whose type is not decided yet; null is an undecided NULL.
 	lit  *string
@@ -179,6 +179,8 @@ func (v value) key() string {
 		return v.trimmed()
 	case v.equal == ByLowerCase:
 		return call("lower", v.sql)
+	case v.made().micros != "":
+		return cast(v.made().micros, "HUGEINT")
 	case v.oid == types.Interval:
 		return let(v.sql, intervalKey)
 	}

@@ -192,3 +192,13 @@ SELECT sum(interval '1 month' * g), sum(interval '30 days' * g) FROM tame;
 
 -- translated
 SELECT id, isfinite(d), isfinite(ts), isfinite(tz) FROM wild ORDER BY id;
+
+-- translated
+SELECT id, extract(epoch FROM ts - d), date_part('epoch', d - ts), ts - d > iv, ts - d = interval '24 hours' * g, d - ts < interval '-1 day',
+  max(ts - d) OVER (ORDER BY id ROWS 2 PRECEDING) FROM tame ORDER BY ts - d, id;
+
+-- translated
+SELECT g, max(ts - d), min(ts - d), max(d - ts) FILTER (WHERE id > 99), extract(epoch FROM max(ts - d)) FROM tame GROUP BY g ORDER BY min(ts - d), g;
+
+-- translated
+SELECT extract(epoch FROM ts - d), count(*) FROM tame GROUP BY 1 ORDER BY 1;
