@@ -36,26 +36,56 @@ type definition struct {
 // Define adds a function to SQL, for all connections until the file is closed. It gives a VARCHAR, whose bytes must be
 // UTF-8.
 func (c *Conn) Define(name string, types []string, do Function) error {
-	f, def := duck.CreateScalarFunction(), &definition{do: do, db: c.db}
-	defer duck.DestroyScalarFunction(&f)
-	duck.ScalarFunctionSetName(f, name)
+	def := &definition{do: do, db: c.db}
+	f := scalar{name: name, result: duck.CreateLogicalType(duck.TypeVarchar), call: C.foreshadowFunction, with: def,
+		takesNull: true}
 	for _, typ := range types {
 		t := duck.CreateLogicalType(parameterTypes[typ])
-		duck.ScalarFunctionAddParameter(f, t)
-		def.args = append(def.args, newDecoder(t))
-		duck.DestroyLogicalType(&t)
+		f.args, def.args = append(f.args, t), append(def.args, newDecoder(t))
 	}
-	text := duck.CreateLogicalType(duck.TypeVarchar)
-	defer duck.DestroyLogicalType(&text)
-	duck.ScalarFunctionSetReturnType(f, text)
-	duck.ScalarFunctionSetSpecialHandling(f) // arguments may be NULL
+	return c.db.register(c.c, f)
+}
 
-	duck.ScalarFunctionSetExtraInfo(f, c.db.hold(def), nil)
-	duck.ScalarFunctionSetFunction(f, C.foreshadowFunction)
-	if duck.RegisterScalarFunction(c.c, f) != duck.StateSuccess {
-		return fmt.Errorf("define function %s", name)
+// scalar is a function of SQL that is computed in Go.
+type scalar struct {
+	name      string
+	args      []duck.LogicalType
+	result    duck.LogicalType
+	call      unsafe.Pointer // the exported function that DuckDB calls for a chunk of rows
+	with      any            // what that finds in its call
+	takesNull bool           // else a NULL among the arguments may give NULL without a call
+	volatile  bool           // it is computed wherever it stands, and only there
+}
+
+// register adds a function to a file's SQL, and destroys its types.
+func (d *DB) register(c duck.Connection, s scalar) error {
+	f := duck.CreateScalarFunction()
+	defer duck.DestroyScalarFunction(&f)
+	duck.ScalarFunctionSetName(f, s.name)
+	for i := range s.args {
+		duck.ScalarFunctionAddParameter(f, s.args[i])
+		duck.DestroyLogicalType(&s.args[i])
+	}
+	duck.ScalarFunctionSetReturnType(f, s.result)
+	duck.DestroyLogicalType(&s.result)
+	if s.takesNull {
+		duck.ScalarFunctionSetSpecialHandling(f)
+	}
+	if s.volatile {
+		duck.ScalarFunctionSetVolatile(f)
+	}
+	duck.ScalarFunctionSetExtraInfo(f, d.hold(s.with), nil)
+	duck.ScalarFunctionSetFunction(f, s.call)
+	if duck.RegisterScalarFunction(c, f) != duck.StateSuccess {
+		return fmt.Errorf("define function %s", s.name)
 	}
 	return nil
+}
+
+// unary is a function of one argument.
+func unary(name string, arg, result duck.Type, call unsafe.Pointer, with any) scalar {
+	return scalar{name: name, args: []duck.LogicalType{duck.CreateLogicalType(arg)}, result: duck.CreateLogicalType(result),
+		call: call, with: with}
 }
 
 // leastText is how many bytes the texts of a chunk of rows may always have together.

@@ -5,7 +5,6 @@ import "C"
 
 import (
 	"errors"
-	"fmt"
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
@@ -19,17 +18,19 @@ import (
 type numericFunction struct {
 	args int
 	do   func(z, x, y *numeric.Number) error // nil gives the argument's text
+	// or a call that stands twice would be computed for all rows, also within a coalesce
+	volatile bool
 }
 
 var numericFunctions = map[string]numericFunction{
-	"numeric_of":      {1, func(z, x, _ *numeric.Number) error { return z.Round(x, x.Scale, numeric.Exact) }},
-	"numeric_key":     {1, func(z, x, _ *numeric.Number) error { return z.Key(x) }},
+	"numeric_of":      {args: 1, do: func(z, x, _ *numeric.Number) error { return z.Round(x, x.Scale, numeric.Exact) }},
+	"numeric_key":     {args: 1, do: func(z, x, _ *numeric.Number) error { return z.Key(x) }},
 	"numeric_text":    {args: 1},
 	"numeric_add":     infallible((*numeric.Number).Add),
 	"numeric_sub":     infallible((*numeric.Number).Sub),
 	"numeric_mul":     infallible((*numeric.Number).Mul),
 	"numeric_compare": infallible((*numeric.Number).Compare),
-	"numeric_div":     {2, (*numeric.Number).Div},
+	"numeric_div":     {args: 2, do: (*numeric.Number).Div, volatile: true},
 	"numeric_round":   rounding(numeric.Nearest),
 	"numeric_trunc":   rounding(numeric.TowardZero),
 	"numeric_floor":   rounding(numeric.Down),
@@ -38,45 +39,37 @@ var numericFunctions = map[string]numericFunction{
 }
 
 func infallible(do func(z, x, y *numeric.Number)) numericFunction {
-	return numericFunction{2, func(z, x, y *numeric.Number) error { do(z, x, y); return nil }}
+	return numericFunction{args: 2, do: func(z, x, y *numeric.Number) error { do(z, x, y); return nil }}
 }
 
 // rounding takes the scale as its second argument.
 func rounding(how numeric.Rounding) numericFunction {
-	return numericFunction{2, func(z, x, y *numeric.Number) error { return z.Round(x, int(y.Units.Int64()), how) }}
+	return numericFunction{args: 2, do: func(z, x, y *numeric.Number) error { return z.Round(x, int(y.Units.Int64()), how) }}
 }
 
 // registerNumerics adds the numericFunctions to a file's SQL.
 func (d *DB) registerNumerics(c duck.Connection) error {
-	all := []duck.LogicalType{duck.CreateLogicalType(duck.TypeInteger), duck.CreateLogicalType(duck.TypeHugeInt),
-		duck.CreateLogicalType(duck.TypeAny), duck.CreateLogicalType(duck.TypeVarchar)}
-	all = append(all, duck.CreateStructType(all[:2], []string{"s", "v"}))
-	defer func() {
-		for i := range all {
-			duck.DestroyLogicalType(&all[i])
-		}
-	}()
-	argument, text, number := all[2], all[3], all[4]
 	for name, nf := range numericFunctions {
-		f := duck.CreateScalarFunction()
-		duck.ScalarFunctionSetName(f, name)
+		f := scalar{name: name, result: nf.result(), call: C.foreshadowNumeric, with: nf, volatile: nf.volatile}
 		for range nf.args {
-			duck.ScalarFunctionAddParameter(f, argument)
+			f.args = append(f.args, duck.CreateLogicalType(duck.TypeAny))
 		}
-		if duck.ScalarFunctionSetReturnType(f, number); nf.do == nil {
-			duck.ScalarFunctionSetReturnType(f, text)
-		}
-		if name == "numeric_div" { // or one that stands twice would be computed for all rows, also within a coalesce
-			duck.ScalarFunctionSetVolatile(f)
-		}
-		duck.ScalarFunctionSetExtraInfo(f, d.hold(nf), nil)
-		duck.ScalarFunctionSetFunction(f, C.foreshadowNumeric)
-		state := duck.RegisterScalarFunction(c, f)
-		if duck.DestroyScalarFunction(&f); state != duck.StateSuccess {
-			return fmt.Errorf("define function %s", name)
+		if err := d.register(c, f); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// result makes the type that the function gives.
+func (f numericFunction) result() duck.LogicalType {
+	if f.do == nil {
+		return duck.CreateLogicalType(duck.TypeVarchar)
+	}
+	s, v := duck.CreateLogicalType(duck.TypeInteger), duck.CreateLogicalType(duck.TypeHugeInt)
+	defer duck.DestroyLogicalType(&s)
+	defer duck.DestroyLogicalType(&v)
+	return duck.CreateStructType([]duck.LogicalType{s, v}, []string{"s", "v"})
 }
 
 // foreshadowNumeric is what DuckDB calls for a chunk of rows.

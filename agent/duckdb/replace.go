@@ -5,7 +5,6 @@ import "C"
 
 import (
 	"errors"
-	"fmt"
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
@@ -18,19 +17,8 @@ type Replacement func(v []byte) (other []byte, lent bool, err error)
 // DefineReplacement adds a function to SQL, for all connections until the file is closed, that replaces some strings of
 // a type, VARCHAR or BLOB. DuckDB calls it from several threads at once.
 func (c *Conn) DefineReplacement(name, typ string, do Replacement) error {
-	f := duck.CreateScalarFunction()
-	defer duck.DestroyScalarFunction(&f)
-	t := duck.CreateLogicalType(map[string]duck.Type{"VARCHAR": duck.TypeVarchar, "BLOB": duck.TypeBlob}[typ])
-	defer duck.DestroyLogicalType(&t)
-	duck.ScalarFunctionSetName(f, name)
-	duck.ScalarFunctionAddParameter(f, t)
-	duck.ScalarFunctionSetReturnType(f, t)
-	duck.ScalarFunctionSetExtraInfo(f, c.db.hold(do), nil)
-	duck.ScalarFunctionSetFunction(f, C.foreshadowReplace)
-	if duck.RegisterScalarFunction(c.c, f) != duck.StateSuccess {
-		return fmt.Errorf("define function %s", name)
-	}
-	return nil
+	t := map[string]duck.Type{"VARCHAR": duck.TypeVarchar, "BLOB": duck.TypeBlob}[typ]
+	return c.db.register(c.c, unary(name, t, t, C.foreshadowReplace, do))
 }
 
 // foreshadowReplace is what DuckDB calls for a chunk of strings.

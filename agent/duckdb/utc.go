@@ -4,30 +4,17 @@ package duckdb
 import "C"
 
 import (
-	"fmt"
+	"errors"
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
 // registerUTC adds the functions utc_timestamp and utc_timestamptz to a file's SQL, which are the casts between the two types
-// in UTC. There both hold the same number; DuckDB's casts would ask its calendar for each row, a hundred times as slowly.
-func registerUTC(c duck.Connection) error {
-	local, instant := duck.CreateLogicalType(duck.TypeTimestamp), duck.CreateLogicalType(duck.TypeTimestampTZ)
-	defer duck.DestroyLogicalType(&local)
-	defer duck.DestroyLogicalType(&instant)
-	for name, types := range map[string][2]duck.LogicalType{"utc_timestamp": {instant, local}, "utc_timestamptz": {local, instant}} {
-		f := duck.CreateScalarFunction()
-		duck.ScalarFunctionSetName(f, name)
-		duck.ScalarFunctionAddParameter(f, types[0])
-		duck.ScalarFunctionSetReturnType(f, types[1])
-		duck.ScalarFunctionSetFunction(f, C.foreshadowRetype)
-		state := duck.RegisterScalarFunction(c, f)
-		if duck.DestroyScalarFunction(&f); state != duck.StateSuccess {
-			return fmt.Errorf("define function %s", name)
-		}
-	}
-	return nil
+// in UTC. There both hold the same number; DuckDB's casts would ask its calendar for each row.
+func (d *DB) registerUTC(c duck.Connection) error {
+	return errors.Join(d.register(c, unary("utc_timestamp", duck.TypeTimestampTZ, duck.TypeTimestamp, C.foreshadowRetype, nil)),
+		d.register(c, unary("utc_timestamptz", duck.TypeTimestamp, duck.TypeTimestampTZ, C.foreshadowRetype, nil)))
 }
 
 // foreshadowRetype is what DuckDB calls for a chunk of rows.
