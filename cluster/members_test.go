@@ -317,6 +317,8 @@ func TestTimeIsSetRight(t *testing.T) {
 	q := createRequest("analyst", "y", "")
 	q.TTL = state.Millis(time.Hour.Milliseconds())
 	r := propose(t, n, q)
+	// A write under way would be first seen after the jump, and the hour would count from there.
+	eventually(t, func() bool { return look(n.link.fsm, (*state.State).Upkeep) == nil })
 	n.link.now() // as it is looked at all the time
 	c.clock.Store(int64(61 * time.Minute))
 	phase(t, n, r.ID, state.Expired)
