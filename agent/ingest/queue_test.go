@@ -21,7 +21,7 @@ func TestQueueBoundsFiles(t *testing.T) {
 	}
 }
 
-// TestCollect holds that few changes wait for others to share their commit, and many only as long as more come.
+// TestCollect holds that changes wait for others to share their commit, but for a full batch and the end of a backlog.
 func TestCollect(t *testing.T) {
 	t.Parallel()
 	store, err := shadow.Open(shadow.Options{Dir: t.TempDir()})
@@ -30,12 +30,16 @@ func TestCollect(t *testing.T) {
 	}
 	defer store.Close()
 	g := &Ingest{o: Options{Store: store}}
-	for changes, want := range map[int]time.Duration{1: batchDelay, burstChanges: askDelay, batchChanges: 0} {
+	for _, c := range []struct {
+		changes int
+		backlog bool
+		want    time.Duration
+	}{{1, false, batchDelay}, {batchChanges - 1, false, batchDelay}, {1, true, askDelay}, {batchChanges, false, 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			q, began := newQueue(), time.Now()
-			q.put(capture.Event{Tx: &change.Tx{Changes: make([]change.Change, changes), Last: true}})
-			if err := g.collect(t.Context(), q); err != nil || time.Since(began) != want {
-				t.Errorf("%d changes waited for %s, want %s: %v", changes, time.Since(began), want, err)
+			q.put(capture.Event{Tx: &change.Tx{Changes: make([]change.Change, c.changes), Last: true}})
+			if err := g.collect(t.Context(), q, c.backlog); err != nil || time.Since(began) != c.want {
+				t.Errorf("%+v waited for %s: %v", c, time.Since(began), err)
 			}
 		})
 	}

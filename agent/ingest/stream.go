@@ -23,7 +23,6 @@ const (
 	readDelay       = 10 * time.Millisecond // while clients are querying
 	readLately      = 2 * time.Second
 	batchChanges    = 10_000
-	burstChanges    = 1_000 // are worth a batch once no more come
 	queueBytes      = 16 << 20
 	advanceInterval = 5 * time.Second
 )
@@ -177,7 +176,8 @@ func (g *Ingest) confirm(ctx context.Context) error {
 
 func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 	advanced := time.Now()
-	open := false // the last transaction is incomplete
+	open := false    // the last transaction is incomplete
+	backlog := false // the last batch was full
 	stored := history.LSN(0)
 	for {
 		select {
@@ -185,9 +185,10 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 			return ctx.Err()
 		case <-q.filled:
 		}
-		if err := g.collect(ctx, q); err != nil {
+		if err := g.collect(ctx, q, backlog); err != nil {
 			return err
 		}
+		backlog = q.waiting() >= batchChanges
 		txs, idle, asked := q.take()
 		if len(txs) > 0 {
 			stored = max(stored, txs[len(txs)-1].EndLSN)
@@ -219,8 +220,8 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 }
 
 // collect waits for more transactions to share a commit of the store; less while clients are querying, who expect
-// recent data, and not beyond the end of a burst.
-func (g *Ingest) collect(ctx context.Context, q *queue) error {
+// recent data, and not beyond the end of a backlog. Other pauses end nothing: asynchronous commits come five times a second.
+func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
 	read := func() bool { return time.Since(g.o.Store.Asked()) < readLately }
 	for began := time.Now(); !q.batchReady(); {
 		pause, before := askDelay, q.waiting()
@@ -230,7 +231,7 @@ func (g *Ingest) collect(ctx context.Context, q *queue) error {
 		if sleep(ctx, pause) != nil {
 			return ctx.Err()
 		}
-		if read() || time.Since(began) >= batchDelay || before >= burstChanges && q.waiting() == before {
+		if read() || time.Since(began) >= batchDelay || backlog && q.waiting() == before {
 			return nil
 		}
 	}
