@@ -6,9 +6,11 @@ CREATE TABLE IF NOT EXISTS tables (oid UINTEGER, state VARCHAR, n BIGINT);
 CREATE TABLE IF NOT EXISTS shapes (oid UINTEGER, version INTEGER, relation VARCHAR, columns VARCHAR);
 -- Every change, exactly: packed rows, numbered in one sequence with the journal. bytes is the size of both rows in the view
 -- log. Only earlier releases have filled told_before and told_after, with rows that had a renamed label's old text.
+-- Rows are seldom equal, so DuckDB need not try a dictionary of them.
 CREATE TABLE IF NOT EXISTS changes (
   n BIGINT, kind UTINYINT, lsn UBIGINT, seq BIGINT, commit_time TIMESTAMPTZ, xid BIGINT, oid UINTEGER, version INTEGER,
-  op UTINYINT, row_before BLOB, row_after BLOB, told_before BLOB, told_after BLOB, bytes BIGINT);
+  op UTINYINT, row_before BLOB USING COMPRESSION fsst, row_after BLOB USING COMPRESSION fsst,
+  told_before BLOB, told_after BLOB, bytes BIGINT);
 -- The changes that releases before format 3 have stored.
 CREATE TABLE IF NOT EXISTS older_log (
   lsn UBIGINT, seq BIGINT, commit_time TIMESTAMPTZ, xid BIGINT, oid UINTEGER, version INTEGER, op UTINYINT,

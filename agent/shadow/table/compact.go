@@ -70,7 +70,7 @@ func (t Writer) Compact() error {
 
 // kept says in SQL whether the history has a version: one that was seen, and has not expired while it waited to be compacted.
 func kept(lo, hi string, expired history.LSN) string {
-	return fmt.Sprintf("greatest(%s, %d::UBIGINT) < %s", lo, uint64(expired), hi)
+	return fmt.Sprintf("%s < %s AND %d < %[2]s", lo, hi, uint64(expired))
 }
 
 // CompactEnded is Compact where a row that had ended up to a commit is not in the history yet.
