@@ -118,3 +118,16 @@ func changeWide(t *testing.T, o Options) {
 	check()
 	closed(d)
 }
+
+// TestUnread holds that the SELECT of current rows leaves out the columns that a statement does not read, and no row.
+func TestUnread(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	load(t, d, items(), 10, row("1", "a", "7"), row("2", "b", "8"))
+	shows(t, d, history.Ref{OID: 10, Unread: []string{"body"}}, "1|7", "2|8")
+	none := source(t, d, history.Ref{OID: 10, Unread: []string{"id", "body", "n"}})
+	if got := ask(t, d, "SELECT count(*) FROM ("+none+")"); got != "2" {
+		t.Errorf("%s rows without columns", got)
+	}
+}

@@ -86,7 +86,7 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 			Within: u.Within()})
 	}
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
-		Versions: u.Period.Kind != ast.AsOf, Since: at.From}
+		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread()}
 	if d.today(u) {
 		for _, n := range shadow.Renew(ctx, ref.OID) {
 			d.s.mirror.notice(n)

@@ -70,9 +70,8 @@ type Ref struct {
 	Since    AsOf     // the zero value is the beginning of the history
 	Only     bool     // without the rows of its partitions and child tables
 	Readable []uint32 // the tables whose changes a relation of schema foreshadow may show; nil means all
-	// Such a relation may have anything in these columns and in rows of other times, if that saves it work.
-	Unread []string
-	Within Within
+	Unread   []string // columns that may have anything, or be left out, if that saves work
+	Within   Within   // a relation of schema foreshadow may have anything in rows of other times
 }
 
 // Within bounds a time by constants in DuckDB's SQL, which belong to it. An empty one is no bound.

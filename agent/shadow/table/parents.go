@@ -94,9 +94,9 @@ func (s Set) parentAt(log Log, oid uint32, at history.AsOf) (*history.Shape, err
 	}
 	var shape *history.Shape
 	if len(show) == 0 {
-		part := present(parts)
+		part := model(parts)
 		shape = part.described(part.Shape())
-	} else if shape, err = present(show).History(log).at(at); err != nil {
+	} else if shape, err = model(show).History(log).at(at); err != nil {
 		return nil, err
 	}
 	// the number may be another table's by now, which has other parts

@@ -62,9 +62,7 @@ func (t History) Rows(p history.Ref) (Rows, error) {
 			return Rows{}, sqlerr.New(sqlerr.UndefinedTable, "table %q was dropped on the primary", t.Shape().Name).
 				WithHint("Use AS OF a time before it was dropped.")
 		}
-		r := named(t.Shape(), t.Current())
-		r.SQL = "SELECT " + aliased(t.Shape()) + " FROM " + t.Stored().View
-		return r, nil
+		return t.present(p.Unread), nil
 	}
 	if p.Historic {
 		at, i, err := t.within(p.AsOf)
@@ -97,13 +95,21 @@ func named(rel *change.Relation, g *Generation) Rows {
 	return r
 }
 
-// aliased lists a shape's columns under their own names, as types.Column writes them.
-func aliased(rel *change.Relation) string {
-	cols := make([]string, len(rel.Columns))
-	for i, c := range rel.Columns {
-		cols[i] = fmt.Sprintf("c%d AS %s", i, duckdb.Ident(types.Column(c.Name)))
+// present gives the current rows without some columns. DuckDB plans for each that is named, whether it is read or not.
+func (t *Table) present(unread []string) (r Rows) {
+	left := make(map[string]bool, len(unread))
+	for _, name := range unread {
+		left[name] = true
 	}
-	return selected(cols)
+	var cols []string
+	for i, c := range t.Shape().Columns {
+		if !left[c.Name] {
+			r.Names, r.Types = append(r.Names, c.Name), append(r.Types, t.Current().Types[i])
+			cols = append(cols, fmt.Sprintf("c%d AS %s", i, duckdb.Ident(types.Column(c.Name))))
+		}
+	}
+	r.SQL = "SELECT " + selected(cols) + " FROM " + t.Stored().View
+	return r
 }
 
 // selected is what a SELECT has of a table's columns, of which there may be none.

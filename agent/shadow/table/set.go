@@ -56,8 +56,7 @@ func (s Set) partitioned(log Log, r history.Ref) (string, error) {
 		return "", err
 	}
 	if len(show) == 0 {
-		like := present(parts)
-		return "SELECT " + aliased(like.Shape()) + " FROM " + like.Stored().View + " WHERE false", nil
+		return model(parts).present(r.Unread).SQL + " WHERE false", nil
 	}
 	if r.Versions && r.Since != (history.AsOf{}) {
 		_, before, err := s.partsAt(r.OID, r.Since)
@@ -126,8 +125,8 @@ func (s Set) partsAt(oid uint32, at history.AsOf) (parts, show []*Table, err err
 	return parts, show, nil
 }
 
-// present picks a part whose columns are the parent's: a present one's surely are.
-func present(parts []*Table) *Table {
+// model picks a part whose columns are the parent's: a present one's surely are.
+func model(parts []*Table) *Table {
 	if i := slices.IndexFunc(parts, func(t *Table) bool { return t.Dropped == 0 }); i >= 0 {
 		return parts[i]
 	}
