@@ -67,7 +67,7 @@ func Open(path string, settings map[string]string) (*DB, error) {
 		return nil, errors.New("connect to duckdb")
 	}
 	defer duck.Disconnect(&c)
-	if err := errors.Join(registerFeeds(c), d.registerNumerics(c), d.registerUTC(c)); err != nil {
+	if err := errors.Join(registerFeeds(c), d.registerNumerics(c), d.registerUTC(c), d.registerTrims(c)); err != nil {
 		d.Close()
 		return nil, err
 	}

@@ -135,6 +135,8 @@ func foreshadowFunction(info, input, output unsafe.Pointer) {
 	}
 	duck.VectorEnsureValidityWritable(out)
 	valid := unsafe.Slice((*uint64)(duck.VectorGetValidity(out)), (n+63)/64)
+	to := newOutput(out, n)
+	defer to.close()
 	b, total, most := make([]byte, 0, 256), 0, max(leastText, int(def.db.texts.Load()))
 	for i := range n {
 		text, err := def.do(args, i, b[:0])
@@ -148,7 +150,7 @@ func foreshadowFunction(info, input, output unsafe.Pointer) {
 		case text == nil:
 			valid[i/64] &^= 1 << (i % 64)
 		default:
-			duck.UnsafeVectorAssignStringElementLen(out, duck.IdxT(i), text)
+			to.set(i, text)
 			b = text
 		}
 	}

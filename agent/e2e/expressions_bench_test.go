@@ -7,8 +7,10 @@ import (
 )
 
 const sales = `CREATE ROLE analyst LOGIN;
-CREATE TABLE sales (id int PRIMARY KEY, paid boolean, amount numeric(12,2), quantity int, loose numeric, began timestamptz, ended timestamptz);
-INSERT INTO sales SELECT i, i % 3 > 0, nullif(i % 99991, 7) / 100.0, 1 + i % 9, i % 7919 * 0.25, t, t + i % 5000 * interval '1 s'
+CREATE TABLE sales (id int PRIMARY KEY, paid boolean, amount numeric(12,2), quantity int, loose numeric, began timestamptz, ended timestamptz,
+  note text);
+INSERT INTO sales SELECT i, i % 3 > 0, nullif(i % 99991, 7) / 100.0, 1 + i % 9, i % 7919 * 0.25, t, t + i % 5000 * interval '1 s',
+  ' sale number ' || i || ' '
   FROM generate_series(1, 2000000) i, LATERAL (SELECT timestamptz '2024-01-01 UTC' + i * interval '17.3 s') x (t);
 ANALYZE sales;
 GRANT SELECT ON sales TO analyst;`
@@ -33,6 +35,7 @@ func BenchmarkExpressions(b *testing.B) {
 			"by-month":      "SELECT date_trunc('month', began), count(*) FROM sales GROUP BY 1",
 			"seconds":       "SELECT avg(extract(epoch FROM ended - began)) FROM sales",
 			"longest":       "SELECT max(ended - began) FROM sales",
+			"trim":          "SELECT max(length(trim(note))) FROM sales",
 		} {
 			through, direct := medianOf(5, func() { drain(b, agent, sql) }), medianOf(5, func() { drain(b, primary, sql) })
 			b.ReportMetric(through.Seconds()/direct.Seconds(), "x-"+name)

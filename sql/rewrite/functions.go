@@ -101,7 +101,7 @@ func (c *converter) argument(v value, letter byte, at int32) string {
 
 // trim takes spaces only unless it is told otherwise.
 func trim(f string) []function {
-	return []function{form("t", types.Text, f+"(%s, ' ')"), form("tt", types.Text, f+"(%s, %s)")}
+	return []function{form("t", types.Text, f+"_spaces(%s)"), form("tt", types.Text, f+"(%s, %s)")}
 }
 
 func castTo(oid uint32) []function {

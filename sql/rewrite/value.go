@@ -160,7 +160,7 @@ func decimal(p, s int) string { return fmt.Sprintf("DECIMAL(%d,%d)", p, s) }
 func fail(code, message string) string { return "error(" + quoteLiteral("FS"+code+":"+message) + ")" }
 
 // trimmed is a character(n) without its padding, which only a few of its own operators see.
-func (v value) trimmed() string { return "rtrim(" + v.sql + ", ' ')" }
+func (v value) trimmed() string { return call("rtrim_spaces", v.sql) }
 
 // padded is a character(n) as text where PostgreSQL sees its padding, with which it is stored.
 func padded(v value) value {
