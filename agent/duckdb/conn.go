@@ -379,13 +379,3 @@ func Ident(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"
 
 // Quote writes a text as a literal of SQL.
 func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
-
-// ReadParquet is the table function that reads Parquet files as one table, with the columns that they have: from a
-// folder named year=2026 DuckDB would take one more.
-func ReadParquet(files ...string) string {
-	quoted := make([]string, len(files))
-	for i, f := range files {
-		quoted[i] = Quote(f)
-	}
-	return "read_parquet([" + strings.Join(quoted, ", ") + "], hive_partitioning = false)"
-}

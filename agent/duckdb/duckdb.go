@@ -67,7 +67,8 @@ func Open(path string, settings map[string]string) (*DB, error) {
 		return nil, errors.New("connect to duckdb")
 	}
 	defer duck.Disconnect(&c)
-	if err := errors.Join(registerFeeds(c), d.registerNumerics(c), d.registerUTC(c), d.registerTrims(c)); err != nil {
+	err := errors.Join(registerFeeds(c), d.registerNumerics(c), d.registerUTC(c), d.registerTrims(c), d.registerPieces(c))
+	if err != nil {
 		d.Close()
 		return nil, err
 	}

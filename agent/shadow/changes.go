@@ -28,7 +28,7 @@ const changesRows = 500_000
 var changesSQL string
 
 // changesForm is read by all that reads Parquet, which the encodings of its version 2 are not.
-const changesForm = "FORMAT parquet, PARQUET_VERSION v1, COMPRESSION zstd, ROW_GROUP_SIZE_BYTES 33554432, " +
+const changesForm = "PARQUET_VERSION v1, COMPRESSION zstd, ROW_GROUP_SIZE_BYTES 33554432, " +
 	"FIELD_IDS {commit_time: 1, lsn: 2, seq: 3, xid: 4, relation: 5, transaction_type: 6, primary_key: 7, before: 8, " +
 	"after: 9, unknown_columns: 10, schema_version: 11}"
 
@@ -65,11 +65,9 @@ func (d reader) Changes(ctx context.Context, from Changes, file string) (p Chang
 	}
 	p.First, p.Last = lsn(rows[0][0]), history.LSN(last)
 	p.From, p.To, p.At = duckdb.Time(rows[0][1]), duckdb.Time(rows[0][2]), duckdb.Time(rows[0][3])
-	rows, err = c.Rows(fmt.Sprintf("COPY (%s%s) TO %s (%s)", changesSQL, where, duckdb.Quote(file), changesForm))
-	if err != nil {
+	if p.Rows, err = c.WriteParquet(changesSQL+where, file, changesForm); err != nil {
 		return p, fmt.Errorf("write changes to a file: %w", err)
 	}
-	p.Rows = rows[0][0].(int64)
 	if after > 0 && !p.Broken {
 		p.Broken, err = d.lacks(c, after, p.Last)
 	}

@@ -257,17 +257,16 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 // gives the smaller file too, and columns with more than some thousand different values are not looked through for a
 // dictionary. A row group is held in memory until it is written, so its bytes are few: the next one takes the same
 // memory, which costs less processor time than new memory.
-const parquetForm = "FORMAT parquet, PARQUET_VERSION v2, COMPRESSION zstd, COMPRESSION_LEVEL 1, " +
-	"DICTIONARY_SIZE_LIMIT 4096, ROW_GROUP_SIZE_BYTES 8388608"
+const parquetForm = "PARQUET_VERSION v2, COMPRESSION zstd, COMPRESSION_LEVEL 1, " +
+	"DICTIONARY_SIZE_LIMIT 4096, ROW_GROUP_SIZE_BYTES 8388608, USE_TMP_FILE false"
 
 // Export writes the rows of a SELECT to a Parquet file in the segments' folder and makes it durable. It counts only
 // when a manifest or the journal names it.
 func (a *Archive) Export(c *duckdb.Conn, name, sql string) (*File, error) {
 	f := &File{Name: name}
-	rows, err := c.Rows(fmt.Sprintf("COPY (%s) TO %s (%s, USE_TMP_FILE false)", sql,
-		duckdb.Quote(filepath.Join(a.Dir, name+".new")), parquetForm))
+	rows, err := c.WriteParquet(sql, filepath.Join(a.Dir, name+".new"), parquetForm)
 	if err == nil {
-		f.Rows = rows[0][0].(int64)
+		f.Rows = rows
 		a.OnStep("written")
 		err = finish(a.Dir, f)
 	}
