@@ -86,7 +86,7 @@ func (d stream) finish() error {
 		default:
 		}
 	}
-	if d.pendingCount >= 400_000 || d.pendingBytes >= 512<<20 {
+	if d.pendingCount >= 400_000 {
 		return d.mergeAll() // the background is behind: whoever writes waits
 	}
 	return nil
@@ -148,6 +148,11 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 	for i := range tx.Changes {
 		if err := ctx.Err(); err != nil {
 			return err
+		}
+		if d.pendingBytes >= mostPending { // rows can be far larger than they came: see table.Writer.Complete
+			if err := d.mergePending(d.pos.Commit, nil); err != nil {
+				return err
+			}
 		}
 		if err := d.appendChange(txs, i); err != nil {
 			return err

@@ -298,3 +298,36 @@ func TestLargeValueInFile(t *testing.T) {
 		t.Errorf("%d columns, %v", len(b.Columns), err)
 	}
 }
+
+// TestManyUnchangedValues holds that values which stay in their rows, and which the primary does not send again, are found for
+// more rows than are fetched at once, and do not all wait in memory. The second change of a row finds the first one's merged.
+// A chunk of such rows, which takes a third of the memory, is written to the segments.
+func TestManyUnchangedValues(t *testing.T) {
+	t.Parallel()
+	d := still(t, Options{Dir: t.TempDir()})
+	const size = 60_000
+	rel, n := items(), mostPending/size*2/3
+	var rows [][]change.Value
+	var changes []change.Change
+	for i := range n {
+		id := fmt.Sprint(i)
+		rows = append(rows, row(id, id+strings.Repeat(".", size-len(id)), "0"))
+	}
+	load(t, d, rel, 10, rows...)
+	for i := range 2 * n {
+		after := row(fmt.Sprint(i%n), "", fmt.Sprint(1+i/n))
+		after[1] = change.Value{State: change.Unchanged}
+		changes = append(changes, change.Change{Op: change.Update, Relation: rel, After: after})
+	}
+	put(t, d, 20, changes...)
+	if d.pendingBytes > mostPending {
+		t.Errorf("%d bytes are pending", d.pendingBytes)
+	}
+	if err := d.Seal(); err != nil {
+		t.Error(err)
+	}
+	if got, want := ask(t, d, "SELECT count(*), min(n), min(strlen(body)), count(*) FILTER (starts_with(body, id || '.')) FROM ("+
+		source(t, d, history.Ref{OID: rel.OID})+")"), fmt.Sprintf("%d|2|%d|%[1]d", n, size); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

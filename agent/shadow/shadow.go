@@ -395,7 +395,10 @@ func memoryLimit(c *duckdb.Conn) (bytes float64, err error) {
 	return 0, fmt.Errorf("read memory_limit %q: the unit is not known", text)
 }
 
-// full says that the pending changes in memory has reached its bound: few changes, since whoever comes waits for
+// mostPending is how many bytes of changes may be pending.
+const mostPending = 128 << 20
+
+// full says that the pending changes in memory have reached their bound: few changes, since whoever comes waits for
 // their merge, but more where a merge has a large cost of its own, as with thousands of tables or a large one without
 // a key, and in a large transaction, which keeps nobody waiting.
 func (d *state) full() bool {
@@ -403,7 +406,7 @@ func (d *state) full() bool {
 	if d.open || d.mergeEach > 20*time.Microsecond {
 		bound = 100_000
 	}
-	return d.pendingCount >= bound || d.pendingBytes >= 128<<20
+	return d.pendingCount >= bound || d.pendingBytes >= mostPending/2
 }
 
 // Free is how many bytes of the shadow's disk are left.

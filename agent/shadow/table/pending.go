@@ -1,6 +1,8 @@
 package table
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"sort"
@@ -8,6 +10,7 @@ import (
 
 	"foreshadow/agent/change"
 	"foreshadow/sql/history"
+	"foreshadow/sql/result"
 )
 
 // Entry is one change that is in the log and not yet in the current tables.
@@ -196,50 +199,51 @@ func (tl *Pending) find(t Writer, key string, txs []change.Tx, i int) ([]change.
 	return row, nil
 }
 
-// fetch reads, in one query, the large values of every row that the coming changes leave unchanged.
+// A fetch takes about fetchBytes, as far as the last one tells. A table's first one takes firstFetch rows, and few rows do not
+// tell of more than eight times as many.
+const (
+	fetchBytes = 32 << 20
+	firstFetch = 500
+)
+
+// fetch reads, in one query, the large values that the next changes leave unchanged, in the place of those that were read before.
 func (tl *Pending) fetch(t Writer, txs []change.Tx, from int) error {
-	if tl.fetched == nil {
-		tl.fetched = map[string][]change.Value{}
-	}
-	cols := Keys(txs[0].Changes[from].Relation)
-	want, names := [][]change.Value{}, []string{}
-	for n := range txs {
-		for j := range txs[n].Changes {
+	tl.fetched = map[string][]change.Value{}
+	rel, most := txs[0].Changes[from].Relation, cmp.Or(t.fetchRows, firstFetch)
+	cols := Keys(rel)
+	want, names, numbers := [][]change.Value{}, []string{}, []int64{}
+	for n := 0; n < len(txs) && len(want) < most; n, from = n+1, 0 {
+		for j := from; j < len(txs[n].Changes) && len(want) < most; j++ {
 			c := &txs[n].Changes[j]
-			if n == 0 && j < from || c.Relation != txs[0].Changes[from].Relation || !HasUnchanged(c.After) {
+			if c.Relation != rel || !HasUnchanged(c.After) {
 				continue
 			}
 			id := replaced(c.Before, c.After)
 			key := keyOf(id, cols)
 			if _, ok := tl.fetched[key]; !ok {
 				tl.fetched[key] = nil
-				want, names = append(want, id), append(names, key)
+				want, names, numbers = append(want, id), append(names, key), append(numbers, int64(len(want)))
 			}
 		}
-	}
-	numbers := make([]int64, len(want))
-	for n := range numbers {
-		numbers[n] = int64(n)
 	}
 	wanted, err := given(t.w, t.Current(), cols, want, numbers)
 	if err != nil {
 		return err
 	}
 	defer wanted.Close()
-	rows, err := t.w.Rows(fetchSQL(t.Table, wanted.SQL("w"), cols))
-	if err != nil {
-		return err
-	}
-	for _, r := range rows {
-		row := make([]change.Value, len(r)-1)
-		for j, v := range r[1:] {
-			if s, ok := v.(string); ok {
-				row[j] = change.Value{State: change.Set, Text: []byte(s)}
+	size := 1
+	err = t.w.Each(context.Background(), fetchSQL(t.Table, wanted.SQL("w"), cols), nil, func(cols []result.Column, i int) error {
+		row := make([]change.Value, len(cols)-1)
+		for j := range row {
+			if c := &cols[j+1]; !c.Null(i) {
+				row[j] = change.Value{State: change.Set, Text: append([]byte{}, c.Bytes[i]...)}
 			}
 		}
-		tl.fetched[names[r[0].(int64)]] = row
-	}
-	return nil
+		tl.fetched[names[cols[0].Ints[i]]], size = row, size+Size(row)
+		return nil
+	})
+	t.fetchRows = max(1, min(fetchBytes*len(want)/size, max(most, 8*len(want))))
+	return err
 }
 
 // fetchSQL selects the number of each wanted key w and every column that can hold a large value, in PostgreSQL's text

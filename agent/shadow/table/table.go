@@ -62,6 +62,7 @@ type Table struct {
 	seen       storage     // see Turned
 	rows       int64       // of Base when they were last counted, by this process
 	compaction *Compaction // the last one that began, of this process
+	fetchRows  int         // how many rows the next fetch of unchanged values may take; 0 is firstFetch
 }
 
 // storage is what the SELECT of the current rows depends on, of a table and of those that it is a part of.
