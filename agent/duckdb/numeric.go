@@ -1,8 +1,5 @@
 package duckdb
 
-// extern void foreshadowNumeric(void *info, void *input, void *output);
-import "C"
-
 import (
 	"errors"
 	"unsafe"
@@ -50,7 +47,7 @@ func rounding(how numeric.Rounding) numericFunction {
 // registerNumerics adds the numericFunctions to a file's SQL.
 func (d *DB) registerNumerics(c duck.Connection) error {
 	for name, nf := range numericFunctions {
-		f := scalar{name: name, result: nf.result(), call: C.foreshadowNumeric, with: nf, volatile: nf.volatile}
+		f := scalar{name: name, result: nf.result(), compute: nf.compute, volatile: nf.volatile}
 		for range nf.args {
 			f.args = append(f.args, duck.CreateLogicalType(duck.TypeAny))
 		}
@@ -72,26 +69,21 @@ func (f numericFunction) result() duck.LogicalType {
 	return duck.CreateStructType([]duck.LogicalType{s, v}, []string{"s", "v"})
 }
 
-// foreshadowNumeric is what DuckDB calls for a chunk of rows.
-//
-//export foreshadowNumeric
-func foreshadowNumeric(info, input, output unsafe.Pointer) {
-	call := duck.FunctionInfo{Ptr: info}
-	f, _ := (*defined)(duck.ScalarFunctionGetExtraInfo(call)).number.Value().(numericFunction)
-	switch err := f.run(duck.DataChunk{Ptr: input}, duck.Vector{Ptr: output}); {
+// compute gives its errors an SQLSTATE, as those of statements have.
+func (f numericFunction) compute(n int, in duck.DataChunk, out duck.Vector) error {
+	switch err := f.run(n, in, out); {
 	case errors.Is(err, numeric.ErrDivision):
-		duck.ScalarFunctionSetError(call, "FS22012:division by zero")
+		return errors.New("FS22012:division by zero")
 	case errors.Is(err, numeric.ErrText):
-		duck.ScalarFunctionSetError(call, "FS0A000:NaN and infinity as numeric are not supported by the shadow")
+		return errors.New("FS0A000:NaN and infinity as numeric are not supported by the shadow")
 	case errors.Is(err, numeric.ErrInexact), errors.Is(err, errDigits):
-		duck.ScalarFunctionSetError(call, "FS22003:"+errDigits.Error())
-	case err != nil:
-		duck.ScalarFunctionSetError(call, err.Error())
+		return errors.New("FS22003:" + errDigits.Error())
+	default:
+		return err
 	}
 }
 
-func (f numericFunction) run(in duck.DataChunk, out duck.Vector) (err error) {
-	n := int(duck.DataChunkGetSize(in))
+func (f numericFunction) run(n int, in duck.DataChunk, out duck.Vector) (err error) {
 	args, vectors := make([]numberReader, f.args), make([]duck.Vector, f.args)
 	for k := range args {
 		vectors[k] = duck.DataChunkGetVector(in, duck.IdxT(k))
@@ -103,7 +95,7 @@ func (f numericFunction) run(in duck.DataChunk, out duck.Vector) (err error) {
 	write := f.writer(out, n, null)
 	var x [2]numeric.Number
 	for i := range n {
-		if null[i/64]&(1<<(i%64)) != 0 {
+		if isSet(null, i) {
 			continue
 		}
 		for k, read := range args {

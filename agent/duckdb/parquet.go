@@ -1,8 +1,5 @@
 package duckdb
 
-// extern void foreshadowPiece(void *info, void *input, void *output);
-import "C"
-
 import (
 	"fmt"
 	"strings"
@@ -45,17 +42,12 @@ func (c *Conn) WriteParquet(query, file, options string) (rows int64, err error)
 
 // registerPieces adds the function piece_of_chunk to a file's SQL.
 func (d *DB) registerPieces(c duck.Connection) error {
-	return d.register(c, scalar{name: "piece_of_chunk", result: duck.CreateLogicalType(duck.TypeBigInt), call: C.foreshadowPiece,
-		volatile: true})
-}
-
-// foreshadowPiece is what DuckDB calls for a chunk of rows.
-//
-//export foreshadowPiece
-func foreshadowPiece(_, input, output unsafe.Pointer) {
-	n := int(duck.DataChunkGetSize(duck.DataChunk{Ptr: input}))
-	of := unsafe.Slice((*int64)(duck.VectorGetData(duck.Vector{Ptr: output})), n)
-	for i := range of {
-		of[i] = int64(i * pieces / n)
-	}
+	return d.register(c, scalar{name: "piece_of_chunk", result: duck.CreateLogicalType(duck.TypeBigInt), volatile: true,
+		compute: func(n int, _ duck.DataChunk, out duck.Vector) error {
+			of := unsafe.Slice((*int64)(duck.VectorGetData(out)), n)
+			for i := range of {
+				of[i] = int64(i * pieces / n)
+			}
+			return nil
+		}})
 }

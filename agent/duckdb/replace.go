@@ -1,8 +1,5 @@
 package duckdb
 
-// extern void foreshadowReplace(void *info, void *input, void *output);
-import "C"
-
 import (
 	"errors"
 	"unsafe"
@@ -18,35 +15,24 @@ type Replacement func(v []byte) (other []byte, lent bool, err error)
 // a type, VARCHAR or BLOB. DuckDB calls it from several threads at once.
 func (c *Conn) DefineReplacement(name, typ string, do Replacement) error {
 	t := map[string]duck.Type{"VARCHAR": duck.TypeVarchar, "BLOB": duck.TypeBlob}[typ]
-	return c.db.register(c.c, unary(name, t, t, C.foreshadowReplace, do))
+	return c.db.register(c.c, unary(name, t, t, do.compute))
 }
 
-// foreshadowReplace is what DuckDB calls for a chunk of strings.
-//
-//export foreshadowReplace
-func foreshadowReplace(info, input, output unsafe.Pointer) {
-	in, out, call := duck.DataChunk{Ptr: input}, duck.Vector{Ptr: output}, duck.FunctionInfo{Ptr: info}
-	do, _ := (*defined)(duck.ScalarFunctionGetExtraInfo(call)).number.Value().(Replacement)
-	n, from := int(duck.DataChunkGetSize(in)), duck.DataChunkGetVector(in, 0)
-	values := unsafe.Slice((*stringT)(duck.VectorGetData(from)), n)
-	var valid []uint64
-	if mask := duck.VectorGetValidity(from); mask != nil {
-		valid = unsafe.Slice((*uint64)(mask), (n+63)/64)
-	}
-	null := func(i int) bool { return valid != nil && valid[i/64]&(1<<(i%64)) == 0 }
+func (do Replacement) compute(n int, in duck.DataChunk, out duck.Vector) error {
+	from := duck.DataChunkGetVector(in, 0)
+	values, null := unsafe.Slice((*stringT)(duck.VectorGetData(from)), n), nullsOf(n, from)
 	type replaced struct {
 		by   []byte
 		lent bool
 	}
 	others := map[int]replaced{}
 	for i := range values {
-		if null(i) {
+		if isSet(null, i) {
 			continue
 		}
 		other, lent, err := do(values[i].bytes())
 		if err != nil {
-			duck.ScalarFunctionSetError(call, err.Error())
-			return
+			return err
 		}
 		if other != nil {
 			others[i] = replaced{other, lent}
@@ -54,24 +40,24 @@ func foreshadowReplace(info, input, output unsafe.Pointer) {
 	}
 	if len(others) == 0 {
 		duck.VectorReferenceVector(out, from)
-		return
+		return nil
 	}
-	duck.VectorEnsureValidityWritable(out)
-	mask := unsafe.Slice((*uint64)(duck.VectorGetValidity(out)), (n+63)/64)
+	setNulls(out, null)
+	to := newOutput(out, n)
+	defer to.close()
 	for i := range values {
 		switch other, ok := others[i]; {
-		case null(i):
-			mask[i/64] &^= 1 << (i % 64)
+		case isSet(null, i):
 		case ok && other.lent:
-			s := long{size: uint32(len(other.by)), at: uintptr(unsafe.Pointer(unsafe.SliceData(other.by)))}
-			copy(s.prefix[:], other.by)
-			*(*long)(unsafe.Add(duck.VectorGetData(out), i*int(unsafe.Sizeof(s)))) = s
+			to.rows[i] = long{size: uint32(len(other.by)), at: uintptr(unsafe.Pointer(unsafe.SliceData(other.by)))}
+			copy(to.rows[i].prefix[:], other.by)
 		case ok:
-			duck.UnsafeVectorAssignStringElementLen(out, duck.IdxT(i), other.by)
+			to.set(i, other.by)
 		default:
-			duck.UnsafeVectorAssignStringElementLen(out, duck.IdxT(i), values[i].bytes())
+			to.set(i, values[i].bytes())
 		}
 	}
+	return nil
 }
 
 // errUndecided says that the types of a query's columns follow from its parameters, when it runs.

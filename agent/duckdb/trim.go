@@ -1,8 +1,5 @@
 package duckdb
 
-// extern void foreshadowTrim(void *info, void *input, void *output);
-import "C"
-
 import (
 	"bytes"
 	"unsafe"
@@ -12,33 +9,30 @@ import (
 
 // trims are functions of SQL that take spaces off a text. DuckDB's own take other blanks too, unless they are told the
 // characters, of which they make a set for each row.
-var trims = map[string]func(s []byte, cutset string) []byte{
-	"trim_spaces": bytes.Trim, "ltrim_spaces": bytes.TrimLeft, "rtrim_spaces": bytes.TrimRight}
+var trims = map[string]trim{"trim_spaces": bytes.Trim, "ltrim_spaces": bytes.TrimLeft, "rtrim_spaces": bytes.TrimRight}
+
+type trim func(s []byte, cutset string) []byte
 
 // registerTrims adds the trims to a file's SQL.
 func (d *DB) registerTrims(c duck.Connection) error {
-	for name, trim := range trims {
-		if err := d.register(c, unary(name, duck.TypeVarchar, duck.TypeVarchar, C.foreshadowTrim, trim)); err != nil {
+	for name, t := range trims {
+		if err := d.register(c, unary(name, duck.TypeVarchar, duck.TypeVarchar, t.compute)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// foreshadowTrim is what DuckDB calls for a chunk of strings.
-//
-//export foreshadowTrim
-func foreshadowTrim(info, input, output unsafe.Pointer) {
-	in, out, call := duck.DataChunk{Ptr: input}, duck.Vector{Ptr: output}, duck.FunctionInfo{Ptr: info}
-	trim, _ := (*defined)(duck.ScalarFunctionGetExtraInfo(call)).number.Value().(func([]byte, string) []byte)
-	n, from := int(duck.DataChunkGetSize(in)), duck.DataChunkGetVector(in, 0)
+func (t trim) compute(n int, in duck.DataChunk, out duck.Vector) error {
+	from := duck.DataChunkGetVector(in, 0)
 	values, null := unsafe.Slice((*stringT)(duck.VectorGetData(from)), n), nullsOf(n, from)
 	setNulls(out, null)
 	to := newOutput(out, n)
 	defer to.close()
 	for i := range values {
-		if null[i/64]&(1<<(i%64)) == 0 {
-			to.set(i, trim(values[i].bytes(), " "))
+		if !isSet(null, i) {
+			to.set(i, t(values[i].bytes(), " "))
 		}
 	}
+	return nil
 }

@@ -1,8 +1,5 @@
 package duckdb
 
-// extern void foreshadowRetype(void *info, void *input, void *output);
-import "C"
-
 import (
 	"errors"
 	"unsafe"
@@ -13,16 +10,13 @@ import (
 // registerUTC adds the functions utc_timestamp and utc_timestamptz to a file's SQL, which are the casts between the two types
 // in UTC. There both hold the same number; DuckDB's casts would ask its calendar for each row.
 func (d *DB) registerUTC(c duck.Connection) error {
-	return errors.Join(d.register(c, unary("utc_timestamp", duck.TypeTimestampTZ, duck.TypeTimestamp, C.foreshadowRetype, nil)),
-		d.register(c, unary("utc_timestamptz", duck.TypeTimestamp, duck.TypeTimestampTZ, C.foreshadowRetype, nil)))
+	return errors.Join(d.register(c, unary("utc_timestamp", duck.TypeTimestampTZ, duck.TypeTimestamp, retype)),
+		d.register(c, unary("utc_timestamptz", duck.TypeTimestamp, duck.TypeTimestampTZ, retype)))
 }
 
-// foreshadowRetype is what DuckDB calls for a chunk of rows.
-//
-//export foreshadowRetype
-func foreshadowRetype(_, input, output unsafe.Pointer) {
-	in, to := duck.DataChunk{Ptr: input}, duck.Vector{Ptr: output}
-	n, from := int(duck.DataChunkGetSize(in)), duck.DataChunkGetVector(in, 0)
+func retype(n int, in duck.DataChunk, to duck.Vector) error {
+	from := duck.DataChunkGetVector(in, 0)
 	copy(unsafe.Slice((*int64)(duck.VectorGetData(to)), n), unsafe.Slice((*int64)(duck.VectorGetData(from)), n))
 	setNulls(to, nullsOf(n, from))
+	return nil
 }
