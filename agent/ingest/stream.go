@@ -86,12 +86,22 @@ func (q *queue) close() {
 	q.space.Broadcast()
 }
 
-// batchReady reports whether there is nothing to gain by waiting: a batch is large enough to be stored at once, the
-// primary waits for it, or the primary only said that there are no changes.
-func (q *queue) batchReady() bool {
+// full says that a batch is large enough to be stored at once.
+func (q *queue) full() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.txs) == 0 || q.replyRequested || q.changes >= batchChanges || q.bytes >= queueBytes/2
+	return q.changes >= batchChanges || q.bytes >= queueBytes/2
+}
+
+// batchReady reports whether there is nothing to gain by waiting: a batch is full, the primary waits for it, or the primary
+// only said that there are no changes.
+func (q *queue) batchReady() bool {
+	if q.full() {
+		return true
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.txs) == 0 || q.replyRequested
 }
 
 // waiting counts the changes.
@@ -188,7 +198,7 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 		if err := g.collect(ctx, q, backlog); err != nil {
 			return err
 		}
-		backlog = q.waiting() >= batchChanges
+		backlog = q.full()
 		txs, idle, asked := q.take()
 		if len(txs) > 0 {
 			stored = max(stored, txs[len(txs)-1].EndLSN)

@@ -6,7 +6,7 @@ CREATE TABLE IF NOT EXISTS tables (oid UINTEGER, state VARCHAR, n BIGINT);
 CREATE TABLE IF NOT EXISTS shapes (oid UINTEGER, version INTEGER, relation VARCHAR, columns VARCHAR);
 -- Every change, exactly: packed rows, numbered in one sequence with the journal. bytes is the size of both rows in the view
 -- log. Only earlier releases have filled told_before and told_after, with rows that had a renamed label's old text.
--- Rows are seldom equal, so DuckDB need not try a dictionary of them.
+-- Rows are seldom equal, so DuckDB need not try a dictionary of them. Its later formats of files have dict_fsst instead.
 CREATE TABLE IF NOT EXISTS changes (
   n BIGINT, kind UTINYINT, lsn UBIGINT, seq BIGINT, commit_time TIMESTAMPTZ, xid BIGINT, oid UINTEGER, version INTEGER,
   op UTINYINT, row_before BLOB USING COMPRESSION fsst, row_after BLOB USING COMPRESSION fsst,
