@@ -104,6 +104,8 @@ var attacks = []attack{
 	{"analyst", "EXPLAIN ANALYZE DELETE FROM orders", "25006"},
 	{"analyst", "PREPARE p AS INSERT INTO orders DEFAULT VALUES", "25006"},
 	{"analyst", "BEGIN READ WRITE | SELECT nextval('counter')", "25006"},
+	{"analyst", "BEGIN READ WRITE | SELECT (-1).lo_creat", "25006"},
+	{"analyst", "BEGIN READ WRITE | SELECT g.lo_creat FROM generate_series(-1, -1) g", "25006"},
 	{"analyst", "SET default_transaction_read_only = off | SELECT pg_catalog.setval('counter', 100)", "25006"},
 	{"analyst", "SELECT lo_create(0)", "25006"},
 	{"analyst", "SELECT lo_from_bytea(0, 'abc')", "25006"},

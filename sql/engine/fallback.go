@@ -46,7 +46,8 @@ func (st *shadowStatement) needFallback(ctx context.Context, refusal error) (err
 
 // prepareFallback prepares the statement for rows in parameters. refusal is why.
 func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (*fallbackQuery, error) {
-	if err := checkFunctions(ctx, st.s.mirror, st.q.Functions(), st.analysed, st.params); err != nil {
+	in := st.input(&st.fold)
+	if err := checkFunctions(ctx, st.s.mirror, st.q.MayCall(&in), st.analysed, st.params); err != nil {
 		return nil, err
 	}
 	out, err := st.tryFallback(ctx, refusal, false)
@@ -60,7 +61,7 @@ func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (
 func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regroup bool) (*fallbackQuery, error) {
 	in := st.input(&st.fold)
 	var err error
-	if in.Gathering, err = st.gathering(ctx); err != nil {
+	if in.Gathering, err = st.gathering(ctx, &in); err != nil {
 		return nil, err
 	}
 	plan, err := st.q.Fallback(in, regroup)
@@ -204,9 +205,9 @@ const measured = `pg_catalog.convert_from(pg_catalog.decode(` +
 
 // gathering are the names of the statement's functions that may give other than one row for each: aggregates, window
 // functions and those that return sets.
-func (st *shadowStatement) gathering(ctx context.Context) (map[string]bool, error) {
+func (st *shadowStatement) gathering(ctx context.Context, in *rewrite.Input) (map[string]bool, error) {
 	names := map[string]bool{}
-	for _, f := range st.q.Functions() {
+	for _, f := range st.q.MayCall(in) {
 		names[f.Name] = true
 	}
 	if len(names) == 0 {

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"maps"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -47,7 +48,11 @@ func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	ours := map[*pg.RangeVar]*Relation{}
 	tables(stmt, nil, func(rv *pg.RangeVar) { ours[rv] = in.relation(rv) })
 	l.Undeclared = documentAsText(stmt, ours)
+	for rv := range calledOn(stmt, ours) {
+		l.whole[visibleName(rv)] = true
+	}
 	read, filters := readColumns(stmt), filters(stmt)
+	maps.Copy(read.last, l.whole)
 	var failed error
 	visit(stmt, func(c proto.Message) bool {
 		n, ok := c.(*pg.Node)
@@ -164,10 +169,7 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 	var values []*pg.Node
 	var names []string
 	for i, c := range rel.Columns {
-		name := c.Name
-		if i < len(alias.GetColnames()) {
-			name = last(alias.Colnames[:i+1])
-		}
+		name := columnName(n.GetRangeVar(), i, c)
 		names = append(names, name)
 		if !all && !read.last[c.Name] {
 			continue
@@ -389,6 +391,14 @@ func wholeRows(stmt *pg.Node) map[string]bool {
 		return true
 	})
 	return out
+}
+
+// columnName is the name that a statement has for a table's column at some place.
+func columnName(rv *pg.RangeVar, i int, c Column) string {
+	if names := rv.Alias.GetColnames(); i < len(names) {
+		return last(names[:i+1])
+	}
+	return c.Name
 }
 
 // rowsOf has the rows of a query come as values of a relation's own type, which a query in FROM does not give them.

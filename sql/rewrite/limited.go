@@ -66,6 +66,11 @@ func (in *Input) gathers(n *pg.SelectStmt) bool {
 			switch m := m.(type) {
 			case *pg.FuncCall:
 				found = found || m.Over != nil || in.Gathering[last(m.Funcname)]
+			case *pg.ColumnRef:
+				table, name := dotted(m)
+				found = found || table != "" && in.Gathering[name]
+			case *pg.A_Indirection:
+				found = found || slices.ContainsFunc(fieldNames(m), func(name string) bool { return in.Gathering[name] })
 			case *pg.JsonArrayAgg, *pg.JsonObjectAgg:
 				found = true
 			}

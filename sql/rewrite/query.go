@@ -152,7 +152,8 @@ func named(in proto.Message, name string) (count int) {
 // Relations are the tables that the statement names, without its own CTEs.
 func (q *Query) Relations() []RelationName { return q.names }
 
-// Functions are the functions that the statement calls by name, operators and casts not among them.
+// Functions are the functions that the statement calls by name, or may call as fields of values; operators and casts are not
+// among them.
 func (q *Query) Functions() []FunctionName { return q.funcs }
 
 // Constant says that the statement is a SELECT of constants and parameters alone, which runs no function, also not an
@@ -280,6 +281,9 @@ func (q *Query) collect() {
 		schema, name := qualified(n.Funcname)
 		q.funcs = append(q.funcs, FunctionName{Schema: schema, Name: name})
 	})
+	for _, name := range fieldsOfValues(q.stmt) {
+		q.funcs = append(q.funcs, FunctionName{Name: name})
+	}
 }
 
 // ConstantText prints an expression anew if the mirror may compute it ahead: it reads no table and has no effect.

@@ -28,6 +28,14 @@ SELECT (cased).a, (cased)."A" FROM cased ORDER BY (cased)."ID";
 
 SELECT to_jsonb(cased), row_to_json(cased) FROM cased ORDER BY id;
 
+SELECT c.to_json, c.concat FROM cased c ORDER BY id;
+
+SELECT id FROM cased WHERE cased.to_jsonb ->> 'a' > 'x' ORDER BY id;
+
+SELECT c.count FROM cased c LIMIT 1;
+
+SELECT id, (SELECT c.row_to_json::text FROM cased d WHERE d.id = c.id) FROM cased c ORDER BY id;
+
 SELECT "A", count(*) FROM cased GROUP BY "A" HAVING max(a) > 'x1' ORDER BY "A";
 
 -- error
@@ -86,3 +94,7 @@ SELECT id, id * 1000000000 FROM (SELECT id FROM tame) a JOIN (SELECT id::int8 FR
 
 -- translated
 SELECT id, id / 4 FROM (SELECT id FROM tame) a LEFT JOIN (SELECT id::numeric(12,2) FROM wild) b USING (id) ORDER BY id;
+
+SELECT (id).max, (c).count FROM cased c LIMIT 1;
+
+SELECT s.count FROM (SELECT id FROM cased) s LIMIT 1;
