@@ -51,6 +51,14 @@ func fieldNames(n *pg.A_Indirection) (names []string) {
 	return names
 }
 
+// withField adds a field to some functions. One of schema foreshadow may have a column of its own name.
+func withField(all []FunctionName, name string) []FunctionName {
+	if slices.Contains(all, FunctionName{Schema: "foreshadow", Name: name}) {
+		return all
+	}
+	return append(all, FunctionName{Name: name})
+}
+
 // MayCall is Functions with the fields of tables and queries that are no relation's columns.
 func (q *Query) MayCall(in *Input) []FunctionName {
 	known := map[string]bool{"": true}
@@ -62,7 +70,7 @@ func (q *Query) MayCall(in *Input) []FunctionName {
 	all := slices.Clone(q.funcs)
 	each(q.stmt, func(n *pg.ColumnRef) {
 		if table, name := dotted(n); table != "" && !known[name] {
-			all, known[name] = append(all, FunctionName{Name: name}), true
+			all, known[name] = withField(all, name), true
 		}
 	})
 	return all

@@ -282,7 +282,7 @@ func (q *Query) collect() {
 		q.funcs = append(q.funcs, FunctionName{Schema: schema, Name: name})
 	})
 	for _, name := range fieldsOfValues(q.stmt) {
-		q.funcs = append(q.funcs, FunctionName{Name: name})
+		q.funcs = withField(q.funcs, name)
 	}
 }
 
