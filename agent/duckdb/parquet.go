@@ -18,7 +18,7 @@ func ReadParquet(files ...string) string {
 	return "read_parquet([" + strings.Join(quoted, ", ") + "], hive_partitioning = false)"
 }
 
-// pieces is into how many WriteParquet cuts a chunk of rows. The name of the column that tells them is longer than any of
+// WriteParquet cuts a chunk of rows into so many pieces. The name of the column that numbers them is longer than any of
 // PostgreSQL's.
 const (
 	pieces      = 16
@@ -29,7 +29,7 @@ const (
 //
 // DuckDB's writer needs three to four times the bytes of the 2,048 rows that it gets at once, in each thread, and cannot put
 // them on the disk. So it gets them in pieces: a join by what is no comparison passes over a chunk once for each row of its
-// other side, and hands on what it finds at once, if the connection is told so, for good.
+// other side. The connection is told not to gather small chunks again, and stays so.
 func (c *Conn) WriteParquet(query, file, options string) (rows int64, err error) {
 	if err := c.ExecAlone("SET SESSION enable_caching_operators = false"); err != nil {
 		return 0, err
