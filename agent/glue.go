@@ -197,11 +197,11 @@ type seedStore struct {
 	ingest *ingest.Ingest // nil without a primary
 }
 
-// Position is where an instance's rows are taken from: after those were read whose changes the log does not tell, as
-// unique rows would otherwise be there twice.
+// Position is where an instance's rows are taken from: after new tables were copied, and after those were read whose
+// changes the log does not tell, as unique rows would otherwise be there twice.
 func (s seedStore) Position(ctx context.Context) (history.LSN, time.Time, error) {
 	if s.ingest != nil {
-		if err := s.ingest.RenewAll(ctx); err != nil {
+		if err := s.ingest.Complete(ctx); err != nil {
 			return 0, time.Time{}, err
 		}
 	}
@@ -222,12 +222,18 @@ func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
 }
 
 // Relations are all that have rows of their own.
-func (s seedStore) Relations(context.Context) ([]change.Relation, error) { return s.Readable(), nil }
+func (s seedStore) Relations(_ context.Context, asOf history.LSN) ([]change.Relation, error) {
+	return s.ReadableAt(asOf), nil
+}
 
 // schema gives an instance the mirror's copy of the primary's definitions.
 type schema struct{ *mirror.Mirror }
 
-func (s schema) SchemaDump(_ context.Context, source string) (roles, pre, post string, err error) {
+// SchemaDump has what a migration has just made, if the primary answers.
+func (s schema) SchemaDump(ctx context.Context, source string) (roles, pre, post string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	s.WaitCurrent(ctx)
 	d, err := s.Mirror.SchemaDump(source)
 	return d.Roles, d.PreData, d.PostData, err
 }

@@ -101,6 +101,12 @@ func build(t *testing.T, d *dev, statement string) {
 		t.Errorf("after one account: %s", got)
 	}
 	d.approve(t, "bob", request)
+	d.executed(t, request)
+}
+
+// executed waits for the build of a request.
+func (d *dev) executed(t *testing.T, request string) {
+	t.Helper()
 	eventually(t, 3*time.Minute, "the instance is built", func() bool {
 		state := d.value(t, "alice", "shop", "SELECT state || ' ' || coalesce(message, '') FROM foreshadow.requests WHERE request_id = "+request)
 		if strings.HasPrefix(state, "FAILED") || strings.HasPrefix(state, "INDETERMINATE") {
@@ -152,7 +158,11 @@ var number = regexp.MustCompile(`^\d+`)
 // propose runs a governed statement and gives its request's number.
 func (d *dev) propose(t testing.TB, login, statement string) string {
 	t.Helper()
-	out := d.value(t, login, "shop", statement)
+	var out string
+	eventually(t, time.Minute, "no table is being copied", func() bool {
+		out, _ = d.psql(t, login, "shop", "-At", "-c", statement)
+		return !strings.Contains(out, "is being copied from the primary")
+	})
 	id := number.FindString(out)
 	if id == "" {
 		t.Fatalf("%s answered no request:\n%s", statement, out)

@@ -270,6 +270,8 @@ type Outdated struct {
 // Renew updates a table that is queried, or the partitions of one, if their changes are not all in the stream and
 // reading them is quick. It returns those that stay outdated.
 func (g *Ingest) Renew(ctx context.Context, oid uint32) []Outdated {
+	ctx, cancel := context.WithTimeout(ctx, renewPatience)
+	defer cancel()
 	return g.unstreamed.forQuery(ctx, oid)
 }
 
@@ -282,11 +284,9 @@ func (u *unstreamed) forQuery(ctx context.Context, oid uint32) (aged []Outdated)
 		}
 	}
 	u.mu.Unlock()
-	within, cancel := context.WithTimeout(ctx, renewPatience)
-	defer cancel()
 	for _, o := range asked {
 		if quick, always := u.isQuick(o); quick {
-			if err := u.renew(within, o, always); err != nil && ctx.Err() == nil {
+			if err := u.renew(ctx, o, always); err != nil {
 				u.o.Log.Debug("table could not be read again for a query", "error", err)
 			}
 		}
@@ -297,24 +297,6 @@ func (u *unstreamed) forQuery(ctx context.Context, oid uint32) (aged []Outdated)
 		u.mu.Unlock()
 	}
 	return aged
-}
-
-// RenewAll is Renew for all tables. It then waits for the stream to reach the time of those reads and of new copies, so
-// that the shadow shows all tables as of one point in time.
-func (g *Ingest) RenewAll(ctx context.Context) error {
-	for _, oid := range g.unstreamed.oids() {
-		g.Renew(ctx, oid)
-	}
-	at, _, err := g.o.Store.Position(ctx)
-	if err != nil {
-		return err
-	}
-	within, cancel := context.WithTimeout(ctx, renewPatience)
-	defer cancel()
-	if err := g.unstreamed.waitForStream(within, max(at, g.o.Store.Copied())); err != nil {
-		return ctx.Err() // capture is behind, which its status shows
-	}
-	return nil
 }
 
 // isQuick reports whether a query may read a table again, and whether reading it is cheap enough to do so without

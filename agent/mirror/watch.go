@@ -170,8 +170,8 @@ func (m *Mirror) Changed() {
 	}
 }
 
-// waitCurrent waits until the copy has the primary's schema of now. It returns false when that cannot be known in time.
-func (m *Mirror) waitCurrent(ctx context.Context) bool {
+// WaitCurrent waits until the copy has the primary's schema of now. It returns false when that cannot be known in time.
+func (m *Mirror) WaitCurrent(ctx context.Context) bool {
 	current := make(chan bool, 1)
 	select {
 	case m.waiters <- current:
@@ -199,14 +199,14 @@ func (s *Session) Schema(ctx context.Context) int {
 // Newer waits until the copy is current, as far as the primary answers, and says whether it is newer than a given one.
 func (s *Session) Newer(ctx context.Context, schema int) bool {
 	if m := s.mirror; m.schemaNumber() == schema {
-		m.waitCurrent(ctx)
+		m.WaitCurrent(ctx)
 	}
 	return s.mirror.schemaNumber() > schema
 }
 
 // Current waits until the copy is current and returns its number, or 0 when that cannot be known in time.
 func (s *Session) Current(ctx context.Context) int {
-	if !s.mirror.waitCurrent(ctx) {
+	if !s.mirror.WaitCurrent(ctx) {
 		return 0
 	}
 	return s.mirror.schemaNumber()

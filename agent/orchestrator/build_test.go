@@ -202,3 +202,22 @@ func sourceRowsKept(t testing.TB, p *primary, conn *pgconn.PgConn) {
 		}
 	}
 }
+
+// TestRenamedMeanwhile holds that the report names a column that the rows have lost since the schema was read.
+func TestRenamedMeanwhile(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, "CREATE TABLE notes (id int PRIMARY KEY, body text, twice int GENERATED ALWAYS AS (2 * id) STORED); INSERT INTO notes VALUES (1, 'a')")
+	p.growth = map[string]float64{"public.notes": 1}
+	p.before = func(context.Context) { p.Exec(t, p.db, "ALTER TABLE notes RENAME body TO words") }
+	o := newOrchestrator(t, p, func(*orchestrator.Options) {})
+	build(t, o, "renamed", nil)
+	var notes []string
+	for _, r := range o.Reports() {
+		if strings.Contains(r.Result, "has its default") {
+			notes = append(notes, r.Relation+": "+r.Result)
+		}
+	}
+	if want := "public.notes: column body has its default: the captured rows have no such column"; strings.Join(notes, "\n") != want {
+		t.Errorf("the report says %q", notes)
+	}
+}

@@ -261,7 +261,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 			}
 		}()
 	}
-	relations, err := source.Store.Relations(ctx)
+	relations, err := source.Store.Relations(ctx, lsn)
 	if err != nil {
 		return seed.Report{}, fmt.Errorf("list captured tables: %w", err)
 	}

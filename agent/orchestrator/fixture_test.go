@@ -92,7 +92,7 @@ func (p *primary) SchemaDump(ctx context.Context, _ string) (roles, pre, post st
 	return filepath.Join(p.dir, "roles.sql"), filepath.Join(p.dir, "pre.sql"), filepath.Join(p.dir, "post.sql"), nil
 }
 
-func (p *primary) Relations(context.Context) ([]change.Relation, error) {
+func (p *primary) Relations(context.Context, history.LSN) ([]change.Relation, error) {
 	var out []change.Relation
 	for _, r := range p.Query(p.t, p.db, `SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 		WHERE relkind = 'r' AND nspname NOT LIKE 'pg\_%' AND nspname <> 'information_schema' ORDER BY 1`) {

@@ -91,16 +91,9 @@ func place(ctx context.Context, source Source, r Request, c *InstanceConfig) err
 	if past && r.Horizon != 0 {
 		return sqlerr.New(sqlerr.SyntaxError, "AT HORIZON and AS OF cannot be combined")
 	}
-	lsn, _, err := source.Store.Position(ctx)
+	lsn, err := position(ctx, source.Store, r.AsOf, now)
 	if err != nil {
-		return fmt.Errorf("read capture position: %w", err)
-	}
-	if r.AsOf.LSN != 0 {
-		lsn = r.AsOf.LSN
-	} else if past {
-		if lsn, err = lsnAt(ctx, source.Store, r.AsOf.Time, now); err != nil {
-			return err
-		}
+		return err
 	}
 	c.DataSeed.LSN = lsn.String()
 	horizon := now
@@ -128,10 +121,19 @@ func place(ctx context.Context, source Source, r Request, c *InstanceConfig) err
 	return nil
 }
 
-func lsnAt(ctx context.Context, store Store, at, now time.Time) (history.LSN, error) {
+// position is the LSN whose rows an instance gets.
+func position(ctx context.Context, store Store, at history.AsOf, now time.Time) (history.LSN, error) {
 	h, ok := store.(History)
 	switch {
-	case at.After(now):
+	case at.LSN != 0:
+		return at.LSN, nil
+	case at.Time.IsZero():
+		lsn, _, err := store.Position(ctx)
+		if err != nil {
+			return 0, fmt.Errorf("read capture position: %w", err)
+		}
+		return lsn, nil
+	case at.Time.After(now):
 		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "AS OF must not be in the future").
 			WithHint("Use AT HORIZON with an interval.")
 	case !ok:
@@ -139,7 +141,7 @@ func lsnAt(ctx context.Context, store Store, at, now time.Time) (history.LSN, er
 			"AS OF a time is not supported for predictive instances of this source").
 			WithHint("Use an LSN instead.")
 	}
-	return h.LSNAt(ctx, at)
+	return h.LSNAt(ctx, at.Time)
 }
 
 // end is when a horizon ends, which must be in the future and within the supported range.
@@ -236,7 +238,7 @@ func settings(cpu int, memory int64, connections int) map[string]string {
 // locks lets one transaction lock all tables with their indexes, as a query on a table with many partitions does.
 func locks(ctx context.Context, source Source, c *InstanceConfig) error {
 	const each, usual = 8, 64 // locks for a table, and PostgreSQL's max_locks_per_transaction
-	tables, err := source.Store.Relations(ctx)
+	tables, err := source.Store.Relations(ctx, 0)
 	if err != nil {
 		return fmt.Errorf("list captured tables: %w", err)
 	}

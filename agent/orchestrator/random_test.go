@@ -174,7 +174,7 @@ func buildRandom(t *testing.T, p *primary, name, sql string, tables []*randomTab
 	if err := (bare{p}).Load(ctx, database, pre, true); err != nil {
 		return err
 	}
-	relations, err := source.Relations(ctx)
+	relations, err := source.Relations(ctx, 0)
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func TestTrees(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	relations, err := p.Relations(within(t))
+	relations, err := p.Relations(within(t), 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/change"
 	"foreshadow/forecast"
+	"foreshadow/sql/history"
 )
 
 func TestQuantiles(t *testing.T) {
@@ -29,7 +30,7 @@ type tables struct {
 	n int
 }
 
-func (s tables) Relations(context.Context) ([]change.Relation, error) {
+func (s tables) Relations(context.Context, history.LSN) ([]change.Relation, error) {
 	return make([]change.Relation, s.n), nil
 }
 

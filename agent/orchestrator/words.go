@@ -120,7 +120,8 @@ type Predictor interface {
 
 // Store returns the rows of the source at an LSN.
 type Store interface {
-	Relations(ctx context.Context) ([]change.Relation, error)
+	// Relations leaves out the tables that are new since the LSN; 0 is now.
+	Relations(ctx context.Context, asOf history.LSN) ([]change.Relation, error)
 	Position(ctx context.Context) (history.LSN, time.Time, error)
 	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
 }

@@ -126,7 +126,7 @@ func (s *source) Position(context.Context) (history.LSN, time.Time, error) {
 	return 0x1000, time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), nil
 }
 
-func (s *source) Relations(context.Context) ([]change.Relation, error) {
+func (s *source) Relations(context.Context, history.LSN) ([]change.Relation, error) {
 	var out []change.Relation
 	for _, r := range s.Query(s.t, "shop", "SELECT oid, relname FROM pg_class WHERE relkind = 'r' AND relnamespace = "+
 		"'public'::regnamespace") {
@@ -214,7 +214,7 @@ func TestInstance(t *testing.T) {
 	if s.masker, err = s.plan(ctx); err != nil {
 		t.Fatal(err)
 	}
-	relations, _ := s.Relations(ctx)
+	relations, _ := s.Relations(ctx, 0)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	o, err := orchestrator.New(orchestrator.Options{Dir: dir, Schema: s, Reserved: func() []string { return nil },
 		Source: func(string) (orchestrator.Source, error) {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"foreshadow/agent/change"
@@ -46,7 +48,25 @@ func (l *loader) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	l.noteEmpty()
 	return l.noteLargeObjects(ctx)
+}
+
+// noteEmpty names the tables and partitions for which the source has no relation.
+func (l *loader) noteEmpty() {
+	had, whole := map[string]bool{}, map[*table]bool{}
+	for _, r := range l.opts.Relations {
+		name := r.Schema + "." + r.Name
+		had[name] = true
+		if place := l.shape.loads[name]; place.whole && !l.partitionsCaptured(place.root) {
+			whole[place.root] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.shape.loads)) {
+		if place := l.shape.loads[name]; !had[name] && !place.whole && !whole[place.root] {
+			l.report.Note(name, "empty: the table is newer than the instance's rows, or was not captured")
+		}
+	}
 }
 
 // noteLargeObjects names the columns that may refer to large objects, which the source does not capture.
@@ -136,10 +156,13 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	defer rows.Close()
 	place := r.place
 	enc, columns := newEncoder(rows, place)
+	label := r.Schema + "." + r.Name
+	if !l.begun[label] {
+		l.noteDefaults(label, place, columns)
+	}
 	if len(columns) == 0 {
 		return nil
 	}
-	label := r.Schema + "." + r.Name
 	enc.progress = func(n int) {
 		l.progress.done.Add(int64(n))
 		l.progress.step("load", label)
@@ -168,6 +191,15 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	place.root.source += tag.RowsAffected()
 	l.begun[label] = true
 	return l.db.exec(ctx, "COMMIT")
+}
+
+// noteDefaults names the columns that the rows lack, as when one was added or renamed during the build.
+func (l *loader) noteDefaults(label string, place target, loaded []string) {
+	for _, name := range slices.Sorted(maps.Keys(place.columns)) {
+		if !place.columns[name].generated && !slices.Contains(loaded, quote(name)) {
+			l.report.Note(label, "column "+name+" has its default: the captured rows have no such column")
+		}
+	}
 }
 
 // encoder converts batches to COPY's format while COPY reads.

@@ -1,0 +1,51 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestInstanceAfterMigration holds that an instance has the rows of tables that were made just before it was proposed, and that one
+// made while it waited for its approval is empty, as its report says.
+func TestInstanceAfterMigration(t *testing.T) {
+	t.Parallel()
+	script := filepath.Join(openDir(t), "shop.sql")
+	if err := os.WriteFile(script, []byte(`CREATE ROLE analyst LOGIN; CREATE TABLE days (day int PRIMARY KEY) PARTITION BY RANGE (day);
+		CREATE TABLE first PARTITION OF days FOR VALUES FROM (0) TO (10); INSERT INTO days VALUES (1), (2);
+		CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	d := startDev(t, "", "--init", script)
+	primary := d.onPrimary(t)
+	migrate := func(sql string) {
+		t.Helper()
+		if _, err := primary.Exec(t.Context(), sql+"; GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst"); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	migrate(`CREATE TABLE fresh (id int PRIMARY KEY); INSERT INTO fresh SELECT generate_series(1, 30);
+		CREATE UNLOGGED TABLE carts (id int PRIMARY KEY); INSERT INTO carts SELECT generate_series(1, 300)`)
+	request := d.propose(t, "alice", "CREATE PREDICTIVE INSTANCE today")
+	migrate(`CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1);
+		CREATE TABLE second PARTITION OF days FOR VALUES FROM (10) TO (20); INSERT INTO days VALUES (11)`)
+	eventually(t, time.Minute, "the later tables are captured", func() bool {
+		out, _ := d.psql(t, "analyst", "shop", "-Atc", "SELECT count(*) FROM later, second")
+		return out == "1"
+	})
+	d.approve(t, "alice", request)
+	d.approve(t, "bob", request)
+	d.executed(t, request)
+
+	const counts = "SELECT (SELECT count(*) FROM fresh), (SELECT count(*) FROM carts), (SELECT count(*) FROM days), (SELECT count(*) FROM later)"
+	if got := d.value(t, "analyst", "today", counts); got != "30|300|2|0" {
+		t.Errorf("the tables have %s rows", got)
+	}
+	empty := d.value(t, "alice", "shop", "SELECT relation FROM foreshadow.instance_reports WHERE result LIKE 'empty%' ORDER BY 1")
+	if got := strings.Join(strings.Fields(empty), " "); got != "public.later public.second" {
+		t.Errorf("the report calls empty: %s", got)
+	}
+}

@@ -1,0 +1,65 @@
+package ingest
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/agent/pgtest"
+	"foreshadow/agent/shadow"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// TestComplete holds that the position after Complete has tables that were made just before, that one which cannot be copied yet
+// is named, and which tables a copy of the database needs at an earlier position.
+func TestComplete(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", "CREATE TABLE old (id int PRIMARY KEY); CREATE TABLE swapped (id int PRIMARY KEY); CREATE TABLE bare ()")
+	a := launchAs(t, pg, pg.DSN("postgres", "postgres"), shadow.Options{Dir: t.TempDir()}, Options{Renew: time.Hour})
+	a.ready()
+	complete := func() history.LSN {
+		t.Helper()
+		until(t, "no table is being copied", func() bool { return a.in.Complete(t.Context()) == nil })
+		at, _, err := a.store.Position(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return at
+	}
+	needs := func(at history.LSN, want string) {
+		t.Helper()
+		var names []string
+		for _, r := range a.store.ReadableAt(at) {
+			names = append(names, r.Name)
+		}
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("at %s a copy needs %q, not %q", at, got, want)
+		}
+	}
+	before := complete()
+
+	pg.Exec(t, "postgres", `CREATE TABLE fresh (id int PRIMARY KEY); INSERT INTO fresh VALUES (1), (2);
+		CREATE UNLOGGED TABLE carts (id int PRIMARY KEY); INSERT INTO carts VALUES (3);
+		DROP TABLE swapped; CREATE TABLE swapped (id int PRIMARY KEY)`)
+	after := complete()
+	for _, table := range []string{"fresh", "carts"} {
+		if got, err := a.shadowed(a.oid(table), after); err != nil || differ(got, a.primary(table)) != "" {
+			t.Errorf("%s has %v, %v", table, got, err)
+		}
+	}
+	needs(after, "carts fresh old swapped")
+	needs(before, "old swapped")
+	needs(1, "carts fresh old swapped")
+
+	if _, err := pg.Conn(t, "postgres").PgConn().Exec(t.Context(), "BEGIN; INSERT INTO old VALUES (1)").ReadAll(); err != nil {
+		t.Fatal(err)
+	}
+	pg.Exec(t, "postgres", "ALTER PUBLICATION foreshadow DROP TABLE old") // its copy has to wait for that transaction
+	until(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
+	needs(after, "carts fresh old swapped")
+	if err := a.in.Complete(t.Context()); sqlerr.Code(err) != sqlerr.ObjectNotInState || !strings.Contains(err.Error(), "public.old") {
+		t.Errorf("while a table waits for its copy: %v", err)
+	}
+}
