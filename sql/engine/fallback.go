@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -46,8 +45,10 @@ func (st *shadowStatement) needFallback(ctx context.Context, refusal error) (err
 
 // prepareFallback prepares the statement for rows in parameters. refusal is why.
 func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (*fallbackQuery, error) {
-	in := st.input(&st.fold)
-	if err := checkFunctions(ctx, st.s.mirror, st.q.MayCall(&in), st.analysed, st.params); err != nil {
+	if err := checkBuiltIn(st.q.Functions()); err != nil {
+		return nil, err
+	}
+	if err := checkUserDefined(ctx, st.s.mirror, st.q.MayCall(), st.analysed, st.params); err != nil {
 		return nil, err
 	}
 	out, err := st.tryFallback(ctx, refusal, false)
@@ -61,7 +62,7 @@ func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (
 func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regroup bool) (*fallbackQuery, error) {
 	in := st.input(&st.fold)
 	var err error
-	if in.Gathering, err = st.gathering(ctx, &in); err != nil {
+	if in.Gathering, err = st.gathering(ctx); err != nil {
 		return nil, err
 	}
 	plan, err := st.q.Fallback(in, regroup)
@@ -205,22 +206,27 @@ const measured = `pg_catalog.convert_from(pg_catalog.decode(` +
 
 // gathering are the names of the statement's functions that may give other than one row for each: aggregates, window
 // functions and those that return sets.
-func (st *shadowStatement) gathering(ctx context.Context, in *rewrite.Input) (map[string]bool, error) {
-	names := map[string]bool{}
-	for _, f := range st.q.MayCall(in) {
-		names[f.Name] = true
+func (st *shadowStatement) gathering(ctx context.Context) (map[string]bool, error) {
+	var names []string
+	for _, f := range st.q.MayCall() {
+		names = append(names, f.Name)
 	}
 	if len(names) == 0 {
 		return nil, nil
 	}
-	const asked = "SELECT DISTINCT proname FROM pg_catalog.pg_proc " +
+	const asked = "SELECT proname, oid::text FROM pg_catalog.pg_proc " +
 		"WHERE proname = ANY ($1::text[]) AND (proretset OR prokind <> 'f')"
-	rows, err := st.s.mirror.Query(ctx, asked, arrayOf(slices.Collect(maps.Keys(names))))
-	clear(names)
-	for _, r := range rows {
-		names[text(r[0])] = true
+	rows, err := st.s.mirror.Query(ctx, asked, arrayOf(names))
+	if err == nil && slices.ContainsFunc(rows, func(r []*string) bool { return !st.calls(text(r[0])) }) { // it may be a column
+		var called []string
+		called, err = st.s.mirror.called(ctx, st.analysed, st.params)
+		rows = slices.DeleteFunc(rows, func(r []*string) bool { return !slices.Contains(called, text(r[1])) })
 	}
-	return names, err
+	gathering := map[string]bool{}
+	for _, r := range rows {
+		gathering[text(r[0])] = true
+	}
+	return gathering, err
 }
 
 // calls says that the statement calls one of some functions.

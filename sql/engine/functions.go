@@ -23,13 +23,19 @@ var writing = strings.Fields("nextval setval lo_creat lo_create lo_from_bytea lo
 // has no rows.
 var asking = regexp.MustCompile(`^(query|table|cursor|schema|database)_to_xml(_and_xmlschema)?$|^ts_stat$`)
 
-// checkFunctions refuses what is known to write or to read tables. Functions that users of the primary wrote may do
-// either unless they are immutable; those of extensions do not, but for a few. sql is the statement if that is a
-// SELECT, of which PostgreSQL tells whether it calls them or others of the same names, and "" otherwise.
+// checkFunctions refuses what is known to write or to read tables. sql is the statement if that is a SELECT, of which
+// PostgreSQL tells whether it calls them or others of the same names, and "" otherwise.
 func checkFunctions(
 	ctx context.Context, mirror *backend, called []rewrite.FunctionName, sql string, params []uint32,
 ) error {
-	var schemas, names []string
+	if err := checkBuiltIn(called); err != nil {
+		return err
+	}
+	return checkUserDefined(ctx, mirror, called, sql, params)
+}
+
+// checkBuiltIn is checkFunctions for PostgreSQL's own, by their names.
+func checkBuiltIn(called []rewrite.FunctionName) error {
 	for _, f := range called {
 		switch {
 		case f.Schema == "" && slices.Contains(writing, f.Name):
@@ -39,6 +45,17 @@ func checkFunctions(
 			return sqlerr.New(sqlerr.FeatureNotSupported, "function %s is not supported", f.Name).
 				WithDetail("It reads tables, which are empty here.").WithHint("Write the query itself.")
 		}
+	}
+	return nil
+}
+
+// checkUserDefined is checkFunctions for those that users of the primary wrote, which may do either unless they are immutable;
+// those of extensions do not, but for a few.
+func checkUserDefined(
+	ctx context.Context, mirror *backend, called []rewrite.FunctionName, sql string, params []uint32,
+) error {
+	var schemas, names []string
+	for _, f := range called {
 		schemas, names = append(schemas, f.Schema), append(names, f.Name)
 	}
 	if len(names) == 0 || mirror.TxStatus() == 'E' {

@@ -50,7 +50,6 @@ func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	l.Undeclared = documentAsText(stmt, ours)
 	for rv := range calledOn(stmt, ours) {
 		l.whole[visibleName(rv)] = true
-		delete(l.limited, rv) // it may be an aggregate, which Gathering lacks if another table has a column of its name
 	}
 	read, filters := readColumns(stmt), filters(stmt)
 	maps.Copy(read.last, l.whole)

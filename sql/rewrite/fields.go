@@ -2,7 +2,6 @@ package rewrite
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -51,29 +50,29 @@ func fieldNames(n *pg.A_Indirection) (names []string) {
 	return names
 }
 
-// withField adds a field to some functions. One of schema foreshadow may have a column of its own name.
-func withField(all []FunctionName, name string) []FunctionName {
-	if slices.Contains(all, FunctionName{Schema: "foreshadow", Name: name}) {
-		return all
+// withFields adds fields to some functions, each once. One of schema foreshadow may have a column of its own name.
+func withFields(all []FunctionName, fields []string) []FunctionName {
+	has := map[FunctionName]bool{}
+	for _, f := range all {
+		has[f] = true
 	}
-	return append(all, FunctionName{Name: name})
+	for _, name := range fields {
+		if f := (FunctionName{Name: name}); !has[f] && !has[FunctionName{Schema: "foreshadow", Name: name}] {
+			all, has[f] = append(all, f), true
+		}
+	}
+	return all
 }
 
-// MayCall is Functions with the fields of tables and queries that are no relation's columns.
-func (q *Query) MayCall(in *Input) []FunctionName {
-	known := map[string]bool{"": true}
-	for _, rel := range slices.AppendSeq(slices.Collect(maps.Values(in.Relations)), maps.Values(in.Historical)) {
-		for _, c := range rel.Columns {
-			known[c.Name] = true
-		}
-	}
-	all := slices.Clone(q.funcs)
+// MayCall is Functions with the fields of tables and queries, of which only PostgreSQL knows whether they are columns.
+func (q *Query) MayCall() []FunctionName {
+	var fields []string
 	each(q.stmt, func(n *pg.ColumnRef) {
-		if table, name := dotted(n); table != "" && !known[name] {
-			all, known[name] = withField(all, name), true
+		if table, name := dotted(n); table != "" && name != "" {
+			fields = append(fields, name)
 		}
 	})
-	return all
+	return withFields(slices.Clone(q.funcs), fields)
 }
 
 // calledOn finds the tables whose rows are given to a function that is written as a column.

@@ -5,12 +5,11 @@ import (
 	"testing"
 )
 
-// TestFields holds which fields are taken for functions: of a statement alone, and once its table t has the column id.
+// TestFields holds which fields are taken for functions, and which may be.
 func TestFields(t *testing.T) {
 	t.Parallel()
-	in := &Input{Relations: map[string]*Relation{"t": {Columns: []Column{{Name: "id"}}}}}
 	for sql, want := range map[string]string{
-		"SELECT t.id, t.*, other FROM t":               "[] []",
+		"SELECT t.id, t.*, other FROM t":               "[] [{ id}]",
 		"SELECT t.to_json FROM t":                      "[] [{ to_json}]",
 		"SELECT (id).abs[1].sign FROM t":               "[{ abs} { sign}] [{ abs} { sign}]",
 		"SELECT c.chart FROM foreshadow.chart('a') c":  "[{foreshadow chart}] [{foreshadow chart}]",
@@ -19,7 +18,7 @@ func TestFields(t *testing.T) {
 	} {
 		q := &Query{stmt: parse(sql)}
 		q.collect()
-		if got := fmt.Sprint(q.Functions(), q.MayCall(in)); got != want {
+		if got := fmt.Sprint(q.Functions(), q.MayCall()); got != want {
 			t.Errorf("%s calls %s, want %s", sql, got, want)
 		}
 	}

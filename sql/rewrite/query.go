@@ -281,9 +281,7 @@ func (q *Query) collect() {
 		schema, name := qualified(n.Funcname)
 		q.funcs = append(q.funcs, FunctionName{Schema: schema, Name: name})
 	})
-	for _, name := range fieldsOfValues(q.stmt) {
-		q.funcs = withField(q.funcs, name)
-	}
+	q.funcs = withFields(q.funcs, fieldsOfValues(q.stmt))
 }
 
 // ConstantText prints an expression anew if the mirror may compute it ahead: it reads no table and has no effect.

@@ -51,6 +51,8 @@ INSERT INTO spans VALUES (1, '1 month'), (2, '30 days');
 CREATE TABLE empty (id int PRIMARY KEY, i4 int, p numeric(10,2), s text, f8 float8, tz timestamptz);
 CREATE TABLE cased (id int PRIMARY KEY, "A" int, a text, "ID" numeric(10,2), "Aa" date, "aA" text, "from" int, rowid int, lo int, "ünïcode 😀" int, "say ""hi""" int, "Ü" int, "ü" text, "ı" int, "İ" text);
 INSERT INTO cased SELECT i, i * 10, 'x' || i, i + 0.5, date '2026-01-01' + i, 'y' || i, i, -i, i * 2, i * 3, i * 4, i * 5, 'u' || i, i * 6, 'i' || i FROM generate_series(1, 3) i;
+CREATE TABLE tallies (id int PRIMARY KEY, count int, nextval int);
+INSERT INTO tallies VALUES (1, 7, 8), (2, 9, 10);
 CREATE TABLE "Cased" (id int PRIMARY KEY, v text);
 INSERT INTO "Cased" VALUES (7, 'other');
 -- Domains whose constraints read a table, call what the reader may not, or were never tried on the rows; and domains of domains.

@@ -98,3 +98,9 @@ SELECT id, id / 4 FROM (SELECT id FROM tame) a LEFT JOIN (SELECT id::numeric(12,
 SELECT (id).max, (c).count FROM cased c LIMIT 1;
 
 SELECT s.count FROM (SELECT id FROM cased) s LIMIT 1;
+
+SELECT (SELECT count FROM tallies WHERE id IN (SELECT id FROM cased) ORDER BY id LIMIT 1), c.count FROM cased c LIMIT 1;
+
+SELECT (SELECT count FROM tallies WHERE id = 1), s.count FROM (SELECT id FROM cased) s LIMIT 1;
+
+SELECT s.count, s.nextval, s.to_json FROM (SELECT * FROM tallies) s ORDER BY id LIMIT 1;
