@@ -71,7 +71,7 @@ type Agent struct {
 }
 
 // New opens everything the agent keeps and listens, so that addresses are known; Run makes it work. A history that is
-// fetched from the object storage first can take long, which ends with the context.
+// fetched from the object storage or rebuilt first can take long, which ends with the context.
 func New(ctx context.Context, o Options) (*Agent, error) {
 	a := &Agent{options: o, settings: o.Settings, log: o.Log, ready: make(chan struct{})}
 	if err := a.open(ctx); err != nil {

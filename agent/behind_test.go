@@ -13,7 +13,7 @@ import (
 // TestBehind holds that the change log tells what a restored state lacks, and the rows of that time.
 func TestBehind(t *testing.T) {
 	t.Parallel()
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -153,7 +153,7 @@ func CaptureOptions(s *config.Settings, name string) (capture.Options, error) {
 }
 
 // open opens what is kept of a database, and all that works on it.
-func (ds *databases) open(name string) (_ *database, err error) {
+func (ds *databases) open(ctx context.Context, name string) (_ *database, err error) {
 	d, dir := &database{name: name}, folder(ds.settings, name)
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return nil, fmt.Errorf("make the folder of database %q: %w", name, err)
@@ -167,7 +167,7 @@ func (ds *databases) open(name string) (_ *database, err error) {
 		return nil, err
 	}
 	options.Offsite = d.offsite
-	if d.shadow, err = shadow.Open(options); err != nil {
+	if d.shadow, err = shadow.Open(ctx, options); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -189,7 +189,7 @@ func (ds *databases) open(name string) (_ *database, err error) {
 	if err := ds.openForecasts(d, source.DSN, dir); err != nil {
 		return nil, err
 	}
-	return d, d.dropPins(context.Background())
+	return d, d.dropPins(context.WithoutCancel(ctx))
 }
 
 // openCapture opens the loop that feeds the shadow, and what compares it with the primary.

@@ -27,7 +27,7 @@ type databases struct {
 	settings *config.Settings
 	log      *slog.Logger
 	mirror   *mirror.Mirror
-	appeared func(name string) (*database, error) // opens one that the primary was found to have, for clients too
+	appeared func(ctx context.Context, name string) (*database, error) // opens one that the primary was found to have, for clients too
 	slots    leftSlots
 	copying  chan struct{}     // a place for each session that copies tables
 	present  chan mirror.Found // what the primary has, whenever that changes
@@ -73,7 +73,7 @@ func (ds *databases) names() (names []string) {
 
 // openKnown opens the databases of the settings, or all that the agent had to do with before. Further ones are added
 // when the mirror finds them.
-func (ds *databases) openKnown() error {
+func (ds *databases) openKnown(ctx context.Context) error {
 	s := ds.settings
 	if err := rememberFirst(s); err != nil {
 		return err
@@ -83,8 +83,8 @@ func (ds *databases) openKnown() error {
 		names = keptNames(s)
 	}
 	for _, name := range names {
-		_, err := ds.add(name)
-		if err != nil && len(s.Source.Databases) == 0 {
+		_, err := ds.add(ctx, name)
+		if err != nil && (len(s.Source.Databases) == 0 || ctx.Err() != nil) {
 			return err
 		}
 		if err != nil { // the others go on; it is tried again once the primary is seen to have it
@@ -95,8 +95,8 @@ func (ds *databases) openKnown() error {
 }
 
 // add opens a database. The memory of the shadow is divided anew.
-func (ds *databases) add(name string) (*database, error) {
-	d, err := ds.open(name)
+func (ds *databases) add(ctx context.Context, name string) (*database, error) {
+	d, err := ds.open(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("database %q: %w", name, err)
 	}
@@ -229,7 +229,7 @@ func (ds *databases) update(ctx context.Context, parts *errgroup.Group, f *mirro
 		if _, err := ds.named(name); err == nil {
 			continue
 		}
-		if d, err := ds.appeared(name); err != nil {
+		if d, err := ds.appeared(ctx, name); err != nil {
 			ds.log.Error("a database cannot be followed and is tried again", "database", name, "error", err)
 		} else {
 			ds.log.Info("a database is followed", "database", name)

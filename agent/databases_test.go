@@ -45,7 +45,7 @@ func follow(t *testing.T, pg *pgtest.Server, dir string, names ...string) *follo
 			t.Error(err)
 		}
 	})
-	if err := f.openKnown(); err != nil {
+	if err := f.openKnown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return f

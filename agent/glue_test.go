@@ -14,7 +14,7 @@ import (
 // known, and not as of one before it.
 func TestInstanceOfQuietPrimary(t *testing.T) {
 	t.Parallel()
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -139,7 +139,7 @@ func (l *leftSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, name 
 	if err != nil {
 		return err
 	}
-	db, err := shadow.Open(options)
+	db, err := shadow.Open(ctx, options)
 	if err != nil {
 		return err
 	}

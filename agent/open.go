@@ -39,8 +39,9 @@ const (
 func (a *Agent) open(ctx context.Context) error {
 	successors := func() error { return a.openSuccessors(ctx) }
 	restore := func() error { return Restore(ctx, a.settings, a.log) }
+	databases := func() error { return a.openDatabases(ctx) }
 	for _, step := range []func() error{a.openFolder, a.openPassword, successors, a.openAdmin, restore, a.fitMemory,
-		a.openDatabases, a.openInstances, a.openNotices, a.openCluster, a.openAudit, a.openPolicies, a.openSnapshots,
+		databases, a.openInstances, a.openNotices, a.openCluster, a.openAudit, a.openPolicies, a.openSnapshots,
 		a.openClients, a.openMetrics} {
 		if err := step(); err != nil {
 			return err
@@ -101,7 +102,7 @@ func (a *Agent) openAdmin() error {
 }
 
 // openDatabases opens the mirror and the databases that are known.
-func (a *Agent) openDatabases() error {
+func (a *Agent) openDatabases(ctx context.Context) error {
 	server, source := a.settings.Server, a.settings.Source
 	dsn, err := SourceDSN(source)
 	if err != nil {
@@ -120,7 +121,7 @@ func (a *Agent) openDatabases() error {
 		return err
 	}
 	a.databases.mirror, a.databases.appeared = a.mirror, a.addSource
-	return a.databases.openKnown()
+	return a.databases.openKnown(ctx)
 }
 
 func (a *Agent) openInstances() (err error) {
@@ -217,11 +218,11 @@ func (a *Agent) source(d *database) engine.Source {
 }
 
 // addSource opens a database that the primary was found to have, and lets clients in.
-func (a *Agent) addSource(name string) (*database, error) {
+func (a *Agent) addSource(ctx context.Context, name string) (*database, error) {
 	if a.instances.Exists(name) {
 		return nil, errors.New("a predictive instance has its name")
 	}
-	d, err := a.databases.add(name)
+	d, err := a.databases.add(ctx, name)
 	if err != nil {
 		return nil, err
 	}

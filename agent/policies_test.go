@@ -16,7 +16,7 @@ import (
 // TestBehindSchedule has capture be behind when a policy is due: whatever reads the past begins when that is here.
 func TestBehindSchedule(t *testing.T) {
 	t.Parallel()
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -72,7 +72,7 @@ func TestRestoreFromHistory(t *testing.T) {
 	primary := pgtest.Start(t)
 	primary.CreateDatabase(t, "shop")
 	primary.Exec(t, "shop", "CREATE TABLE items (id int PRIMARY KEY)")
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,14 +21,8 @@ func (c *rebuildCommand) Run(ctx context.Context, t terminal) error {
 	if err := actAsOwner(c.Server.DataDir); err != nil {
 		return err
 	}
-	step, percent := "", int64(-1)
 	return agent.Rebuild(ctx, &c.Settings, logger(c.Log, t.err), func(p shadow.Progress) {
-		now := 100 * p.Done / max(p.Total, 1)
-		if p.Step == step && now < percent+10 {
-			return
-		}
-		step, percent = p.Step, now
-		fmt.Fprintf(t.out, "%s: %d of %d MB (%d %%)\n", p.Step, p.Done>>20, p.Total>>20, now)
+		fmt.Fprintf(t.out, "%s: %d of %d MB (%d %%)\n", p.Step, p.Done>>20, p.Total>>20, p.Percent())
 	}, func(database string, at history.LSN) {
 		if database != "" {
 			database += ": "

@@ -41,6 +41,10 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 		return err
 	}
 	a, err := agent.New(ctx, agent.Options{Settings: &c.Settings, Users: users, Version: version, Log: log})
+	if err != nil && ctx.Err() != nil {
+		log.Info("stopped before the start was done", "at", err)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func TestExpiresMeanwhile(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.Start(t)
 	pg.Exec(t, "postgres", "CREATE TABLE items (id int PRIMARY KEY, v text); INSERT INTO items VALUES (1, 'a')")
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir(), Keep: shadow.Limit{Age: time.Millisecond}, Log: slog.New(slog.DiscardHandler)})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), Keep: shadow.Limit{Age: time.Millisecond}, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -178,7 +178,7 @@ func stored(t *testing.T, pg *pgtest.Server, db *shadow.DB, mark int, before map
 func live(t *testing.T, pg *pgtest.Server, changed func()) (engine.Source, *shadow.DB) {
 	t.Helper()
 	dir, log := t.TempDir(), slog.New(slog.NewTextHandler(t.Output(), nil))
-	db, err := shadow.Open(shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: log})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}

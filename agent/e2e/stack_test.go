@@ -44,7 +44,7 @@ func newEngine(t testing.TB, o engine.Options) *engine.Engine {
 func stack(t *testing.T, pg *pgtest.Server) []engine.Source {
 	t.Helper()
 	m := mirrored(t, pg)
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 2, Log: slog.New(slog.DiscardHandler)})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 2, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,7 +84,7 @@ func BenchmarkTPCH(b *testing.B) {
 func captured(b *testing.B, pg *pgtest.Server) *shadow.DB {
 	b.Helper()
 	dir := b.TempDir()
-	db, err := shadow.Open(shadow.Options{Dir: dir, MemoryLimit: "4GB", Log: slog.New(slog.DiscardHandler)})
+	db, err := shadow.Open(b.Context(), shadow.Options{Dir: dir, MemoryLimit: "4GB", Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}

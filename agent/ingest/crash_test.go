@@ -57,7 +57,7 @@ func victim(dir, dsn string) error {
 	large, _ := strconv.Atoi(os.Getenv(crashLarge))
 	memory := cmp.Or(os.Getenv(crashMemory), "1GB")
 	seal, _ := time.ParseDuration(os.Getenv(crashSeal))
-	store, err := shadow.Open(shadow.Options{Dir: dir, MemoryLimit: memory, Threads: 2, Seal: cmp.Or(seal, 200*time.Millisecond), Large: large, Log: log})
+	store, err := shadow.Open(context.Background(), shadow.Options{Dir: dir, MemoryLimit: memory, Threads: 2, Seal: cmp.Or(seal, 200*time.Millisecond), Large: large, Log: log})
 	if err != nil {
 		return err
 	}

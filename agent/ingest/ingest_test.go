@@ -98,7 +98,7 @@ func launchFrom(t testing.TB, pg *pgtest.Server, co capture.Options, so shadow.O
 	}
 	so.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
 	o.Log = cmp.Or(o.Log, so.Log)
-	store, err := shadow.Open(so)
+	store, err := shadow.Open(t.Context(), so)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func TestLeftSlot(t *testing.T) {
 	})
 	a.stop()
 
-	db, err := shadow.Open(shadow.Options{Dir: dir})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

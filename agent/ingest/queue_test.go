@@ -24,7 +24,7 @@ func TestQueueBoundsFiles(t *testing.T) {
 // TestCollect holds that changes wait for others to share their commit, but for a full batch and the end of a backlog.
 func TestCollect(t *testing.T) {
 	t.Parallel()
-	store, err := shadow.Open(shadow.Options{Dir: t.TempDir()})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 // TestReadyOnceWhole opens what a first copy left that was killed between two tables: nothing that was begun is missing, and still not everything is there.
 func TestReadyOnceWhole(t *testing.T) {
 	t.Parallel()
-	store, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB"})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 // portrait is everything that a closed shadow holds, by name, as text: every table as it is and as it was, the log, gaps, series and forecast runs.
 func portrait(t testing.TB, dir string, moments ...history.LSN) map[string]string {
 	t.Helper()
-	store, err := shadow.Open(shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2})
 	if err != nil {
 		t.Fatal(err)
 	}

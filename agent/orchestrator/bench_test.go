@@ -83,7 +83,7 @@ func (s shadowed) Rows(ctx context.Context, oid uint32, _ history.LSN) (result.R
 // captured copies a primary into a shadow.
 func captured(b *testing.B, p *primary) shadowed {
 	b.Helper()
-	db, err := shadow.Open(shadow.Options{Dir: b.TempDir(), MemoryLimit: "1GB"})
+	db, err := shadow.Open(b.Context(), shadow.Options{Dir: b.TempDir(), MemoryLimit: "1GB"})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func TestSampleOfShadow(t *testing.T) {
 func capturing(t *testing.T, p *primary) *shadow.DB {
 	t.Helper()
 	dir, log := pgtest.Dir(t), slog.New(slog.DiscardHandler)
-	store, err := shadow.Open(shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: log})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ import (
 func captured(t *testing.T, pg *pgtest.Server) *shadow.DB {
 	t.Helper()
 	dir := t.TempDir()
-	store, err := shadow.Open(shadow.Options{Dir: dir, MemoryLimit: "512MB", Threads: 1})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: dir, MemoryLimit: "512MB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -107,7 +107,7 @@ func TestInboxWaitsForTheStore(t *testing.T) {
 // A history that was left for the agent is taken once, whatever is left of it again, and the forecast learns from it.
 func TestInbox(t *testing.T) {
 	t.Parallel()
-	store, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "512MB", Threads: 1})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "512MB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 // The real store takes what the runner gives and gives back what the runner took from it.
 func TestOnTheShadow(t *testing.T) {
 	t.Parallel()
-	store, err := shadow.Open(shadow.Options{Dir: t.TempDir()})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,7 +58,7 @@ func TestSurpriseFindsWhatWasInjected(t *testing.T) {
 
 func injected(t *testing.T, seed uint64) {
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	store, err := shadow.Open(shadow.Options{Dir: t.TempDir(), MemoryLimit: "512MB", Threads: 1})
+	store, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "512MB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -231,7 +231,7 @@ func TestKilledWhileCompacting(t *testing.T) {
 			}
 			_ = os.Remove(filepath.Join(dir, fileName+".wal"))
 		}
-		d, err := Open(Options{Dir: dir, MemoryLimit: "500MB", Threads: 1, Direct: -1})
+		d, err := Open(t.Context(), Options{Dir: dir, MemoryLimit: "500MB", Threads: 1, Direct: -1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -283,7 +283,7 @@ func TestCompactsWhatIsRead(t *testing.T) {
 func still(t *testing.T, o Options) *DB {
 	t.Helper()
 	o.MemoryLimit, o.Threads, o.Direct = "256MB", 1, cmp.Or(o.Direct, -1)
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -324,7 +324,7 @@ func TestBesideOfFormat5(t *testing.T) {
 	t.Parallel()
 	for _, compacted := range []bool{false, true} {
 		dir := t.TempDir()
-		d, err := Open(Options{Dir: dir, Direct: -1})
+		d, err := Open(t.Context(), Options{Dir: dir, Direct: -1})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,7 +6,7 @@ import "testing"
 func TestExportIsBounded(t *testing.T) {
 	dir := t.TempDir()
 	opened := func(limit string) *DB {
-		d, err := Open(Options{Dir: dir, MemoryLimit: limit, Threads: 2})
+		d, err := Open(t.Context(), Options{Dir: dir, MemoryLimit: limit, Threads: 2})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -121,7 +121,7 @@ func TestPartsLostWithTheFile(t *testing.T) {
 // TestOutOfMemory holds that a statement which needs too much memory is told what helps.
 func TestOutOfMemory(t *testing.T) {
 	t.Parallel()
-	d, err := Open(Options{Dir: t.TempDir(), MemoryLimit: "50MB", Threads: 1})
+	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MemoryLimit: "50MB", Threads: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

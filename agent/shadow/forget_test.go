@@ -23,7 +23,7 @@ func TestForgotten(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, Keep: Limit{Age: 20 * time.Second}, Seal: time.Hour}
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestForgotten(t *testing.T) {
 		if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 			t.Fatal(err)
 		}
-		if d, err = Open(o); err != nil {
+		if d, err = Open(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -179,7 +179,7 @@ func TestLostExpires(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, Keep: Limit{Age: 20 * time.Second}, Seal: time.Hour}
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func TestLostExpires(t *testing.T) {
 		if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 			t.Fatal(err)
 		}
-		if d, err = Open(o); err != nil {
+		if d, err = Open(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 		sql, err := d.Source(t.Context(), history.Ref{OID: 10, AsOf: history.AsOf{LSN: 50}})
@@ -244,7 +244,7 @@ func TestLostExpires(t *testing.T) {
 // in a checkpoint then.
 func TestExpiresUncompacted(t *testing.T) {
 	t.Parallel()
-	d, err := Open(Options{Dir: t.TempDir(), Keep: Limit{Age: 20 * time.Second}, Seal: time.Hour, Direct: -1})
+	d, err := Open(t.Context(), Options{Dir: t.TempDir(), Keep: Limit{Age: 20 * time.Second}, Seal: time.Hour, Direct: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -270,7 +270,7 @@ func TestPurged(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	o := Options{Dir: dir, KeepTables: map[string]Limit{"public.items": {Age: 20 * time.Second}}, Seal: time.Hour}
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +322,7 @@ func TestPurged(t *testing.T) {
 		if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 			t.Fatal(err)
 		}
-		if d, err = Open(o); err != nil {
+		if d, err = Open(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 		if holding(address) == 0 {
@@ -346,7 +346,7 @@ func TestPurged(t *testing.T) {
 	if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 		t.Fatal(err)
 	}
-	if d, err = Open(o); err != nil {
+	if d, err = Open(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
 	defer d.Close()

@@ -16,7 +16,7 @@ func TestKeptByName(t *testing.T) {
 	all, day, week := Limit{}, Limit{Age: 24 * time.Hour, Bytes: 5}, Limit{Age: 7 * 24 * time.Hour}
 	o := Options{Dir: t.TempDir(), Keep: day, KeepTables: map[string]Limit{"public.ledger": all, "public.events": week,
 		"public.events_old": day, "public.typo": all}}
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestKeptByName(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if d, err = Open(o); err != nil { // the names are known from the start, whether the primary can be asked or not
+	if d, err = Open(t.Context(), o); err != nil { // the names are known from the start, whether the primary can be asked or not
 		t.Fatal(err)
 	}
 	defer d.Close()

@@ -166,7 +166,7 @@ func TestLargeValuesExpire(t *testing.T) {
 // earlier opens a shadow that leaves large values in their rows, as releases before format 4 did.
 func earlier(t *testing.T, dir string) *DB {
 	t.Helper()
-	d, err := Open(Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Large: 1 << 30, Log: slog.New(slog.DiscardHandler)})
+	d, err := Open(t.Context(), Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Large: 1 << 30, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +195,7 @@ func TestLargeValuesOfEarlierReleases(t *testing.T) {
 				}
 				open := func() {
 					var err error
-					if d, err = Open(Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Direct: direct,
+					if d, err = Open(t.Context(), Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Direct: direct,
 						Log: slog.New(slog.DiscardHandler)}); err != nil {
 						t.Fatal(err)
 					}

@@ -275,7 +275,7 @@ func TestKilledWhileStoring(t *testing.T) {
 func startWith(t *testing.T, dir string, s *objectstore.Store) *DB {
 	t.Helper()
 	c := offsite.New(offsite.Options{Store: s, Interval: quick, Thin: true})
-	d, err := Open(Options{Dir: dir, MemoryLimit: "500MB", Threads: 1, Seal: time.Hour, Offsite: c, Local: 50 * time.Second})
+	d, err := Open(t.Context(), Options{Dir: dir, MemoryLimit: "500MB", Threads: 1, Seal: time.Hour, Offsite: c, Local: 50 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

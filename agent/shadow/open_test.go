@@ -21,7 +21,7 @@ func TestReadersOfAnOpenTransaction(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d, err := Open(Options{Dir: t.TempDir(), MemoryLimit: "256MB", Threads: 1, Direct: -1,
+			d, err := Open(t.Context(), Options{Dir: t.TempDir(), MemoryLimit: "256MB", Threads: 1, Direct: -1,
 				Log: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				t.Fatal(err)

@@ -32,7 +32,7 @@ var (
 const headers = 3 * 4096
 
 // openSound opens the shadow's file, after a rebuild where that is needed and the segments allow it.
-func openSound(o Options) (*DB, error) {
+func openSound(ctx context.Context, o Options) (*DB, error) {
 	m, err := archive.Read(filepath.Join(o.Dir, "segments"))
 	if err != nil {
 		return nil, err
@@ -73,7 +73,8 @@ func openSound(o Options) (*DB, error) {
 	}
 	o.Log.Error("the DuckDB file cannot be used and is rebuilt from its segments", "file",
 		filepath.Join(o.Dir, fileName), "reason", why)
-	if _, err := Rebuild(context.Background(), o, nil); err != nil {
+	tell := func(p Progress) { o.Log.Info("the DuckDB file is being rebuilt", "step", p.Step, "percent", p.Percent()) }
+	if _, err := Rebuild(ctx, o, tell); err != nil {
 		return nil, fmt.Errorf("%w (the DuckDB file cannot be used: %s)", err, why)
 	}
 	d, err := openAt(o, fileName)
@@ -139,6 +140,9 @@ type Progress struct {
 	Done, Total int64 // bytes
 }
 
+// Percent is how much of the step is done.
+func (p Progress) Percent() int64 { return 100 * p.Done / max(p.Total, 1) }
+
 // Rebuild makes the DuckDB file anew from the checkpoint and the segments, none of which may be open, and gives the
 // position up to which it reaches. The old file is kept under another name. After an error everything is as it was.
 func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.LSN, error) {
@@ -186,7 +190,7 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 	return m.Place.End, replace(o.Dir)
 }
 
-// reporter adds up the bytes of each of the two steps.
+// reporter adds up the bytes of each of the two steps, and tells of its beginning and of each tenth.
 func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n int64) {
 	p := Progress{}
 	for _, f := range m.Files() {
@@ -196,11 +200,13 @@ func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n 
 		if progress == nil {
 			return
 		}
+		before := p
 		if step != p.Step {
 			p.Step, p.Done = step, 0
 		}
-		p.Done += n
-		progress(p)
+		if p.Done += n; step != before.Step || p.Percent()/10 > before.Percent()/10 {
+			progress(p)
+		}
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 // unsealed opens a shadow that seals only when it is asked to.
 func unsealed(t *testing.T) *DB {
 	t.Helper()
-	d, err := Open(Options{Dir: t.TempDir(), MemoryLimit: "400MB", Threads: 1, Seal: time.Hour, Log: slog.New(slog.DiscardHandler)})
+	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MemoryLimit: "400MB", Threads: 1, Seal: time.Hour, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func rebuilt(t *testing.T, d *DB) *DB {
 	if _, err := Rebuild(t.Context(), d.options, nil); err != nil {
 		t.Fatal(err)
 	}
-	d, err := Open(d.options)
+	d, err := Open(t.Context(), d.options)
 	if err != nil {
 		t.Fatal(err)
 	}

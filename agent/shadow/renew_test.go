@@ -125,7 +125,7 @@ func TestRenewalTimes(t *testing.T) {
 func TestLargeRenewal(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), MemoryLimit: "300MB", Threads: 2, Log: slog.New(slog.DiscardHandler)}
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestLargeRenewal(t *testing.T) {
 	if err = errors.Join(err, d.Seal(), d.Close(), removeFile(o.Dir, fileName)); err != nil {
 		t.Fatal(err)
 	}
-	if d, err = Open(o); err != nil {
+	if d, err = Open(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
 	defer d.Close()

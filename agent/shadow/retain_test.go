@@ -41,7 +41,7 @@ func TestRetention(t *testing.T) {
 	dir := t.TempDir()
 	o := Options{Dir: dir, Keep: Limit{Age: time.Second},
 		KeepTables: map[string]Limit{"public.numbers": {Age: 50 * time.Second}}}
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestRetention(t *testing.T) {
 		if err := errors.Join(d.Close(), os.Remove(filepath.Join(dir, fileName))); err != nil {
 			t.Fatal(err)
 		}
-		if d, err = Open(o); err != nil {
+		if d, err = Open(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -135,7 +135,7 @@ func TestRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.KeepTables = map[string]Limit{"public.numbers": {Bytes: 150}} // a transaction has about 40
-	if d, err = Open(o); err != nil {
+	if d, err = Open(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = d.Close() }()
@@ -145,7 +145,7 @@ func TestRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.KeepTables = map[string]Limit{"public.numbers": {Bytes: 1}}
-	if d, err = Open(o); err != nil {
+	if d, err = Open(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
 	expire()

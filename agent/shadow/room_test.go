@@ -12,7 +12,7 @@ import (
 // TestNoRoom holds that no checkpoint takes the space that capture needs, and that the next one does not follow at once.
 func TestNoRoom(t *testing.T) {
 	t.Parallel()
-	d, err := Open(Options{Dir: t.TempDir(), MinFree: 1 << 60, Checkpoint: 1, Seal: 10 * time.Millisecond})
+	d, err := Open(t.Context(), Options{Dir: t.TempDir(), MinFree: 1 << 60, Checkpoint: 1, Seal: 10 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestNoRoom(t *testing.T) {
 // TestUnsealed holds that it is told for as long as sealing fails.
 func TestUnsealed(t *testing.T) {
 	t.Parallel()
-	d, err := Open(Options{Dir: t.TempDir(), Seal: time.Millisecond})
+	d, err := Open(t.Context(), Options{Dir: t.TempDir(), Seal: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

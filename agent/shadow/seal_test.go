@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -81,7 +82,7 @@ func sealer(dir, step string) error {
 	if copied != nil {
 		o.Offsite, o.Local = copied, 50*time.Second
 	}
-	d, err := Open(o)
+	d, err := Open(context.Background(), o)
 	if err != nil {
 		return err
 	}
@@ -359,7 +360,7 @@ func TestKilledAtFirst(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, fileName), make([]byte, written), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		d, err := Open(Options{Dir: dir})
+		d, err := Open(t.Context(), Options{Dir: dir})
 		if err != nil {
 			t.Errorf("after %d bytes: %v", written, err)
 			continue
@@ -382,7 +383,7 @@ func TestDamagedFile(t *testing.T) {
 		},
 		"missing": os.Remove,
 		"another": func(name string) error {
-			d, err := Open(Options{Dir: filepath.Join(filepath.Dir(name), "other")})
+			d, err := Open(t.Context(), Options{Dir: filepath.Join(filepath.Dir(name), "other")})
 			if err != nil {
 				return err
 			}
@@ -415,6 +416,32 @@ func TestDamagedFile(t *testing.T) {
 	}
 }
 
+// TestRebuildStopped holds that a rebuild at the start logs its progress, ends with its context, and is done at the next start.
+func TestRebuildStopped(t *testing.T) {
+	t.Parallel()
+	dir := filled(t)
+	if err := os.Remove(filepath.Join(dir, fileName)); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	stop := func(_ []string, a slog.Attr) slog.Attr {
+		if a.String() == "step=verify" {
+			cancel()
+		}
+		return a
+	}
+	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{ReplaceAttr: stop}))
+	if _, err := Open(ctx, Options{Dir: dir, Log: log}); !errors.Is(err, context.Canceled) {
+		t.Fatalf("it ends with %v", err)
+	}
+	d := start(t, dir)
+	defer d.Close()
+	if got := ask(t, d, "SELECT count(*) FROM b7_1"); got != "5" {
+		t.Errorf("%s rows", got)
+	}
+}
+
 // TestFolderLikeAPartition holds that segments are read as they are below a folder whose name DuckDB would take for a
 // column.
 func TestFolderLikeAPartition(t *testing.T) {
@@ -442,7 +469,7 @@ func TestMixedFolders(t *testing.T) {
 	if err := os.Rename(filepath.Join(other, fileName), name); err != nil {
 		t.Fatal(err)
 	}
-	d, err := Open(Options{Dir: dir})
+	d, err := Open(t.Context(), Options{Dir: dir})
 	if err == nil {
 		_ = d.Close()
 	}
@@ -461,7 +488,7 @@ func TestNoSegments(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "segments")); err != nil {
 		t.Fatal(err)
 	}
-	d, err := Open(Options{Dir: dir, Seal: 50 * time.Millisecond})
+	d, err := Open(t.Context(), Options{Dir: dir, Seal: 50 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

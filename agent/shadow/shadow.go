@@ -85,8 +85,8 @@ const (
 )
 
 // Open opens the shadow in a folder, or creates it, and brings its tables up to its log. A DuckDB file that is
-// missing or damaged is rebuilt from the segments, if there are any.
-func Open(o Options) (*DB, error) {
+// missing or damaged is rebuilt from the segments, if there are any; only that ends with ctx.
+func Open(ctx context.Context, o Options) (*DB, error) {
 	o = o.filled()
 	if o.Offsite != nil {
 		var err error
@@ -94,12 +94,11 @@ func Open(o Options) (*DB, error) {
 			return nil, fmt.Errorf("open shadow: %w", err)
 		}
 	}
-	d, err := openSound(o)
+	d, err := openSound(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("open shadow: %w", err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	d.stop = cancel
+	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
 	d.parts.Go(func() { d.background(ctx) })
 	d.parts.Go(func() { d.compacting(ctx) })
 	d.parts.Go(func() { d.archive.Run(ctx) })
@@ -455,7 +454,7 @@ func (d *DB) reopen() error {
 	d.values.Abort()
 	d.values, d.happened, d.shaped = nil, nil, nil
 	d.shut()
-	n, err := openSound(d.options)
+	n, err := openSound(context.Background(), d.options)
 	if err != nil {
 		return err
 	}

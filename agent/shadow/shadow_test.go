@@ -24,7 +24,7 @@ import (
 // start opens a shadow in a folder of the test's.
 func start(t testing.TB, dir string) *DB {
 	t.Helper()
-	d, err := Open(Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: slog.New(slog.DiscardHandler)})
+	d, err := Open(t.Context(), Options{Dir: dir, MemoryLimit: "1GB", Threads: 2, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

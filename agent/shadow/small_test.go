@@ -16,7 +16,7 @@ import (
 func TestSmall(t *testing.T) {
 	t.Parallel()
 	o := Options{Dir: t.TempDir(), MemoryLimit: "400MB", Threads: 1, Seal: time.Hour, Log: slog.New(slog.DiscardHandler)}
-	d, err := Open(o)
+	d, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestSmall(t *testing.T) {
 	if _, err := Rebuild(t.Context(), o, nil); err != nil {
 		t.Fatal(err)
 	}
-	if d, err = Open(o); err != nil {
+	if d, err = Open(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
 	check()

@@ -46,7 +46,7 @@ func changeWide(t *testing.T, o Options) {
 	const columns, rows = 300, 5_100
 	opened := func() *DB {
 		t.Helper()
-		d, err := Open(o)
+		d, err := Open(t.Context(), o)
 		if err != nil {
 			t.Fatal(err)
 		}

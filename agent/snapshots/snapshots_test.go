@@ -92,7 +92,7 @@ func (s trail) complete(r state.Request, receipt string) state.Request {
 // stored is a shadow whose past expires at once, with a hundred orders of which one was changed at 20 and at 30.
 func stored(t *testing.T) *shadow.DB {
 	t.Helper()
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir(), Keep: shadow.Limit{Age: time.Millisecond}})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), Keep: shadow.Limit{Age: time.Millisecond}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -274,7 +274,7 @@ func TestRelabeled(t *testing.T) {
 // TestNoTables holds that a database without tables is not blamed on the time.
 func TestNoTables(t *testing.T) {
 	t.Parallel()
-	db, err := shadow.Open(shadow.Options{Dir: t.TempDir()})
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
