@@ -144,6 +144,19 @@ func (ds *databases) reached(ctx context.Context, name string, at time.Time) err
 	return err
 }
 
+// copied waits until no table of a database is being copied.
+func (ds *databases) copied(ctx context.Context, name string) error {
+	d, err := ds.named(name)
+	for err == nil && !d.left.Load() && d.ingest.Copied(ctx) != nil {
+		select {
+		case <-time.After(10 * time.Second):
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	return err
+}
+
 // settled says that nothing is worth waiting for: every database is copied, left, or fails for a reason of its own.
 // While all of them fail, that is the primary's.
 func (ds *databases) settled() bool {

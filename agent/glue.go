@@ -48,6 +48,7 @@ var (
 	_ sampler.Store           = (*shadow.DB)(nil)
 	_ orchestrator.Store      = seedStore{}
 	_ orchestrator.History    = seedStore{}
+	_ orchestrator.Completer  = seedStore{}
 	_ orchestrator.Pinner     = seedStore{}
 	_ seed.Sampler            = seedStore{}
 	_ orchestrator.Schema     = schema{}
@@ -197,15 +198,13 @@ type seedStore struct {
 	ingest *ingest.Ingest // nil without a primary
 }
 
-// Position is where an instance's rows are taken from: after new tables were copied, and after those were read whose
-// changes the log does not tell, as unique rows would otherwise be there twice.
-func (s seedStore) Position(ctx context.Context) (history.LSN, time.Time, error) {
-	if s.ingest != nil {
-		if err := s.ingest.Complete(ctx); err != nil {
-			return 0, time.Time{}, err
-		}
+// Complete has new tables copied, and those read whose changes the log does not tell, as unique rows would otherwise be there
+// twice.
+func (s seedStore) Complete(ctx context.Context) error {
+	if s.ingest == nil {
+		return nil
 	}
-	return s.DB.Position(ctx)
+	return s.ingest.Copied(ctx)
 }
 
 // LSNAt waits for what had committed by a time.

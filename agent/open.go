@@ -238,7 +238,8 @@ func (a *Agent) openClients() error {
 	entered := instances{a.logins, a.mirror, a.instances, a.successors}
 	o := engine.Options{
 		Logins: a.logins, Governance: deciders{a.logins, a.audit}, Instances: entered,
-		Planner:   planner{a.cluster, a.instances, a.successors, a.databases, a.masker, a.settings, a.evaluator, false},
+		Planner: planner{node: a.cluster, instances: a.instances, successors: a.successors, databases: a.databases, masker: a.masker,
+			settings: a.settings, evaluator: a.evaluator},
 		Rehearser: rehearser{a.rehearser.Runner, entered.role}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
 	}
 	o.Notices, o.SystemID = a.notices, a.databases.systemID

@@ -29,6 +29,7 @@ type planner struct {
 	settings   *config.Settings
 	evaluator  func(by, source string) (*condition.Evaluator, error)
 	later      bool // what is planned is built when there may be more room
+	trial      bool // it is not built at all
 }
 
 // Plan refuses what could not be carried out.
@@ -143,6 +144,7 @@ func (p planner) build(ctx context.Context, r orchestrator.Request) (orchestrato
 	if quantile := p.node.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
 		r.Params["quantile"] = quantile
 	}
+	r.Trial = p.trial
 	return p.instances.Plan(ctx, r)
 }
 

@@ -97,16 +97,20 @@ func (a *Agent) evaluator(by, source string) (*condition.Evaluator, error) {
 }
 
 // act runs a policy's statement, whose times are in the zone of its schedule. What needs no request of its own runs as
-// one of those who approved it. What reads the past waits for all that was committed until it was due.
+// one of those who approved it. What reads the past waits for all that was committed until it was due, and an instance of the
+// present for tables that are being copied.
 func (a *Agent) act(ctx context.Context, p state.Policy, d policy.Definition, at time.Time) (out policy.Outcome, err error) {
 	st, err := d.Statement(at)
 	if err != nil {
 		return out, err
 	}
 	if pastOf(st) != "" {
-		if err := a.databases.reached(ctx, d.Source, at); err != nil {
-			return out, err
-		}
+		err = a.databases.reached(ctx, d.Source, at)
+	} else if d.Action == state.CreateInstance {
+		err = a.databases.copied(ctx, d.Source)
+	}
+	if err != nil {
+		return out, err
 	}
 	who := a.actor
 	if d.Action == "" {
@@ -242,7 +246,7 @@ func (p planner) definePolicy(
 func (p planner) planAction(
 	ctx context.Context, action engine.Intent, d policy.Definition, now time.Time,
 ) (map[string]string, error) {
-	action.Statement = d.Fill(action.Statement, now)
+	action.Statement, p.trial = d.Fill(action.Statement, now), true
 	made, err := p.Plan(ctx, action)
 	if st, ok := action.Statement.(ast.CreateInstance); ok && sqlerr.Code(err) == sqlerr.DuplicateObject {
 		st.Name = releaseName() // the one of that name is gone when a run comes, and so is what it takes of the disk

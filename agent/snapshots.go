@@ -29,7 +29,8 @@ func (a *Agent) openSnapshots() (err error) {
 			if err != nil {
 				return snapshots.Source{}, err
 			}
-			return snapshots.Source{Shadow: d.shadow, Reached: d.ingest.Reached, LeftOut: func() string { return d.ingest.Status().LeftOut },
+			return snapshots.Source{Shadow: d.shadow, Reached: d.ingest.Reached, Complete: d.ingest.Complete,
+				LeftOut: func() string { return d.ingest.Status().LeftOut },
 				Schema: func(context.Context) (string, error) {
 					s, err := a.mirror.SchemaDump(name)
 					if err != nil {

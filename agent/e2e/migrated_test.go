@@ -9,7 +9,7 @@ import (
 )
 
 // TestInstanceAfterMigration holds that an instance has the rows of tables that were made just before it was proposed, and that one
-// made while it waited for its approval is empty, as its report says.
+// made while it waited for its approval is empty, as its report says; and what is done while a table cannot be copied.
 func TestInstanceAfterMigration(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(openDir(t), "shop.sql")
@@ -47,5 +47,45 @@ func TestInstanceAfterMigration(t *testing.T) {
 	empty := d.value(t, "alice", "shop", "SELECT relation FROM foreshadow.instance_reports WHERE result LIKE 'empty%' ORDER BY 1")
 	if got := strings.Join(strings.Fields(empty), " "); got != "public.later public.second" {
 		t.Errorf("the report calls empty: %s", got)
+	}
+
+	migrate("CREATE TABLE newest (id int PRIMARY KEY)")
+	snapshot := d.propose(t, "alice", "CREATE SNAPSHOT now AS OF 'now'")
+	if shown := d.value(t, "alice", "shop", "SHOW REQUEST "+snapshot); !strings.Contains(shown, "newest") {
+		t.Errorf("a snapshot says nothing of a new table:\n%s", shown)
+	}
+	whileCopying(t, d)
+}
+
+// whileCopying holds that only an instance with rows is refused while a table waits for its copy, and that a policy waits.
+func whileCopying(t *testing.T, d *dev) {
+	t.Helper()
+	writer := d.onPrimary(t)
+	if _, err := writer.Exec(t.Context(), "BEGIN; INSERT INTO notes VALUES (2)"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.onPrimary(t).Exec(t.Context(), "ALTER PUBLICATION foreshadow DROP TABLE notes"); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, time.Minute, "the table's rows are not known", func() bool {
+		_, err := d.psql(t, "analyst", "shop", "-c", "SELECT FROM notes")
+		return err != nil
+	})
+	d.value(t, "alice", "shop", "CREATE PREDICTIVE INSTANCE plans WITH (fidelity = plan)")
+	policy := number.FindString(d.value(t, "alice", "shop",
+		"CREATE PREDICTIVE POLICY soon EVERY '* * * * *' WITH (runs = 1) DO CREATE PREDICTIVE INSTANCE scheduled"))
+	d.approve(t, "alice", policy)
+	d.approve(t, "bob", policy)
+	outcome := func() string { return d.value(t, "alice", "shop", "SELECT outcome FROM foreshadow.policy_runs ORDER BY 1 LIMIT 1") }
+	eventually(t, 2*time.Minute, "the policy's run begins", func() bool { return outcome() != "" })
+	if out, _ := d.psql(t, "alice", "shop", "-c", "CREATE PREDICTIVE INSTANCE rows"); !strings.Contains(out, "public.notes is being copied") {
+		t.Errorf("an instance with rows: %s", out)
+	}
+	if _, err := writer.Exec(t.Context(), "COMMIT"); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, 3*time.Minute, "the run ends", func() bool { return outcome() != "running" })
+	if got := outcome(); got != "done" {
+		t.Errorf("the run has %s", got)
 	}
 }

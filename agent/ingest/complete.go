@@ -6,86 +6,100 @@ import (
 	"time"
 
 	"foreshadow/agent/capture"
-	"foreshadow/sql/history"
+	"foreshadow/agent/change"
 	"foreshadow/sql/sqlerr"
 )
 
-// Complete waits until the shadow has the tables that the primary has now, as of one point in time, for who needs all of
-// them. It refuses while one is still being copied. Tables that are not captured stay out, and so do those outside the log that
-// take too long to read.
-func (g *Ingest) Complete(ctx context.Context) error {
-	now, err := g.awaitCopies(ctx)
+// Complete waits until the shadow has the primary's tables as they are now, for who needs all of them. It returns those that
+// it still lacks after a while, but for those that are not captured. If the primary is not followed, it does not wait.
+func (g *Ingest) Complete(ctx context.Context) (lacking []change.Relation, err error) {
+	tables, err := g.complete(ctx)
+	for _, t := range tables {
+		lacking = append(lacking, t.Relation)
+	}
+	return lacking, err
+}
+
+// complete returns the tables in the log first.
+func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err error) {
+	cat, err := g.awaitCopies(ctx)
+	if err != nil {
+		return nil, err
+	}
+	first, cancel := context.WithTimeout(ctx, partitionWait)
+	defer cancel()
+	for _, t := range g.lacking(cat.Unlogged) {
+		g.unstreamed.forQuery(first, t.Relation.OID)
+	}
+	for _, oid := range g.unstreamed.oids() {
+		g.Renew(ctx, oid)
+	}
+	at, _, err := g.o.Store.Position(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if g.Status().State == "streaming" { // if it stays behind, its status shows that
+		within, cancel := context.WithTimeout(ctx, partitionWait)
+		defer cancel()
+		defer time.AfterFunc(time.Second, func() { g.flush(within) }).Stop()
+		_ = g.unstreamed.waitForStream(within, max(cat.LSN, at, g.o.Store.Copied()))
+	}
+	return g.lacking(slices.Concat(cat.Tables, cat.Unlogged)), ctx.Err()
+}
+
+// Copied is Complete that refuses while a table is still to be copied.
+func (g *Ingest) Copied(ctx context.Context) error {
+	lacking, err := g.complete(ctx)
 	if err != nil {
 		return err
 	}
-	readable := g.readable()
-	first, cancel := context.WithTimeout(ctx, partitionWait)
-	defer cancel()
-	for _, oid := range g.unstreamed.oids() {
-		if readable[oid] {
-			g.Renew(ctx, oid)
-		} else {
-			g.unstreamed.forQuery(first, oid)
-		}
+	const hint = "Try again when foreshadow.operations shows the copy as done."
+	if len(lacking) > 0 && lacking[0].Logged {
+		return sqlerr.New(sqlerr.ObjectNotInState, "table %s is being copied from the primary", fullName(&lacking[0].Relation)).
+			WithHint(hint)
 	}
-	at, _, err := g.o.Store.Position(ctx)
-	if err != nil || now == 0 {
-		return err
+	select {
+	case <-g.ready:
+		return nil
+	default:
+		return sqlerr.New(sqlerr.ObjectNotInState, "the database is being copied from the primary").WithHint(hint)
 	}
-	within, cancel := context.WithTimeout(ctx, partitionWait)
-	defer cancel()
-	defer time.AfterFunc(time.Second, func() { g.flush(within) }).Stop()
-	if err := g.unstreamed.waitForStream(within, max(now, at, g.o.Store.Copied())); err != nil {
-		return ctx.Err() // capture is behind, which its status shows
-	}
-	return nil
 }
 
-// awaitCopies waits for the tables in the primary's catalog, and returns the position of that; 0 if the primary is not followed
-// or does not answer. The catalog is read each time, as a table may be dropped before it is copied.
-func (g *Ingest) awaitCopies(ctx context.Context) (history.LSN, error) {
-	for end := time.Now().Add(partitionWait); ; {
-		if state := g.Status().State; state == stopped || state == "retrying" {
-			return 0, nil
+// awaitCopies waits until the shadow has followed the primary's catalog of now and copied its tables. It returns that
+// catalog, or an empty one if the primary is not followed or does not answer.
+func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
+	before, end := g.current.Load(), time.Now().Add(partitionWait)
+	for pause := time.Duration(0); sleep(ctx, pause) == nil; {
+		state, late := g.Status().State, time.Now().After(end)
+		if state == stopped || state == "retrying" {
+			break
+		}
+		late, pause = late || state == "paused", partitionPoll
+		if !late && (state != "streaming" || g.current.Load() <= before+1) { // the first look that ends may have begun before
+			continue
 		}
 		began := time.Now()
 		within, cancel := context.WithTimeout(ctx, partitionWait)
-		cat, err := g.o.Source.Catalog(within)
+		cat, err := g.o.Source.Catalog(within) // each time, as a table may be dropped before it is copied
 		if cancel(); err != nil {
-			return 0, ctx.Err()
+			break
 		}
-		t := g.awaited(&cat)
-		if t == nil {
-			return cat.LSN, nil
+		if late || len(g.lacking(cat.Tables)) == 0 {
+			return cat, nil
 		}
-		if time.Now().After(end) {
-			return 0, sqlerr.New(sqlerr.ObjectNotInState, "table %s is being copied from the primary", fullName(&t.Relation)).
-				WithHint("Try again when foreshadow.operations shows the copy as done.")
-		}
-		if err := sleep(ctx, max(4*time.Since(began), 4*partitionPoll)); err != nil {
-			return 0, err
-		}
+		pause = 4 * max(pause, time.Since(began))
 	}
+	return capture.Catalog{}, ctx.Err()
 }
 
-// awaited returns a table of a catalog that is still to be copied or, if it is outside the log, to be noticed.
-func (g *Ingest) awaited(cat *capture.Catalog) *capture.Table {
-	readable, skipped, noticed := g.readable(), g.tables.skipped(), g.unstreamed.oids()
-	for _, t := range slices.Concat(cat.Tables, cat.Unlogged) {
-		oid := t.Relation.OID
-		_, listed := slices.BinarySearch(noticed, oid)
-		if t.Readable && !readable[oid] && !skipped[oid] && (t.Logged || !listed) {
-			return &t
-		}
-	}
-	return nil
-}
-
-// readable are the tables of which the shadow has the rows.
-func (g *Ingest) readable() map[uint32]bool {
-	oids := map[uint32]bool{}
+// lacking are those of some tables that are captured, and whose rows the shadow does not have.
+func (g *Ingest) lacking(tables []capture.Table) []capture.Table {
+	has, skipped := map[uint32]bool{}, g.tables.skipped()
 	for _, r := range g.o.Store.Readable() {
-		oids[r.OID] = true
+		has[r.OID] = true
 	}
-	return oids
+	return slices.DeleteFunc(slices.Clone(tables), func(t capture.Table) bool {
+		return has[t.Relation.OID] || skipped[t.Relation.OID] || !t.Readable
+	})
 }

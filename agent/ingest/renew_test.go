@@ -55,7 +55,7 @@ func TestRenew(t *testing.T) {
 	})
 	pg.Exec(t, "postgres", "UPDATE jobs SET done = 3")
 	until(t, "the last position shows the last update", func() bool {
-		if err := a.in.Complete(t.Context()); err != nil {
+		if err := a.in.Copied(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		at, _, err := a.store.Position(t.Context())

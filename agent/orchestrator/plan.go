@@ -91,6 +91,11 @@ func place(ctx context.Context, source Source, r Request, c *InstanceConfig) err
 	if past && r.Horizon != 0 {
 		return sqlerr.New(sqlerr.SyntaxError, "AT HORIZON and AS OF cannot be combined")
 	}
+	if s, ok := source.Store.(Completer); ok && !past && !r.Trial && c.DataSeed.Fidelity != fidelityPlan {
+		if err := s.Complete(ctx); err != nil {
+			return err
+		}
+	}
 	lsn, err := position(ctx, source.Store, r.AsOf, now)
 	if err != nil {
 		return err

@@ -131,6 +131,12 @@ type History interface {
 	LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
 }
 
+// Completer is implemented by a Store that may be behind its source. Complete waits until its position has all tables as they
+// are now, or refuses.
+type Completer interface {
+	Complete(ctx context.Context) error
+}
+
 // Pinner is implemented by a Store whose history expires. Pinned history stays while an instance is built from it.
 type Pinner interface {
 	Pin(ctx context.Context, name string, at history.LSN) error
@@ -164,6 +170,7 @@ type Request struct {
 	Apply   *Apply            // takes the place of the parameter apply
 	Now     time.Time         // zero = the clock
 	Later   bool              // what is free now does not matter
+	Trial   bool              // the plan is only checked, not built
 }
 
 // Instance is a row of foreshadow.instances.

@@ -32,6 +32,8 @@ type Source struct {
 	Shadow *shadow.DB
 	// Reached waits for what had committed by a time; nil does not.
 	Reached func(ctx context.Context, at time.Time) error
+	// Complete waits for the tables that the primary has now, and gives those of which the shadow has no rows; nil does not.
+	Complete func(ctx context.Context) ([]change.Relation, error)
 	// Schema gives the definitions of the database's objects as SQL.
 	Schema func(ctx context.Context) (string, error)
 	// Types gives the names of columns' types.
@@ -90,6 +92,12 @@ func (k *Keeper) Plan(
 			return p, err
 		}
 	}
+	var lacking []change.Relation
+	if s.Complete != nil && tables == nil {
+		if lacking, err = s.Complete(ctx); err != nil {
+			return p, err
+		}
+	}
 	position, when, err := positionOf(ctx, s.Shadow, at)
 	if err != nil {
 		return p, err
@@ -121,6 +129,12 @@ func (k *Keeper) Plan(
 	known := relations(s.Shadow, now)
 	if len(known) == 0 {
 		return p, sqlerr.New(sqlerr.ObjectNotInState, "database \"%s\" has no captured tables", database)
+	}
+	for _, r := range lacking {
+		if known[r.OID].Name == "" {
+			delete(known, r.OID)
+			p.Excluded = append(p.Excluded, evidence.Excluded{Schema: r.Schema, Name: r.Name, Reason: "it has not been read yet"})
+		}
 	}
 	if !named {
 		for oid := range known {
