@@ -207,17 +207,21 @@ func (s seedStore) Complete(ctx context.Context) error {
 	return s.ingest.Copied(ctx)
 }
 
-// LSNAt waits for what had committed by a time.
+// LSNAt waits for what had committed by a time, and refuses one in a gap.
 func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error) {
 	if s.ingest != nil {
 		if err := s.ingest.Reached(ctx, at); err != nil {
 			return 0, err
 		}
 	}
-	if lsn, _, err := s.PositionAt(ctx, at); lsn > 0 || err != nil {
-		return lsn, err
+	lsn, _, err := s.PositionAt(ctx, at)
+	if err != nil {
+		return 0, err
 	}
-	return s.DB.LSNAt(ctx, at) // refuses it
+	if lsn == 0 {
+		return s.DB.LSNAt(ctx, at) // refuses it
+	}
+	return lsn, s.Knows(history.AsOf{LSN: lsn, Time: at})
 }
 
 // Relations are all that have rows of their own.

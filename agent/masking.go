@@ -71,7 +71,7 @@ func (m masker) planWith(
 		return masking.Plan{}, sqlerr.New(sqlerr.CannotConnectNow,
 			"cannot read from the primary which columns are to be masked").
 			WithDetail("Security labels and the tables' definitions are read there.").
-			WithHint("Try again when the primary answers.")
+			WithHint("Try again when the primary answers, and no table is locked exclusively there.")
 	}
 	rules, err := masking.Merge(own, labels)
 	if err != nil {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,7 +16,8 @@ func TestInstanceAfterMigration(t *testing.T) {
 	script := filepath.Join(openDir(t), "shop.sql")
 	if err := os.WriteFile(script, []byte(`CREATE ROLE analyst LOGIN; CREATE TABLE days (day int PRIMARY KEY) PARTITION BY RANGE (day);
 		CREATE TABLE first PARTITION OF days FOR VALUES FROM (0) TO (10); INSERT INTO days VALUES (1), (2);
-		CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1)`), 0o644); err != nil {
+		CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1);
+		CREATE TABLE prices AS SELECT 1 AS v; ALTER TABLE prices ADD PRIMARY KEY (v); CREATE TABLE gone (id int PRIMARY KEY)`), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	d := startDev(t, "", "--init", script)
@@ -30,7 +32,8 @@ func TestInstanceAfterMigration(t *testing.T) {
 	migrate(`CREATE TABLE fresh (id int PRIMARY KEY); INSERT INTO fresh SELECT generate_series(1, 30);
 		CREATE UNLOGGED TABLE carts (id int PRIMARY KEY); INSERT INTO carts SELECT generate_series(1, 300)`)
 	request := d.propose(t, "alice", "CREATE PREDICTIVE INSTANCE today")
-	migrate(`CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1);
+	migrate(`ALTER TABLE prices ADD cents int; UPDATE prices SET cents = 100 * v; DROP TABLE gone; ALTER TABLE notes RENAME id TO n;
+		CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1);
 		CREATE TABLE second PARTITION OF days FOR VALUES FROM (10) TO (20); INSERT INTO days VALUES (11)`)
 	eventually(t, time.Minute, "the later tables are captured", func() bool {
 		out, _ := d.psql(t, "analyst", "shop", "-Atc", "SELECT count(*) FROM later, second")
@@ -44,9 +47,10 @@ func TestInstanceAfterMigration(t *testing.T) {
 	if got := d.value(t, "analyst", "today", counts); got != "30|300|2|0" {
 		t.Errorf("the tables have %s rows", got)
 	}
-	empty := d.value(t, "alice", "shop", "SELECT relation FROM foreshadow.instance_reports WHERE result LIKE 'empty%' ORDER BY 1")
-	if got := strings.Join(strings.Fields(empty), " "); got != "public.later public.second" {
-		t.Errorf("the report calls empty: %s", got)
+	notes := d.value(t, "alice", "shop",
+		"SELECT relation || ' ' || split_part(result, ':', 1) FROM foreshadow.instance_reports WHERE check_name = 'note' ORDER BY 1")
+	if notes != "public.gone not built\npublic.later empty\npublic.prices altered or copied again since\npublic.second empty" {
+		t.Errorf("the report says:\n%s", notes)
 	}
 
 	migrate("CREATE TABLE newest (id int PRIMARY KEY)")
@@ -57,7 +61,8 @@ func TestInstanceAfterMigration(t *testing.T) {
 	whileCopying(t, d)
 }
 
-// whileCopying holds that only an instance with rows is refused while a table waits for its copy, and that a policy waits.
+// whileCopying holds that only an instance with rows is refused while a table waits for its copy, that a policy waits, and that
+// a time of that gap is refused.
 func whileCopying(t *testing.T, d *dev) {
 	t.Helper()
 	writer := d.onPrimary(t)
@@ -71,6 +76,10 @@ func whileCopying(t *testing.T, d *dev) {
 		_, err := d.psql(t, "analyst", "shop", "-c", "SELECT FROM notes")
 		return err != nil
 	})
+	var inGap string
+	if err := writer.QueryRow(t.Context(), "SELECT clock_timestamp()::text").Scan(&inGap); err != nil {
+		t.Fatal(err)
+	}
 	d.value(t, "alice", "shop", "CREATE PREDICTIVE INSTANCE plans WITH (fidelity = plan)")
 	policy := number.FindString(d.value(t, "alice", "shop",
 		"CREATE PREDICTIVE POLICY soon EVERY '* * * * *' WITH (runs = 1) DO CREATE PREDICTIVE INSTANCE scheduled"))
@@ -87,5 +96,10 @@ func whileCopying(t *testing.T, d *dev) {
 	eventually(t, 3*time.Minute, "the run ends", func() bool { return outcome() != "running" })
 	if got := outcome(); got != "done" {
 		t.Errorf("the run has %s", got)
+	}
+	for _, sql := range []string{"CREATE PREDICTIVE INSTANCE past AS OF '%s'", "CREATE SNAPSHOT past AS OF '%s' FOR TABLES notes"} {
+		if out, _ := d.psql(t, "alice", "shop", "-c", fmt.Sprintf(sql, inGap)); !strings.Contains(out, `no history for table "notes" between`) {
+			t.Errorf("%s: %s", sql, out)
+		}
 	}
 }

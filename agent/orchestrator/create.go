@@ -281,13 +281,23 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if err != nil {
 		return seed.Report{}, err
 	}
-	return seed.Build(ctx, seed.Options{
+	report, err := seed.Build(ctx, seed.Options{
 		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: counters,
 		Targets: targets, Expected: expected, Expiring: expiring, From: c.PlannedAt, To: c.Horizon,
 		RandomSeed: c.DataSeed.RandomSeed,
 		Progress:   func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
+	if h, ok := source.Store.(History); ok && err == nil {
+		altered, dropped := h.ChangedSince(lsn)
+		for _, table := range altered {
+			report.Note(table, "altered or copied again since: the rows lack what a migration has written, as into a new column")
+		}
+		for _, table := range dropped {
+			report.Note(table, "not built: the table was dropped since")
+		}
+	}
+	return report, err
 }
 
 // expiring returns the tables of which nearly all rows are deleted again, by the primary's statistics: where fewer are, they

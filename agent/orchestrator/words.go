@@ -129,6 +129,8 @@ type Store interface {
 // History is implemented by a Store that knows the LSN of a past time, which AS OF needs.
 type History interface {
 	LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
+	// ChangedSince names the tables whose columns or values a migration may have changed after an LSN, and those it dropped.
+	ChangedSince(lsn history.LSN) (altered, dropped []string)
 }
 
 // Completer is implemented by a Store that may be behind its source. Complete waits until its position has all tables as they

@@ -340,13 +340,6 @@ func (d reader) Readable() []change.Relation {
 	return d.committed().Relations(true)
 }
 
-// ReadableAt gives the tables that a copy of the database at a position needs; 0 is now.
-func (d reader) ReadableAt(at history.LSN) []change.Relation {
-	d.mu.Read()
-	defer d.mu.Unlock()
-	return d.committed().RelationsAt(at)
-}
-
 // Unsynced lists the tables whose rows must be loaded, again or for the first time.
 func (d stream) Unsynced() []uint32 {
 	d.mu.Read()

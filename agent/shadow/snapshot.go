@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"foreshadow/agent/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )
@@ -39,6 +40,27 @@ func (d reader) PositionAt(_ context.Context, at time.Time) (history.LSN, time.T
 		}
 	}
 	return last.LSN, last.Time, nil
+}
+
+// ReadableAt gives the tables that a copy of the database at a position needs; 0 is now.
+func (d reader) ReadableAt(at history.LSN) []change.Relation {
+	d.mu.Read()
+	defer d.mu.Unlock()
+	return d.committed().RelationsAt(at)
+}
+
+// Knows refuses a time, given with its position, at which the rows of one of them are not known.
+func (d reader) Knows(a history.AsOf) error {
+	d.lockFor(true)
+	defer d.mu.Unlock()
+	return d.committed().Knows(d.history(), a)
+}
+
+// ChangedSince names the tables that got other columns or a new copy after a position, and those that were dropped.
+func (d reader) ChangedSince(at history.LSN) (altered, dropped []string) {
+	d.mu.Read()
+	defer d.mu.Unlock()
+	return d.committed().ChangedSince(at)
 }
 
 // Write writes the rows of a SELECT to a new Parquet file and gives their number. DuckDB can only write beside the

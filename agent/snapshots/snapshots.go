@@ -142,7 +142,7 @@ func (k *Keeper) Plan(
 		}
 	}
 	for _, oid := range tables {
-		t, err := planned(ctx, s.Shadow, evidence.Planned{OID: oid, Only: !named}, position)
+		t, err := planned(ctx, s.Shadow, evidence.Planned{OID: oid, Only: !named}, position, at.Time)
 		switch code := sqlerr.Code(err); {
 		case err == nil && t != nil:
 			p.Tables = append(p.Tables, *t)
@@ -195,14 +195,19 @@ func relations(db *shadow.DB, now shadow.State) map[uint32]change.Relation {
 	return all
 }
 
-// planned completes a table with the name that it had at a position; nil if there was none.
-func planned(ctx context.Context, db *shadow.DB, t evidence.Planned, at history.LSN) (*evidence.Planned, error) {
+// planned completes a table with the name that it had at a position; nil if there was none. If the position is that of a
+// time, the rows must be known then too: a gap may have begun in between.
+func planned(ctx context.Context, db *shadow.DB, t evidence.Planned, at history.LSN, when time.Time) (*evidence.Planned, error) {
 	shape, err := db.At(ctx, history.Named{OID: t.OID}, history.AsOf{LSN: at})
 	if err != nil || shape == nil {
 		return nil, err
 	}
 	t.Schema, t.Name = shape.Schema, shape.Name
-	_, err = db.Source(ctx, history.Ref{OID: t.OID, AsOf: history.AsOf{LSN: at}, Historic: true, Only: t.Only})
+	ref := history.Ref{OID: t.OID, AsOf: history.AsOf{LSN: at}, Historic: true, Only: t.Only}
+	if _, err = db.Source(ctx, ref); err == nil && !when.IsZero() {
+		ref.AsOf.Time = when
+		_, err = db.Source(ctx, ref)
+	}
 	return &t, err
 }
 

@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/change"
 	"foreshadow/agent/restore"
 	"foreshadow/sql/result"
+	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
 
@@ -39,10 +40,7 @@ func (l *loader) load(ctx context.Context) error {
 		err = l.loadSample(ctx)
 	} else {
 		err = l.eachRelation(ctx, func(r relation) error {
-			if err := l.loadOne(ctx, r); err != nil {
-				return fmt.Errorf("load %s.%s: %w", r.Schema, r.Name, err)
-			}
-			return nil
+			return unloaded(r.Schema+"."+r.Name, l.loadOne(ctx, r))
 		})
 	}
 	if err != nil {
@@ -50,6 +48,20 @@ func (l *loader) load(ctx context.Context) error {
 	}
 	l.noteEmpty()
 	return l.noteLargeObjects(ctx)
+}
+
+// unloaded names the table in an error of its load, which may be nil. Of a failed request users see the message alone.
+func unloaded(table string, err error) error {
+	var e *sqlerr.Error
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &e) && e.Code != sqlerr.QueryCanceled:
+		named := *e
+		named.Message = "load " + table + ": " + e.Message
+		return &named
+	}
+	return fmt.Errorf("load %s: %w", table, err)
 }
 
 // noteEmpty names the tables and partitions for which the source has no relation.

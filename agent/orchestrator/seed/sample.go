@@ -41,9 +41,9 @@ func (l *loader) loadSample(ctx context.Context) error {
 		n, err := store.Count(ctx, r.OID, l.opts.LSN)
 		r.place.root.total += n
 		relations[r.place.root] = append(relations[r.place.root], r)
-		return err
+		return unloaded(r.Schema+"."+r.Name, err)
 	}); err != nil {
-		return fmt.Errorf("count rows: %w", err)
+		return err
 	}
 	keys, err := l.opts.Server.ConnectToFill(ctx, l.opts.Database)
 	if err != nil {
@@ -59,7 +59,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 	}
 	for _, t := range l.shape.parentsFirst() {
 		if err := s.loadTable(ctx, t); err != nil {
-			return fmt.Errorf("load sample of %s: %w", t.label(), err)
+			return unloaded(t.label(), err)
 		}
 		if err := s.db.scan(ctx, &t.chosenXID, "SELECT pg_current_xact_id()::text::bigint"); err != nil {
 			return err

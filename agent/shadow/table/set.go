@@ -205,23 +205,6 @@ func (s Set) Relations(unlogged bool) []change.Relation {
 	return s.relations(func(t *Table) bool { return t.Synced && (!t.Unlogged || unlogged) })
 }
 
-// RelationsAt gives those that a copy of the database at a position needs: not the new ones, but those that are being copied
-// again. A table is not new if another one had its name then, or if the position is before all history. Where its rows are not
-// known, asking for them is an error.
-func (s Set) RelationsAt(at history.LSN) []change.Relation {
-	then := map[string]bool{}
-	for _, t := range s {
-		if len(t.Epochs) > 0 && t.Epochs[0].In.LSN <= at {
-			name := QualifiedName(t.shapeOf(t.Epochs.at(at)))
-			then[name] = then[name] || t.Dropped == 0 || t.Dropped > at
-		}
-	}
-	return s.relations(func(t *Table) bool {
-		isNew := len(then) > 0 && t.Since > at && t.Expired <= at && !then[QualifiedName(t.Shape())]
-		return !isNew && (t.Synced || t.Lost != nil && !t.Unlogged && t.reason() == "")
-	})
-}
-
 func (s Set) relations(wanted func(*Table) bool) (out []change.Relation) {
 	for _, t := range s {
 		if t.Version > 0 && t.Dropped == 0 && wanted(t) {

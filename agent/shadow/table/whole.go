@@ -1,0 +1,44 @@
+package table
+
+import (
+	"foreshadow/agent/change"
+	"foreshadow/sql/history"
+)
+
+// A copy of the whole database has the rows of a position in the tables of today.
+
+// RelationsAt gives those that a copy of the database at a position needs: not the new ones, but those that are being copied
+// again. A table is not new if another one had its name then, or if the position is before all history. Where its rows are not
+// known, asking for them is an error.
+func (s Set) RelationsAt(at history.LSN) []change.Relation {
+	then := map[string]bool{}
+	for _, t := range s {
+		if len(t.Epochs) > 0 && t.Epochs[0].In.LSN <= at {
+			name := QualifiedName(t.shapeOf(t.Epochs.at(at)))
+			then[name] = then[name] || t.Dropped == 0 || t.Dropped > at
+		}
+	}
+	return s.relations(func(t *Table) bool {
+		isNew := len(then) > 0 && t.Since > at && t.Expired <= at && !then[QualifiedName(t.Shape())]
+		return !isNew && (t.Synced || t.Lost != nil && !t.Unlogged && t.reason() == "")
+	})
+}
+
+// Knows refuses a time at which the rows of one of RelationsAt are not known, although they may be at the last position before it.
+func (s Set) Knows(log Log, a history.AsOf) error {
+	for _, r := range s.RelationsAt(a.LSN) {
+		if _, err := s[r.OID].History(log).position(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ChangedSince names the tables that got other columns or a new copy after a position, and those that were dropped.
+func (s Set) ChangedSince(at history.LSN) (altered, dropped []string) {
+	there := func(t *Table) bool { return t.Epochs[0].In.LSN <= at }
+	altered = s.Names(func(t *Table) bool {
+		return there(t) && t.Dropped == 0 && t.Epochs[t.Epochs.at(at)].N != t.Epochs.Last().N
+	})
+	return altered, s.Names(func(t *Table) bool { return there(t) && t.Dropped > at })
+}
