@@ -58,11 +58,31 @@ func TestInstanceAfterMigration(t *testing.T) {
 	if shown := d.value(t, "alice", "shop", "SHOW REQUEST "+snapshot); !strings.Contains(shown, "newest") {
 		t.Errorf("a snapshot says nothing of a new table:\n%s", shown)
 	}
+	inGap(t, d)
 	whileCopying(t, d)
 }
 
-// whileCopying holds that only an instance with rows is refused while a table waits for its copy, that a policy waits, and that
-// a time of that gap is refused.
+// inGap holds that a time just after a rewrite is refused, although the last position before it is known.
+func inGap(t *testing.T, d *dev) {
+	t.Helper()
+	results, err := d.onPrimary(t).PgConn().Exec(t.Context(),
+		"BEGIN; ALTER TABLE prices ALTER cents TYPE bigint USING 2 * cents; COMMIT; SELECT clock_timestamp()").ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := results[3].Rows[0][0]
+	eventually(t, time.Minute, "the table is copied again", func() bool {
+		out, _ := d.psql(t, "analyst", "shop", "-Atc", "SELECT cents FROM prices")
+		return out == "200"
+	})
+	for _, sql := range []string{"CREATE PREDICTIVE INSTANCE past AS OF '%s'", "CREATE SNAPSHOT past AS OF '%s' FOR TABLES prices"} {
+		if out, _ := d.psql(t, "alice", "shop", "-c", fmt.Sprintf(sql, at)); !strings.Contains(out, `no history for table "prices" between`) {
+			t.Errorf("%s: %s", sql, out)
+		}
+	}
+}
+
+// whileCopying holds that only an instance with rows is refused while a table waits for its copy, and that a policy waits.
 func whileCopying(t *testing.T, d *dev) {
 	t.Helper()
 	writer := d.onPrimary(t)
@@ -76,10 +96,6 @@ func whileCopying(t *testing.T, d *dev) {
 		_, err := d.psql(t, "analyst", "shop", "-c", "SELECT FROM notes")
 		return err != nil
 	})
-	var inGap string
-	if err := writer.QueryRow(t.Context(), "SELECT clock_timestamp()::text").Scan(&inGap); err != nil {
-		t.Fatal(err)
-	}
 	d.value(t, "alice", "shop", "CREATE PREDICTIVE INSTANCE plans WITH (fidelity = plan)")
 	policy := number.FindString(d.value(t, "alice", "shop",
 		"CREATE PREDICTIVE POLICY soon EVERY '* * * * *' WITH (runs = 1) DO CREATE PREDICTIVE INSTANCE scheduled"))
@@ -96,10 +112,5 @@ func whileCopying(t *testing.T, d *dev) {
 	eventually(t, 3*time.Minute, "the run ends", func() bool { return outcome() != "running" })
 	if got := outcome(); got != "done" {
 		t.Errorf("the run has %s", got)
-	}
-	for _, sql := range []string{"CREATE PREDICTIVE INSTANCE past AS OF '%s'", "CREATE SNAPSHOT past AS OF '%s' FOR TABLES notes"} {
-		if out, _ := d.psql(t, "alice", "shop", "-c", fmt.Sprintf(sql, inGap)); !strings.Contains(out, `no history for table "notes" between`) {
-			t.Errorf("%s: %s", sql, out)
-		}
 	}
 }

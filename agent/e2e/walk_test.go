@@ -159,9 +159,9 @@ var number = regexp.MustCompile(`^\d+`)
 func (d *dev) propose(t testing.TB, login, statement string) string {
 	t.Helper()
 	var out string
-	eventually(t, time.Minute, "no table is being copied", func() bool {
+	eventually(t, time.Minute, "capture has caught up", func() bool {
 		out, _ = d.psql(t, login, "shop", "-At", "-c", statement)
-		return !strings.Contains(out, "is being copied from the primary")
+		return !strings.Contains(out, "is being copied from the primary") && !strings.Contains(out, "not been captured yet")
 	})
 	id := number.FindString(out)
 	if id == "" {

@@ -87,14 +87,14 @@ func (k *Keeper) Plan(
 	if err != nil {
 		return p, err
 	}
-	if s.Reached != nil && !at.Time.IsZero() {
-		if err := s.Reached(ctx, at.Time); err != nil {
+	var lacking []change.Relation
+	if s.Complete != nil {
+		if lacking, err = s.Complete(ctx); err != nil {
 			return p, err
 		}
 	}
-	var lacking []change.Relation
-	if s.Complete != nil && tables == nil {
-		if lacking, err = s.Complete(ctx); err != nil {
+	if s.Reached != nil && !at.Time.IsZero() {
+		if err := s.Reached(ctx, at.Time); err != nil {
 			return p, err
 		}
 	}
@@ -130,13 +130,13 @@ func (k *Keeper) Plan(
 	if len(known) == 0 {
 		return p, sqlerr.New(sqlerr.ObjectNotInState, "database \"%s\" has no captured tables", database)
 	}
-	for _, r := range lacking {
-		if known[r.OID].Name == "" {
-			delete(known, r.OID)
-			p.Excluded = append(p.Excluded, evidence.Excluded{Schema: r.Schema, Name: r.Name, Reason: "it has not been read yet"})
-		}
-	}
 	if !named {
+		for _, r := range lacking {
+			if known[r.OID].Name == "" {
+				delete(known, r.OID)
+				p.Excluded = append(p.Excluded, evidence.Excluded{Schema: r.Schema, Name: r.Name, Reason: "it has not been read yet"})
+			}
+		}
 		for oid := range known {
 			tables = append(tables, oid)
 		}
