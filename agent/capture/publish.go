@@ -23,7 +23,7 @@ import (
 // Published is the result of Publish.
 type Published struct {
 	Refused map[uint32]string // reasons, by table
-	Members map[uint32]Member // of every table given to Publish
+	Members map[uint32]Member // of every table given to Publish; one without a key is refused
 }
 
 // Member is a table's membership in a publication. Key changes whenever the table may have been out of the
@@ -47,16 +47,20 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 		}
 		return r.run(ctx, c)
 	})
+	interrupted := false
 	if err == nil && len(r.locked) > 0 {
 		r.waitUntil = time.Now().Add(autovacuumYields)
 		err = s.sessions.guarded(ctx, "foreshadow publish", FirstWait, r.run)
-		if errors.Is(err, yield.ErrWaitedFor) {
+		if interrupted = errors.Is(err, yield.ErrWaitedFor); interrupted {
 			err = nil
 		}
 	}
-	s.publishAgain.Store(len(r.locked) > 0)
-	for oid, captured := range r.locked {
-		if !captured {
+	s.publishAgain.Store(len(r.locked) > 0 || interrupted)
+	for oid, m := range r.Members {
+		if m.Key == "" { // also one that a migration took out, and that an interruption left there
+			r.Members[oid] = Member{}
+		}
+		if captured, locked := r.locked[oid]; locked && !captured || m.Key == "" && r.Refused[oid] == "" {
 			r.Refused[oid] = "another session has locked it; publishing is retried every few seconds"
 		}
 	}

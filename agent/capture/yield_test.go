@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -84,5 +85,43 @@ func TestPublishYields(t *testing.T) {
 	}
 	if err := <-published; err != nil {
 		t.Error(err)
+	}
+}
+
+// TestPublishInterrupted holds that a table is refused which a migration has taken out of the publication, if the agent has to give
+// way while it puts that back: its copy would never learn of later changes.
+func TestPublishInterrupted(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", "CREATE TABLE locked (id int PRIMARY KEY); CREATE TABLE migrated (id int PRIMARY KEY)")
+	s := source(t, pg.DSN("postgres", "postgres"))
+	cat, err := s.Catalog(t.Context())
+	if err == nil {
+		_, err = s.Publish(t.Context(), pointers(cat.Tables[1:]))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	pg.Exec(t, "postgres", `CREATE SEQUENCE step; CREATE FUNCTION meanwhile() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+			CASE nextval('public.step')
+			WHEN 1 THEN RAISE lock_not_available;
+			WHEN 2 THEN ALTER PUBLICATION foreshadow DROP TABLE public.migrated; -- which is step 3
+			WHEN 4 THEN PERFORM pg_sleep(600);
+			ELSE END CASE;
+		END $$;
+		CREATE EVENT TRIGGER meanwhile ON ddl_command_end WHEN TAG IN ('ALTER PUBLICATION') EXECUTE FUNCTION meanwhile()`)
+	app := pg.Conn(t, "postgres")
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	waiting.Go(func() {
+		if _, err := app.Exec(t.Context(), `DO $$ BEGIN
+			WHILE (SELECT last_value FROM step) < 4 LOOP PERFORM pg_sleep(0.01); END LOOP;
+			LOCK TABLE migrated; END $$`); err != nil {
+			t.Error(err)
+		}
+	})
+	p, err := s.Publish(t.Context(), pointers(cat.Tables))
+	if oid := cat.Tables[1].Relation.OID; err != nil || p.Members[oid].Key != "" || p.Refused[oid] == "" || !s.publishAgain.Load() {
+		t.Errorf("%+v, %v; it is tried again: %t", p, err, s.publishAgain.Load())
 	}
 }

@@ -127,7 +127,7 @@ func (t *tables) checkWriters(ctx context.Context, source *capture.Source) error
 func (t *tables) writersEnded(oid uint32) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.settled[oid] == t.keys[oid]
+	return t.keys[oid] != "" && t.settled[oid] == t.keys[oid]
 }
 
 // copyDue reports whether one of these tables can be copied now, for the first time or again.
