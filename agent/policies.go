@@ -13,6 +13,7 @@ import (
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"
+	"foreshadow/sql/history"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -248,6 +249,10 @@ func (p planner) planAction(
 ) (map[string]string, error) {
 	action.Statement, p.trial = d.Fill(action.Statement, now), true
 	made, err := p.Plan(ctx, action)
+	if sqlerr.Code(err) == sqlerr.SnapshotTooOld && action.AsOf.LSN == 0 && action.AsOf.Time.Before(now) {
+		action.AsOf = history.AsOf{} // such as midnight on the first day; a run has a later time
+		made, err = p.Plan(ctx, action)
+	}
 	if st, ok := action.Statement.(ast.CreateInstance); ok && sqlerr.Code(err) == sqlerr.DuplicateObject {
 		st.Name = releaseName() // the one of that name is gone when a run comes, and so is what it takes of the disk
 		action.Statement, p.later = st, true

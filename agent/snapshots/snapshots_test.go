@@ -156,6 +156,9 @@ func TestSnapshot(t *testing.T) {
 	if err != nil || p.Source.Position != "0/A" || len(p.Tables) != 1 {
 		t.Errorf("%+v %v", p, err)
 	}
+	if p, err := k.Plan(t.Context(), "shop", history.AsOf{Time: early.Time.Add(-time.Hour)}, nil); err == nil {
+		t.Errorf("before the history: %+v", p)
+	}
 	r := s.approve(state.CreateSnapshot, plan)
 	receipt, err := k.Create(t.Context(), r)
 	if err != nil {
