@@ -115,6 +115,9 @@ func (a *Agent) typeNames(ctx context.Context, database string, columns []histor
 
 // planSnapshot plans CREATE SNAPSHOT.
 func (p planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.Intent, name string) (any, error) {
+	if in.AsOf == (history.AsOf{}) && !p.trial { // which would stand for a present that moves on
+		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history at position 0/0").WithHint("Use a later position.")
+	}
 	q.Kind, q.Target.Name = state.CreateSnapshot, name
 	q.Base = p.node.Versions(q.Kind, q.Target)
 	return p.databases.snapshots.Plan(ctx, in.Source, in.AsOf, in.Tables)

@@ -58,6 +58,9 @@ func TestInstanceAfterMigration(t *testing.T) {
 	if shown := d.value(t, "alice", "shop", "SHOW REQUEST "+snapshot); !strings.Contains(shown, "newest") {
 		t.Errorf("a snapshot says nothing of a new table:\n%s", shown)
 	}
+	if out, _ := d.psql(t, "alice", "shop", "-c", "CREATE SNAPSHOT first AS OF '0/0'"); !strings.Contains(out, "no history") {
+		t.Errorf("a snapshot of no position: %s", out)
+	}
 	inGap(t, d)
 	whileCopying(t, d)
 }
