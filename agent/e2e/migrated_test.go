@@ -104,7 +104,9 @@ func whileCopying(t *testing.T, d *dev) {
 		"CREATE PREDICTIVE POLICY soon EVERY '* * * * *' WITH (runs = 1) DO CREATE PREDICTIVE INSTANCE scheduled"))
 	d.approve(t, "alice", policy)
 	d.approve(t, "bob", policy)
-	outcome := func() string { return d.value(t, "alice", "shop", "SELECT outcome FROM foreshadow.policy_runs ORDER BY 1 LIMIT 1") }
+	outcome := func() string {
+		return d.value(t, "alice", "shop", "SELECT outcome FROM foreshadow.policy_runs ORDER BY 1 LIMIT 1")
+	}
 	eventually(t, 2*time.Minute, "the policy's run begins", func() bool { return outcome() != "" })
 	if out, _ := d.psql(t, "alice", "shop", "-c", "CREATE PREDICTIVE INSTANCE rows"); !strings.Contains(out, "public.notes is being copied") {
 		t.Errorf("an instance with rows: %s", out)

@@ -73,7 +73,9 @@ func openSound(ctx context.Context, o Options) (*DB, error) {
 	}
 	o.Log.Error("the DuckDB file cannot be used and is rebuilt from its segments", "file",
 		filepath.Join(o.Dir, fileName), "reason", why)
-	tell := func(p Progress) { o.Log.Info("the DuckDB file is being rebuilt", "step", p.Step, "percent", p.Percent()) }
+	tell := func(p Progress) {
+		o.Log.Info("the DuckDB file is being rebuilt", "step", p.Step, "percent", p.Percent())
+	}
 	if _, err := Rebuild(ctx, o, tell); err != nil {
 		return nil, fmt.Errorf("%w (the DuckDB file cannot be used: %s)", err, why)
 	}
