@@ -29,16 +29,16 @@ type Published struct {
 // Member is a table's membership in a publication. Key changes whenever the table may have been out of the
 // publication for a while; it is empty while the table is out.
 type Member struct {
-	Key   string
-	Moved bool // from one of the agent's publications to the other, without missing a change
-	Left  bool // the publication had left changes out, which was corrected
+	Key  string
+	From string // its key in the other publication, if the agent has moved it from there without missing a change
+	Left bool   // the publication had left changes out, which was corrected
 }
 
 // Publish adds each table to the right publication: to the one with all changes if its updates can be published,
 // otherwise to the one with inserts only, because UPDATE and DELETE would fail. Locked tables are left out; Watch
 // then reports the catalog again soon.
 func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err error) {
-	r := placement{names: s.o.publications(), all: all, moved: map[uint32]bool{}, locked: map[uint32]bool{},
+	r := placement{names: s.o.publications(), all: all, moved: map[uint32]string{}, locked: map[uint32]bool{},
 		corrected: map[string]bool{},
 		Published: Published{Refused: map[uint32]string{}, Members: make(map[uint32]Member, len(all))}}
 	err = s.sessions.retry(ctx, "foreshadow publish", func(ctx context.Context, c *pgx.Conn) error {
@@ -57,11 +57,10 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 	}
 	s.publishAgain.Store(len(r.locked) > 0 || interrupted)
 	for oid, m := range r.Members {
-		if m.Key == "" { // also one that a migration took out, and that an interruption left there
+		// one without a key may also have been taken out by a migration, and left there by an interruption
+		if captured, locked := r.locked[oid]; locked && !captured || m.Key == "" {
 			r.Members[oid] = Member{}
-		}
-		if captured, locked := r.locked[oid]; locked && !captured || m.Key == "" && r.Refused[oid] == "" {
-			r.Refused[oid] = "another session has locked it; publishing is retried every few seconds"
+			r.Refused[oid] = cmp.Or(r.Refused[oid], "another session has locked it; publishing is retried every few seconds")
 		}
 	}
 	return r.Published, err
@@ -76,10 +75,10 @@ type placement struct {
 	Published
 	names     []string // the publication with all changes, and the one with inserts only
 	all       []*Table
-	moved     map[uint32]bool
-	locked    map[uint32]bool // whether the table is captured all the same
-	waitUntil time.Time       // until when to wait for locked tables
-	corrected map[string]bool // publications that had other options than they should
+	moved     map[uint32]string // see Member.From
+	locked    map[uint32]bool   // whether the table is captured all the same
+	waitUntil time.Time         // until when to wait for locked tables
+	corrected map[string]bool   // publications that had other options than they should
 }
 
 // run repeats until only locked tables are left. It starts at a random table, so that each locked one is waited for at
@@ -105,7 +104,8 @@ func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 			if !t.HasIdentity() {
 				m.in, m.out, m.has, m.had = m.out, m.in, m.had, m.has
 			}
-			r.Members[oid] = Member{Key: m.has.key, Moved: r.moved[oid], Left: r.corrected[m.in]}
+			r.Members[oid] = Member{Key: m.has.key, From: r.moved[oid],
+				Left: r.corrected[m.in] || r.moved[oid] != "" && r.corrected[m.out]}
 			if m.has.complete && m.had.key == "" || r.Refused[oid] != "" {
 				delete(r.locked, oid)
 				continue
@@ -153,7 +153,10 @@ func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (place
 		case err != nil:
 			r.Refused[oid] = err.Error()
 		default:
-			placed, r.moved[oid] = true, m.had.complete && m.has.key == "" && !m.t.HasIdentity()
+			placed, r.moved[oid] = true, ""
+			if m.had.complete && m.has.key == "" && !m.t.HasIdentity() {
+				r.moved[oid] = m.had.key
+			}
 		}
 	}
 	return placed, nil

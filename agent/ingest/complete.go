@@ -58,12 +58,10 @@ func (g *Ingest) Copied(ctx context.Context) error {
 		return sqlerr.New(sqlerr.ObjectNotInState, "table %s is being copied from the primary", fullName(&lacking[0].Relation)).
 			WithHint(hint)
 	}
-	select {
-	case <-g.ready:
-		return nil
-	default:
+	if !g.isReady() {
 		return sqlerr.New(sqlerr.ObjectNotInState, "the database is being copied from the primary").WithHint(hint)
 	}
+	return nil
 }
 
 // awaitCopies waits until the shadow has followed the primary's catalog of now and copied its tables. It returns that

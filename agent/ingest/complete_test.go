@@ -70,3 +70,24 @@ func TestComplete(t *testing.T) {
 		t.Errorf("while a table waits for its copy: %v", err)
 	}
 }
+
+// TestReadyAfterDrop holds that an agent gets ready if the only table that it waits for is dropped.
+func TestReadyAfterDrop(t *testing.T) {
+	t.Parallel()
+	pg, dir := pgtest.Start(t), t.TempDir()
+	pg.Exec(t, "postgres", "CREATE TABLE kept (id int PRIMARY KEY); CREATE TABLE gone (id int PRIMARY KEY)")
+	a := run(t, pg, dir)
+	writer := pg.Conn(t, "postgres")
+	if _, err := writer.Exec(t.Context(), "BEGIN; INSERT INTO gone VALUES (1)"); err != nil {
+		t.Fatal(err)
+	}
+	pg.Exec(t, "postgres", "ALTER PUBLICATION foreshadow DROP TABLE gone")
+	until(t, "the table's rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
+	a.stop()
+	a = launch(t, pg, dir)
+	until(t, "the stream runs", func() bool { return a.in.Status().State == "streaming" })
+	if _, err := writer.Exec(t.Context(), "DROP TABLE gone; COMMIT"); err != nil {
+		t.Fatal(err)
+	}
+	a.ready()
+}

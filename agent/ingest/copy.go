@@ -39,7 +39,7 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 		if skip[oid] || st.Tables[oid].Synced && !st.Tables[oid].Dropped {
 			continue
 		}
-		if snap == nil && !g.tables.writersEnded(oid) {
+		if !g.tables.writersEnded(oid) {
 			later = true
 			g.progress.updateCopy(t, func(o *Operation) {
 				o.Phase, o.Started, o.Message = "waiting", time.Now(), "waits for a transaction that wrote to the "+

@@ -121,6 +121,15 @@ func New(o Options) (*Ingest, error) {
 // Ready is closed when every table has been copied.
 func (g *Ingest) Ready() <-chan struct{} { return g.ready }
 
+func (g *Ingest) isReady() bool {
+	select {
+	case <-g.ready:
+		return true
+	default:
+		return false
+	}
+}
+
 // errRestart ends a session so that the next one copies a table.
 var errRestart = errors.New("a table has to be copied")
 

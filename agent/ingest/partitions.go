@@ -168,9 +168,7 @@ func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uin
 // partition. It returns false at once if the table was dropped or is not captured, and during the initial copy; and
 // soon if the table is not in the catalog.
 func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
-	select {
-	case <-g.ready:
-	default:
+	if !g.isReady() {
 		return false
 	}
 	before := g.current.Load()

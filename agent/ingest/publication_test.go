@@ -126,6 +126,37 @@ func TestIdentityMoves(t *testing.T) {
 	}
 }
 
+// TestLapseBeforeMove holds that a table's move to the other publication does not hide that it was out before.
+func TestLapseBeforeMove(t *testing.T) {
+	t.Parallel()
+	pg, dir := pgtest.Start(t), t.TempDir()
+	pg.Exec(t, "postgres", accSchema)
+	run(t, pg, dir).stop()
+	pg.Exec(t, "postgres", `ALTER PUBLICATION foreshadow DROP TABLE acc; INSERT INTO acc VALUES (-1, 0);
+		ALTER PUBLICATION foreshadow ADD TABLE acc; ALTER TABLE acc DROP CONSTRAINT acc_pkey`)
+	run(t, pg, dir).same("acc")
+}
+
+// TestLockedInWrongPublication holds that a table has no rows while its updates pass by, because it has gained an identity and
+// a lock keeps it among those without one.
+func TestLockedInWrongPublication(t *testing.T) {
+	t.Parallel()
+	pg, dir := pgtest.Start(t), t.TempDir()
+	pg.Exec(t, "postgres", "CREATE TABLE x AS SELECT 1 AS id")
+	run(t, pg, dir).stop()
+	pg.Exec(t, "postgres", "ALTER TABLE x ADD PRIMARY KEY (id)")
+	app := pg.Conn(t, "postgres")
+	if _, err := app.Exec(t.Context(), "BEGIN; LOCK x IN SHARE UPDATE EXCLUSIVE MODE"); err != nil {
+		t.Fatal(err)
+	}
+	a := run(t, pg, dir)
+	until(t, "the rows are not known", func() bool { return len(a.store.Unsynced()) > 0 })
+	if _, err := app.Exec(t.Context(), "UPDATE x SET id = 2; COMMIT"); err != nil {
+		t.Fatal(err)
+	}
+	a.same("x")
+}
+
 // TestForeignPublication holds that a publication of our name which somebody made beforehand, and which leaves changes out (partitions by their root, a column
 // list, a row filter), is set right before anything is copied.
 func TestForeignPublication(t *testing.T) {

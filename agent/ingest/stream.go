@@ -359,6 +359,9 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 	if again || g.copyDue() {
 		return g.restart(ctx)
 	}
+	if !g.isReady() && len(g.lacking(cat.Tables)) == 0 { // the last one that was missing has been dropped
+		g.markReady()
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -208,11 +209,11 @@ func (d stream) Place(_ context.Context, parents map[uint32][]uint32, now, same 
 }
 
 // Member is how a table's changes reach the stream. Its key is another one whenever changes may have passed it by,
-// unless it says that the table only moved; an empty key means that none arrive.
+// or the table has moved; an empty key means that none arrive.
 type Member struct {
-	Key   string
-	Moved bool
-	Left  bool // the publication had left changes out
+	Key  string
+	From string // the key that it had until it moved, if it has
+	Left bool   // the publication had left changes out
 }
 
 // sameWay says whether a table has been in a publication all the time between two looks at its key, which has the numbers
@@ -243,7 +244,7 @@ func (d stream) Published(_ context.Context, members map[uint32]Member) (lapsed 
 			if was == "" {
 				was = d.members[oid]
 			}
-			if t.Synced && !t.Unlogged && t.Dropped == 0 && was != "" && (m.Left || !sameWay(was, m.Key)) && !m.Moved {
+			if t.Synced && !t.Unlogged && t.Dropped == 0 && was != "" && (m.Left || !sameWay(was, cmp.Or(m.From, m.Key))) {
 				if err := d.happenLost(t); err != nil {
 					return err
 				}
