@@ -247,9 +247,10 @@ func (p planner) definePolicy(
 func (p planner) planAction(
 	ctx context.Context, action engine.Intent, d policy.Definition, now time.Time,
 ) (map[string]string, error) {
+	relative := policy.Relative(pastOf(action.Statement))
 	action.Statement, p.trial = d.Fill(action.Statement, now), true
 	made, err := p.Plan(ctx, action)
-	if sqlerr.Code(err) == sqlerr.SnapshotTooOld && action.AsOf.LSN == 0 && action.AsOf.Time.Before(now) {
+	if sqlerr.Code(err) == sqlerr.SnapshotTooOld && relative && action.AsOf.Time.Before(now) {
 		action.AsOf = history.AsOf{} // such as midnight on the first day; a run has a later time
 		made, err = p.Plan(ctx, action)
 	}

@@ -107,6 +107,9 @@ func (d Definition) Fill(st ast.Statement, at time.Time) ast.Statement {
 // relative are the words of PostgreSQL's times that count from the present.
 var relative = regexp.MustCompile(`(?i)\b(now|yesterday|today|tomorrow)\b`)
 
+// Relative says that a time counts from the present.
+func Relative(text string) bool { return relative.MatchString(text) }
+
 // asOf has the relative words of a time count from a moment, in the time zone of the schedule: a run that comes late is
 // for the day on which it was due.
 func (d Definition) asOf(text string, at time.Time) string {

@@ -87,16 +87,9 @@ func (k *Keeper) Plan(
 	if err != nil {
 		return p, err
 	}
-	var lacking []change.Relation
-	if s.Complete != nil {
-		if lacking, err = s.Complete(ctx); err != nil {
-			return p, err
-		}
-	}
-	if s.Reached != nil && !at.Time.IsZero() {
-		if err := s.Reached(ctx, at.Time); err != nil {
-			return p, err
-		}
+	lacking, err := s.catchUp(ctx, at.Time)
+	if err != nil {
+		return p, err
 	}
 	position, when, err := positionOf(ctx, s.Shadow, at)
 	if err != nil {
@@ -168,6 +161,17 @@ func (k *Keeper) Plan(
 		return cmp.Or(strings.Compare(a.Schema, b.Schema), strings.Compare(a.Name, b.Name))
 	})
 	return p, nil
+}
+
+// catchUp waits for the primary's tables, and for what had committed by a time, which may be zero.
+func (s Source) catchUp(ctx context.Context, at time.Time) (lacking []change.Relation, err error) {
+	if s.Complete != nil {
+		lacking, err = s.Complete(ctx)
+	}
+	if err == nil && s.Reached != nil && !at.IsZero() {
+		err = s.Reached(ctx, at)
+	}
+	return lacking, err
 }
 
 // positionOf is the last position that belongs to a time, and when it was reached if that is known.
