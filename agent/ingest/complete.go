@@ -67,14 +67,14 @@ func (g *Ingest) Copied(ctx context.Context) error {
 // awaitCopies waits until the shadow has followed the primary's catalog of now and copied its tables. It returns that
 // catalog, or an empty one if the primary is not followed or does not answer.
 func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
-	before, end := g.current.Load(), time.Now().Add(partitionWait)
+	current, end := g.lookAgain(), time.Now().Add(partitionWait)
 	for pause := time.Duration(0); sleep(ctx, pause) == nil; {
 		state, late := g.Status().State, time.Now().After(end)
 		if state == stopped || state == "retrying" {
 			break
 		}
 		late, pause = late || state == "paused", partitionPoll
-		if !late && (state != "streaming" || g.current.Load() <= before+1) { // the first look that ends may have begun before
+		if !late && (state != "streaming" || !current()) {
 			continue
 		}
 		began := time.Now()

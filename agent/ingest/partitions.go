@@ -171,9 +171,9 @@ func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
 	if !g.isReady() {
 		return false
 	}
-	before := g.current.Load()
+	looked := g.lookAgain()
 	for asked := time.Now(); time.Since(asked) < partitionWait; {
-		skip, current := g.tables.skipped()[oid], g.current.Load()
+		skip, current := g.tables.skipped()[oid], looked()
 		st, err := g.o.Store.State(ctx)
 		t := st.Tables[oid]
 		switch {
@@ -183,8 +183,7 @@ func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
 			return true
 		case g.Status().State == stopped:
 			return false
-		// a catalog that was read since then has been applied, and a copy would have begun
-		case current > before+1:
+		case current: // a copy would have begun
 			return false
 		}
 		if sleep(ctx, partitionPoll) != nil {

@@ -50,12 +50,17 @@ func (g *Ingest) flush(ctx context.Context) {
 
 // CatchUp waits until the shadow has the primary's catalog of now, for as long as a reader waits for a new partition.
 func (g *Ingest) CatchUp(ctx context.Context) error {
-	before, end := g.current.Load(), time.Now().Add(partitionWait)
-	// the first look that ends may have begun before
-	for g.current.Load() <= before+1 && g.Status().State != stopped && time.Now().Before(end) {
+	current, end := g.lookAgain(), time.Now().Add(partitionWait)
+	for !current() && g.Status().State != stopped && time.Now().Before(end) {
 		if err := sleep(ctx, partitionPoll); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// lookAgain returns a function that says whether the shadow has a catalog that was read after this call.
+func (g *Ingest) lookAgain() (current func() bool) {
+	before := g.current.Load()
+	return func() bool { return g.current.Load() > before+1 } // the first look that ends may have begun before
 }
