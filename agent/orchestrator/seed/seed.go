@@ -42,6 +42,7 @@ type Options struct {
 	Share      float64 // of the rows and of the projection, for a sample; 0 and 1 are all. The Store must be a Sampler
 	Targets    map[string]int64
 	From, To   time.Time // new rows are dated after From, up to To
+	Rewind     bool      // the rows are from after From: remove what came later, and rewind times and derived columns
 	RandomSeed int64
 	Counters   map[string]int64 // how far sequences had counted, by "schema.sequence"; for those that fill no column
 	Expected   map[string]int64 // rows of tables without a target, for the progress
