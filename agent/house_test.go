@@ -44,6 +44,7 @@ var house = map[string]struct {
 	"sql/history":                  {words, "positions, points in time, relations as they were"},
 	"sql/catalog":                  {words, "the definition of schema foreshadow"},
 	"sql/lexer":                    {words, "text to tokens"},
+	"sql/pgquery":                  {words, "PostgreSQL's parser behind limits of depth and size"},
 	"sql/numeric":                  {words, "the arithmetic of numeric"},
 	"sql/sqlerr":                   {words, "errors as users see them"},
 	"sql/types":                    {words, "PostgreSQL's types and how each is carried"},
@@ -121,7 +122,7 @@ var owners = map[string][]string{
 	"github.com/minio/minio-go/":        {"agent/objectstore"},
 	"github.com/apache/iceberg-go":      {"agent/iceberg"},
 	"github.com/jackc/pglogrepl":        {"agent/capture"},
-	"github.com/pganalyze/pg_query_go/": {"sql/parse", "sql/rewrite", "forecast/risk", "agent/orchestrator/statement"},
+	"github.com/pganalyze/pg_query_go/": {"sql/pgquery", "sql/parse", "sql/rewrite", "forecast/risk", "agent/orchestrator/statement"},
 	"github.com/jackc/pgx/v5/pgproto3":  {"pgwire", "agent/capture", "agent/mirror", "agent/orchestrator/inside"}, // the clients of pgconn read its messages
 	"github.com/hashicorp/raft":         {"cluster/raftnode"},
 	"github.com/sajari/regression":      {"forecast"},

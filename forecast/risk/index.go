@@ -7,6 +7,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // createIndex blocks writes while it reads the whole table. CONCURRENTLY does not.
@@ -64,7 +66,7 @@ func form(n *pg.IndexStmt) string {
 
 // form is that of its definition.
 func (i Index) form() string {
-	tree, err := pg.Parse(i.Definition)
+	tree, err := pgquery.Parse(i.Definition)
 	if err != nil || len(tree.Stmts) == 0 {
 		return i.Definition
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
+	"foreshadow/sql/pgquery"
 )
 
 // newer marks syntax of PostgreSQL 18, which the parser of 17 does not know.
@@ -31,7 +31,7 @@ type translation struct {
 // older rewrites syntax of 18 for the parser of 17: VIRTUAL as STORED, a table's NOT NULL constraint as a CHECK, NOT
 // ENFORCED as NOT VALID where 17 has that, and what else is new it leaves out. ok is false if there is none.
 func older(text string) (plain string, n newer, ok bool) {
-	scan, err := pg.Scan(text)
+	scan, err := pgquery.Scan(text)
 	if err != nil {
 		return "", n, false
 	}

@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/forecast"
+	"foreshadow/sql/pgquery"
 )
 
 // Outlook describes the database at the time of a script. Unknown figures are NaN.
@@ -95,7 +96,7 @@ func (s *Statement) read() *uses {
 		return s.uses
 	}
 	s.uses = &uses{columns: map[string]bool{}}
-	tree, err := pg.Parse(s.Text)
+	tree, err := pgquery.Parse(s.Text)
 	if err != nil {
 		return s.uses
 	}

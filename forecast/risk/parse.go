@@ -10,6 +10,7 @@ import (
 	"github.com/pganalyze/pg_query_go/v6/parser"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -61,7 +62,7 @@ func (s *Script) assessable() error {
 
 // parse reads statements as PostgreSQL does.
 func parse(sql string) (*Script, error) {
-	pieces, err := pg.SplitWithScanner(sql, true)
+	pieces, err := pgquery.Split(sql)
 	if err != nil {
 		return nil, syntaxError(sql, 0, err)
 	}
@@ -94,7 +95,7 @@ func comments(text string) int {
 	if !strings.HasPrefix(text, "--") && !strings.HasPrefix(text, "/*") {
 		return 0
 	}
-	if scan, err := pg.Scan(text); err == nil {
+	if scan, err := pgquery.Scan(text); err == nil {
 		for _, t := range scan.Tokens {
 			if t.Token != pg.Token_SQL_COMMENT && t.Token != pg.Token_C_COMMENT {
 				return int(t.Start)
@@ -111,7 +112,7 @@ func nothing(sql string, from, to int) error {
 	if strings.Trim(between, "; \t\r\n") == "" {
 		return nil
 	}
-	if _, err := pg.Parse(between); err != nil {
+	if _, err := pgquery.Parse(between); err != nil {
 		return syntaxError(between, utf8.RuneCountInString(sql[:from]), err)
 	}
 	return nil
@@ -119,14 +120,14 @@ func nothing(sql string, from, to int) error {
 
 // read parses one statement, in the grammar of PostgreSQL 17 or else with what 18 added.
 func read(text string) (*pg.Node, newer, error) {
-	tree, err := pg.Parse(text)
+	tree, err := pgquery.Parse(text)
 	var n newer
 	if err != nil {
 		plain, found, ok := older(text)
 		if !ok {
 			return nil, n, err
 		}
-		again, errAgain := pg.Parse(plain)
+		again, errAgain := pgquery.Parse(plain)
 		if errAgain != nil {
 			return nil, n, err
 		}
@@ -150,6 +151,9 @@ func companion(n *pg.Node) bool {
 
 // syntaxError words an error of PostgreSQL's parser.
 func syntaxError(text string, offset int, err error) error {
+	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
+		return err
+	}
 	e := sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
 	var pe *parser.Error
 	if errors.As(err, &pe) {
@@ -171,7 +175,7 @@ func (s *statement) at(e *sqlerr.Error, location int32) *sqlerr.Error {
 
 // changed is the statement after a change of its tree, for a safer way; nothing if it is of 18's grammar.
 func (s *statement) changed(change func(n *pg.Node)) []string {
-	tree, err := pg.Parse(s.text)
+	tree, err := pgquery.Parse(s.text)
 	if err != nil {
 		return nil
 	}
@@ -232,7 +236,7 @@ func (s *Script) spoken() (out []string) {
 // words are the names in a piece of code, each as it is and with the one before it as its schema; those of the system
 // are left out.
 func words(code string) (out []string) {
-	scan, err := pg.Scan(code)
+	scan, err := pgquery.Scan(code)
 	if err != nil {
 		return nil
 	}

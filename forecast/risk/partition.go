@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // attach scans the new partition, unless a CHECK proves what the bound says, and the default partition for rows that
@@ -119,7 +121,7 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 		name = withSuffix(name, "_new")
 	}
 	alter := "ALTER TABLE " + written(rv)
-	tree, err := pg.Parse(alter + " ADD CONSTRAINT " + ident(name) + " " + f.Foreign + " NOT VALID")
+	tree, err := pgquery.Parse(alter + " ADD CONSTRAINT " + ident(name) + " " + f.Foreign + " NOT VALID")
 	other := a.relation(f.References)
 	if err != nil || other == nil || other.Name == hidden {
 		a.step.say("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // predicate is one part of a CHECK that compares a column with constants, or says that it is not NULL.
@@ -33,7 +35,7 @@ func (p predicate) implies(w predicate, zone *time.Location) bool {
 // conjuncts takes apart the expression of a CHECK into what must hold together. Parts that are not understood are left
 // out: they can only narrow what the others allow.
 func conjuncts(check string) []predicate {
-	tree, err := pg.Parse("SELECT " + check)
+	tree, err := pgquery.Parse("SELECT " + check)
 	if err != nil || check == "" {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // saferType fills a second column beside the clients, which then takes the place of the first.
@@ -115,7 +117,7 @@ func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
 
 // over is the same index with another column in the place of one, built beside reads and writes.
 func (i Index) over(column, next, name string) []string {
-	tree, err := pg.Parse(i.Definition)
+	tree, err := pgquery.Parse(i.Definition)
 	if err != nil {
 		return nil
 	}

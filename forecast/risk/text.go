@@ -5,6 +5,8 @@ import (
 	"unicode/utf8"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // quote writes a name so that it is read as it is.
@@ -15,7 +17,7 @@ func ident(name string) string {
 	plain := name != "" &&
 		strings.IndexFunc(name, func(c rune) bool { return c != '_' && (c < 'a' || c > 'z') && (c < '0' || c > '9') }) < 0
 	if plain && (name[0] < '0' || name[0] > '9') {
-		if tokens, err := pg.Scan(name); err == nil && tokens.Tokens[0].KeywordKind != pg.KeywordKind_RESERVED_KEYWORD {
+		if tokens, err := pgquery.Scan(name); err == nil && tokens.Tokens[0].KeywordKind != pg.KeywordKind_RESERVED_KEYWORD {
 			return name
 		}
 	}
@@ -92,9 +94,9 @@ func last(list []*pg.Node) string {
 
 // expression is the text of an expression.
 func expression(n *pg.Node) string {
-	tree, _ := pg.Parse("SELECT NULL") // which is always understood
+	tree, _ := pgquery.Parse("SELECT NULL") // which is always understood
 	tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val = n
-	text, err := pg.Deparse(tree)
+	text, err := pgquery.Deparse(tree)
 	if err != nil {
 		return "NULL"
 	}
@@ -103,9 +105,9 @@ func expression(n *pg.Node) string {
 
 // deparsed is a statement as text; nothing if it has none.
 func deparsed(n *pg.Node) []string {
-	tree, _ := pg.Parse("SELECT NULL") // which is always understood
+	tree, _ := pgquery.Parse("SELECT NULL") // which is always understood
 	tree.Stmts[0].Stmt = n
-	text, err := pg.Deparse(tree)
+	text, err := pgquery.Deparse(tree)
 	if err != nil {
 		return nil
 	}

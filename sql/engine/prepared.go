@@ -198,7 +198,7 @@ func (s *querySession) prepareExecute(
 	}
 	if e.depth >= maxExecutes {
 		_ = st.Close() // nothing of it has run
-		return nil, sqlerr.New("54001", "stack depth limit exceeded")
+		return nil, sqlerr.New(sqlerr.StatementTooComplex, "stack depth limit exceeded")
 	}
 	return e, nil
 }

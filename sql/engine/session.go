@@ -107,17 +107,17 @@ const (
 // tooLong is PostgreSQL's code for a statement beyond a limit.
 func tooLong(sql string, weight int) error {
 	if len(sql) > maxText {
-		return sqlerr.New(sqlerr.ProgramLimitExceeded, "the statement is longer than %d bytes", maxText)
+		return sqlerr.New(sqlerr.StatementTooComplex, "the statement is longer than %d bytes", maxText)
 	}
 	if len(sql) <= weight {
 		return nil
 	}
 	switch w, listed := parse.Weight(sql); {
 	case w > weight:
-		return sqlerr.New(sqlerr.ProgramLimitExceeded, "the statement is longer than %d bytes", weight).
+		return sqlerr.New(sqlerr.StatementTooComplex, "the statement is longer than %d bytes", weight).
 			WithDetail("Constants and parameters are not counted.")
 	case listed > maxListed:
-		return sqlerr.New(sqlerr.ProgramLimitExceeded,
+		return sqlerr.New(sqlerr.StatementTooComplex,
 			"the statement has more than %d constants and parameters", maxListed)
 	}
 	return nil

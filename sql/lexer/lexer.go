@@ -4,6 +4,7 @@ package lexer
 
 import (
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -162,6 +163,9 @@ func blockEnd(sql string, i int) int {
 	return len(sql)
 }
 
+// continuation joins two parts of a string constant on different lines. The second part has escapes if the first has.
+var continuation = regexp.MustCompile(`^[ \t\f\v]*(?:--[^\n\r]*)?[\n\r](?:[ \t\f\v\n\r]|--[^\n\r]*[\n\r])*'`)
+
 // quoted reads a string constant or a name in quotes from its first character on. A quote in it is doubled.
 func quoted(sql string, i int, kind Kind, escapes bool) Token {
 	quote := byte('\'')
@@ -173,6 +177,9 @@ func quoted(sql string, i int, kind Kind, escapes bool) Token {
 		switch c := sql[i]; {
 		case c == quote && i+1 < len(sql) && sql[i+1] == quote:
 			i++
+		case c == quote && escapes && continuation.MatchString(sql[i+1:]):
+			i += len(continuation.FindString(sql[i+1:]))
+			continue
 		case c == quote:
 			return Token{Kind: kind, Value: b.String(), To: i + 1}
 		case c == '\\' && escapes && i+1 < len(sql):
@@ -190,10 +197,11 @@ func quoted(sql string, i int, kind Kind, escapes bool) Token {
 // dollar reads a string in dollar quotes, or a parameter.
 func dollar(sql string, i int) Token {
 	n := i + 1
-	for n < len(sql) && (letter(sql[n]) || sql[n] >= '0' && sql[n] <= '9') {
+	parameter := n < len(sql) && sql[n] >= '0' && sql[n] <= '9'
+	for n < len(sql) && (letter(sql[n]) && !parameter || sql[n] >= '0' && sql[n] <= '9') {
 		n++
 	}
-	if n == len(sql) || sql[n] != '$' || n > i+1 && sql[i+1] <= '9' {
+	if n == len(sql) || sql[n] != '$' || parameter {
 		return Token{Kind: Mark, Value: sql[i:n], To: n}
 	}
 	tag := sql[i : n+1]
@@ -208,7 +216,7 @@ func dollar(sql string, i int) Token {
 func number(sql string, i int) Token {
 	n := i
 	for n < len(sql) && (sql[n] >= '0' && sql[n] <= '9' || letter(sql[n]) || sql[n] == '.' ||
-		(sql[n] == '-' || sql[n] == '+') && sql[n-1]|0x20 == 'e' && !strings.HasPrefix(sql[i:], "0x")) {
+		(sql[n] == '-' || sql[n] == '+') && sql[n-1]|0x20 == 'e' && sql[i+1]|0x20 != 'x') {
 		n++
 	}
 	return Token{Kind: Numeral, Value: sql[i:n], To: n}

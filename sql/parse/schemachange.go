@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // SchemaChange is what a statement does to the schema of one table. Schema is empty where the statement leaves it to
@@ -14,7 +16,7 @@ type SchemaChange struct{ Schema, Table, Kind, Object string }
 // and changes that do not name their table are passed over. The kinds are those by which histories of migrations are
 // told, such as add_column.
 func SchemaChanges(sql string) ([]SchemaChange, error) {
-	tree, err := pg.Parse(sql)
+	tree, err := pgquery.Parse(sql)
 	if err != nil {
 		return nil, syntaxError(err)
 	}

@@ -8,6 +8,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"github.com/pganalyze/pg_query_go/v6/parser"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 )
@@ -19,7 +20,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 	if strings.IndexByte(sql, 0) >= 0 || !utf8.ValidString(sql) {
 		return nil, sqlerr.New("22021", "invalid byte sequence for encoding \"UTF8\"")
 	}
-	scan, err := pg.Scan(meant)
+	scan, err := pgquery.Scan(meant)
 	if err != nil {
 		return nil, syntaxError(err)
 	}
@@ -73,6 +74,9 @@ func Shift(err error, offset int) error {
 
 // syntaxError words an error of PostgreSQL's parser; its position counts characters from 1.
 func syntaxError(err error) error {
+	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
+		return err
+	}
 	e := sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
 	var pe *parser.Error
 	if errors.As(err, &pe) {

@@ -6,6 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/ast"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -32,7 +33,7 @@ func Read(sql, meant string) (*Plain, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Tree, err = pg.Parse(p.Meant); err != nil {
+	if p.Tree, err = pgquery.Parse(p.Meant); err != nil {
 		return nil, syntaxError(err)
 	}
 	return &p, nil
@@ -46,7 +47,7 @@ func takeSystemTime(sql, meant string) (Plain, error) {
 		!strings.Contains(low, "of") {
 		return p, nil
 	}
-	scan, err := pg.Scan(meant)
+	scan, err := pgquery.Scan(meant)
 	if err != nil {
 		return p, syntaxError(err)
 	}

@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -19,6 +20,9 @@ import (
 func printed(stmt *pg.Node) (string, error) {
 	refused := sqlerr.New(sqlerr.FeatureNotSupported, "this statement is not supported by the shadow")
 	text, err := faithful(stmt)
+	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
+		return "", err
+	}
 	if err != nil {
 		return "", refused.WithDetail("%s", err.Error())
 	}
@@ -96,7 +100,7 @@ func spelled(stmt *pg.Node) (string, error) {
 		}
 		return true
 	})
-	text, err := pg.Deparse(tree(stmt))
+	text, err := pgquery.Deparse(tree(stmt))
 	for i := 0; i < len(operands) && err == nil; i++ {
 		var operand string
 		operand, err = spelled(selecting(operands[i : i+1]))

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/ast"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -69,7 +70,10 @@ type Query struct {
 
 // Parse reads one statement. periods holds what it says of system time by the byte offset of the table.
 func Parse(sql string, periods map[int]ast.Period) (*Query, error) {
-	tree, err := pg.Parse(sql)
+	tree, err := pgquery.Parse(sql)
+	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
+		return nil, err
+	}
 	if err != nil {
 		return nil, sqlerr.New(sqlerr.SyntaxError, "%s", err.Error())
 	}
@@ -246,7 +250,7 @@ var untagged = set("OR REPLACE TEMP TEMPORARY LOCAL UNLOGGED UNIQUE")
 
 // command gives the leading words of a statement, as PostgreSQL's tags have them.
 func command(sql string) string {
-	scan, err := pg.Scan(sql)
+	scan, err := pgquery.Scan(sql)
 	if err != nil {
 		return ""
 	}

@@ -6,6 +6,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // Change is a statement that changes nothing but what it names in Of, and what it makes, which is temporary.
@@ -131,7 +133,7 @@ func (c Change) dropped(n *pg.DropStmt) (Change, bool) {
 
 // tokens are the statement's without comments, and how many parentheses each is in.
 func (q *Query) tokens() (tokens []*pg.ScanToken, depth []int) {
-	scan, err := pg.Scan(q.sql)
+	scan, err := pgquery.Scan(q.sql)
 	if err != nil {
 		return nil, nil
 	}
@@ -280,6 +282,6 @@ func (q *Query) ReadWrite() (sql string, ok bool) {
 	}
 	n.Options = append(n.Options, &pg.Node{Node: &pg.Node_DefElem{DefElem: &pg.DefElem{Defname: option,
 		Defaction: pg.DefElemAction_DEFELEM_UNSPEC, Arg: pg.MakeAConstIntNode(0, -1)}}})
-	text, err := pg.Deparse(tree(q.stmt))
+	text, err := pgquery.Deparse(tree(q.stmt))
 	return text, err == nil
 }

@@ -9,6 +9,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"foreshadow/sql/pgquery"
 )
 
 // What reads PostgreSQL's syntax trees, whatever the statement.
@@ -214,7 +216,7 @@ func selecting(values []*pg.Node, from ...*pg.Node) *pg.Node {
 
 // parse reads one statement; nil if the text is anything else.
 func parse(sql string) *pg.Node {
-	tree, err := pg.Parse(sql)
+	tree, err := pgquery.Parse(sql)
 	if err != nil || len(tree.Stmts) != 1 {
 		return nil
 	}
@@ -223,7 +225,7 @@ func parse(sql string) *pg.Node {
 
 // parserVersion is what pg_query stamps on its trees and wants to see again.
 var parserVersion = func() int32 {
-	tree, err := pg.Parse("")
+	tree, err := pgquery.Parse("")
 	if err != nil {
 		return 0
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // editor changes one text, so that PREPARE accepts it and infers the right types.
@@ -82,11 +84,11 @@ func (x *editor) after(kind pg.Token) string {
 // readable is a text with parameters for constants, without comments and superfluous white space. If that fails, it is
 // the command alone.
 func readable(text, command string) string {
-	text, err := pg.Normalize(text)
+	text, err := pgquery.Normalize(text)
 	if err != nil {
 		return command
 	}
-	scanned, err := pg.Scan(text)
+	scanned, err := pgquery.Scan(text)
 	if err != nil {
 		return command
 	}

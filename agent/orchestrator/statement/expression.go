@@ -7,6 +7,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"foreshadow/sql/pgquery"
 )
 
 // reader finds out what the parameters of one text are for.
@@ -239,7 +241,7 @@ func (r *reader) compared(with *pg.Node, sc *scope, place Place, operator string
 	target := &pg.Node{Node: &pg.Node_ResTarget{ResTarget: &pg.ResTarget{Val: copied}}}
 	query := &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: &pg.SelectStmt{TargetList: []*pg.Node{target},
 		LimitOption: pg.LimitOption_LIMIT_OPTION_DEFAULT, Op: pg.SetOperation_SETOP_NONE}}}
-	text, err := pg.Deparse(&pg.ParseResult{Version: r.version, Stmts: []*pg.RawStmt{{Stmt: query}}})
+	text, err := pgquery.Deparse(&pg.ParseResult{Version: r.version, Stmts: []*pg.RawStmt{{Stmt: query}}})
 	if err == nil {
 		u.expression = strings.TrimPrefix(text, "SELECT ")
 	}

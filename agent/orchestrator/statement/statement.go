@@ -14,6 +14,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"github.com/pganalyze/pg_query_go/v6/parser"
+
+	"foreshadow/sql/pgquery"
 )
 
 // Kind says how a statement can be run.
@@ -120,7 +122,7 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	if strings.TrimSpace(text) == "<insufficient privilege>" {
 		return Statement{}, ErrHidden
 	}
-	tree, err := pg.Parse(text)
+	tree, err := pgquery.Parse(text)
 	if spaced := glued.ReplaceAllString(text, "$1 $2"); err != nil && spaced != text {
 		return ParseAhead(spaced, ahead)
 	}
@@ -132,7 +134,7 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	case len(tree.Stmts) != 1:
 		return Statement{}, fmt.Errorf("read statement: there are %d statements in one text", len(tree.Stmts))
 	}
-	scanned, err := pg.Scan(text)
+	scanned, err := pgquery.Scan(text)
 	if err != nil {
 		return Statement{}, fmt.Errorf("read statement: %w", anonymous(err))
 	}
@@ -174,7 +176,7 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 		r.out.Parameters = append(r.out.Parameters, *p)
 	}
 	slices.SortFunc(r.out.Parameters, func(a, b Parameter) int { return a.Number - b.Number })
-	if _, err := pg.Parse(r.out.SQL); err != nil {
+	if _, err := pgquery.Parse(r.out.SQL); err != nil {
 		return Statement{}, fmt.Errorf("make statement runnable: %w", anonymous(err))
 	}
 	return r.out, nil
