@@ -11,6 +11,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/restore"
 	"foreshadow/sql/sqlerr"
 )
@@ -47,19 +48,22 @@ type backend interface {
 }
 
 // backend is where an instance runs.
-func (o *Orchestrator) backend(c *InstanceConfig) backend {
-	if c.Backend == onKubernetes {
+func (o *Orchestrator) backend(r *record) backend {
+	if r.Config.Backend == onKubernetes {
 		return &o.cluster
 	}
-	return host{&o.opts}
+	return host{&o.opts, o.opts.clock(r)}
 }
 
 // host runs servers on the agent's own.
-type host struct{ opts *Options }
+type host struct {
+	opts  *Options
+	clock postgres.Clock
+}
 
 func (h host) create(ctx context.Context, c *InstanceConfig, _ func(string)) (server, error) {
 	to := h.opts.server(c.Name, c.InstanceSize.Settings)
-	to.Nice = h.opts.Nice
+	to.Nice, to.Clock = h.opts.Nice, h.clock
 	return createLocal(ctx, c, to)
 }
 
@@ -79,7 +83,9 @@ func (h host) open(ctx context.Context, c *InstanceConfig) (server, error) {
 	if err := h.opts.spareDisk(restartRoom); err != nil {
 		return nil, err
 	}
-	s, err := local.Open(h.opts.server(c.Name, c.InstanceSize.Settings))
+	options := h.opts.server(c.Name, c.InstanceSize.Settings)
+	options.Clock = h.clock
+	s, err := local.Open(options)
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,7 @@ func (o *Orchestrator) claim(c InstanceConfig, hash string, requestID int64, can
 	}
 	now := o.opts.Now().UTC().Truncate(time.Second)
 	i = &instance{cancel: cancel, done: make(chan struct{}),
-		record: record{State: Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now,
+		record: record{State: Planned, Config: c, Hash: hash, RequestID: requestID, CreatedAt: now, ClockOffset: clockOffset(c),
 			ExpiresAt: now.Add(time.Duration(c.TTLSeconds) * time.Second), MaxSize: c.StorageCapacity.Max}}
 	o.instances[c.Name] = i
 	select {
@@ -109,7 +109,7 @@ func (o *Orchestrator) discard(i *instance, why error) error {
 	running := i.server
 	i.server = nil
 	i.mu.Unlock()
-	err := o.backend(&i.record.Config).remove(ctx, &i.record.Config, running)
+	err := o.backend(&i.record).remove(ctx, &i.record.Config, running)
 	message := sqlerr.From(why).Message
 	if detail := sqlerr.From(why).Detail; detail != "" {
 		message += ": " + detail
@@ -144,7 +144,7 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 	}
 	b := &build{opts: &o.opts, config: c, op: op}
 	report, err := b.run(ctx, func(ctx context.Context) (server, error) {
-		return o.backend(&c).create(ctx, &c, op.say)
+		return o.backend(&i.record).create(ctx, &c, op.say)
 	}, func() {
 		i.mu.Lock()
 		i.server = b.server
@@ -172,6 +172,9 @@ func (b *build) run(ctx context.Context, create func(context.Context) (server, e
 	roles, pre, err := b.schema(ctx)
 	if err != nil {
 		return report, fmt.Errorf("dump schema: %w", err)
+	}
+	if err := b.checkClock(pre); err != nil {
+		return report, err
 	}
 	b.op.enter("server")
 	if b.server, err = create(ctx); err != nil {

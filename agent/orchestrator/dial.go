@@ -54,6 +54,9 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 	if i.record.Config.DataSeed.Fidelity == fidelityPlan {
 		client.Start = append(inside.Notice(planonly.Notice), client.Start...)
 	}
+	if notice := clockNotice(&i.record.Config, server); notice != "" {
+		client.Start = append(inside.Notice(notice), client.Start...)
+	}
 	return &Connection{Proxy: &session.Proxy{Conn: &counted{client.Conn, release}, Start: client.Start},
 		Cancel: client.Cancel}, nil
 }

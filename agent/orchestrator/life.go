@@ -63,7 +63,7 @@ func (o *Orchestrator) Drop(ctx context.Context, name string) error {
 func (o *Orchestrator) demolish(ctx context.Context, name string, i *instance) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if err := o.backend(&i.record.Config).remove(ctx, &i.record.Config, i.server); err != nil {
+	if err := o.backend(&i.record).remove(ctx, &i.record.Config, i.server); err != nil {
 		return fmt.Errorf("drop predictive instance %q: %w", name, err)
 	}
 	i.server = nil

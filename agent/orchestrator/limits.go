@@ -204,7 +204,7 @@ func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (server, 
 		return i.server, nil
 	}
 	c := &i.record.Config
-	s, err := o.backend(c).open(ctx, c)
+	s, err := o.backend(&i.record).open(ctx, c)
 	if err != nil {
 		return nil, err
 	}

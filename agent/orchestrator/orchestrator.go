@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/machine"
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/restore"
 	"foreshadow/sql/sqlerr"
 )
@@ -41,6 +42,7 @@ type Options struct {
 	Nice           int                                 // how far builds give way to others on the host; see postgres.Options
 	Disk           func() (free, all int64, err error) // default: of Dir's file system
 	CheckEvery     time.Duration                       // TTL, size and health of ready instances; default 15 s
+	ClockLibrary   func() string                       // default postgres.FindClockLibrary
 	Now            func() time.Time
 	Log            *slog.Logger
 }
@@ -116,6 +118,9 @@ func defaults(o *Options) error {
 	}
 	if o.Reserved == nil {
 		o.Reserved = func() []string { return nil }
+	}
+	if o.ClockLibrary == nil {
+		o.ClockLibrary = postgres.FindClockLibrary
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -79,6 +79,9 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	if err == nil {
 		c.Masking, err = o.opts.Masking.plan(ctx, r.Source, w.masking)
 	}
+	if err == nil {
+		err = o.opts.planClock(ctx, w.clock, &c)
+	}
 	if err == nil && !r.Later {
 		err = o.opts.fits(c)
 	}

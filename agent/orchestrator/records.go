@@ -27,6 +27,8 @@ type record struct {
 	SizeBytes int64          `json:"size_bytes"`
 	Message   string         `json:"message"`
 	Report    []ReportRow    `json:"report,omitempty"`
+	// ClockOffset is how many seconds the instance's clock is ahead of the host's. It is fixed when the build begins.
+	ClockOffset int64 `json:"clock_offset_seconds,omitempty"`
 }
 
 // records keeps each record in a small file of a folder, which is replaced as a whole.

@@ -24,7 +24,7 @@ const (
 type wanted struct {
 	fidelity, backend string
 	share, load       float64
-	volume            string
+	volume, clock     string
 	quantile          float64
 	ttl               parameter.Interval
 	ttlSet            bool
@@ -54,6 +54,7 @@ var parameters = parameter.List[wanted]{
 	{Name: "apply", Read: func(w *wanted, v string) error { w.apply = v; return nil }},
 	{Name: "volume", Read: func(w *wanted, v string) error { w.volume = v; return nil }}, // read when the tables are known
 	{Name: "load", Read: readLoad},
+	{Name: "clock", Read: readClock},
 }
 
 // readParameters parses a WITH or SET list; largest is the agent's limit of max_size. Unknown names and invalid values

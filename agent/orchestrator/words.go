@@ -37,6 +37,9 @@ type InstanceConfig struct {
 	Load                 float64              `json:"load,omitempty"`   // by which factor rehearsals multiply the forecast load; 0 is 1
 	Apply                *Apply               `json:"apply,omitempty"`
 	Kubernetes           *kubernetes.Place    `json:"kubernetes,omitempty"` // with that backend only
+	// Clock is "horizon" or "real". It is empty, which means real, without a horizon and in plans of earlier versions.
+	Clock       string `json:"clock,omitempty"`
+	ClockReason string `json:"clock_reason,omitempty"` // why the clock is real although the request did not ask for that
 }
 
 // Apply is a migration that is tested on copies of the instance when it is ready. The orchestrator only plans it.

@@ -36,6 +36,7 @@ type Options struct {
 	HBA        string // pg_hba.conf; "" = trust on the socket only
 	OSUser     string // runs the server when we are root; "" = postgres
 	Family     string // servers of two families never have the same system identifier; those of one do
+	Clock      Clock
 	Log        *slog.Logger
 }
 

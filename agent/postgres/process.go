@@ -58,7 +58,7 @@ func (s *Server) Start(ctx context.Context) error {
 	cmd := s.opts.Limits.command(filepath.Join(s.opts.BinDir, "postgres"),
 		append([]string{"-D", s.opts.Dir}, s.opts.Args...))
 	cmd.Dir = s.opts.Dir
-	cmd.Env = s.account.environ()
+	cmd.Env = append(s.account.environ(), s.opts.Clock.environ()...)
 	cmd.Stdout, cmd.Stderr = logged, logged
 	cmd.SysProcAttr = s.account.attributes()
 	// When we die, SIGQUIT makes PostgreSQL end its children and free its shared memory.
@@ -133,7 +133,8 @@ func (p *process) running() bool {
 
 // waitReady waits until the server accepts connections or ends. It opens none, for which the server would start a process.
 func (s *Server) waitReady(ctx context.Context, p *process) error {
-	since := p.started.Add(-2 * time.Second) // an earlier server may have had the same number, as in a container
+	// An earlier server may have had the same PID, as in a container. The lock file has the time of the server's clock.
+	since := p.started.Add(s.opts.Clock.Offset - 2*time.Second)
 	tick := time.NewTicker(15 * time.Millisecond)
 	defer tick.Stop()
 	for {

@@ -5,7 +5,7 @@ Release: 1
 Summary: Past and future of a PostgreSQL database, in SQL
 License: Apache-2.0
 Requires: glibc >= 2.34, shadow-utils, postgresql-server
-Recommends: ca-certificates
+Recommends: ca-certificates, datefudge
 AutoReqProv: no
 
 %description

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/restore"
 )
 
@@ -32,6 +33,9 @@ func (s *Server) SocketDir() string { return s.pg.SocketDir() }
 // DataDir has the server's files.
 func (s *Server) DataDir() string { return s.opts.Dir }
 
+// Clock is the clock that the server runs with.
+func (s *Server) Clock() postgres.Clock { return s.opts.Clock }
+
 // Size is the disk usage of its files.
 func (s *Server) Size(context.Context) (int64, error) { return Size(s.opts.Dir) }
 
@@ -42,11 +46,13 @@ func (s *Server) Kill() error { return s.pg.Kill() }
 // postgres.Server.
 func (s *Server) Freeze(but int) (thaw func()) { return s.pg.Freeze(but) }
 
-// Copy makes and starts a second server with the same data, while this one goes on. Remove cleans up after a failure.
+// Copy makes and starts a second server with the same data and clock, while this one goes on. Remove cleans up after
+// a failure.
 func (s *Server) Copy(ctx context.Context, o Options) (*Server, error) {
 	if err := s.backup(ctx, o.Dir); err != nil {
 		return nil, fmt.Errorf("copy instance server: %w", err)
 	}
+	o.Clock = s.opts.Clock
 	c, err := Open(o)
 	if err != nil {
 		return nil, err

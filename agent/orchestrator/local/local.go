@@ -29,6 +29,7 @@ type Options struct {
 	Settings                       map[string]string
 	Light                          bool // it will have no rows: Settings are the final ones, and Finish does not restart it
 	Nice                           int  // as of postgres.Options, until Finish restarts it
+	Clock                          postgres.Clock
 	Log                            *slog.Logger
 }
 
@@ -55,7 +56,7 @@ const hba = "local all all trust\n"
 
 func (o Options) place() postgres.Options {
 	return postgres.Options{BinDir: o.BinDir, Dir: o.Dir, SocketDir: o.SocketDir, Settings: o.Settings, HBA: hba,
-		OSUser: o.OSUser, Nice: o.Nice, Expendable: true, Log: o.Log}
+		OSUser: o.OSUser, Nice: o.Nice, Expendable: true, Clock: o.Clock, Log: o.Log}
 }
 
 // hasty adds those settings for fast loading that can be taken back without a restart.

@@ -1,0 +1,141 @@
+package orchestrator
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/parameter"
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/restore"
+	"foreshadow/sql/sqlerr"
+)
+
+// The values of the parameter clock.
+const (
+	clockHorizon = "horizon"
+	clockReal    = "real"
+)
+
+const noClockLibrary = "the package datefudge is not installed on the agent's host"
+
+func readClock(w *wanted, v string) error {
+	if w.clock = strings.ToLower(v); w.clock != clockHorizon && w.clock != clockReal {
+		return parameter.Invalid("clock", v, "Valid values are horizon and real.")
+	}
+	return nil
+}
+
+// planClock chooses the clock of an instance. If the horizon's clock is not available, the plan states the reason, or
+// the request fails if it asked for that clock explicitly.
+func (o *Options) planClock(ctx context.Context, requested string, c *InstanceConfig) error {
+	switch {
+	case c.Horizon.IsZero() && requested == clockHorizon:
+		return sqlerr.New(sqlerr.InvalidParameterValue, "clock = horizon needs a horizon").
+			WithHint("Add AT HORIZON with an interval, such as '90 days'.")
+	case c.Horizon.IsZero():
+		return nil
+	case requested == clockReal:
+		c.Clock = clockReal
+		return nil
+	case c.Backend == onKubernetes:
+		c.ClockReason = "backend \"kubernetes\" cannot shift the clock"
+	case o.ClockLibrary() == "":
+		c.ClockReason = noClockLibrary
+	default:
+		_, pre, post, err := o.Schema.SchemaDump(ctx, c.Source)
+		if err == nil {
+			c.ClockReason, err = timeDependentPolicy(pre, post)
+		}
+		if err != nil {
+			return fmt.Errorf("read row security policies: %w", err)
+		}
+	}
+	switch {
+	case c.ClockReason == "":
+		c.Clock = clockHorizon
+	case requested == clockHorizon:
+		return sqlerr.New(sqlerr.FeatureNotSupported, "clock = horizon is not available").
+			WithDetail("The reason is that %s.", c.ClockReason).WithHint("Omit the parameter, or use clock = real.")
+	default:
+		c.Clock = clockReal
+	}
+	return nil
+}
+
+// timeDependentPolicy describes the first row security policy in the dump files that reads the clock, or returns "".
+// With a shifted clock, such a policy could show rows that the primary still hides, such as those under an embargo.
+func timeDependentPolicy(files ...string) (string, error) {
+	var policies []restore.Entry
+	bodies := map[string]string{}
+	for _, path := range files {
+		if path == "" {
+			continue
+		}
+		dump, err := os.ReadFile(path)
+		if err != nil {
+			return "", err
+		}
+		for _, e := range restore.Entries(string(dump)) {
+			if e.Kind == "POLICY" {
+				policies = append(policies, e)
+			} else if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
+				name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
+				bodies[name] += code(e)
+			}
+		}
+	}
+	for _, p := range policies {
+		if masking.ReadsClock(p.SQL, bodies) {
+			return fmt.Sprintf("row security depends on the current time (%s)", p.Title()), nil
+		}
+	}
+	return "", nil
+}
+
+// checkClock fails a build with a shifted clock if a time-dependent policy was created after the plan was made.
+func (b *build) checkClock(pre string) error {
+	if b.config.Clock != clockHorizon {
+		return nil
+	}
+	reason, err := timeDependentPolicy(pre, b.post)
+	if err != nil || reason == "" {
+		return err
+	}
+	return sqlerr.New(sqlerr.ObjectNotInState, "the instance cannot have the planned clock: %s", reason).
+		WithHint("Propose the instance again.")
+}
+
+// clockOffset returns the seconds to add to the host's clock so that it shows the horizon now, rounded up.
+func clockOffset(c InstanceConfig) int64 {
+	if c.Clock != clockHorizon {
+		return 0
+	}
+	return c.Horizon.Unix() - time.Now().Unix()
+}
+
+// clock returns the clock for a record's server. It is the real one if the library was removed after the plan was made.
+func (o *Options) clock(r *record) postgres.Clock {
+	if library := o.ClockLibrary(); library != "" && r.Config.Clock == clockHorizon {
+		return postgres.Clock{Library: library, Offset: time.Duration(r.ClockOffset) * time.Second}
+	}
+	return postgres.Clock{}
+}
+
+// clockNotice returns the notice for clients of an instance that has the real clock although nobody asked for it, or "".
+func clockNotice(c *InstanceConfig, running server) string {
+	reason := c.ClockReason
+	if s, ok := running.(*local.Server); ok && c.Clock == clockHorizon && s.Clock().Library == "" {
+		reason = noClockLibrary
+	}
+	if reason == "" {
+		return ""
+	}
+	return fmt.Sprintf("now() returns the real time in this instance, not its horizon %s, because %s",
+		c.Horizon.Format(time.DateOnly), reason)
+}
