@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/change"
 	"foreshadow/agent/config"
 	"foreshadow/agent/conninfo"
 	"foreshadow/agent/orchestrator/masking"
@@ -28,24 +30,80 @@ var maskingSession = conninfo.Settings{
 // masker decides which columns of instances are masked: by our own rules, which governance keeps, and by the security
 // labels on the primary.
 type masker struct {
-	settings *config.Settings
-	cluster  *cluster.Node
-	primary  func() string // its system identifier
-	log      *slog.Logger
+	settings  *config.Settings
+	cluster   *cluster.Node
+	databases *databases
+	log       *slog.Logger
 }
 
-// rules are our own for a database.
-func (m masker) rules(database string) ([]masking.Rule, error) {
-	var out []masking.Rule
-	for _, r := range m.cluster.MaskingRules(m.primary(), database) {
-		rule, err := masking.ParseRule(r.Statement)
-		if err != nil {
-			return nil, err
+// maskingState is everything that decides how a database is masked.
+type maskingState struct {
+	schema    masking.Schema
+	labels    []masking.Label
+	history   []change.Lineage
+	decisions []masking.Decision
+}
+
+// decisions are the approved MASK COLUMN and UNMASK COLUMN statements of a database, oldest first.
+func (m masker) decisions(database string) (out []masking.Decision, err error) {
+	for _, r := range m.cluster.MaskingRules(m.databases.systemID(), database) {
+		d := masking.Decision{Removed: r.Statement == "", Name: r.Column, Request: r.Request,
+			ID: masking.ColumnID{Table: r.Table, Number: r.Number}}
+		if !d.Removed {
+			if d.Rule, err = masking.ParseRule(r.Statement); err != nil {
+				return nil, err
+			}
 		}
-		rule.Elsewhere = r.Elsewhere
-		out = append(out, rule)
+		d.Elsewhere = r.Elsewhere
+		out = append(out, d)
 	}
 	return out, nil
+}
+
+// load reads the state of a database. Only the primary has the labels, so nothing can be planned while it does not
+// answer: an instance would show what a label hides.
+func (m masker) load(ctx context.Context, database string) (s maskingState, err error) {
+	d, err := m.databases.named(database)
+	if err != nil {
+		return s, err
+	}
+	if s.decisions, err = m.decisions(database); err != nil {
+		return s, err
+	}
+	if s.schema, s.labels, err = m.read(ctx, database); err != nil {
+		m.log.Warn("could not read from the primary which columns are masked", "database", database, "error", err)
+		return s, sqlerr.New(sqlerr.CannotConnectNow, "cannot read from the primary which columns are to be masked").
+			WithDetail("Security labels and the tables' definitions are read there.").
+			WithHint("Try again when the primary answers, and no table is locked exclusively there.")
+	}
+	s.history = d.shadow.Lineages()
+	return s, nil
+}
+
+// inForce are our own rules, under the current names of their columns.
+func (s maskingState) inForce() []masking.Decision {
+	return masking.Resolve(s.decisions, s.schema, s.history)
+}
+
+// rules merges our own rules with the labels.
+func (s maskingState) rules() ([]masking.Rule, error) {
+	inForce := s.inForce()
+	if err := masking.CheckReplaced(inForce, s.schema); err != nil {
+		return nil, err
+	}
+	var own []masking.Rule
+	for _, d := range inForce {
+		own = append(own, d.Rule)
+	}
+	return masking.Merge(own, s.labels)
+}
+
+func (s maskingState) plan(o masking.Options) (masking.Plan, error) {
+	rules, err := s.rules()
+	if err != nil {
+		return masking.Plan{}, err
+	}
+	return masking.Make(s.schema, rules, o)
 }
 
 // plan decides on every column of a database.
@@ -53,31 +111,11 @@ func (m masker) plan(ctx context.Context, database string, o masking.Options) (m
 	if o.Mode = cmp.Or(o.Mode, masking.Mode(m.settings.Instances.Masking)); o.Mode == masking.Off {
 		return masking.Make(masking.Schema{}, nil, o)
 	}
-	own, err := m.rules(database)
+	s, err := m.load(ctx, database)
 	if err != nil {
 		return masking.Plan{}, err
 	}
-	return m.planWith(ctx, database, own, o)
-}
-
-// planWith merges some rules of our own with the labels. Without an answer of the primary, which alone has those,
-// nothing can be planned: an instance would have what a label hides.
-func (m masker) planWith(
-	ctx context.Context, database string, own []masking.Rule, o masking.Options,
-) (masking.Plan, error) {
-	schema, labels, err := m.read(ctx, database)
-	if err != nil {
-		m.log.Warn("could not read from the primary which columns are masked", "database", database, "error", err)
-		return masking.Plan{}, sqlerr.New(sqlerr.CannotConnectNow,
-			"cannot read from the primary which columns are to be masked").
-			WithDetail("Security labels and the tables' definitions are read there.").
-			WithHint("Try again when the primary answers, and no table is locked exclusively there.")
-	}
-	rules, err := masking.Merge(own, labels)
-	if err != nil {
-		return masking.Plan{}, err
-	}
-	return masking.Make(schema, rules, o)
+	return s.plan(o)
 }
 
 func (m masker) read(ctx context.Context, database string) (s masking.Schema, labels []masking.Label, err error) {
@@ -107,74 +145,108 @@ type rulePlan struct {
 	Masked []string `json:"masked,omitempty"` // the columns that the rule decides on
 }
 
-// setRule fills in a request that sets the rule of a column, or takes it back. A rule that cannot be followed beside
-// the others is refused.
-func (m masker) setRule(ctx context.Context, q *state.Propose, st ast.MaskColumn) (rulePlan, error) {
-	rule := masking.Rule{Schema: "public", Method: masking.Method(st.Method), Arguments: st.Arguments}
-	if len(st.Column) == 3 {
-		rule.Schema = st.Column[0]
-	}
-	rule.Table, rule.Column = st.Column[len(st.Column)-2], st.Column[len(st.Column)-1]
-	database, column := q.Target.Source, rule.Relation()+"."+rule.Column
-	out := rulePlan{Column: column}
-	rules, err := m.rules(database)
+// setRules fills in a request that sets or removes the rules of columns, and returns its plan. If one rule cannot be
+// followed beside the others, the whole request is refused.
+func (m masker) setRules(ctx context.Context, q *state.Propose, st ast.MaskColumn) (any, error) {
+	s, err := m.load(ctx, q.Target.Source)
 	if err != nil {
-		return out, err
+		return nil, err
 	}
-	if i := slices.IndexFunc(rules, func(r masking.Rule) bool { return r.Relation()+"."+r.Column == column }); i >= 0 {
-		out.Before = rules[i].String()
-		rules = slices.Delete(rules, i, i+1)
+	plans, stored, replace, err := s.change(st.Rules)
+	if err == nil {
+		err = q.SetMaskingRules(stored, replace)
 	}
-	if st.Remove && out.Before == "" {
-		return out, sqlerr.New(sqlerr.UndefinedObject, "column \"%s\" of relation \"%s\" has no masking rule", rule.Column,
-			rule.Relation()).
-			WithHint("A security label on the primary is replaced by MASK COLUMN %s USING keep.", column)
+	if err != nil {
+		return nil, err
 	}
-	if !st.Remove {
-		out.After = rule.String()
-		if rule, err = masking.ParseRule(out.After); err != nil { // the method and its arguments
-			return out, err
-		}
-		if out.Masked, err = m.try(ctx, database, append(rules, rule), column); err != nil {
-			return out, err
-		}
-	}
-	q.Target.Source, q.Target.Name = state.MaskingTarget(database, column).Source, column
-	q.Args = map[string]string{state.ArgMasking: out.After, state.ArgSource: database,
-		state.ArgPrimary: q.Target.SystemID}
 	q.Kind = state.InitializeModel
 	if m.cluster.Model(q.Target.Source).Initialized {
 		q.Kind = state.AlterModel
 	}
-	return out, nil
+	if len(plans) == 1 {
+		return plans[0], nil
+	}
+	return map[string]any{"rules": plans}, nil
 }
 
-// try plans with new rules, and names the columns that one of them decides on.
-func (m masker) try(ctx context.Context, database string, rules []masking.Rule, column string) ([]string, error) {
-	plan, err := m.planWith(ctx, database, rules, masking.Options{})
-	if err != nil {
-		return nil, err
+// change checks new decisions. replace is false if the rule stored under one of their names now also applies to another
+// column, and therefore must not be overwritten.
+func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []state.MaskingRule, replace bool, err error) {
+	ids, before, moved, seen := s.schema.IDs(), map[string]masking.Decision{}, map[string]bool{}, map[string]bool{}
+	for _, d := range s.inForce() {
+		before[d.QualifiedColumn()], moved[d.Origin] = d, true
 	}
-	var out []string
+	replace = true
+	for _, r := range list {
+		rule := masking.Rule{Schema: r.Column[0], Table: r.Column[1], Column: r.Column[2],
+			Method: masking.Method(r.Method), Arguments: r.Arguments}
+		name := rule.QualifiedColumn()
+		d := masking.Decision{Removed: r.Remove, Name: name, ID: ids[name], Request: math.MaxUint64}
+		plan := rulePlan{Column: name}
+		old, ruled := before[name]
+		if ruled {
+			plan.Before, d.ID = old.String(), cmp.Or(d.ID, old.ID)
+		}
+		switch {
+		case seen[name]:
+			err = sqlerr.New(sqlerr.DuplicateObject, "column \"%s\" specified more than once", name).
+				WithHint("A column has one masking rule.")
+		case r.Remove && !ruled:
+			err = sqlerr.New(sqlerr.UndefinedObject, "column \"%s\" of relation \"%s\" has no masking rule", rule.Column,
+				rule.Relation()).
+				WithHint("A security label on the primary is replaced by MASK COLUMN %s USING keep.", name)
+		case !r.Remove && ids[name] == masking.ColumnID{}:
+			_, err = masking.Make(s.schema, []masking.Rule{rule}, masking.Options{}) // reports what is missing
+		case !r.Remove:
+			plan.After = rule.String()
+			d.Rule, err = masking.ParseRule(plan.After) // checks the method and its arguments
+		}
+		if err != nil {
+			return nil, nil, false, err
+		}
+		seen[name], replace = true, replace && !moved[name]
+		s.decisions, plans = append(s.decisions, d), append(plans, plan)
+		stored = append(stored, state.MaskingRule{Column: name, Statement: plan.After, Table: d.ID.Table, Number: d.ID.Number})
+	}
+	return plans, stored, replace, s.try(plans)
+}
+
+// try plans with the new rules, and fills in the columns that each of them decides on. Rules can always be removed.
+func (s maskingState) try(plans []rulePlan) error {
+	if !slices.ContainsFunc(plans, func(p rulePlan) bool { return p.After != "" }) {
+		return nil
+	}
+	plan, err := s.plan(masking.Options{})
+	masked := map[string][]string{}
 	for _, t := range plan.Tables {
 		for _, c := range t.Columns {
-			if name := t.Relation + "." + c.Name; name == column || strings.HasSuffix(c.From, ", as "+column) {
-				out = append(out, name+": "+c.Using+" ("+c.From+")")
-			}
+			name := t.Relation + "." + c.Name
+			_, ruled, _ := strings.Cut(c.From, ", as ")
+			ruled = cmp.Or(ruled, name)
+			masked[ruled] = append(masked[ruled], name+": "+c.Using+" ("+c.From+")")
 		}
 	}
-	return out, nil
+	for i := range plans {
+		plans[i].Masked = masked[plans[i].Column]
+	}
+	return err
 }
 
-// list shows our own rules.
+// list shows our own rules. While the primary does not answer, their columns have the names that they were decided for.
 func (m masker) list(database string) engine.View {
-	return func(context.Context, engine.Login) (rows [][]any, err error) {
-		for _, r := range m.cluster.MaskingRules(m.primary(), database) {
-			rule, err := masking.ParseRule(r.Statement)
-			if err != nil {
-				return nil, err
-			}
-			rows = append(rows, []any{rule.Relation(), rule.Column, r.Statement, int64(r.Request)})
+	return func(ctx context.Context, _ engine.Login) (rows [][]any, err error) {
+		decisions, err := m.decisions(database)
+		if err != nil || len(decisions) == 0 {
+			return nil, err
+		}
+		s, err := m.load(ctx, database)
+		if err == nil {
+			decisions = s.inForce()
+		} else {
+			decisions = masking.Latest(decisions)
+		}
+		for _, d := range decisions {
+			rows = append(rows, []any{d.Relation(), d.Column, d.String(), int64(d.Request), d.Name})
 		}
 		return rows, nil
 	}

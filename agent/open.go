@@ -203,7 +203,7 @@ func (a *Agent) openCluster() (err error) {
 		return err
 	}
 	a.closers = append(a.closers, a.cluster.Close)
-	a.masker = masker{a.settings, a.cluster, a.databases.systemID, a.log}
+	a.masker = masker{a.settings, a.cluster, a.databases, a.log}
 	return nil
 }
 

@@ -63,7 +63,7 @@ func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		q.Kind = state.AlterModel
 		plan, err = p.model(&q, st.Params)
 	case ast.MaskColumn:
-		plan, err = p.masker.setRule(ctx, &q, st)
+		plan, err = p.masker.setRules(ctx, &q, st)
 	case ast.ActivateInstances:
 		q.Kind = state.ActivateInstances
 		plan = map[string]any{"activate": in.Source}

@@ -71,7 +71,7 @@ func (w *worker) due() (out []state.Request) {
 // lags could hold a request as claimed that was done, and undone by another, long ago.
 func (w *worker) carryOut(ctx context.Context, r state.Request) {
 	n := w.node
-	log := n.opts.Log.With("request", r.ID, "kind", string(r.Kind))
+	log := n.opts.Log.With("request", r.ID, "kind", r.Title())
 	if r.Phase == state.Approved {
 		if _, err := n.link.submit(ctx, &state.Claim{ID: r.ID, Agent: n.id}); err != nil {
 			log.Info("a request was not claimed", "error", err)

@@ -156,8 +156,8 @@ func (v views) Model(source string) state.Model {
 	return look(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
 }
 
-// MaskingRules gives the rules by which columns of a source of this agent are masked in its predictive instances. primary
-// is its system identifier.
+// MaskingRules gives the decisions about masking the columns of a source of this agent, oldest first. primary is its
+// system identifier.
 func (v views) MaskingRules(primary, source string) []state.MaskingRule {
 	return look(v.fsm, func(s *state.State) []state.MaskingRule { return s.MaskingRules(v.id, primary, source) })
 }

@@ -49,6 +49,13 @@ type Relation struct {
 	Generated []Generated `json:"-"`
 }
 
+// Lineage is what capture has recorded of a table's past, including tables that were dropped.
+type Lineage struct {
+	OID           uint32
+	Shapes        []Relation // oldest first
+	FormerParents []uint32   // the tables from which it was detached, or from which it no longer inherits
+}
+
 // Generated is a column that PostgreSQL computes from others. Expression is a hash of how, which outlives a rename of
 // these.
 type Generated struct {

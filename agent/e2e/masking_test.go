@@ -16,10 +16,9 @@ func TestMasking(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, "", "--init", "testdata/masking.setup.sql")
 	checkMaskingRefusals(t, d)
-	for _, rule := range []string{"customers.login", "customers.email USING email", "public.customers.name USING name", "customers.phone USING digits",
-		"customers.joined", "customers.about USING paths 'email'", "orders.ship_to"} {
-		d.decide(t, "MASK COLUMN "+rule)
-	}
+	d.decide(t, "MASK COLUMN customers.email USING email")
+	d.decide(t, `MASK COLUMN customers.login, MASK COLUMN public.customers.name USING name, MASK COLUMN customers.phone USING digits,
+		MASK COLUMN customers.joined, MASK COLUMN customers.about USING paths 'email', MASK COLUMN orders.ship_to`)
 	if got := d.value(t, "analyst", "shop", "SELECT rule FROM foreshadow.masking_rules WHERE column_name = 'phone'"); got != "MASK COLUMN public.customers.phone USING digits" {
 		t.Errorf("the rule for phone: %s", got)
 	}

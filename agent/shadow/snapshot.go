@@ -56,6 +56,13 @@ func (d reader) Knows(a history.AsOf) error {
 	return d.committed().Knows(d.history(), a)
 }
 
+// Lineages returns the earlier names, columns and parents of all tables.
+func (d reader) Lineages() []change.Lineage {
+	d.mu.Read()
+	defer d.mu.Unlock()
+	return d.committed().Lineages()
+}
+
 // ChangedSince names the tables that got other columns or a new copy after a position, and those that were dropped.
 func (d reader) ChangedSince(at history.LSN) (altered, dropped []string) {
 	d.mu.Read()

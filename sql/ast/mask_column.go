@@ -1,8 +1,11 @@
 package ast
 
-// MaskColumn is MASK COLUMN schema.table.column [USING method [argument, ...]], or UNMASK COLUMN schema.table.column. It
-// is governed.
-type MaskColumn struct {
+// MaskColumn is a comma-separated list of MASK COLUMN schema.table.column [USING method [argument, ...]] and UNMASK
+// COLUMN schema.table.column. It is governed as one request.
+type MaskColumn struct{ Rules []MaskRule }
+
+// MaskRule is one element of a MaskColumn.
+type MaskRule struct {
 	Column    []string // as written, without its schema where none was given
 	Method    string   // "" leaves the choice to the column's type
 	Arguments []string

@@ -174,7 +174,8 @@ var Relations = []Relation{
 		"size_bytes bigint, check_name text, result text"),
 	relation("masking_rules", "The columns with a rule of MASK COLUMN",
 		"relation text, column_name text, rule text",
-		"request_id bigint -- The request that set it"),
+		"request_id bigint -- The request that set it",
+		"decided_for text -- The column's name in that request"),
 	relation("masking_suggestions", "Columns without a rule whose names or first values look personal; only members of "+
 		"the accounts see them",
 		"relation text, column_name text",

@@ -294,18 +294,23 @@ func (s *querySession) evaluateInstance(ctx context.Context, st ast.CreateInstan
 // maskColumn finds the table's schema by the session's search path where none was given.
 func maskColumn(st ast.MaskColumn) handler {
 	tag := "MASK COLUMN"
-	if st.Remove {
+	if !slices.ContainsFunc(st.Rules, func(r ast.MaskRule) bool { return !r.Remove }) {
 		tag = "UNMASK COLUMN"
 	}
 	return governed(tag, st, "", func(ctx context.Context, s *querySession, in *Intent) (bool, error) {
-		if len(st.Column) != 2 {
-			return false, nil
+		rules := slices.Clone(st.Rules)
+		for i, r := range rules {
+			if len(r.Column) != 2 {
+				continue
+			}
+			schema, err := schemaOf(ctx, s.mirror, r.Column[0])
+			if err != nil {
+				return false, err
+			}
+			rules[i].Column = append([]string{cmp.Or(schema, "public")}, r.Column...) // the planner reports a missing table
 		}
-		schema, err := schemaOf(ctx, s.mirror, st.Column[0])
-		found := st
-		found.Column = append([]string{cmp.Or(schema, "public")}, st.Column...) // whose lack of the table is then the error
-		in.Statement = found
-		return false, err
+		in.Statement = ast.MaskColumn{Rules: rules}
+		return false, nil
 	})
 }
 

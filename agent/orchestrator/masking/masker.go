@@ -16,6 +16,7 @@ import (
 type Masker struct {
 	off     bool
 	strict  bool
+	ids     map[string]ColumnID
 	tables  map[string]map[string]*Column // the column is nil where there is no decision
 	names   map[string][]*Column          // by the column's name alone, for statements; nil where values stay
 	words   map[string]bool               // which names of tables and columns consist of
@@ -31,7 +32,7 @@ const domainPrefix = "domain "
 // one instance can be joined to another.
 func New(plan Plan, key Key) (*Masker, error) {
 	m := &Masker{off: plan.Mode == Off, strict: plan.Mode == Strict, tables: map[string]map[string]*Column{},
-		names: map[string][]*Column{}, words: map[string]bool{}}
+		names: map[string][]*Column{}, words: map[string]bool{}, ids: plan.ids}
 	m.workers.New = func() any { return newPermuter(key) }
 	m.back.New = func() any {
 		p := newPermuter(key)

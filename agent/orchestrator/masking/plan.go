@@ -30,6 +30,8 @@ type Plan struct {
 	Mode   Mode    `json:"mode"`
 	Reason string  `json:"reason,omitempty"`
 	Tables []Table `json:"tables,omitempty"` // sorted by relation
+
+	ids map[string]ColumnID // of the columns, by their names when the plan was made; not part of the JSON
 }
 
 // Table is a table of a plan. Its partitions are masked like it.
@@ -135,7 +137,7 @@ func (p *planner) computed(r *Relation, info ColumnInfo) Rule {
 
 // plan collects the decisions. Partitions are listed with their root.
 func (p *planner) plan() Plan {
-	out := Plan{Mode: p.mode}
+	out := Plan{Mode: p.mode, ids: p.schema.IDs()}
 	partitions := map[*Relation][]string{}
 	for i := range p.schema.Relations {
 		r := &p.schema.Relations[i]

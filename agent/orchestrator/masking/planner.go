@@ -73,16 +73,22 @@ func (p *planner) apply(rules []Rule) {
 		case p.relations[r.Relation()] == nil:
 			p.refusals = append(p.refusals, sqlerr.New(sqlerr.UndefinedTable, "relation \"%s\" does not exist",
 				r.Relation()).WithDetail("A masking rule names it: %s", r).
-				WithHint("Rules are for tables; what views show is masked with their tables."))
+				WithHint("Rules are for tables; what views show is masked with their tables. %s", dropped(r)))
 		case c == nil:
 			e := sqlerr.New(sqlerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Column,
-				r.Relation()).WithDetail("A masking rule names it: %s", r)
+				r.Relation()).WithDetail("A masking rule names it: %s", r).WithHint("%s", dropped(r))
 			e.Schema, e.Table, e.Column = r.Schema, r.Table, r.Column
 			p.refusals = append(p.refusals, e)
 		default:
 			c.rule = &r
 		}
 	}
+}
+
+// dropped is the hint for a rule whose column does not exist.
+func dropped(r Rule) string {
+	r.Method, r.Arguments = Default, nil
+	return fmt.Sprintf("If the column was dropped, mask any copies of its values and remove the rule with UN%s.", r)
 }
 
 // spread joins columns into groups and decides for each group.
@@ -163,8 +169,11 @@ func (p *planner) decide(group []*cell) {
 	case from != nil:
 		for _, c := range group {
 			why := "rule"
-			if c != from && c.rule == nil {
+			switch {
+			case c.rule == nil:
 				why = fmt.Sprintf("%s, as %s.%s", c.link, from.relation.Label(), from.info.Name)
+			case c.rule.Origin != "":
+				why = "rule for " + c.rule.Origin
 			}
 			p.set(c, *from.rule, why)
 		}

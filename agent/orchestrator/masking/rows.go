@@ -52,6 +52,11 @@ func (s maskedStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (re
 		if s.masker.strict && s.masker.tables[name][f.Name] == nil && slices.Contains(textOIDs, f.TypeOID) {
 			err = unplanned(name, f.Name)
 		}
+		// Capture and the plan may have seen the names at different times, one before a swap and one after it.
+		if id := s.masker.ids[name+"."+f.Name]; id.Table != 0 && f.TableOID != 0 &&
+			(id.Table != f.TableOID || f.AttNum != 0 && id.Number != int16(f.AttNum)) {
+			err = unplanned(name, f.Name)
+		}
 		if err != nil {
 			_ = rows.Close()
 			return nil, err

@@ -34,8 +34,12 @@ type Rule struct {
 	Schema, Table, Column string
 	Method                Method
 	Arguments             []string
-	Elsewhere             bool // decided for another database of this name, which need not have the same tables
+	Elsewhere             bool   // decided for another database of this name, which need not have the same tables
+	Origin                string // the schema.table.column that the rule was decided for, if that is not the column's name
 }
+
+// QualifiedColumn is the column's name as schema.table.column.
+func (r Rule) QualifiedColumn() string { return r.Relation() + "." + r.Column }
 
 // Relation is the table's name in plans and reports.
 func (r Rule) Relation() string { return r.Schema + "." + r.Table }

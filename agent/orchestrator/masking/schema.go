@@ -3,6 +3,7 @@ package masking
 import (
 	"context"
 	_ "embed" // the query for tables
+	"slices"
 )
 
 // Schema is what masking must know of a database: its encoding and its tables. ByDefault says that PostgreSQL
@@ -15,6 +16,7 @@ type Schema struct {
 
 // Relation is a table, a partitioned table or a partition.
 type Relation struct {
+	OID          uint32
 	Schema, Name string
 	Columns      []ColumnInfo
 	Parents      []string // of an inheriting table or a partition, as schema.table
@@ -29,6 +31,7 @@ type Relation struct {
 // digits before the point; 0 is any number.
 type ColumnInfo struct {
 	Name, Type         string
+	Number             int16
 	Limit              int
 	NotNull, Generated bool
 	Expression         string // of a generated column
@@ -75,3 +78,24 @@ func ReadSchema(ctx context.Context, query Query) (Schema, error) {
 
 // Label is the table's name in rules, plans and reports.
 func (r *Relation) Label() string { return r.Schema + "." + r.Name }
+
+// column finds a column by its name. It returns the zero value if the column or the table does not exist.
+func (r *Relation) column(name string) ColumnInfo {
+	if r != nil {
+		if i := slices.IndexFunc(r.Columns, func(c ColumnInfo) bool { return c.Name == name }); i >= 0 {
+			return r.Columns[i]
+		}
+	}
+	return ColumnInfo{}
+}
+
+// IDs returns the identity of every column, by schema.table.column.
+func (s Schema) IDs() map[string]ColumnID {
+	ids := map[string]ColumnID{}
+	for _, r := range s.Relations {
+		for _, c := range r.Columns {
+			ids[r.Label()+"."+c.Name] = ColumnID{r.OID, c.Number}
+		}
+	}
+	return ids
+}

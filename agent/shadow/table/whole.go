@@ -1,6 +1,8 @@
 package table
 
 import (
+	"slices"
+
 	"foreshadow/agent/change"
 	"foreshadow/sql/history"
 )
@@ -41,4 +43,19 @@ func (s Set) ChangedSince(at history.LSN) (altered, dropped []string) {
 		return there(t) && t.Dropped == 0 && t.Epochs[t.Epochs.at(at)].N != t.Epochs.Last().N
 	})
 	return altered, s.Names(func(t *Table) bool { return there(t) && t.Dropped > at })
+}
+
+// Lineages returns the earlier names, columns and parents of all tables.
+func (s Set) Lineages() []change.Lineage {
+	out := make([]change.Lineage, 0, len(s))
+	for _, t := range s {
+		l := change.Lineage{OID: t.OID, Shapes: slices.Clone(*t.Shapes)}
+		for _, p := range t.Parts {
+			if !t.PartOf(p.Of) {
+				l.FormerParents = append(l.FormerParents, p.Of)
+			}
+		}
+		out = append(out, l)
+	}
+	return out
 }

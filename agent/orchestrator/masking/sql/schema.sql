@@ -22,7 +22,8 @@ WITH RECURSIVE base AS (
   JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace GROUP BY b.attrelid, b.attnum
 ), columns AS (
   SELECT b.attrelid, json_agg(json_build_object(
-    'Name', b.attname, 'Type', t.name, 'NotNull', b.notnull, 'Generated', a.attgenerated <> '',
+    'Name', b.attname, 'Number', b.attnum, 'Type', t.name,
+    'NotNull', b.notnull, 'Generated', a.attgenerated <> '',
     'Expression', (SELECT pg_get_expr(d.adbin, d.adrelid) FROM pg_catalog.pg_attrdef d
                    WHERE a.attgenerated <> '' AND d.adrelid = b.attrelid AND d.adnum = b.attnum),
     'Domains', d.list,
@@ -47,7 +48,7 @@ WITH RECURSIVE base AS (
   GROUP BY relid
 )
 SELECT json_build_object(
-  'Schema', n.nspname, 'Name', c.relname,
+  'OID', c.oid::bigint, 'Schema', n.nspname, 'Name', c.relname,
   'Columns', columns.list,
   'Parents', (
     SELECT json_agg(pn.nspname || '.' || p.relname ORDER BY i.inhseqno)
