@@ -33,6 +33,7 @@ var house = map[string]struct {
 	"agent/measurements":           {words, "samples, forecast runs, schema events in a DuckDB file"},
 	"agent/parameter":              {words, "parameters of statements: WITH (...)"},
 	"agent/postgres":               {words, "one local PostgreSQL server process"},
+	"agent/postgres/catalog":       {words, "definitions of tables from the system catalogs"},
 	"agent/restore":                {words, "a schema dump entry by entry"},
 	"agent/yield":                  {words, "ends what the application waits for"},
 	"deploy":                       {words, "what a site installs"},
