@@ -44,6 +44,11 @@ func (e *executor) Execute(ctx context.Context, r state.Request) (string, error)
 		if config.Apply != nil {
 			return e.test(ctx, config)
 		}
+		for _, b := range e.instances.Backtests() {
+			if config.Backtest != nil && b.Name == config.Name {
+				return fmt.Sprintf("predictive instance %s is ready. %s", config.Name, b.Verdict), nil
+			}
+		}
 		return fmt.Sprintf("predictive instance %s is ready", config.Name), nil
 	case state.AlterInstance:
 		return "altered", e.instances.Alter(ctx, r.Target.Name, r.Args)

@@ -28,33 +28,34 @@ import (
 
 // Who fits whom: interfaces stand with their callers, so that a change of either side fails here.
 var (
-	_ pgwire.Handler          = (*engine.Engine)(nil)
-	_ pgwire.Certifier        = door{}
-	_ pgwire.Witness          = door{}
-	_ engine.MirrorSession    = (*mirror.Session)(nil)
-	_ engine.Mirror           = mirrors{}
-	_ engine.Shadow           = shadows{}
-	_ engine.Predictor        = forecasts{}
-	_ engine.Comparer         = (*verify.Verifier)(nil)
-	_ engine.Governance       = deciders{}
-	_ engine.Logins           = logins{}
-	_ engine.Planner          = planner{}
-	_ engine.Instances        = instances{}
-	_ engine.Rehearser        = rehearser{}
-	_ engine.Evidence         = notary{}
-	_ snapshots.Trail         = (*cluster.Node)(nil)
-	_ rehearse.Instances      = (*orchestrator.Orchestrator)(nil)
-	_ predict.Store           = (*shadow.DB)(nil)
-	_ sampler.Store           = (*shadow.DB)(nil)
-	_ orchestrator.Store      = seedStore{}
-	_ orchestrator.History    = seedStore{}
-	_ orchestrator.Completer  = seedStore{}
-	_ orchestrator.Pinner     = seedStore{}
-	_ seed.Sampler            = seedStore{}
-	_ orchestrator.Schema     = schema{}
-	_ orchestrator.Properties = schema{}
-	_ orchestrator.Predictor  = (*predict.Runner)(nil)
-	_ cluster.Executor        = (*executor)(nil)
+	_ pgwire.Handler             = (*engine.Engine)(nil)
+	_ pgwire.Certifier           = door{}
+	_ pgwire.Witness             = door{}
+	_ engine.MirrorSession       = (*mirror.Session)(nil)
+	_ engine.Mirror              = mirrors{}
+	_ engine.Shadow              = shadows{}
+	_ engine.Predictor           = forecasts{}
+	_ engine.Comparer            = (*verify.Verifier)(nil)
+	_ engine.Governance          = deciders{}
+	_ engine.Logins              = logins{}
+	_ engine.Planner             = planner{}
+	_ engine.Instances           = instances{}
+	_ engine.Rehearser           = rehearser{}
+	_ engine.Evidence            = notary{}
+	_ snapshots.Trail            = (*cluster.Node)(nil)
+	_ rehearse.Instances         = (*orchestrator.Orchestrator)(nil)
+	_ predict.Store              = (*shadow.DB)(nil)
+	_ sampler.Store              = (*shadow.DB)(nil)
+	_ orchestrator.Store         = seedStore{}
+	_ orchestrator.History       = seedStore{}
+	_ orchestrator.Completer     = seedStore{}
+	_ orchestrator.Pinner        = seedStore{}
+	_ seed.Sampler               = seedStore{}
+	_ orchestrator.Schema        = schema{}
+	_ orchestrator.Properties    = schema{}
+	_ orchestrator.Predictor     = (*predict.Runner)(nil)
+	_ orchestrator.PastPredictor = (*predict.Runner)(nil)
+	_ cluster.Executor           = (*executor)(nil)
 )
 
 // EngineSource is a database for the engine, as its mirror and its shadow have it.

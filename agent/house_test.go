@@ -89,6 +89,7 @@ var house = map[string]struct {
 	"agent/rates":                  {work, "what the host does in a second"},
 	"agent/predict":                {work, "series to forecasts"},
 	"agent/rehearse":               {work, "load, releases and drills on instances"},
+	"agent/orchestrator/backtest":  {tools, "a prediction of today compared with today"},
 	"agent/orchestrator":           {work, "predicted state to instance"},
 	"agent/successor/switchover":   {work, "a successor made the primary, or everything left as it was"},
 	"cluster":                      {work, "requests, approvals and their execution"},

@@ -183,7 +183,7 @@ func (a *Agent) seeds(name string) (orchestrator.Source, error) {
 		return orchestrator.Source{}, err
 	}
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return a.databases.statistics(ctx, name) }
-	return orchestrator.Source{Predictor: d.predictor, Store: seedStore{d.shadow, d.ingest},
+	return orchestrator.Source{Predictor: d.predictor, Store: seedStore{d.shadow, d.ingest}, SystemID: a.databases.systemID(),
 		Partitions: d.sampler.Partitions, References: d.sampler.References, Statistics: statistics}, nil
 }
 

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -66,6 +67,7 @@ func (v views) of(d *database) map[string]engine.View {
 		"instances": private(v.instances.List, func(i orchestrator.Instance) string { return i.Source },
 			func(i orchestrator.Instance, s sight) []any { return instanceLine(d, i, s) }),
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
+		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
 		"metrics":              v.figures,
 		"settings":             public(func() [][]any { return settingList(v.settings) }),
 		"rehearsals":           v.rehearser.view(d, rehearsalLine),
@@ -290,6 +292,22 @@ func (v views) instanceReports(d *database) (rows [][]any) {
 		if own[r.Name] {
 			rows = append(rows, []any{r.Name, known(r.Relation), measured(r.SourceRows), measured(r.ProjectedRows),
 				measured(r.ActualRows), measured(r.SizeBytes), r.CheckName, r.Result})
+		}
+	}
+	return rows
+}
+
+// instanceBacktests lists the results of a database's own backtests: the verdict, then the table.
+func (v views) instanceBacktests(d *database) (rows [][]any) {
+	for _, b := range v.instances.Backtests() {
+		if b.Source != d.name {
+			continue
+		}
+		rows = append(rows, []any{b.Name, b.Cut, b.Today, "verdict", nil, nil, nil, nil, nil, b.Verdict})
+		round := func(x float64) float64 { return math.Round(x*100) / 100 }
+		for _, l := range b.Lines {
+			rows = append(rows, []any{b.Name, b.Cut, b.Today, l.Measure, known(l.Object), known(l.Statement),
+				round(l.Today), round(l.Predicted), round(l.Plain), known(l.Excluded)})
 		}
 	}
 	return rows

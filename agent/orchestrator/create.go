@@ -143,13 +143,18 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 		return err
 	}
 	b := &build{opts: &o.opts, config: c, op: op}
-	report, err := b.run(ctx, func(ctx context.Context) (server, error) {
-		return o.backend(&i.record).create(ctx, &c, op.say)
-	}, func() {
-		i.mu.Lock()
-		i.server = b.server
-		i.mu.Unlock()
-	})
+	var run *comparison
+	var err error
+	if c.Backtest != nil {
+		op.enter("copies for the backtest")
+		if run, err = o.measureReferences(ctx, i, &b.config); err != nil {
+			return err
+		}
+	}
+	report, err := b.runFor(ctx, i, o.backend(&i.record))
+	if err == nil && run != nil {
+		err = o.finishBacktest(ctx, run, b, &report)
+	}
 	if err != nil {
 		return err
 	}
@@ -157,8 +162,20 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 		return err
 	}
 	return o.update(i, func(r *record) {
-		r.State, r.Message, r.Report = Ready, "", reportRows(c, report, r.SizeBytes)
+		r.State, r.Message, r.Report = Ready, "", reportRows(b.config, report, r.SizeBytes)
 	})
+}
+
+// runFor builds a server that counts as the instance's, so that its size is watched and a failed build removes it.
+func (b *build) runFor(ctx context.Context, i *instance, in backend) (seed.Report, error) {
+	return b.run(ctx, func(ctx context.Context) (server, error) { return in.create(ctx, &b.config, b.op.say) },
+		func() { i.setServer(b.server) })
+}
+
+func (i *instance) setServer(s server) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.server = s
 }
 
 // run makes a server and fills it. created is called once it accepts connections.
@@ -273,21 +290,26 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	for _, g := range c.DataSeed.Growth {
 		expected[g.Relation] = g.Rows
 	}
-	if !c.Horizon.IsZero() {
+	if !c.Horizon.IsZero() && len(expected) > 0 {
 		targets = expected
 	}
-	counters, err := lastValues(ctx, source.Store, series.KeyLast)
+	from, known := c.PlannedAt, time.Time{}
+	if c.Backtest != nil {
+		from, known = c.Backtest.Cut, c.Backtest.Cut
+	}
+	counters, err := lastValues(ctx, source.Store, series.KeyLast, known)
 	if err != nil {
 		return seed.Report{}, err
 	}
-	expiring, err := expiring(ctx, source.Store)
+	expiring, err := expiring(ctx, source.Store, known)
 	if err != nil {
 		return seed.Report{}, err
 	}
 	report, err := seed.Build(ctx, seed.Options{
 		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: counters,
-		Targets: targets, Expected: expected, Expiring: expiring, From: c.PlannedAt, To: c.Horizon,
+		Targets: targets, Expected: expected, Expiring: expiring, From: from, To: c.Horizon,
+		Rewind:     c.Backtest != nil && c.Backtest.Basis == fromCreationTimes,
 		RandomSeed: c.DataSeed.RandomSeed,
 		Progress:   func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
@@ -305,13 +327,13 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 
 // expiring returns the tables of which nearly all rows are deleted again, by the primary's statistics: where fewer are, they
 // need not be the oldest.
-func expiring(ctx context.Context, store Store) (map[string]bool, error) {
+func expiring(ctx context.Context, store Store, until time.Time) (map[string]bool, error) {
 	const enough = 1000 // inserted rows
-	inserted, err := lastValues(ctx, store, series.VolumeRowsInserted)
+	inserted, err := lastValues(ctx, store, series.VolumeRowsInserted, until)
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := lastValues(ctx, store, series.VolumeRowsDeleted)
+	deleted, err := lastValues(ctx, store, series.VolumeRowsDeleted, until)
 	out := map[string]bool{}
 	for table, n := range inserted {
 		out[table] = n >= enough && deleted[table] >= n-n/10
@@ -319,8 +341,8 @@ func expiring(ctx context.Context, store Store) (map[string]bool, error) {
 	return out, err
 }
 
-// lastValues returns what was last measured of each object.
-func lastValues(ctx context.Context, store Store, measure series.Measure) (map[string]int64, error) {
+// lastValues returns what was last measured of each object, in steps that had ended by a time unless that is zero.
+func lastValues(ctx context.Context, store Store, measure series.Measure, until time.Time) (map[string]int64, error) {
 	m, ok := store.(Measured)
 	if !ok {
 		return nil, nil
@@ -334,8 +356,9 @@ func lastValues(ctx context.Context, store Store, measure series.Measure) (map[s
 		if s.Measure != measure.Measure {
 			continue
 		}
-		for _, v := range s.Values {
-			if !math.IsNaN(v) && math.Abs(v) < 1<<62 {
+		for i, v := range s.Values {
+			later := !until.IsZero() && s.Start.Add(time.Duration(i+1)*s.Step).After(until)
+			if !later && !math.IsNaN(v) && math.Abs(v) < 1<<62 {
 				out[s.Object] = int64(v)
 			}
 		}

@@ -105,19 +105,26 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*inside.Lease, err
 		return nil, err
 	}
 	running, err := o.ensureRunning(ctx, i)
-	c := &i.record.Config
-	l := &inside.Lease{Name: name, Source: c.Source, Horizon: c.Horizon, Load: cmp.Or(c.Load, 1),
-		Empty: c.DataSeed.Fidelity == fidelityPlan, Release: release}
+	if running == nil {
+		release()
+		return nil, cmp.Or(err, unknown(name))
+	}
+	l := lease(&i.record.Config, running)
+	l.Release = release
+	return l, nil
+}
+
+// lease describes a running server, without Release.
+func lease(c *InstanceConfig, running server) *inside.Lease {
+	l := &inside.Lease{Name: c.Name, Source: c.Source, Horizon: c.Horizon, Load: cmp.Or(c.Load, 1),
+		Empty: c.DataSeed.Fidelity == fidelityPlan}
 	switch s := running.(type) {
 	case *local.Server:
 		l.Server, l.SocketDir, l.PID = s.Server, s.SocketDir(), s.PID()
 	case *kubernetes.Server:
 		l.Server = s.Server
-	default:
-		release()
-		return nil, cmp.Or(err, unknown(name))
 	}
-	return l, nil
+	return l
 }
 
 // use gives an instance of this host with its files and processes, and its record. It can be dropped at any time.

@@ -53,11 +53,13 @@ type Orchestrator struct {
 	opts       Options
 	operations operations
 	records    records
+	backtests  records
 	cluster    cluster
 	closed     chan struct{}
 
 	mu        sync.Mutex
 	instances map[string]*instance
+	results   map[string]*BacktestResult // by the name of the instance, which may be gone
 }
 
 // instance is a record with its state in this process. What its lock does not guard, the Orchestrator's does.
@@ -83,15 +85,17 @@ func New(o Options) (*Orchestrator, error) {
 	if err := defaults(&o); err != nil {
 		return nil, err
 	}
-	for _, dir := range []string{o.Dir, filepath.Join(o.Dir, "records"), filepath.Join(o.Dir, "data")} {
+	for _, dir := range []string{o.Dir, filepath.Join(o.Dir, "records"), filepath.Join(o.Dir, "data"),
+		filepath.Join(o.Dir, "backtests")} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return nil, err
 		}
 	}
 	orch := &Orchestrator{opts: o, operations: operations{now: o.Now, log: o.Log}, closed: make(chan struct{}),
-		records: records{dir: filepath.Join(o.Dir, "records")}, instances: map[string]*instance{}}
+		records: records{dir: filepath.Join(o.Dir, "records")}, instances: map[string]*instance{},
+		backtests: records{dir: filepath.Join(o.Dir, "backtests")}, results: map[string]*BacktestResult{}}
 	orch.cluster.opts = &orch.opts
-	if err := orch.recover(); err != nil {
+	if err := errors.Join(orch.recover(), orch.loadBacktests()); err != nil {
 		return nil, fmt.Errorf("recover predictive instances: %w", err)
 	}
 	return orch, nil

@@ -58,8 +58,13 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 		c.Apply = &Apply{Script: w.apply}
 	}
 	source, err := o.opts.Source(r.Source)
-	if err == nil {
+	if err == nil && w.backtest != "" {
+		err = placeBacktest(ctx, source, r, w.backtest, &c)
+	} else if err == nil {
 		err = place(ctx, source, r, &c)
+	}
+	if err == nil && r.Horizon != 0 && c.Backtest == nil {
+		c.BacktestVerdict = o.quoteBacktest(r.Source, r.Horizon)
 	}
 	if err == nil {
 		err = whatIf(ctx, source, r, &c)
@@ -208,6 +213,9 @@ func (o *Options) size(w wanted, c *InstanceConfig) error {
 	}
 	if c.DataSeed.Fidelity == fidelityPlan {
 		rows, estimate = 0, emptyServer
+	}
+	if c.Backtest != nil { // three servers are built, one after the other
+		rows, estimate = 3*rows, max(estimate, emptyServer+c.Backtest.TodayBytes)
 	}
 	c.StorageCapacity = StorageCapacity{Estimate: estimate,
 		Max: cmp.Or(w.maxSize, min(max(minMaxSize, 2*estimate), o.MaxSize))}

@@ -29,6 +29,8 @@ type record struct {
 	Report    []ReportRow    `json:"report,omitempty"`
 	// ClockOffset is how many seconds the instance's clock is ahead of the host's. It is fixed when the build begins.
 	ClockOffset int64 `json:"clock_offset_seconds,omitempty"`
+	// Backtest is set only in the directory of backtest results, whose records have nothing else but a name.
+	Backtest *BacktestResult `json:"backtest,omitempty"`
 }
 
 // records keeps each record in a small file of a folder, which is replaced as a whole.

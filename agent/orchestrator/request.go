@@ -25,6 +25,7 @@ type wanted struct {
 	fidelity, backend string
 	share, load       float64
 	volume, clock     string
+	backtest          string // the preferred basis; empty for an ordinary instance
 	quantile          float64
 	ttl               parameter.Interval
 	ttlSet            bool
@@ -55,6 +56,7 @@ var parameters = parameter.List[wanted]{
 	{Name: "volume", Read: func(w *wanted, v string) error { w.volume = v; return nil }}, // read when the tables are known
 	{Name: "load", Read: readLoad},
 	{Name: "clock", Read: readClock},
+	{Name: "backtest", Read: readBacktest},
 }
 
 // readParameters parses a WITH or SET list; largest is the agent's limit of max_size. Unknown names and invalid values

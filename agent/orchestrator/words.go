@@ -38,8 +38,11 @@ type InstanceConfig struct {
 	Apply                *Apply               `json:"apply,omitempty"`
 	Kubernetes           *kubernetes.Place    `json:"kubernetes,omitempty"` // with that backend only
 	// Clock is "horizon" or "real". It is empty, which means real, without a horizon and in plans of earlier versions.
-	Clock       string `json:"clock,omitempty"`
-	ClockReason string `json:"clock_reason,omitempty"` // why the clock is real although the request did not ask for that
+	Clock       string    `json:"clock,omitempty"`
+	ClockReason string    `json:"clock_reason,omitempty"` // why the clock is real although the request did not ask for that
+	Backtest    *Backtest `json:"backtest,omitempty"`
+	// BacktestVerdict tells the approvers of an instance with a horizon how accurate an earlier prediction was.
+	BacktestVerdict string `json:"backtest_verdict,omitempty"`
 }
 
 // Apply is a migration that is tested on copies of the instance when it is ready. The orchestrator only plans it.
@@ -108,6 +111,7 @@ type Cost struct {
 type Source struct {
 	Predictor Predictor
 	Store     Store
+	SystemID  string // of the primary, on which the statements of a backtest must never run
 	// Statistics are those of the primary's planner: the newest that could be read.
 	Statistics func(ctx context.Context) (planonly.Statistics, error)
 	// Partitions gives each partition with every partitioned table above it.

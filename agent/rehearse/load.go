@@ -163,23 +163,11 @@ func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 // factor is how many times the forecast runs.
 func (t *trial) factor() float64 { return cmp.Or(t.options.factor, t.lease.Load, 1) }
 
-//go:embed sql/load_path.sql
-var loadPathSQL string
-
 //go:embed sql/free_connections.sql
 var freeConnectionsSQL string
 
-// connect opens a session that finds tables of all schemas, as the application's role may.
 func (t *trial) connect(ctx context.Context) (*pgx.Conn, error) {
-	c, err := t.lease.ConnectAs(ctx, inside.Approver, t.lease.Name)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := c.Exec(ctx, loadPathSQL); err != nil {
-		_ = c.Close(context.WithoutCancel(ctx))
-		return nil, fmt.Errorf("set the path of a session: %w", err)
-	}
-	return c, nil
+	return t.lease.ConnectForLoad(ctx, t.lease.Name)
 }
 
 // dates fills in when the forecast reaches the headroom.

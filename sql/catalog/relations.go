@@ -172,6 +172,14 @@ var Relations = []Relation{
 	relation("instance_reports", "How true each instance is to its forecast",
 		"name text, relation text, source_rows bigint, projected_rows bigint, actual_rows bigint",
 		"size_bytes bigint, check_name text, result text"),
+	relation("instance_backtests", "How close each prediction of today came to today, beside a plain copy of the cut; "+
+		"results stay for 400 days, also when the instance is gone",
+		"name text, cut timestamptz, horizon timestamptz",
+		"measure text -- verdict, rows, fan-out, fan-out p99, statement rows, statement buffers, or statement plan, "+
+			"which is 1 for the same plan as today",
+		"object text -- A table, or a table and its foreign key",
+		"statement text, today double precision, predicted double precision, plain_copy double precision",
+		"note text -- The verdict, or why a line does not count for it"),
 	relation("masking_rules", "The columns with a rule of MASK COLUMN",
 		"relation text, column_name text, rule text",
 		"request_id bigint -- The request that set it",
@@ -264,6 +272,7 @@ var Relations = []Relation{
 // accounts wrote, such as requests and policies, is for everybody; what can hold values of rows, such as why a run
 // failed, agent/views.go shows to members alone.
 var Hidden = map[string]map[string]string{
+	"instance_backtests":   {"statement": "TRUE"},
 	"load_forecast":        {"query": "TRUE"},
 	"plan_changes":         {"statement": "TRUE", "plan_now": "TRUE", "plan_then": "TRUE", "what": "TRUE"},
 	"rehearsal_statements": {"statement": "TRUE", "plan": "TRUE"},

@@ -2,7 +2,8 @@ package inside
 
 import (
 	"context"
-	_ "embed" // a statement
+	_ "embed" // statements
+	"fmt"
 
 	"foreshadow/agent/restore"
 
@@ -13,6 +14,9 @@ import (
 //
 //go:embed approver.sql
 var approverSQL string
+
+//go:embed load_path.sql
+var loadPathSQL string
 
 // Approvers says whether Approver may read all rows, and act as the owners of the tables.
 type Approvers struct{ Read, Own bool }
@@ -37,4 +41,17 @@ func (s *Server) AddApprover(ctx context.Context, database string, a Approvers) 
 	}
 	defer c.Close(context.WithoutCancel(ctx))
 	return restore.Exec(ctx, c.PgConn(), "CREATE ROLE "+Approver+" LOGIN;"+a.grants(database))
+}
+
+// ConnectForLoad opens a session as Approver that finds the tables of all schemas, as the application's role may.
+func (s *Server) ConnectForLoad(ctx context.Context, database string) (*pgx.Conn, error) {
+	c, err := s.ConnectAs(ctx, Approver, database)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.Exec(ctx, loadPathSQL); err != nil {
+		_ = c.Close(context.WithoutCancel(ctx))
+		return nil, fmt.Errorf("set the path of a session: %w", err)
+	}
+	return c, nil
 }

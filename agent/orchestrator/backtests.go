@@ -1,0 +1,142 @@
+package orchestrator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/backtest"
+	"foreshadow/agent/parameter"
+	"foreshadow/forecast"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// Where the state at the cut of a backtest comes from.
+const (
+	fromHistory       = "history"
+	fromCreationTimes = "creation_times"
+)
+
+// backtestsKept is how long the result of a backtest is kept.
+const backtestsKept = 400 * 24 * time.Hour
+
+// Backtest is the part of a plan that makes the instance a prediction of today. The plan's horizon is then the time of
+// the proposal. Its growth is an estimate: the build repeats the forecast with the exact rows at the cut.
+type Backtest struct {
+	Cut        time.Time `json:"cut"`
+	Basis      string    `json:"basis"`
+	TodayLSN   string    `json:"today_lsn"`
+	TodayBytes int64     `json:"today_bytes"`
+}
+
+// BacktestResult is the outcome of a backtest. It outlives the instance.
+type BacktestResult struct {
+	Name    string          `json:"name"`
+	Source  string          `json:"source"`
+	Cut     time.Time       `json:"cut"`
+	Today   time.Time       `json:"today"`
+	Verdict string          `json:"verdict"`
+	Lines   []backtest.Line `json:"lines"`
+}
+
+// PastPredictor is implemented by a Predictor that can forecast from an earlier time; see predict.Runner.VolumesFrom.
+type PastPredictor interface {
+	VolumesFrom(ctx context.Context, cut, horizon time.Time, measured bool, rows map[string]int64) ([]forecast.TableVolume, error)
+}
+
+func readBacktest(w *wanted, v string) error {
+	var on bool
+	switch {
+	case strings.EqualFold(v, fromCreationTimes):
+		w.backtest = fromCreationTimes
+	case parameter.Bool(v, "backtest", &on) != nil:
+		return parameter.Invalid("backtest", v, "Valid values are on, off and creation_times.")
+	case on:
+		w.backtest = fromHistory
+	}
+	return nil
+}
+
+// placeBacktest sets the cut, the positions and the growth of a backtest.
+func placeBacktest(ctx context.Context, source Source, r Request, basis string, c *InstanceConfig) error {
+	switch {
+	case r.Horizon == 0 || r.AsOf != history.AsOf{}:
+		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"backtest\" needs a horizon").
+			WithHint("Use AT HORIZON with an interval, such as '90 days', to predict today from that long ago.")
+	case c.DataSeed.Fidelity != fidelityFull || c.Volume != "":
+		return sqlerr.New(sqlerr.FeatureNotSupported, "a backtest needs fidelity = full and the forecast's own volume").
+			WithHint("Omit the parameters fidelity and volume.")
+	}
+	if _, err := end(r.Horizon, c.PlannedAt); err != nil {
+		return err
+	}
+	r.Horizon, c.Backtest = 0, &Backtest{Cut: c.PlannedAt.Add(-r.Horizon.Truncate(time.Second)), Basis: fromCreationTimes}
+	if err := place(ctx, source, r, c); err != nil { // as a copy of today
+		return err
+	}
+	b := c.Backtest
+	c.Horizon, b.TodayLSN = c.PlannedAt, c.DataSeed.LSN
+	for _, g := range c.DataSeed.Growth {
+		b.TodayBytes += g.Bytes
+	}
+	if h, ok := source.Store.(History); ok && basis == fromHistory {
+		switch lsn, err := h.LSNAt(ctx, b.Cut); {
+		case err == nil:
+			b.Basis, c.DataSeed.LSN = fromHistory, lsn.String()
+		case sqlerr.Code(err) != sqlerr.SnapshotTooOld:
+			return err
+		}
+	}
+	return forecastFromCut(ctx, source, c, nil)
+}
+
+// forecastFromCut sets the growth that was to be expected at the cut.
+func forecastFromCut(ctx context.Context, source Source, c *InstanceConfig, rows map[string]int64) error {
+	p, ok := source.Predictor.(PastPredictor)
+	if !ok {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "backtests are not supported for this source")
+	}
+	volumes, err := p.VolumesFrom(ctx, c.Backtest.Cut, c.Horizon, c.Backtest.Basis == fromHistory, rows)
+	c.DataSeed.Growth = growth(forecast.PredictedState{ProjectedDataVolume: volumes}, c.DataSeed.Quantile, true)
+	return err
+}
+
+// loadBacktests reads the stored results and removes those that are too old.
+func (o *Orchestrator) loadBacktests() error {
+	all, err := o.backtests.load()
+	for name, r := range all {
+		if r.Backtest != nil && o.opts.Now().Sub(r.Backtest.Today) < backtestsKept {
+			o.results[name] = r.Backtest
+		} else {
+			err = errors.Join(err, o.backtests.remove(name))
+		}
+	}
+	return err
+}
+
+// Backtests returns the last result under each instance name, the newest first.
+func (o *Orchestrator) Backtests() []*BacktestResult {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.SortedFunc(maps.Values(o.results), func(a, b *BacktestResult) int {
+		return cmp.Or(b.Today.Compare(a.Today), strings.Compare(a.Name, b.Name))
+	})
+}
+
+// quoteBacktest returns the verdict of the source's backtest whose horizon is most similar, and of those the newest.
+func (o *Orchestrator) quoteBacktest(source string, horizon time.Duration) string {
+	all := slices.DeleteFunc(o.Backtests(), func(r *BacktestResult) bool { return r.Source != source })
+	if len(all) == 0 {
+		return "No backtest has measured the accuracy of predictions for this database yet; WITH (backtest = on) runs one."
+	}
+	distance := func(r *BacktestResult) float64 { // in steps of about 20 %, because months differ in length
+		return math.Round(5 * math.Abs(math.Log(float64(r.Today.Sub(r.Cut))/float64(horizon))))
+	}
+	return slices.MinFunc(all, func(a, b *BacktestResult) int { return cmp.Compare(distance(a), distance(b)) }).Verdict
+}

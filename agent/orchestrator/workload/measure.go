@@ -1,0 +1,172 @@
+package workload
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/statement"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// Measure calls each statement measuredCalls times, or as often as fits into measureTime.
+const (
+	measuredCalls = 100
+	measureTime   = 5 * time.Second
+)
+
+// Measurement is the mean work of a statement's calls. It shows no values of parameters.
+type Measurement struct {
+	Rows, Buffers float64
+	Plan          string // the most frequent one
+	Failure       string // why the statement could not be measured; empty if it was
+
+	times map[int][][]byte // values of the parameters that bound a time range, by index and call
+}
+
+// Measure runs the statements one after the other under EXPLAIN ANALYZE and rolls every call back. It returns a
+// Measurement for each statement.
+//
+// Parameter values come from the server's own rows. If like has the measurements of another server, time ranges are
+// the same as there, moved by shift. Otherwise every server would get ranges that fit its own rows, which would hide
+// the differences between the servers.
+func Measure(ctx context.Context, o Options, like []Measurement, shift time.Duration) ([]Measurement, error) {
+	o.Duration = measureTime
+	l, err := open(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	conn, err := o.Guard.connect(ctx, o.Connect, l.name)
+	if err != nil {
+		return nil, err
+	}
+	defer leave(conn)
+	out := make([]Measurement, len(o.Statements))
+	for _, s := range l.skipped {
+		out[s.Index].Failure = s.Reason
+	}
+	for _, i := range l.busiest {
+		m := &out[i]
+		if m.times = l.timeBounds(i); like != nil {
+			if m.times, err = shifted(ctx, conn.PgConn(), like[i].times, l.types[i], shift); err != nil {
+				return nil, err
+			}
+		}
+		if err := l.measure(ctx, conn.PgConn(), i, m); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+var timeTypes = map[uint32]string{pgtype.TimestamptzOID: "timestamptz", pgtype.TimestampOID: "timestamp",
+	pgtype.DateOID: "date", pgtype.IntervalOID: "interval"}
+
+// timeBounds draws the time ranges of a statement's calls. They are independent of the calls' other values, as they
+// will be on the servers that take them over.
+func (l *load) timeBounds(i int) map[int][][]byte {
+	out := map[int][][]byte{}
+	for call := range measuredCalls {
+		values := l.recipes[i].values(draw(draw(l.o.Seed).number(1, uint64(call))))
+		for _, p := range l.recipes[i].Parameters {
+			if n := p.Number - 1; timeTypes[l.types[i][n]] != "" && p.Place != statement.Equal && p.Place != statement.In {
+				out[n] = append(out[n], values[n])
+			}
+		}
+	}
+	return out
+}
+
+// shifted moves points in time. Intervals stay as they are.
+func shifted(ctx context.Context, conn *pgconn.PgConn, times map[int][][]byte, types []uint32,
+	shift time.Duration) (map[int][][]byte, error) {
+	out := map[int][][]byte{}
+	for n, values := range times {
+		if out[n] = slices.Clone(values); shift == 0 || types[n] == pgtype.IntervalOID {
+			continue
+		}
+		sql := fmt.Sprintf("SELECT ($1 + interval '%.0f s')::%s", shift.Seconds(), timeTypes[types[n]])
+		for call, value := range values {
+			result := conn.ExecParams(ctx, sql, [][]byte{value}, types[n:n+1], nil, nil).Read()
+			if code(result.Err) == lost {
+				return nil, fmt.Errorf("shift a time range: %w", result.Err)
+			} else if result.Err == nil { // an invalid value makes the call fail
+				out[n][call] = result.Rows[0][0]
+			}
+		}
+	}
+	return out, nil
+}
+
+// measure fills in m. Calls that fail, for example on a constraint, do not count.
+func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measurement) error {
+	var calls float64
+	plans := map[string]int{}
+	for call, begun := 0, time.Now(); call < measuredCalls && time.Since(begun) < measureTime; call++ {
+		values := l.recipes[i].values(draw(draw(l.o.Seed).number(2, uint64(call))))
+		for n, times := range m.times {
+			values[n] = times[call]
+		}
+		one, err := analyze(ctx, conn, l.recipes[i].SQL, values, l.types[i])
+		if code(err) == lost {
+			return fmt.Errorf("measure a statement: %w", err)
+		} else if err != nil {
+			m.Failure = "its calls fail with SQLSTATE " + code(err)
+			continue
+		}
+		calls, m.Rows, m.Buffers = calls+1, m.Rows+one.Rows, m.Buffers+one.Buffers
+		if plans[one.Plan]++; plans[one.Plan] > plans[m.Plan] {
+			m.Plan = one.Plan
+		}
+	}
+	if calls > 0 {
+		m.Rows, m.Buffers, m.Failure = m.Rows/calls, m.Buffers/calls, ""
+	}
+	return nil
+}
+
+// analyzed is the work of a plan node, including that of its children.
+type analyzed struct {
+	Type         string     `json:"Node Type"`
+	Relationship string     `json:"Parent Relationship"`
+	Rows         float64    `json:"Actual Rows"`
+	Hit          float64    `json:"Shared Hit Blocks"`
+	Read         float64    `json:"Shared Read Blocks"`
+	Plans        []analyzed `json:"Plans"`
+}
+
+// analyze measures one call. The rows of an UPDATE or DELETE are those that it finds.
+func analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) (m Measurement, err error) {
+	if err := conn.Exec(ctx, "BEGIN; SET LOCAL statement_timeout = '1min'").Close(); err != nil {
+		return m, err
+	}
+	result := conn.ExecParams(ctx, "EXPLAIN (ANALYZE, BUFFERS, TIMING OFF, FORMAT JSON) "+sql, values, types, nil, nil).Read()
+	if err := conn.Exec(ctx, "ROLLBACK").Close(); err != nil {
+		return m, err
+	}
+	if result.Err != nil {
+		return m, result.Err
+	}
+	var work []struct{ Plan analyzed }
+	var shape []struct{ Plan node }
+	if json.Unmarshal(result.Rows[0][0], &work) != nil || json.Unmarshal(result.Rows[0][0], &shape) != nil || len(work) == 0 {
+		return m, nil // a rule has replaced the statement by nothing
+	}
+	top := work[0].Plan
+	m.Rows, m.Buffers = top.Rows, top.Hit+top.Read
+	for _, child := range top.Plans {
+		if top.Type == "ModifyTable" && child.Relationship == "Outer" {
+			m.Rows = child.Rows
+		}
+	}
+	var text strings.Builder
+	shape[0].Plan.print(&text, 0)
+	m.Plan = strings.TrimSuffix(text.String(), "\n")
+	return m, nil
+}
