@@ -25,7 +25,7 @@ func lake(s *config.Settings, d *database, dir string, system func() string, log
 	}
 	store, err := objectstore.New(objectstore.Options{Endpoint: o.Endpoint, Region: o.Region,
 		URL:             strings.TrimRight(o.Iceberg, "/") + "/" + plainName(d.name) + "/change_log",
-		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile})
+		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile, InstanceRole: o.InstanceRole})
 	if err != nil {
 		return nil, fmt.Errorf("settings of the Iceberg table: %w", err)
 	}

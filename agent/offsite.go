@@ -27,7 +27,7 @@ func storage(s *config.Settings) (*objectstore.Store, error) {
 		return nil, nil
 	}
 	store, err := objectstore.New(objectstore.Options{URL: o.URL, Endpoint: o.Endpoint, Region: o.Region,
-		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile})
+		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile, InstanceRole: o.InstanceRole})
 	if err != nil {
 		return nil, fmt.Errorf("settings of the object storage: %w", err)
 	}

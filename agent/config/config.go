@@ -82,6 +82,7 @@ type Storage struct {
 	Endpoint        string        `help:"Address of the storage, such as https://minio.example:9000; Amazon's when empty." placeholder:"URL"`
 	Region          string        `help:"Region of the bucket; AWS_REGION or the storage's answer when empty." placeholder:"NAME"`
 	CredentialsFile string        `help:"File with the key, in the form of ~/.aws/credentials; the environment's AWS variables when empty." placeholder:"FILE"`
+	InstanceRole    bool          `help:"Without other credentials, use the IAM role of the EC2 instance."`
 	CAFile          string        `name:"ca-file" help:"Authority of the storage's certificate (PEM); the system's when empty." placeholder:"FILE"`
 	Interval        time.Duration `help:"How often what was sealed is copied: what a lost host may cost." default:"1m"`
 	Local           time.Duration `help:"Versions of rows that ended longer ago are only kept in the object storage, and read from there; 0 keeps all of them here too." default:"0"`
@@ -161,6 +162,10 @@ type Successor struct {
 	Patroni   string        `secret:"" help:"URL of Patroni's REST API, which is asked to switch where it runs the primary." placeholder:"URL"`
 	Limit     time.Duration `help:"Longest time for a switch; past it the old primary goes on." default:"1m"`
 	Rehearsed time.Duration `help:"How old the last rehearsal on a copy may be for a successor to be ready." default:"168h"`
+
+	PatroniCAFile   string `name:"patroni-ca-file" help:"Certificate authority of Patroni's REST API (PEM); those of the system when empty." placeholder:"FILE"`
+	PatroniCertFile string `help:"Client certificate for Patroni's REST API (PEM)." placeholder:"FILE"`
+	PatroniKeyFile  string `help:"Private key of that certificate; in the certificate's file when empty." placeholder:"FILE"`
 }
 
 // Log sets what the agent writes to its standard error.

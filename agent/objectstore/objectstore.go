@@ -29,6 +29,7 @@ type Options struct {
 	Region          string
 	CredentialsFile string // as the AWS tools have it, with a profile "default"; empty takes the environment
 	CAFile          string // the authority of the endpoint's certificate (PEM); empty trusts the system's
+	InstanceRole    bool   // without other credentials, ask the metadata service of EC2
 }
 
 // Store is a place in a bucket. Its methods may be called by several goroutines at once.
@@ -82,15 +83,22 @@ func New(o Options) (*Store, error) {
 	return &Store{client: c, bucket: bucket, prefix: prefix}, nil
 }
 
-// login finds the key: in the file, in the environment's variables, or through the token that Kubernetes gives a pod.
+// login finds the credentials: in the file, through a pod's web identity, in the environment, or from the role of the
+// container or the EC2 instance. The instance's metadata service is contacted only if the settings ask for it.
 func login(o Options) *credentials.Credentials {
 	switch {
 	case o.CredentialsFile != "":
 		return credentials.NewFileAWSCredentials(o.CredentialsFile, "default")
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
 		return credentials.New(&credentials.IAM{Endpoint: os.Getenv("AWS_ENDPOINT_URL_STS"), Region: o.Region})
-	default:
+	case os.Getenv("AWS_ACCESS_KEY_ID")+os.Getenv("AWS_ACCESS_KEY") != "":
 		return credentials.NewEnvAWS()
+	case os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "":
+		return credentials.NewIAM("") // EKS Pod Identity and ECS; the library reads the address from these variables
+	case o.InstanceRole:
+		return credentials.NewIAM(strings.TrimRight(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/"))
+	default:
+		return credentials.NewEnvAWS() // anonymous
 	}
 }
 
