@@ -93,7 +93,8 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 		Ready:  a.successors.items,
 		Follow: func(f switchover.Follower) error { return a.successors.Adopt(successor.Follower(f)) },
 		Stop:   s.Successor.Stop, Start: s.Successor.Start, Clients: s.Successor.Clients, Pooler: s.Successor.Pooler,
-		Patroni: s.Successor.Patroni, Limit: s.Successor.Limit, Log: a.log})
+		Patroni: s.Successor.Patroni, Limit: s.Successor.Limit, Log: a.log, PatroniTLS: switchover.TLSFiles{
+			CA: s.Successor.PatroniCAFile, Cert: s.Successor.PatroniCertFile, Key: s.Successor.PatroniKeyFile}})
 	if err != nil {
 		return err
 	}

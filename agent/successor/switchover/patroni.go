@@ -2,11 +2,15 @@ package switchover
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -43,6 +47,56 @@ func (c *cluster) find(name string) (member, bool) {
 	return member{}, false
 }
 
+// TLSFiles are PEM files for connections to Patroni's REST API. Each may be empty.
+type TLSFiles struct{ CA, Cert, Key string }
+
+// client reads the files for each request, so that renewed certificates take effect.
+func (f TLSFiles) client() (*http.Client, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if f.CA != "" {
+		pem, err := os.ReadFile(f.CA)
+		if err != nil {
+			return nil, fmt.Errorf("read successor.patroni-ca-file: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s has no certificate (PEM)", f.CA)
+		}
+	}
+	if f.Cert != "" || f.Key != "" {
+		cert, err := tls.LoadX509KeyPair(f.Cert, cmp.Or(f.Key, f.Cert))
+		if err != nil {
+			return nil, fmt.Errorf("read successor.patroni-cert-file and its key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{cert}
+	}
+	return &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config,
+		DisableKeepAlives: true}}, nil
+}
+
+// streaming checks that a replica receives WAL from the primary. The state "running" means that it does not, but
+// Patroni before 3.0.4 has no other state for a replica, so the primary is asked in that case.
+func (s *Switcher) streaming(ctx context.Context, m member) Item {
+	item := Item{Name: "replica", OK: m.State == "streaming", Found: m.State, Needed: "streaming"}
+	if m.State != "running" {
+		return item
+	}
+	conn, err := connect(ctx, s.o.DSN)
+	if err == nil {
+		defer conn.Close(ctx)
+		err = conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_stat_replication WHERE application_name = $1 AND "+
+			"state = 'streaming')", m.Name).Scan(&item.OK)
+	}
+	switch {
+	case err != nil:
+		item.Found = "running, and the primary cannot be asked whether it streams: " + oneLine(err.Error())
+	case item.OK:
+		item.Found = "streaming"
+	default:
+		item.Found = "running, but not streaming from the primary"
+	}
+	return item
+}
+
 // askPatroniFor sends one request and returns the answer's status and text.
 func (s *Switcher) askPatroniFor(ctx context.Context, method, path string, body any) (int, []byte, error) {
 	text, err := json.Marshal(body)
@@ -53,7 +107,11 @@ func (s *Switcher) askPatroniFor(ctx context.Context, method, path string, body 
 	if err != nil {
 		return 0, nil, err
 	}
-	answer, err := http.DefaultClient.Do(r)
+	client, err := s.o.PatroniTLS.client()
+	if err != nil {
+		return 0, nil, err
+	}
+	answer, err := client.Do(r)
 	if err != nil {
 		return 0, nil, fmt.Errorf("ask Patroni: %w", err)
 	}
@@ -101,9 +159,8 @@ func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 	}
 	return Plan{Name: name, Manager: patroniName, Timeline: from.Timeline, From: at(from.Host, from.Port), To: at(to.Host, to.Port),
 		Clients: "as Patroni leads them", Limit: s.o.Limit.String(),
-		Checked: []Item{{Name: "replica", OK: to.State == "streaming" || to.State == "running", Found: to.State,
-			Needed: "streaming"}},
-		Notes: []string{"capture goes on without a gap only if Patroni keeps its slots (slots, in its dynamic configuration)"}}, nil
+		Checked: []Item{s.streaming(ctx, to)},
+		Notes:   []string{"capture goes on without a gap only if Patroni keeps its slots (slots, in its dynamic configuration)"}}, nil
 }
 
 // askPatroni has Patroni switch, and waits until the replica is its leader. It may be called again after a crash.
@@ -121,6 +178,11 @@ func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
 	if from := c.leader(); from.Name != p.Name && from.Name != "" { // without a leader, it is switching
 		if at(from.Host, from.Port) != p.From || p.Timeline != 0 && from.Timeline != p.Timeline {
 			return "", otherPrimary(p.Name)
+		}
+		to, _ := c.find(p.Name)
+		if item := s.streaming(ctx, to); !item.OK {
+			return "", sqlerr.New(sqlerr.ObjectNotInState, "replica %q is not ready: it is %s", p.Name,
+				cmp.Or(item.Found, "no longer a member")).WithHint("Look at patronictl list.")
 		}
 		status, said, err := s.askPatroniFor(ctx, http.MethodPost, "/switchover",
 			map[string]string{"leader": from.Name, "candidate": p.Name})

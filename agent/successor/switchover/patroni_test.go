@@ -1,14 +1,20 @@
 package switchover
 
 import (
+	"cmp"
+	"crypto/tls"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
+	"foreshadow/agent/pgtest"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -22,6 +28,7 @@ type patroni struct {
 	next    string
 	line    int // timeline
 	refuses string
+	state   string // of the replicas; streaming when empty
 }
 
 func (p *patroni) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -37,7 +44,7 @@ func (p *patroni) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		var members []string
 		for i, name := range []string{"pg1", "pg2", "pg3"} {
-			role, status := "replica", "streaming"
+			role, status := "replica", cmp.Or(p.state, "streaming")
 			if name == p.leader {
 				role, status = "leader", "running"
 			}
@@ -120,5 +127,38 @@ func TestPatroni(t *testing.T) {
 	}
 	if _, err := s.Execute(t.Context(), back); err == nil || !strings.Contains(err.Error(), "not the one for which") {
 		t.Errorf("a switch that was approved for an earlier primary: %v", err)
+	}
+}
+
+// TestPatroniTLS checks the authority and the client certificate, and that a replica which only runs is not ready.
+func TestPatroniTLS(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewUnstartedServer(&patroni{leader: "pg1", state: "running"})
+	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	server.StartTLS()
+	defer server.Close()
+	file := func(text string) string {
+		name := filepath.Join(t.TempDir(), "file.pem")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	cert, key := pgtest.Certificate(t)
+	cert, key = file(cert), file(key)
+	ca := file(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	s := &Switcher{o: Options{DSN: "host=" + t.TempDir(), Patroni: server.URL, Limit: patience}}
+	for _, s.o.PatroniTLS = range []TLSFiles{{}, {CA: ca}, {Cert: cert, Key: key}, {CA: key}} {
+		if _, err := s.planPatroni(t.Context(), "pg2"); err == nil {
+			t.Errorf("connected with %+v", s.o.PatroniTLS)
+		}
+	}
+	s.o.PatroniTLS = TLSFiles{CA: ca, Cert: cert, Key: key}
+	plan, err := s.planPatroni(t.Context(), "pg2")
+	if err != nil || plan.Checked[0].OK {
+		t.Fatalf("plan for a replica that does not stream: %+v, %v", plan, err)
+	}
+	if _, err := s.askPatroni(t.Context(), plan); err == nil || !strings.Contains(err.Error(), "is not ready") {
+		t.Errorf("switch to a replica that does not stream: %v", err)
 	}
 }

@@ -67,6 +67,8 @@ type Options struct {
 	Patroni string                             // URL of its REST API
 	Limit   time.Duration                      // for a switch up to the promotion; default a minute
 	Log     *slog.Logger
+
+	PatroniTLS TLSFiles
 }
 
 // ErrUndecided is wrapped by errors of Execute and Recover after which neither server is the primary yet. Call them again.
