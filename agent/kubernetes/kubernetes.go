@@ -89,6 +89,26 @@ func (c *Client) List(ctx context.Context, r Resource, labels string, into any) 
 	return c.do(ctx, http.MethodGet, r.path(""), url.Values{"labelSelector": {labels}}, nil, into)
 }
 
+// LastEvent returns the message of the newest event of an object with the given reason; it is empty if there is none.
+func (c *Client) LastEvent(ctx context.Context, r Resource, name, reason string) (message string, err error) {
+	var object struct{ Metadata struct{ UID string } }
+	if err := c.Get(ctx, r, name, &object); err != nil {
+		return "", err
+	}
+	var events struct {
+		Items []struct{ Message, LastTimestamp string }
+	}
+	query := url.Values{"fieldSelector": {"involvedObject.uid=" + object.Metadata.UID + ",reason=" + reason}}
+	err = c.do(ctx, http.MethodGet, Resource{"v1", "events", r.Namespace}.path(""), query, nil, &events)
+	newest := ""
+	for _, e := range events.Items {
+		if e.LastTimestamp >= newest { // RFC 3339 in UTC
+			message, newest = e.Message, e.LastTimestamp
+		}
+	}
+	return message, err
+}
+
 // Delete asks for the end of an object. That there is none is no error. The object is gone when Get does not find it any
 // more. options are those of the API's DeleteOptions, or nil.
 func (c *Client) Delete(ctx context.Context, r Resource, name string, options Object) error {

@@ -24,6 +24,11 @@ func server(t *testing.T) (s *httptest.Server, ca []byte) {
 		case strings.HasSuffix(r.URL.Path, "/forbidden"):
 			w.WriteHeader(http.StatusForbidden)
 			_, _ = w.Write([]byte(`{"kind": "Status", "reason": "Forbidden", "code": 403, "message": "exceeded quota: small"}`))
+		case r.URL.Path == "/apis/apps/v1/namespaces/n/statefulsets/set":
+			_, _ = w.Write([]byte(`{"metadata": {"uid": "u1"}}`))
+		case r.URL.Path == "/api/v1/namespaces/n/events" && r.FormValue("fieldSelector") == "involvedObject.uid=u1,reason=FailedCreate":
+			_, _ = w.Write([]byte(`{"items": [{"message": "exceeded quota", "lastTimestamp": "2027-01-02T03:04:05Z"},
+				{"message": "earlier", "lastTimestamp": "2027-01-02T03:00:00Z"}]}`))
 		case strings.HasSuffix(r.URL.Path, "/elsewhere"):
 			http.Redirect(w, r, "/api/v1/namespaces/n/pods/one", http.StatusFound)
 		case strings.HasSuffix(r.URL.Path, "/proxy"):
@@ -134,6 +139,17 @@ func TestErrors(t *testing.T) {
 		err := c.Get(t.Context(), Resource{Version: "apps/v1", Plural: "statefulsets", Namespace: "n"}, name, nil)
 		if e := (*Error)(nil); !errors.As(err, &e) || *e != want || !Is(err, want.Reason) || Away(err) != (want.Code == 502) {
 			t.Errorf("%s: %#v", name, err)
+		}
+	}
+}
+
+func TestLastEvent(t *testing.T) {
+	t.Parallel()
+	s, _ := server(t)
+	c := &Client{server: s.URL, http: s.Client()}
+	for reason, want := range map[string]string{"FailedCreate": "exceeded quota", "Other": ""} {
+		if got, err := c.LastEvent(t.Context(), Resource{"apps/v1", "statefulsets", "n"}, "set", reason); got != want || err != nil {
+			t.Errorf("%s: %q, %v", reason, got, err)
 		}
 	}
 }

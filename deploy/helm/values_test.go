@@ -102,11 +102,32 @@ func TestSnippets(t *testing.T) {
 					t.Fatal(err)
 				}
 				found[string(text)] = append(found[string(text)], filepath.Base(file))
+				checkOperatorRules(t, filepath.Base(file), read(t, file), c)
 			}
 		}
 	}
 	if len(found) != 1 || len(slices.Collect(maps.Values(found))[0]) != 5 {
 		t.Errorf("the agent's containers differ, or are not in all five: %v", slices.Collect(maps.Values(found)))
+	}
+}
+
+// checkOperatorRules checks a snippet against what its operator does to the pod and to Patroni.
+func checkOperatorRules(t *testing.T, file, text string, container map[string]any) {
+	t.Helper()
+	if file != "bitnami.yaml" && (!strings.Contains(text, "slots: {foreshadow: {") || strings.Contains(text, "ignore_slots")) {
+		t.Errorf("%s does not make the agent's slot a permanent slot of Patroni", file)
+	}
+	if file != "crunchy.yaml" && file != "percona.yaml" {
+		return
+	}
+	if !strings.Contains(text, "use_slots: true") {
+		t.Errorf("%s: the operator turns use_slots off, which disables permanent slots", file)
+	}
+	has := func(list, key, value string) bool {
+		return slices.ContainsFunc(container[list].([]any), func(item any) bool { return item.(map[string]any)[key] == value })
+	}
+	if has("volumeMounts", "mountPath", "/tmp") || !has("env", "name", "TMPDIR") {
+		t.Errorf("%s: the operator mounts a small /tmp itself, so the container needs TMPDIR and no mount there", file)
 	}
 }
 

@@ -75,7 +75,7 @@ func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	p := Place{Namespace: c.opts.Namespace, Image: c.opts.Image, User: postgresUser, StorageClass: c.opts.StorageClass,
 		PriorityClass: c.opts.PriorityClass, Volume: volume}
 	if p.Operator = c.opts.Operator; p.Operator == CloudNativePG {
-		p.Image = cmp.Or(p.Image, fmt.Sprintf("ghcr.io/cloudnative-pg/postgresql:%d", c.opts.Major))
+		p.Image = cmp.Or(p.Image, fmt.Sprintf("ghcr.io/cloudnative-pg/postgresql:%d-standard-trixie", c.opts.Major))
 		p.User, p.Reaches = operatorUser, reaches
 		return p, nil
 	}

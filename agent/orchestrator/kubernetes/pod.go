@@ -1,7 +1,10 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
+	"net/http"
+	"time"
 
 	api "foreshadow/agent/kubernetes"
 	"foreshadow/agent/orchestrator/inside"
@@ -70,11 +73,29 @@ func (s *Server) accepts(ctx context.Context, start string) bool {
 	return s.Exec(ctx, inside.Owner, "postgres", "SELECT") == nil
 }
 
+// refusalTimeout is how long a new pod may be refused: its quota may still count a pod that is terminating.
+const refusalTimeout = time.Minute
+
+// noPod says why there is no pod. If Kubernetes refuses to create it and giveUp is set, that is an error.
+func (s *Server) noPod(ctx context.Context, giveUp bool) (string, error) {
+	if s.operated {
+		return s.phase(ctx), nil
+	}
+	why, _ := s.cluster.opts.Client.LastEvent(ctx, s.kind(), s.name, failedCreate) // the role may lack the right
+	if why != "" && giveUp {
+		return why, &api.Error{Code: http.StatusForbidden, Reason: failedCreate, Message: why}
+	}
+	return cmp.Or(why, "the StatefulSet has no pod yet"), nil
+}
+
+// failedCreate is the reason of the event by which a StatefulSet reports that its pod was refused.
+const failedCreate = "FailedCreate"
+
 // ready waits until the pod of a start, or of any if it is empty, accepts connections.
 func (s *Server) ready(ctx context.Context, start string) error {
 	waiting, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	trouble := ""
+	trouble, began := "", time.Now()
 	c, ofPod := s.cluster, start
 	if s.operated { // its pod stays when settings change
 		ofPod = ""
@@ -83,10 +104,7 @@ func (s *Server) ready(ctx context.Context, start string) error {
 		var p pod
 		if err := c.opts.Client.Get(waiting, c.pods(), s.pod, &p); err != nil {
 			if trouble = err.Error(); api.Is(err, "NotFound") {
-				trouble, err = "the StatefulSet has no pod yet", nil
-				if s.operated {
-					trouble = s.phase(waiting)
-				}
+				trouble, err = s.noPod(waiting, start == loadingStart && time.Since(began) > refusalTimeout)
 			}
 			s.tell(trouble)
 			return false, err
@@ -99,6 +117,9 @@ func (s *Server) ready(ctx context.Context, start string) error {
 		trouble = "PostgreSQL does not accept connections"
 		return s.accepts(waiting, start), nil
 	})
+	if api.Is(err, failedCreate) {
+		return refused(c.pods(), err)
+	}
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 		return sqlerr.New(sqlerr.CannotConnectNow, "pod %q in namespace %q is not ready after %v", s.pod, c.opts.Namespace, patience).
 			WithDetail("%s", trouble).WithHint("kubectl describe %s %s and its pod have the whole story.", s.kind().Plural, s.name)

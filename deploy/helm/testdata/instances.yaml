@@ -234,6 +234,12 @@ rules:
         - patch
         - delete
     - apiGroups:
+        - ""
+      resources:
+        - events
+      verbs:
+        - list
+    - apiGroups:
         - apps
       resources:
         - statefulsets

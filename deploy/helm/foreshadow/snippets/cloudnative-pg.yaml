@@ -7,7 +7,7 @@ kind: Cluster
 metadata: {name: shop}
 spec:
   instances: 3
-  imageName: ghcr.io/cloudnative-pg/postgresql:17 # the version of the agent's programs
+  imageName: ghcr.io/cloudnative-pg/postgresql:17-standard-trixie # the version of the agent's programs
   storage: {size: 10Gi}
   bootstrap: {initdb: {database: shop, owner: shop}}
   managed:
@@ -19,4 +19,8 @@ spec:
         passwordSecret: {name: shop-foreshadow}
   replicationSlots: {highAvailability: {enabled: true, synchronizeLogicalDecoding: true}} # PostgreSQL 17: no gap after a failover
   postgresql:
-    parameters: {max_slot_wal_keep_size: 20GB, hot_standby_feedback: "on", sync_replication_slots: "on"}
+    parameters:
+      max_slot_wal_keep_size: 20GB
+      hot_standby_feedback: "on"
+      sync_replication_slots: "on"
+      pg_stat_statements.max: "10000" # without a parameter of this extension the operator drops it

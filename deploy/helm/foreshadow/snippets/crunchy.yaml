@@ -5,7 +5,10 @@ kind: PostgresCluster
 metadata: {name: shop}
 spec:
   postgresVersion: 17
-  patroni: {dynamicConfiguration: {ignore_slots: [{type: logical, plugin: pgoutput}]}} # or it drops the agent's slot
+  patroni:
+    dynamicConfiguration: # without a permanent slot Patroni drops the agent's slot
+      postgresql: {use_slots: true}
+      slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}}
   users: [{name: shop, databases: [shop]}]
   config:
     parameters: {wal_level: logical}
@@ -23,8 +26,11 @@ spec:
           env:
             - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}
             - {name: FORESHADOW_SOURCE_PASSWORD_FILE, value: /etc/foreshadow/password}
+            - {name: FORESHADOW_SOURCE_FAILOVER, value: "false"} # Patroni copies only ordinary slots
             - {name: FORESHADOW_USERS_FILE, value: /etc/foreshadow/users}
             - {name: FORESHADOW_DATA_DIR, value: /volumes/foreshadow/data}
+            # The operator mounts /tmp in every container. It holds 16Mi, and an overflow evicts the primary's pod.
+            - {name: TMPDIR, value: /volumes/foreshadow}
             - {name: FORESHADOW_LISTEN, value: ":6543"}
             - {name: FORESHADOW_ADMIN_LISTEN, value: ":6544"}
           ports: [{name: foreshadow, containerPort: 6543}]
@@ -40,7 +46,6 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           volumeMounts:
             - {name: postgres-config, mountPath: /etc/foreshadow, readOnly: true}
-            - {name: tmp, mountPath: /tmp}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

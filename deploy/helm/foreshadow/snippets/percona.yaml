@@ -9,8 +9,8 @@ spec:
   users: [{name: shop, databases: [shop]}]
   patroni:
     dynamicConfiguration:
-      postgresql: {parameters: {wal_level: logical}}
-      ignore_slots: [{type: logical, plugin: pgoutput}] # or Patroni drops the agent's slot
+      postgresql: {use_slots: true, parameters: {wal_level: logical}}
+      slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}} # or Patroni drops the agent's slot
   instances:
     - name: instance1
       replicas: 1
@@ -22,7 +22,10 @@ spec:
           env:
             - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}
             - {name: FORESHADOW_SOURCE_PASSWORD_FILE, value: /etc/foreshadow/password}
+            - {name: FORESHADOW_SOURCE_FAILOVER, value: "false"} # Patroni copies only ordinary slots
             - {name: FORESHADOW_USERS_FILE, value: /etc/foreshadow/users}
+            # The operator mounts /tmp in every container, with a limit whose overflow evicts the primary's pod.
+            - {name: TMPDIR, value: /var/tmp}
             - {name: FORESHADOW_LISTEN, value: ":6543"}
             - {name: FORESHADOW_ADMIN_LISTEN, value: ":6544"}
           ports: [{name: foreshadow, containerPort: 6543}]
@@ -39,7 +42,7 @@ spec:
           volumeMounts:
             - {name: foreshadow, mountPath: /var/lib/foreshadow, subPath: foreshadow}
             - {name: foreshadow-secret, mountPath: /etc/foreshadow, readOnly: true}
-            - {name: foreshadow-tmp, mountPath: /tmp}
+            - {name: foreshadow-tmp, mountPath: /var/tmp}
       sidecarVolumes:
         - {name: foreshadow, persistentVolumeClaim: {claimName: shop-foreshadow}}
         - {name: foreshadow-secret, secret: {secretName: shop-foreshadow, defaultMode: 0440}}

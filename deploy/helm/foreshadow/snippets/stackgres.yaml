@@ -1,5 +1,4 @@
 # StackGres. It gives its sidecars no lasting volumes, so the history ends with the pod: to keep it, run the chart beside the cluster.
-# Patroni must be told to leave the agent's slot alone: docs/kubernetes.md.
 # The Secret shop-foreshadow has `users`, as `foreshadow passwd` writes it, and `password`, that of the role foreshadow.
 apiVersion: stackgres.io/v1
 kind: SGCluster
@@ -7,6 +6,10 @@ metadata: {name: shop}
 spec:
   instances: 1
   postgres: {version: "17"}
+  configurations:
+    patroni:
+      dynamicConfig: # without a permanent slot Patroni drops the agent's slot
+        slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}}
   pods:
     persistentVolume: {size: 10Gi}
     customContainers: # StackGres puts c- before the names of volumes
@@ -16,6 +19,7 @@ spec:
         env:
           - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}
           - {name: FORESHADOW_SOURCE_PASSWORD_FILE, value: /etc/foreshadow/password}
+          - {name: FORESHADOW_SOURCE_FAILOVER, value: "false"} # Patroni copies only ordinary slots
           - {name: FORESHADOW_USERS_FILE, value: /etc/foreshadow/users}
           - {name: FORESHADOW_LISTEN, value: ":6543"}
           - {name: FORESHADOW_ADMIN_LISTEN, value: ":6544"}

@@ -1,4 +1,4 @@
-# Zalando's postgres-operator. Patroni must be told to leave the agent's slot alone: docs/kubernetes.md.
+# Zalando's postgres-operator.
 # The Secret shop-foreshadow has `users`, as `foreshadow passwd` writes it, and `password`, that of the role foreshadow.
 apiVersion: acid.zalan.do/v1
 kind: postgresql
@@ -12,6 +12,8 @@ spec:
   postgresql:
     version: "17"
     parameters: {wal_level: logical}
+  patroni: # without a permanent slot Patroni drops the agent's slot
+    slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}}
   spiloFSGroup: 103 # or the agent cannot write to its volume
   initContainers:
     - name: foreshadow
@@ -21,6 +23,7 @@ spec:
       env:
         - {name: FORESHADOW_SOURCE_DSN, value: host=127.0.0.1 user=foreshadow dbname=shop sslmode=require}
         - {name: FORESHADOW_SOURCE_PASSWORD_FILE, value: /etc/foreshadow/password}
+        - {name: FORESHADOW_SOURCE_FAILOVER, value: "false"} # Patroni copies only ordinary slots
         - {name: FORESHADOW_USERS_FILE, value: /etc/foreshadow/users}
         - {name: FORESHADOW_LISTEN, value: ":6543"}
         - {name: FORESHADOW_ADMIN_LISTEN, value: ":6544"}

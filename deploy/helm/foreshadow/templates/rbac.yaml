@@ -25,6 +25,7 @@ rules:
   - {apiGroups: [""], resources: [pods], verbs: [get]}
   {{- if eq $in $namespace }}
   - {apiGroups: [""], resources: [secrets, persistentvolumeclaims], verbs: [get, create, patch, delete]}
+  - {apiGroups: [""], resources: [events], verbs: [list]}
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get, create, patch, delete]}
   - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [get, list, create, patch, delete]}
   {{- if eq $.Values.instances.operator "cloudnativepg" }}
