@@ -6,7 +6,7 @@ BIN := bin/foreshadow
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
 .PHONY: help setup build install dist dist-check test long clients console matrix kubernetes storage monitoring soak queries \
-	schedules mutants demo demo-check bench lint fmt golden ci
+	patroni schedules mutants demo demo-check bench lint fmt golden ci
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -32,6 +32,7 @@ test: setup ## run the tests but for those of make long and make clients; RAPID_
 	@echo "not among them: faults in the middle of a switch to a successor, and the manual's drills, which make long runs"
 	@echo "not among them: psycopg2, asyncpg, SQLAlchemy, pandas, psqlODBC and node-postgres, which make clients runs"
 	@echo "not among them: the tests on a Kubernetes API server, which make kubernetes runs"
+	@echo "not among them: the test on a real Patroni cluster, which make patroni runs"
 
 long: setup ## the tests that make test leaves out for their length; SWITCHES=50 also makes so many switches, 20 with a fault
 	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/successor ./agent/e2e -run 'TestBoundsLog|TestKill$$|TestLeaves|TestFollowsSettings|TestTakesOver|TestPartsFromPrimary|TestDocs'
@@ -53,6 +54,9 @@ matrix: setup ## the core of the suite on several majors of PostgreSQL; MAJORS="
 kubernetes: setup ## the tests on a real Kubernetes API server, with Helm 3 and 4; builds them once, in about 20 minutes
 	@scripts/kubernetes/build
 	$(GO) test -vet=off -count=1 -timeout 30m -p 1 -v -run '^TestKubernetes' $(TESTFLAGS) $$(git grep -l 'func TestKubernetes' -- '*_test.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
+
+patroni: setup ## the advice for Patroni on a real cluster with etcd: switchovers and a failover under load
+	@scripts/patroni $(TESTFLAGS)
 
 storage: setup ## the tests of the object storage on a real server of its protocol, instead of one in memory
 	@scripts/storage/test

@@ -155,7 +155,8 @@ func (v views) captureLine(d *database, explained bool) []any {
 	stored := offsiteStatus(d)
 	message := s.Trouble
 	if explained {
-		messages := append(v.mirror.Warnings(d.name), s.Trouble, s.Message, s.Warning, s.Standby, s.LeftOut, verified.Message)
+		messages := append(v.mirror.Warnings(d.name), s.Trouble, s.Message, s.Warning, s.Standby, s.StaleSlots, s.LeftOut,
+			verified.Message)
 		if stored.Problem != nil {
 			messages = append(messages, "the history cannot be copied to the object storage: "+stored.Problem.Error())
 		}

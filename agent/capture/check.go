@@ -5,6 +5,8 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,7 +37,7 @@ type Finding struct {
 func (s *Source) Check(ctx context.Context) (found []Finding, err error) {
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
 		i := inspection{s: s, c: c}
-		err := i.run(ctx, i.server, i.slot, i.role, i.publications, i.triggers, i.tables)
+		err := i.run(ctx, i.replicas, i.server, i.slot, i.role, i.publications, i.triggers, i.tables)
 		found = i.found
 		return err
 	})
@@ -60,10 +62,12 @@ func (s *Source) Explain(ctx context.Context) (found []Finding, err error) {
 
 // inspection collects what one primary lacks.
 type inspection struct {
-	s     *Source
-	c     *pgx.Conn
-	place *place // nil for a server of one's own
-	found []Finding
+	s        *Source
+	c        *pgx.Conn
+	place    *place // nil for a server of one's own
+	database string
+	standbys []standbySlot
+	found    []Finding
 }
 
 func (i *inspection) run(ctx context.Context, checks ...func(context.Context) error) error {
@@ -90,13 +94,13 @@ const copyConnections = 10
 func (i *inspection) server(ctx context.Context) error {
 	var version, slots, usedSlots, senders, usedSenders, connections, free int64
 	var senderTimeout, slotTimeout int64 // in milliseconds; 0 is no limit
-	var standby, hasStandby, hasStatStatements, patroni bool
+	var standby, hasStandby, hasStatStatements bool
 	var level, keep, syncSlots, plugins, place string
 	var at time.Time
 	asked := time.Now()
 	if err := i.c.QueryRow(ctx, checkSQL, i.s.o.Slot).Scan(&version, &standby, &level, &slots, &usedSlots, &senders,
 		&usedSenders, &connections, &free, &keep, &senderTimeout, &slotTimeout, &hasStandby, &syncSlots, &hasStatStatements,
-		&patroni, &plugins, &at, &place); err != nil {
+		&i.database, &plugins, &at, &place); err != nil {
 		return err
 	}
 	answered := time.Now()
@@ -130,18 +134,10 @@ func (i *inspection) server(ctx context.Context) error {
 	skew := max(asked.Sub(at), at.Sub(answered))
 	i.add(skew > maxSkew, Warning, fmt.Sprintf("the primary's clock differs by %s from that of this host; the agent's times "+
 		"are by the primary's clock", skew.Round(time.Second)), "-- synchronize both clocks, as chrony does")
-	i.add(patroni, Warning, "Patroni runs this primary: unless its ignore_slots names the agent's slot, it drops that when "+
-		"PostgreSQL restarts, and every table is copied again",
-		`-- patronictl edit-config --force -s 'ignore_slots=[{"type": "logical", "plugin": "pgoutput"}]'`)
-	lost, old := hasStandby && syncSlots == "", version < failoverSince*10000
-	i.add(lost && old, Warning, "this primary has a standby: after a failover every table is copied again, because "+
-		"standbys have no failover slots before PostgreSQL 17", "-- upgrade the servers to 17")
-	i.add(lost && !old && i.s.o.Failover, Warning, "this primary has a standby: capture continues after a failover "+
-		"only if the standby synchronizes the slot", i.place.synchronize()+
-		"; an old primary that comes back as a standby still has its own slot: drop it there")
+	i.failover(hasStandby, syncSlots != "")
 	i.add(!hasStatStatements, Warning, "extension pg_stat_statements is not installed, so query load cannot be forecast",
-		"CREATE EXTENSION pg_stat_statements; -- with shared_preload_libraries = 'pg_stat_statements'")
-	if i.place != nil && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
+		i.place.statStatements())
+	if i.place != nil && i.place.roots != "" && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
 		i.add(true, Warning, "the certificate of "+i.place.name+" is not verified, so another server could take its place",
 			"-- add sslmode=verify-full sslrootcert=FILE to the connection string; for the file see "+i.place.roots)
 	}
@@ -168,12 +164,20 @@ func keepsStaleCatalog(version int64) bool {
 	return known && version%10000 < fixed
 }
 
+// replicas reads the slot on the standbys. The other checks report why it cannot be read on the primary.
+func (i *inspection) replicas(ctx context.Context) error {
+	if slot, err := i.s.slotState(ctx, i.c); err == nil {
+		i.standbys = i.s.standbySlots(ctx, slot)
+		i.staleSlots(i.standbys)
+	}
+	return nil
+}
+
 func (i *inspection) slot(ctx context.Context) error {
 	name := i.s.o.Slot
 	slot, err := i.s.slotState(ctx, i.c)
 	if foreign := (*ForeignSlot)(nil); errors.As(err, &foreign) {
-		i.add(true, Error, foreign.Error(), fmt.Sprintf("SELECT pg_drop_replication_slot('%s'); -- only if it is not "+
-			"needed", strings.ReplaceAll(name, "'", "''")))
+		i.add(true, Error, foreign.Error(), "SELECT pg_drop_replication_slot("+literal(name)+"); -- only if it is not needed")
 		return nil
 	}
 	if errors.Is(err, errStandby) { // server reports it
@@ -184,14 +188,15 @@ func (i *inspection) slot(ctx context.Context) error {
 		"copied again", name, slot.Lost), "-- nothing to do; the agent creates the slot again")
 	i.add(slot.Left >= 0 && slot.Retained > slot.Left, Warning, fmt.Sprintf("replication slot %q retains %d MB of WAL "+
 		"and is invalidated after another %d MB", name, slot.Retained>>20, slot.Left>>20),
-		i.place.set("max_slot_wal_keep_size", "'...'", false)+" -- a larger value; or start the agent")
+		i.place.set("max_slot_wal_keep_size", fmt.Sprintf("'%dMB'", 4*(slot.Retained+slot.Left)>>20), false)+
+			i.place.comment("or start the agent"))
 	return err
 }
 
 // synchronous finds commits that wait for the agent. To make a slot, PostgreSQL waits for their end, and they for the
 // stream that follows.
 func (i *inspection) synchronous(slot SlotState) {
-	remedy := i.place.set("synchronous_standby_names", "'...'", false) + " -- name your standbys"
+	remedy := i.place.set("synchronous_standby_names", "'...'", false) + i.place.comment("name your standbys")
 	makes := !slot.Exists || slot.Lost != ""
 	i.add(slot.Needed && makes, Error, "synchronous_standby_names has commits wait for the agent alone, and its slot "+
 		"cannot be made while one waits: all commits could stop for ever", remedy)
@@ -237,6 +242,19 @@ func (i *inspection) publications(ctx context.Context) error {
 	return err
 }
 
+// script returns the psql command that runs a file of deploy/sql, followed by the start of a comment. Without the
+// separator psql would read the comment as further arguments.
+func script(name string) string {
+	dir := "deploy/sql"
+	if program, err := os.Executable(); err == nil {
+		installed := filepath.Join(filepath.Dir(program), "../share/foreshadow/sql")
+		if _, err := os.Stat(installed); err == nil {
+			dir = installed
+		}
+	}
+	return `\i ` + dir + "/" + name + ` \\ -- `
+}
+
 //go:embed identities.sql
 var identitiesSQL string
 
@@ -251,7 +269,7 @@ func (i *inspection) triggers(ctx context.Context) error {
 	}
 	i.add(!exists && !(allowed && i.s.o.Triggers), Warning, "without event triggers ALTER TABLE SET UNLOGGED fails, and "+
 		"so do UPDATE and DELETE right after a table loses its primary key",
-		"\\i deploy/sql/publication_trigger.sql -- in psql, as "+i.place.administrator())
+		script("publication_trigger.sql")+"in psql, as "+i.place.administrator())
 	var identities string
 	if err := i.c.QueryRow(ctx, identitiesSQL).Scan(&identities); err != nil {
 		return err
@@ -321,7 +339,7 @@ func (i *inspection) tables(ctx context.Context) error {
 		i.add(kind == "r" && rls && !bypass, Error, name+" has row-level security, which hides rows from the agent",
 			"ALTER ROLE "+role+" BYPASSRLS; -- as "+i.place.administrator()+"; or: GRANT "+owner+" TO "+role+";")
 		i.add(kind == "r" && !owned, Warning, name+" belongs to another role, so the agent cannot add it to a publication",
-			"\\i deploy/sql/publication.sql -- in psql, as the table's owner or "+i.place.administrator()+"; or grant the "+
+			script("publication.sql")+"in psql, as the table's owner or "+i.place.administrator()+"; or grant the "+
 				"owner's role to the agent's")
 		return nil
 	})

@@ -54,15 +54,11 @@ func level(found []Finding, what string) Level {
 // TestCheckServer holds that settings without which no slot can be made are errors, with the command that mends them.
 func TestCheckServer(t *testing.T) {
 	t.Parallel()
-	pg := pgtest.Start(t, "wal_level=replica", "max_replication_slots=0", "max_wal_senders=0", "max_connections=13")
-	if _, err := pg.Conn(t, "postgres").Exec(t.Context(), "SET application_name = 'Patroni heartbeat'"); err != nil {
-		t.Fatal(err)
-	}
+	pg := pgtest.Start(t, "wal_level=replica", "max_replication_slots=0", "max_wal_senders=0", "max_connections=12")
 	found := check(t, pg.DSN("postgres", "postgres"))
 	if !blocking(found) {
 		t.Error("capture could begin")
 	}
-	finding(t, found, "Patroni runs this primary", "ignore_slots")
 	for what, remedy := range map[string]string{
 		"wal_level is replica": "ALTER SYSTEM SET wal_level = 'logical'", "all 0 replication slots are in use": "ALTER SYSTEM SET max_replication_slots = 4",
 		"all 0 WAL senders are in use": "ALTER SYSTEM SET max_wal_senders = 4",
@@ -73,7 +69,7 @@ func TestCheckServer(t *testing.T) {
 		}
 	}
 	finding(t, found, "max_slot_wal_keep_size", "ALTER SYSTEM SET max_slot_wal_keep_size")
-	finding(t, found, "9 connections are free", "ALTER SYSTEM SET max_connections = 23")
+	finding(t, found, "9 connections are free", "ALTER SYSTEM SET max_connections = 22")
 	finding(t, found, "pg_stat_statements", "CREATE EXTENSION pg_stat_statements")
 }
 

@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// place is a managed service. Settings are changed in its console instead of by ALTER SYSTEM, and its administrators
-// are members of a role instead of superusers. docs/managed.md names the pages that say so.
+// place is a managed service or a cluster manager. Settings are changed in its console or manifest instead of by ALTER
+// SYSTEM. The administrators of a service are members of a role instead of superusers; docs/managed.md has the sources.
 type place struct {
 	name     string
-	console  string            // where settings are changed
+	console  string            // where settings are changed; empty for patronictl
 	settings map[string]string // what to do there for settings that have another name or a fixed value
-	admin    string            // role of the administrators
+	admin    string            // role of the administrators; empty if they are superusers
 	roots    string            // where to get the authorities that sign the server's certificate
+	patroni  bool              // Patroni manages the replication slots
 }
 
 const amazonRoots = "https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/UsingWithRDS.SSL.html"
@@ -33,6 +34,24 @@ var places = map[string]*place{
 		roots: "https://learn.microsoft.com/azure/postgresql/security/security-tls-how-to-connect", settings: map[string]string{
 			"max_slot_wal_keep_size": "it is fixed there: only the agent bounds the log, by source.wal-budget and while " +
 				"it runs; let the service warn you of full storage"}},
+	"alloydb": {name: "AlloyDB", console: "the instance's database flags", admin: "alloydbsuperuser",
+		roots: "the documentation of AlloyDB, or connect through its Auth Proxy", settings: map[string]string{
+			"wal_level": "set the flag alloydb.logical_decoding to on, which restarts the instance"}},
+	"neon": {name: "Neon", console: "the compute's settings, if Neon offers it", admin: "neon_superuser",
+		roots: "your system's authorities (sslrootcert=system)", settings: map[string]string{
+			"wal_level": "enable logical replication in the project's settings, which restarts its computes"}},
+	"supabase": {name: "Supabase", console: "the project's configuration (supabase postgres-config update)",
+		admin: "postgres", roots: "the project's database settings"},
+	"cloudnativepg": {name: "CloudNativePG", console: "spec.postgresql.parameters of the Cluster",
+		settings: map[string]string{
+			"synchronous_standby_names": "change spec.postgresql.synchronous of the Cluster",
+			"pg_stat_statements": "set pg_stat_statements.max to 10000 in spec.postgresql.parameters of the Cluster; " +
+				"the operator then creates the extension, and otherwise drops it",
+			"synchronized_standby_slots": "set spec.replicationSlots.highAvailability.synchronizeLogicalDecoding to " +
+				"true, and hot_standby_feedback and sync_replication_slots to on in spec.postgresql.parameters"}},
+	"patroni": {name: "Patroni", patroni: true},
+	// The operators of Crunchy Data and Percona overwrite Patroni's configuration with that of their manifest.
+	"crunchy": {name: "Patroni", patroni: true, console: "spec.patroni.dynamicConfiguration.postgresql.parameters"},
 }
 
 // set says how a setting is changed. The value is an SQL literal.
@@ -42,6 +61,12 @@ func (p *place) set(name, value string, restart bool) string {
 		return fmt.Sprintf("ALTER SYSTEM SET %s = %s; -- then restart the server", name, value)
 	case p == nil:
 		return fmt.Sprintf("ALTER SYSTEM SET %s = %s; SELECT pg_reload_conf();", name, value)
+	case p.console == "": // Patroni passes some settings on the command line, which overrides ALTER SYSTEM
+		command := editConfig + " -p " + shellQuote(name+"="+strings.ReplaceAll(value, "'", ""))
+		if restart {
+			command += p.comment("then restart the members with patronictl restart")
+		}
+		return command
 	case p.settings[name] != "":
 		return "-- " + p.settings[name]
 	case restart:
@@ -50,12 +75,51 @@ func (p *place) set(name, value string, restart bool) string {
 	return fmt.Sprintf("-- set %s to %s in %s", name, strings.ReplaceAll(value, "'", ""), p.console)
 }
 
+const editConfig = "patronictl edit-config --force"
+
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+// comment returns a remark that can follow the result of set.
+func (p *place) comment(text string) string {
+	if p != nil && p.console == "" {
+		return " # " + text
+	}
+	return " -- " + text
+}
+
+// permanentSlot says how Patroni is told to keep a slot and to copy it to the standbys. The command changes only that
+// slot's entry. Patroni does not copy failover slots.
+func (p *place) permanentSlot(slot, database string, failover bool) string {
+	entry := fmt.Sprintf("{type: logical, plugin: pgoutput, database: %q}", database)
+	effect := "this restarts each standby once"
+	if failover {
+		effect += "; also set source.failover to false"
+	}
+	if p.console != "" {
+		return fmt.Sprintf("-- add to spec.patroni.dynamicConfiguration: {slots: {%s: %s}, postgresql: {use_slots: true}}; %s",
+			slot, entry, effect)
+	}
+	return editConfig + " -s postgresql.use_slots=true -s " + shellQuote("slots."+slot+"="+entry) +
+		p.comment(effect+"; under an operator, put it in the manifest instead")
+}
+
+// statStatements says how pg_stat_statements is installed.
+func (p *place) statStatements() string {
+	if p != nil && p.settings["pg_stat_statements"] != "" {
+		return "-- " + p.settings["pg_stat_statements"]
+	}
+	return "CREATE EXTENSION pg_stat_statements; -- with shared_preload_libraries = 'pg_stat_statements'"
+}
+
 // synchronize says how a standby gets copies of failover slots.
 func (p *place) synchronize() string {
 	if p == nil {
-		return "ALTER SYSTEM SET synchronized_standby_slots = '...'; -- the standby's slot; on the standby itself: " +
+		return p.set("synchronized_standby_slots", "'...'", false) + " -- the standby's slot; on the standby itself: " +
 			"ALTER SYSTEM SET sync_replication_slots = on; " +
 			"ALTER SYSTEM SET hot_standby_feedback = on; with primary_slot_name set and dbname in primary_conninfo"
+	}
+	if how := p.settings["synchronized_standby_slots"]; how != "" {
+		return "-- " + how
 	}
 	return "-- set synchronized_standby_slots to the standby's slot in " + p.console +
 		", and for the standby sync_replication_slots and hot_standby_feedback to on"
@@ -71,7 +135,7 @@ func (p *place) replicate(role string) string {
 
 // administrator says who may do what PostgreSQL leaves to superusers.
 func (p *place) administrator() string {
-	if p == nil {
+	if p == nil || p.admin == "" {
 		return "a superuser"
 	}
 	return "a member of " + p.admin

@@ -18,6 +18,8 @@ func TestPlaces(t *testing.T) {
 		{"rds_superuser, rds_replication", "rds.logical_replication to 1 in the DB parameter group",
 			"max_slot_wal_keep_size to 20GB in the DB parameter group", "GRANT rds_replication"},
 		{"cloudsqlsuperuser", "cloudsql.logical_decoding to on", "database flags", "REPLICATION;"},
+		{"alloydbsuperuser", "alloydb.logical_decoding to on", "database flags", "REPLICATION;"},
+		{"neon_superuser", "enable logical replication in the project", "if Neon offers it", "REPLICATION;"},
 		{"azure_pg_admin", "wal_level to logical in the server parameters", "it is fixed there", "REPLICATION;"},
 	} {
 		roles := strings.Split(at.roles, ", ")
@@ -48,6 +50,30 @@ func TestPlaces(t *testing.T) {
 		}
 		pg.Exec(t, "postgres", "ALTER TABLE secret OWNER TO postgres; DROP OWNED BY agent; DROP ROLE agent, owner, master, "+at.roles)
 	}
+}
+
+// TestClusterManagers checks that settings and slots are changed where the manager does not overwrite them.
+// TestPatroni of agent/e2e runs the commands for Patroni.
+func TestClusterManagers(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "wal_level=replica")
+	dsn := pg.DSN("postgres", "postgres")
+	pg.Exec(t, "postgres", "CREATE ROLE supabase_admin")
+	finding(t, check(t, dsn), "max_slot_wal_keep_size", "supabase postgres-config update")
+	if _, err := pg.Conn(t, "postgres").Exec(t.Context(), "SET application_name = 'Patroni heartbeat'"); err != nil {
+		t.Fatal(err)
+	}
+	found := check(t, dsn)
+	finding(t, found, "wal_level is replica", "patronictl edit-config --force -p 'wal_level=logical' # then restart")
+	finding(t, found, "Patroni runs this primary", `-s 'slots.foreshadow={type: logical, plugin: pgoutput, database: "postgres"}'`)
+	pg.Exec(t, "postgres", "CREATE ROLE _crunchyrepl")
+	found = check(t, dsn)
+	finding(t, found, "max_slot_wal_keep_size", "in spec.patroni.dynamicConfiguration.postgresql.parameters")
+	finding(t, found, "Patroni runs this primary", "spec.patroni.dynamicConfiguration: {slots: {foreshadow: {type: logical")
+	pg.Exec(t, "postgres", "ALTER DATABASE postgres SET cnpg.config_sha256 = 'a1'")
+	found = check(t, dsn)
+	finding(t, found, "max_slot_wal_keep_size", "to 20GB in spec.postgresql.parameters")
+	finding(t, found, "pg_stat_statements is not installed", "set pg_stat_statements.max")
 }
 
 // TestUnverified holds that a proxy on this host needs no certificate.

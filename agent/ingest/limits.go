@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,9 +30,10 @@ type logEnd struct {
 }
 
 const (
-	budgetInterval = 2 * time.Second // how often the WAL that the slot retains is measured
-	awayAfter      = time.Minute     // without a measurement the agent was away
-	diskInterval   = 500 * time.Millisecond
+	budgetInterval  = 2 * time.Second // how often the WAL that the slot retains is measured
+	awayAfter       = time.Minute     // without a measurement the agent was away
+	standbyInterval = time.Minute     // how often the slot is read on the standbys
+	diskInterval    = 500 * time.Millisecond
 )
 
 var (
@@ -53,6 +55,7 @@ func (l *limits) run(ctx context.Context, session func(context.Context) error) (
 			end(errOverBudget)
 		}
 	})
+	guard.Go(func() { l.watchStandbys(watch) })
 	if err = l.waitForDisk(within); err == nil {
 		guard.Go(func() { l.watchDisk(watch, end) })
 		err = session(within)
@@ -193,6 +196,26 @@ func (l *limits) warnOfCommits(slot capture.SlotState) {
 		l.o.Log.Error("commits on the primary wait for the agent, which does not stream; change synchronous_standby_names")
 	}
 	l.progress.update(func(s *Status) { s.Standby = text })
+}
+
+// watchStandbys warns of former primaries that retain WAL for the slot. It waits before the first query, because a
+// session begins right after a promotion, when synchronized copies of the slot have not advanced yet.
+func (l *limits) watchStandbys(ctx context.Context) {
+	for sleep(ctx, standbyInterval) == nil {
+		slot, err := l.o.Source.SlotState(ctx)
+		if err != nil {
+			continue
+		}
+		var warnings []string
+		for _, f := range l.o.Source.StaleSlots(ctx, slot) {
+			warnings = append(warnings, f.What+": "+f.Remedy)
+		}
+		text := strings.Join(warnings, "; ")
+		if text != "" && l.progress.now().StaleSlots == "" {
+			l.o.Log.Error("a former primary retains WAL for the replication slot", "remedy", text)
+		}
+		l.progress.update(func(s *Status) { s.StaleSlots = text })
+	}
 }
 
 // hasBudget reports whether to copy more tables. The stream rests during copies, and WAL accumulates. Above half of

@@ -23,6 +23,7 @@ type Status struct {
 	Reached               time.Time // everything that the primary had committed by then is here
 	Message, Warning      string
 	Standby               string // why commits on the primary wait for the agent
+	StaleSlots            string // former primaries that retain WAL for the slot
 	LeftOut               string // tables that are not captured, with reasons
 	Trouble               string // why the whole database is not captured; it names no table
 	Failures              int    // sessions that have failed since the last progress
