@@ -26,6 +26,7 @@ var house = map[string]struct {
 	floor int
 	job   string
 }{
+	"agent/ledger":                 {words, "the tables in which migration tools record their migrations"},
 	"agent/change":                 {words, "words of change capture"},
 	"agent/conninfo":               {words, "connection strings as libpq reads them"},
 	"agent/duckdb":                 {words, "a DuckDB file: statements, rows in and out"},

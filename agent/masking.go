@@ -270,3 +270,31 @@ func (m masker) suggestions(d *database) engine.View {
 		return rows, err
 	}
 }
+
+// proposal shows the rules that strict masking needs beside those in force. Like the suggestions, it is derived from
+// rows.
+func (m masker) proposal(d *database) engine.View {
+	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
+		if login.Account == "" {
+			return nil, nil
+		}
+		s, err := m.load(ctx, d.name)
+		if err != nil {
+			return nil, err
+		}
+		rules, err := s.rules()
+		if err != nil {
+			return nil, err
+		}
+		lsn, _ := d.shadow.Sealed()
+		found, err := masking.Propose(ctx, s.schema, rules, d.shadow, d.shadow.Readable(), lsn)
+		for _, p := range found {
+			var rule any
+			if !p.Undecided {
+				rule = p.String()
+			}
+			rows = append(rows, []any{p.Relation(), p.Column, rule, p.Reason})
+		}
+		return rows, err
+	}
+}

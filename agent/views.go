@@ -74,6 +74,7 @@ func (v views) of(d *database) map[string]engine.View {
 		"rehearsal_statements": v.rehearser.view(d, rehearsalStatements),
 		"rehearsal_steps":      v.rehearser.view(d, rehearsalSteps),
 		"masking_rules":        v.masker.list(d.name),
+		"masking_proposal":     v.masker.proposal(d),
 		"masking_suggestions":  v.masker.suggestions(d),
 		"policies":             private(v.policies.Status, func(s policy.Status) string { return s.Source }, policyLine),
 		"policy_runs":          private(v.policies.Runs, func(r policy.Run) string { return r.Source }, runLine),

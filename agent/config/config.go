@@ -128,7 +128,7 @@ type Audit struct {
 type Instances struct {
 	MaxSize           string        `help:"Largest size of an instance unless its request says less." default:"20GB" placeholder:"SIZE"`
 	TTL               time.Duration `name:"ttl" help:"How long an instance lives unless its request says otherwise." default:"168h"`
-	Masking           string        `help:"Which columns are masked unless a request says otherwise: rules for those with a rule, strict also for all others that can hold text." enum:"rules,strict" default:"rules"`
+	Masking           string        `help:"Which columns are masked unless a request says otherwise: rules for those with a rule, strict also for all others that can hold text or look personal." enum:"rules,strict" default:"rules"`
 	Nice              int           `help:"How far builds of instances give way to other processes on the host: from 0, not at all, to 19." env:"FORESHADOW_INSTANCES_NICE" default:"10"`
 	RequireActivation bool          `help:"Refuse instances until both accounts have activated them (set at the first start)."`
 	Backend           string        `help:"Where instances run unless a request says otherwise: local, on the agent's host, or kubernetes." env:"FORESHADOW_INSTANCES_BACKEND" enum:"local,kubernetes" default:"local"`

@@ -189,6 +189,11 @@ var Relations = []Relation{
 		"relation text, column_name text",
 		"looks text -- Such as email",
 		"evidence text, rule text"),
+	relation("masking_proposal", "The rules that an application is expected to need on a strictly masked instance, for "+
+		"review; only members of the accounts see them",
+		"relation text, column_name text",
+		"rule text -- NULL where a column cannot be masked and may be personal",
+		"reason text"),
 	relation("rehearsals", "What was tried out on instances: the projected load, releases, drills; reports stay for "+
 		"400 days, also when the instance is gone",
 		"rehearsal bigint, kind text, instance text, source text, horizon timestamptz, started_at timestamptz",

@@ -2,7 +2,6 @@ package masking
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,8 +19,33 @@ func (p *planner) first(r *Relation, c condition, tokens []lexer.Token) *cell {
 	return nil
 }
 
-// orderly are terms of unique indexes that keep what is different different, also after masking.
-var orderly = regexp.MustCompile(`^(x|lower \( x \)|upper \( x \)|coalesce \( x , L \))$`)
+// distinguishing are the functions and operators that give different results for masked values wherever they did for the
+// originals. Masking keeps equal values equal and different ones different, and it keeps lengths, case and the keys of
+// documents.
+var distinguishing = strings.Fields(`lower upper btrim coalesce md5 sha224 sha256 sha384 sha512 digest encode convert_to
+	concat concat_ws || -> ->> ( ) , .`)
+
+// keepsDistinct reports whether a term of a unique index is made of columns, constants and distinguishing functions.
+func (c condition) keepsDistinct(tokens []lexer.Token) bool {
+	for i, t := range tokens {
+		call := t.Name() && i+1 < len(tokens) && tokens[i+1].Is("(")
+		switch d := c.column(t); {
+		case call && t.Is("coalesce"): // a masked value could become the constant
+			if _, _, constants := c.written(tokens[i : i+2+matching(tokens[i+1:])]); hasLetters(strings.Join(constants, "")) {
+				return false
+			}
+		case call || !t.Name() && t.Kind != lexer.Literal && t.Kind != lexer.Numeral:
+			if !slices.Contains(distinguishing, t.Value) {
+				return false
+			}
+		case t.Is("case"):
+			return false
+		case d != nil && (!d.injective() || d.array || !slices.Contains([]family{textual, blobs, documents, uuids, integers}, d.family)):
+			return false
+		}
+	}
+	return true
+}
 
 // keys holds that unique indexes and exclusion constraints stay valid.
 func (p *planner) keys(r *Relation, c condition) {
@@ -41,11 +65,10 @@ func (p *planner) keys(r *Relation, c condition) {
 			if at == nil {
 				continue
 			}
-			shape, columns, constants := c.written(tokens)
+			shape, columns, _ := c.written(tokens)
 			d := columns[0]
 			equal := !k.Exclusion || i < len(k.Operators) && k.Operators[i] == "="
-			plain := shape == "x" || d.family == textual && orderly.MatchString(shape) && d.keepsForm() &&
-				!hasLetters(strings.Join(constants, ""))
+			plain := shape == "x" || c.keepsDistinct(tokens)
 			switch {
 			case d.method == Null && !k.NullsEqual && shape == "x":
 			case !equal || !plain:

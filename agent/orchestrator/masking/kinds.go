@@ -11,7 +11,7 @@ type family uint8
 
 const (
 	unknown  family = iota // cannot be masked; may hold text
-	harmless               // cannot be masked; holds no text: booleans, enums, intervals, shapes
+	harmless               // cannot be masked; holds no text: booleans, enums, intervals, ranges
 	textual
 	integers
 	numerics
@@ -24,23 +24,29 @@ const (
 	networks
 	blobs
 	documents
-	lexemes // tsvector
-	pairs   // hstore
-	trees   // ltree
+	lexemes  // tsvector, tsquery
+	pairs    // hstore
+	trees    // ltree
+	hardware // macaddr
+	shapes   // points, and what consists of points
+	markup   // xml
+	records  // composite types, once the planner has described their fields
 )
 
 // families has the types by their names in pg_type; format_type's names would depend on the modifier.
 var families = map[string]family{
 	"text": textual, "varchar": textual, "bpchar": textual, "name": textual, "citext": textual, "char": textual,
-	"macaddr": uuids, "macaddr8": uuids, "uuid": uuids,
+	"macaddr": hardware, "macaddr8": hardware, "uuid": uuids,
 	"int2": integers, "int4": integers, "int8": integers, "oid": integers,
 	"numeric": numerics, "float4": floats, "float8": floats,
 	"date": days, "timestamp": moments, "timestamptz": moments, "time": clocks, "timetz": clocks,
 	"inet": addresses, "cidr": networks, "bytea": blobs, "json": documents, "jsonb": documents, "tsvector": lexemes,
-	"hstore": pairs, "ltree": trees,
+	"hstore": pairs, "ltree": trees, "tsquery": lexemes, "xml": markup, "record": records,
+	"point": shapes, "path": shapes, "polygon": shapes, "circle": shapes,
 	"bool": harmless, "enum": harmless, "interval": harmless, "money": harmless, "bit": harmless, "varbit": harmless,
-	"point": harmless, "line": harmless, "lseg": harmless, "box": harmless, "path": harmless, "polygon": harmless,
-	"circle": harmless, "int4range": harmless, "int8range": harmless, "numrange": harmless, "tsrange": harmless,
+	"line": harmless, "lseg": harmless, "box": harmless, "regconfig": harmless, "int4multirange": harmless,
+	"int8multirange": harmless, "nummultirange": harmless, "tsmultirange": harmless, "tstzmultirange": harmless,
+	"datemultirange": harmless, "int4range": harmless, "int8range": harmless, "numrange": harmless, "tsrange": harmless,
 	"tstzrange": harmless, "daterange": harmless, "pg_lsn": harmless, "xid": harmless, "xid8": harmless,
 	"tid": harmless, "regclass": harmless, "regtype": harmless, "regproc": harmless, "regprocedure": harmless,
 }
@@ -51,10 +57,10 @@ func familyOf(typeName string) (f family, array bool) {
 	return families[element], array
 }
 
-// textLike reports whether masking = strict masks a type without a rule.
+// textLike reports whether a type can hold text.
 func textLike(typeName string) bool {
 	switch f, _ := familyOf(typeName); f {
-	case unknown, textual, addresses, networks, blobs, documents, lexemes, pairs, trees:
+	case unknown, textual, addresses, networks, blobs, documents, lexemes, pairs, trees, markup:
 		return true
 	}
 	return false
@@ -91,6 +97,10 @@ func (p *permuter) value(f family, size int, dst, v []byte) []byte {
 		return p.quoted(dst, v, '\'')
 	case pairs:
 		return p.quoted(dst, v, '"')
+	case shapes:
+		return p.coordinates(dst, v)
+	case markup:
+		return p.xml(dst, v)
 	case trees: // label by label, so that ancestors stay ancestors
 		return p.parts(dst, v, '.')
 	}

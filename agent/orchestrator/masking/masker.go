@@ -189,6 +189,8 @@ func (c *Column) element(p *permuter, dst, v []byte) []byte {
 		return c.noise(p, dst, v)
 	case c.method == Paths:
 		return p.document(dst, v, c.arguments)
+	case c.family == records:
+		return c.record(p, dst, v)
 	}
 	size := 64
 	if c.Type == "float4" || c.Type == "_float4" {

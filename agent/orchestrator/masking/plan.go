@@ -1,6 +1,7 @@
 package masking
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ type Mode string
 // The modes.
 const (
 	Rules  Mode = "rules"  // those with a rule
-	Strict Mode = "strict" // also all without a rule that can hold text
+	Strict Mode = "strict" // also all without a rule that can hold text, or whose name and type indicate personal data
 	Off    Mode = "off"    // none; it needs a reason
 )
 
@@ -40,6 +41,8 @@ type Table struct {
 	Partitions []string `json:"partitions,omitempty"`
 	Columns    []Column `json:"columns,omitempty"` // with a decision
 	Open       []string `json:"open,omitempty"`    // without one: their values stay as they are
+
+	types map[string]string // of the open columns, for suggestions
 }
 
 // Column is the decision for one column. From says where it comes from.
@@ -49,6 +52,8 @@ type Column struct {
 	Limit int    `json:"limit,omitempty"`
 	Using string `json:"using"`
 	From  string `json:"from"`
+
+	Fields []Column `json:"fields,omitempty"` // of a composite type, whose Type is record
 
 	Domains   []string `json:"-"` // of its type, as schema.name; their defaults and checks are masked like it
 	method    Method
@@ -62,6 +67,10 @@ func (c *Column) compile() error {
 	c.family, c.array = familyOf(c.Type)
 	r, err := ParseRule("MASK COLUMN t.c" + strings.TrimSuffix(" USING "+c.Using, " USING default"))
 	c.method, c.arguments = r.Method, r.Arguments
+	c.Fields = slices.Clone(c.Fields) // maskers share a plan
+	for i := range c.Fields {
+		err = cmp.Or(err, c.Fields[i].compile())
+	}
 	return err
 }
 
@@ -103,14 +112,20 @@ func Make(schema Schema, rules []Rule, o Options) (Plan, error) {
 	if schema.ByDefault {
 		o.Mode = Strict
 	}
-	p := newPlanner(schema, o)
-	p.apply(rules)
-	p.spread()
-	p.verify()
+	p := decided(schema, rules, o.Mode)
 	if err := p.refusal(); err != nil {
 		return Plan{}, err
 	}
 	return p.plan(), nil
+}
+
+// decided returns a planner that has decided on every column and has collected its refusals.
+func decided(schema Schema, rules []Rule, mode Mode) *planner {
+	p := newPlanner(schema, mode)
+	p.apply(rules)
+	p.spread()
+	p.verify()
+	return p
 }
 
 // computed is how a generated column is masked: as what it is computed from. No row is written with its values, but the
@@ -150,7 +165,7 @@ func (p *planner) plan() Plan {
 		if p.root(r) != r {
 			continue
 		}
-		t := Table{Relation: r.Label(), Partitions: partitions[r]}
+		t := Table{Relation: r.Label(), Partitions: partitions[r], types: map[string]string{}}
 		slices.Sort(t.Partitions)
 		for _, info := range r.Columns {
 			c := p.cells[spot{r.Label(), info.Name}]
@@ -158,7 +173,7 @@ func (p *planner) plan() Plan {
 				p.set(c, p.computed(r, info), "computed from other columns")
 			}
 			if c.decision == nil {
-				t.Open = append(t.Open, info.Name)
+				t.Open, t.types[info.Name] = append(t.Open, info.Name), info.Type
 				continue
 			}
 			t.Columns = append(t.Columns, *c.decision)

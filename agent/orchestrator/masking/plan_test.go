@@ -45,7 +45,14 @@ var refusals = []struct{ table, rule, code, column, reason string }{
 	{"(a text)", "t.a USING noise 0.1", "42804", "a", "does not suit"},
 	{"(a date)", "t.a USING noise 0.1", "42804", "a", "does not suit"},
 	{"(a interval)", "t.a", "0A000", "a", "cannot be masked"},
-	{"(a xml)", "t.a", "0A000", "a", "cannot be masked"},
+	{"(a jsonpath)", "t.a", "0A000", "a", "cannot be masked"},
+	{"(a text); CREATE TABLE u (b int); CREATE TYPE pair AS (x code); ALTER TABLE t ADD c pair", "t.c", "0A000", "c",
+		"cannot be masked"},
+	{"(a text); CREATE UNIQUE INDEX i ON t (md5(left(a, 3)))", "t.a", "23505", "a", `index "i"`},
+	{"(a text); CREATE UNIQUE INDEX i ON t (hashtext(a))", "t.a", "23505", "a", `index "i"`},
+	{"(a int); CREATE UNIQUE INDEX i ON t ((a % 10))", "t.a", "23505", "a", `index "i"`},
+	{"(a text); CREATE UNIQUE INDEX i ON t (coalesce(a, 'x'))", "t.a", "23505", "a", `index "i"`},
+	{"(a text); CREATE UNIQUE INDEX i ON t (md5(a))", "t.a USING constant 'x'", "23505", "a", `index "i"`},
 	{"(a text NOT NULL)", "t.a USING null", "23502", "a", "NOT NULL"},
 	{"(a varchar(3))", "t.a USING constant 'long'", "22001", "a", "longer than 3"},
 	{"(a int)", "t.a USING constant 'x'", "22P02", "a", "not known to be a value"},
@@ -84,6 +91,10 @@ var allowed = []struct{ table, rule string }{
 	{"(a text, b text); CREATE UNIQUE INDEX ON t (lower(a)) WHERE a IS NOT NULL; CREATE UNIQUE INDEX ON t (b, " +
 		"coalesce(a, ''))", "t.a"},
 	{"(a text, b text GENERATED ALWAYS AS (lower(a)) STORED UNIQUE)", "t.a"},
+	{"(a text, b int); CREATE UNIQUE INDEX ON t (b, encode(sha256(a::bytea), 'hex')); " +
+		"CREATE UNIQUE INDEX ON t ((md5(lower(btrim(a)))::uuid))", "t.a"},
+	{"(a text, b text, c jsonb); CREATE UNIQUE INDEX ON t (md5(a || ':' || coalesce(b, ''))); " +
+		"CREATE UNIQUE INDEX ON t ((c ->> 'email'))", "t.a; t.b; t.c"},
 	{"(a citext UNIQUE)", "t.a"},
 	{"(a text CHECK (a IN ('x', 'y')))", "t.a USING constant 'x'"},
 	{"(a text UNIQUE CHECK (a IN ('x', 'y')))", "t.a USING null"},
@@ -121,6 +132,7 @@ func TestRefusals(t *testing.T) {
 	}
 	plan := func(schema, rules string) error {
 		one := Schema{Encoding: all.Encoding}
+		one.Composites = all.Composites
 		for _, r := range all.Relations {
 			if r.Schema == schema {
 				one.Relations = append(one.Relations, r)
@@ -194,12 +206,13 @@ func TestStrict(t *testing.T) {
 		got = append(got, table.Relation+" open: "+strings.Join(table.Open, " ")+strings.Join(table.Partitions, " "))
 	}
 	want := []string{
-		"public.customers.address default: strict", "public.customers.data default: strict", "public.customers.email " +
+		"public.customers.address default: strict", "public.customers.born default: strict",
+		"public.customers.data default: strict", "public.customers.email " +
 			"default: strict",
 		"public.customers.initials name: computed from other columns", "public.customers.login name: rule",
 		"public.customers.photo default: strict", "public.customers.search default: strict",
 		`public.customers.state keep: check constraint "customers_state_check" lists its values`,
-		"public.customers.tags default: strict", "public.customers open: born hue id",
+		"public.customers.tags default: strict", "public.customers open: hue id",
 		"public.logs.line default: strict", "public.logs.region keep: the bounds of its partitions list its values",
 		"public.logs open: public.logs_de public.logs_fr",
 		`public.orders.login name: foreign key "orders_login_fkey", as public.customers.login`,

@@ -34,19 +34,24 @@ func (c *cell) lead() *cell {
 }
 
 type planner struct {
-	schema    Schema
-	mode      Mode
-	relations map[string]*Relation
-	cells     map[spot]*cell
-	order     []*cell // as in the schema, so that the same is always decided first
-	refusals  []*sqlerr.Error
+	schema     Schema
+	mode       Mode
+	relations  map[string]*Relation
+	composites map[string]*Relation // composite types and the row types of tables
+	cells      map[spot]*cell
+	order      []*cell // as in the schema, so that the same is always decided first
+	refusals   []*sqlerr.Error
 }
 
-func newPlanner(schema Schema, o Options) *planner {
-	p := &planner{schema: schema, mode: o.Mode, relations: map[string]*Relation{}, cells: map[spot]*cell{}}
+func newPlanner(schema Schema, mode Mode) *planner {
+	p := &planner{schema: schema, mode: mode, relations: map[string]*Relation{}, composites: map[string]*Relation{},
+		cells: map[spot]*cell{}}
+	for i := range schema.Composites {
+		p.composites[schema.Composites[i].Label()] = &schema.Composites[i]
+	}
 	for i := range schema.Relations {
 		r := &schema.Relations[i]
-		p.relations[r.Label()] = r
+		p.relations[r.Label()], p.composites[r.Label()] = r, r
 		for _, info := range r.Columns {
 			c := &cell{relation: r, info: info}
 			p.cells[spot{r.Label(), info.Name}] = c
@@ -150,7 +155,7 @@ func (p *planner) join(a, b *cell, link string) {
 }
 
 // decide finds the rule of a group, columns that refer to one another, and gives it to all of them. Where there is none,
-// the mode decides: strict masks what can hold text, and all else stays as it is.
+// the mode decides: strict masks what is sensitive, and all else stays as it is.
 func (p *planner) decide(group []*cell) {
 	var from *cell
 	for _, c := range group {
@@ -177,8 +182,11 @@ func (p *planner) decide(group []*cell) {
 			}
 			p.set(c, *from.rule, why)
 		}
-	case p.mode == Strict && slices.ContainsFunc(group, func(c *cell) bool { return textLike(c.info.Type) }):
+	case p.mode == Strict && slices.ContainsFunc(group, p.strictly):
 		rule, why := Rule{}, "strict"
+		if len(group) == 1 && inLedger(group[0]) {
+			rule, why = Rule{Method: Keep}, "migration ledger"
+		}
 		for _, c := range group {
 			if by := p.listedBy(c); by != "" {
 				rule, why = Rule{Method: Keep}, by
@@ -205,6 +213,9 @@ func (p *planner) set(c *cell, r Rule, from string) {
 	}
 	c.decision = &Column{Name: c.info.Name, Type: c.info.Type, Limit: c.info.Limit, Using: using, From: from,
 		Domains: c.info.Domains}
+	if r.Method == Default {
+		p.describeFields(c.decision, from != "strict")
+	}
 	if err := c.decision.compile(); err != nil {
 		p.refusals = append(p.refusals, sqlerr.From(err))
 	}

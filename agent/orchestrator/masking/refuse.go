@@ -57,13 +57,15 @@ func (p *planner) refusal() error {
 	for _, e := range p.refusals[1:] {
 		fmt.Fprintf(&more, "\n%s: %s", e.Message, e.Detail)
 	}
+	if p.mode == Strict {
+		first = first.WithHint("%s\nThe view foreshadow.masking_proposal has a set of rules for strict masking.", first.Hint)
+	}
 	return first.WithDetail("%s%s", first.Detail, more.String())
 }
 
 // instead tells how to declare a column harmless.
 func instead(c *cell) string {
-	return fmt.Sprintf("If its values are harmless, declare it: %s", Rule{Schema: c.relation.Schema,
-		Table: c.relation.Name, Column: c.info.Name, Method: Keep})
+	return fmt.Sprintf("If its values are harmless, declare it: %s", c.ruleUsing(Keep))
 }
 
 // verify holds every decision against the schema.
@@ -101,7 +103,7 @@ func (p *planner) verify() {
 // suited are the families that a method masks; a method without a row masks all that have values to mask.
 var suited = map[Method][]family{
 	Email: {textual}, Name: {textual}, Text: {textual}, Digits: {textual, integers, numerics, floats},
-	Hash: {textual, uuids, blobs}, Noise: {integers, numerics, floats, days, moments}, Paths: {documents},
+	Hash: {textual, uuids, hardware, blobs}, Noise: {integers, numerics, floats, days, moments}, Paths: {documents},
 }
 
 // suits checks the method against the column's type, and a constant against the type's values.
@@ -151,7 +153,7 @@ func (p *planner) constant(c *cell, v string) {
 			_, err = time.Parse(time.DateOnly, v)
 		}
 	case uuids:
-		if formOf([]byte(v)) != uuid || d.Type != "uuid" {
+		if formOf([]byte(v)) != uuid {
 			err = strconv.ErrSyntax
 		}
 	case addresses:
@@ -187,5 +189,6 @@ func (c *Column) injective() bool {
 	if c.method == Hash {
 		return c.Limit == 0 || c.Limit >= 16
 	}
-	return c.keepsForm() && c.family != floats
+	return c.keepsForm() && c.family != floats && c.family != shapes && c.family != markup &&
+		!slices.ContainsFunc(c.Fields, func(f Column) bool { return f.method != Keep && !f.injective() })
 }

@@ -9,15 +9,17 @@ import (
 // Schema is what masking must know of a database: its encoding and its tables. ByDefault says that PostgreSQL
 // Anonymizer masks there what has no label.
 type Schema struct {
-	Encoding  string
-	ByDefault bool
-	Relations []Relation
+	Encoding   string
+	ByDefault  bool
+	Relations  []Relation
+	Composites []Relation // composite types
 }
 
 // Relation is a table, a partitioned table or a partition.
 type Relation struct {
 	OID          uint32
 	Schema, Name string
+	Composite    bool
 	Columns      []ColumnInfo
 	Parents      []string // of an inheriting table or a partition, as schema.table
 	Bound        string   // of a partition, as PostgreSQL writes it
@@ -35,6 +37,7 @@ type ColumnInfo struct {
 	Limit              int
 	NotNull, Generated bool
 	Expression         string // of a generated column
+	Default            string // of any other
 	Domains            []string
 }
 
@@ -72,7 +75,14 @@ func ReadSchema(ctx context.Context, query Query) (Schema, error) {
 	if err != nil {
 		return Schema{}, err
 	}
-	schema[0].Relations, err = readJSON[Relation](ctx, query, schemaSQL)
+	relations, err := readJSON[Relation](ctx, query, schemaSQL)
+	for _, r := range relations {
+		if r.Composite {
+			schema[0].Composites = append(schema[0].Composites, r)
+		} else {
+			schema[0].Relations = append(schema[0].Relations, r)
+		}
+	}
 	return schema[0], err
 }
 

@@ -21,6 +21,8 @@ type Suggestion struct {
 	Looks    string `json:"looks"`    // what its values seem to be, such as email
 	Evidence string `json:"evidence"` // such as "its name; 98 of 100 values"
 	Rule     string `json:"rule"`     // the statement that would mask it
+
+	inValues bool // the evidence is not only the name
 }
 
 // looks are kinds of personal data: how their columns are called, how their values look, and how to mask them. A strong
@@ -41,7 +43,7 @@ var looks = []struct {
 		func(v []byte) bool { f := formOf(v); return f == ip4 || f == ip6 }, false, Default, true},
 	{"phone", regexp.MustCompile(`phone|mobile|(^|_)(tel|fax|cell)(_|$)|msisdn`),
 		regexp.MustCompile(`^(\+|00?)[1-9][\d ()/.-]{6,18}$`).Match, false, Digits, true},
-	{"birth date", regexp.MustCompile(`birth|(^|_)dob(_|$)`), nil, false, Default, false},
+	{"birth date", birthDate, nil, false, Default, false},
 	{"identity number", regexp.MustCompile(`(^|_)ssn|social_?sec|tax_?(id|no|num)|passport|national_?id|licen[cs]e_?no`),
 		nil, false, Default, false},
 	{"secret", regexp.MustCompile(`passw|secret|token|api_?key|private_?key`), nil, false, Hash, true},
@@ -67,32 +69,42 @@ func isCard(v []byte) bool {
 // Suggest looks at the first rows of each table for columns that seem personal and have no decision. It is a help for
 // those who approve a plan, and no part of it: other rows may give other counts.
 func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relation,
-	asOf history.LSN) ([]Suggestion, error) {
-	var out []Suggestion
-	for _, t := range p.Tables {
-		if len(t.Open) == 0 {
-			continue
+	asOf history.LSN) (out []Suggestion, err error) {
+	err = p.sample(ctx, store, relations, asOf, func(t Table, name string, values *result.Column, n int) {
+		if s, ok := look(name, t.types[name], values, n); ok {
+			schema, table, _ := strings.Cut(t.Relation, ".")
+			s.Relation, s.Column = t.Relation, name
+			s.Rule = Rule{Schema: schema, Table: table, Column: name, Method: Method(s.Rule)}.String()
+			out = append(out, s)
 		}
+	})
+	return out, err
+}
+
+// visitor receives the first n values of a column.
+type visitor func(t Table, column string, values *result.Column, n int)
+
+// sample visits every captured column that has no decision.
+func (p Plan) sample(ctx context.Context, store Store, relations []change.Relation, asOf history.LSN, visit visitor) error {
+	for _, t := range p.Tables {
 		i := slices.IndexFunc(relations, func(r change.Relation) bool {
 			name := r.Schema + "." + r.Name
 			return name == t.Relation || slices.Contains(t.Partitions, name)
 		})
-		if i < 0 {
+		if i < 0 || len(t.Open) == 0 {
 			continue
 		}
-		found, err := t.suggest(ctx, store, relations[i].OID, asOf)
-		if err != nil {
-			return nil, fmt.Errorf("look at the rows of %s: %w", t.Relation, err)
+		if err := t.sample(ctx, store, relations[i].OID, asOf, visit); err != nil {
+			return fmt.Errorf("look at the rows of %s: %w", t.Relation, err)
 		}
-		out = append(out, found...)
 	}
-	return out, nil
+	return nil
 }
 
-func (t Table) suggest(ctx context.Context, store Store, oid uint32, asOf history.LSN) ([]Suggestion, error) {
+func (t Table) sample(ctx context.Context, store Store, oid uint32, asOf history.LSN, visit visitor) error {
 	rows, err := store.Rows(ctx, oid, asOf)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer rows.Close()
 	batch, err := rows.Next(ctx)
@@ -100,25 +112,53 @@ func (t Table) suggest(ctx context.Context, store Store, oid uint32, asOf histor
 	case errors.Is(err, io.EOF):
 		batch = &result.Batch{Columns: make([]result.Column, len(rows.Fields()))}
 	case err != nil:
-		return nil, err
+		return err
 	}
-	var out []Suggestion
 	for i, f := range rows.Fields() {
-		if !slices.Contains(t.Open, f.Name) {
+		if slices.Contains(t.Open, f.Name) {
+			visit(t, f.Name, &batch.Columns[i], min(batch.Len, 1000))
+		}
+	}
+	return nil
+}
+
+// measure matches the names of numbers that are long without being phone numbers.
+var measure = regexp.MustCompile(`(^|_)(id|key|at|time|ms|bytes|size|count|total|amount|cents|hash|version)$`)
+
+// lookTyped is look for a column whose type holds no text.
+func lookTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
+	f, _ := familyOf(typeName)
+	if what := personal(name, typeName); what != "" && (f == hardware || f == shapes) {
+		return Suggestion{Looks: what, Evidence: "its type"}, true
+	} else if what != "" {
+		return Suggestion{Looks: what, Evidence: "its name"}, true
+	}
+	for _, l := range typedLooks {
+		if l.value == nil || !slices.Contains(l.families, f) || measure.MatchString(snakeCase(name)) {
 			continue
 		}
-		if s, ok := look(f.Name, &batch.Columns[i], min(batch.Len, 1000)); ok {
-			schema, table, _ := strings.Cut(t.Relation, ".")
-			s.Relation, s.Column = t.Relation, f.Name
-			s.Rule = Rule{Schema: schema, Table: table, Column: f.Name, Method: Method(s.Rule)}.String()
-			out = append(out, s)
+		values, matches := 0, 0
+		for i := range n {
+			if c.Null(i) {
+				continue
+			}
+			values++
+			if v, err := appendValue(nil, c, i); err == nil && l.value.Match(v) {
+				matches++
+			}
+		}
+		if matches*3 > values*2 {
+			return Suggestion{Looks: l.what, Evidence: fmt.Sprintf("%d of %d values", matches, values), inValues: true}, true
 		}
 	}
-	return out, nil
+	return Suggestion{}, false
 }
 
 // look finds the first kind that a column's name or values speak for.
-func look(name string, c *result.Column, n int) (Suggestion, bool) {
+func look(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
+	if !textLike(typeName) {
+		return lookTyped(name, typeName, c, n)
+	}
 	text := c.Kind == result.Text && c.Bytes != nil
 	for _, l := range looks {
 		named := l.name.MatchString(strings.ToLower(name)) && (text || !l.textual || n == 0)
@@ -142,10 +182,10 @@ func look(name string, c *result.Column, n int) (Suggestion, bool) {
 			evidence = append(evidence, fmt.Sprintf("%d of %d values", matches, values))
 		}
 		method := l.method
-		if !text && method != Default {
+		if f, _ := familyOf(typeName); !text || f != textual && typeName != "" {
 			method = Default
 		}
-		return Suggestion{Looks: l.what, Evidence: strings.Join(evidence, "; "), Rule: string(method)}, true
+		return Suggestion{Looks: l.what, Evidence: strings.Join(evidence, "; "), Rule: string(method), inValues: matches > 0}, true
 	}
 	return Suggestion{}, false
 }

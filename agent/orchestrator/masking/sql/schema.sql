@@ -1,9 +1,9 @@
--- Every table with what masking must respect, as a JSON object. Domains are followed to their base types, and their
--- constraints count as the column's.
+-- Every table and composite type with what masking must respect, as a JSON object. Domains are followed to their base
+-- types, and their constraints count as the column's.
 WITH RECURSIVE base AS (
   SELECT a.attrelid, a.attnum, a.attname, a.atttypid AS typid, a.atttypmod AS typmod, a.attnotnull AS notnull
   FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_class c ON c.oid = a.attrelid
-  WHERE a.attnum > 0 AND NOT a.attisdropped AND c.relkind IN ('r', 'p')
+  WHERE a.attnum > 0 AND NOT a.attisdropped AND c.relkind IN ('r', 'p', 'c')
   UNION ALL
   SELECT b.attrelid, b.attnum, b.attname, t.typbasetype, t.typtypmod, b.notnull OR t.typnotnull
   FROM base b JOIN pg_catalog.pg_type t ON t.oid = b.typid WHERE t.typtype = 'd'
@@ -11,6 +11,7 @@ WITH RECURSIVE base AS (
   SELECT t.oid, t.typtype, CASE
     WHEN t.typtype = 'e' THEN 'enum'
     WHEN e.typtype = 'e' THEN '_enum'
+    WHEN e.typtype = 'c' THEN '_' || n.nspname || '.' || e.typname
     WHEN n.nspname = 'pg_catalog' OR t.typname IN ('citext', '_citext', 'hstore', 'ltree', '_ltree')
       THEN t.typname::text
     ELSE n.nspname || '.' || t.typname END AS name
@@ -26,6 +27,8 @@ WITH RECURSIVE base AS (
     'NotNull', b.notnull, 'Generated', a.attgenerated <> '',
     'Expression', (SELECT pg_get_expr(d.adbin, d.adrelid) FROM pg_catalog.pg_attrdef d
                    WHERE a.attgenerated <> '' AND d.adrelid = b.attrelid AND d.adnum = b.attnum),
+    'Default', (SELECT pg_get_expr(d.adbin, d.adrelid) FROM pg_catalog.pg_attrdef d
+                WHERE a.attgenerated = '' AND d.adrelid = b.attrelid AND d.adnum = b.attnum),
     'Domains', d.list,
     'Limit', CASE WHEN t.name IN ('varchar', 'bpchar', '_varchar', '_bpchar') AND b.typmod > 4 THEN b.typmod - 4
       WHEN t.name IN ('char', '_char') THEN 1 WHEN t.name IN ('name', '_name') THEN 63
@@ -48,7 +51,7 @@ WITH RECURSIVE base AS (
   GROUP BY relid
 )
 SELECT json_build_object(
-  'OID', c.oid::bigint, 'Schema', n.nspname, 'Name', c.relname,
+  'OID', c.oid::bigint, 'Schema', n.nspname, 'Name', c.relname, 'Composite', c.relkind = 'c',
   'Columns', columns.list,
   'Parents', (
     SELECT json_agg(pn.nspname || '.' || p.relname ORDER BY i.inhseqno)
@@ -82,5 +85,5 @@ SELECT json_build_object(
   'Checks', checks.list)::text
 FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN columns ON columns.attrelid = c.oid LEFT JOIN checks ON checks.relid = c.oid
-WHERE c.relkind IN ('r', 'p') AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE 'pg\_%'
+WHERE c.relkind IN ('r', 'p', 'c') AND n.nspname NOT IN ('pg_catalog', 'information_schema') AND n.nspname NOT LIKE 'pg\_%'
 ORDER BY n.nspname, c.relname

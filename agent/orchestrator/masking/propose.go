@@ -1,0 +1,153 @@
+package masking
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/change"
+	"foreshadow/sql/history"
+	"foreshadow/sql/result"
+	"foreshadow/sql/sqlerr"
+)
+
+// Proposal is a rule that Propose recommends, with the reason.
+type Proposal struct {
+	Rule
+	Reason    string
+	Undecided bool // the column cannot be masked and may be personal, so a person has to choose its rule
+
+	personal bool
+	forced   bool // by the schema, not by the column's name or values
+}
+
+// Propose returns the rules with which an application is expected to work on a strictly masked instance: a method for
+// each column that looks personal, keep for the application's own codes, and null or keep where the schema does not
+// allow masking. Together with the rules in force they give a valid plan, unless one is Undecided.
+func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, relations []change.Relation,
+	asOf history.LSN) ([]Proposal, error) {
+	schema.ByDefault = false
+	plan, err := Make(schema, rules, Options{})
+	if err != nil {
+		return nil, err
+	}
+	strict, proposed := decided(schema, rules, Strict), map[spot]Proposal{}
+	err = plan.sample(ctx, store, relations, asOf, func(t Table, name string, values *result.Column, n int) {
+		c := strict.cells[spot{t.Relation, name}]
+		if c.decision != nil && c.decision.method == Keep {
+			return
+		}
+		p := Proposal{Rule: c.ruleUsing(Keep), Reason: codes(c, values, n)}
+		if s, ok := look(name, c.info.Type, values, n); ok && (p.Reason == "" || s.inValues || !codeName.MatchString(name)) {
+			if c.decision == nil && c.link != "" { // a key that only resembles personal data
+				return
+			}
+			p = Proposal{Rule: c.ruleUsing(Method(s.Rule)), Reason: fmt.Sprintf("looks personal: %s (%s)", s.Looks, s.Evidence),
+				personal: true}
+		}
+		if p.Reason != "" {
+			proposed[spot{t.Relation, name}] = p
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return reconcile(schema, rules, proposed), nil
+}
+
+func (c *cell) ruleUsing(m Method) Rule {
+	return Rule{Schema: c.relation.Schema, Table: c.relation.Name, Column: c.info.Name, Method: m}
+}
+
+var (
+	codeName = regexp.MustCompile(`(?i)(^|_)(type|kind|status|state|role|language|lang|locale|time_?zone|theme|format|` +
+		`currency|visibility|action|mode|direction|sort(ing)?_order|permissions?|notification|app_label|codename|` +
+		`discriminator|dtype)$`)
+	codeColumn = regexp.MustCompile(`(^|_)(module|permission|feature|flag)s?\.(name|key)$|^django_content_type\.model$`)
+	codeValue  = regexp.MustCompile(`^[A-Za-z][A-Za-z_:/\\.+-]{0,63}\d{0,2}$|^---\s*(\[\]\s*)?(- :\w+\s*)*$`)
+)
+
+// codes explains why a column seems to hold codes that the application interprets, such as class names or time zones.
+// It returns "" if it does not.
+func codes(c *cell, values *result.Column, n int) string {
+	if f, array := familyOf(c.info.Type); f != textual || array {
+		return ""
+	}
+	counts, total := map[string]int{}, 0
+	for i := range n {
+		if values.Kind != result.Text || values.Null(i) || len(values.Bytes[i]) == 0 {
+			continue
+		}
+		if total++; !codeValue.Match(values.Bytes[i]) {
+			return ""
+		}
+		counts[string(values.Bytes[i])]++
+	}
+	evidence := fmt.Sprintf("%d values, %d distinct, all identifiers", total, len(counts))
+	if codeName.MatchString(snakeCase(c.info.Name)) || codeColumn.MatchString(c.relation.Name+"."+c.info.Name) {
+		return "looks like codes of the application (its name; " + evidence + ")"
+	}
+	if d := parse(c.info.Default); len(d) == 1 && total > 0 && counts[d[0].Value] == total {
+		return "looks like codes of the application (every value is its default; " + evidence + ")"
+	}
+	return ""
+}
+
+// reconcile changes the proposals until the schema allows them. For a refused column it tries, in this order: no rule,
+// null if the column may be personal, and keep.
+func reconcile(schema Schema, rules []Rule, proposed map[spot]Proposal) []Proposal {
+	const rounds = 12 // three for a column, and again for those that share a constraint with it
+	personal := map[spot]bool{}
+	for range rounds {
+		all := slices.Clone(rules)
+		for at, p := range proposed {
+			all, personal[at] = append(all, p.Rule), personal[at] || p.personal
+		}
+		plan, changed := decided(schema, all, Strict), map[*cell]bool{}
+		for _, e := range plan.refusals {
+			if c := plan.cells[spot{e.Schema + "." + e.Table, e.Column}]; c != nil && !changed[c.lead()] {
+				changed[c.lead()] = true
+				plan.relax(c, e, proposed, personal)
+			}
+		}
+		if len(changed) == 0 {
+			break
+		}
+	}
+	return slices.SortedFunc(maps.Values(proposed), func(a, b Proposal) int {
+		return strings.Compare(a.QualifiedColumn(), b.QualifiedColumn())
+	})
+}
+
+// relax replaces the proposals for a refused column, and for the columns that must be masked like it.
+func (p *planner) relax(c *cell, e *sqlerr.Error, proposed map[spot]Proposal, looksPersonal map[spot]bool) {
+	var guessed, nulled bool
+	private := c.decision != nil && c.decision.family == unknown
+	for _, member := range p.order {
+		if member.lead() != c.lead() {
+			continue
+		}
+		at := spot{member.relation.Label(), member.info.Name}
+		old, ok := proposed[at]
+		if !ok && member.rule != nil {
+			return // a rule in force is not replaced
+		}
+		guessed, nulled = guessed || ok && !old.forced, nulled || ok && old.forced
+		private = private || looksPersonal[at] || personal(member.info.Name, member.info.Type) != ""
+		delete(proposed, at)
+	}
+	reason, _, _ := strings.Cut(e.Detail, " Its rule comes from")
+	next := Proposal{Rule: c.ruleUsing(Keep), Reason: "cannot be masked: " + reason, forced: true, Undecided: private}
+	switch {
+	case guessed:
+		return
+	case private && !nulled && !c.info.NotNull:
+		next.Method, next.Undecided = Null, false
+	case private:
+		next.Reason = "may be personal, and " + next.Reason
+	}
+	proposed[spot{c.relation.Label(), c.info.Name}] = next
+}

@@ -1,0 +1,120 @@
+package masking
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/ledger"
+)
+
+// typedLook is a kind of personal data in a type that holds no text. Without a name pattern, the type is enough.
+type typedLook struct {
+	what     string
+	families []family
+	name     *regexp.Regexp // of the column, in snake case
+	value    *regexp.Regexp // for suggestions only: plans must not depend on rows
+}
+
+func lastWords(words string) *regexp.Regexp {
+	return regexp.MustCompile(`(^|_)(` + words + `)(_?(no|nr|num|numbers?))?s?_?\d?$`)
+}
+
+var typedLooks = []typedLook{
+	{"hardware address", []family{hardware}, nil, nil},
+	{"location", []family{shapes}, nil, nil},
+	{"location", []family{numerics, floats}, lastWords(`lat|latitude|lng|lon|longitude`), nil},
+	{"phone", []family{integers, numerics}, lastWords(`(tele|cell|mobile|home|work)?phone|mobile|cell_n(o|umber)|tel|` +
+		`fax|msisdn|whatsapp|contact_n(o|umber)|imei|imsi`), regexp.MustCompile(`^([3-9]\d{9}|\d{11,12})$`)},
+	{"card", []family{integers, numerics}, lastWords(`(card|cc|account)_?(no|num|number)|credit_?card|pan|iban`), nil},
+	{"identity number", []family{integers, numerics},
+		lastWords(`ssn|social_security|passport|(tax|national)_?(id|no|number)|licen[cs]e_(no|number)`), nil},
+	{"address", []family{integers, numerics}, lastWords(`zip|zip_?code|post(al)?_?code`), nil},
+	{"birth date", []family{days}, birthDate, regexp.MustCompile(`^19\d\d-`)},
+	{"birth date", []family{moments}, birthDate, nil},
+	{"birth date", []family{integers}, lastWords(`birth_?(date|day|year)|(date|year)_of_birth|dob`), nil},
+}
+
+var (
+	birthDate = regexp.MustCompile(`birth|(^|_)(dob|born|bday)(_|$)`)
+	camelHump = regexp.MustCompile(`([a-z\d])([A-Z])`)
+)
+
+func snakeCase(name string) string {
+	return strings.ToLower(camelHump.ReplaceAllString(name, "${1}_$2"))
+}
+
+// personal names the kind of personal data that the name and type of a column without text indicate, if any.
+func personal(name, typeName string) string {
+	f, _ := familyOf(typeName)
+	for _, l := range typedLooks {
+		if slices.Contains(l.families, f) && (l.name == nil || l.name.MatchString(snakeCase(name))) {
+			return l.what
+		}
+	}
+	return ""
+}
+
+// sensitive reports whether masking = strict masks a column, or a field of a composite type, that has no rule.
+func (p *planner) sensitive(c ColumnInfo) bool {
+	if composite, _ := p.composite(c.Type); composite != nil {
+		return slices.ContainsFunc(composite.Columns, p.sensitive)
+	}
+	return textLike(c.Type) || personal(c.Name, c.Type) != ""
+}
+
+// strictly reports whether masking = strict masks a column. A foreign key such as tax_id is no identity number.
+func (p *planner) strictly(c *cell) bool {
+	reference := strings.HasPrefix(c.link, "foreign key") && strings.HasSuffix(c.info.Name, "_id")
+	return p.sensitive(c.info) && (textLike(c.info.Type) || !reference)
+}
+
+// inLedger reports whether a column describes migrations. If it were masked, the application would see all of them as
+// pending.
+func inLedger(c *cell) bool {
+	var texts []string
+	for _, other := range c.relation.Columns {
+		if textLike(other.Type) {
+			texts = append(texts, other.Name)
+		}
+	}
+	return ledger.Describes(c.relation.Name, c.info.Name, texts)
+}
+
+// composite finds the definition of a composite type, or of the elements of an array of one.
+func (p *planner) composite(typeName string) (r *Relation, array bool) {
+	if r := p.composites[typeName]; r != nil {
+		return r, false
+	}
+	element, array := strings.CutPrefix(typeName, "_")
+	return p.composites[element], array
+}
+
+// describeFields turns the decision for a composite column into one for each field. With all, every field that can be
+// masked is; otherwise the sensitive ones are. The type stays unknown, and is refused, if a field cannot be masked.
+func (p *planner) describeFields(c *Column, all bool) {
+	composite, array := p.composite(c.Type)
+	if composite == nil {
+		return
+	}
+	var fields []Column
+	for _, info := range composite.Columns {
+		field := Column{Name: info.Name, Type: info.Type, Using: string(Keep)}
+		if f, _ := familyOf(info.Type); p.sensitive(info) || all && f != harmless {
+			field.Using = "default"
+			p.describeFields(&field, all)
+			if field.compile() != nil || field.family == unknown ||
+				slices.ContainsFunc(composite.Checks, func(check Check) bool {
+					return check.Domain == info.Name &&
+						!condition{masked: map[string]*Column{"value": &field}}.holds(parse(check.Expression))
+				}) {
+				return
+			}
+		}
+		fields = append(fields, field)
+	}
+	c.Type, c.Fields = "record", fields
+	if array {
+		c.Type = "_record"
+	}
+}
