@@ -13,6 +13,7 @@ const (
 	maxFutureShare = 0.001
 	minCreatedDays = 14
 	minCreatedRows = 50
+	minBatchDays   = 3 // with rows, if they are spread over minCreatedDays
 )
 
 // CreatedColumn chooses the column that tells when rows were created. It must be almost free of NULLs and future
@@ -27,7 +28,8 @@ func CreatedColumn(columns []TimeColumn) (name string, history bool) {
 			continue
 		}
 		score += math.Min(float64(c.Days)/1e5, 0.5) - float64(c.Nulls)/rows
-		long := c.Rows >= minCreatedRows && c.Days >= minCreatedDays
+		batches := createdName(c.Name) > 0 && c.Days >= minBatchDays && c.Last.Sub(c.First).Hours() >= 24*minCreatedDays
+		long := c.Rows >= minCreatedRows && (c.Days >= minCreatedDays || batches)
 		if long == history && score > best || long && !history {
 			name, best, history = c.Name, score, long
 		}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"runtime"
+	"slices"
 	"text/tabwriter"
 
 	"golang.org/x/sync/errgroup"
@@ -15,10 +16,15 @@ import (
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
 	"foreshadow/forecast/load"
+	"foreshadow/forecast/volume"
 )
 
-// ForecastOptions are what forecast and backtest on a CSV file can be told.
+const modelVolume = "volume"
+
+// ForecastOptions configures forecast and backtest on a CSV file.
 type ForecastOptions struct {
+	Model   string           // volume or load; empty is load, with a hint for running totals
+	Hints   io.Writer        // receives remarks about the input; may be nil
 	Horizon int              // steps ahead, at least 1
 	Level   float64          // of the interval in percent; 0 is 95
 	Events  []forecast.Event // known events, past and coming; series must then have times
@@ -58,8 +64,16 @@ func Backtest(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Wri
 		coverage.add(b.Coverage)
 	}
 	fmt.Fprintf(w, "all (%d series)\t\t\t\t%s\t%s\t%s\n", len(results), figure(mase.value()), figure(skill.value()), figure(coverage.value()))
-	fmt.Fprintln(w, "\nMASE: error over the in-sample error of repeating the last season. skill: share by which the error is below that of repeating")
-	fmt.Fprintln(w, "the last season at the same origins; at or below zero the model adds nothing. coverage: share of actual values inside the interval.")
+	unit, baseline := "the in-sample error of repeating the last season", "the last season"
+	if opt.Model == modelVolume {
+		unit, baseline = "the mean change over as many steps", "the last value"
+	}
+	fmt.Fprintf(w, "\nMASE: error over %s.\nskill: share by which the error is below that of repeating %s at the same "+
+		"origins; at or below zero the model adds nothing.\ncoverage: share of actual values inside the interval.\n",
+		unit, baseline)
+	if opt.Model == modelVolume {
+		fmt.Fprintf(w, "It is measured %d steps ahead, and is unknown if the history is too short for that.\n", opt.Horizon)
+	}
 	return w.Flush()
 }
 
@@ -67,6 +81,7 @@ func Backtest(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Wri
 // file's order.
 func forecastAll(ctx context.Context, opt ForecastOptions, in io.Reader) ([]*forecast.Result, error) {
 	var results []*forecast.Result
+	var totals []string
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	err := csvfile.Each(in, opt.Format, func(s forecast.Series) error {
@@ -75,7 +90,15 @@ func forecastAll(ctx context.Context, opt ForecastOptions, in io.Reader) ([]*for
 		}
 		r := new(forecast.Result)
 		results = append(results, r)
+		if opt.Model == "" && runningTotal(s.Values) {
+			totals = append(totals, s.ID)
+		}
 		group.Go(func() (err error) {
+			if opt.Model == modelVolume {
+				fan, err := volume.Forecast(s, opt.Horizon, volume.Options{Level: opt.Level})
+				*r = fan.Result
+				return err
+			}
 			*r, err = load.Forecast(s, opt.Horizon, load.Options{Level: opt.Level, Seasons: opt.Season, Events: opt.Events})
 			return err
 		})
@@ -87,7 +110,25 @@ func forecastAll(ctx context.Context, opt ForecastOptions, in io.Reader) ([]*for
 	if err != nil {
 		return nil, fmt.Errorf("read input: %w", err)
 	}
+	if len(totals) > 0 && opt.Hints != nil {
+		fmt.Fprintf(opt.Hints, "hint: series %q looks like a running total (%d of %d series do); try --model volume\n",
+			totals[0], len(totals), len(results))
+	}
 	return results, nil
+}
+
+// runningTotal reports whether at least nine in ten changes of a series are increases.
+func runningTotal(values []float64) bool {
+	values = slices.DeleteFunc(slices.Clone(values), math.IsNaN)
+	var up, down int
+	for i := 1; i < len(values); i++ {
+		if values[i] > values[i-1] {
+			up++
+		} else if values[i] < values[i-1] {
+			down++
+		}
+	}
+	return up >= 5 && up >= 9*down
 }
 
 // mean averages figures, leaving out those that are not known.
@@ -102,10 +143,10 @@ func (m *mean) add(v float64) {
 
 func (m *mean) value() float64 { return m.sum / m.n }
 
-// figure writes a measure, or a dash where it is not known.
+// figure writes a measure, or "unknown".
 func figure(v float64) string {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
-		return "-"
+		return "unknown"
 	}
 	return fmt.Sprintf("%.3f", v)
 }

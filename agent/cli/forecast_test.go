@@ -80,3 +80,35 @@ func TestForecastCommandErrors(t *testing.T) {
 		}
 	}
 }
+
+// TestModelFlag holds that --model volume continues a running total, and that its absence gives a hint.
+func TestModelFlag(t *testing.T) {
+	t.Parallel()
+	total := "id" + strings.Repeat(",V", 100) + "\nrows"
+	for day := range 100 {
+		total += fmt.Sprintf(",%d", 10*day)
+	}
+	for _, c := range []struct {
+		model, in string
+		hint      bool
+	}{{"", total, true}, {"load", total, false}, {"volume", total, false}, {"", daily(), false}} {
+		var out, hints bytes.Buffer
+		opt := ForecastOptions{Model: c.model, Horizon: 10, Hints: &hints}
+		if err := Forecast(t.Context(), opt, strings.NewReader(c.in), &out); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(hints.String(), "--model volume") != c.hint {
+			t.Errorf("model %q: the hint is %q", c.model, hints.String())
+		}
+		if c.model == "volume" && !strings.Contains(out.String(), "rows,10,1090,") {
+			t.Errorf("the volume model wrote\n%s", out.String())
+		}
+	}
+	for horizon, unknown := range map[int]bool{10: false, 90: true} {
+		var out bytes.Buffer
+		err := Backtest(t.Context(), ForecastOptions{Model: "volume", Horizon: horizon}, strings.NewReader(total), &out)
+		if row := strings.Split(out.String(), "\n")[1]; err != nil || strings.HasSuffix(row, "unknown") != unknown {
+			t.Errorf("horizon %d: %v, %q", horizon, err, row)
+		}
+	}
+}

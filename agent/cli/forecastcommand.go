@@ -18,13 +18,18 @@ type seriesFlags struct {
 
 	Input   string  `help:"CSV file: wide (id,V1,V2,...; one series a line) or long (id,time,value); - is standard input." required:"" placeholder:"FILE"`
 	Horizon int     `help:"Steps ahead." required:"" placeholder:"N"`
+	Model   string  `help:"volume for amounts that accumulate, with one value a day; load (the default) for rates and levels." enum:",volume,load" default:"" placeholder:"volume|load"`
 	Level   float64 `help:"Level of the interval in percent." default:"95"`
 	Events  string  `help:"CSV file of known events, past and coming: name,start,end[,every]; an empty end is a change for good, such as a deployment." placeholder:"FILE"`
 	Season  []int   `help:"Season lengths in steps, such as 24,168; those found in each series when empty." placeholder:"N"`
 }
 
-func (f seriesFlags) options() (ForecastOptions, error) {
-	opt := ForecastOptions{Horizon: f.Horizon, Level: f.Level, Season: f.Season, Format: f.Format}
+func (f seriesFlags) options(t terminal) (ForecastOptions, error) {
+	opt := ForecastOptions{Model: f.Model, Horizon: f.Horizon, Level: f.Level, Season: f.Season, Format: f.Format,
+		Hints: t.err}
+	if f.Model == modelVolume && (f.Events != "" || len(f.Season) > 0) {
+		return opt, errors.New("--events and --season apply only to --model load")
+	}
 	if f.Events == "" {
 		return opt, nil
 	}
@@ -63,7 +68,7 @@ type forecastCommand struct {
 
 // Run forecasts every series of the input. The output file appears whole or not at all.
 func (c forecastCommand) Run(ctx context.Context, t terminal) error {
-	opt, err := c.options()
+	opt, err := c.options(t)
 	if err != nil {
 		return err
 	}
@@ -93,7 +98,7 @@ type backtestCommand struct {
 
 // Run prints the accuracy of each series' model on its own past.
 func (c backtestCommand) Run(ctx context.Context, t terminal) error {
-	opt, err := c.options()
+	opt, err := c.options(t)
 	if err != nil {
 		return err
 	}

@@ -216,7 +216,8 @@ func (s samples) useHistory(u *columnUse, value float64) forecast.Series {
 }
 
 // slope replaces the steps of a running maximum by lines between its records. Records are rare, so a model of single
-// days would see no growth. The last line reaches the end until the next record is overdue.
+// days would see no growth. Until the next record is overdue, the last line continues to the end, and all values are
+// lowered so that it ends at the current maximum.
 func slope(values []float64) {
 	line := func(from, to int, last float64) {
 		first := values[from]
@@ -235,7 +236,11 @@ func slope(values []float64) {
 		line(from, i, v)
 		before, from = from, i
 	}
-	if end := len(values) - 1; before >= 0 && end-from <= from-before {
-		line(before, end, values[end])
+	if end := len(values) - 1; before >= 0 && from < end && end-from <= from-before {
+		unseen := (values[from] - values[before]) / float64(from-before) * float64(end-from)
+		line(from, end, values[from]+unseen)
+		for i := range values {
+			values[i] -= unseen
+		}
 	}
 }

@@ -9,11 +9,12 @@ import (
 	"foreshadow/agent/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
+	"foreshadow/forecast/volume"
 )
 
 const (
 	minRows     = 50 // with fewer, ratios to them mean little
-	maxDays     = 800
+	maxDays     = volume.History
 	columnCheck = 6 * time.Hour // a choice of column is looked at again after so long
 )
 

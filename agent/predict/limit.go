@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,7 +118,12 @@ func (b *bounds) reach(ask limits.Ask, s forecast.Series, known int, now float64
 	if err != nil {
 		return forecast.Limit{}, err
 	}
-	return limits.Reach(ask, s, fan), nil
+	l := limits.Reach(ask, s, fan)
+	if date := cmp.Or(l.P50, l.P10); date.After(fan.To) && b.p.Origins >= 0 { // the backtest at the horizon of the date
+		fan, err = b.p.grow(s, wholeDays(date.Sub(fan.To)))
+		l.Basis = fan.Basis()
+	}
+	return l, err
 }
 
 // lastKnown is the last value that is not a gap, or NaN.
@@ -130,7 +136,8 @@ func lastKnown(values []float64) float64 {
 	return math.NaN()
 }
 
-// steepest is the largest growth in one step. No median forecast grows faster.
+// steepest is twice the largest growth in one step, which leaves room for a rising rate. Backtests of conditions skip
+// what cannot reach its limit at that pace.
 func steepest(values []float64) float64 {
 	most, before := 0.0, math.NaN()
 	for _, v := range values {
@@ -142,7 +149,7 @@ func steepest(values []float64) float64 {
 		}
 		before = v
 	}
-	return most
+	return 2 * most
 }
 
 // lift adds the same to all values, so that none is negative, as amounts of the volume model are. It returns what it

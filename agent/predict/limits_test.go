@@ -119,8 +119,9 @@ func TestSlope(t *testing.T) {
 	t.Parallel()
 	nan := math.NaN()
 	for want, values := range map[string][]float64{
-		"[NaN NaN 2 3 4 5 6 7 8]": {nan, nan, 2, 2, 2, 5, 5, 8, 8},
-		"[2 3 4 4 4 4]":           {2, 2, 4, 4, 4, 4},
+		"[NaN 1 2 3 4 5 6 7 8]": {nan, 2, 2, 2, 5, 5, 5, 8, 8},
+		"[2 3 4 5 6]":           {2, 2, 4, 4, 6},
+		"[2 3 4 4 4 4]":         {2, 2, 4, 4, 4, 4},
 	} {
 		slope(values)
 		if got := fmt.Sprint(values); got != want {

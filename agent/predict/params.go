@@ -58,7 +58,7 @@ var parameters = []parameter{
 // descriptions describes the models.
 var descriptions = map[string]string{
 	"load":    "median of seasonal-lag regressions in a pool with naive and seasonal models, chosen by rolling origins",
-	"volume":  "median of four robust extrapolations anchored at the last level",
+	"volume":  "growth from the last value: its rate with trend and yearly season, periodic batches, or robust slopes",
 	"limit":   "date at which the volume model reaches a maximum",
 	"changes": "robust level of the trailing minutes",
 	"schema": "logistic hazard of each table, learned from its own and other applications' histories, " +

@@ -79,6 +79,9 @@ func TestIntervalsCoverWhatComes(t *testing.T) {
 		}
 		if want := truth[v.Relation]; v.Rows.P10 <= want && want <= v.Rows.P90 {
 			inside++
+		} else {
+			t.Logf("%s grew by %.0f, outside %.0f, %.0f, %.0f", v.Relation, want-v.RowsNow, v.Rows.P10-v.RowsNow,
+				v.Rows.P50-v.RowsNow, v.Rows.P90-v.RowsNow)
 		}
 	}
 	t.Logf("%d of %d inside p10 to p90", inside, len(s.ProjectedDataVolume))

@@ -1,33 +1,11 @@
 package volume
 
 import (
+	"math"
 	"slices"
 
 	"foreshadow/forecast"
 )
-
-// path is the expected amount at the steps ahead: the cycle of an archive job if there is one, otherwise the median
-// of the extrapolations.
-func path(values []float64, ahead []int) []float64 {
-	if period, since := archived(values); period > 0 {
-		return cycle(since, ahead, period)
-	}
-	if at := batches(values[max(0, len(values)-window-1):]); at != nil { // at odd times: their mean pace
-		return pacedBy(values, ahead, at)
-	}
-	return median(extrapolate(values, ahead))
-}
-
-// pacedBy continues with the mean growth between the first and the last batch of the year.
-func pacedBy(values []float64, ahead, batches []int) []float64 {
-	recent := values[max(0, len(values)-window-1):]
-	first, last := batches[0], batches[len(batches)-1]
-	out := line((recent[last-1]-recent[first-1])/float64(last-first), ahead)
-	for k := range out {
-		out[k] += values[len(values)-1]
-	}
-	return out
-}
 
 // drops are the steps at which more than a share of the amount disappeared.
 func drops(values []float64) []int {
@@ -40,78 +18,143 @@ func drops(values []float64) []int {
 	return at
 }
 
-// batches are the steps at which bulk loads of similar size begin, if nearly all growth comes from them. A load may
-// last some steps. Fewer than four do not count, because three even ones occur by chance.
-func batches(values []float64) []int {
-	changes := differences(values, 1)
-	usual := meanAbs(changes)
-	var at []int
-	var sizes []float64
-	var loaded, grown float64
-	last := -batchSteps
-	for i, c := range changes {
-		grown += max(c, 0)
-		if c <= manyDays*usual {
-			continue
-		}
-		if i-last >= batchSteps {
-			at, sizes = append(at, i+1), append(sizes, 0)
-		}
-		loaded += c
-		sizes[len(sizes)-1] += c
-		last = i
+// interval is the mean distance between steps of a series if they are so regular that a job must cause them, and the
+// next one is not overdue; otherwise 0. jitter is the largest deviation from it.
+func interval(at []int, steps int) (period, jitter float64) {
+	if len(at) < habit {
+		return 0, 0
 	}
-	if len(at) <= habit || loaded < 0.9*grown || slices.Max(sizes) > alike*slices.Min(sizes) {
-		return nil
+	period = float64(at[len(at)-1]-at[0]) / float64(len(at)-1)
+	for i := range at[1:] {
+		jitter = max(jitter, math.Abs(float64(at[i+1]-at[i])-period))
 	}
-	return at
+	if jitter > 0.2*period+1 || float64(steps-at[len(at)-1]) > 1.2*period+1 {
+		return 0, 0
+	}
+	return period, jitter
 }
 
-// A batch exceeds the growth of manyDays mean steps. One within batchSteps of another continues it.
+// archived is the number of steps between the regular drops of the last year, with the values since the first of
+// them; 0 if there are none.
+func archived(values []float64) (period float64, since []float64) {
+	values = lastSteps(values, window)
+	at := drops(values)
+	if period, _ = interval(at, len(values)); period == 0 {
+		return 0, nil
+	}
+	return period, values[at[0]:]
+}
+
+// byCycle repeats the last period, plus the median growth from one period to the next.
+func byCycle(values []float64, period float64, horizon int) curve {
+	changes := differences(values, int(math.Round(period)))
+	left, last := forecast.Median(changes), len(values)-1
+	for i := range changes {
+		changes[i] -= left
+	}
+	deviation := math.Sqrt(dot(changes, changes) / float64(len(changes)))
+	return func(p float64) []float64 {
+		out := make([]float64, horizon)
+		for k := range out {
+			periods := math.Ceil(float64(k+1) / period)
+			then := values[max(0, last+k+1-int(math.Round(periods*period)))]
+			out[k] = then - values[last] + left*periods + score(p)*lowerWidth*deviation*math.Sqrt(periods)
+		}
+		return out
+	}
+}
+
+// batches are the bulk loads of a series.
+type batches struct {
+	at    []int // the step at which each begins
+	sizes []float64
+	rest  []float64 // the series without them
+}
+
+// A load within batchSteps of another continues it. Recent batches differ in size by at most the factor alike.
 const (
-	manyDays   = 8
 	batchSteps = 4
-	alike      = 4 // times the smallest batch is the largest at most
+	alike      = 4
 )
 
-// archived is the number of steps between drops, or between batches, if they come so regularly that a job must cause
-// them and the next one is not overdue, with the values since the first of them; otherwise 0.
-func archived(values []float64) (period int, since []float64) {
-	values = values[max(0, len(values)-window-1):]
-	for _, at := range [][]int{drops(values), batches(values)} {
-		if period := even(at, len(values)); period > 0 {
-			return period, values[at[0]:]
+// findBatches returns the steps that exceed the growth of so many mean steps: those of the last year, and older ones
+// up to a number of four, because three even ones occur by chance. It reports whether they are of similar size.
+func findBatches(values []float64, meanSteps float64) (batches, bool) {
+	changes := differences(values, 1)
+	threshold, usual := meanSteps*meanAbs(lastSteps(changes, window)), forecast.Median(lastSteps(changes, window))
+	b := batches{rest: slices.Clone(values)}
+	last, loaded := -batchSteps, 0.0
+	for i, c := range changes {
+		if c > threshold && i-last >= batchSteps {
+			b.at, b.sizes = append(b.at, i+1), append(b.sizes, 0)
+		}
+		if c > threshold {
+			last = i
+		}
+		// A load that straddles two steps leaves a smaller part beside the large one.
+		if part := max(c-usual, 0); i-last <= 1 {
+			if i == last && b.at[len(b.at)-1] == i+1 && i > 0 {
+				before := max(changes[i-1]-usual, 0)
+				b.rest[i] -= before
+				part += before
+			}
+			b.sizes[len(b.sizes)-1] += part
+			loaded += part
+		}
+		b.rest[i+1] -= loaded
+	}
+	for len(b.at) > habit+1 && b.at[0] < len(values)-window {
+		b.at, b.sizes = b.at[1:], b.sizes[1:]
+	}
+	if len(b.at) < habit {
+		return b, false
+	}
+	recent := lastSteps(b.sizes, habit)
+	return b, slices.Max(recent) <= alike*slices.Min(recent)
+}
+
+// byBatches forecasts a series with monthly, quarterly or other periodic loads as their schedule plus the growth of
+// the rest. It returns nil for other series. Weekly loads need no schedule, because the rate model knows weekdays.
+func byBatches(values []float64, horizon int) curve {
+	for _, meanSteps := range []float64{8, 3} {
+		b, similar := findBatches(values, meanSteps)
+		period, jitter := interval(b.at, len(values))
+		if similar && period > 1.5*week && (len(b.at) > habit || jitter <= 2) {
+			return b.schedule(period, jitter, horizon)
 		}
 	}
-	return 0, nil
+	return nil
 }
 
-// even is the distance between regular steps, 0 if they are irregular or overdue.
-func even(at []int, steps int) int {
-	if len(at) < habit {
-		return 0
+// schedule repeats the last batches. Upper quantiles expect each batch early and large, lower ones late and small.
+func (b batches) schedule(period, jitter float64, horizon int) curve {
+	rest, n := byTrend(b.rest, horizon), len(b.sizes)
+	size, slope := forecast.Median(b.sizes[n-habit:]), 0.0
+	if slices.IsSorted(b.sizes) {
+		size, slope = b.sizes[n-1], forecast.Median(differences(b.sizes, 1))
 	}
-	gaps := make([]float64, len(at)-1)
-	for i := range gaps {
-		gaps[i] = float64(at[i+1] - at[i])
+	deviation := meanAbs(differences(b.sizes, 1))
+	return func(p float64) []float64 {
+		out, z := rest(p), score(p)
+		since := float64(len(b.rest)-1-b.at[n-1]) + max(-1, min(z, 1))*math.Ceil(jitter)
+		for k := range out {
+			count := max(0, math.Floor((since+float64(k+1)+0.5)/period))
+			width := math.Hypot(lowerWidth*deviation*math.Sqrt(count), count*size*drifting(k+1))
+			out[k] += max(0, count*size+slope*count*(count+1)/2+z*width)
+		}
+		return out
 	}
-	period := forecast.Median(gaps)
-	near := func(gap float64) bool { return gap >= 0.8*period-1 && gap <= 1.2*period+1 }
-	overdue := float64(steps-at[len(at)-1]) > 1.2*period+1
-	if overdue || slices.ContainsFunc(gaps, func(gap float64) bool { return !near(gap) }) {
-		return 0
-	}
-	return int(period)
 }
 
-// cycle repeats the last period, plus the median growth from one period to the next.
-func cycle(values []float64, at []int, period int) []float64 {
-	n := len(values)
-	left := forecast.Median(differences(values, period))
-	out := make([]float64, len(at))
-	for i, k := range at {
-		periods := (k + period - 1) / period
-		out[i] = values[max(0, n-1+k-periods*period)] + left*float64(periods)
+// batchPace is the mean growth per step of a series that gets nearly all its growth from similar loads at irregular
+// times; 0 for other series.
+func batchPace(values []float64) float64 {
+	values = lastSteps(values, window)
+	b, similar := findBatches(values, 8)
+	if !similar || len(b.at) <= habit || slices.Max(b.sizes) > alike*slices.Min(b.sizes) ||
+		meanAbs(differences(b.rest, 1)) > 0.1*meanAbs(differences(values, 1)) {
+		return 0
 	}
-	return out
+	first, last := b.at[0], b.at[len(b.at)-1]
+	return (values[last-1] - values[first-1]) / float64(last-first)
 }

@@ -1,6 +1,7 @@
-// Package volume forecasts amounts that accumulate, such as the rows and bytes of a table: the median of four robust
-// extrapolations that start at the last value. Intervals come from earlier origins and from observed changes. It
-// never uses the level of a regression line, which is wrong after every shift.
+// Package volume forecasts amounts that accumulate, such as the rows and bytes of a table. It forecasts the growth from
+// the last value, by the shape of the history: an archive job's cycle, periodic batches, a regular rate with its trend
+// and yearly season, or irregular changes. It never uses the level of a regression line, which is wrong after every
+// shift.
 package volume
 
 import (
@@ -14,7 +15,7 @@ import (
 )
 
 // Model is the name of this model.
-const Model = "anchored-median"
+const Model = "anchored-growth"
 
 // DefaultOrigins is the default number of earlier origins.
 const DefaultOrigins = 12
@@ -25,14 +26,22 @@ type Options struct {
 	Origins int     // 0 is DefaultOrigins, negative is none
 }
 
-// window is the number of last values that most slopes use: a year of days.
-const window = 365
+// Steps are taken to be days.
+const (
+	week      = 7
+	window    = 365 // the number of last values that most slopes use
+	lastWeeks = 3   // after which a new pace is expected to last
+)
+
+// History is the number of last values that a forecast uses.
+const History = pastWeeks*week + 1
 
 // valueCap limits values so that sums of products do not overflow.
 const valueCap = 1e140
 
 // Forecast returns the horizon's steps after the end of s, whose step is usually a day. Missing values are NaN or
-// infinite. No quantile is negative, Lo <= Mean <= Hi, P10 <= P50 <= P90, and Mean is P50.
+// infinite. No quantile is negative, Lo <= Mean <= Hi, P10 <= P50 <= P90, and Mean is P50. If the series never
+// fell, no quantile is below its last value.
 func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Fan, error) {
 	if err := forecast.Check(s, horizon, opt.Level); err != nil {
 		return forecast.Fan{}, err
@@ -42,33 +51,88 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Fan, error)
 		return forecast.Fan{}, fmt.Errorf("forecast %q: %w", s.ID, forecast.ErrNoValues)
 	}
 	level := cmp.Or(opt.Level, 95)
-	back := tryOrigins(values, horizon, cmp.Or(opt.Origins, DefaultOrigins))
-	at := knots(horizon)
-	if period, _ := archived(values); period > 0 { // lines between knots would cut its corners
-		at = steps(horizon)
-	}
-	path := path(values, at)
 	fan := forecast.Fan{Quantiles: make([]forecast.Quantiles, horizon)}
 	fan.Result = forecast.Result{
 		Series: s, Model: Model, Level: level, From: s.Start.Add(time.Duration(first) * s.Step), To: s.End(),
-		Points: make([]forecast.Point, horizon), Backtest: back.report(values, level),
+		Points:   make([]forecast.Point, horizon),
+		Backtest: backtest(values, horizon, cmp.Or(opt.Origins, DefaultOrigins), level),
 	}
 	fan.Series.Values = nil
-	mean := between(at, path, horizon)
-	lo, hi := bounds(values, at, path, back, level)
-	p10, p90 := bounds(values, at, path, back, 80)
-	los, his, p10s, p90s := between(at, lo, horizon), between(at, hi, horizon), between(at, p10, horizon),
-		between(at, p90, horizon)
+	q := quantiles(values, horizon, 0.5, 0.5-level/200, 0.5+level/200, 0.1, 0.9)
 	for k := range fan.Points {
-		m := floor(mean[k])
-		fan.Points[k] = forecast.Point{At: fan.To.Add(time.Duration(k) * s.Step), Mean: m, Lo: min(floor(los[k]), m),
-			Hi: max(floor(his[k]), m)}
-		fan.Quantiles[k] = forecast.Quantiles{P10: min(floor(p10s[k]), m), P50: m, P90: max(floor(p90s[k]), m)}
+		fan.Points[k] = forecast.Point{At: fan.To.Add(time.Duration(k) * s.Step), Mean: q[0][k], Lo: q[1][k], Hi: q[2][k]}
+		fan.Quantiles[k] = forecast.Quantiles{P10: q[3][k], P50: q[0][k], P90: q[4][k]}
 	}
 	return fan, nil
 }
 
-func floor(v float64) float64 { return max(v, 0) }
+// curve returns a quantile of the change from the last value, for each step up to the horizon.
+type curve func(p float64) []float64
+
+// quantiles returns the amounts up to the horizon for each probability. The first probability must be 0.5.
+func quantiles(values []float64, horizon int, probabilities ...float64) [][]float64 {
+	values = lastSteps(values, History)
+	var change curve
+	if period, since := archived(values); period > 0 {
+		change = byCycle(since, period, horizon)
+	} else if change = byBatches(values, horizon); change == nil {
+		change = byTrend(values, horizon)
+	}
+	last, neverFell := values[len(values)-1], slices.IsSorted(values)
+	out := make([][]float64, len(probabilities))
+	for i, p := range probabilities {
+		out[i] = change(p)
+		least := 0.0
+		for k, c := range out[i] {
+			v := last + c
+			if neverFell {
+				least = max(least, last, v)
+			}
+			if v = max(v, least); p < 0.5 {
+				v = min(v, out[0][k])
+			} else if p > 0.5 {
+				v = max(v, out[0][k])
+			}
+			out[i][k] = v
+		}
+	}
+	return out
+}
+
+// byTrend forecasts a series without periodic jobs. Single drops do not count as negative growth.
+func byTrend(values []float64, horizon int) curve {
+	whole := withoutDrops(values)
+	recent := pace(whole, lastWeeks)
+	var change curve
+	if growsRegularly(recent) {
+		change = byRate(values, recent, horizon)
+	} else {
+		change = byDrift(values, recent, horizon)
+	}
+	lately := pace(lastSteps(whole, window+1), lastWeeks-1)
+	if len(lately) != (lastWeeks-1)*week+1 || len(lately) == len(whole) {
+		return change
+	}
+	slope := (lately[len(lately)-1] - lately[0]) / float64(len(lately)-1)
+	return func(p float64) []float64 { // the pace of the last two weeks may last or not
+		out := change(p)
+		for k := range out {
+			if at := slope * float64(k+1); p > 0.75 && at > out[k] || p < 0.25 && at < out[k] {
+				out[k] = at
+			}
+		}
+		return out
+	}
+}
+
+// score is the quantile of a logistic distribution with p90 at 1. Real errors have heavier tails than normal ones.
+func score(p float64) float64 {
+	p = min(max(p, tiny), 1-tiny)
+	return math.Log(p/(1-p)) / math.Log(9)
+}
+
+// lastSteps returns at most the last n values.
+func lastSteps(values []float64, n int) []float64 { return values[max(0, len(values)-n):] }
 
 // fill drops leading gaps, interpolates others and repeats the last value at the end. Negative amounts count as zero.
 func fill(in []float64) (first int, out []float64) {
@@ -104,14 +168,6 @@ func knots(horizon int) []int {
 	return append(out, horizon)
 }
 
-func steps(horizon int) []int {
-	out := make([]int, horizon)
-	for i := range out {
-		out[i] = i + 1
-	}
-	return out
-}
-
 // between interpolates values at knots for steps 1 to horizon.
 func between(at []int, values []float64, horizon int) []float64 {
 	out := make([]float64, horizon)
@@ -124,19 +180,6 @@ func between(at []int, values []float64, horizon int) []float64 {
 			share := float64(j-at[i-1]) / float64(k-at[i-1])
 			out[j-1] = values[i-1] + share*(values[i]-values[i-1])
 		}
-	}
-	return out
-}
-
-// median is that of the extrapolations at each knot.
-func median(paths [][]float64) []float64 {
-	out := make([]float64, len(paths[0]))
-	column := make([]float64, len(paths))
-	for k := range out {
-		for i, path := range paths {
-			column[i] = path[k]
-		}
-		out[k] = forecast.Median(column)
 	}
 	return out
 }

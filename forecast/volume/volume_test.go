@@ -171,7 +171,7 @@ func TestAccidents(t *testing.T) {
 		t.Logf("%-22s off by %5.0f on average, the last value by %5.0f; %.2f inside", name, off, naive, inside)
 		every, _ := archived(s.Values)
 		if off > 0.25*naive || inside < 0.9 || c.job != (every > 0) {
-			t.Errorf("%s: off by %.0f, the last value by %.0f, %.2f inside, every %d days", name, off, naive, inside,
+			t.Errorf("%s: off by %.0f, the last value by %.0f, %.2f inside, every %.0f days", name, off, naive, inside,
 				every)
 		}
 	}
@@ -289,7 +289,7 @@ func TestRealGrowth(t *testing.T) {
 					continue
 				}
 				actual := values[o+c.horizon-1]
-				own += math.Abs(actual-floor(path(values[:o], []int{c.horizon})[0])) / scale
+				own += math.Abs(actual-quantiles(values[:o], c.horizon, 0.5)[0][c.horizon-1]) / scale
 				naive += math.Abs(actual-values[o-1]) / scale
 				if n++; i%3 != 0 || (o-365)%270 != 0 { // intervals are dear
 					continue

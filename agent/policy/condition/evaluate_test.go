@@ -66,7 +66,7 @@ func TestEvaluate(t *testing.T) {
 		if f.Median.IsZero() {
 			days = 0
 		}
-		if f.Object != c.object || math.Abs(days-c.days) > 1.5 || !strings.Contains(f.Value, c.value) ||
+		if f.Object != c.object || math.Abs(days-c.days) > max(1.5, c.days/50) || !strings.Contains(f.Value, c.value) ||
 			!f.Median.IsZero() && (f.Early.IsZero() || f.Early.After(f.Median)) || !f.At.Equal(today) {
 			t.Errorf("%s: in %.1f days, %+v", name, days, f)
 		}

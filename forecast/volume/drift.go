@@ -1,28 +1,56 @@
 package volume
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
 	"foreshadow/forecast"
 )
 
-// extrapolate returns four paths at the steps ahead that start at the last value: the damped trend, the drift and the
-// median change over as many steps of the last year, and the drift of the last two years. After a lasting change of pace
-// all use the values since. Single drops do not count as negative growth.
-func extrapolate(values []float64, at []int) [][]float64 {
-	recent := pace(withoutDrops(values[max(0, len(values)-window-1):]), lastWeeks)
-	long := recent
-	if len(recent) > window {
-		long = withoutDrops(values[max(0, len(values)-2*window-1):])
+// byDrift forecasts a series without a regular rate of growth: bursts between pauses, or a level that fluctuates or
+// falls. The median is that of three robust slopes and of no change. Quantiles are those of the changes observed over as many steps.
+// recent are the values since the last change of pace, without single drops.
+func byDrift(values, recent []float64, horizon int) curve {
+	at, year := knots(horizon), lastSteps(recent, window)
+	paths := [][]float64{drift(year, at), medianChange(year, at), drift(lastSteps(recent, 2*window), at)}
+	median, perStep := make([]float64, len(at)), batchPace(values)
+	for i, k := range at {
+		median[i] = cmp.Or(perStep*float64(k), forecast.Median([]float64{paths[0][i], paths[1][i], paths[2][i], 0}))
 	}
-	out := [][]float64{dampedHolt(recent, at), drift(recent, at), medianChange(recent, at), drift(long, at)}
-	for _, path := range out {
-		for k := range path {
-			path[k] += values[len(values)-1]
+	return func(p float64) []float64 {
+		out, z, width := slices.Clone(median), score(p), 0.0
+		for i := 0; i < len(at) && z != 0; i++ {
+			least := math.Abs(z*median[i]) * max(drifting(at[i]), 1-float64(len(values))/surePoints)
+			width = max(width, least, seenWidth(values, at[i], median[i], p)) // it never narrows with the horizon
+			out[i] += math.Copysign(width, z)
 		}
+		return between(at, out, horizon)
 	}
-	return out
+}
+
+// surePoints is the number of values from which growth counts as known.
+const surePoints = 30
+
+// drifting is the least uncertainty of the growth of k steps, as a share of it: no pace lasts forever.
+func drifting(k int) float64 { return 0.15 * math.Sqrt(float64(k)/window) }
+
+// unknownShare is the uncertainty after one step if no change was observed.
+const unknownShare = 0.1
+
+// seenWidth is the distance from the expected change over k steps to a quantile of the observed ones. Beyond half of
+// the values they are extrapolated in proportion. Few of them are independent, so the distance is at least in
+// proportion to their mean deviation, in either direction.
+func seenWidth(values []float64, k int, expected, p float64) float64 {
+	lag, z := reach(values, k), score(p)
+	if lag == 0 {
+		return math.Abs(z) * unknownShare * values[0] * math.Sqrt(float64(k))
+	}
+	off := differences(values, lag)
+	for i := range off {
+		off[i] = math.Copysign(1, z) * (off[i]*float64(k)/float64(lag) - expected)
+	}
+	return max(lowerWidth*math.Abs(z)*meanAbs(off), forecast.Nth(off, forecast.ConformalRank(len(off), max(p, 1-p))-1))
 }
 
 // drop is the share that must disappear in one step to count as a purge.
@@ -55,15 +83,6 @@ const (
 	oftenDays = 90
 	outgrown  = 3
 )
-
-// line is a constant change per step.
-func line(slope float64, at []int) []float64 {
-	out := make([]float64, len(at))
-	for i, k := range at {
-		out[i] = slope * float64(k)
-	}
-	return out
-}
 
 // fewTimes is how many weeks must have had a change for it to count in full.
 const fewTimes = 4
@@ -119,41 +138,4 @@ func differences(values []float64, lag int) []float64 {
 		out = append(out, values[t]-values[t-lag])
 	}
 	return out
-}
-
-// dampedHolt is exponential smoothing with a damped trend (Gardner and McKenzie, 1985). A small grid of weights is
-// searched for the least one-step error. Its trend starts at the last value.
-func dampedHolt(values []float64, at []int) []float64 {
-	out := make([]float64, len(at))
-	if len(values) < 4 {
-		return out
-	}
-	bestError, bestTrend, bestDamp := math.Inf(1), 0.0, 0.0
-	for _, damp := range []float64{0.9, 0.98} {
-		for _, alpha := range []float64{0.2, 0.5, 0.8, 1} {
-			for _, beta := range []float64{0.01, 0.05, 0.1, 0.3} {
-				if e, trend := holt(values, alpha, beta, damp); e < bestError {
-					bestError, bestTrend, bestDamp = e, trend, damp
-				}
-			}
-		}
-	}
-	for i, k := range at {
-		out[i] = bestTrend * bestDamp * (1 - math.Pow(bestDamp, float64(k))) / (1 - bestDamp)
-	}
-	return out
-}
-
-// holt returns the sum of squared one-step errors and the final trend.
-func holt(values []float64, alpha, beta, damp float64) (squares, trend float64) {
-	level := values[0]
-	trend = forecast.Median(differences(values[:min(len(values), 15)], 1))
-	for _, v := range values[1:] {
-		expected := level + damp*trend
-		e := v - expected
-		squares += e * e
-		level = expected + alpha*e
-		trend = damp*trend + alpha*beta*e
-	}
-	return squares, trend
 }

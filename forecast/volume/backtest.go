@@ -1,0 +1,71 @@
+package volume
+
+import (
+	"math"
+
+	"foreshadow/forecast"
+)
+
+// minOrigin is the minimum number of values before an origin.
+const minOrigin = 4
+
+// rounding is the relative error below which a forecast counts as exact.
+const rounding = 1e-9
+
+// backtest runs the model at up to count earlier origins. MASE divides errors by the mean absolute change over as many
+// steps, and skill compares them with those of the last value. Coverage is that at the horizon itself. It is NaN unless
+// the history holds two horizons that do not overlap; the errors are then those of at most a third of the history.
+func backtest(values []float64, horizon, count int, level float64) forecast.Backtest {
+	out := forecast.Backtest{MASE: math.NaN(), Skill: math.NaN(), Coverage: math.NaN()}
+	tested, known := horizon, len(values) >= max(minOrigin, horizon/3)+2*horizon
+	if !known {
+		tested = max(1, min(horizon, len(values)/3))
+	}
+	first, last := max(minOrigin, tested/3), len(values)-tested
+	first = max(first, min(tested, last-tested)) // a forecast from a few values says little about one from many
+	if count < 1 || last < first {
+		return out
+	}
+	at := knots(tested)
+	scales := make([]float64, len(at))
+	for i, k := range at {
+		scales[i] = meanAbs(differences(values, k))
+	}
+	var own, naive, scaled, inside float64
+	step := max(1, min(max(30, tested/4), (last-first)/max(count-1, 1)))
+	for o := last; o >= first && out.Origins < count; o -= step {
+		out.Origins++
+		q := quantiles(values[:o], tested, 0.5, 0.5-level/200, 0.5+level/200)
+		for i, k := range at {
+			actual := values[o+k-1]
+			naive += math.Abs(actual - values[o-1])
+			if missed := math.Abs(actual - q[0][k-1]); missed > rounding*actual {
+				own, scaled = own+missed, scaled+missed/max(scales[i], rounding*actual, tiny)
+			}
+		}
+		if actual := values[o+tested-1]; q[1][tested-1] <= actual*(1+rounding) && actual*(1-rounding) <= q[2][tested-1] {
+			inside++
+		}
+	}
+	out.MASE, out.Skill = scaled/float64(out.Origins*len(at)), 1-ratio(own, naive)
+	if known {
+		out.Coverage = inside / float64(out.Origins)
+	}
+	return out
+}
+
+func meanAbs(values []float64) float64 {
+	var sum float64
+	for _, v := range values {
+		sum += math.Abs(v)
+	}
+	return sum / float64(max(len(values), 1))
+}
+
+// ratio is a/b, and 1 for 0/0.
+func ratio(a, b float64) float64 {
+	if a == 0 && b == 0 {
+		return 1
+	}
+	return a / b
+}
