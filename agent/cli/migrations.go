@@ -126,10 +126,12 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 	return files, programs, err
 }
 
-// following leaves out the migrations up to one that is called by its file or, with Liquibase, by author:id.
+// following leaves out the migrations up to one that is called by its file, by its directory as Diesel and Prisma
+// name them, or with Liquibase by author:id.
 func following(path, after string, parts []migrationFile) ([]migrationFile, error) {
 	for i := len(parts) - 1; i >= 0 && after != ""; i-- {
-		if name := parts[i].path; within(path, name) == after || filepath.Base(name) == after || parts[i].id == after {
+		name, dir := parts[i].path, within(path, filepath.Dir(parts[i].path))
+		if slices.Contains([]string{within(path, name), filepath.Base(name), parts[i].id, dir, dir + "/"}, after) {
 			return parts[i+1:], nil
 		}
 	}

@@ -14,6 +14,7 @@ func TestMigrations(t *testing.T) {
 	for tool, want := range map[string][]string{
 		"golang-migrate": {"1_init.up.sql", "2_a.up.sql", "10_b.up.sql"},
 		"flyway":         {"V1__init.sql", "V1.1__fix.sql", "V2__a.sql", "V10__b.sql", "R__views.sql"},
+		"diesel":         {"2025-01-01-120000_a/up.sql", "2025-11-02-080000_b/up.sql", "2026-01-01-000000_c/up.sql"},
 		"prisma":         {"20250101_a/migration.sql", "20260101_b/migration.sql"},
 	} {
 		dir := t.TempDir()
@@ -25,7 +26,11 @@ func TestMigrations(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for from, after := range []string{"", want[0]} {
+		cases := map[string]int{"": 0, want[0]: 1}
+		if sub := filepath.Dir(want[0]); sub != "." {
+			cases[sub], cases[sub+"/"] = 1, 1
+		}
+		for after, from := range cases {
 			files, err := readMigrations(dir, after)
 			if err != nil {
 				t.Fatal(err)

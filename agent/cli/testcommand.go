@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,11 +19,12 @@ import (
 
 type testCommand struct {
 	clientFlags
-	Migration string            `help:"File or folder of the migrations to test." required:"" placeholder:"DIR|FILE" type:"path"`
-	Instance  string            `help:"Predictive instance whose copies they run on." required:"" placeholder:"NAME"`
-	After     string            `help:"Last migration that the instance has; those up to it are left out." placeholder:"FILE"`
-	With      map[string]string `help:"Parameter of TEST RELEASE; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
-	Format    string            `help:"Form of the report: text, json or markdown." enum:"text,json,markdown" default:"text"`
+	Migration         string            `help:"File or folder of the migrations to test." required:"" placeholder:"DIR|FILE" type:"path"`
+	Instance          string            `help:"Predictive instance whose copies they run on." required:"" placeholder:"NAME"`
+	After             string            `help:"Last migration that the instance has; those up to it are left out." placeholder:"NAME"`
+	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
+	With              map[string]string `help:"Parameter of TEST RELEASE; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
+	Format            string            `help:"Form of the report: text, json or markdown." enum:"text,json,markdown" default:"text"`
 }
 
 // Help is shown by --help.
@@ -103,10 +105,7 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 	if err != nil {
 		return nil, err
 	}
-	for i := range files {
-		files[i].text = withoutTransaction(files[i])
-	}
-	script, err := joinMigrations(files, strings.ToLower(c.With["transaction"]))
+	statement, err := c.statement(files)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +120,7 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	var id int64
-	rows, err := conn.Query(ctx, c.statement(script, len(files) > 1))
+	rows, err := conn.Query(ctx, statement)
 	if err != nil {
 		return nil, err
 	}
@@ -138,13 +137,29 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 	return readReport(ctx, conn, id)
 }
 
-// statement is what the agent is asked. Of several files, each has brought its transaction.
-func (c testCommand) statement(script string, several bool) string {
-	with := maps.Clone(c.With)
-	if several {
-		with = map[string]string{"transaction": "off"}
-		maps.Copy(with, c.With)
+// statement is the TEST RELEASE that the agent is sent. Several files bring a transaction each, unless they share one.
+func (c testCommand) statement(files []migrationFile) (string, error) {
+	with := map[string]string{}
+	maps.Copy(with, c.With)
+	transaction := strings.ToLower(with["transaction"])
+	switch {
+	case c.SingleTransaction && transaction != "":
+		return "", sqlerr.New(sqlerr.InvalidParameterValue, "--single-transaction conflicts with parameter \"transaction\"").
+			WithHint("Give one of them.")
+	case c.SingleTransaction:
+		transaction, with["transaction"] = "off", "on" // none for each file, one for the script
+	case len(files) > 1:
 		with["transaction"] = "off"
+	}
+	for i, f := range files {
+		if files[i].text = withoutTransaction(f); c.SingleTransaction && files[i].text != f.text {
+			return "", sqlerr.New(sqlerr.InvalidParameterValue, "%s must not run in a transaction", f.path).
+				WithHint("Test it without --single-transaction.")
+		}
+	}
+	script, err := joinMigrations(files, transaction)
+	if err != nil {
+		return "", err
 	}
 	var params []string
 	for _, name := range slices.Sorted(maps.Keys(with)) {
@@ -154,7 +169,7 @@ func (c testCommand) statement(script string, several bool) string {
 	if params != nil {
 		sql += " WITH (" + strings.Join(params, ", ") + ")"
 	}
-	return sql
+	return sql, nil
 }
 
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
@@ -187,11 +202,12 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 		e.SetIndent("", "  ")
 		return e.Encode(r)
 	case "markdown":
-		fmt.Fprintf(out, "**%s**: %s\n\n", r.Verdict, r.Reason)
+		fmt.Fprintf(out, "**%s**: %s\n\n", r.Verdict, markdownText(&r.Reason))
 		fmt.Fprintln(out, "| statement | lock | held | blocked | longest | rewritten | |\n|---|---|---|---|---|---|---|")
 		for _, s := range r.Steps {
-			fmt.Fprintf(out, "| `%s` | %s | %s | %d | %s | %s | %s |\n", strings.ReplaceAll(line(s.Statement), "|", `\|`), line(s.Lock),
-				milliseconds(s.Held), value(s.Blocked), milliseconds(s.LongestBlock), megabytes(s.Rewritten), line(s.Detail))
+			fmt.Fprintf(out, "| %s | %s | %s | %d | %s | %s | %s |\n", markdownCode(s.Statement), markdownText(s.Lock),
+				milliseconds(s.Held), value(s.Blocked), milliseconds(s.LongestBlock), megabytes(s.Rewritten),
+				markdownText(s.Detail))
 		}
 		return nil
 	}
@@ -218,6 +234,21 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 
 // line is a text on one line.
 func line(text *string) string { return strings.Join(strings.Fields(value(text)), " ") }
+
+// markup matches the characters that Markdown interprets, with the extensions of code hosts.
+var markup = regexp.MustCompile("[][\\\\`*_<>|&~#@$]")
+
+// markdownText escapes a text for a paragraph or a table cell.
+func markdownText(text *string) string { return markup.ReplaceAllString(line(text), `\$0`) }
+
+// markdownCode makes a code span for a table cell. A span has no escapes for a backtick or for a backslash before a bar,
+// so a text with one of these characters is written as plain text.
+func markdownCode(text *string) string {
+	if s := line(text); s != "" && !strings.ContainsAny(s, "`\\") {
+		return "`" + strings.ReplaceAll(s, "|", `\|`) + "`"
+	}
+	return markdownText(text)
+}
 
 func value[T any](p *T) (v T) {
 	if p != nil {
