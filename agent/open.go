@@ -173,7 +173,7 @@ func (a *Agent) rehearsed(name string) (rehearse.Source, error) {
 	}
 	state, err := d.shadow.State(context.Background())
 	return rehearse.Source{Predictor: d.predictor, SystemID: a.databases.systemID(), Growth: d.predictor.LoadGrowth,
-		Written: d.shadow.Transactions, Past: past{d.shadow}, Raised: state.Identity.Shift}, err
+		Written: d.shadow.Transactions, Past: past{d.shadow}, Raised: state.Identity.Shift, Usage: d.sampler.Usage}, err
 }
 
 // seeds is what instances of a database are made from.

@@ -121,6 +121,12 @@ type QueryLoad struct {
 	RowsPerCall float64 // returned or changed until now; 0 if that is not known
 }
 
+// RoleUsage is what pg_stat_statements has counted for one role and one statement since the entry was created.
+type RoleUsage struct {
+	Role, Fingerprint string
+	Calls, Ms, Rows   float64
+}
+
 // SchemaChange is an expected schema change with its probability within a time span and its dates. A zero date is
 // beyond the horizon.
 type SchemaChange struct {

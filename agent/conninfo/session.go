@@ -33,8 +33,15 @@ var considerate = Settings{
 	"tcp_keepalives_idle": "10", "tcp_keepalives_interval": "5", "tcp_keepalives_count": "4", "tcp_user_timeout": "2min",
 }
 
+// track is set to none in the sessions of a superuser, the only role that may set it. The application may use the same
+// superuser, and pg_stat_statements could not tell its load from the agent's. Other roles are left out by the sampler.
+const track = "pg_stat_statements.track"
+
 // Options are the same settings for PostgreSQL's own programs, at the end of PGOPTIONS.
-func Options() (text string) {
+func Options(superuser bool) (text string) {
+	if superuser {
+		text = " -c " + track + "=none"
+	}
 	for _, name := range slices.Sorted(maps.Keys(considerate)) {
 		text += " -c " + name + "=" + considerate[name]
 	}
@@ -69,6 +76,7 @@ func (s Settings) sql(replication bool) string {
 		"client_encoding": "UTF8",                // the default is the database's
 		"search_path":     "pg_catalog, pg_temp", // functions and operators that users make must not run as the agent
 		"row_security":    "off",                 // nor those of their policies: such tables are refused
+		track:             "none",
 	}
 	for _, name := range timeouts {
 		all[name] = "0"
@@ -83,5 +91,6 @@ func (s Settings) sql(replication bool) string {
 		rows = append(rows, fmt.Sprintf("('%s', '%s')", name, strings.ReplaceAll(all[name], "'", "''")))
 	}
 	return "SELECT pg_catalog.count(pg_catalog.set_config(name, value, false)) FROM (VALUES " + strings.Join(rows, ", ") +
-		") s (name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL"
+		") s (name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL" +
+		" AND (name OPERATOR(pg_catalog.<>) '" + track + "' OR pg_catalog.current_setting('is_superuser')::pg_catalog.bool)"
 }

@@ -48,6 +48,8 @@ type Options struct {
 	wanted []string    // Databases as given; findDatabases replaces Databases by those that exist
 	conns  []*pgx.Conn // the watcher's, for session
 	large  int         // see largeSchema
+
+	superuser *atomic.Bool // the role of SourceDSN was one at the last connection; may be nil
 }
 
 // Mirror is the catalog server with its sessions. A schema change builds a new server beside the old one, and idle
@@ -82,7 +84,7 @@ func New(o Options) (*Mirror, error) {
 		o.Databases, o.fixed = []string{o.own}, true
 	}
 	o.MaxSessions, o.Poll, o.large = cmp.Or(o.MaxSessions, 100), cmp.Or(o.Poll, time.Second), cmp.Or(o.large, largeSchema)
-	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Log, o.superuser = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), new(atomic.Bool)
 	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return nil, err
 	}

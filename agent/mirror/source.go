@@ -86,6 +86,9 @@ func connect(ctx context.Context, o Options, db string) (*pgx.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the primary: %w", err)
 	}
+	if o.superuser != nil {
+		o.superuser.Store(conn.PgConn().ParameterStatus("is_superuser") == "on")
+	}
 	return conn, nil
 }
 
@@ -192,14 +195,18 @@ func (src *source) readDatabase(ctx context.Context, conn *pgx.Conn, name string
 }
 
 // dumpCommand is pg_dump for one database. It leaves out a schema foreshadow of the primary's, as ours takes its place.
-// The password is passed in the environment, not on the command line. So are settings that spare the primary time, unless
-// the connection string has options of its own.
+// The password is passed in the environment, not on the command line. So are settings that spare the primary time; they
+// follow the options of the connection string if it has any.
 func dumpCommand(ctx context.Context, o Options, db database, args ...string) (*exec.Cmd, error) {
 	cfg, err := conninfo.Parse(o.SourceDSN)
 	if err != nil {
 		return nil, err
 	}
 	dsn := conninfo.With(conninfo.WithoutPassword(o.SourceDSN), "dbname", db.Name)
+	options := conninfo.Options(o.superuser != nil && o.superuser.Load())
+	if own := cfg.RuntimeParams["options"]; own != "" {
+		dsn = conninfo.With(dsn, "options", own+options)
+	}
 	args = append(args, "--schema-only", "--encoding=UTF8", "--no-publications", "--no-subscriptions",
 		"--no-security-labels", "--no-tablespaces", "-N", "foreshadow", "--lock-wait-timeout=10000", "-d", dsn)
 	for _, rel := range db.Unreadable {
@@ -214,7 +221,7 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) (*
 	}
 	// of several hosts, one that is gone must not hold up the others
 	cmd.Env = append([]string{"PGCONNECT_TIMEOUT=10"}, cmd.Environ()...)
-	cmd.Env = append(cmd.Env, "PGOPTIONS="+os.Getenv("PGOPTIONS")+conninfo.Options())
+	cmd.Env = append(cmd.Env, "PGOPTIONS="+os.Getenv("PGOPTIONS")+options)
 	if cfg.Password != "" {
 		cmd.Env = append(cmd.Env, "PGPASSWORD="+cfg.Password)
 	}

@@ -29,7 +29,7 @@ type Instances interface {
 	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
 }
 
-// Source is the database that an instance was made of. Past, Growth and Written may be nil.
+// Source is the database that an instance was made of. Past, Growth, Written and Usage may be nil.
 type Source struct {
 	Predictor Predictor
 	SystemID  string // of the primary, which nothing may run against
@@ -41,6 +41,8 @@ type Source struct {
 	Growth func(ctx context.Context, to time.Time) (from time.Time, days []forecast.Quantiles, err error)
 	// Written are the transactions since a time by what they wrote, the most frequent first.
 	Written func(ctx context.Context, since time.Time) ([]forecast.Transactions, error)
+	// Usage tells which roles send each statement.
+	Usage func() []forecast.RoleUsage
 }
 
 // Predictor forecasts the primary's load.

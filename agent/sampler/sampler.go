@@ -61,6 +61,7 @@ type Sampler struct {
 	mu         sync.Mutex
 	references []forecast.Reference
 	partitions []forecast.Reference
+	usage      []forecast.RoleUsage
 	data       string        // like that of host
 	searched   chan struct{} // closed once the primary is located, or was not for long
 	endSearch  func()

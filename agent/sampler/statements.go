@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/conninfo"
+	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 )
 
@@ -105,10 +106,13 @@ func (s *Sampler) readStatements(ctx context.Context, b *batch) error {
 	if !levels {
 		level = "true"
 	}
-	now, err := readCounters(ctx, s.conn, fmt.Sprintf(statementsSQL, schema, column, wal, level))
+	now, usage, err := readCounters(ctx, s.conn, fmt.Sprintf(statementsSQL, schema, column, wal, level))
 	if err != nil {
 		return fmt.Errorf("read pg_stat_statements: %w", err)
 	}
+	s.mu.Lock()
+	s.usage = usage
+	s.mu.Unlock()
 	growth, elapsed := st.advance(now, b.at)
 	if elapsed <= 0 {
 		return nil
@@ -121,20 +125,32 @@ func (s *Sampler) readStatements(ctx context.Context, b *batch) error {
 	return nil
 }
 
-func readCounters(ctx context.Context, conn *pgx.Conn, query string) (map[entry]counters, error) {
+func readCounters(ctx context.Context, conn *pgx.Conn, query string) (map[entry]counters, []forecast.RoleUsage, error) {
 	rows, err := conn.Query(ctx, query)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	out := map[entry]counters{}
+	var usage []forecast.RoleUsage
 	var e entry
 	var c counters
-	fields := []any{&e.user, &e.query, &e.top, &c.calls, &c.timeMs, &c.rows, &c.blocks, &c.wal}
+	var role string
+	fields := []any{&e.user, &role, &e.query, &e.top, &c.calls, &c.timeMs, &c.rows, &c.blocks, &c.wal}
 	_, err = pgx.ForEachRow(rows, fields, func() error {
-		out[e] = c
+		if out[e] = c; e.top {
+			usage = append(usage, forecast.RoleUsage{Role: role, Fingerprint: strconv.FormatInt(e.query, 10),
+				Calls: c.calls, Ms: c.timeMs, Rows: c.rows})
+		}
 		return nil
 	})
-	return out, err
+	return out, usage, err
+}
+
+// Usage returns which roles have sent each statement, as of the last reading of pg_stat_statements.
+func (s *Sampler) Usage() []forecast.RoleUsage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.usage
 }
 
 // advance stores a reading and returns each statement's growth since the previous one. elapsed is 0 for the first.

@@ -210,3 +210,29 @@ func TestBackoffGrowsAndEnds(t *testing.T) {
 		t.Fatalf("it ends at %v", last)
 	}
 }
+
+// TestOwnStatements holds that the agent's sessions add nothing to the load, also if the application uses the same
+// superuser, and that the load is known by role.
+func TestOwnStatements(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements; CREATE ROLE watcher LOGIN; GRANT pg_monitor TO watcher`)
+	application := pg.Conn(t, "postgres")
+	for _, role := range []string{"postgres", "watcher"} {
+		if _, err := application.Exec(t.Context(), "SELECT pg_stat_statements_reset()"); err != nil {
+			t.Fatal(err)
+		}
+		s, store, clock, _ := start(t, pg.DSN(role, "postgres"))
+		round(t, s, clock, 0)
+		if _, err := application.Exec(t.Context(), "SELECT 1"); err != nil {
+			t.Fatal(err)
+		}
+		round(t, s, clock, 10*time.Second)
+		if total := store.find("load.total_calls", ""); total == nil || total.Value != 0.1 {
+			t.Errorf("as %s, one call in 10 s is %+v", role, total)
+		}
+		if u := s.Usage(); len(u) != 2 || u[0].Role != "postgres" || u[0].Calls != 1 {
+			t.Errorf("as %s, the usage is %+v", role, u)
+		}
+	}
+}
