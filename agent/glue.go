@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/ingest"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/rehearse"
@@ -188,7 +189,16 @@ func (f forecasts) Function(ctx context.Context, name string, args catalog.Args)
 	}
 	changes, err := f.instances.PlanChanges(ctx, f.database, args.Texts["instance"])
 	for _, c := range changes {
-		rows = append(rows, []any{c.Statement, c.PlanNow, c.PlanThen, c.CostNow, c.CostThen, moment(c.FlipsAt), c.What})
+		switch {
+		case c.What != "":
+			rows = append(rows, []any{c.Statement, c.PlanNow, c.PlanThen, c.CostNow, c.CostThen, moment(c.FlipsAt), c.What,
+				c.Share})
+		case c.Skipped != "" && !c.Utility:
+			rows = append(rows, []any{c.Statement, nil, nil, nil, nil, nil, "could not be planned: " + c.Skipped, c.Share})
+		}
+	}
+	if err == nil && args.Notice != nil {
+		args.Notice(planonly.Coverage(changes))
 	}
 	return rows, err
 }

@@ -83,8 +83,13 @@ func rehearsalLine(p rehearse.Report) [][]any {
 	if n := p.Needs; n != nil {
 		peak, growth, lag = n.DiskPeak, n.DiskGrowth, measured(n.ReplicaLag)
 	}
+	var covered, matched, unplanned any
+	if f := p.Fidelity; f != nil {
+		covered, matched, unplanned = measured(f.Covered), measured(f.Matched), f.Unplanned
+	}
 	return [][]any{{p.ID, p.Kind, p.Instance, p.Source, moment(p.Horizon), p.StartedAt, p.EndedAt, p.Verdict,
-		known(p.Reason), known(max(p.Headroom, 0)), moment(p.P10), moment(p.P50), moment(p.P90), peak, growth, lag}}
+		known(p.Reason), known(max(p.Headroom, 0)), moment(p.P10), moment(p.P50), moment(p.P90), peak, growth, lag,
+		covered, matched, unplanned}}
 }
 
 func rehearsalStatements(p rehearse.Report) (rows [][]any) {
@@ -92,8 +97,15 @@ func rehearsalStatements(p rehearse.Report) (rows [][]any) {
 		if s.Calls == 0 {
 			s.P50, s.P95, s.P99 = -1, -1, -1
 		}
+		var perCall, primary, share any
+		if s.Calls > s.Errors {
+			perCall = float64(s.Rows) / float64(s.Calls-s.Errors)
+		}
+		if s.Primary != nil {
+			primary, share = s.Primary.RowsPerCall, s.Primary.TimeShare
+		}
 		rows = append(rows, []any{p.ID, s.Phase, known(s.Text), s.Calls, s.Errors, s.Rows, measured(s.P50),
-			measured(s.P95), measured(s.P99), known(s.Plan), known(s.Note)})
+			measured(s.P95), measured(s.P99), known(s.Plan), known(s.Note), perCall, primary, share})
 	}
 	return rows
 }

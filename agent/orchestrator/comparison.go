@@ -70,7 +70,7 @@ func (o *Orchestrator) measureReference(ctx context.Context, i *instance, run *c
 func (run *comparison) measure(ctx context.Context, b *build) (*backtest.Snapshot, error) {
 	b.op.enter("backtest")
 	l := lease(&b.config, b.server)
-	o := workload.Options{Statements: run.statements, Seed: 1,
+	o := workload.Options{Statements: run.statements, Seed: 1, Horizon: b.config.Horizon,
 		Guard:   workload.Guard{SocketDir: l.SocketDir, Primary: run.source.SystemID, Postmaster: l.PID},
 		Connect: func(ctx context.Context) (*pgx.Conn, error) { return l.ConnectForLoad(ctx, l.Name) }}
 	conn, err := o.Connect(ctx)
@@ -82,11 +82,6 @@ func (run *comparison) measure(ctx context.Context, b *build) (*backtest.Snapsho
 	if err != nil || len(o.Statements) == 0 {
 		return s, err
 	}
-	var now time.Time
-	if err := conn.QueryRow(ctx, "SELECT now()").Scan(&now); err != nil {
-		return nil, fmt.Errorf("read the server's clock: %w", err)
-	}
-	o.Ahead = b.config.Horizon.Sub(now).Round(time.Second)
 	calls, err := workload.Measure(ctx, o, run.calls, b.config.Horizon.Sub(b.config.PlannedAt))
 	if sqlerr.Code(err) == sqlerr.ObjectNotInState { // none of the statements can run
 		calls, err = slices.Repeat([]workload.Measurement{{Failure: "the server refuses it"}}, len(o.Statements)), nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/forecast"
+	"foreshadow/forecast/series"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"
@@ -74,8 +74,8 @@ func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 	return report, (&planonly.Server{Conn: conn, Dir: server.DataDir()}).Apply(ctx, to)
 }
 
-// PlanChanges says which of a source's statements get another plan or cost by the horizon of an instance made with
-// fidelity = plan, and when. Those that add most cost come first.
+// PlanChanges compares the plans of a source's statements today and at the horizon of an instance made with fidelity =
+// plan. Those that add most cost come first. It includes statements that do not change or cannot be planned.
 func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]planonly.Change, error) {
 	i, err := o.lookup(name)
 	if err != nil {
@@ -127,14 +127,19 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 	if err != nil {
 		return nil, fmt.Errorf("compare plans of predictive instance %q: %w", name, err)
 	}
-	return slices.DeleteFunc(all, func(c planonly.Change) bool { return c.What == "" }), nil
+	return all, nil
 }
 
-// statements are those of the forecast load, with their average rate.
+// statements are those of the forecast load, with their average rate and their share of the time.
 func statements(state forecast.PredictedState) []planonly.Statement {
 	var out []planonly.Statement
 	at, hours := map[string]int{}, map[string]float64{}
+	total := 0.0
 	for _, q := range state.AnticipatedQueryLoad {
+		if q.Query == series.OwnStatement {
+			continue
+		}
+		total += q.MsPerSec.P50
 		if _, err := strconv.ParseInt(q.Fingerprint, 10, 64); err != nil { // all others together
 			continue
 		}
@@ -146,6 +151,10 @@ func statements(state forecast.PredictedState) []planonly.Statement {
 		}
 		hours[q.Fingerprint]++
 		out[i].Rate += (q.CallsPerSec.P50 - out[i].Rate) / hours[q.Fingerprint]
+		out[i].Share += q.MsPerSec.P50
+	}
+	for i := range out {
+		out[i].Share /= max(total, 1e-9)
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/planonly"
 	"foreshadow/agent/restore"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
@@ -28,8 +29,9 @@ func TestPlans(t *testing.T) {
 	p.growth = map[string]float64{"public.customers": 1e6, "public.orders": 2e8, "public.events_1": 4e6}
 	p.partitions = []forecast.Reference{{Child: "public.events_1", Parent: "public.events"}}
 	for text, id := range map[string]string{"SELECT * FROM orders WHERE customer = $1": "1", "SELECT count(*) FROM orders": "2",
-		"COMMIT": "3", "all others": "other"} {
-		p.load = append(p.load, forecast.QueryLoad{Fingerprint: id, Query: text, CallsPerSec: forecast.Quantiles{P50: 5}})
+		"COMMIT": "3", "TABLE missing": "4", "all others": "other"} {
+		p.load = append(p.load, forecast.QueryLoad{Fingerprint: id, Query: text, CallsPerSec: forecast.Quantiles{P50: 5},
+			MsPerSec: forecast.Quantiles{P50: 2}})
 	}
 	p.own = restore.Database{StoredSettings: []restore.Settings{{Values: []string{"app.tenant=x", "statement_timeout=0"}}}}
 	o := newOrchestrator(t, p, nil)
@@ -56,7 +58,10 @@ func TestPlans(t *testing.T) {
 	for _, c := range changes {
 		t.Logf("%+v", c)
 	}
-	if len(changes) != 2 || changes[0].Statement != "SELECT count(*) FROM orders" || changes[0].CostThen < 1000*changes[0].CostNow {
+	if got := planonly.Coverage(changes); got != "planned 2 of 3 statements, which take 40 % of the primary's time; 1 could not be planned" {
+		t.Error(got)
+	}
+	if len(changes) != 4 || changes[1].What == "" || changes[0].Statement != "SELECT count(*) FROM orders" || changes[0].CostThen < 1000*changes[0].CostNow {
 		t.Errorf("changes: %+v", changes)
 	}
 }

@@ -34,6 +34,7 @@ var drillList = parameter.List[drillParameters]{
 	}},
 	{Name: "statements", Read: func(d *drillParameters, v string) error { return readStatements(&d.beside, v) }},
 	{Name: "only_statements", Read: func(d *drillParameters, v string) error { return readOnlyStatements(&d.beside, v) }},
+	{Name: "roles", Read: func(d *drillParameters, v string) error { return readRoles(&d.beside, v) }},
 	{Name: "load", Read: func(d *drillParameters, v string) error {
 		return parameter.Factor(v, "load", &d.beside.factor)
 	}},

@@ -133,20 +133,17 @@ func (t *trial) search(ctx context.Context, o workload.Options, duration time.Du
 	return t.dates(ctx, h.Factor)
 }
 
-// workload is how the load runs: as the role that has the rights of all others, since the forecast does not say who
-// sends a statement. Its progress counts seconds.
+// workload is how the load runs: as the role that has the rights of all others, since several roles may send one
+// statement. Its progress counts seconds.
 func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 	begun := t.r.opts.Now()
 	o := workload.Options{Guard: workload.Guard{SocketDir: t.lease.SocketDir, Primary: t.source.SystemID,
 		Postmaster: t.lease.PID}, Connect: t.connect, Statements: t.load.statements, Groups: t.load.groups,
-		Factor: t.factor(), Seed: 1, PID: t.lease.PID,
+		Factor: t.factor(), Seed: 1, PID: t.lease.PID, Horizon: t.lease.Horizon, Calibration: &workload.Calibration{},
 		Progress: func(p workload.Progress) {
 			done := t.r.opts.Now().Sub(begun)
 			t.step(phaseOf(p.Factor), int64(done.Seconds()), int64((done + p.Rest).Seconds()), "s")
 		}}
-	if !t.lease.Horizon.IsZero() {
-		o.Ahead = max(0, t.lease.Horizon.Sub(begun))
-	}
 	c, err := t.connect(ctx)
 	if err != nil {
 		return o, err

@@ -18,6 +18,7 @@ type loadOptions struct {
 	quantile    float64
 	projected   bool                 // whether the forecast statements run
 	own         []workload.Statement // the user's
+	roles       []string             // whose forecast statements run; empty is all
 	headroom    bool
 	goal        workload.Goal
 	connections int
@@ -34,6 +35,7 @@ var loadParameters = parameter.List[loadOptions]{
 	{Name: "goal", Read: readGoal},
 	{Name: "statements", Read: readStatements},
 	{Name: "only_statements", Read: readOnlyStatements},
+	{Name: "roles", Read: readRoles},
 	{Name: "connections", Read: func(o *loadOptions, v string) error {
 		return parameter.Int(v, "connections", 1, 1000, &o.connections)
 	}},
@@ -49,6 +51,9 @@ func readLoadOptions(params map[string]string) (loadOptions, error) {
 	switch {
 	case load && factor:
 		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameters \"load\" and \"factor\" say the same").
+			WithHint("Give one of them.")
+	case !o.projected && len(o.roles) > 0:
+		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"roles\" conflicts with \"only_statements\"").
 			WithHint("Give one of them.")
 	case !o.projected && len(o.own) == 0:
 		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"only_statements\" needs statements").
@@ -77,6 +82,16 @@ func readGoal(o *loadOptions, v string) (err error) {
 	if o.goal, err = workload.ParseGoal(v); err != nil {
 		return parameter.Invalid("goal", v, "Give a limit for p50, p95 or p99, such as 'p95 < 50 ms', or 'p95 < 3 x' "+
 			"for three times the latency of a quiet server.")
+	}
+	return nil
+}
+
+func readRoles(o *loadOptions, v string) error {
+	for name := range strings.SplitSeq(v, ",") {
+		o.roles = append(o.roles, strings.TrimSpace(name))
+	}
+	if slices.Contains(o.roles, "") {
+		return parameter.Invalid("roles", v, "Give the names of roles of the primary, such as 'shop, reports'.")
 	}
 	return nil
 }

@@ -19,11 +19,12 @@ import (
 
 // projection is the load of one hour, as it is forecast.
 type projection struct {
-	hour       time.Time // zero if nothing of the forecast is in it
-	statements []workload.Statement
-	groups     []workload.Group
-	unknown    float64 // calls a second of statements without a text
-	high       float64 // how many times the median its quantile is
+	hour        time.Time // zero if nothing of the forecast is in it
+	statements  []workload.Statement
+	groups      []workload.Group
+	unknown     float64 // calls a second of statements without a text
+	unknownTime float64 // milliseconds that those take in a second
+	high        float64 // how many times the median its quantile is
 }
 
 // project reads the forecast load of an hour of the day before the horizon, or of the next 24 hours if that is over.
@@ -44,17 +45,24 @@ func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loa
 	load := slices.DeleteFunc(slices.Clone(state.AnticipatedQueryLoad), func(q forecast.QueryLoad) bool {
 		return q.Query == series.OwnStatement || !o.hour.IsZero() && !q.At.Equal(o.hour)
 	})
+	if len(o.roles) > 0 {
+		if err := restrict(load, s, o.roles); err != nil {
+			return nil, err
+		}
+	}
 	p := &projection{hour: busiest(load)}
 	median, total := 0.0, 0.0
 	for _, q := range load {
 		rate := math.Max(0, q.CallsPerSec.At(o.quantile))
+		ms := math.Max(0, q.MsPerSec.P50)
 		switch {
 		case !q.At.Equal(p.hour) || rate == 0 || controls(q.Query):
 			continue
 		case q.Query == "" || q.Fingerprint == series.Others:
-			p.unknown += rate
+			p.unknown, p.unknownTime = p.unknown+rate, p.unknownTime+ms
 		default:
-			p.statements = append(p.statements, workload.Statement{Text: anonymous(q.Query), Rate: rate, Rows: q.RowsPerCall})
+			p.statements = append(p.statements, workload.Statement{Text: anonymous(q.Query), Rate: rate,
+				Rows: q.RowsPerCall, Measured: true, Time: ms})
 		}
 		median, total = median+q.CallsPerSec.P50, total+rate
 	}
@@ -74,6 +82,49 @@ func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loa
 		p.groups = together(p.statements, written)
 	}
 	return p, nil
+}
+
+// restrict reduces the load of each statement to the share that some roles have had in pg_stat_statements.
+func restrict(load []forecast.QueryLoad, s Source, roles []string) error {
+	var usage []forecast.RoleUsage
+	if s.Usage != nil {
+		usage = s.Usage()
+	}
+	all, theirs := map[string]forecast.RoleUsage{}, map[string]forecast.RoleUsage{}
+	for _, q := range load {
+		all[q.Fingerprint] = forecast.RoleUsage{}
+	}
+	add := func(to map[string]forecast.RoleUsage, u forecast.RoleUsage) {
+		sum := to[u.Fingerprint]
+		to[u.Fingerprint] = forecast.RoleUsage{Calls: sum.Calls + u.Calls, Ms: sum.Ms + u.Ms, Rows: sum.Rows + u.Rows}
+	}
+	for _, u := range usage {
+		if _, own := all[u.Fingerprint]; !own {
+			u.Fingerprint = series.Others
+		}
+		if add(all, u); slices.Contains(roles, u.Role) {
+			add(theirs, u)
+		}
+	}
+	for _, role := range roles {
+		if !slices.ContainsFunc(usage, func(u forecast.RoleUsage) bool { return u.Role == role }) {
+			return sqlerr.New(sqlerr.InvalidParameterValue, "no statements of role %q are known", role).
+				WithHint("Give roles that pg_stat_statements on the primary shows for this database, other than the agent's.")
+		}
+	}
+	scaled := func(q forecast.Quantiles, part, whole float64) forecast.Quantiles {
+		by := part / math.Max(whole, 1e-9)
+		return forecast.Quantiles{P10: q.P10 * by, P50: q.P50 * by, P90: q.P90 * by}
+	}
+	for i := range load {
+		q := &load[i]
+		part, whole := theirs[q.Fingerprint], all[q.Fingerprint]
+		q.CallsPerSec, q.MsPerSec = scaled(q.CallsPerSec, part.Calls, whole.Calls), scaled(q.MsPerSec, part.Ms, whole.Ms)
+		if part.Calls > 0 && part.Calls < whole.Calls {
+			q.RowsPerCall = part.Rows / part.Calls
+		}
+	}
+	return nil
 }
 
 // anonymous replaces the constants of a statement by parameters. pg_stat_statements does that too, but not for

@@ -15,7 +15,8 @@ func phaseOf(factor float64) string { return fmt.Sprintf("%.3g x", factor) }
 // judge fills in the report of a plain run.
 func (t *trial) judge(p *workload.Report) {
 	t.report.Statements = t.lines(p, "")
-	left := t.load.left(p)
+	t.report.Fidelity = t.load.fidelity(p)
+	left, doubt := t.load.left(p), t.report.Fidelity.doubt()
 	switch {
 	case p.Breach != nil:
 		t.report.Verdict, t.report.Reason = Fail, missed(p.Breach)
@@ -24,6 +25,8 @@ func (t *trial) judge(p *workload.Report) {
 	case left > 0.5:
 		t.report.Verdict = Unknown
 		t.report.Reason = fmt.Sprintf("%.0f %% of the load failed or could not run", 100*left)
+	case doubt != "":
+		t.report.Verdict, t.report.Reason = Unknown, doubt
 	default:
 		t.report.Verdict, t.report.Reason = Pass, fmt.Sprintf("%.3g calls/s kept the goal %s", p.Rate, t.options.goal)
 	}
@@ -35,7 +38,9 @@ func (t *trial) judge(p *workload.Report) {
 func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	t.report.Headroom = h.Factor
 	var held, broke bool
+	var runs []*workload.Report
 	for i, s := range slices.Backward(h.Steps) {
+		runs = append(runs, s.Report)
 		if i+1 < len(h.Steps) && h.Steps[i+1].Factor == s.Factor {
 			continue // it was tried again
 		}
@@ -70,15 +75,24 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 		t.report.Reason = fmt.Sprintf("it bears %.3g times the load; at %.3g times %s", h.Factor, h.Broke.Factor,
 			missed(h.Broke))
 	}
+	if len(runs) > 0 {
+		t.report.Fidelity = t.load.fidelity(runs...)
+		if doubt := t.report.Fidelity.doubt(); doubt != "" && t.report.Verdict == Pass {
+			t.report.Verdict, t.report.Reason = Unknown, doubt+"; "+t.report.Reason
+		}
+	}
 	t.report.Reason += t.what()
 }
 
-// what says which load it was.
-func (t *trial) what() string {
-	if t.load.hour.IsZero() {
-		return ""
+// what says which load it was, and how faithfully it was replayed.
+func (t *trial) what() (text string) {
+	if !t.load.hour.IsZero() {
+		text = fmt.Sprintf(" (load of %s UTC)", t.load.hour.UTC().Format("2006-01-02 15:04"))
 	}
-	return fmt.Sprintf(" (load of %s UTC)", t.load.hour.UTC().Format("2006-01-02 15:04"))
+	if t.report.Fidelity != nil {
+		text += "; " + t.report.Fidelity.String()
+	}
+	return text
 }
 
 func missed(b *workload.Breach) string {
@@ -125,10 +139,10 @@ func (t *trial) lines(p *workload.Report, verdict string) []Statement {
 	out := []Statement{all}
 	for _, s := range p.Statements {
 		out[0].Rows += s.Rows
-		out = append(out, lineOf(phase, s, remarks(s)))
+		out = append(out, t.load.line(phase, s, remarks(s)))
 	}
 	for _, s := range p.Skipped {
-		out = append(out, Statement{Phase: phase, Text: t.load.text(s), Note: "not run: " + s.Reason})
+		out = append(out, t.load.skipped(phase, s))
 	}
 	notes := []string{verdict, fmt.Sprintf("%.3g of %.3g calls/s", p.Rate, p.IntendedRate)}
 	if t.load.unknown > 0 {
@@ -137,11 +151,6 @@ func (t *trial) lines(p *workload.Report, verdict string) []Statement {
 	}
 	out[0].Note = joined(append(notes, cost(p.Server)...))
 	return out
-}
-
-func lineOf(phase string, s workload.Result, note string) Statement {
-	return Statement{Phase: phase, Text: s.Text, Calls: s.Calls, Errors: errorCount(s), Rows: s.Rows, P50: inMS(s.P50),
-		P95: inMS(s.P95), P99: inMS(s.P99), Plan: s.Plan, Note: note}
 }
 
 // remarks are what the figures of a statement do not say.
@@ -156,6 +165,9 @@ func remarks(s workload.Result) string {
 	if len(s.Guessed) > 0 {
 		notes = append(notes, fmt.Sprintf("the values of $%s are guesses",
 			strings.Trim(strings.ReplaceAll(fmt.Sprint(s.Guessed), " ", ", $"), "[]")))
+	}
+	if s.Sets > 0 {
+		notes = append(notes, fmt.Sprintf("its calls repeat %d sets of parameters", s.Sets))
 	}
 	return joined(notes)
 }

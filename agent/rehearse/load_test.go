@@ -102,7 +102,7 @@ func (l *loaded) PredictedState(_ context.Context, horizon time.Time) (s forecas
 		series.OwnStatement: 1000}
 	add := func(id, text string, at time.Time, rate float64) {
 		s.AnticipatedQueryLoad = append(s.AnticipatedQueryLoad, forecast.QueryLoad{Fingerprint: id, Query: text, At: at,
-			CallsPerSec: forecast.Quantiles{P10: rate / 2, P50: rate, P90: rate * 2}})
+			CallsPerSec: forecast.Quantiles{P10: rate / 2, P50: rate, P90: rate * 2}, RowsPerCall: 1})
 	}
 	for h := range 24 {
 		at := horizon.Truncate(time.Hour).Add(time.Duration(h-24) * time.Hour)
@@ -164,6 +164,10 @@ func TestLoad(t *testing.T) {
 	if read.Calls < 50 || read.Rows != read.Calls || read.Plan == "" || by["SELECT * FROM missing"].Note == "" ||
 		len(by) != 7 {
 		t.Errorf("%d statements", len(by))
+	}
+	if f := p.Fidelity; f.Unplanned != 1 || f.Covered < 0.9 || f.Covered > 0.95 || f.Matched != f.Covered ||
+		read.Primary.RowsPerCall != 1 || !strings.HasSuffix(p.Reason, "1 statement could not be planned") {
+		t.Errorf("%+v: %s", f, p.Reason)
 	}
 	if got := l.query("next", "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'foreshadow "+
 		"load%'"); got != "0" {

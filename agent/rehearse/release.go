@@ -39,9 +39,10 @@ type release struct {
 	source              Source
 	baseline, candidate *local.Lease
 	runs                []loadRun
-	refused             *pgconn.PgError // what ended the migration
-	projection          *projection     // the load
-	timed               []risk.Measured // how fast this host works
+	refused             *pgconn.PgError      // what ended the migration
+	projection          *projection          // the load
+	calibration         workload.Calibration // shared by all runs of it
+	timed               []risk.Measured      // how fast this host works
 	report              *Report
 	runner              *Runner
 	step                func(phase string, done, total int64, unit string)
@@ -182,6 +183,7 @@ func (t *release) load(ctx context.Context, c *local.Lease, d time.Duration, mig
 		return nil, err
 	}
 	o.Duration, o.Connections, o.Progress = d, min(o.Connections, t.sessions()), nil
+	o.Calibration = &t.calibration
 	if begun != nil {
 		o.Progress = func(workload.Progress) { begun() }
 	}

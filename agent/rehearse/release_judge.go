@@ -26,9 +26,21 @@ func (t *release) judge() {
 		}
 	}
 	p.Statements = t.lines()
+	var unchanged []*workload.Report
+	for _, r := range t.runs {
+		if !r.migrated && r.phase != "during" {
+			unchanged = append(unchanged, r.report)
+		}
+	}
+	if len(unchanged) > 0 {
+		p.Fidelity = t.projection.fidelity(unchanged...)
+	}
 	p.Verdict, p.Reason = t.verdict()
 	if p.Needs != nil {
 		p.Reason += "; " + p.Needs.String()
+	}
+	if p.Fidelity != nil {
+		p.Reason += "; " + p.Fidelity.String()
 	}
 }
 
@@ -69,6 +81,8 @@ func (t *release) verdict() (verdict, reason string) {
 			enoughCalls)
 	case t.projection.left(t.runs[0].report) > 0.5:
 		return Unknown, "the migration ran, but more than half of the load could not"
+	case t.report.Fidelity.doubt() != "":
+		return Unknown, "the migration ran, but " + t.report.Fidelity.doubt()
 	case worst.Blocked > 0:
 		return Pass, fmt.Sprintf("the longest block was %s, by %s; no query got slower", lasting(worst.LongestBlock),
 			oneLine(worst.Text))
@@ -209,10 +223,10 @@ func (t *release) lines() (out []Statement) {
 			if q.Calls < enoughCalls {
 				notes = append(notes, "too few calls to judge")
 			}
-			out = append(out, lineOf(r.phase, q, strings.Join(notes, "; ")))
+			out = append(out, t.projection.line(r.phase, q, notes...))
 		}
 		for _, s := range r.report.Skipped {
-			out = append(out, Statement{Phase: r.phase, Text: t.projection.text(s), Note: "not run: " + s.Reason})
+			out = append(out, t.projection.skipped(r.phase, s))
 		}
 	}
 	return out

@@ -31,6 +31,7 @@ var releaseParameters = parameter.List[releaseOptions]{
 	{Name: "statements_after", Read: readStatementsAfter},
 	{Name: "statements", Read: readLater},
 	{Name: "only_statements", Read: readLater},
+	{Name: "roles", Read: readLater},
 	{Name: "hour", Read: readLater},
 	{Name: "load", Read: readLater},
 	{Name: "quantile", Read: readLater},

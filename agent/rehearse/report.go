@@ -46,7 +46,8 @@ type Report struct {
 	P10, P50, P90 time.Time   `json:",omitzero"`
 	Statements    []Statement `json:"statements,omitempty"`
 	Steps         []Step      `json:"steps,omitempty"`
-	Needs         *Needs      `json:"needs,omitempty"` // of a release; nil where nothing was measured
+	Needs         *Needs      `json:"needs,omitempty"`    // of a release; nil where nothing was measured
+	Fidelity      *Fidelity   `json:"fidelity,omitempty"` // nil if no load ran
 }
 
 // Needs are what a migration takes besides time, in bytes of tables, indexes and temporary files.
@@ -58,14 +59,15 @@ type Needs struct {
 
 // Statement is how one statement of the load did in a phase of the run. An empty text stands for all together.
 type Statement struct {
-	Phase         string  `json:"phase"`
-	Text          string  `json:"text"`
-	Calls         int64   `json:"calls"`
-	Errors        int64   `json:"errors"`
-	Rows          int64   `json:"rows"`
-	P50, P95, P99 float64 // milliseconds from the time at which a call was due
-	Plan          string  `json:"plan,omitempty"`
-	Note          string  `json:"note,omitempty"`
+	Phase         string    `json:"phase"`
+	Text          string    `json:"text"`
+	Calls         int64     `json:"calls"`
+	Errors        int64     `json:"errors"`
+	Rows          int64     `json:"rows"`
+	P50, P95, P99 float64   // milliseconds from the time at which a call was due
+	Plan          string    `json:"plan,omitempty"`
+	Note          string    `json:"note,omitempty"`
+	Primary       *Baseline `json:"primary,omitempty"` // nil unless the statement is forecast
 }
 
 // Step is a statement of a migration, or a phase of a drill. Times are in milliseconds; what does not apply is -1.

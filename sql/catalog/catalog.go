@@ -55,6 +55,7 @@ type Args struct {
 	Texts     map[string]string
 	Numbers   map[string]float64
 	Intervals map[string]time.Duration
+	Notice    func(text string) // sends the caller a notice; may be nil
 }
 
 // AnyTime is the type of a parameter that takes a time, a position, or the text of one: there is a function for each.

@@ -65,10 +65,10 @@ var Functions = []Function{
 	{
 		Name: "plan_changes",
 		Comment: "The statements that get another plan or cost by the horizon of an instance made with fidelity = plan; " +
-			"first those that add most cost",
+			"first those that add most cost, last those that could not be planned",
 		Params: []Param{{Name: "instance", Type: "text"}},
 		Columns: columns("statement text, plan_now text, plan_then text, cost_now double precision",
-			"cost_then double precision, flips_at timestamptz, what text"),
+			"cost_then double precision, flips_at timestamptz, what text, time_share double precision"),
 	},
 	{
 		Name:    "diff",

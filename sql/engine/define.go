@@ -118,6 +118,7 @@ func (d *definer) function(ctx context.Context, u rewrite.Use) (string, error) {
 	case source.Predictor == nil:
 		err = errNoForecasts
 	default:
+		args.Notice = func(text string) { mirror.notice(sqlerr.Notice("%s", text)) }
 		rows, err = source.Predictor.Function(ctx, u.Function, args)
 	}
 	if err == nil {

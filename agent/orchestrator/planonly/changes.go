@@ -18,8 +18,9 @@ import (
 
 // Statement is a text of pg_stat_statements, in which $1, $2 stand for constants, and how often it runs.
 type Statement struct {
-	Text string
-	Rate float64 // calls in a second
+	Text  string
+	Rate  float64 // calls in a second
+	Share float64 // of the primary's execution time
 }
 
 // Change compares a statement's generic plans of two times.
@@ -30,6 +31,8 @@ type Change struct {
 	FlipsAt           time.Time // the day from which the plan has another shape; zero if it keeps its own
 	What              string    // such as "Index Scan on orders_pkey -> Seq Scan on orders", or how much the cost grows
 	Skipped           string    // why the statement has no plan; then only Statement is set
+	Utility           bool      // it is no query, so that it has no plan anywhere
+	Share             float64   // as in Statement
 }
 
 //go:embed sql/explain.sql
@@ -84,6 +87,20 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 	return c.ranked(), nil
 }
 
+// Coverage says how much of the load a comparison of plans has seen.
+func Coverage(changes []Change) string {
+	planned, unplanned, share := 0, 0, 0.0
+	for _, c := range changes {
+		if c.Skipped == "" {
+			planned, share = planned+1, share+c.Share
+		} else if !c.Utility {
+			unplanned++
+		}
+	}
+	return fmt.Sprintf("planned %d of %d statements, which take %.0f %% of the primary's time; %d could not be planned",
+		planned, planned+unplanned, 100*share, unplanned)
+}
+
 // comparison is one call of Changes.
 type comparison struct {
 	Outlook
@@ -98,13 +115,13 @@ type comparison struct {
 func (c *comparison) understand() []int {
 	var all []int
 	for i, s := range c.Statements {
-		c.changes[i].Statement = s.Text
+		c.changes[i].Statement, c.changes[i].Share = s.Text, s.Share
 		parsed, err := statement.Parse(s.Text)
 		switch {
 		case err != nil:
 			c.changes[i].Skipped = err.Error()
 		case parsed.Kind != statement.Read && parsed.Kind != statement.Write:
-			c.changes[i].Skipped = parsed.Command + " has no plan"
+			c.changes[i].Skipped, c.changes[i].Utility = parsed.Command+" has no plan", true
 		default:
 			c.prepared[i] = parsed.SQL
 			all = append(all, i)

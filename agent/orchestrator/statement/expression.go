@@ -17,6 +17,8 @@ type reader struct {
 	version   int32 // of the parser, which its printer wants to see
 	params    map[int32]*Parameter
 	nullTests []nullTest
+	negated   bool      // within an odd number of NOT
+	around    []operand // the expressions that enclose the current one, the outermost first
 	out       Statement
 }
 
@@ -30,6 +32,7 @@ type use struct {
 	element    int
 	distance   string
 	list       bool
+	inArray    bool
 }
 
 func (r *reader) each(nodes []*pg.Node, sc *scope) {
@@ -43,7 +46,16 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 	if node == nil {
 		return
 	}
+	if node.GetAExpr() != nil || node.GetFuncCall() != nil || node.GetCoalesceExpr() != nil {
+		r.around = append(r.around, operand{node, sc})
+		defer func() { r.around = r.around[:len(r.around)-1] }()
+	}
 	switch n := node.Node.(type) {
+	case *pg.Node_BoolExpr:
+		outer := r.negated
+		r.negated = outer != (n.BoolExpr.Boolop == pg.BoolExprType_NOT_EXPR)
+		r.each(n.BoolExpr.Args, sc)
+		r.negated = outer
 	case *pg.Node_SqlvalueFunction:
 		r.sql.clock(node, int(n.SqlvalueFunction.Location))
 	case *pg.Node_ParamRef:
@@ -60,7 +72,10 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 		r.sql.clock(node, int(n.FuncCall.Location))
 		r.call(n.FuncCall, sc, u)
 	case *pg.Node_SubLink:
+		outer := r.around
+		r.around = nil
 		r.subquery(n.SubLink, sc)
+		r.around = outer
 	case *pg.Node_CaseExpr:
 		r.cases(n.CaseExpr, sc, u)
 	case *pg.Node_CoalesceExpr:
@@ -115,17 +130,6 @@ func children(m protoreflect.Message) (out []protoreflect.Message) {
 	return out
 }
 
-// parameter notes the use of a parameter, unless it has one that tells more.
-func (r *reader) parameter(p *pg.ParamRef, u use) {
-	old := r.params[p.Number]
-	if old != nil && (old.Column != "" || old.Ordinal > 0 || u.place == Other) {
-		return
-	}
-	r.params[p.Number] = &Parameter{Number: int(p.Number), Place: u.place, Operator: u.operator, Column: u.column.name,
-		Relations: u.column.relations, Expression: u.expression, Ordinal: u.ordinal, Element: u.element, List: u.list,
-		Distance: u.distance}
-}
-
 // mirrored are the comparisons with their sides exchanged.
 var mirrored = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "=", "<>": "<>"}
 
@@ -161,10 +165,12 @@ func (r *reader) operation(e *pg.A_Expr, sc *scope, u use) {
 
 // plain reads x op y.
 func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
+	if e.Kind == pg.A_Expr_Kind_AEXPR_DISTINCT {
+		op = "<>"
+	}
 	place := Other
 	switch {
-	case op == "=" || op == "<>" && e.Kind == pg.A_Expr_Kind_AEXPR_OP || e.Kind == pg.A_Expr_Kind_AEXPR_DISTINCT ||
-		e.Kind == pg.A_Expr_Kind_AEXPR_NOT_DISTINCT:
+	case op == "=" || op == "<>":
 		place = Equal
 	case mirrored[op] != "":
 		place = Range
@@ -189,6 +195,9 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	r.sql.typeArithmetic(e, op)
 	if !slices.Contains([]string{"+", "-", "*", "/", "%", "||"}, op) {
 		u = use{}
+	}
+	if op == "||" && u.place == Pattern && !r.withinConcatenation() {
+		r.wildcards(concatenation(e))
 	}
 	if u.place != Other && op != "||" && u.distance == "" {
 		u.distance = op
@@ -227,9 +236,6 @@ func (r *reader) compared(with *pg.Node, sc *scope, place Place, operator string
 	refs, free := columns(with)
 	if len(refs) == 0 {
 		return u
-	}
-	if op := name(with.GetAExpr().GetName()); strings.HasPrefix(op, "->") || strings.HasPrefix(op, "#>") {
-		return u // a member of a document, whose name was a constant
 	}
 	u.column = sc.resolve(refs[0].Fields)
 	if with.GetColumnRef() != nil || u.column.name == "" || !free || len(refs) > 1 {
@@ -284,6 +290,7 @@ func (r *reader) elements(a *pg.A_ArrayExpr, sc *scope, u use) {
 			inner = u
 			inner.list, inner.element = false, i
 		}
+		inner.inArray = true
 		r.expr(e, sc, inner)
 	}
 }

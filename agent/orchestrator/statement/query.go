@@ -235,9 +235,10 @@ func (sc *scope) referred(n *pg.Node) column {
 	return column{}
 }
 
-// join notes that two columns are equal, if both belong to relations that the text tells.
+// join notes that two columns are equal, if both belong to relations that the text tells. Rows that are to have no
+// partner, as with NOT EXISTS, are not joined.
 func (r *reader) join(a, b column) {
-	if len(a.relations) == 1 && len(b.relations) == 1 && a.relations[0] != b.relations[0] {
+	if !r.negated && len(a.relations) == 1 && len(b.relations) == 1 && a.relations[0] != b.relations[0] {
 		r.out.Joins = append(r.out.Joins, Join{a.relations[0], b.relations[0], a.name, b.name})
 	}
 }

@@ -37,20 +37,23 @@ func (k Kind) String() string {
 type Place int
 
 const (
-	Other   Place = iota // the text does not tell
-	Equal                // = column
-	Range                // <, <=, > or >= column; BETWEEN gives two of them
-	Pattern              // LIKE, ILIKE, SIMILAR TO, ~ and their negations
-	In                   // an element of IN (...), or an array of any length if List is set
-	Limit                // LIMIT
-	Offset               // OFFSET
-	Insert               // a value of a new row
-	Set                  // a new value of a column
-	Field                // a field of a time, such as 'month', for extract or date_trunc
+	Other    Place = iota // the text does not tell
+	Equal                 // = column
+	Range                 // <, <=, > or >= column; BETWEEN gives two of them
+	Pattern               // LIKE, ILIKE, SIMILAR TO, ~ and their negations
+	In                    // an element of IN (...), or an array of any length if List is set
+	Limit                 // LIMIT
+	Offset                // OFFSET
+	Insert                // a value of a new row
+	Set                   // a new value of a column
+	Field                 // a field of a time, such as 'month', for extract or date_trunc
+	Part                  // a part of the column's value, such as a key, an element or a word, or an operand beside the column
+	Wildcard              // the first or last of the strings that are concatenated to a pattern
 )
 
 func (p Place) String() string {
-	return [...]string{"other", "equal", "range", "pattern", "in", "limit", "offset", "insert", "set", "field"}[p]
+	return [...]string{"other", "equal", "range", "pattern", "in", "limit", "offset", "insert", "set", "field", "part",
+		"wildcard"}[p]
 }
 
 // Relation is one mention of a table or view. A table that is joined to itself has two.
@@ -64,7 +67,7 @@ type Relation struct {
 type Parameter struct {
 	Number   int
 	Place    Place
-	Operator string // of Equal, Range and Pattern, as if the column stood on its left side: <, >=, LIKE, !~*
+	Operator string // of Equal, Range and Pattern, as if the column stood on its left side: <, >=, LIKE, !~*; of Part: @>, ->>
 	// Column is what it is compared with or stored into; empty if that is not known. Relations has the indexes in
 	// Statement.Relations of those that may have this column: one where the text tells, else all in question.
 	Column    string
@@ -73,13 +76,17 @@ type Parameter struct {
 	Expression string
 	// Ordinal is the place in the table, from 1, where an INSERT has no list of columns.
 	Ordinal int
-	// Element counts the elements of IN (...) and the rows of VALUES, from 0.
+	// Element counts the elements of IN (...) and the rows of VALUES, from 0. Of a key in a document it is the depth.
 	Element int
 	// List is set where an array is wanted.
 	List bool
 	// Distance is the operator where the value is not compared or stored itself, but added to something or subtracted:
 	// - in created > now() - $1 and in stock = stock - $1.
 	Distance string
+	// Negated is set where rows are found that do not have the value: behind <>, NOT IN, NOT LIKE, or within NOT (...).
+	Negated bool
+	// Optional is set if the parameter is tested for NULL, InArray if it is an element of ARRAY[...].
+	Optional, InArray bool
 }
 
 // Join is the condition that a column of one relation equals that of another one. Both are indexes in
@@ -102,6 +109,7 @@ type Statement struct {
 	Joins      []Join
 	Parameters []Parameter // by number
 	Upsert     bool        // INSERT ... ON CONFLICT
+	Aggregate  bool        // it returns one row of aggregates, whether or not it finds any
 }
 
 // ErrCut is the error of a text that does not go on to its end.
@@ -166,6 +174,10 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 		return r.out, nil
 	}
 	r.query(node, nil, nil)
+	if s := node.GetSelectStmt(); len(s.GetTargetList()) > 0 && len(s.GroupClause) == 0 {
+		f := s.TargetList[0].GetResTarget().GetVal().GetFuncCall()
+		r.out.Aggregate = slices.Contains(aggregates, name(f.GetFuncname())) && f.Over == nil
+	}
 	r.typeNullTests()
 	r.sql.separate()
 	if slices.ContainsFunc(r.out.Relations, func(rel Relation) bool { return rel.Written }) {

@@ -79,7 +79,8 @@ func shown(t *testing.T, server *pgtest.Server, s Statement, types []uint32) str
 			set  bool
 			text string
 		}{{p.Expression != "", "as " + p.Expression}, {p.Ordinal > 0, fmt.Sprint("column ", p.Ordinal)},
-			{p.Element > 0, fmt.Sprint("element ", p.Element)}, {p.List, "list"}, {p.Distance != "", "distance " + p.Distance}} {
+			{p.Element > 0, fmt.Sprint("element ", p.Element)}, {p.List, "list"}, {p.Distance != "", "distance " + p.Distance},
+			{p.Negated, "negated"}} {
 			if part.set {
 				fmt.Fprintf(&out, ", %s", part.text)
 			}

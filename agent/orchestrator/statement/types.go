@@ -109,6 +109,9 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	r.sql.extract(f)
 	function := name(f.Funcname)
 	r.sql.typeArguments(f, function)
+	if function == "concat" && u.place == Pattern {
+		r.wildcards(f.Args)
+	}
 	for i, a := range f.Args {
 		inner := use{}
 		switch {
@@ -215,7 +218,8 @@ type nullTest struct {
 func (r *reader) typeNullTests() {
 	for _, n := range r.nullTests {
 		p := r.params[n.param.Number]
-		if p.Column == "" || p.List || p.Distance != "" || p.Expression != "" || len(p.Relations) != 1 {
+		p.Optional = true
+		if p.Column == "" || p.Place == Part || p.List || p.Distance != "" || p.Expression != "" || len(p.Relations) != 1 {
 			continue
 		}
 		name := n.scope.spell(p.Column, p.Relations[0])

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -124,6 +125,12 @@ func (l *load) step(ctx context.Context, h *Headroom, factor float64, g Goal, qu
 // timedOut is the code of a statement that is not waited for any longer. It may take its time under load too.
 const timedOut = "57014"
 
+// permanent reports whether an SQLSTATE says that a statement cannot run on an instance under any load: it lacks a
+// privilege, a feature or a foreign server.
+func permanent(state string) bool {
+	return state == "55000" || slices.Contains([]string{"42", "0A", "HV"}, state[:2])
+}
+
 // baseline is how a quiet server answers.
 type baseline struct {
 	tallies map[int]*tally // by statement
@@ -151,7 +158,7 @@ func (l *load) quiet(ctx context.Context) (*baseline, error) {
 			at := time.Now()
 			rows, err := s.execute(i, draw(l.o.Seed).next(n))
 			t.add(time.Since(at), rows, code(err))
-			if calls++; err != nil && code(err) != timedOut {
+			if calls++; err != nil && code(err) != timedOut && !permanent(code(err)) {
 				failed++
 			}
 		}
@@ -184,7 +191,15 @@ func (g Goal) breach(r *Report, quiet *baseline) *Breach {
 				g.percentile(), latency.Round(100*time.Microsecond), limit.Round(100*time.Microsecond))}
 		}
 	}
-	switch share := float64(r.Errors) / math.Max(1, float64(r.Calls)); {
+	var failed int64
+	for _, s := range r.Statements {
+		for state, n := range s.Errors {
+			if !permanent(state) {
+				failed += n
+			}
+		}
+	}
+	switch share := float64(failed) / math.Max(1, float64(r.Calls)); {
 	case worst != nil:
 		return worst
 	case float64(r.Dropped+r.Unfinished) > due/100:

@@ -30,6 +30,9 @@ type load struct {
 	busiest []int // statements by their calls, without those that do not run
 	skipped []Skipped
 	moment  int64
+	ahead   time.Duration // by which now() is shifted
+	now     time.Time     // on the server, with that shift
+	known   map[uint32]*paramType
 	left    time.Duration // of runs behind this one
 	name    string        // application_name of the sessions that run statements
 }
@@ -43,7 +46,7 @@ func open(ctx context.Context, o Options) (*load, error) {
 	if len(o.Statements) == 0 || o.Duration <= 0 || o.Factor < 0 {
 		return nil, errors.New("a load needs statements, a duration and a positive factor")
 	}
-	l := &load{o: o, moment: time.Now().Unix(), recipes: make([]*recipe, len(o.Statements)),
+	l := &load{o: o, moment: time.Now().Unix(), known: map[uint32]*paramType{}, recipes: make([]*recipe, len(o.Statements)),
 		types: make([][]uint32, len(o.Statements)), plans: make([]plan, len(o.Statements))}
 	l.name = "foreshadow load " + strconv.FormatInt(time.Now().UnixNano(), 36)
 	conn, err := o.Guard.connect(ctx, o.Connect, l.name)
@@ -79,16 +82,22 @@ func leave(conn *pgx.Conn) {
 
 // prepare reads the statements, what they use, and the values that they are given.
 func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
+	if err := conn.QueryRow(ctx, "SELECT now()").Scan(&l.now); err != nil {
+		return fmt.Errorf("read the instance's clock: %w", err)
+	}
+	if !l.o.Horizon.IsZero() {
+		l.ahead, l.now = l.o.Horizon.Sub(l.now).Round(time.Second), l.o.Horizon
+	}
 	parsed := make([]statement.Statement, len(l.o.Statements))
 	for i, s := range l.o.Statements {
 		var err error
-		parsed[i], err = statement.ParseAhead(s.Text, l.o.Ahead)
+		parsed[i], err = statement.ParseAhead(s.Text, l.ahead)
 		switch {
 		case err != nil:
 			l.skipped = append(l.skipped, Skipped{Index: i, Reason: err.Error()})
 		case parsed[i].Kind != statement.Read && parsed[i].Kind != statement.Write:
 			l.skipped = append(l.skipped, Skipped{parsed[i].Text, i,
-				"it is no query but a " + parsed[i].Kind.String() + " statement"})
+				"it is no query but a " + parsed[i].Kind.String() + " statement", true})
 			parsed[i] = statement.Statement{}
 		}
 	}
@@ -100,23 +109,42 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 		if s.SQL == "" {
 			continue
 		}
-		if l.types[i], err = l.infer(ctx, conn.PgConn(), s); err != nil {
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			l.skipped = append(l.skipped, Skipped{s.Text, i, "the server refuses it: " + code(err)})
-			continue
-		}
-		if l.recipes[i], err = l.cook(ctx, l.watch.PgConn(), s, l.o.Statements[i].Rows, l.types[i]); err != nil {
-			return err
+		if reason := l.check(ctx, conn.PgConn(), i, s); reason != "" {
+			l.skipped = append(l.skipped, Skipped{Text: s.Text, Index: i, Reason: reason})
+		} else if l.recipes[i], err = l.cook(ctx, l.watch.PgConn(), s, l.o.Statements[i], l.types[i]); err != nil {
+			return cmp.Or(ctx.Err(), err)
 		}
 	}
+	l.sample(ctx)
+	if l.o.Calibration != nil {
+		l.calibrate(ctx, conn.PgConn())
+	}
+	if ctx.Err() != nil || conn.IsClosed() || l.watch.IsClosed() {
+		return cmp.Or(ctx.Err(), errors.New("the connection to the instance was lost while the load was prepared"))
+	}
+	return l.finish(ctx, conn)
+}
+
+// check infers the types of a statement's parameters. It returns why the statement cannot run, if it cannot.
+func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int, s statement.Statement) (reason string) {
+	var err error
+	if l.types[i], err = l.infer(ctx, conn, s); err != nil {
+		return "the server refuses it: " + code(err)
+	}
+	for _, r := range s.Relations {
+		if t := l.tables[spelled(r)]; t != nil && t.unreadable != "" {
+			return "one of its relations cannot be read on an instance: " + t.unreadable
+		}
+	}
+	return ""
+}
+
+// sample reads the rows that parameters take their values from.
+func (l *load) sample(ctx context.Context) {
 	done := map[*table]bool{}
 	for _, t := range l.tables {
 		if !done[t] {
-			if err := t.read(ctx, l.watch.PgConn()); err != nil {
-				return err
-			}
+			t.read(ctx, l.watch.PgConn())
 			done[t] = true
 		}
 	}
@@ -125,12 +153,9 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 			continue
 		}
 		for _, o := range r.joined {
-			if err := o.read(ctx, l.watch.PgConn()); err != nil {
-				return err
-			}
+			o.read(ctx, l.watch.PgConn())
 		}
 	}
-	return l.finish(ctx, conn)
 }
 
 // finish orders the statements by their calls and explains them.
@@ -156,23 +181,21 @@ func (l *load) finish(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-func (r *recipe) values(d draw) [][]byte {
-	out := make([][]byte, len(r.sources))
-	for i, s := range r.sources {
-		out[i] = s(d)
-	}
-	return out
-}
-
-// infer asks the server for the types of parameters. Where it cannot tell them, those of the columns are tried, then
-// text.
+// infer asks the server for the types of parameters. Where it cannot tell them, or takes the elements of an array for
+// text, those of the columns are tried, then text.
 func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.Statement) ([]uint32, error) {
 	prepared, err := conn.Prepare(ctx, "", s.SQL, nil)
-	if code(err) == "42P18" && len(s.Parameters) > 0 {
+	if state := code(err); (state == "42P18" || state == "42883") && len(s.Parameters) > 0 {
 		oids := make([]uint32, s.Parameters[len(s.Parameters)-1].Number)
 		for _, p := range s.Parameters {
 			for _, i := range p.Relations {
-				if c := l.tables[spelled(s.Relations[i])].column(p.Column, p.Ordinal); c != nil && !p.List && p.Distance == "" {
+				switch c := l.tables[spelled(s.Relations[i])].column(p.Column, p.Ordinal); {
+				case c == nil || p.List || p.Distance != "":
+				case p.InArray:
+					if t, err := l.typeOf(ctx, conn, c.typ); err == nil {
+						oids[p.Number-1] = cmp.Or(t.elementOID, c.typ)
+					}
+				case p.Place != statement.Part && state == "42P18":
 					oids[p.Number-1] = c.typ
 				}
 			}

@@ -54,9 +54,10 @@ func (d draw) row(s *sample, filled []int, of ...uint64) [][]byte {
 	return row
 }
 
-// asks reports whether a parameter is compared with single values.
+// asks reports whether a parameter is compared with single values or with parts of them.
 func asks(p statement.Parameter) bool {
-	return p.Place == statement.Equal || p.Place == statement.In || p.Place == statement.Pattern
+	return p.Place == statement.Equal || p.Place == statement.In || p.Place == statement.Pattern ||
+		p.Place == statement.Part && searches(p.Operator)
 }
 
 // origins gives each mention its origin. Relations are joined only if the statement asks for values of several.
@@ -109,21 +110,15 @@ func (r *recipe) origins() {
 	}
 }
 
-// read fills the sample of joined relations. If no rows belong together, they are paired at random.
-func (o *origin) read(ctx context.Context, conn *pgconn.PgConn) error {
-	result := conn.ExecParams(ctx, o.query(true), nil, nil, nil, nil).Read()
-	if ctx.Err() == nil && (result.Err != nil || len(result.Rows) == 0) {
-		result = conn.ExecParams(ctx, o.query(false), nil, nil, nil, nil).Read()
+// read fills the sample of joined relations. If no rows belong together in all of them, some relations stay NULL.
+func (o *origin) read(ctx context.Context, conn *pgconn.PgConn) {
+	if o.sample.rows = query(ctx, conn, o.query(" JOIN ")); len(o.sample.rows) == 0 {
+		o.sample.rows = query(ctx, conn, o.query(" LEFT JOIN "))
 	}
-	if result.Err != nil {
-		return fmt.Errorf("sample joined rows: %s", code(result.Err))
-	}
-	o.sample.rows = result.Rows
-	return nil
 }
 
 // query joins a uniform sample of the largest relation, which is the one that refers to others, to the rest.
-func (o *origin) query(joined bool) string {
+func (o *origin) query(join string) string {
 	largest := 0
 	for i, m := range o.members {
 		if m.table.rows > o.members[largest].table.rows {
@@ -146,10 +141,7 @@ func (o *origin) query(joined bool) string {
 	from := o.part(largest, parts, true)
 	for len(placed) < len(o.members) {
 		next, on := o.next(placed)
-		if !joined {
-			on = []string{fmt.Sprintf("m%d.n = m%d.n", placed[0], next)}
-		}
-		from += " JOIN " + o.part(next, parts, !joined) + " ON " + strings.Join(on, " AND ")
+		from += join + o.part(next, parts, false) + " ON " + strings.Join(on, " AND ")
 		placed = append(placed, next)
 	}
 	return fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(values, ", "), from, sampled)
@@ -158,11 +150,10 @@ func (o *origin) query(joined bool) string {
 // part is one relation in FROM.
 func (o *origin) part(member int, parts [][]string, some bool) string {
 	from := o.members[member].table.name
-	number := ""
 	if some {
-		from, number = o.members[member].table.from(), ", row_number() OVER () AS n"
+		from = o.members[member].table.from()
 	}
-	return fmt.Sprintf("(SELECT %s%s FROM %s) m%d", strings.Join(parts[member], ", "), number, from, member)
+	return fmt.Sprintf("(SELECT %s FROM %s) m%d", strings.Join(parts[member], ", "), from, member)
 }
 
 // next is a relation that is joined to those that are placed, with the conditions.

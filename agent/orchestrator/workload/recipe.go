@@ -14,18 +14,11 @@ import (
 
 const uuidOID = 2950
 
-// parameter types: their names and those of their elements, by OID.
-type paramType struct{ name, element, category string }
-
-// A name with -1 casts to a type without a length; with NULL, "character" would cut to one character.
-const typesSQL = `SELECT t.oid::text, format_type(t.oid, -1),
-  CASE WHEN t.typcategory = 'A' THEN format_type(t.typelem, -1) ELSE '' END,
-  t.typcategory::text FROM pg_type t WHERE t.oid = ANY ($1)`
-
 // cook makes a recipe for a statement that was prepared on conn. The types are those that the server inferred.
-func (l *load) cook(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, rows float64,
+func (l *load) cook(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, primary Statement,
 	oids []uint32) (*recipe, error) {
-	r := &recipe{Statement: s, expected: rows, now: fmt.Sprintf("(now() + '%d s'::interval)", int64(l.o.Ahead.Seconds()))}
+	r := &recipe{Statement: s, expected: primary.Rows, measured: primary.Measured || primary.Rows > 0,
+		now: fmt.Sprintf("(now() + '%d s'::interval)", int64(l.ahead.Seconds()))}
 	seen := map[*table]uint64{}
 	for _, rel := range s.Relations {
 		t := l.tables[spelled(rel)]
@@ -33,45 +26,42 @@ func (l *load) cook(ctx context.Context, conn *pgconn.PgConn, s statement.Statem
 		seen[t]++
 	}
 	r.origins()
-	types, err := l.typesOf(ctx, conn, oids)
-	if err != nil {
-		return nil, err
-	}
 	renewed := r.renewed()
 	for i, oid := range oids {
 		p := statement.Parameter{Number: i + 1}
 		if at := slices.IndexFunc(s.Parameters, func(p statement.Parameter) bool { return p.Number == i+1 }); at >= 0 {
 			p = s.Parameters[at]
 		}
-		src := r.source(ctx, conn, p, types[oid], renewed, l.moment)
-		if src == nil {
-			src = guess(ctx, conn, oid, types[oid])
-			r.guessed = append(r.guessed, p.Number)
+		typ, err := l.typeOf(ctx, conn, oid)
+		if err != nil {
+			return nil, err
 		}
-		r.sources = append(r.sources, src)
+		r.choices = append(r.choices, r.complete(p, typ, r.sources(ctx, conn, p, typ, renewed, l.moment)))
 	}
 	return r, nil
 }
 
-// typesOf looks types up.
-func (l *load) typesOf(ctx context.Context, conn *pgconn.PgConn, oids []uint32) (map[uint32]paramType, error) {
-	var list [][]byte
-	for _, oid := range oids {
-		list = append(list, strconv.AppendUint(nil, uint64(oid), 10))
-	}
-	result := conn.ExecParams(ctx, typesSQL, [][]byte{array(list)}, nil, nil, nil).Read()
-	if result.Err != nil {
-		return nil, fmt.Errorf("read types: %w", result.Err)
-	}
-	out := map[uint32]paramType{}
-	for _, row := range result.Rows {
-		oid, err := strconv.ParseUint(string(row[0]), 10, 32)
-		if err != nil {
-			return nil, err
+// complete adds constants to the sources of a parameter in a condition: as further choices, and for calls in which a
+// source has no value. A value that is stored has one choice, so that calibration never changes what is written.
+func (r *recipe) complete(p statement.Parameter, typ *paramType, sources []source) []source {
+	stored := p.Place == statement.Insert || p.Place == statement.Set
+	switch {
+	case len(sources) == 0:
+		r.guessed = append(r.guessed, p.Number)
+		if stored {
+			return typ.constants[:1]
 		}
-		out[uint32(oid)] = paramType{string(row[1]), string(row[2]), string(row[3])}
+	case stored || slices.Contains([]statement.Place{statement.Limit, statement.Offset, statement.Field,
+		statement.Wildcard}, p.Place):
+		return sources
 	}
-	return out, nil
+	for i, s := range sources {
+		sources[i] = first(s, typ.constants[0])
+	}
+	if p.Optional {
+		sources = append(sources, typ.constants[0], null)
+	}
+	return append(sources, typ.constants...)
 }
 
 // find gives the relation and the column that a parameter belongs to. Where the text does not tell the relation, the
@@ -87,29 +77,32 @@ func (r *recipe) find(p statement.Parameter) (*mention, *column) {
 	return nil, nil
 }
 
-// source finds where a parameter's values come from, nil if nothing is known.
-func (r *recipe) source(ctx context.Context, conn *pgconn.PgConn, p statement.Parameter, typ paramType,
-	renewed map[*column]bool, moment int64) source {
+// sources lists where a parameter's values can come from, the most likely source first. It is empty if nothing is known.
+func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.Parameter, typ *paramType,
+	renewed map[*column]bool, moment int64) []source {
 	switch p.Place {
 	case statement.Limit:
-		return always(strconv.Itoa(r.limit()))
+		return constants(strconv.Itoa(r.limit()), strconv.Itoa(2*r.limit()), strconv.Itoa(10*r.limit()))
 	case statement.Offset:
-		return func(d draw) []byte { // most look at the first page only
-			page := int(8 * d.share(others) * d.share(others, 1) * d.share(others, 2))
-			return strconv.AppendInt(nil, int64(page*r.limit()), 10)
-		}
+		return []source{r.page, always("0")}
 	case statement.Field:
-		return always("day")
+		return constants("day", "hour", "month")
+	case statement.Wildcard:
+		return constants("%", "")
 	}
 	m, c := r.find(p)
-	if m == nil {
+	switch {
+	case p.Place == statement.Insert && m != nil && p.Distance == "":
+		return []source{r.inserted(m, c, p, renewed, moment)}
+	case typ.name == "regconfig":
+		return r.languages(ctx, conn)
+	case m == nil:
 		return nil
-	}
-	if p.Distance != "" {
+	case p.Distance != "":
 		return r.distance(m, c, p, typ)
-	}
-	if p.Place == statement.Insert {
-		return r.inserted(m, c, p, renewed, moment)
+	case p.Place == statement.Part,
+		document(c.definition) && !document(typ.name) && p.Expression == "" && p.Place != statement.Set:
+		return r.parts(m, c, p, typ)
 	}
 	name := typ.name
 	if p.List {
@@ -122,26 +115,45 @@ func (r *recipe) source(ctx context.Context, conn *pgconn.PgConn, p statement.Pa
 	if expression != ident(c.name) || name != unsized(c.definition) {
 		expression = "(" + expression + ")::" + name
 		// It must hold for all rows: a text is not always the number that it is compared with.
-		check := conn.ExecParams(ctx, "SELECT count("+expression+") FROM (SELECT * FROM "+m.table.from()+") s", nil, nil, nil,
-			nil).Read()
-		if check.Err != nil {
+		if query(ctx, conn, "SELECT count("+expression+") FROM (SELECT * FROM "+m.table.from()+") s") == nil {
 			return nil
 		}
 	}
-	switch {
-	case p.List:
-		return r.list(m, expression)
-	case p.Place == statement.Range:
-		return r.fromRange(m, c.name, expression, expression, r.span(p))
-	case p.Place == statement.Pattern:
-		return pattern(p.Operator, r.fromRow(m, p, expression))
-	case p.Place == statement.Set && len(c.unique) == 0:
-		p.Element = others // a value that another row has
-	}
-	return r.fromRow(m, p, expression)
+	return r.compared(m, c, p, typ, expression)
 }
 
-// unsized is the name of a column's type without its length, as typesSQL gives it.
+// compared lists the sources of a parameter that is compared with an expression over a column, or stored in it.
+func (r *recipe) compared(m *mention, c *column, p statement.Parameter, typ *paramType, expression string) []source {
+	switch {
+	case p.Negated && (p.Place == statement.Equal || p.Place == statement.In):
+		p.Element = 0
+		value := different(r.fromRow(m, p, expression), m.anyRow(p, expression), typ.constants)
+		if p.List {
+			return []source{asArray(value)}
+		}
+		return []source{value}
+	case p.List:
+		return []source{r.list(m, expression, r.expected), r.list(m, expression, 1), r.list(m, expression, anyNumber)}
+	case p.Place == statement.Range:
+		return append(r.ranges(m, c.name, expression, expression, r.span(p)), r.fromRow(m, p, expression))
+	case p.Place == statement.Set:
+		if len(c.unique) == 0 {
+			p.Element = others // a value that another row has
+		}
+		return []source{r.fromRow(m, p, expression)}
+	}
+	other := m.anyRow(p, expression)
+	own := first(r.fromRow(m, p, expression), other)
+	switch {
+	case p.Place == statement.Pattern && p.Negated:
+		return patterns(p.Operator, other)
+	case p.Place == statement.Pattern:
+		return patterns(p.Operator, own)
+	}
+	return []source{own, other}
+}
+
+// unsized is the name of a column's type without its length, as typeSQL gives it.
 func unsized(definition string) string {
 	switch name, _, _ := strings.Cut(definition, "("); name {
 	case "character":
@@ -155,10 +167,16 @@ func unsized(definition string) string {
 
 // limit is how many rows a statement asks for.
 func (r *recipe) limit() int {
-	if r.expected >= 1 {
-		return int(r.expected + 0.99)
+	if r.measured {
+		return max(1, int(r.expected+0.99))
 	}
 	return 20
+}
+
+// page is an offset. Most calls read the first page.
+func (r *recipe) page(d draw) []byte {
+	page := int(8 * d.share(others) * d.share(others, 1) * d.share(others, 2))
+	return strconv.AppendInt(nil, int64(page*r.limit()), 10)
 }
 
 // span looks at what else limits the rows.
@@ -179,10 +197,10 @@ func (r *recipe) span(p statement.Parameter) span {
 }
 
 // distance gives what is added to a value or subtracted from it. A time is that between now and the newest rows.
-func (r *recipe) distance(m *mention, c *column, p statement.Parameter, typ paramType) source {
+func (r *recipe) distance(m *mention, c *column, p statement.Parameter, typ *paramType) []source {
 	if p.Place != statement.Range || c.category != "D" {
 		if typ.category == "N" {
-			return always("1")
+			return constants("1")
 		}
 		return nil
 	}
@@ -192,11 +210,11 @@ func (r *recipe) distance(m *mention, c *column, p statement.Parameter, typ para
 	}
 	switch typ.name {
 	case "interval":
-		return r.fromRange(m, c.name, from+" - "+to, ident(c.name), r.span(p))
+		return r.ranges(m, c.name, from+" - "+to, ident(c.name), r.span(p))
 	case "integer", "bigint":
-		return r.fromRange(m, c.name, from+"::date - "+to+"::date", ident(c.name), r.span(p))
+		return r.ranges(m, c.name, from+"::date - "+to+"::date", ident(c.name), r.span(p))
 	case "double precision":
-		return always("1")
+		return constants("1")
 	}
 	return nil
 }
@@ -218,13 +236,13 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	}
 	if !renewed[c] {
 		if p.List {
-			return func(d draw) []byte { return array([][]byte{donor(d)}) }
+			return asArray(donor)
 		}
 		return donor
 	}
 	value := fresh(c, donor, moment)
 	if p.List {
-		return func(d draw) []byte { return array([][]byte{value(d)}) }
+		return asArray(value)
 	}
 	if r.Upsert { // half of the rows are there already
 		return func(d draw) []byte {
@@ -240,7 +258,7 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 // renewed chooses the columns that make each unique key of new rows new: one for each key, and none where the statement
 // leaves a column of the key to its default.
 func (r *recipe) renewed() map[*column]bool {
-	given := map[uint32][]*column{}
+	given := map[string][]*column{}
 	for _, p := range r.Parameters {
 		if _, c := r.find(p); c != nil && p.Place == statement.Insert && p.Distance == "" {
 			for _, index := range c.unique {
@@ -289,48 +307,4 @@ func (c *column) renewable() int {
 		return 1
 	}
 	return 0
-}
-
-// guess gives a type's default, or NULL if the type does not take that: a call is to run, and not to end with an error
-// that the application never sees.
-func guess(ctx context.Context, conn *pgconn.PgConn, oid uint32, t paramType) source {
-	value := defaults(t)
-	if conn.ExecParams(ctx, "SELECT $1", [][]byte{[]byte(value)}, []uint32{oid}, nil, nil).Read().Err != nil {
-		return func(draw) []byte { return nil }
-	}
-	return always(value)
-}
-
-// defaults is a value for a type of which nothing else is known.
-func defaults(t paramType) string {
-	switch t.category {
-	case "N":
-		return "1"
-	case "B":
-		return "true"
-	case "D":
-		return "now"
-	case "T":
-		return "1 day"
-	case "A":
-		return "{}"
-	case "I":
-		return "127.0.0.1"
-	case "R":
-		if strings.HasSuffix(t.name, "multirange") {
-			return "{(,)}"
-		}
-		return "(,)"
-	}
-	switch t.name {
-	case "json", "jsonb":
-		return "{}"
-	case "uuid":
-		return "00000000-0000-4000-8000-000000000000"
-	case "point":
-		return "(0,0)"
-	case "box":
-		return "(1,1),(0,0)"
-	}
-	return "a"
 }

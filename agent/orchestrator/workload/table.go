@@ -4,27 +4,33 @@ import (
 	"context"
 	_ "embed" // the catalog query
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/postgres/catalog"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-//go:embed sql/columns.sql
-var columnsSQL string
+//go:embed sql/relations.sql
+var relationsSQL string
 
 // table is a relation that statements use.
 type table struct {
-	oid     uint32
-	kind    string
-	name    string // as SQL
-	rows    float64
-	width   float64 // bytes of a row
-	columns []*column
+	oid        uint32
+	kind       string
+	name       string // as SQL
+	rows       float64
+	width      float64 // bytes of a row
+	columns    []*column
+	unreadable string   // the SQLSTATE with which reading it fails, as for a foreign table
+	languages  []string // text search configurations that its indexes and generated columns name
 
 	samples map[bool]*sample // uniform, and the newest rows
 	ranges  map[string]*ordered
@@ -33,11 +39,10 @@ type table struct {
 type column struct {
 	name, definition   string // the latter with its modifiers
 	typ                uint32
-	length             int // of text at most, -1 without a limit
-	unique             []uint32
-	leading, reference bool // first in the primary key; part of a foreign key
+	length             int      // of text at most, -1 without a limit
+	unique             []string // indexes that it is in
+	leading, reference bool     // first in the primary key; part of a foreign key
 	category           string
-	generated          bool
 	fresh              atomic.Int64 // numbers and texts that were given to new rows
 	highest            int64
 }
@@ -66,29 +71,58 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 			}
 		}
 	}
-	rows, err := conn.Query(ctx, columnsSQL, names)
-	if err != nil {
-		return nil, fmt.Errorf("read the instance's columns: %w", err)
-	}
 	out, byOID := map[string]*table{}, map[uint32]*table{}
-	for rows.Next() {
-		t, c, n := &table{samples: map[bool]*sample{}, ranges: map[string]*ordered{}}, &column{}, 0
-		if err := rows.Scan(&n, &t.oid, &t.kind, &t.name, &t.rows, &t.width, &c.name, &c.typ, &c.definition, &c.length,
-			&c.unique, &c.leading, &c.reference, &c.category, &c.generated); err != nil {
-			return nil, fmt.Errorf("read the instance's columns: %w", err)
+	var name string
+	var found table
+	rows, _ := conn.Query(ctx, relationsSQL, names) // ForEachRow returns its error
+	_, err := pgx.ForEachRow(rows, []any{&name, &found.oid, &found.name, &found.rows, &found.width}, func() error {
+		if t := found; byOID[t.oid] == nil {
+			t.samples, t.ranges = map[bool]*sample{}, map[string]*ordered{}
+			byOID[t.oid] = &t
 		}
-		if byOID[t.oid] == nil {
-			byOID[t.oid] = t
-		}
-		if known := byOID[t.oid]; known.column(c.name, 0) == nil {
-			known.columns = append(known.columns, c)
-		}
-		out[names[n-1]] = byOID[t.oid]
+		out[name] = byOID[found.oid]
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("look up the instance's relations: %w", err)
 	}
-	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("read the instance's columns: %w", err)
+	definitions, err := catalog.Relations(ctx, catalog.On(conn), slices.Collect(maps.Keys(byOID)))
+	for _, d := range definitions {
+		t := byOID[d.OID]
+		t.define(d)
+		failure := conn.PgConn().Exec(ctx, "SET LOCAL statement_timeout = '2s'; SELECT FROM "+t.name+" LIMIT 1").Close()
+		if code(failure) != timedOut {
+			t.unreadable = code(failure)
+		}
 	}
-	return out, nil
+	return out, err
+}
+
+var language = regexp.MustCompile(`'([^']+)'::regconfig`)
+
+// define takes what parameters depend on from a table's definition.
+func (t *table) define(d catalog.Table) {
+	t.kind = d.Kind
+	var expressions []string
+	for _, a := range d.Columns {
+		c := &column{name: a.Name, definition: a.Type, typ: a.TypeOID, length: max(int(a.BaseMod)-4, -1), category: a.Category,
+			reference: slices.ContainsFunc(d.ForeignKeys, func(k catalog.ForeignKey) bool {
+				return slices.Contains(k.Columns, a.Name)
+			})}
+		for _, x := range d.Indexes {
+			if x.Unique && slices.Contains(x.Columns, a.Name) {
+				c.unique = append(c.unique, d.Schema+"."+x.Name)
+			}
+			c.leading = c.leading || x.Primary && x.KeyColumns[0] == a.Name
+		}
+		t.columns, expressions = append(t.columns, c), append(expressions, a.Expression)
+	}
+	for _, x := range d.Indexes {
+		expressions = append(expressions, x.Terms...)
+	}
+	for _, m := range language.FindAllStringSubmatch(strings.Join(expressions, " "), -1) {
+		t.languages = append(t.languages, m[1])
+	}
 }
 
 func spelled(r statement.Relation) string {
@@ -132,8 +166,17 @@ func (s *sample) of(expression string) int {
 // ordered holds values of one expression, in the order of another one.
 type ordered struct{ values [][]byte }
 
-// read fills the samples of a table.
-func (t *table) read(ctx context.Context, conn *pgconn.PgConn) error {
+// query returns the rows of a query, and none if it fails.
+func query(ctx context.Context, conn *pgconn.PgConn, sql string, values ...[]byte) [][][]byte {
+	result := conn.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+	if result.Err != nil {
+		return nil
+	}
+	return result.Rows
+}
+
+// read fills the samples of a table. A sample that cannot be read stays empty, and its parameters get constants.
+func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 	for recent, s := range t.samples {
 		if len(s.expressions) == 0 {
 			continue
@@ -142,21 +185,12 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) error {
 		if key := t.key(); recent && key != "" {
 			from = fmt.Sprintf("%s ORDER BY %s DESC LIMIT %d", t.name, key, t.few(newest))
 		}
-		result := conn.ExecParams(ctx, "SELECT "+strings.Join(s.expressions, ", ")+" FROM "+from, nil, nil, nil, nil).Read()
-		if result.Err != nil {
-			return fmt.Errorf("sample the rows of %s: %s", t.name, code(result.Err))
-		}
-		s.rows = result.Rows
+		s.rows = query(ctx, conn, "SELECT "+strings.Join(s.expressions, ", ")+" FROM "+from)
 	}
 	for key, o := range t.ranges {
 		value, order, _ := strings.Cut(key, "\x00")
-		result := conn.ExecParams(ctx, fmt.Sprintf(
-			"SELECT v FROM (SELECT %s AS v, %s AS o FROM %s) s WHERE o IS NOT NULL ORDER BY o",
-			value, order, t.from()), nil, nil, nil, nil).Read()
-		if result.Err != nil {
-			return fmt.Errorf("sample the ranges of %s: %s", t.name, code(result.Err))
-		}
-		for _, row := range result.Rows {
+		for _, row := range query(ctx, conn, fmt.Sprintf(
+			"SELECT v FROM (SELECT %s AS v, %s AS o FROM %s) s WHERE o IS NOT NULL ORDER BY o", value, order, t.from())) {
 			o.values = append(o.values, row[0])
 		}
 	}
@@ -164,16 +198,11 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) error {
 		if c.highest != wanted {
 			continue
 		}
-		result := conn.ExecParams(ctx, fmt.Sprintf("SELECT coalesce(max(%s)::bigint, 0) FROM %s",
-			pgx.Identifier{c.name}.Sanitize(), t.name), nil, nil, nil, nil).Read()
-		if result.Err != nil {
-			return fmt.Errorf("read the highest %s of %s: %s", c.name, t.name, code(result.Err))
-		}
-		if _, err := fmt.Sscan(string(result.Rows[0][0]), &c.highest); err != nil {
-			return err
+		c.highest = 0
+		for _, row := range query(ctx, conn, fmt.Sprintf("SELECT max(%s)::bigint FROM %s", ident(c.name), t.name)) {
+			c.highest, _ = strconv.ParseInt(string(row[0]), 10, 64) // 0 for NULL
 		}
 	}
-	return nil
 }
 
 // wanted marks columns whose highest value is to be read.

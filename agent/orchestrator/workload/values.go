@@ -37,10 +37,12 @@ func (d draw) share(of ...uint64) float64 { return float64(d.number(of...)>>11) 
 type recipe struct {
 	statement.Statement
 	expected float64 // rows a call
+	measured bool    // on the primary; else expected is 0
 	now      string  // the time that the rows have reached, as SQL
 	mentions []*mention
-	joined   []*origin // of several relations
-	sources  []source
+	joined   []*origin  // of several relations
+	choices  [][]source // for each parameter, the most likely source first
+	pool     pool       // what calibration has chosen; empty for the first choice of each parameter
 	guessed  []int
 }
 
@@ -62,13 +64,55 @@ func (r *recipe) fromRow(m *mention, p statement.Parameter, expression string) s
 	}
 }
 
+// anyRow is an expression over a row that has nothing to do with those of other parameters.
+func (m *mention) anyRow(p statement.Parameter, expression string) source {
+	s := m.table.sampled(false)
+	filled := []int{s.of(expression)}
+	return func(d draw) []byte {
+		if row := d.row(s, filled, others, uint64(p.Number)); row != nil {
+			return row[filled[0]]
+		}
+		return nil
+	}
+}
+
+// different gives a value that the parameter's row does not have, so that <> and NOT IN keep that row.
+func different(own, other source, constants []source) source {
+	candidates := append([]source{other, other, other}, constants...)
+	return func(d draw) []byte {
+		kept := own(d)
+		for i, c := range candidates {
+			if v := c(d.next(i)); v != nil && !bytes.Equal(v, kept) {
+				return v
+			}
+		}
+		return nil
+	}
+}
+
+// first gives the value of the second source where the first one has none.
+func first(a, b source) source {
+	return func(d draw) []byte {
+		if v := a(d); v != nil {
+			return v
+		}
+		return b(d)
+	}
+}
+
+// anyNumber asks for lists and ranges of all sizes, from which calibration takes those that fit.
+const anyNumber = -1
+
 // list is an array of values of several rows. The first is that of the row that other parameters come from.
-func (r *recipe) list(m *mention, expression string) source {
+func (r *recipe) list(m *mention, expression string, rows float64) source {
 	i := m.of(expression)
 	return func(d draw) []byte {
-		length := 1 + int(-4*math.Log(1-d.share(uint64(m.table.oid), others)))
-		if r.expected > 1 {
-			length = int(r.expected + 0.5)
+		share := d.share(uint64(m.table.oid), others)
+		length := 1 + int(-4*math.Log(1-share))
+		if rows >= 1 {
+			length = int(rows + 0.5)
+		} else if rows == anyNumber {
+			length = int(math.Pow(1000, share))
 		}
 		var values [][]byte
 		for e := range min(length, 1000) {
@@ -79,6 +123,16 @@ func (r *recipe) list(m *mention, expression string) source {
 			}
 		}
 		return array(values)
+	}
+}
+
+// asArray makes arrays of one element.
+func asArray(value source) source {
+	return func(d draw) []byte {
+		if v := value(d); v != nil && string(v) != "{}" {
+			return array([][]byte{v})
+		}
+		return nil
 	}
 }
 
@@ -105,18 +159,25 @@ func array(values [][]byte) []byte {
 // chosen the row already, as in key = $1 AND expires > $2.
 type span struct{ lower, both, keyed bool }
 
-// fromRange gives the limits of a range that holds about as many rows as are expected, and rather new ones: those are
+// ranges lists the sources of a range's limit.
+func (r *recipe) ranges(m *mention, name, value, order string, s span) []source {
+	rows := r.expected
+	if rows <= 1 {
+		rows = 100 // of a count or sum, it is not known what it counts
+	}
+	return []source{r.fromRange(m, name, value, order, s, rows),
+		r.fromRange(m, name, value, order, span{lower: s.lower, both: s.both}, anyNumber),
+		r.fromRange(m, name, value, order, span{lower: s.lower, keyed: true}, rows)}
+}
+
+// fromRange gives the limits of a range that holds about so many rows, and rather new ones: those are
 // what applications ask for. Writes that have only an upper limit mean the oldest rows, as a clean-up does.
-func (r *recipe) fromRange(m *mention, name, value, order string, s span) source {
+func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows float64) source {
 	key := value + "\x00" + order
 	o := m.table.ranges[key]
 	if o == nil {
 		o = &ordered{}
 		m.table.ranges[key] = o
-	}
-	rows := r.expected
-	if rows <= 1 {
-		rows = 100 // of a count or sum, it is not known what it counts
 	}
 	id := uint64(0)
 	for _, b := range []byte(name) {
@@ -128,6 +189,9 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span) source
 			return nil
 		}
 		width := min(n-1, int(rows/max(m.table.rows, 1)*float64(n)+0.5))
+		if rows == anyNumber {
+			width = int(math.Pow(float64(n+1), d.share(id, others))) - 1
+		}
 		last := n - 1 - int(math.Pow(d.share(uint64(m.table.oid), m.ordinal, id), 3)*float64(n-1-width))
 		switch {
 		case s.keyed && s.lower:
@@ -136,40 +200,13 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span) source
 			return o.values[n-1]
 		case s.both && s.lower:
 			return o.values[last-width]
-		case s.both || !s.lower && r.Kind == statement.Read:
+		case s.both || !s.lower && r.Kind == statement.Read && rows != anyNumber:
 			return o.values[last]
 		case s.lower:
 			return o.values[n-1-width]
 		}
 		return o.values[width]
 	}
-}
-
-// pattern searches for the beginning of a value.
-func pattern(operator string, value source) source {
-	return func(d draw) []byte {
-		v := []rune(string(value(d)))
-		v = v[:min(4, len(v))]
-		var out []rune
-		like := operator[len(operator)-1] == 'E' || operator[len(operator)-1] == 'O' // LIKE, SIMILAR TO
-		if !like {
-			out = append(out, '^')
-		}
-		for _, c := range v {
-			if special(c) {
-				out = append(out, '\\')
-			}
-			out = append(out, c)
-		}
-		if like {
-			out = append(out, '%')
-		}
-		return []byte(string(out))
-	}
-}
-
-func special(c rune) bool {
-	return slices.Contains([]rune(`\%_.*+?()[]{}|^$`), c)
 }
 
 // fresh gives values that no row has. The first part of a text is the moment of this run, so that another run gives
@@ -214,5 +251,14 @@ func uuid(high, low uint64) []byte {
 }
 
 func always(text string) source { return func(draw) []byte { return []byte(text) } }
+
+func null(draw) []byte { return nil }
+
+func constants(texts ...string) (out []source) {
+	for _, text := range texts {
+		out = append(out, always(text))
+	}
+	return out
+}
 
 func ident(name string) string { return pgx.Identifier{name}.Sanitize() }

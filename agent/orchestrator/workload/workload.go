@@ -22,9 +22,11 @@ type Statement struct {
 	Rate float64
 	// Curve, if given, has the rate of each minute in place of Rate; the last one stays.
 	Curve []float64
-	// Rows is how many rows a call returns or changes on the primary, 0 if not known. Ranges, lists and limits are
-	// chosen to match.
-	Rows float64
+	// Rows is how many rows a call returns or changes on the primary; parameters are chosen to match. Without Measured,
+	// 0 means that this is not known, and parameters are chosen that find any rows.
+	Rows     float64
+	Measured bool
+	Time     float64 // milliseconds that it takes on the primary in a second; 0 if not known
 }
 
 // Group is a transaction that the application writes: its statements are called in order, between BEGIN and COMMIT.
@@ -50,9 +52,12 @@ type Options struct {
 	Statements []Statement
 	Groups     []Group
 	Duration   time.Duration
-	Ahead      time.Duration // how far the newest rows lie ahead of the server's clock; statements ask for times there
-	Factor     float64       // multiplies all rates; 0 is 1
-	Seed       uint64        // the same seed gives the same schedule
+	Horizon    time.Time // of the newest rows; now() in statements is shifted there, unless it is zero
+	Factor     float64   // multiplies all rates; 0 is 1
+	Seed       uint64    // the same seed gives the same schedule
+
+	// Calibration, if not nil, has the parameters chosen by trial calls, and keeps the result for later runs.
+	Calibration *Calibration
 
 	Goal *Goal // that Run holds the load against; nil is none
 
@@ -96,13 +101,15 @@ type Result struct {
 	Plan                    string        // its nodes with tables and indexes, without conditions
 	PlanHash                string        // equal for plans of the same shape
 	Guessed                 []int         // parameters whose values are mere defaults of their type, by number
+	Sets                    int           // how many fixed sets of parameters the calls took turns with; 0 if each call had its own
 }
 
 // Skipped is a statement that does not run.
 type Skipped struct {
-	Text   string // empty if it could not be read
-	Index  int    // in Options.Statements
-	Reason string
+	Text    string // empty if it could not be read
+	Index   int    // in Options.Statements
+	Reason  string
+	Utility bool // it is no query, so that it has no plan anywhere
 }
 
 // ErrNotAnInstance refuses a connection to anything but a predictive instance.

@@ -87,12 +87,12 @@ func TestTypeNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close(t.Context())
-	types, err := (&load{}).typesOf(t.Context(), conn.PgConn(), []uint32{pgtype.BPCharOID, pgtype.BitOID, pgtype.VarcharOID})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for oid, column := range map[uint32]string{pgtype.BPCharOID: "character(3)", pgtype.BitOID: "bit(3)", pgtype.VarcharOID: "character varying(3)"} {
-		name := types[oid].name
+		typ, err := (&load{known: map[uint32]*paramType{}}).typeOf(t.Context(), conn.PgConn(), oid)
+		if err != nil {
+			t.Fatal(err)
+		}
+		name := typ.name
 		if got := server.Query(t, "postgres", "SELECT ('101'::"+column+"::"+name+")::text")[0][0]; got != "101" || unsized(column) != name {
 			t.Errorf("%s: 101 becomes %s as %s", column, got, name)
 		}
@@ -132,7 +132,7 @@ func TestRun(t *testing.T) {
 		Statement{Text: "SELECT * FROM missing", Rate: 1},
 		Statement{Text: "SELECT * FROM orders WHERE", Rate: 1})
 	o.Groups = []Group{{Statements: []int{4, 18, 19}, Rate: 5}}
-	o.Duration, o.Ahead = 600*time.Millisecond, 30*24*time.Hour
+	o.Duration, o.Horizon = 600*time.Millisecond, time.Now().AddDate(0, 0, 30)
 	var told Progress
 	o.Progress = func(p Progress) { told = p }
 	r, err := Run(context.Background(), o)

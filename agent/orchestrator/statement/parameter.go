@@ -1,0 +1,75 @@
+package statement
+
+import (
+	"slices"
+	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+// operand is an expression with the scope of its names.
+type operand struct {
+	node  *pg.Node
+	scope *scope
+}
+
+// parameter notes the use of a parameter, unless it has one that tells more.
+func (r *reader) parameter(p *pg.ParamRef, u use) {
+	old := r.params[p.Number]
+	if old != nil && (old.Place == Wildcard || old.Place != Part && old.Column != "" || old.Ordinal > 0) {
+		return
+	}
+	if u.column.name == "" && u.distance == "" && u.place <= In {
+		u = r.beside(u)
+	}
+	if old != nil && (u.place == Other || u.place == Part && old.Place != Other && u.operator == "") {
+		return
+	}
+	negative := u.operator == "<>" || strings.HasPrefix(u.operator, "!") || strings.HasPrefix(u.operator, "NOT ")
+	r.params[p.Number] = &Parameter{Number: int(p.Number), Place: u.place, Operator: u.operator, Column: u.column.name,
+		Relations: u.column.relations, Expression: u.expression, Ordinal: u.ordinal, Element: u.element, List: u.list,
+		Distance: u.distance, Negated: r.negated != negative, InArray: u.inArray}
+}
+
+// beside gives a parameter that is not compared with a column the first column of the closest expression around it.
+func (r *reader) beside(u use) use {
+	for _, o := range slices.Backward(r.around) {
+		refs, _ := columns(o.node)
+		if len(refs) == 0 {
+			continue
+		}
+		e := o.node.GetAExpr()
+		part := use{place: Part, operator: name(e.GetName()), column: o.scope.resolve(refs[0].Fields), inArray: u.inArray}
+		for e = e.GetLexpr().GetAExpr(); name(e.GetName()) == "->"; e = e.Lexpr.GetAExpr() {
+			part.element++
+		}
+		if part.column.name != "" {
+			return part
+		}
+		break
+	}
+	return u
+}
+
+// wildcards notes the ends of a pattern that is concatenated, as in '%' || $1 || '%' and in $1 || '%'.
+func (r *reader) wildcards(parts []*pg.Node) {
+	for i, n := range parts {
+		if bare(n) && (i > 0 && i == len(parts)-1 || i == 0 && len(parts) > 2) {
+			r.parameter(n.GetParamRef(), use{place: Wildcard})
+		}
+	}
+}
+
+// concatenation lists the operands of a || b || c.
+func concatenation(e *pg.A_Expr) []*pg.Node {
+	if left := e.Lexpr.GetAExpr(); name(left.GetName()) == "||" {
+		return append(concatenation(left), e.Rexpr)
+	}
+	return []*pg.Node{e.Lexpr, e.Rexpr}
+}
+
+// withinConcatenation reports whether the current expression is an operand of ||.
+func (r *reader) withinConcatenation() bool {
+	n := len(r.around)
+	return n > 1 && name(r.around[n-2].node.GetAExpr().GetName()) == "||"
+}

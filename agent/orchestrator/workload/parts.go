@@ -1,0 +1,145 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"foreshadow/agent/orchestrator/statement"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// leaf is one scalar within a value that was converted to JSON: a member of a document, an element of an array, or the
+// value itself. Parameters of one call and column get the same leaf, so doc ->> $1 = $2 finds its row.
+type leaf struct {
+	path     [][]byte // keys and indexes
+	value    []byte
+	document []byte // the smallest one that contains the leaf
+}
+
+func leafOf(text []byte, d draw) (l leaf) {
+	var node any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if decoder.Decode(&node) == nil {
+		l.document, _ = json.Marshal(l.descend(node, d)) // it was decoded from JSON
+	}
+	return l
+}
+
+// descend walks to a random leaf, and returns node without all other leaves.
+func (l *leaf) descend(node any, d draw) any {
+	d = d.next(1)
+	switch n := node.(type) {
+	case map[string]any:
+		if len(n) > 0 {
+			key := slices.Sorted(maps.Keys(n))[uint64(d)%uint64(len(n))]
+			l.path = append(l.path, []byte(key))
+			return map[string]any{key: l.descend(n[key], d)}
+		}
+	case []any:
+		if len(n) > 0 {
+			i := uint64(d) % uint64(len(n))
+			l.path = append(l.path, strconv.AppendUint(nil, i, 10))
+			return []any{l.descend(n[i], d)}
+		}
+	case nil:
+	default:
+		l.value = fmt.Append(nil, n)
+	}
+	return node
+}
+
+// searches reports whether an operator looks for its operand in a value, or compares it with a part of one.
+func searches(operator string) bool { return strings.ContainsAny(operator, "=<>@&?~") }
+
+// parts lists the sources of a parameter that stands for a part of a column's value. The operator tells which part is
+// the most likely one.
+func (r *recipe) parts(m *mention, c *column, p statement.Parameter, typ *paramType) []source {
+	op, depth := p.Operator, p.Element
+	if !searches(op) && p.Place == statement.Part && (typ.category != "S" || op == "||") {
+		return nil // arithmetic, or an option of a function
+	}
+	p.Element = 0
+	expression := "to_jsonb(" + ident(c.name) + ")"
+	whole := first(r.fromRow(m, p, expression), m.anyRow(p, expression))
+	part := func(of func(leaf) []byte) source { return func(d draw) []byte { return of(leafOf(whole(d), d)) } }
+	value := part(func(l leaf) []byte { return l.value })
+	key := part(func(l leaf) []byte {
+		if len(l.path) == 0 {
+			return nil
+		}
+		return l.path[min(depth, len(l.path)-1)]
+	})
+	switch {
+	case strings.HasPrefix(op, "#>"):
+		return []source{part(func(l leaf) []byte { return array(l.path) })}
+	case document(typ.name):
+		return []source{part(func(l leaf) []byte { return l.document })}
+	case typ.category == "A" && strings.HasPrefix(op, "?"):
+		return []source{asArray(key), asArray(value)}
+	case typ.category == "A":
+		return []source{asArray(value)}
+	case strings.HasPrefix(op, "->") || op == "?":
+		return []source{key, value}
+	case p.Place == statement.Pattern || strings.Contains(op, "~"):
+		return patterns(op, value)
+	case op == "@@":
+		return []source{word(value)}
+	case searches(op):
+		return []source{value, word(value)}
+	}
+	return []source{typ.constants[0], word(value), value, key}
+}
+
+var words = regexp.MustCompile(`\pL[\pL\pN]{2,}`)
+
+// word gives one of the first words of a text.
+func word(text source) source {
+	return func(d draw) []byte {
+		all := words.FindAll(text(d), 50)
+		if len(all) == 0 {
+			return nil
+		}
+		return all[d.number(others)%uint64(len(all))]
+	}
+}
+
+var special = regexp.MustCompile(`[][\\%_.*+?(){}|^$]`)
+
+// patterns lists sources that search for the first characters of a value, for a word in it, and for a longer beginning.
+func patterns(operator string, value source) []source {
+	start, rest := "^", "" // of a regular expression
+	if strings.Contains(operator, "~~") || !strings.Contains(operator, "~") {
+		start, rest = "", "%"
+	}
+	pattern := func(before string, text source, length func(draw) int) source {
+		return func(d draw) []byte {
+			v := []rune(string(text(d)))
+			return []byte(before + special.ReplaceAllString(string(v[:min(len(v), length(d))]), `\$0`) + rest)
+		}
+	}
+	return []source{pattern(start, value, func(draw) int { return 4 }),
+		pattern(rest, first(word(value), value), func(draw) int { return 40 }),
+		pattern(start, value, func(d draw) int { return 1 + int(40*d.share(others, 3)*d.share(others, 4)) })}
+}
+
+// languages lists text search configurations. Those of the statement's tables come first, so that their indexes are used.
+func (r *recipe) languages(ctx context.Context, conn *pgconn.PgConn) (out []source) {
+	for _, m := range r.mentions {
+		if m.table != nil {
+			out = append(out, constants(m.table.languages...)...)
+		}
+	}
+	for _, row := range query(ctx, conn, "SHOW default_text_search_config") {
+		out = append(out, always(string(row[0])))
+	}
+	return append(out, always("simple"))
+}

@@ -1,0 +1,9 @@
+-- The relations that the names $1 stand for, with their number of rows and the bytes of a row.
+SELECT r.name, r.oid::oid, r.oid::text, size.rows, size.bytes / greatest(size.rows, 1)
+  FROM (SELECT name, to_regclass(name) AS oid FROM unnest($1::text[]) name) r
+  CROSS JOIN LATERAL (SELECT coalesce(sum(greatest(CASE WHEN p.reltuples < 1e13 THEN p.reltuples END,
+                               pg_relation_size(p.oid) / 200)), 0)::float8 AS rows,
+                             coalesce(sum(pg_table_size(p.oid)), 0)::float8 AS bytes
+                        FROM pg_class p WHERE p.oid = r.oid
+                          OR p.oid IN (SELECT relid FROM pg_partition_tree(r.oid))) size
+ WHERE r.oid IS NOT NULL

@@ -1,0 +1,78 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// paramType is the type of a parameter, with the name of its elements if it is an array.
+type paramType struct {
+	name, element, category string
+	elementOID              uint32
+	constants               []source // values that the type accepts; NULL if none is known
+}
+
+// A name with -1 casts to a type without a length; with NULL, "character" would cut to one character.
+const typeSQL = `SELECT format_type(t.oid, -1), CASE WHEN t.typcategory = 'A' THEN format_type(t.typelem, -1) ELSE '' END,
+  t.typcategory::text, t.typelem FROM pg_type t WHERE t.oid = $1`
+
+// typeOf looks a type up and tests its constants: a call must not end with an error that the application never sees.
+func (l *load) typeOf(ctx context.Context, conn *pgconn.PgConn, oid uint32) (*paramType, error) {
+	if t := l.known[oid]; t != nil {
+		return t, nil
+	}
+	rows := query(ctx, conn, typeSQL, strconv.AppendUint(nil, uint64(oid), 10))
+	if len(rows) == 0 {
+		return nil, fmt.Errorf("type %d of a parameter could not be read", oid)
+	}
+	t := &paramType{name: string(rows[0][0]), element: string(rows[0][1]), category: string(rows[0][2])}
+	if element, err := strconv.ParseUint(string(rows[0][3]), 10, 32); err == nil && t.element != "" {
+		t.elementOID = uint32(element)
+	}
+	for _, value := range l.defaults(t) {
+		if conn.ExecParams(ctx, "SELECT $1", [][]byte{[]byte(value)}, []uint32{oid}, nil, nil).Read().Err == nil {
+			t.constants = append(t.constants, always(value))
+		}
+	}
+	if len(t.constants) == 0 {
+		t.constants = []source{null}
+	}
+	l.known[oid] = t
+	return t, nil
+}
+
+// defaults are values for a type of which nothing else is known.
+func (l *load) defaults(t *paramType) []string {
+	switch t.category {
+	case "N":
+		return []string{"1", "0", "1000000", "10"}
+	case "B":
+		return []string{"true", "false"}
+	case "D":
+		return []string{l.now.UTC().Format("2006-01-02 15:04:05+00"), "infinity", "-infinity"}
+	case "T":
+		return []string{"1 day", "1 minute", "1 year"}
+	case "A":
+		return []string{"{}"}
+	case "I":
+		return []string{"127.0.0.1"}
+	case "R":
+		return []string{"(,)", "{(,)}"}
+	case "G":
+		return []string{"(0,0)", "(1,1),(0,0)"}
+	}
+	if document(t.name) {
+		return []string{"{}"}
+	}
+	if t.name == "uuid" {
+		return []string{"00000000-0000-4000-8000-000000000000"}
+	}
+	return []string{"a", "", "%", "UTC"}
+}
+
+// document reports whether a type is json or jsonb.
+func document(name string) bool { return strings.TrimSuffix(name, "b") == "json" }
