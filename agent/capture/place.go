@@ -87,7 +87,7 @@ func (p *place) comment(text string) string {
 	return " -- " + text
 }
 
-// permanentSlot says how Patroni is told to keep a slot and to copy it to the standbys. The command changes only that
+// permanentSlot says how to make Patroni keep a slot and copy it to the standbys. The command changes only that
 // slot's entry. Patroni does not copy failover slots.
 func (p *place) permanentSlot(slot, database string, failover bool) string {
 	entry := fmt.Sprintf("{type: logical, plugin: pgoutput, database: %q}", database)

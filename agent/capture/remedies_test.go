@@ -57,7 +57,7 @@ var remedyCases = []remedyCase{
 	{what: "no SELECT privilege on", setup: []string{`CREATE TABLE "it's" (id int PRIMARY KEY)`}},
 	{what: "so the agent cannot add it to a publication"},
 	{what: "has dropped a table from the agent's publication", pending: true,
-		setup: []string{"GRANT pg_monitor TO agent", `BEGIN; ALTER PUBLICATION foreshadow DROP TABLE "it's"`}, since: 15},
+		setup: []string{`BEGIN; ALTER PUBLICATION foreshadow DROP TABLE "it's"`}, since: 15},
 	{what: "without event triggers"},
 	{what: "has row-level security", setup: []string{`ALTER TABLE "it's" ENABLE ROW LEVEL SECURITY`}},
 	{what: "is unlogged", setup: []string{"CREATE UNLOGGED TABLE cache (id int PRIMARY KEY)"}},
@@ -73,7 +73,7 @@ var remedyCases = []remedyCase{
 func TestRemedies(t *testing.T) {
 	t.Parallel()
 	pg := pgtest.StartDetached(t, 5432, "synchronous_commit=local")
-	mustRun(t, pg, "CREATE ROLE agent LOGIN")
+	mustRun(t, pg, "CREATE ROLE agent LOGIN IN ROLE pg_monitor")
 	dsn := pg.DSN("postgres") + " user=agent"
 	for _, c := range remedyCases {
 		if pgtest.Major(t) < c.since {

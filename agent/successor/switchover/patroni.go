@@ -160,7 +160,7 @@ func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 	return Plan{Name: name, Manager: patroniName, Timeline: from.Timeline, From: at(from.Host, from.Port), To: at(to.Host, to.Port),
 		Clients: "as Patroni leads them", Limit: s.o.Limit.String(),
 		Checked: []Item{s.streaming(ctx, to)},
-		Notes:   []string{"capture goes on without a gap only if Patroni keeps its slots (slots, in its dynamic configuration)"}}, nil
+		Notes:   []string{"capture continues without a gap only if its slots are permanent slots of Patroni"}}, nil
 }
 
 // askPatroni has Patroni switch, and waits until the replica is its leader. It may be called again after a crash.
