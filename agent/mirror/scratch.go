@@ -110,9 +110,9 @@ func (s *Scratch) Fill(ctx context.Context, copies [][2]string, after []string) 
 		return err
 	}
 	defer conn.Close(ctx)
-	for _, c := range copies {
-		if _, err := conn.CopyFrom(ctx, strings.NewReader(c[1]), c[0]); err != nil {
-			return fmt.Errorf("load the scratch database: %s: %w", c[0], err)
+	if len(copies) > 0 {
+		if err := s.load(ctx, conn, copies); err != nil {
+			return fmt.Errorf("load the scratch database: %w", err)
 		}
 	}
 	for _, sql := range after {
@@ -121,6 +121,30 @@ func (s *Scratch) Fill(ctx context.Context, copies [][2]string, after []string) 
 		}
 	}
 	return nil
+}
+
+//go:embed scratch_checks.sql
+var scratchChecksSQL string
+
+// load copies rows through conn while constraints that the primary's rows may violate are not enforced.
+func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]string) error {
+	admin, err := s.connectAdmin(ctx, s.name)
+	if err != nil {
+		return err
+	}
+	defer admin.Close(ctx)
+	enforce := func(on string) error {
+		return admin.ExecParams(ctx, scratchChecksSQL, [][]byte{[]byte(on)}, nil, nil, nil).Read().Err
+	}
+	if err := enforce("false"); err != nil {
+		return err
+	}
+	for _, c := range copies {
+		if _, err := conn.CopyFrom(ctx, strings.NewReader(c[1]), c[0]); err != nil {
+			return fmt.Errorf("%s: %w", c[0], err)
+		}
+	}
+	return enforce("true")
 }
 
 // session returns the session that runs the script.
@@ -138,14 +162,15 @@ func (s *Scratch) session(ctx context.Context) (*pgconn.PgConn, error) {
 	return s.conn, nil
 }
 
-func (s *Scratch) connectAdmin(ctx context.Context) (*pgconn.PgConn, error) {
-	dsn := s.server.DSN(s.admin, "template1") + " options='-c default_transaction_read_only=off -c statement_timeout=0'"
+func (s *Scratch) connectAdmin(ctx context.Context, database string) (*pgconn.PgConn, error) {
+	dsn := s.server.DSN(s.admin, database) + " search_path=pg_catalog,pg_temp" +
+		" options='-c default_transaction_read_only=off -c statement_timeout=0'"
 	return pgconn.Connect(ctx, dsn)
 }
 
 // asAdmin runs statements as superuser, each in its own transaction.
 func (s *Scratch) asAdmin(ctx context.Context, statements ...string) error {
-	conn, err := s.connectAdmin(ctx)
+	conn, err := s.connectAdmin(ctx, "template1")
 	if err != nil {
 		return err
 	}
@@ -193,7 +218,7 @@ func (s *Scratch) Copy(ctx context.Context, sql, data string) error {
 // Role creates a role without privileges until the copy is dropped. Another script that wants roles waits until then.
 func (s *Scratch) Role(ctx context.Context, name string) error {
 	if s.roleLock == nil {
-		conn, err := s.connectAdmin(ctx)
+		conn, err := s.connectAdmin(ctx, "template1")
 		if err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 const (
 	// scratchIdle is how long the scratch server runs without a script.
 	scratchIdle = 5 * time.Minute
-	// maxScratches is how many scripts run at the same time.
+	// maxScratches is how many scripts run at the same time. Further ones wait.
 	maxScratches = 2
 	// scratchMemory and scratchFile limit each process of that server and each of its files, in bytes.
 	scratchMemory = 1 << 30
@@ -25,6 +25,7 @@ const (
 // script copies the generation's base and starts it.
 type scratchServer struct {
 	options, base postgres.Options
+	running       chan struct{} // has an element for each script that runs
 
 	mu        sync.Mutex
 	server    *postgres.Server // nil while it is not needed
@@ -42,6 +43,7 @@ func (g *generation) prepareScratch(o Options) {
 	so.Settings["wal_level"] = "logical"
 	so.Limits = &postgres.Limits{Memory: scratchMemory, File: scratchFile}
 	g.scratch.options, g.scratch.base = so, g.baseOptions(o)
+	g.scratch.running = make(chan struct{}, maxScratches)
 }
 
 // create copies the base if this is the first script.
@@ -78,13 +80,23 @@ func (m *Mirror) Scratch(ctx context.Context, database string, settings map[stri
 	if !slices.Contains(g.info.Databases, database) {
 		return nil, sqlerr.New(sqlerr.InvalidCatalogName, "database %q does not exist", database)
 	}
+	select {
+	case g.scratch.running <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	leave := func() {
+		<-g.scratch.running
+		m.release(g)
+	}
+	release = leave
 	name, err := g.scratch.acquire(ctx, database, g.publicationTriggers(database))
 	if err != nil {
 		return nil, err
 	}
 	release = func() {
 		g.scratch.release()
-		m.release(g)
+		leave()
 	}
 	if s, err = OpenScratch(ctx, g.scratch.server, adminRole, database, name, settings); err != nil {
 		return nil, err
@@ -98,10 +110,6 @@ func (m *Mirror) Scratch(ctx context.Context, database string, settings map[stri
 func (r *scratchServer) acquire(ctx context.Context, database string, triggers bool) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.copies >= maxScratches {
-		return "", sqlerr.New(sqlerr.ConfigurationLimit, "%d other schema changes are being assessed", r.copies).
-			WithHint("Try again when one of them has finished.")
-	}
 	if r.idle != nil {
 		r.idle.Stop()
 	}

@@ -45,6 +45,38 @@ func TestScratchHasNewTriggers(t *testing.T) {
 	}
 }
 
+// TestScratchQueue checks that a third script waits for one of the first two, and can be cancelled meanwhile.
+func TestScratchQueue(t *testing.T) {
+	t.Parallel()
+	m := start(t, `CREATE TABLE orders (id int PRIMARY KEY)`)
+	first, err := m.Scratch(t.Context(), "shop", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	second, err := m.Scratch(t.Context(), "shop", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer second.Close()
+	third := make(chan error)
+	go func() {
+		s, err := m.Scratch(t.Context(), "shop", nil)
+		if err == nil {
+			s.Close()
+		}
+		third <- err
+	}()
+	brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := m.Scratch(brief, "shop", nil); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("a script that gives up waiting: %v", err)
+	}
+	first.Close()
+	if err := <-third; err != nil {
+		t.Errorf("the script that waited: %v", err)
+	}
+}
+
 // TestScratchReachesNothing runs on a copy of a database what must leave neither the copy nor its server, and looks
 // that the mirror has not changed.
 func TestScratchReachesNothing(t *testing.T) {
