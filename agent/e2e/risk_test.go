@@ -17,6 +17,8 @@ func assessesRisk(t *testing.T, d *dev) {
 			[]string{"work|rewrite of", "safer|ALTER TABLE orders ALTER COLUMN a SET DEFAULT random();"}},
 		{"explain risk 'BEGIN; DROP INDEX orders_by_customer; CREATE INDEX ON orders (total); COMMIT' at horizon interval '1 day';",
 			[]string{"statement 2|CREATE INDEX ON orders (total)", "safer|DROP INDEX CONCURRENTLY orders_by_customer;", "lock|SHARE on public.orders, blocks writes"}},
+		{"EXPLAIN RISK 'CREATE TABLE x AS SELECT relname FROM pg_class; ALTER TABLE orders DROP COLUMN nothing; DROP TABLE x'",
+			[]string{"script verdict|fails: statement 2: column"}},
 		{"EXPLAIN RISK ALTER TABLE orders DROP COLUMN nothing", []string{"verdict|fails: column \"nothing\" of public.orders does not exist"}},
 		{"EXPLAIN RISK ALTER TABLE orders ADDD COLUMN a int", []string{"ERROR:  42601: syntax error at or near \"ADDD\"\nLINE 1: EXPLAIN RISK ALTER TABLE orders ADDD COLUMN a int\n                                        ^"}},
 		{"EXPLAIN RISK ALTER TABLE nowhere ADD COLUMN a int", []string{"ERROR:  42P01: relation \"nowhere\" does not exist\nLINE 1: EXPLAIN RISK ALTER TABLE nowhere ADD COLUMN a int\n                                 ^\nHINT:"}},

@@ -89,6 +89,16 @@ func Assess(steps []Step, c *Catalog, o *Outlook, day int) []Assessment {
 	return at
 }
 
+// Worst returns the index of the first statement with the most severe verdict, which is that of the whole script.
+func Worst(all []Assessment) (worst int) {
+	for i := range all {
+		if severity[all[i].Verdict] > severity[all[worst].Verdict] {
+			worst = i
+		}
+	}
+	return worst
+}
+
 // Which point of the sizes a verdict is made at.
 const (
 	low = iota
@@ -289,6 +299,12 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 	size := t.Heap + t.Index + t.Toast
 	f.Bytes = forecast.Quantiles{P10: size * factor.P10, P50: size * factor.P50, P90: size * factor.P90}
 	if !e.Stops() {
+		return f
+	}
+	if e.Batched {
+		f.Verdict, f.Because = Careful, fmt.Sprintf("rows of %s are changed in several transactions, for about %s in all; "+
+			"changes of the same rows wait for one of them, whose duration is not known", f.Relation.Name, Seconds(held))
+		f.Hold = forecast.Quantiles{P10: math.NaN(), P50: math.NaN(), P90: math.NaN()}
 		return f
 	}
 	stall := held + f.Wait

@@ -187,7 +187,60 @@ func (s *Script) facts(ctx context.Context, query querier, path []string) (*Cata
 		}
 	}
 	maps.DeleteFunc(c.Named, func(name string, _ uint32) bool { return !slices.Contains(relations, name) })
+	c.forgetSystem(s.onlyRead())
 	return c, nil
+}
+
+// onlyRead lists the relations that the script names in FROM clauses and nowhere else.
+func (s *Script) onlyRead() map[string]bool {
+	read, other := map[*pg.RangeVar]bool{}, map[string]bool{}
+	from := func(items ...*pg.Node) {
+		for _, item := range items {
+			read[item.GetRangeVar()] = true
+		}
+	}
+	for _, st := range s.statements {
+		walk(st.node, func(m any) { // it visits a node before its children
+			switch m := m.(type) {
+			case *pg.SelectStmt:
+				from(m.FromClause...)
+			case *pg.UpdateStmt:
+				from(m.FromClause...)
+			case *pg.DeleteStmt:
+				from(m.UsingClause...)
+			case *pg.MergeStmt:
+				from(m.SourceRelation)
+			case *pg.JoinExpr:
+				from(m.Larg, m.Rarg)
+			case *pg.RangeVar:
+				other[key(m)] = other[key(m)] || !read[m]
+			case *pg.DropStmt:
+				for _, o := range m.Objects {
+					for _, name := range dropped(m.RemoveType, o) {
+						other[name] = true
+					}
+				}
+			}
+		})
+	}
+	names := map[string]bool{}
+	for name, is := range other {
+		names[name] = !is
+	}
+	return names
+}
+
+// forgetSystem removes system catalogs that are only read. The copy has its own, and reading them blocks nobody.
+func (c *Catalog) forgetSystem(onlyRead map[string]bool) {
+	maps.DeleteFunc(c.Named, func(name string, oid uint32) bool { return onlyRead[name] && c.relation(oid).system() })
+	named := slices.Collect(maps.Values(c.Named))
+	c.Relations = slices.DeleteFunc(c.Relations, func(r *Relation) bool {
+		return r.system() && !slices.Contains(named, r.OID)
+	})
+}
+
+func (r *Relation) system() bool {
+	return r != nil && (strings.HasPrefix(r.Name, "pg_catalog.") || strings.HasPrefix(r.Name, "information_schema."))
 }
 
 // within is a relation's name as to_regclass reads it, in a schema if it has none.
@@ -257,7 +310,10 @@ func (c *Catalog) Restrict() error {
 			schema, short, _ = strings.Cut(r.Name, ".")
 		}
 		switch {
-		case r == nil || schema == "foreshadow" || schema == "information_schema" || strings.HasPrefix(schema, "pg_"):
+		case r.system():
+			return sqlerr.New(sqlerr.WrongObjectType, "changes of the system catalog %s cannot be assessed", r.Name).
+				WithHint("A script may read system catalogs, but not change or lock them.")
+		case r == nil || schema == "foreshadow" || strings.HasPrefix(schema, "pg_"):
 			return sqlerr.New(sqlerr.WrongObjectType, "\"%s\" is not a relation of the primary",
 				strings.ReplaceAll(name, `"`, ""))
 		case !r.Readable:

@@ -62,6 +62,8 @@ func TestCorpus(t *testing.T) {
 	s.lasting = s.openLasting(t)
 	defer s.lasting.Close()
 	s.copies(t)
+	s.loops(t)
+	s.violatingRows(t)
 	var tried, wrong, harmful, unsure int
 	for i, script := range corpus(t, s.major) {
 		if *single != "" && !strings.Contains(script, *single) || *single == "" && !*whole && i%sampled != 0 {
@@ -116,6 +118,58 @@ func (s *server) copies(t *testing.T) {
 	}
 }
 
+// loops checks the verdicts of code that changes all rows of a large table, with and without commits in between.
+func (s *server) loops(t *testing.T) {
+	t.Helper()
+	const loop = "DO $$ BEGIN FOR i IN 0..9 LOOP UPDATE readings SET note = code WHERE id %% 10 = i; %s END LOOP; END $$"
+	for script, want := range map[string]string{
+		fmt.Sprintf(loop, "COMMIT;"): "careful: rows of public.readings are changed in several transactions",
+		"UPDATE readings SET note = code WHERE id = 1; " + fmt.Sprintf(loop, ""): "dangerous: changes of the same rows on public.readings wait",
+		"DO $$ BEGIN CREATE INDEX ON orders (quantity); COMMIT; END $$":          "dangerous: writes on public.orders wait",
+	} {
+		_, steps := s.foretold(t, script)
+		if a := steps[risk.Worst(steps)]; !strings.HasPrefix(string(a.Verdict)+": "+a.Because, want) {
+			t.Errorf("%s: %s: %s", script, a.Verdict, a.Because)
+		}
+	}
+}
+
+// violatingRows checks that rows which violate NOT VALID constraints are loaded, and that the constraints hold afterwards.
+func (s *server) violatingRows(t *testing.T) {
+	t.Helper()
+	const table = "CREATE DOMAIN grams AS int; CREATE TABLE parcels (id int PRIMARY KEY, weight grams, label text);"
+	constraints := "ALTER TABLE parcels ADD CONSTRAINT early CHECK (id > 1) NOT VALID; " +
+		"ALTER DOMAIN grams ADD CONSTRAINT heavy CHECK (VALUE > 1) NOT VALID;"
+	want := map[string]string{
+		"ALTER TABLE parcels ADD b int":                  "",
+		"ALTER TABLE parcels VALIDATE CONSTRAINT early":  "23514",
+		"ALTER DOMAIN grams VALIDATE CONSTRAINT heavy":   "23514",
+		"INSERT INTO parcels VALUES (0, 5, 'label')":     "23514",
+		"INSERT INTO parcels VALUES (10000, 0, 'label')": "23514",
+	}
+	if s.major >= 18 {
+		constraints += "ALTER TABLE parcels ADD CONSTRAINT labelled NOT NULL label NOT VALID"
+		want["ALTER TABLE parcels VALIDATE CONSTRAINT labelled"] = "23502"
+		want["INSERT INTO parcels VALUES (10000, 5)"] = "23502"
+	}
+	s.Exec(t, "postgres", "CREATE DATABASE parcels")
+	s.Exec(t, "postgres", "CREATE DATABASE no_parcels")
+	s.Exec(t, "parcels", table+"INSERT INTO parcels SELECT i, i, nullif(i, 5999) FROM generate_series(1, 6000) i;"+constraints)
+	empty := s.connectTo(t, "no_parcels")
+	_, err := empty.Exec(t.Context(), table+constraints)
+	if err = errors.Join(err, empty.Close(t.Context())); err == nil {
+		err = mirror.PrepareScratch(t.Context(), s.Server.Server, "postgres", "no_parcels", true)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for script, code := range want {
+		if got, steps := s.foretoldIn(t, "parcels", "no_parcels", "LOCK parcels; "+script); got.code != code {
+			t.Errorf("%s: fails with %q, want %q: %s", script, got.code, code, because(steps))
+		}
+	}
+}
+
 func because(steps []risk.Assessment) string {
 	for _, a := range steps {
 		if a.Verdict == risk.Fails || a.Untried != "" {
@@ -158,12 +212,18 @@ func corpus(t *testing.T, major int) (out []string) {
 // foretold is what is said of a script, for tables that are large.
 func (s *server) foretold(t *testing.T, text string) (outcome, []risk.Assessment) {
 	t.Helper()
+	return s.foretoldIn(t, "filled", "bare", text)
+}
+
+// foretoldIn is the same for a database and the template of its copies.
+func (s *server) foretoldIn(t *testing.T, database, template, text string) (outcome, []risk.Assessment) {
+	t.Helper()
 	ctx := t.Context()
 	script, err := risk.Parse(text)
 	if err != nil {
 		t.Fatalf("%v:\n%s", err, text)
 	}
-	real := s.connectTo(t, "filled")
+	real := s.connectTo(t, database)
 	defer real.Close(ctx)
 	ask := func(ctx context.Context, sql string, args ...string) ([][]*string, error) {
 		return texts(ctx, real, sql, args)
@@ -173,8 +233,8 @@ func (s *server) foretold(t *testing.T, text string) (outcome, []risk.Assessment
 		t.Fatal(err)
 	}
 	var scratch risk.Scratch = s.lasting
-	if !oneTransaction(text) {
-		copied, err := mirror.OpenScratch(ctx, s.Server.Server, "postgres", "bare", "scratch", nil)
+	if !oneTransaction(text) || template != "bare" {
+		copied, err := mirror.OpenScratch(ctx, s.Server.Server, "postgres", template, "scratch", nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"foreshadow/sql/pgquery"
 )
 
@@ -37,6 +39,9 @@ func older(text string) (plain string, n newer, ok bool) {
 	}
 	t := &translation{text: text}
 	for _, k := range scan.Tokens {
+		if k.Token == pg.Token_SQL_COMMENT || k.Token == pg.Token_C_COMMENT {
+			continue
+		}
 		t.words = append(t.words, strings.ToLower(text[k.Start:k.End]))
 		t.at = append(t.at, [2]int{int(k.Start), int(k.End)})
 	}
@@ -63,14 +68,14 @@ func older(text string) (plain string, n newer, ok bool) {
 		case "add", "alter":
 			clause = word + " " + t.word(i+1)
 		default:
-			t.word18(i, clause)
+			t.word18(i, clause, depth)
 		}
 	}
 	return t.out.String() + text[t.from:], t.newer, t.newer.any()
 }
 
 // word18 translates a word that stands for itself.
-func (t *translation) word18(i int, clause string) {
+func (t *translation) word18(i int, clause string, depth int) {
 	negated := t.word(i-1) == "not"
 	constraint := slices.Contains([]string{"add constraint", "add check", "add foreign"}, clause)
 	switch word := t.words[i]; {
@@ -93,11 +98,28 @@ func (t *translation) word18(i int, clause string) {
 	case word == "period" && t.word(i+2) == ")" && t.ofForeignKey(i):
 		t.newer.other = true
 		t.replace(i, i, "")
-	case word == "not" && t.word(i+1) == "null" && i+2 < len(t.words) &&
-		(t.word(i-1) == "add" || t.word(i-2) == "constraint" && t.word(i-3) == "add"):
+	case word == "no" && t.word(i+1) == "inherit" && t.word(i-1) == "null" && t.word(i-2) == "not":
+		t.newer.other = true
+		t.replace(i, i+1, "")
+	case word == "returning" && t.word(i+1) == "with" && t.word(i+2) == "(" && slices.Contains(t.words[i:], ")"):
+		t.newer.other = true
+		t.replace(i+1, i+slices.Index(t.words[i:], ")"), "")
+	case word == "large" && t.word(i+1) == "objects" && t.word(i-1) == "on":
+		t.newer.other = true
+		t.replace(i, i+1, "TYPES")
+	case word == "not" && t.word(i+1) == "null" && i+2 < len(t.words) && t.beginsTableConstraint(i, depth):
 		t.newer.notNull = true
 		t.replace(i, i+2, "CHECK ("+t.text[t.at[i+2][0]:t.at[i+2][1]]+" IS NOT NULL)")
 	}
+}
+
+// beginsTableConstraint says whether a word follows ADD or begins an element of CREATE TABLE, apart from CONSTRAINT name.
+func (t *translation) beginsTableConstraint(i, depth int) bool {
+	if t.word(i-2) == "constraint" {
+		i -= 2
+	}
+	before := t.word(i - 1)
+	return before == "add" || t.word(0) == "create" && depth == 1 && (before == "(" || before == ",")
 }
 
 // ofForeignKey says whether a word stands in one of the two column lists of a foreign key.
@@ -118,6 +140,9 @@ func (t *translation) word(i int) string {
 
 // replace writes something else for the words from first to last.
 func (t *translation) replace(first, last int, by string) {
+	if t.at[first][0] < t.from { // only in a statement that is wrong anyway
+		return
+	}
 	t.out.WriteString(t.text[t.from:t.at[first][0]] + by)
 	t.from = t.at[last][1]
 }

@@ -61,6 +61,8 @@ func (f *filling) asked(r *Relation, c *pg.AlterTableCmd) []string {
 		switch con, _ := r.constraint(c.Name); con.Type {
 		case "c":
 			return []string{" WHERE NOT (" + con.Check + ")"}
+		case "n":
+			return null(r, r.names(con.Columns))
 		case "f":
 			return orphans(r, f.kept(r, con))
 		}

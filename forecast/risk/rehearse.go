@@ -327,6 +327,10 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 		}
 		return r.known(rel)
 	}
+	commits := !r.inBlock && (r.rules.st.node.GetDoStmt() != nil || r.rules.st.node.GetCallStmt() != nil)
+	if commits {
+		step.note("the code commits by itself, so its locks can only be inferred from the rows and files that it changed")
+	}
 	effects := seen(was, r.now, r.all)
 	if from, each := r.copying(r.rules.st.node, was); from != 0 {
 		e := effects[from]
@@ -335,6 +339,12 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 	}
 	for oid, e := range effects {
 		s := was.relations[oid]
+		if e.Changes { // the lock is not new if an earlier statement took it
+			e.Lock = max(e.Lock, RowExclusive)
+		}
+		if commits {
+			e = e.afterCommits()
+		}
 		if r.rules.st.node.GetTruncateStmt() != nil {
 			e = Effect{Lock: e.Lock, Fresh: e.Rewrite}
 		}
@@ -350,6 +360,19 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 		}
 	}
 	step.Breaks = append(step.Breaks, r.demanded(was, of)...)
+}
+
+// afterCommits adds the lock that the work must have taken. Code that commits has released it before it can be observed.
+func (e Effect) afterCommits() Effect {
+	switch {
+	case e.Rewrite:
+		e.Lock = AccessExclusive
+	case e.Builds > 0:
+		e.Lock = max(e.Lock, Share)
+	default:
+		e.Batched = e.Changes
+	}
+	return e
 }
 
 // complete adds what was seen to what the rules say, which know more kinds of work.

@@ -67,6 +67,7 @@ type Effect struct {
 	Changes   bool // every row is changed by itself
 	Builds    int  // indexes that are built from all rows, besides those of a rewrite
 	Repeats   int  // passes over the table: 2 for what is done concurrently, otherwise 1
+	Batched   bool // the rows are changed by code that commits in between
 	Unplanned bool // no statement that uses it can be planned, because an index of it is locked exclusively
 
 	Method string // access method of an index that is built; of several, one without a rate
@@ -113,8 +114,11 @@ func (e Effect) BlocksReads() bool { return e.Lock.BlocksReads() || e.Unplanned 
 
 // Blocks says in words whom the statement holds up.
 func (e Effect) Blocks() string {
-	if e.Unplanned {
+	switch {
+	case e.Unplanned:
 		return AccessExclusive.Blocks()
+	case e.Changes && !e.Lock.BlocksWrites():
+		return RowExclusive.Blocks()
 	}
 	return e.Lock.Blocks()
 }

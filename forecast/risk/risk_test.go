@@ -22,6 +22,26 @@ func TestPeriod(t *testing.T) {
 	}
 }
 
+// TestSyntaxOf18 parses what the grammar of PostgreSQL 17 lacks.
+func TestSyntaxOf18(t *testing.T) {
+	t.Parallel()
+	for sql, valid := range map[string]bool{
+		"CREATE TABLE a (NOT NULL b, b int, c int, CONSTRAINT n NOT /* */ NULL c NO INHERIT)": true,
+		"CREATE TABLE a (b int CONSTRAINT n NOT NULL NO INHERIT DEFAULT 1, c int NOT NULL)":   true,
+		"CREATE TABLE a PARTITION OF p (NOT NULL b) DEFAULT":                                  true,
+		"ALTER TABLE a ADD NOT NULL b NO INHERIT NOT VALID, ADD c int NOT NULL NO INHERIT":    true,
+		"UPDATE a SET b = 1 RETURNING WITH (OLD AS o, NEW AS n) o.b, n.*":                     true,
+		"ALTER DEFAULT PRIVILEGES GRANT SELECT ON LARGE OBJECTS TO PUBLIC":                    true,
+		"CREATE TABLE a (b int, NOT NULL)":                                                    false,
+		"CREATE TABLE a (b int, NOT NULL NO INHERIT)":                                         false,
+		"UPDATE a SET b = 1 RETURNING WITH (OLD AS o":                                         false,
+	} {
+		if _, err := risk.Parse(sql); (err == nil) != valid {
+			t.Errorf("%s: %v", sql, err)
+		}
+	}
+}
+
 // FuzzClassify reads any text and classifies it against a catalog in which every name means the same table: it must
 // end in steps or an error.
 func FuzzClassify(f *testing.F) {

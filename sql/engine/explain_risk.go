@@ -42,6 +42,9 @@ func explainRisk(st ast.ExplainRisk) handler {
 				return outcome{}, placed(err)
 			}
 			out := outcome{tag: "EXPLAIN"}
+			if len(found) > 1 {
+				out.rows = append(out.rows, []any{"script verdict", scriptVerdict(found)})
+			}
 			for i := range found {
 				out.rows = append(out.rows, riskRows(i+1, len(found), &found[i], stats)...)
 			}
@@ -80,6 +83,14 @@ func (s *querySession) assess(
 	}
 	found, err = s.source.Predictor.Assess(ctx, steps, catalog, horizon)
 	return found, rt.stats, err
+}
+
+func scriptVerdict(all []risk.Assessment) string {
+	i := risk.Worst(all)
+	if all[i].Verdict == risk.Safe {
+		return fmt.Sprintf("%s: all %d statements are safe", risk.Safe, len(all))
+	}
+	return fmt.Sprintf("%s: statement %d: %s", all[i].Verdict, i+1, all[i].Because)
 }
 
 func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {

@@ -212,6 +212,8 @@ DROP TABLE events_2025
 DROP TABLE events
 CREATE TABLE fresh (id int)
 CREATE TABLE fresh (id int REFERENCES customers)
+[since 18] CREATE TABLE fresh (id int NOT NULL NO INHERIT, label text, CONSTRAINT labelled NOT NULL label)
+[since 18] ALTER DEFAULT PRIVILEGES GRANT SELECT ON LARGE OBJECTS TO somebody
 [since 18] CREATE TABLE fresh (id int CHECK (id > 0) NOT ENFORCED, CHECK (id > 1) NOT ENFORCED)
 CREATE TABLE fresh (LIKE orders)
 CREATE TABLE fresh AS SELECT * FROM orders
