@@ -225,7 +225,7 @@ func (s *Script) spoken() (out []string) {
 		}
 		walk(n, func(m any) {
 			if body, ok := m.(*pg.String); ok && strings.ContainsAny(body.Sval, " \n") {
-				out = append(out, words(body.Sval)...)
+				out = append(out, words(body.Sval, maxQuoting)...)
 			}
 		})
 	}
@@ -233,11 +233,24 @@ func (s *Script) spoken() (out []string) {
 	return slices.Compact(out)
 }
 
+// maxQuoting is the depth of nested string constants up to which they are searched for names.
+const maxQuoting = 5
+
+// unquoted is the text of a string constant. Backslash escapes stay as they are.
+func unquoted(constant string) string {
+	if constant[0] == '$' {
+		tag := strings.IndexByte(constant[1:], '$') + 2
+		return constant[tag : len(constant)-tag]
+	}
+	_, text, _ := strings.Cut(constant, "'")
+	return strings.ReplaceAll(strings.TrimSuffix(text, "'"), "''", "'")
+}
+
 // words are the names in a piece of code, each as it is and with the one before it as its schema; those of the system
 // are left out.
-func words(code string) (out []string) {
+func words(code string, depth int) (out []string) {
 	scan, err := pgquery.Scan(code)
-	if err != nil {
+	if err != nil || depth == 0 {
 		return nil
 	}
 	before, dot := "", false
@@ -248,7 +261,7 @@ func words(code string) (out []string) {
 			dot = true
 			continue
 		case t.Token == pg.Token_SCONST: // dynamic SQL
-			out = append(out, words(strings.Trim(word, "'"))...)
+			out = append(out, words(unquoted(word), depth-1)...)
 			word = ""
 		case strings.HasPrefix(word, `"`):
 		case t.Token == pg.Token_IDENT || t.KeywordKind == pg.KeywordKind_UNRESERVED_KEYWORD:
