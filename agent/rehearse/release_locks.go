@@ -64,6 +64,7 @@ type lockWatch struct {
 	conn    *pgx.Conn
 	step    int
 	at      time.Time // of the last look, by the server's clock
+	asked   time.Time // when that look began, by the agent's clock
 	wal     int64
 	locks   map[lockName]*lockTimes // that the migration has or waits for now
 	past    []*lockTimes
@@ -126,6 +127,7 @@ type lockRow struct {
 func (w *lockWatch) look(ctx context.Context) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	asked := time.Now()
 	rows, err := w.conn.Query(ctx, releaseLocksSQL, int32(w.pid))
 	if err != nil {
 		w.fail(err)
@@ -149,7 +151,7 @@ func (w *lockWatch) look(ctx context.Context) int64 {
 	}
 	w.own(at, all)
 	w.others(at, all)
-	w.at = at
+	w.at, w.asked = at, asked
 	return w.wal
 }
 
@@ -237,17 +239,18 @@ func (w *lockWatch) culprit(relation string) int {
 
 // release notes that a transaction has ended, which gives all locks back. It returns those of this transaction.
 func (w *lockWatch) release() []*lockTimes {
-	now := time.Now()
+	ended := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	now := w.at.Add(max(0, ended.Sub(w.asked))) // the server's clock may show the instance's horizon
 	for name, l := range w.locks {
 		l.until = now
 		w.past = append(w.past, l)
 		delete(w.locks, name)
 	}
-	ended := w.past[w.told:]
+	released := w.past[w.told:]
 	w.told = len(w.past)
-	return ended
+	return released
 }
 
 // writer is the step that took the strongest lock on a table whose file is new, or else the last one.

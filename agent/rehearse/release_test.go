@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres"
 	"foreshadow/forecast"
 )
 
@@ -65,6 +66,7 @@ func (i *testInstance) exec(database, sql string) {
 
 func (i *testInstance) options(name string) local.Options {
 	return local.Options{Dir: filepath.Join(i.dir, name), SocketDir: filepath.Join(i.dir, "s"+name),
+		Clock:    postgres.Clock{Library: postgres.FindClockLibrary(), Offset: 90 * 24 * time.Hour},
 		Settings: map[string]string{"fsync": "off", "max_connections": "40", "shared_buffers": "16MB", "autovacuum": "off"}}
 }
 
