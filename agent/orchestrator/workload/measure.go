@@ -104,22 +104,33 @@ func shifted(ctx context.Context, conn *pgconn.PgConn, times map[int][][]byte, t
 	return out, nil
 }
 
-// measure fills in m. Calls that fail, for example on a constraint, do not count.
+// measure fills in m. Calls that fail, for example on a constraint, do not count. Equal values run only once.
 func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measurement) error {
 	var calls float64
-	plans := map[string]int{}
+	var warm bool
+	plans, seen := map[string]int{}, map[string]Measurement{}
 	for call, begun := 0, time.Now(); call < measuredCalls && time.Since(begun) < measureTime; call++ {
 		values := l.recipes[i].values(draw(draw(l.o.Seed).number(2, uint64(call))))
 		for n, times := range m.times {
 			values[n] = times[call]
 		}
-		one, err := analyze(ctx, conn, l.recipes[i].SQL, values, l.types[i])
+		key := fmt.Sprintf("%q", values)
+		one, repeated := seen[key]
+		var err error
+		if !repeated {
+			one, err = analyze(ctx, conn, l.recipes[i].SQL, values, l.types[i])
+		}
 		if code(err) == lost {
 			return fmt.Errorf("measure a statement: %w", err)
 		} else if err != nil {
 			m.Failure = "its calls fail with SQLSTATE " + code(err)
 			continue
 		}
+		if !warm { // the first call also reads the catalog into the session's caches
+			warm, begun = true, time.Now()
+			continue
+		}
+		seen[key] = one
 		calls, m.Rows, m.Buffers = calls+1, m.Rows+one.Rows, m.Buffers+one.Buffers
 		if plans[one.Plan]++; plans[one.Plan] > plans[m.Plan] {
 			m.Plan = one.Plan
