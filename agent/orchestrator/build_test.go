@@ -144,7 +144,7 @@ func TestShopGrows(t *testing.T) {
 	}
 	for what, sql := range map[string]string{
 		"new orders lie in the period, in order": `SELECT min(created_at) > '2026-11-22 12:00+00' AND max(created_at) <= '2027-02-20 12:00+00'
-			AND count(*) FILTER (WHERE created_at <= before) = 0 FROM (SELECT id, created_at, lag(created_at) OVER (ORDER BY id) AS before FROM orders WHERE id > 3000) s`,
+			AND count(*) FILTER (WHERE created_at < before) = 0 FROM (SELECT id, created_at, lag(created_at) OVER (ORDER BY id) AS before FROM orders WHERE id > 3000) s`,
 		"the gap to shipping is the donor's":      "SELECT bool_and(shipped_at - created_at = interval '2 days') FROM orders",
 		"birthdays stay":                          "SELECT max(born) < '1990-01-01' FROM customers",
 		"emails keep their shape":                 `SELECT bool_and(email ~ '^c\d+@example\.com$') FROM customers`,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,7 +12,6 @@ import (
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/restore"
-	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
@@ -305,13 +303,17 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if err != nil {
 		return seed.Report{}, err
 	}
+	storage, err := b.storage(ctx, source)
+	if err != nil {
+		return seed.Report{}, err
+	}
 	report, err := seed.Build(ctx, seed.Options{
 		Server: b.server, Database: c.Name, SearchPath: b.searchPath, Post: b.post, Relations: relations,
 		Store: maskStore(b.masker, source.Store, relations), LSN: lsn, Share: c.DataSeed.Share, Counters: counters,
 		Targets: targets, Expected: expected, Expiring: expiring, From: from, To: c.Horizon,
-		Rewind:     c.Backtest != nil && c.Backtest.Basis == fromCreationTimes,
-		RandomSeed: c.DataSeed.RandomSeed,
-		Progress:   func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
+		Rewind: c.Backtest != nil && c.Backtest.Basis == fromCreationTimes, LoadedAt: c.PlannedAt,
+		LastWeek: lastWeekRows(c.DataSeed.Growth), Storage: storage, RandomSeed: c.DataSeed.RandomSeed,
+		Progress: func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
 	if h, ok := source.Store.(History); ok && err == nil {
 		altered, dropped := h.ChangedSince(lsn)
@@ -323,47 +325,6 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 		}
 	}
 	return report, err
-}
-
-// expiring returns the tables of which nearly all rows are deleted again, by the primary's statistics: where fewer are, they
-// need not be the oldest.
-func expiring(ctx context.Context, store Store, until time.Time) (map[string]bool, error) {
-	const enough = 1000 // inserted rows
-	inserted, err := lastValues(ctx, store, series.VolumeRowsInserted, until)
-	if err != nil {
-		return nil, err
-	}
-	deleted, err := lastValues(ctx, store, series.VolumeRowsDeleted, until)
-	out := map[string]bool{}
-	for table, n := range inserted {
-		out[table] = n >= enough && deleted[table] >= n-n/10
-	}
-	return out, err
-}
-
-// lastValues returns what was last measured of each object, in steps that had ended by a time unless that is zero.
-func lastValues(ctx context.Context, store Store, measure series.Measure, until time.Time) (map[string]int64, error) {
-	m, ok := store.(Measured)
-	if !ok {
-		return nil, nil
-	}
-	stored, err := m.Series(ctx, forecast.SeriesFilter{Kind: measure.Kind})
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", measure.Text, err)
-	}
-	out := map[string]int64{}
-	for _, s := range stored {
-		if s.Measure != measure.Measure {
-			continue
-		}
-		for i, v := range s.Values {
-			later := !until.IsZero() && s.Start.Add(time.Duration(i+1)*s.Step).After(until)
-			if !later && !math.IsNaN(v) && math.Abs(v) < 1<<62 {
-				out[s.Object] = int64(v)
-			}
-		}
-	}
-	return out, nil
 }
 
 // reportRows compares the result with the plan.

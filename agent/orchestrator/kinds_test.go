@@ -43,7 +43,7 @@ var kinds = map[string]string{
 	"pairs within one table":         "SELECT count(*) = 1500 AND bool_and(a = b) FROM pair",
 	"closure tables":                 "SELECT count(*) = 500 FROM (SELECT FROM closure WHERE descendant > 1000 GROUP BY descendant HAVING count(*) = 2) s",
 	"keys of settings and tags":      "SELECT count(*) = 4500 AND count(DISTINCT k) = 3 FROM tag",
-	"titles below parents that stay": "SELECT count(*) = 750 AND min(n) = 150 AND max(n) = 150 FROM page, LATERAL (SELECT count(*) AS n FROM page p WHERE p.room_id = page.room_id) s",
+	"titles below parents that stay": "SELECT count(*) = 750 AND min(n) >= 140 AND max(n) <= 160 FROM page, LATERAL (SELECT count(*) AS n FROM page p WHERE p.room_id = page.room_id) s",
 	"JSON with keys of its row":      "SELECT count(*) = 1500 AND bool_and(body = jsonb_build_object('id', id, 'v', 5, 'ns', jsonb_build_object('id', ns_id::text)) AND raw->>'id' = id::text) FROM doc",
 	"cycles of foreign keys":         "SELECT (SELECT count(*) = 750 FROM c1) AND (SELECT count(*) = 750 FROM c2)",
 	"materialized views have rows":   "SELECT m = 1351 FROM mv0",

@@ -131,7 +131,7 @@ func place(ctx context.Context, source Source, r Request, c *InstanceConfig) err
 		return sqlerr.New(sqlerr.ObjectNotInState, "no volume forecast is available yet").
 			WithHint("Wait for the first forecast run. See foreshadow.forecast_runs.")
 	}
-	return nil
+	return addLastWeek(ctx, source.Predictor, state, now, c.DataSeed.Growth)
 }
 
 // position is the LSN whose rows an instance gets.

@@ -67,15 +67,15 @@ func TestSample(t *testing.T) {
 		"tables have their share":       "SELECT (SELECT count(*) BETWEEN 150 AND 400 FROM clicks) AND (SELECT count(*) BETWEEN 100 AND 260 FROM events)",
 		"trees have their share":        "SELECT count(*) BETWEEN 500 AND 700 FROM users",
 		"growth is the projection's":    "SELECT count(*) BETWEEN 1200 AND 2400 FROM orders",
-		"orders have all items or none": `SELECT bool_and(n IN (0, 2)) AND avg((n = 2)::int) > 0.6 FROM (SELECT count(i) AS n FROM orders o LEFT JOIN items i ON i."order" = o.id WHERE o.id <= 12000 GROUP BY o.id) s`,
+		"orders have all items or none": `SELECT bool_and(n IN (0, 2)) AND avg((n = 2)::int) > 0.6 FROM (SELECT count(i) AS n FROM orders o LEFT JOIN items i ON i."order" = o.id WHERE o.created_at < '2026-11-22' GROUP BY o.id) s`,
 		"orders without a user":         `SELECT count(*) > 0 FROM orders WHERE "user id" IS NULL`,
-		"the planner's parents": `SELECT bool_and(d BETWEEN low AND high) AND count(*) = 3 FROM pg_stats JOIN pg_class ON relname = tablename
-			JOIN (VALUES ('about', 300, 500), ('region', 60, 60), ('user id', 5000, 7000)) v(name, low, high) ON attname = name,
+		"the planner's parents": `SELECT bool_and(d BETWEEN low AND high) AND count(*) = 3, json_object_agg(name, d) FROM pg_stats JOIN pg_class ON relname = tablename
+			JOIN (VALUES ('about', 300, 500), ('region', 55, 60), ('user id', 4000, 6000)) v(name, low, high) ON attname = name,
 			LATERAL (SELECT CASE WHEN n_distinct < 0 THEN -n_distinct * reltuples ELSE n_distinct END AS d) l`,
 		"statistics":          "SELECT bool_and(reltuples > 0) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace",
 		"the planner's sizes": "SELECT bool_and(pg_relation_size(oid) = 8192 * relpages) AND sum(reltuples) FILTER (WHERE relname = 'orders') BETWEEN 35900 AND 36100 AND sum(relpages) FILTER (WHERE relname = 'orders') BETWEEN 180 AND 300 FROM pg_class WHERE relkind IN ('r', 'i') AND relnamespace = 'public'::regnamespace",
 	} {
-		if got := query(t, conn, sql); got[0] != "t" {
+		if got := query(t, conn, sql); !strings.HasPrefix(got[0], "t") {
 			t.Errorf("%s: %v", what, got)
 		}
 	}

@@ -97,6 +97,8 @@ type TableGrowth struct {
 	Bytes    int64  `json:"bytes"`
 	// Share is about which part of the rows a sample will have, with those that others refer to.
 	Share float64 `json:"share,omitempty"`
+	// LastWeek is the part of the new rows that the forecast expects in the last week before the horizon.
+	LastWeek float64 `json:"last_week,omitempty"`
 }
 
 // Cost is what the instance needs, for its approvers.

@@ -188,13 +188,17 @@ func indexSize(t *Table, x *Index, then *Table, xThen *Index) Size {
 		}
 		return out
 	}
-	// How far the index is from what its keys need tells its fill; few pages tell nothing.
-	fill := 1.0
-	if expected := btreePages(t, x, x.Size.Rows); x.Size.Pages > 10 {
-		fill = float64(x.Size.Pages) / expected
-	}
-	out.Pages = int64(math.Ceil(fill * btreePages(then, xThen, out.Rows)))
+	out.Pages = int64(math.Ceil(t.Bloat(x) * btreePages(then, xThen, out.Rows)))
 	return out
+}
+
+// Bloat returns the size of a B-tree index as a multiple of the size that it would have after REINDEX. It returns 1 for
+// other indexes, and for those that are too small to tell.
+func (t *Table) Bloat(x *Index) float64 {
+	if x.Method != "btree" || x.Size.Pages <= 10 || x.Size.Rows == 0 {
+		return 1
+	}
+	return float64(x.Size.Pages) / btreePages(t, x, x.Size.Rows)
 }
 
 // btreePages is the size of a newly built index: its first page, leaves filled to 90 %, and the levels above.

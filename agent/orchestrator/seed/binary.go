@@ -75,7 +75,7 @@ func appendBinaryValue(buf []byte, c *result.Column, r int, oid uint32) ([]byte,
 	case result.Decimal:
 		return appendNumeric(buf, decimal(c, r), c.Scale), nil
 	case result.Date:
-		return binary.BigEndian.AppendUint32(buf, uint32(day(c.Ints[r]))), nil
+		return binary.BigEndian.AppendUint32(buf, uint32(shortDate(c.Ints[r]))), nil
 	case result.Time, result.Timestamp:
 		return binary.BigEndian.AppendUint64(buf, uint64(c.Ints[r])), nil
 	case result.Interval:
@@ -106,8 +106,8 @@ func appendInt(buf []byte, v int64, oid uint32) []byte {
 	return binary.BigEndian.AppendUint64(buf, uint64(v))
 }
 
-// day converts days to a 4-byte date, including infinities.
-func day(v int64) int32 {
+// shortDate converts days to a 4-byte date, including infinities.
+func shortDate(v int64) int32 {
 	switch v {
 	case math.MaxInt64:
 		return math.MaxInt32

@@ -31,6 +31,7 @@ type finisher struct {
 	tables   []*table
 	report   *Report
 	progress *progress
+	storage  *storage
 }
 
 // finish sets the sequences, gathers statistics and writes the report.
@@ -47,6 +48,9 @@ func (f *finisher) finish(ctx context.Context) error {
 		return fmt.Errorf("set sequences: %w", err)
 	}
 	if err := f.check(ctx); err != nil {
+		return err
+	}
+	if err := f.storage.finish(ctx); err != nil {
 		return err
 	}
 	return f.showAll(ctx)
@@ -252,7 +256,7 @@ func (f *finisher) measure(ctx context.Context, t *table, ref *foreignKey) (fanO
 func (f *finisher) fanOutsBefore(ctx context.Context) error {
 	for _, t := range f.tables {
 		for _, ref := range t.fks {
-			if t.m == 0 || ref.frozen || len(ref.columns) > 1 || t.n+t.m > fanOutLimit {
+			if t.m == 0 || ref.frozen || len(ref.columns) > 1 || ref.tag != "" || t.n+t.m > fanOutLimit {
 				continue
 			}
 			m, err := f.measure(ctx, t, ref)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -48,6 +47,10 @@ func (p *planner) makeFresh(ctx context.Context, t *table, c *column) error {
 // numeric reports whether new values can be made by adding an offset.
 func numeric(c *column) bool {
 	return slices.Contains([]uint32{types.Int2, types.Int4, types.Int8, types.Numeric, types.Date}, c.base)
+}
+
+func integer(c *column) bool {
+	return slices.Contains([]uint32{types.Int2, types.Int4, types.Int8}, c.base)
 }
 
 func textual(c *column) bool {
@@ -131,49 +134,6 @@ func (p *planner) numberBase(ctx context.Context, t *table, c *column) (int64, e
 	return *gap, nil
 }
 
-// makeWrap plans a number that increases when a row's references have no more copies.
-func (p *planner) makeWrap(ctx context.Context, t *table, c *column, refs []*foreignKey, k *key) error {
-	w := &wrap{column: c}
-	if c.base == types.Date {
-		return p.makeShift(ctx, t, w, refs)
-	}
-	stride(refs)
-	for _, f := range refs {
-		if !f.frozen && f.renews(k) && !slices.ContainsFunc(w.fks, func(g *foreignKey) bool { return g.parent == f.parent }) {
-			w.fks = append(w.fks, f)
-		}
-	}
-	var low, high int64
-	if err := p.db.QueryRow(ctx,
-		fmt.Sprintf("SELECT coalesce(floor(min(%s)), 0)::bigint, coalesce(ceil(max(%[1]s)), 0)::bigint FROM %[2]s",
-			quote(c.name), t.from())).Scan(&low, &high); err != nil {
-		return err
-	}
-	w.offset = high - low + 1
-	if w.offset <= 0 || float64(high)+float64(w.offset)*float64(t.full+1) > float64(highest(c)) {
-		t.tight = append(t.tight, k) // no room: collisions are repaired or left out
-		return nil
-	}
-	t.wraps[c.name] = w
-	return nil
-}
-
-// makeShift plans rows per day and reference: references stay, and new days follow the existing ones.
-func (p *planner) makeShift(ctx context.Context, t *table, w *wrap, refs []*foreignKey) error {
-	for _, f := range refs {
-		f.frozen = true
-	}
-	c := quote(w.column.name)
-	var span, part int64
-	err := p.db.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce(max(d) - min(d), 0) + 1,
-		coalesce(max(d) - min(d) FILTER (WHERE r <= %d), 0) + 1
-		FROM (SELECT %s::date AS d, row_number() OVER (ORDER BY %[2]s DESC) AS r FROM %s
-			WHERE isfinite(%[2]s)) s`, t.part, c, t.from())).Scan(&span, &part)
-	w.shift = t.steps(span, part) + "::integer"
-	t.wraps[w.column.name] = w
-	return err
-}
-
 // value is the SQL of the new value, from the donor's value v and the row's number j.
 func (f *fresh) value(v, j string) string {
 	var out string
@@ -211,31 +171,4 @@ func (f *fresh) room() int32 {
 		return f.column.typmod - 4
 	}
 	return 0
-}
-
-// period sets the time range of a table's new rows: until the horizon, but inside existing partitions.
-func (p *planner) period(ctx context.Context, t *table) error {
-	t.since, t.until = p.opts.From.UTC(), p.opts.To.UTC()
-	if t.rounds > 1 { // older ones would have expired
-		t.since = t.until.Add(-time.Duration(float64(t.until.Sub(t.since)) / t.rounds))
-	}
-	if t.time == nil || t.time.ticks > 0 || t.time.name != t.partitionColumn() {
-		return nil
-	}
-	low, high, ok := t.lastRange()
-	if !ok {
-		return nil
-	}
-	var bounds [2]time.Time
-	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT %s::timestamptz, %s::timestamptz - interval '1 millisecond'",
-		literal(low), literal(high))).Scan(&bounds[0], &bounds[1])
-	if err != nil || !bounds[1].Before(p.opts.To) {
-		return err
-	}
-	p.report.note(t, CheckNote, "new rows are dated before %s, where the partitions end", high)
-	t.until = bounds[1].UTC()
-	if !bounds[0].Before(p.opts.From) || !p.opts.From.Before(bounds[1]) {
-		t.since = bounds[0].UTC()
-	}
-	return nil
 }

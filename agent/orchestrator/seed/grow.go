@@ -1,7 +1,6 @@
 package seed
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,35 +14,17 @@ import (
 
 // grower adds and removes rows until each table has as many as are projected.
 type grower struct {
-	db         *session
-	randomSeed int64
-	shape      *shape
-	report     *Report
-	progress   *progress
-	indexer    *indexer // gets the tables that are complete
+	db       *session
+	opts     Options
+	shape    *shape
+	report   *Report
+	progress *progress
+	indexer  *indexer // gets the tables that are complete
 }
 
 // grow adds the projected rows, parents before children.
 func (g *grower) grow(ctx context.Context) error {
-	// without statistics; hashing suits whole tables
-	if err := g.db.exec(ctx, "SET enable_nestloop = off; SET enable_mergejoin = off"); err != nil {
-		return err
-	}
 	ordered := g.shape.parentsFirst()
-	numbered := slices.Clone(ordered) // tables with their own times first, because others use their order
-	slices.SortStableFunc(numbered, func(x, y *table) int {
-		return cmp.Compare(min(len(x.orderParents), 1), min(len(y.orderParents), 1))
-	})
-	for _, t := range numbered {
-		if t.ranked || g.shape.ordersOthers(t) {
-			if err := g.rank(ctx, t); err != nil {
-				return fmt.Errorf("number rows of %s: %w", t.label(), err)
-			}
-			if err := g.movePaths(ctx, t); err != nil {
-				return fmt.Errorf("prepare paths of %s: %w", t.label(), err)
-			}
-		}
-	}
 	for _, t := range ordered {
 		if t.m > 0 {
 			g.progress.step("grow", t.label())
@@ -54,81 +35,69 @@ func (g *grower) grow(ctx context.Context) error {
 			g.progress.done.Add(t.m)
 			g.progress.step("grow", t.label())
 		}
-		g.indexer.queue <- t
+		if !t.updated() {
+			g.indexer.queue <- t
+		}
+	}
+	for _, t := range slices.Backward(ordered) { // a summary may be made of summaries
+		if t.updated() {
+			g.progress.step("grow", t.label())
+			if err := g.update(ctx, t); err != nil {
+				return fmt.Errorf("update %s: %w", t.label(), err)
+			}
+			g.indexer.queue <- t
+		}
 	}
 	return nil
 }
 
-// ordersOthers reports whether the age of this table's rows orders another table.
-func (sh *shape) ordersOthers(t *table) bool {
-	return slices.ContainsFunc(sh.tables, func(c *table) bool {
-		return slices.ContainsFunc(c.orderParents, func(f *foreignKey) bool { return f.parent == t })
-	})
-}
-
-// parentsFirst sorts tables by their references and breaks cycles where it finds them.
-func (sh *shape) parentsFirst() []*table {
-	var out []*table
-	seen := map[*table]bool{}
-	var visit func(t *table)
-	visit = func(t *table) {
-		if seen[t] {
-			return
-		}
-		seen[t] = true
-		for _, f := range t.fks {
-			visit(f.parent)
-		}
-		out = append(out, t)
-	}
-	for _, t := range sh.tables {
-		visit(t)
-	}
-	return out
-}
-
-// rank numbers the rows of a referenced table by age, with their creation time if it is known.
-func (g *grower) rank(ctx context.Context, t *table) error {
-	var columns strings.Builder
-	for _, c := range t.rankColumns {
-		columns.WriteString(", t." + quote(c))
-	}
-	at := "NULL"
-	if t.time != nil {
-		at = t.time.timestamp("t." + quote(t.time.name))
-	}
-	return g.db.exec(ctx, fmt.Sprintf("CREATE UNLOGGED TABLE %s AS "+
-		"SELECT row_number() OVER (ORDER BY %s) AS rn, %s::timestamptz AS at%s FROM %s t%s",
-		t.rankName, t.order, at, columns.String(), t.from(), t.orderJoin()))
-}
-
-// orderJoin joins the parents that order a table.
-func (t *table) orderJoin() string {
-	var out strings.Builder
-	for i, f := range t.orderParents {
-		fmt.Fprintf(&out, " LEFT JOIN %s o%d ON %s", f.parent.rankName, i, f.on(fmt.Sprintf("o%d", i), "t"))
-	}
-	return out.String()
-}
-
 // on is the join condition between parent and child.
 func (f *foreignKey) on(parent, child string) string {
-	var parts []string
-	for i, c := range f.columns {
-		parts = append(parts, fmt.Sprintf("%s.%s = %s.%s", parent, quote(f.refColumns[i]), child, quote(c)))
-	}
-	return strings.Join(parts, " AND ")
+	return f.join(child, func(name string) string { return parent + "." + quote(name) })
 }
 
-// growTable adds a table's new rows. If new times violate a check, the rows keep the donors' times.
+// join compares the child's columns with the expressions that stand for the parent's columns.
+func (f *foreignKey) join(child string, parent func(column string) string) string {
+	var parts []string
+	for i, c := range f.columns {
+		parts = append(parts, fmt.Sprintf("%s = %s.%s", parent(f.refColumns[i]), child, quote(c)))
+	}
+	return strings.Join(parts, " AND ") + f.tagged(child)
+}
+
+// tagged is the further condition of a polymorphic reference, with a leading AND.
+func (f *foreignKey) tagged(child string) string {
+	if f.tag == "" {
+		return ""
+	}
+	return fmt.Sprintf(" AND %s.%s::text = %s", child, quote(f.tag), literal(f.tagValue))
+}
+
+// untagged returns the reference without its condition, for rows that are known to meet it.
+func (f *foreignKey) untagged() *foreignKey {
+	return &foreignKey{columns: f.columns, refColumns: f.refColumns}
+}
+
+// growTable adds a table's new rows. If they violate a check, it retries with rows that are closer to their donors.
 func (g *grower) growTable(ctx context.Context, t *table) error {
-	t.tighten()
-	err := g.insert(ctx, t, true)
+	if err := g.movePaths(ctx, t); err != nil {
+		return fmt.Errorf("prepare paths: %w", err)
+	}
 	var e *pgconn.PgError
-	if errors.As(err, &e) && e.Code == "23514" && t.time != nil && t.fresh[t.time.name] == nil {
-		g.report.note(t, CheckNote, "new rows keep the times of their source rows because new times violate a check: %s",
-			restore.Reason(e))
-		err = g.insert(ctx, t, false)
+	violates := func(err error) bool { return errors.As(err, &e) && e.Code == "23514" }
+	r := copies{t: t, active: t.active(), horizon: g.opts.To, dated: !t.moved, censored: true, secured: g.shape.secured}
+	err := g.insert(ctx, r)
+	if violates(err) {
+		r.censored = false
+		err = g.insert(ctx, r)
+	}
+	if violates(err) && r.dated && (t.time == nil || t.fresh[t.time.name] == nil) {
+		reason := restore.Reason(e)
+		r.dated = false
+		if err = g.insert(ctx, r); err == nil {
+			g.report.note(t, CheckNote, "new rows keep the times of their source rows because new times violate a check: %s",
+				reason)
+		}
 	}
 	if errors.As(err, &e) { // an error of one table must not stop the others
 		g.report.note(t, CheckNote, "not grown: %s", restore.Reason(e))
@@ -138,8 +107,8 @@ func (g *grower) growTable(ctx context.Context, t *table) error {
 }
 
 // insert adds the rows directly, or through a support table if their keys must be compared first.
-func (g *grower) insert(ctx context.Context, t *table, dated bool) error {
-	r := copies{t, t.active(), dated}
+func (g *grower) insert(ctx context.Context, r copies) error {
+	t := r.t
 	names, values := r.columns()
 	list, rows := strings.Join(names, ", "), r.from()
 	if !t.staged {
@@ -153,7 +122,7 @@ func (g *grower) insert(ctx context.Context, t *table, dated bool) error {
 	if err := g.db.exec(ctx, sql); err != nil {
 		return err
 	}
-	if err := (&repairer{g.db, t, g.randomSeed, g.shape.secured, g.report}).repair(ctx); err != nil {
+	if err := (&repairer{g.db, t, g.opts.RandomSeed, g.shape.secured, g.report}).repair(ctx); err != nil {
 		return err
 	}
 	if err := g.followLineages(ctx, t); err != nil {
@@ -168,7 +137,7 @@ func (g *grower) insert(ctx context.Context, t *table, dated bool) error {
 func (t *table) active() []*foreignKey {
 	var out []*foreignKey
 	for _, f := range t.fks {
-		if !f.frozen && !f.parent.failed && (f.parent.grown || !f.parent.staged && f.parent.certain() || t.computes(f)) {
+		if !f.frozen && !f.parent.failed && (f.parent.grown || !f.parent.staged || t.computes(f)) {
 			out = append(out, f)
 		}
 	}
@@ -180,12 +149,7 @@ func (t *table) active() []*foreignKey {
 func (t *table) computes(f *foreignKey) bool {
 	return f.parent == t && t.staged &&
 		!slices.ContainsFunc(f.refColumns, func(c string) bool { return t.fresh[c] == nil }) &&
-		!slices.ContainsFunc(t.keys, func(k *key) bool { return k.spare == nil && t.dependent(k) })
-}
-
-// certain reports whether all new rows will get valid keys without depending on references.
-func (t *table) certain() bool {
-	return !slices.ContainsFunc(t.keys, t.dependent)
+		!slices.ContainsFunc(t.keys, func(k *key) bool { return k.spare == nil && k.number == nil && t.dependent(k) })
 }
 
 // dependent reports whether a key is only unique by its references.
@@ -193,26 +157,6 @@ func (t *table) dependent(k *key) bool {
 	own := func(c string) bool { return t.fresh[c] != nil }
 	refers := func(c string) bool { return t.reference(c) != nil }
 	return !slices.ContainsFunc(k.columns, own) && slices.ContainsFunc(k.columns, refers)
-}
-
-// tighten finds references that cannot reach all new parents, because some were left out or do not exist yet. Their
-// rows keep the donor's parent, so the affected keys are compared and repaired.
-func (t *table) tighten() {
-	for again := true; again; {
-		again = false
-		active := t.active()
-		for _, k := range t.keys {
-			if !t.dependent(k) || slices.Contains(t.tight, k) {
-				continue
-			}
-			for _, c := range k.columns {
-				if f := t.reference(c); f != nil && !f.frozen && (f.parent.lost > 0 || !slices.Contains(active, f)) {
-					t.tight, t.staged, again = append(t.tight, k), true, true
-					break
-				}
-			}
-		}
-	}
 }
 
 // shrinkRounds limits repeated deletes, which are needed when rows of a table reference each other.
@@ -234,7 +178,7 @@ func (g *grower) shrink(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("shrink %s: %w", t.label(), err)
 			}
-			t.n -= tag.RowsAffected()
+			t.n, t.shrunk = t.n-tag.RowsAffected(), t.shrunk || tag.RowsAffected() > 0
 			if tag.RowsAffected() == 0 {
 				break
 			}

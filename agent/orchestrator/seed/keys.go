@@ -23,7 +23,33 @@ func (p *planner) planKeys(ctx context.Context, t *table) error {
 		}
 	}
 	t.staged = len(t.tight) > 0 || len(t.lineages) > 0
+	return p.planLookups(ctx, t)
+}
+
+// planLookups gives new values to the indexed texts that no two rows share, such as tokens and addresses, even though no
+// constraint requires it. Otherwise a lookup would find a donor together with its copies.
+func (p *planner) planLookups(ctx context.Context, t *table) error {
+	for _, name := range t.lookups {
+		c := t.column(name)
+		if !textual(c) && c.base != types.UUID || !t.updatable(c) || t.paths[name] != (path{}) || t.lineages[name] != nil {
+			continue
+		}
+		alone, err := p.distinct(ctx, t, c, 20)
+		if alone {
+			err = p.makeFresh(ctx, t, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// distinct reports whether a column has at least the given number of values, and no value twice.
+func (p *planner) distinct(ctx context.Context, t *table, c *column, least int) (distinct bool, err error) {
+	err = p.db.scan(ctx, &distinct, "SELECT count(DISTINCT %s) = count(%[1]s) AND count(%[1]s) >= %[2]d FROM %[3]s",
+		quote(c.name), least, p.sample(t))
+	return distinct, err
 }
 
 // simple matches expressions that keep distinct values distinct.
@@ -40,56 +66,60 @@ func (k *key) complex() bool {
 // planKey chooses how one key stays unique.
 func (p *planner) planKey(ctx context.Context, t *table, k *key) error {
 	var refs []*foreignKey
-	dated, spread := false, p.opts.To.Sub(p.opts.From).Microseconds() > 1000*t.m // times differ also in the fullest hour
 	for _, name := range k.columns {
-		f := t.reference(name)
-		switch {
-		case t.fresh[name] != nil || t.ranges[name] != "" || t.paths[name].exact && t.fresh[t.pathKey.name] != nil:
+		if t.fresh[name] != nil || t.spans[name] != nil || t.paths[name].exact && t.fresh[t.pathKey.name] != nil {
 			return nil
-		case f == nil:
-			dated = dated || t.time != nil && name == t.time.name && t.time.base != types.Date &&
-				t.time.ticks == 0 && spread
-		case !slices.Contains(refs, f):
+		}
+		if f := t.reference(name); f != nil && !slices.Contains(refs, f) {
 			refs = append(refs, f)
 		}
 	}
+	// A key with the creation time is unique because the new rows have new times.
+	dated := t.time != nil && slices.Contains(k.columns, t.time.name) && t.reference(t.time.name) == nil &&
+		(t.time.precise() || len(k.columns) > 1)
 	own := slices.DeleteFunc(slices.Clone(k.columns), func(name string) bool {
 		c := t.column(name)
-		return t.reference(name) != nil || t.wraps[name] != nil || !freshable(c) || dated && c == t.time ||
-			len(refs) > 0 && preference(c) > 8
+		return t.reference(name) != nil || !freshable(c) || dated && c == t.time || len(refs) > 0 && preference(c) > 8
 	})
 	slices.SortStableFunc(own, func(x, y string) int { return preference(t.column(x)) - preference(t.column(y)) })
-	// each new row has a moment of its own, which is enough; a number that is a key by itself is renewed all the same
-	if dated {
-		if len(own) == 0 || len(refs) > 0 {
-			return nil
-		}
-		var alone bool
-		if err := p.db.scan(ctx, &alone, "SELECT count(DISTINCT %s) = count(*) FROM %s", quote(own[0]),
-			t.from()); err != nil || !alone {
+	var c *column
+	var alone bool // the column is unique by itself, though no constraint says so
+	if len(own) > 0 {
+		c = t.column(own[0])
+	}
+	if c != nil && (dated || len(refs) > 0 && numeric(c) && c.base != types.Date) {
+		var err error
+		if alone, err = p.distinct(ctx, t, c, 2); err != nil {
 			return err
 		}
 	}
 	switch {
-	case len(own) == 0:
-		stride(refs)
+	case alone:
+		return p.makeFresh(ctx, t, c)
+	case dated && t.time.precise():
+		t.staggered = true
+	case dated || c == nil:
 		t.tight = append(t.tight, k)
-		return nil
-	case ranged(t.column(own[0])):
-		return p.planRange(ctx, t, t.column(own[0]), k)
-	case len(refs) > 0 && textual(t.column(own[0])):
-		return p.planText(ctx, t, t.column(own[0]), refs, k)
-	case len(refs) == 0 || !numeric(t.column(own[0])):
-		c := t.column(own[0])
+	case ranged(c):
+		t.planSpan(k, c)
+	case len(refs) > 0 && textual(c):
+		return p.planText(ctx, t, c, refs, k)
+	case len(refs) > 0 && numeric(c):
+		k.number, t.tight = c, append(t.tight, k)
+	default:
 		if err := p.makeFresh(ctx, t, c); err != nil {
 			return err
 		}
 		t.fresh[c.name].blank = k.predicate != "" && textual(c) && !slices.ContainsFunc(t.keys, func(o *key) bool {
 			return o != k && slices.Contains(o.columns, c.name)
 		})
-		return nil
 	}
-	return p.makeWrap(ctx, t, t.column(own[0]), refs, k)
+	return nil
+}
+
+// precise reports whether a column stores microseconds.
+func (c *column) precise() bool {
+	return (c.base == types.Timestamp || c.base == types.TimestampTZ) && (c.typmod < 0 || c.typmod >= 6)
 }
 
 // renews reports whether another parent changes a key: a tenant that the key shares with its parent stays.
@@ -126,23 +156,6 @@ func (p *planner) planText(ctx context.Context, t *table, c *column, refs []*for
 	}
 	k.spare, k.words = t.fresh[c.name], distinct*10 < rows
 	delete(t.fresh, c.name)
-	stride(refs)
 	t.tight = append(t.tight, k)
 	return nil
-}
-
-// stride makes the references of a key use all combinations of their copies; the first one changes fastest. A
-// reference used by an earlier key keeps its place. Rows that connect two rows of one table use the same copy of
-// both.
-func stride(refs []*foreignKey) {
-	var before []*foreignKey
-	for _, f := range refs {
-		if f.frozen {
-			continue
-		}
-		if f.stride == nil {
-			f.stride = slices.DeleteFunc(slices.Clone(before), func(g *foreignKey) bool { return g.parent == f.parent })
-		}
-		before = append(before, f)
-	}
 }

@@ -30,10 +30,7 @@ const almost = 0.95
 // readPaths finds the columns that are made of a table's key, which must have one column.
 func (p *planner) readPaths(ctx context.Context, t *table) error {
 	t.paths = map[string]path{}
-	if len(t.keys) == 0 || !t.keys[0].primary || len(t.keys[0].columns) != 1 {
-		return nil
-	}
-	k := t.column(t.keys[0].columns[0])
+	k := t.primaryKey()
 	if k == nil || t.reference(k.name) != nil ||
 		!slices.Contains([]uint32{types.Int2, types.Int4, types.Int8, types.UUID}, k.base) {
 		return nil
@@ -110,17 +107,16 @@ func partOf(k *column) string {
 
 // movePaths creates the function that changes a path to the copies of its rows.
 func (g *grower) movePaths(ctx context.Context, t *table) error {
-	if !t.ranked || t.pathKey == nil || t.fresh[t.pathKey.name] == nil || !t.climbs() {
+	if t.pathKey == nil || t.fresh[t.pathKey.name] == nil || !t.climbs() {
 		return nil
 	}
 	k := t.pathKey
-	key, old := t.fresh[k.name].value("r", "j"), "CASE WHEN length(part) < 19 THEN part::bigint END"
+	key, old := t.fresh[k.name].value("old", "j"), "CASE WHEN length(part) < 19 THEN part::bigint END"
 	if k.base == types.UUID {
 		old = "replace(part, '_', '')::uuid"
 	}
-	return g.db.exec(ctx, fmt.Sprintf(`CREATE INDEX ON %s (%s); ANALYZE %[1]s;`, t.rankName, quote(k.name))+
-		fmt.Sprintf(movePathSQL, t.moveName, literal(partOf(k)), t.rankName, quote(k.name), k.typeName, t.n, t.full,
-			t.part, key, old))
+	return g.db.exec(ctx, fmt.Sprintf(`CREATE INDEX ON %s (%s, period); ANALYZE %[1]s;`, t.planName, t.exposed(k.name))+
+		fmt.Sprintf(movePathSQL, t.moveName, literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName, key, old))
 }
 
 // climbs reports whether parent keys in paths can move to copies. A reference of the table to itself must move too.
@@ -146,7 +142,7 @@ func (r copies) movedPath(c *column) string {
 	case key == nil:
 		return own
 	case p.above && t.climbs():
-		return fmt.Sprintf(`%s(%s::text, d."fs$k")::%s`, t.moveName, own, c.typeName)
+		return fmt.Sprintf(`%s(%s::text, d."fs$period", d."fs$u")::%s`, t.moveName, own, c.typeName)
 	case p.own:
 		old := "d." + quote(t.pathKey.name)
 		return fmt.Sprintf("foreshadow_seed.replace_last(%s::text, %s::text, %s::text)::%s", own, old,
@@ -255,7 +251,7 @@ func (p *prover) numberNested(ctx context.Context) error {
 			args := []any{quote(left.name), quote(right.name), quote(t.fks[i].columns[0]), quote(t.fks[i].refColumns[0]),
 				t.from()}
 			var nested bool
-			if err := p.db.scan(ctx, &nested, nestedSQL, append(args, p.isNew())...); err != nil {
+			if err := p.db.scan(ctx, &nested, nestedSQL, append(args, t.isNew("c"))...); err != nil {
 				return fmt.Errorf("read nested sets of %s: %w", t.label(), err)
 			}
 			if !nested {

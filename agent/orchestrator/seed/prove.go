@@ -24,7 +24,6 @@ type prover struct {
 	report     *Report
 	progress   *progress
 	indexer    *indexer
-	firstXID   int64 // of the transactions that make new rows
 }
 
 // setAside drops check constraints that call the schema's functions, which may read tables that are still empty. They
@@ -46,7 +45,11 @@ func (p *prover) setAside(ctx context.Context) error {
 // start comes before the first new row.
 func (p *prover) start(ctx context.Context) error {
 	p.indexer.start(ctx)
-	return p.db.scan(ctx, &p.firstXID, "SELECT pg_current_xact_id()::text::bigint")
+	first, err := p.db.nextXID(ctx)
+	for _, t := range p.shape.tables {
+		t.firstXID = first
+	}
+	return err
 }
 
 // restore runs entries of the dump and reports progress.
@@ -146,7 +149,7 @@ func (p *prover) brokenByNew(ctx context.Context, f restore.Failure) (*table, er
 		}
 		var own bool
 		err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT EXISTS (SELECT FROM %s c WHERE NOT %s AND %s)", t.from(),
-			p.isNew(), k.orphan())).Scan(&own)
+			t.isNew("c"), k.orphan())).Scan(&own)
 		if own || err != nil {
 			return nil, err
 		}
@@ -154,18 +157,20 @@ func (p *prover) brokenByNew(ctx context.Context, f restore.Failure) (*table, er
 	return t, nil
 }
 
-// isNew is the condition that row c was added by growing.
-func (p *prover) isNew() string { return fmt.Sprintf("c.xmin::text::bigint >= %d", p.firstXID) }
+// isNew is the condition that a row of the table was added by growing.
+func (t *table) isNew(row string) string {
+	return fmt.Sprintf("%s.xmin::text::bigint >= %d", row, t.firstXID)
+}
 
 // orphan is the condition that row c references a missing row.
 func (f *foreignKey) orphan() string {
-	return fmt.Sprintf("%s IS NOT NULL AND NOT EXISTS (SELECT FROM %s p WHERE %s)", f.row("c"), f.parent.from(),
-		f.on("p", "c"))
+	return fmt.Sprintf("%s IS NOT NULL%s AND NOT EXISTS (SELECT FROM %s p WHERE %s)", f.row("c"), f.tagged("c"),
+		f.parent.from(), f.on("p", "c"))
 }
 
 // takeBack deletes the new rows of a table and new rows that reference them.
 func (p *prover) takeBack(ctx context.Context, t *table) error {
-	if err := p.db.exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s", t.from(), p.isNew())); err != nil {
+	if err := p.db.exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s", t.from(), t.isNew("c"))); err != nil {
 		return err
 	}
 	t.grown = false
@@ -176,7 +181,7 @@ func (p *prover) takeBack(ctx context.Context, t *table) error {
 					continue
 				}
 				tag, err := p.db.Exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s AND %s", child.from(),
-					p.isNew(), f.orphan()))
+					child.isNew("c"), f.orphan()))
 				if err != nil {
 					return err
 				}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"foreshadow/sql/types"
 )
@@ -31,48 +32,65 @@ func (t *table) rangeOf(k *key) *column {
 	return begin
 }
 
+// span keeps ranges, or pairs of times, from overlapping. Each copy of a donor moves by another multiple of length, which
+// is the distance from the first donor to the end of all existing values, in days or in the range's unit.
+type span struct {
+	columns []*column
+	length  int64
+}
+
 // planExclusions keeps the rows of exclusion constraints apart.
-func (p *planner) planExclusions(ctx context.Context, t *table) error {
+func (p *planner) planExclusions(_ context.Context, t *table) error {
 	for _, k := range t.exclusions {
-		if err := p.planRange(ctx, t, t.rangeOf(k), k); err != nil {
+		t.planSpan(k, t.rangeOf(k))
+	}
+	return nil
+}
+
+// planSpan plans to move a range, or all times of a key, past the existing values. The key's references stay.
+func (t *table) planSpan(k *key, c *column) {
+	s := &span{}
+	for _, name := range k.columns {
+		if f := t.reference(name); f != nil {
+			f.frozen = true
+		} else if other := t.column(name); other == c || timed(c) && timed(other) {
+			s.columns, t.spans[name] = append(s.columns, other), s
+		}
+	}
+}
+
+// readSpans measures the spans of a table whose donors are known.
+func (p *planner) readSpans(ctx context.Context, t *table) error {
+	for _, s := range t.spans {
+		var bounds []string
+		for _, c := range s.columns {
+			values := []string{"t." + quote(c.name)}
+			if ranged(c) {
+				values = []string{"lower(" + values[0] + ")", "upper(" + values[0] + ")"}
+			}
+			for _, v := range values {
+				if timed(c) || slices.Contains([]string{"daterange", "tsrange", "tstzrange"}, c.baseName) {
+					v = fmt.Sprintf("CASE WHEN isfinite(%s) THEN extract(epoch FROM %[1]s) / 86400 END", v)
+				}
+				bounds = append(bounds, v)
+			}
+		}
+		if err := p.db.scan(ctx, &s.length, `SELECT coalesce(ceil(max(greatest(%[1]s)) - min(least(%[1]s))
+			FILTER (WHERE p.copies > 0)), 0)::bigint + 1 FROM %[2]s t LEFT JOIN %[3]s p ON %[4]s`,
+			strings.Join(bounds, ", "), t.from(), t.planName, isDonor("p")); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// planRange shifts a range, or the times of a row, past the last ones of the table. The key's references stay.
-func (p *planner) planRange(ctx context.Context, t *table, c *column, k *key) error {
-	for _, f := range t.fks {
-		f.frozen = f.frozen ||
-			slices.ContainsFunc(f.columns, func(name string) bool { return slices.Contains(k.columns, name) })
+// value is the SQL of a column of the span in a new row.
+func (s *span) value(t *table, c *column) string {
+	distance := fmt.Sprintf(`(d."fs$u" * %d + d."fs$period") * %d`, t.periods, s.length)
+	if ranged(c) {
+		return fmt.Sprintf("foreshadow_seed.shift(d.%s, %s)::%s", quote(c.name), distance, c.typeName)
 	}
-	if timed(c) {
-		t.time = c
-		return p.makeShift(ctx, t, &wrap{column: c}, nil)
-	}
-	low, high := "lower(%s)", "upper(%s)"
-	switch c.baseName {
-	case "daterange":
-		low, high = "lower(%s) - date '2000-01-01'", "upper(%s) - date '2000-01-01'"
-	case "tsrange", "tstzrange":
-		low, high = "extract(epoch FROM lower(%s)) / 86400", "extract(epoch FROM upper(%s)) / 86400"
-	}
-	q := quote(c.name)
-	var span, part int64
-	err := p.db.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce(ceil(max(h) - min(l)), 0)::bigint + 1,
-		coalesce(ceil(max(h) - min(l) FILTER (WHERE r <= %d)), 0)::bigint + 1
-		FROM (SELECT %s AS l, coalesce(%s, %[2]s) AS h,
-			row_number() OVER (ORDER BY lower(%[4]s) DESC NULLS LAST) AS r FROM %[5]s) s`,
-		t.part, fmt.Sprintf(low, q), fmt.Sprintf(high, q), q, t.from())).Scan(&span, &part)
-	t.ranges[c.name], t.orderRange = t.steps(span, part), c
-	return err
-}
-
-// steps is how far a copy is shifted: by span for each full copy, and by part for the last, partial one.
-func (t *table) steps(span, part int64) string {
-	return fmt.Sprintf(`(CASE WHEN d."fs$k" <= %d THEN d."fs$k" * %d ELSE (d."fs$k" - 1) * %[2]d + %d END)`,
-		t.full, span, part)
+	return fmt.Sprintf("(d.%s + %s * interval '1 day')::%s", quote(c.name), distance, c.typeName)
 }
 
 // renewed has the SQL of new values by type, from the row's number and the donor's value.

@@ -3,6 +3,7 @@ package seed
 import (
 	"cmp"
 	"context"
+	_ "embed" // statements
 	"errors"
 	"fmt"
 	"slices"
@@ -54,6 +55,11 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 		if n == 0 {
 			return nil
 		}
+		if k.number != nil && round == 0 {
+			if done, err := r.renumber(ctx, k); done || err != nil {
+				return err
+			}
+		}
 		if len(movable) == 0 || round == repairRounds-1 {
 			if renewed, err := r.renewText(ctx, k); renewed || err != nil {
 				return err
@@ -67,6 +73,31 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 	return nil
 }
 
+//go:embed sql/renumber.sql
+var renumberSQL string
+
+// renumber gives colliding rows the next free numbers below their parents. It returns false if the type or a check
+// prevents that.
+func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
+	var others []string
+	for _, name := range k.columns {
+		if name != k.number.name {
+			others = append(others, quote(name))
+		}
+	}
+	return succeeded(r.db.exec(ctx, fmt.Sprintf(renumberSQL, r.t.stageName, r.t.from(), quote(k.number.name),
+		strings.Join(others, ", "))))
+}
+
+// succeeded reports whether an update was made. A value that is out of range or violates a check is not an error.
+func succeeded(err error) (bool, error) {
+	var e *pgconn.PgError
+	if errors.As(err, &e) && (e.Code == "22003" || e.Code == "23514") {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // renewText gives colliding rows new texts. It returns false if the key has no text, if that may name a right, or if a
 // constraint prevents it.
 func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
@@ -74,13 +105,8 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 		return false, nil
 	}
 	c := quote(k.spare.column.name)
-	err := r.db.exec(ctx, fmt.Sprintf(`UPDATE %s n SET %s = %s FROM foreshadow_seed.collisions c WHERE n."fs$j" = c.j`,
-		r.t.stageName, c, k.spare.value("n."+c, `n."fs$j"`)))
-	var e *pgconn.PgError
-	if errors.As(err, &e) && (e.Code == "22003" || e.Code == "23514") { // no room, or a check
-		return false, nil
-	}
-	return err == nil, err
+	return succeeded(r.db.exec(ctx, fmt.Sprintf(`UPDATE %s n SET %s = %s FROM foreshadow_seed.collisions c
+		WHERE n."fs$j" = c.j`, r.t.stageName, c, k.spare.value("n."+c, `n."fs$j"`))))
 }
 
 // giveUp sets a nullable column of the key to NULL or, without one, deletes the rows. With row security it always deletes
@@ -103,7 +129,7 @@ func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 // dropOrphans deletes new rows whose new parent in the same table has been left out.
 func (r *repairer) dropOrphans(ctx context.Context) error {
 	for _, f := range r.t.fks {
-		for left := r.t.lost; f.parent == r.t && left > 0; r.t.lost += left {
+		for left := r.t.lost; f.parent == r.t && !f.inferred && left > 0; r.t.lost += left {
 			tag, err := r.db.Exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s AND NOT EXISTS (SELECT FROM %[1]s p WHERE %[3]s)",
 				r.t.stageName, f.orphan(), f.on("p", "c")))
 			if err != nil {
@@ -121,18 +147,7 @@ func movables(t *table, k *key) []*foreignKey {
 	var out []*foreignKey
 	for _, name := range k.columns {
 		f := t.reference(name)
-		if f == nil || len(f.columns) != 1 || f.parent == t {
-			continue
-		}
-		shared := 0
-		for _, g := range t.fks {
-			for _, c := range g.columns {
-				if c == name {
-					shared++
-				}
-			}
-		}
-		if shared == 1 {
+		if f != nil && len(f.columns) == 1 && f.parent != t && f.tag == "" && len(f.shared) == 0 {
 			out = append(out, f)
 		}
 	}
@@ -164,14 +179,14 @@ func (r *repairer) collisions(ctx context.Context, k *key) error {
 		strings.Join(names, ", "), strings.Join(terms, ", "), r.t.stageName, where, r.t.from(), filter))
 }
 
-// move gives each colliding row another parent. A key of one reference takes unused parents in order; a wider key
+// move gives each colliding row another parent. A key of one reference takes the newest unused parents; a wider key
 // takes random parents, because most combinations are free.
 func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int) error {
 	fk, ref := quote(f.columns[0]), quote(f.refColumns[0])
 	if len(k.columns) == 1 {
 		return r.db.exec(ctx, fmt.Sprintf(`UPDATE %[1]s n SET %[2]s = p.key
-			FROM (SELECT j, row_number() OVER (ORDER BY j) AS i FROM foreshadow_seed.collisions) c
-			JOIN (SELECT p.%[3]s AS key, row_number() OVER (ORDER BY p.%[3]s) AS i FROM %[4]s p
+			FROM (SELECT j, row_number() OVER (ORDER BY j DESC) AS i FROM foreshadow_seed.collisions) c
+			JOIN (SELECT p.%[3]s AS key, row_number() OVER (ORDER BY p.%[3]s DESC) AS i FROM %[4]s p
 			      WHERE p.%[3]s IS NOT NULL AND NOT EXISTS (SELECT FROM %[5]s o WHERE o.%[2]s = p.%[3]s)
 			        AND NOT EXISTS (SELECT FROM %[1]s o WHERE o.%[2]s = p.%[3]s)) p ON p.i = c.i
 			WHERE n."fs$j" = c.j`, r.t.stageName, fk, ref, f.parent.from(), r.t.from()))

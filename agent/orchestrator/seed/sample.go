@@ -61,7 +61,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 		if err := s.loadTable(ctx, t); err != nil {
 			return unloaded(t.label(), err)
 		}
-		if err := s.db.scan(ctx, &t.chosenXID, "SELECT pg_current_xact_id()::text::bigint"); err != nil {
+		if t.chosenXID, err = s.db.nextXID(ctx); err != nil {
 			return err
 		}
 		if err := s.addAncestors(ctx, t); err != nil {

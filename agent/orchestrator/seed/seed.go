@@ -42,7 +42,13 @@ type Options struct {
 	Share      float64 // of the rows and of the projection, for a sample; 0 and 1 are all. The Store must be a Sampler
 	Targets    map[string]int64
 	From, To   time.Time // new rows are dated after From, up to To
-	Rewind     bool      // the rows are from after From: remove what came later, and rewind times and derived columns
+	// LastWeek has the rows that the forecast expects in the week before To. Other tables grow at an even rate.
+	LastWeek map[string]int64
+	// Rewind says that the rows are those of LoadedAt, which is after From. Rows created since From are removed, and times
+	// and derived columns are set back.
+	Rewind     bool
+	LoadedAt   time.Time
+	Storage    map[string]Storage // by "schema.table"; without it, tables and indexes are as compact as after a restore
 	RandomSeed int64
 	Counters   map[string]int64 // how far sequences had counted, by "schema.sequence"; for those that fill no column
 	Expected   map[string]int64 // rows of tables without a target, for the progress
@@ -52,13 +58,15 @@ type Options struct {
 
 // Names of the checks in a report.
 const (
-	CheckRows   = "rows"
-	CheckSize   = "size"
-	CheckUnique = "unique keys"
-	CheckFK     = "foreign keys"
-	CheckKey    = "key space"
-	CheckFanOut = "fan-out"
-	CheckNote   = "note"
+	CheckRows     = "rows"
+	CheckSize     = "size"
+	CheckUnique   = "unique keys"
+	CheckFK       = "foreign keys"
+	CheckKey      = "key space"
+	CheckFanOut   = "fan-out"
+	CheckDerived  = "derived column"
+	CheckInferred = "inferred reference"
+	CheckNote     = "note"
 )
 
 // Row is a line of the fidelity report. Numbers that do not apply are -1.
@@ -117,6 +125,12 @@ func (s *session) scan(ctx context.Context, to any, sql string, args ...any) err
 	return s.QueryRow(ctx, fmt.Sprintf(sql, args...)).Scan(to)
 }
 
+// nextXID returns a transaction ID that is above those of all earlier rows and below those of all later ones.
+func (s *session) nextXID(ctx context.Context) (xid int64, err error) {
+	err = s.scan(ctx, &xid, "SELECT pg_current_xact_id()::text::bigint")
+	return xid, err
+}
+
 // each reads a query's rows into variables, one after the other.
 func each(ctx context.Context, conn *pgx.Conn, sql string, into []any, visit func()) error {
 	rows, _ := conn.Query(ctx, sql) // its error is also that of the rows
@@ -150,16 +164,17 @@ func Build(ctx context.Context, o Options) (Report, error) {
 		return Report{}, err
 	}
 	work := &progress{report: o.Progress, tables: sh.tables}
+	space := newStorage(db, o, sh, report)
 	indexes := newIndexer(o, sh, work)
 	defer indexes.stop()
 	load := &loader{db: db, opts: o, shape: sh, report: report, progress: work, begun: map[string]bool{}}
-	plan := &planner{db, o, sh, report, work}
-	grow := &grower{db, o.RandomSeed, sh, report, work, indexes}
+	plan := &planner{db: db, opts: o, shape: sh, report: report, progress: work}
+	grow := &grower{db, o, sh, report, work, indexes}
 	prove := &prover{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
-	end := &finisher{db, o, sh.tables, report, work}
-	for _, step := range []func(context.Context) error{prove.setAside, load.load, plan.count, plan.turnOver,
-		grow.shrink, plan.plan, end.fanOutsBefore, prove.start, grow.grow, prove.prove, prove.numberNested,
-		prove.countChildren, prove.refresh, end.finish} {
+	end := &finisher{db, o, sh.tables, report, work, space}
+	for _, step := range []func(context.Context) error{prove.setAside, load.load, plan.inspect, grow.rewind, plan.count,
+		space.spread, plan.turnOver, grow.shrink, plan.plan, plan.planAging, end.fanOutsBefore, prove.start, grow.grow,
+		prove.prove, prove.numberNested, prove.countChildren, prove.refresh, end.finish} {
 		if err := step(ctx); err != nil {
 			return Report{}, err
 		}

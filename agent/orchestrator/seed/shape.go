@@ -2,33 +2,17 @@ package seed
 
 import (
 	"context"
-	_ "embed" // catalog queries
-	"errors"
 	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 
+	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/restore"
 
 	"github.com/jackc/pgx/v5"
 )
-
-//go:embed sql/tables.sql
-var tablesSQL string
-
-//go:embed sql/columns.sql
-var columnsSQL string
-
-//go:embed sql/keys.sql
-var keysSQL string
-
-//go:embed sql/indexes.sql
-var indexesSQL string
-
-//go:embed sql/foreign_keys.sql
-var foreignKeysSQL string
 
 // shapeDatabase holds the complete schema while its keys are read: the database with the rows has no indexes yet.
 const shapeDatabase = "foreshadow_shape"
@@ -49,6 +33,8 @@ type target struct {
 	name    pgx.Identifier
 	whole   bool // a partitioned table itself
 	columns map[string]*column
+	options []string // storage parameters
+	indexes []catalog.Index
 }
 
 // table is an ordinary or partitioned table.
@@ -61,6 +47,7 @@ type table struct {
 	keys         []*key
 	fks          []*foreignKey
 	exclusions   []*key
+	lookups      []string // columns that have an index of their own and no check
 	indexes      []string // how the entries of those begin in a dump that depend on nothing else
 
 	growth
@@ -71,11 +58,12 @@ type column struct {
 	base           uint32
 	baseName       string
 	typmod         int32
+	enum           bool
 	notNull        bool
 	generated      bool
-	defaultText    string
-	past           bool  // the time of something that has happened to the row, such as its last change or deletion
-	ahead          bool  // its times reach beyond today, as those at which rows end
+	past           bool  // a time that never lies in the future
+	touch          bool  // a past time that the application sets again and again, such as that of the last change
+	ahead          bool  // a time that reaches beyond today and is never NULL, such as that at which the row expires
 	ticks          int64 // for a number that counts time since 1970: its units in a second
 }
 
@@ -89,17 +77,23 @@ type key struct {
 	terms               []string // what is indexed: columns and expressions
 	spare               *fresh   // a text that may be renewed where its references have no free parent
 	words               bool     // that text is one of a few words, such as the names of settings
+	number              *column  // a number that counts the rows of each parent, such as the line of an order
 }
 
+// foreignKey is a reference to another table, declared or inferred.
 type foreignKey struct {
 	name       string
 	parent     *table
 	columns    []string
 	refColumns []string
 	indexed    bool // an index begins with the columns
+	inferred   bool // no constraint declares it
 
-	frozen bool // keeps the donor's value: it shares columns with another one, or its parent does not grow
-	stride []*foreignKey
+	// A polymorphic reference applies to the rows whose column tag has the value tagValue.
+	tag, tagValue string
+
+	shared []string // the columns that another reference of the table also has
+	frozen bool     // new rows keep the donor's parent
 }
 
 // label is the name in forecasts and reports.
@@ -186,112 +180,99 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *Repo
 	if _, err := db.admin.Exec(ctx, "SET search_path = pg_catalog"); err != nil {
 		return nil, err
 	}
-	sh := &shape{loads: map[string]target{}, post: post, owners: map[string]*table{}}
-	byOID, places := map[uint32]*table{}, map[uint32]target{}
-	return sh, errors.Join(sh.scanTables(ctx, db.admin, byOID, places), scanColumns(ctx, db.admin, byOID, places),
-		scanKeys(ctx, db.admin, byOID), sh.scanIndexes(ctx, db.admin, byOID), scanForeignKeys(ctx, db.admin, byOID))
+	tables, err := catalog.Tables(ctx, catalog.On(db.admin))
+	if err != nil {
+		return nil, err
+	}
+	return newShape(tables, post), nil
 }
 
-func (sh *shape) scanTables(ctx context.Context, conn *pgx.Conn, byOID map[uint32]*table,
-	places map[uint32]target) error {
-	type line struct {
-		OID          uint32
-		Schema, Name string
-		Kind         string
-		Root         uint32
-		Bound, Key   *string
-		Secured      bool
-	}
-	rows, _ := conn.Query(ctx, tablesSQL) // its error is also that of the rows
-	lines, err := pgx.CollectRows(rows, pgx.RowToStructByPos[line])
-	if err != nil {
-		return err
-	}
-	for _, l := range lines {
-		sh.secured = sh.secured || l.Secured
-		if l.OID == l.Root {
-			t := &table{schema: l.Schema, name: l.Name, partitioned: l.Kind == "p"}
-			if l.Key != nil {
-				t.partitionKey = *l.Key
-			}
-			byOID[l.OID] = t
-			sh.tables = append(sh.tables, t)
+// newShape groups partitions under their tables.
+func newShape(all []catalog.Table, post []restore.Entry) *shape {
+	sh := &shape{loads: map[string]target{}, post: post, owners: map[string]*table{}}
+	all = slices.DeleteFunc(all, func(c catalog.Table) bool { return c.Schema == "foreshadow" })
+	roots := map[uint32]*table{}
+	for _, c := range all {
+		sh.secured = sh.secured || c.RowSecurity
+		if c.OID == c.Root {
+			roots[c.OID] = &table{schema: c.Schema, name: c.Name, partitioned: c.Kind == "p", partitionKey: c.PartitionKey}
+			sh.tables = append(sh.tables, roots[c.OID])
 		}
 	}
-	for _, l := range lines {
-		root := byOID[l.Root]
-		if root == nil {
+	for _, c := range all {
+		t := roots[c.Root]
+		if t == nil {
 			continue
 		}
-		if l.Bound != nil {
-			root.bounds = append(root.bounds, *l.Bound)
+		place := target{root: t, name: pgx.Identifier{c.Schema, c.Name}, whole: c.Kind == "p",
+			columns: map[string]*column{}, options: c.Options, indexes: c.Indexes}
+		sh.loads[c.Label()] = place
+		for _, a := range c.Columns {
+			place.columns[a.Name] = &column{name: a.Name, typeName: a.Type, base: a.BaseOID, baseName: a.BaseName,
+				typmod: a.BaseMod, enum: a.Enum && a.Category != "A", notNull: a.NotNull, generated: a.Generated}
 		}
-		p := target{root: root, name: pgx.Identifier{l.Schema, l.Name}, whole: l.Kind == "p",
-			columns: map[string]*column{}}
-		places[l.OID] = p
-		sh.loads[l.Schema+"."+l.Name] = p
+		for _, x := range c.Indexes {
+			head := place.head(x)
+			if sh.owners[head] = t; !x.Dependent {
+				t.indexes = append(t.indexes, head)
+			}
+		}
+		if c.OID == c.Root {
+			t.define(c, place, roots)
+		} else {
+			t.bounds = append(t.bounds, c.Bound)
+		}
 	}
-	return nil
+	return sh
 }
 
-func scanColumns(ctx context.Context, conn *pgx.Conn, byOID map[uint32]*table, places map[uint32]target) error {
-	var oid uint32
-	var c column
-	return each(ctx, conn, columnsSQL, []any{&oid, &c.name, &c.typeName, &c.base, &c.baseName, &c.typmod, &c.notNull,
-		&c.generated, &c.defaultText}, func() {
-		own := c
-		if p, ok := places[oid]; ok {
-			p.columns[c.name] = &own
+// head is how the entry of an index begins in a dump.
+func (p target) head(x catalog.Index) string {
+	if x.Constraint == "" {
+		return x.Name + "; Type: INDEX; Schema: " + p.name[0]
+	}
+	return p.name[1] + " " + x.Constraint + "; Type: CONSTRAINT; Schema: " + p.name[0]
+}
+
+// define sets a table's columns, keys and foreign keys.
+func (t *table) define(c catalog.Table, place target, roots map[uint32]*table) {
+	for _, a := range c.Columns {
+		t.columns = append(t.columns, place.columns[a.Name])
+	}
+	for _, x := range c.Indexes {
+		k := &key{name: x.Name, primary: x.Primary, expression: slices.Contains(x.KeyColumns, ""),
+			predicate: x.Predicate, columns: x.Columns, nulls: x.NullsEqual, terms: x.Terms}
+		if x.Exclusion {
+			t.exclusions = append(t.exclusions, k)
+		} else if x.Unique {
+			t.keys = append(t.keys, k)
+		} else if len(x.Columns) == 1 && !k.expression && !slices.ContainsFunc(c.Checks, func(check catalog.Check) bool {
+			return check.DomainColumn == x.Columns[0] || strings.Contains(check.Expression, x.Columns[0])
+		}) {
+			t.lookups = append(t.lookups, x.Columns[0])
 		}
-		if t := byOID[oid]; t != nil {
-			t.columns = append(t.columns, &own)
+	}
+	for _, f := range c.ForeignKeys {
+		if parent := roots[f.Parent]; parent != nil {
+			t.fks = append(t.fks, &foreignKey{name: f.Name, parent: parent, columns: f.Columns,
+				refColumns: f.ParentColumns, indexed: c.Indexed(f.Columns)})
 		}
+	}
+}
+
+// inKey reports whether a unique key or an exclusion constraint uses a column.
+func (t *table) inKey(name string) bool {
+	return slices.ContainsFunc(slices.Concat(t.keys, t.exclusions), func(k *key) bool {
+		return slices.Contains(k.columns, name)
 	})
 }
 
-func scanKeys(ctx context.Context, conn *pgx.Conn, byOID map[uint32]*table) error {
-	var oid uint32
-	var k key
-	var exclusion bool
-	return each(ctx, conn, keysSQL, []any{&oid, &k.name, &k.primary, &exclusion, &k.predicate, &k.expression,
-		&k.columns, &k.nulls, &k.terms}, func() {
-		t := byOID[oid]
-		own := k
-		own.columns, own.terms = slices.Clone(k.columns), slices.Clone(k.terms)
-		switch {
-		case t == nil:
-		case exclusion:
-			t.exclusions = append(t.exclusions, &own)
-		default:
-			t.keys = append(t.keys, &own)
-		}
-	})
-}
-
-func (sh *shape) scanIndexes(ctx context.Context, conn *pgx.Conn, byOID map[uint32]*table) error {
-	var oid uint32
-	var head string
-	var alone bool
-	return each(ctx, conn, indexesSQL, []any{&oid, &head, &alone}, func() {
-		t := byOID[oid]
-		if t == nil {
-			return
-		}
-		if sh.owners[head] = t; alone {
-			t.indexes = append(t.indexes, head)
-		}
-	})
-}
-
-func scanForeignKeys(ctx context.Context, conn *pgx.Conn, byOID map[uint32]*table) error {
-	var child, parent uint32
-	var f foreignKey
-	return each(ctx, conn, foreignKeysSQL, []any{&child, &parent, &f.name, &f.columns, &f.refColumns, &f.indexed}, func() {
-		if t, p := byOID[child], byOID[parent]; t != nil && p != nil {
-			t.fks = append(t.fks, &foreignKey{name: f.name, parent: p, columns: slices.Clone(f.columns),
-				refColumns: slices.Clone(f.refColumns), indexed: f.indexed})
-		}
-	})
+// primaryKey returns the column of a primary key that has only one, or nil.
+func (t *table) primaryKey() *column {
+	if len(t.keys) == 0 || !t.keys[0].primary || len(t.keys[0].columns) != 1 {
+		return nil
+	}
+	return t.column(t.keys[0].columns[0])
 }
 
 // upperBound matches the bounds of a partition by one column.

@@ -27,6 +27,10 @@ func (p *planner) sample(t *table) string {
 // because new rows need a partition. Without any, the time of the last change is used.
 func (p *planner) readTimes(ctx context.Context, t *table) error {
 	var columns []forecast.TimeColumn
+	loaded := p.opts.From
+	if p.opts.Rewind {
+		loaded = p.opts.LoadedAt
+	}
 	for _, c := range t.columns {
 		if err := p.readTicks(ctx, t, c); err != nil {
 			return err
@@ -38,12 +42,12 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 		err := p.db.QueryRow(ctx,
 			fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE %[1]s IS NULL), count(*) FILTER (WHERE %[1]s > %[2]s), "+
 				"count(DISTINCT %[1]s::date) FROM %[3]s",
-				c.timestamp("t."+quote(c.name)), p.now(t), p.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
+				c.timestamp("t."+quote(c.name)), timestamp(loaded.Add(clockSkew)), p.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
 		if err != nil {
 			return err
 		}
-		c.past = f.Future == 0 && has(c.name, "updat", "modif", "chang", "last", "seen", "delet", "remov",
-			"archiv", "cancel")
+		c.past = f.Future == 0
+		c.touch = c.past && has(c.name, "updat", "modif", "chang", "last", "seen", "touch", "sync")
 		c.ahead = f.Future > 0 && f.Nulls == 0
 		columns = append(columns, f)
 	}
@@ -103,7 +107,29 @@ func (p *planner) now(t *table) string {
 	if t.moved {
 		at = p.opts.To
 	}
-	return "timestamptz " + literal(at.Add(5*time.Minute).UTC().Format(timeFormat))
+	return timestamp(at.Add(clockSkew))
+}
+
+// clockSkew is how far the primary's clock may be ahead of the agent's.
+const clockSkew = 5 * time.Minute
+
+// timestamp is the SQL of a point in time.
+func timestamp(at time.Time) string { return "timestamptz " + literal(at.UTC().Format(timeFormat)) }
+
+// interval is the SQL of a duration.
+func interval(d time.Duration) string { return fmt.Sprintf("interval '%.0f seconds'", d.Seconds()) }
+
+// at is the SQL of the column's value in a row, as timestamptz.
+func (c *column) at(row string) string {
+	return "(" + c.timestamp(row+"."+quote(c.name)) + ")::timestamptz"
+}
+
+// fromTimestamp is the SQL that converts a timestamp to the column's type.
+func (c *column) fromTimestamp(at string) string {
+	if c.ticks > 0 {
+		at = fmt.Sprintf("extract(epoch FROM %s) * %d", at, c.ticks)
+	}
+	return "(" + at + ")::" + c.typeName
 }
 
 // timeFormat writes times in statements.

@@ -79,7 +79,7 @@ func (p *planner) expires(t *table) bool {
 
 // clock is the column that tells how old the rows are: when they were created or, if nothing does, when they end.
 func (t *table) clock() *column {
-	if t.time != nil && !t.time.past {
+	if t.time != nil && !t.time.touch {
 		return t.time
 	}
 	i := slices.IndexFunc(t.columns, func(c *column) bool { return c.ahead })
@@ -181,11 +181,8 @@ func (p *planner) planStep(ctx context.Context, t *table) error {
 
 // counter is a primary key that is one number.
 func (t *table) counter() *column {
-	if len(t.keys) == 0 || !t.keys[0].primary || len(t.keys[0].columns) != 1 {
-		return nil
-	}
-	k := t.column(t.keys[0].columns[0])
-	if t.reference(k.name) != nil || !slices.Contains([]uint32{types.Int2, types.Int4, types.Int8}, k.base) {
+	k := t.primaryKey()
+	if k == nil || t.reference(k.name) != nil || !integer(k) {
 		return nil
 	}
 	return k
@@ -196,13 +193,13 @@ func (t *table) counter() *column {
 func (t *table) holds(parent *table, k *column) bool {
 	for _, f := range t.fks {
 		shared := slices.ContainsFunc(f.columns, func(c string) bool { return t.reference(c) != f })
-		if f.parent == parent && (!t.moved || shared) {
+		if f.parent == parent && (!t.moved || shared || f.tag != "") {
 			return true
 		}
 	}
 	return slices.ContainsFunc(t.columns, func(c *column) bool {
-		return slices.Contains([]uint32{types.Int2, types.Int4, types.Int8}, c.base) && t.reference(c.name) == nil && (strings.HasSuffix(c.name, "_"+k.name) ||
-			t != parent && c.name == k.name && k.name != "id")
+		return integer(c) && t.reference(c.name) == nil &&
+			(strings.HasSuffix(c.name, "_"+k.name) || t != parent && c.name == k.name && k.name != "id")
 	})
 }
 
@@ -228,7 +225,6 @@ func (p *planner) laterValue(t *table, c *column) string {
 	if !t.moved || t.reference(c.name) != nil || still && c != t.counter() {
 		return own
 	}
-	const day = 24 * time.Hour
 	if whole := ahead.Round(day); whole > 0 && (whole-ahead).Abs() <= time.Hour { // a day on which summer time begins or ends
 		ahead = whole
 	}
@@ -263,10 +259,11 @@ const (
 // moveOn dates all rows of a table at the horizon. Where a value cannot be moved, some rows go on in their keys only.
 func (p *planner) moveOn(ctx context.Context, t *table) error {
 	p.progress.step("plan", t.label())
-	var first, pages int64
-	if err := p.db.scan(ctx, &first, "SELECT pg_current_xact_id()::text::bigint"); err != nil {
+	first, err := p.db.nextXID(ctx)
+	if err != nil {
 		return err
 	}
+	var pages int64
 	if err := p.db.scan(ctx, &pages, "SELECT greatest(pg_relation_size(%s), (SELECT max(pg_relation_size(relid)) "+
 		"FROM pg_partition_tree(%[1]s))) / current_setting('block_size')::bigint + 1", literal(t.ident())); err != nil {
 		return err

@@ -1,34 +1,27 @@
--- A path in copy k of a row: each part that is a key of the table becomes that of the same copy, where there is one.
-CREATE FUNCTION %[1]s(path text, k bigint) RETURNS text LANGUAGE plpgsql STABLE STRICT AS
+-- The path of a copy of a row. From the row upwards, each key of the table becomes that of the copy to which the row
+-- below belongs. From the first ancestor without a copy on, the path stays.
+CREATE FUNCTION %[1]s(path text, wanted bigint, copy bigint) RETURNS text LANGUAGE plpgsql STABLE STRICT AS
 $$
 DECLARE
-  moved text := '';
+  parts text[] := ARRAY(SELECT m[1] FROM regexp_matches(path, %[2]s, 'g') m);
+  gaps text[] := regexp_split_to_array(path, %[2]s);
+  moved text := gaps[cardinality(gaps)];
   part text;
-  at integer;
-  r %[5]s;
-  rn bigint;
-  copy bigint;
+  old %[5]s;
   j bigint;
   new text;
 BEGIN
-  LOOP
-    part := substring(path FROM %[2]s);
-    EXIT WHEN part IS NULL;
-    at := strpos(path, part);
-    new := part;
-    SELECT x.%[4]s, x.rn INTO r, rn FROM %[3]s x WHERE x.%[4]s = %[10]s;
-    IF FOUND THEN
-      copy := k %% (1 + %[7]d + (rn > %[6]d - %[8]d)::integer);
-      IF copy > 0 THEN
-        j := CASE WHEN copy <= %[7]d THEN (copy - 1) * %[6]d + rn ELSE %[7]d::bigint * %[6]d + rn - (%[6]d - %[8]d) END;
-        new := (%[9]s)::text;
-        new := CASE WHEN strpos(new, '-') = 0 THEN lpad(new, greatest(length(new), length(part)), '0')
-          WHEN strpos(part, '_') > 0 THEN replace(new, '-', '_') WHEN strpos(part, '-') = 0 THEN replace(new, '-', '') ELSE new END;
-      END IF;
+  FOR i IN REVERSE cardinality(parts)..1 LOOP
+    part := parts[i];
+    SELECT x.%[4]s, copy %% nullif(x.copies, 0), x.before + 1 + copy %% nullif(x.copies, 0) INTO old, copy, j
+    FROM %[3]s x WHERE x.%[4]s = %[7]s AND x.period = wanted;
+    IF j IS NOT NULL THEN
+      new := (%[6]s)::text;
+      part := CASE WHEN strpos(new, '-') = 0 THEN lpad(new, greatest(length(new), length(part)), '0')
+        WHEN strpos(part, '_') > 0 THEN replace(new, '-', '_') WHEN strpos(part, '-') = 0 THEN replace(new, '-', '') ELSE new END;
     END IF;
-    moved := moved || left(path, at - 1) || new;
-    path := substr(path, at + length(part));
+    moved := gaps[i] || part || moved;
   END LOOP;
-  RETURN moved || path;
+  RETURN moved;
 END
 $$

@@ -5,6 +5,18 @@ SET synchronous_commit = off;
 SET TimeZone = 'UTC';
 SET DateStyle = 'ISO';
 SET client_min_messages = error;
+SET jit = off;
+SET synchronize_seqscans = off;
+-- The tables have no statistics yet, and hash joins suit whole tables.
+SET enable_nestloop = off;
+SET enable_mergejoin = off;
+
+-- Rounds fractional numbers of copies so that their sum stays the same. running is the running sum of the fractions.
+-- The offset keeps that sum away from whole numbers, where rounding errors would count.
+CREATE FUNCTION fraction(weight float8) RETURNS float8 LANGUAGE sql IMMUTABLE AS
+$$ SELECT greatest(0, weight - floor(weight + 1e-9)) $$;
+CREATE FUNCTION rounded(weight float8, running float8) RETURNS bigint LANGUAGE sql IMMUTABLE AS
+$$ SELECT (floor(weight + 1e-9) + floor(running + 0.41421356) - floor(running - foreshadow_seed.fraction(weight) + 0.41421356))::bigint $$;
 
 -- The part of a unique text that carries its number: before the @ of an address, otherwise all of it.
 CREATE FUNCTION numbered(v text) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS

@@ -1,0 +1,115 @@
+package orchestrator
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/forecast"
+	"foreshadow/forecast/series"
+)
+
+// addLastWeek sets the part of each table's growth that the median forecast expects in the week before the horizon.
+func addLastWeek(ctx context.Context, p Predictor, state forecast.PredictedState, now time.Time, growth []TableGrowth) error {
+	const week = 7 * 24 * time.Hour
+	if state.Horizon.Sub(now) < 2*week {
+		return nil
+	}
+	earlier, err := p.PredictedState(ctx, state.Horizon.Add(-week))
+	if err != nil || earlier.RunID != state.RunID {
+		return err
+	}
+	before, shares := map[string]float64{}, map[string]float64{}
+	for _, v := range earlier.ProjectedDataVolume {
+		before[v.Relation] = v.Rows.P50
+	}
+	for _, v := range state.ProjectedDataVolume {
+		if added := v.Rows.P50 - v.RowsNow; added >= 1 {
+			shares[v.Relation] = math.Round(1e5*min(max(v.Rows.P50-before[v.Relation], 0)/added, 1)) / 1e5
+		}
+	}
+	for i := range growth {
+		growth[i].LastWeek = shares[growth[i].Relation]
+	}
+	return nil
+}
+
+// lastWeekRows returns the new rows of each table's last week.
+func lastWeekRows(growth []TableGrowth) map[string]int64 {
+	rows := map[string]int64{}
+	for _, g := range growth {
+		rows[g.Relation] = whole(g.LastWeek * float64(g.Rows-g.RowsNow))
+	}
+	return rows
+}
+
+// storage returns how densely the primary stores its tables and indexes, by the statistics from which an instance with
+// fidelity = plan is projected. Without these statistics the instance is built compactly.
+func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Storage, error) {
+	if source.Statistics == nil || b.config.Backtest != nil { // a backtest must not know today's statistics
+		return nil, nil
+	}
+	statistics, err := source.Statistics(ctx)
+	if err != nil {
+		b.opts.Log.Warn("the instance is built without the primary's free space and dead rows", "error", err)
+		return nil, ctx.Err()
+	}
+	dead, err := lastValues(ctx, source.Store, series.VolumeDeadRows, time.Time{})
+	out := map[string]seed.Storage{}
+	for i := range statistics.Tables {
+		t := &statistics.Tables[i]
+		if t.Size.Rows < 1 || t.Size.Pages == 0 {
+			continue
+		}
+		s := seed.Storage{RowsPerPage: t.Size.Rows / float64(t.Size.Pages), IndexBloat: map[string]float64{},
+			DeadShare: float64(dead[t.Relation()]) / t.Size.Rows}
+		for j := range t.Indexes {
+			s.IndexBloat[t.Indexes[j].Name] = t.Bloat(&t.Indexes[j])
+		}
+		out[t.Relation()] = s
+	}
+	return out, err
+}
+
+// expiring returns the tables of which nearly all rows are deleted again, by the primary's statistics: where fewer are, they
+// need not be the oldest.
+func expiring(ctx context.Context, store Store, until time.Time) (map[string]bool, error) {
+	const enough = 1000 // inserted rows
+	inserted, err := lastValues(ctx, store, series.VolumeRowsInserted, until)
+	if err != nil {
+		return nil, err
+	}
+	deleted, err := lastValues(ctx, store, series.VolumeRowsDeleted, until)
+	out := map[string]bool{}
+	for table, n := range inserted {
+		out[table] = n >= enough && deleted[table] >= n-n/10
+	}
+	return out, err
+}
+
+// lastValues returns what was last measured of each object, in steps that had ended by a time unless that is zero.
+func lastValues(ctx context.Context, store Store, measure series.Measure, until time.Time) (map[string]int64, error) {
+	m, ok := store.(Measured)
+	if !ok {
+		return nil, nil
+	}
+	stored, err := m.Series(ctx, forecast.SeriesFilter{Kind: measure.Kind})
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", measure.Text, err)
+	}
+	out := map[string]int64{}
+	for _, s := range stored {
+		if s.Measure != measure.Measure {
+			continue
+		}
+		for i, v := range s.Values {
+			later := !until.IsZero() && s.Start.Add(time.Duration(i+1)*s.Step).After(until)
+			if !later && !math.IsNaN(v) && math.Abs(v) < 1<<62 {
+				out[s.Object] = int64(v)
+			}
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,137 @@
+package orchestrator_test
+
+import (
+	"math"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/forecast/series"
+)
+
+// consistent are the rules of testdata/tracker.sql. They hold on the primary, and must hold at any other time.
+var consistent = map[string]string{
+	"counters": `SELECT bool_and(issues_count = coalesce(n, 0) AND last_issue_at IS NOT DISTINCT FROM at) FROM users
+		LEFT JOIN (SELECT author_id AS id, count(*) AS n, max(created_at) AS at FROM issues GROUP BY 1) s USING (id)`,
+	"sums": `SELECT bool_and(coalesce(i.hours, 0) = coalesce(s.hours, 0)) FROM issues i
+		LEFT JOIN (SELECT issue_id AS id, sum(hours) AS hours FROM time_entries GROUP BY 1) s USING (id)`,
+	"scores": `SELECT bool_and(i.score = coalesce(s.score, 0)) FROM issues i LEFT JOIN (SELECT issue_id AS id,
+		sum(CASE kind WHEN 'up' THEN 1 WHEN 'down' THEN -1 ELSE 0 END) AS score FROM votes GROUP BY 1) s USING (id)`,
+	"journals follow their issue and precede its last change": `SELECT bool_and(coalesce(j.created_at BETWEEN i.created_at
+		AND i.updated_at, false)) FROM journals j LEFT JOIN issues i ON i.id = journalized_id WHERE journalized_type = 'Issue'`,
+	"every issue and page has a journal": `SELECT count(*) = 0 FROM (SELECT 'Issue', id FROM issues UNION ALL
+		SELECT 'WikiPage', id FROM wiki_pages EXCEPT SELECT journalized_type, journalized_id FROM journals) s`,
+	"authors precede their issues": `SELECT bool_and(coalesce(u.created_at <= i.created_at, false)) FROM issues i
+		LEFT JOIN users u ON u.id = author_id`,
+}
+
+// replayed are statements that must answer t in an instance of testdata/tracker.sql, 90 days ahead.
+var replayed = map[string]string{
+	"half of the new issues are by new users": `SELECT avg((i.created_at - u.created_at < '7 days')::int) BETWEEN 0.45 AND 0.55
+		FROM issues i JOIN users u ON u.id = author_id WHERE i.id > 4000`,
+	"popular old issues get further votes": "SELECT count(*) > 100 FROM votes WHERE issue_id <= 20 AND created_at > ago(0)",
+	"the last week has the forecast rate":  "SELECT count(*) BETWEEN 80 AND 102 FROM issues WHERE created_at > ago(-83)",
+	"nothing follows the horizon":          "SELECT max(greatest(created_at, updated_at, closed_at)) <= ago(-90) FROM issues",
+	"old issues are changed":               "SELECT count(*) > 3 FROM issues WHERE id < 3000 AND updated_at > ago(-83)",
+	"old users sign in":                    "SELECT count(*) > 50 FROM users WHERE id < 300 AND last_login_at > ago(-83)",
+	"only the newest issues are open":      "SELECT count(*) > 30 AND min(created_at) > ago(-84) FROM issues WHERE status = 'open'",
+	"rows lie in the order of their keys": `SELECT bool_and(ctid > before) FROM (SELECT ctid, lag(ctid) OVER (ORDER BY id) AS before
+		FROM issues WHERE id > 4100) s`,
+	"fillfactors are the schema's": "SELECT count(*) = 0 FROM pg_class WHERE reloptions::text LIKE '%fillfactor%'",
+	"dead rows":                    "SELECT n_dead_tup BETWEEN 3500 AND 5500 FROM pg_stat_user_tables WHERE relname = 'tokens'",
+}
+
+func newTracker(t *testing.T) *primary {
+	t.Helper()
+	sql, err := os.ReadFile("testdata/tracker.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newPrimary(t, string(sql))
+	p.Exec(t, p.db, "VACUUM FULL users, issues")
+	p.Exec(t, p.db, "ANALYZE")
+	return p
+}
+
+// TestReplay checks that an instance continues the application's recent past, although its tables grow at different rates.
+func TestReplay(t *testing.T) {
+	t.Parallel()
+	p := newTracker(t)
+	p.growth = map[string]float64{"public.users": 470, "public.issues": 5170, "public.wiki_pages": 930,
+		"public.journals": 11000, "public.votes": 8500, "public.time_entries": 5100, "public.tokens": 9000}
+	dead := series.VolumeDeadRows.Series("public.tokens")
+	dead.Values = []float64{3000}
+	p.series = append(p.series, dead)
+	o := newOrchestrator(t, p, nil)
+	build(t, o, "first", nil)
+	conn := enter(t, o, "first", "postgres")
+	for what, sql := range consistent {
+		if today, later := p.Query(t, p.db, sql)[0][0], query(t, conn, sql)[0]; today != "t" || later != "t" {
+			t.Errorf("%s: %s on the primary, %s on the instance", what, today, later)
+		}
+	}
+	for what, sql := range replayed {
+		if got := query(t, conn, sql); got[0] != "t" {
+			t.Errorf("%s: %v", what, got)
+		}
+	}
+	for _, relation := range []string{"tokens", "tokens_pkey", "tokens_digest"} {
+		sql := "SELECT pg_relation_size('" + relation + "')::float8 / (SELECT count(*) FROM tokens)"
+		want, _ := strconv.ParseFloat(p.Query(t, p.db, sql)[0][0], 64)
+		if got, _ := strconv.ParseFloat(query(t, conn, sql)[0], 64); !(math.Abs(got/want-1) <= 0.1) {
+			t.Errorf("%s has %.1f bytes for each row, and %.1f on the primary", relation, got, want)
+		}
+	}
+	for _, r := range o.Reports() {
+		if r.CheckName == seed.CheckNote || r.CheckName == seed.CheckRows && r.Result != "exact" {
+			t.Errorf("%s: %s", r.Relation, r.Result)
+		}
+	}
+
+	build(t, o, "second", nil)
+	again := enter(t, o, "second", "postgres")
+	for name := range p.growth {
+		sql := "SELECT md5(string_agg(t::text, ',' ORDER BY t::text)) FROM " + name + " t"
+		if query(t, conn, sql)[0] != query(t, again, sql)[0] {
+			t.Errorf("%s has other rows with the same seed", name)
+		}
+	}
+}
+
+// TestRewind checks that rewinding leaves a consistent database without any later event.
+func TestRewind(t *testing.T) {
+	t.Parallel()
+	p := newTracker(t)
+	_, pre, post, err := p.SchemaDump(within(t), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	relations, err := p.Relations(within(t), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.CreateDatabase(t, "earlier")
+	if err := (bare{p}).Load(within(t), "earlier", pre, true); err != nil {
+		t.Fatal(err)
+	}
+	cut := now.Add(-90 * 24 * time.Hour)
+	if _, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "earlier", Post: post, Relations: relations,
+		Store: p, From: cut, To: cut, Rewind: true, LoadedAt: now}); err != nil {
+		t.Fatal(err)
+	}
+	rewound := map[string]string{
+		"issues":     "SELECT count(*) = 3100 AND max(greatest(created_at, updated_at, closed_at)) <= ago(90) FROM issues",
+		"states":     "SELECT count(*) = 50 AND min(id) = 3051 FROM issues WHERE status = 'open'",
+		"users":      "SELECT max(greatest(created_at, last_issue_at, last_login_at)) <= ago(90) FROM users",
+		"dependants": "SELECT count(*) = 3100 AND max(issue_id) = 3100 FROM time_entries",
+	}
+	for _, checks := range []map[string]string{consistent, rewound} {
+		for what, sql := range checks {
+			if got := p.Query(t, "earlier", sql)[0][0]; got != "t" {
+				t.Errorf("%s: %s", what, got)
+			}
+		}
+	}
+}

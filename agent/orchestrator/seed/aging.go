@@ -1,0 +1,108 @@
+package seed
+
+import (
+	"context"
+	_ "embed" // the ages of states
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// planAging plans what happens to existing rows until the horizon, apart from their derived columns.
+func (p *planner) planAging(ctx context.Context) error {
+	for _, t := range p.shape.tables {
+		t.updates, t.settled = map[*column]string{}, map[*column]string{}
+		if !p.opts.To.After(p.opts.From) || t.moved || t.n == 0 {
+			continue
+		}
+		for _, c := range t.columns {
+			var err error
+			switch {
+			case !t.updatable(c) || t.determined(c):
+			case c.touch:
+				err = p.planTouch(ctx, t, c)
+			case t.time != nil && t.holdsState(c):
+				err = p.planSettling(ctx, t, c)
+			}
+			if err != nil {
+				return fmt.Errorf("plan updates of %s.%s: %w", t.label(), c.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// planTouch replays the updates of the window. A row that is older than the window and was changed during it is changed
+// again, at the same point of the last period. The changes of younger rows are replayed on their copies, and a change
+// within a day of a row's creation is part of that creation.
+func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
+	start := p.end.Add(-p.lastShift)
+	if t.shifts != nil {
+		start = t.start
+	}
+	again := fmt.Sprintf("%s > %s AND %[1]s <= %[3]s", c.at("t"), timestamp(start), timestamp(p.opts.To.Add(-p.lastShift)))
+	if t.time != nil && t.time != c {
+		again += fmt.Sprintf(" AND %s <= %s AND %s > %[1]s + interval '1 day'", t.time.at("t"), timestamp(start), c.at("t"))
+	} else if t.time == c && t.m > 0 { // the table has no other time, and these rows are its donors
+		return nil
+	}
+	var found bool
+	if err := p.db.scan(ctx, &found, "SELECT EXISTS (SELECT FROM %s t WHERE %s)", t.from(), again); err != nil || !found {
+		return err
+	}
+	t.updates[c] = fmt.Sprintf("CASE WHEN %s THEN %s ELSE t.%s END", again,
+		c.fromTimestamp(c.at("t")+" + "+interval(p.lastShift)), quote(c.name))
+	return nil
+}
+
+// holdsState reports whether a column says how far a row has come. A column on which a partial key depends is left alone.
+func (t *table) holdsState(c *column) bool {
+	return has(c.name, "status", "state", "stage") && (textual(c) || c.enum || c.measure()) && t.updatable(c) &&
+		!slices.ContainsFunc(slices.Concat(t.keys, t.exclusions), func(k *key) bool { return strings.Contains(k.predicate, c.name) })
+}
+
+// holdsEvent reports whether a column is the time of something that happens to a row once, such as its shipment.
+func (t *table) holdsEvent(c *column) bool {
+	return c.past && !c.touch && !c.notNull && c != t.time && t.updatable(c)
+}
+
+//go:embed sql/states.sql
+var statesSQL string
+
+// planSettling lets rows leave the states that only young rows have, such as that of an order that has not been shipped.
+// Such rows get the most common state of the old rows, with the times that rows in this state have.
+func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
+	var pending []string
+	var final *string
+	var seconds float64 // for which rows stay pending
+	if err := p.db.QueryRow(ctx, fmt.Sprintf(statesSQL, quote(c.name), t.time.at("t"), p.sample(t), timestamp(p.end),
+		maxTallied)).Scan(&pending, &final, &seconds); err != nil || len(pending) == 0 || final == nil {
+		return err
+	}
+	for i, state := range pending {
+		pending[i] = literal(state)
+	}
+	state, lasts := "t."+quote(c.name)+"::text", time.Duration(seconds*float64(time.Second))
+	waits := fmt.Sprintf("%s IN (%s)", state, strings.Join(pending, ", "))
+	ends := fmt.Sprintf("%s AND %s BETWEEN %s AND %s", waits, t.time.at("t"), timestamp(p.end.Add(-2*lasts)),
+		timestamp(p.opts.To.Add(-lasts)))
+	t.settled[c] = fmt.Sprintf("CASE WHEN %s THEN %s::%s ELSE t.%s END", ends, literal(*final), c.typeName, quote(c.name))
+	for _, event := range t.columns {
+		if !t.holdsEvent(event) {
+			continue
+		}
+		var delay *float64 // if nearly all rows in the final state have this time
+		if err := p.db.scan(ctx, &delay, `SELECT CASE WHEN count(%[1]s) >= %[2]g * count(*) THEN percentile_disc(0.5)
+			WITHIN GROUP (ORDER BY date_part('epoch', %[1]s) - date_part('epoch', %[3]s)) END FROM %[4]s WHERE %[5]s = %[6]s`,
+			event.at("t"), almost, t.time.at("t"), p.sample(t), state, literal(*final)); err != nil {
+			return err
+		}
+		if delay != nil {
+			at := fmt.Sprintf("least(%s + interval '%.0f seconds', %s)", t.time.at("t"), *delay, timestamp(p.opts.To))
+			t.settled[event] = fmt.Sprintf("coalesce(t.%s, CASE WHEN %s THEN %s END)", quote(event.name), ends,
+				event.fromTimestamp(at))
+		}
+	}
+	return nil
+}

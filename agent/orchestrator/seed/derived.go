@@ -1,0 +1,243 @@
+package seed
+
+import (
+	"context"
+	_ "embed" // the sample of parents
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"foreshadow/sql/types"
+)
+
+// derived is a column that summarizes the rows that refer to its row: a counter, a sum or the time of the last one.
+type derived struct {
+	column *column
+	child  *table
+	ref    *foreignKey
+	summary
+	bound bool // the column is at least the summary, because other events set it too
+}
+
+// summary is an aggregate over the rows c of a child table.
+type summary struct {
+	sql, text string
+	via       *foreignKey // for a time that the child takes from its parent v
+}
+
+// summaries are the candidates for the derived columns of a child's parents.
+type summaries struct {
+	numbers []summary
+	times   []summary
+	tallies []tally
+}
+
+// tally is a column with few values. A counter may count some of these values, and a score may subtract others.
+type tally struct {
+	column *column
+	value  string   // the SQL of the value in row c
+	values []string // as text
+}
+
+// Limits of the search for derived columns.
+const (
+	maxSummed     = 8  // columns of a child whose sums are tried
+	maxMultiplied = 5  // those whose products are tried
+	maxTallies    = 6  // columns of a child by which rows are counted
+	maxTallied    = 20 // values of such a column
+)
+
+//go:embed sql/summaries.sql
+var summariesSQL string
+
+// findDerived finds the columns of a child's parents that summarize the child. It tests each candidate against a sample
+// of today's rows.
+func (p *planner) findDerived(ctx context.Context, child *table) error {
+	var all *summaries
+	for _, f := range child.fks {
+		columns := slices.DeleteFunc(slices.Clone(f.parent.columns), func(c *column) bool {
+			return !f.parent.updatable(c) || !c.measure() && !(c.past && (c != f.parent.time || c.touch))
+		})
+		if len(columns) == 0 || !p.changes(child) && !p.changes(f.parent) {
+			continue
+		}
+		if all == nil {
+			all = child.summaries()
+			if err := p.readTallies(ctx, child, all); err != nil {
+				return err
+			}
+		}
+		if err := p.testSummaries(ctx, child, f, columns, all); err != nil {
+			return fmt.Errorf("compare with %s: %w", f.parent.label(), err)
+		}
+	}
+	return nil
+}
+
+// changes reports whether a table may gain or lose rows.
+func (p *planner) changes(t *table) bool {
+	target, ok := p.projected(p.opts.Targets, t)
+	return p.opts.Rewind || p.expires(t) || ok && target != max(t.n, t.total)
+}
+
+// updatable reports whether a column can change without affecting a key, a reference or the row's partition.
+func (t *table) updatable(c *column) bool {
+	return !c.generated && !t.inKey(c.name) && t.reference(c.name) == nil && !strings.Contains(t.partitionKey, c.name)
+}
+
+// measure reports whether a column holds quantities.
+func (c *column) measure() bool {
+	return c.ticks == 0 && (integer(c) || slices.Contains([]uint32{types.Numeric, types.Float4, types.Float8}, c.base))
+}
+
+// summaries returns the counts, sums and times of a table that a parent might store.
+func (t *table) summaries() *summaries {
+	s := &summaries{numbers: []summary{{sql: "count(*)", text: "the number of rows"}}}
+	var summed []*column
+	for _, c := range t.columns {
+		if c.measure() && !t.inKey(c.name) && t.reference(c.name) == nil && len(summed) < maxSummed {
+			s.numbers = append(s.numbers, summary{sql: "sum(c." + quote(c.name) + "::numeric)", text: "the sum of " + c.name})
+			for _, other := range summed[:min(len(summed), maxMultiplied)] {
+				s.numbers = append(s.numbers, summary{text: "the sum of " + other.name + " * " + c.name,
+					sql: fmt.Sprintf("sum(c.%s::numeric * c.%s::numeric)", quote(other.name), quote(c.name))})
+			}
+			summed = append(summed, c)
+		}
+		if c == t.time || c.touch {
+			s.times = append(s.times, summary{sql: "max(" + c.at("c") + ")", text: "the latest " + c.name})
+		}
+	}
+	for _, f := range t.fks {
+		if at := f.parent.time; t.time == nil && at != nil && f.tag == "" {
+			s.times = append(s.times, summary{"max(" + at.at("v") + ")", "the latest " + f.parent.name + "." + at.name, f})
+		}
+	}
+	return s
+}
+
+// readTallies finds the columns of a table that have few values. A nullable time counts as set or not set.
+func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error {
+	for _, c := range t.columns {
+		found := tally{column: c, value: "c." + quote(c.name) + "::text"}
+		switch {
+		case len(s.tallies) == maxTallies || t.reference(c.name) != nil || c == t.primaryKey():
+			continue
+		case timed(c) && !c.notNull && c != t.time:
+			found.value = "(c." + quote(c.name) + " IS NULL)::text"
+		case !textual(c) && !integer(c) && !c.enum && c.base != types.Bool:
+			continue
+		}
+		if err := p.db.scan(ctx, &found.values, `SELECT ARRAY(SELECT DISTINCT left(%[1]s, 100)
+			FROM (SELECT %[2]s FROM %[3]s LIMIT 10000) c WHERE %[1]s IS NOT NULL ORDER BY 1 LIMIT %[4]d)`,
+			found.value, quote(c.name), p.sample(t), maxTallied+1); err != nil {
+			return err
+		}
+		if n := len(found.values); n > 1 && n <= maxTallied {
+			s.tallies = append(s.tallies, found)
+		}
+	}
+	return nil
+}
+
+// count is the SQL of the number of rows that have one of the values.
+func (t tally) count(value string) string {
+	return fmt.Sprintf("count(*) FILTER (WHERE %s = %s)", t.value, literal(value))
+}
+
+// from is the FROM item of a child's rows c for a summary.
+func (s summary) from(child *table) string {
+	if s.via == nil {
+		return child.from() + " c"
+	}
+	return fmt.Sprintf("(%s c LEFT JOIN %s v ON %s)", child.from(), s.via.parent.from(), s.via.on("v", "c"))
+}
+
+// testSummaries compares the columns of a parent with the summaries of one child.
+func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey, columns []*column, all *summaries) error {
+	numbers := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return !c.measure() })
+	times := slices.DeleteFunc(slices.Clone(columns), (*column).measure)
+	var aggregates []string
+	for _, s := range all.numbers {
+		aggregates = append(aggregates, s.sql)
+	}
+	for _, t := range all.tallies {
+		for _, v := range t.values {
+			aggregates = append(aggregates, t.count(v))
+		}
+	}
+	stored, computed, err := p.sampleParents(ctx, child, f, numbers, summary{}, aggregates)
+	if err != nil {
+		return err
+	}
+	for i, c := range numbers {
+		if s, ok := all.explain(stored[i], computed); ok && !f.parent.determined(c) {
+			p.addDerived(&derived{column: c, child: child, ref: f, summary: s})
+		}
+	}
+	for _, s := range all.times {
+		if s.via == f {
+			continue
+		}
+		if stored, computed, err = p.sampleParents(ctx, child, f, times, s, []string{"extract(epoch FROM " + s.sql + ")"}); err != nil {
+			return err
+		}
+		for i, c := range times {
+			if exact, bound := followsTime(stored[i], computed[0], c.resolution()); exact || bound && c.touch {
+				p.addDerived(&derived{column: c, child: child, ref: f, summary: s, bound: !exact})
+			}
+		}
+	}
+	return nil
+}
+
+func (p *planner) addDerived(d *derived) {
+	t, relation := d.ref.parent, "is"
+	if d.bound {
+		relation = "is at least"
+	}
+	t.derived = append(t.derived, d)
+	p.report.note(t, CheckDerived, "%s %s %s in %s", d.column.name, relation, d.text, d.child.label())
+}
+
+// sampleParents reads some parents that have children. It returns the values of each of their columns and of each
+// aggregate, with NaN for NULL and seconds for times.
+func (p *planner) sampleParents(ctx context.Context, child *table, f *foreignKey, columns []*column, s summary,
+	aggregates []string) (stored, computed [][]float64, err error) {
+	stored, computed = make([][]float64, len(columns)), make([][]float64, len(aggregates))
+	if len(columns) == 0 {
+		return stored, computed, nil
+	}
+	var values []string
+	for _, c := range columns {
+		if c.measure() {
+			values = append(values, "min(p."+quote(c.name)+")")
+		} else {
+			values = append(values, "extract(epoch FROM min("+c.at("p")+"))")
+		}
+	}
+	keys := make([]string, len(f.columns))
+	for i, name := range f.columns {
+		keys[i] = "t." + quote(name)
+	}
+	var row []*float64
+	all := slices.Concat(stored, computed)
+	err = each(ctx, p.db.Conn, fmt.Sprintf(summariesSQL, strings.Join(keys, ", "), p.sample(child), f.tagged("t"),
+		f.parent.from(), f.untagged().on("p", "k"), s.from(child),
+		f.on("p", "c"), strings.Join(append(values, aggregates...), ", ")), []any{&row}, func() {
+		for i, v := range row {
+			if all[i] = append(all[i], math.NaN()); v != nil {
+				all[i][len(all[i])-1] = *v
+			}
+		}
+	})
+	return all[:len(columns)], all[len(columns):], err
+}
+
+// resolution is the number of seconds by which a time may differ from the event that it records.
+func (c *column) resolution() float64 {
+	if c.base == types.Date {
+		return day.Seconds()
+	}
+	return 2
+}

@@ -1,0 +1,112 @@
+package seed
+
+import (
+	"math"
+	"strings"
+)
+
+// minEvidence is the least number of rows that must speak for a derived column.
+const minEvidence = 4
+
+// explain returns the summary that gives the stored values. computed has the values of the numbers, followed by the
+// counts of the tallies.
+func (s *summaries) explain(stored []float64, computed [][]float64) (summary, bool) {
+	for i, candidate := range s.numbers {
+		if agrees(stored, computed[i]) {
+			return candidate, true
+		}
+	}
+	counts := computed[len(s.numbers):]
+	for _, t := range s.tallies {
+		signs, values := fitSigns(stored, counts[:len(t.values)])
+		if counts = counts[len(t.values):]; !agrees(stored, values) {
+			continue
+		}
+		var sql strings.Builder
+		for i, sign := range signs {
+			if sign > 0 {
+				sql.WriteString(" + " + t.count(t.values[i]))
+			} else if sign < 0 {
+				sql.WriteString(" - " + t.count(t.values[i]))
+			}
+		}
+		// The text names no values: the report is shown to people who may not read the rows.
+		return summary{sql: "(0" + sql.String() + ")", text: "a count by " + t.column.name}, true
+	}
+	return summary{}, false
+}
+
+// agrees reports whether nearly all stored values equal the computed ones. The rows with the most common value prove
+// little, so the others must agree too.
+func agrees(stored, computed []float64) bool {
+	counts := map[float64]int{}
+	var common float64
+	for _, v := range stored {
+		if counts[zero(v)]++; counts[zero(v)] > counts[common] {
+			common = zero(v)
+		}
+	}
+	var equal, others, othersEqual float64
+	for i, v := range stored {
+		same := 0.0
+		if math.Abs(zero(v)-zero(computed[i])) <= 0.0051+1e-6*math.Abs(zero(v)) { // sums of money are rounded
+			same = 1
+		}
+		if equal += same; zero(v) != common {
+			others, othersEqual = others+1, othersEqual+same
+		}
+	}
+	return othersEqual >= minEvidence && equal >= almost*float64(len(stored)) && othersEqual >= 0.9*others
+}
+
+// zero replaces NULL by 0.
+func zero(v float64) float64 {
+	if math.IsNaN(v) {
+		return 0
+	}
+	return v
+}
+
+// fitSigns chooses -1, 0 or 1 for each list of counts so that their sum comes close to the stored values. It changes
+// one sign at a time for as long as that reduces the error, and returns the signs and the sums.
+func fitSigns(stored []float64, counts [][]float64) (signs, sums []float64) {
+	signs, sums = make([]float64, len(counts)), make([]float64, len(stored))
+	errorWith := func(k int, change float64) (total float64) {
+		for i, v := range stored {
+			total += math.Abs(zero(v) - sums[i] - change*counts[k][i])
+		}
+		return total
+	}
+	for {
+		best, bestChange, least := -1, 0.0, errorWith(0, 0)
+		for k := range counts {
+			for _, sign := range []float64{0, 1, -1} {
+				if e := errorWith(k, sign-signs[k]); e < least-1e-9 {
+					best, bestChange, least = k, sign-signs[k], e
+				}
+			}
+		}
+		if best < 0 {
+			return signs, sums
+		}
+		signs[best] += bestChange
+		for i := range sums {
+			sums[i] += bestChange * counts[best][i]
+		}
+	}
+}
+
+// followsTime reports whether stored times equal the latest times of the children, or are never before them and often
+// equal them.
+func followsTime(stored, latest []float64, resolution float64) (exact, bound bool) {
+	var equal, later float64
+	for i, v := range stored {
+		if math.Abs(v-latest[i]) <= resolution {
+			equal++
+		} else if v > latest[i] {
+			later++
+		}
+	}
+	all := float64(len(stored))
+	return equal >= minEvidence && equal >= 0.99*all, equal >= max(minEvidence, all/10) && equal+later >= 0.98*all
+}

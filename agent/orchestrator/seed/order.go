@@ -1,0 +1,51 @@
+package seed
+
+import (
+	"cmp"
+	"slices"
+)
+
+// parentsFirst sorts tables by their references.
+func (sh *shape) parentsFirst() []*table {
+	var out []*table
+	done, waiting := map[*table]bool{}, slices.Clone(sh.tables)
+	for len(waiting) > 0 {
+		before := len(out)
+		for _, t := range waiting {
+			if t.awaited(done, false) == nil {
+				out, done[t] = append(out, t), true
+			}
+		}
+		if len(out) == before {
+			t := breakCycle(waiting[0], done)
+			out, done[t] = append(out, t), true
+		}
+		waiting = slices.DeleteFunc(waiting, func(t *table) bool { return done[t] })
+	}
+	return out
+}
+
+// awaited returns a parent that is not done, or nil. With required, references that may be NULL do not count.
+func (t *table) awaited(done map[*table]bool, required bool) *table {
+	for _, f := range t.fks {
+		if f.parent != t && !done[f.parent] && (!required || t.column(f.columns[0]).notNull) {
+			return f.parent
+		}
+	}
+	return nil
+}
+
+// breakCycle follows the references of a waiting table into a cycle, and returns the table of the cycle that comes first:
+// one whose references may be NULL, and of several the smallest, since parents are usually fewer than their children.
+func breakCycle(t *table, done map[*table]bool) *table {
+	var path []*table
+	for ; !slices.Contains(path, t); t = t.awaited(done, false) {
+		path = append(path, t)
+	}
+	cycle := path[slices.Index(path, t):]
+	optional := slices.DeleteFunc(slices.Clone(cycle), func(t *table) bool { return t.awaited(done, true) != nil })
+	if len(optional) > 0 {
+		cycle = optional
+	}
+	return slices.MinFunc(cycle, func(x, y *table) int { return cmp.Compare(max(x.total, x.source), max(y.total, y.source)) })
+}

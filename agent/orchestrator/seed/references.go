@@ -1,0 +1,139 @@
+package seed
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// tableNames finds the tables that have a primary key of one column, by their schemas and simplified names.
+type tableNames map[[2]string]*table
+
+// simplified keeps the letters and digits of a name, in lower case.
+func simplified(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, name)
+}
+
+func (sh *shape) referable() tableNames {
+	names := tableNames{}
+	for _, t := range sh.tables {
+		if t.primaryKey() != nil && t.n > 0 {
+			names[[2]string{t.schema, simplified(t.name)}] = t
+		}
+	}
+	return names
+}
+
+var (
+	// nameWord matches the words of snake_case, CamelCase and of class names such as App\Models\Post.
+	nameWord = regexp.MustCompile(`\p{Lu}?[\p{Ll}\d]+|\p{Lu}+`)
+	// idColumn matches the name of a reference and captures what it refers to.
+	idColumn = regexp.MustCompile(`^(.+?)(?:_id|_ID|Id|ID)$|^(parent)$`)
+	// userRoles are words for a reference to a user.
+	userRoles = []string{"author", "owner", "creator", "assignee", "assignedto", "createdby", "updatedby", "sender", "actor"}
+)
+
+// find returns the table that a noun stands for. It tries the plural, and then the noun without its first words.
+func (n tableNames) find(schema, noun string) *table {
+	for words := nameWord.FindAllString(noun, -1); len(words) > 0; words = words[1:] {
+		stem := simplified(strings.Join(words, ""))
+		for _, name := range []string{stem, stem + "s", stem + "es", strings.TrimSuffix(stem, "y") + "ies"} {
+			if t := n[[2]string{schema, name}]; t != nil {
+				return t
+			}
+		}
+	}
+	return nil
+}
+
+// inferReferences adds the references that no constraint declares, as in many applications built with an ORM. The name
+// of a column suggests its parent, and the rows must confirm it.
+func (p *planner) inferReferences(ctx context.Context, t *table, names tableNames) error {
+	for _, c := range t.columns {
+		m := idColumn.FindStringSubmatch(c.name)
+		if m == nil || c.generated || t.reference(c.name) != nil {
+			continue
+		}
+		noun := m[1] + m[2]
+		guesses, err := p.polymorphic(ctx, t, noun, names)
+		if err != nil {
+			return err
+		}
+		if guesses == nil {
+			parent := names.find(t.schema, noun)
+			if parent == nil && slices.Contains(userRoles, simplified(noun)) {
+				parent = names.find(t.schema, "user")
+			} else if parent == nil && parentName(noun) && t.primaryKey() != nil {
+				parent = t
+			}
+			guesses = []*foreignKey{{parent: parent}}
+		}
+		for _, f := range guesses {
+			if err := p.confirm(ctx, t, c, f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// polymorphic returns a reference for each table that a type column names: noun_type in Rails and Laravel, and
+// content_type_id in Django. It returns nil if the table has no such column.
+func (p *planner) polymorphic(ctx context.Context, t *table, noun string, names tableNames) ([]*foreignKey, error) {
+	var tag, query string
+	for _, c := range t.columns {
+		f := t.reference(c.name)
+		if simplified(c.name) == simplified(noun)+"type" && (textual(c) || c.enum) {
+			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT %s::text, %[1]s::text FROM %s WHERE %[1]s IS NOT NULL",
+				quote(c.name), p.sample(t))
+		} else if noun == "object" && f != nil && f.parent.column("app_label") != nil && f.parent.column("model") != nil {
+			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT t.%s::text, concat(p.app_label, '_', p.model) FROM %s "+
+				"JOIN %s p ON %s", quote(c.name), p.sample(t), f.parent.from(), f.on("p", "t"))
+		}
+	}
+	if tag == "" {
+		return nil, nil
+	}
+	guesses := []*foreignKey{}
+	var value, class string
+	err := each(ctx, p.db.Conn, query+" ORDER BY 1 LIMIT 50", []any{&value, &class}, func() {
+		guesses = append(guesses, &foreignKey{parent: names.find(t.schema, class), tag: tag, tagValue: value})
+	})
+	return guesses, err
+}
+
+// confirm adds a guessed reference if nine in ten of its values are keys of the parent.
+func (p *planner) confirm(ctx context.Context, t *table, c *column, f *foreignKey) error {
+	if f.parent == nil {
+		return nil
+	}
+	k := f.parent.primaryKey()
+	if k == c || k.base != c.base && !(integer(k) && integer(c)) && !(textual(k) && textual(c)) {
+		return nil
+	}
+	f.name, f.inferred, f.columns, f.refColumns = c.name, true, []string{c.name}, []string{k.name}
+	var found float64 // applications write 0 and the empty string for no parent
+	if err := p.db.scan(ctx, &found, `SELECT coalesce(avg((p.%[1]s IS NOT NULL)::integer), 0)::float8
+		FROM (SELECT DISTINCT t.%[2]s AS value FROM %[3]s WHERE t.%[2]s::text NOT IN ('0', '')%[4]s) s
+		LEFT JOIN %[5]s p ON p.%[1]s = s.value`, quote(k.name), quote(c.name), p.sample(t), f.tagged("t"),
+		f.parent.from()); err != nil {
+		return err
+	}
+	enough := 0.9
+	if f.parent.sampled { // a sample does not follow undeclared references
+		enough = 0.5 * float64(f.parent.source) / float64(f.parent.total)
+	}
+	if found >= enough {
+		t.fks = append(t.fks, f)
+		p.report.note(t, CheckInferred, "%s refers to %s", c.name, f.parent.label())
+	}
+	return nil
+}

@@ -1,0 +1,204 @@
+package seed
+
+import (
+	"context"
+	_ "embed" // statements
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// replay describes a table's plan: the support table that says how many copies each donor gets in each period. Its
+// columns are rel and tid (the donor), period, shift, at (the time of the copies), copies, before (the number of new
+// rows before them) and the exposed keys. Children join it to find the new rows of their parents.
+type replay struct {
+	exposes []string      // columns by which others look for a donor
+	owners  []*foreignKey // the reference whose parents decide how many copies a row gets; several if it is polymorphic
+	needed  bool          // every such parent has a child, so thinning must not take the first one
+	dated   bool          // the copies keep the distances in time between the donors, by its own times or its owner's
+	periods int
+	donors  int64 // in the last period; 0 until the table has a plan
+}
+
+// expose adds a key column to the table's plan.
+func (t *table) expose(name string) {
+	if !slices.Contains(t.exposes, name) {
+		t.exposes = append(t.exposes, name)
+	}
+}
+
+// exposed returns the name that a key column has in the plan.
+func (t *table) exposed(name string) string {
+	return "key_" + strconv.Itoa(slices.Index(t.exposes, name))
+}
+
+// isDonor is the condition that a row of a plan stands for row t.
+func isDonor(plan string) string {
+	return fmt.Sprintf("%s.tid = t.ctid AND %[1]s.rel = t.tableoid", plan)
+}
+
+// inPlan is the condition that a row of the parent's plan stands for the parent of row t.
+func (f *foreignKey) inPlan(plan string) string {
+	return f.join("t", func(name string) string { return plan + "." + f.parent.exposed(name) })
+}
+
+var (
+	//go:embed sql/plan.sql
+	planSQL string
+	//go:embed sql/families.sql
+	familiesSQL string
+)
+
+// planReplay writes a table's plan. It prefers the table's own times, then those of the parents that own its rows.
+// Without either, the rows with the highest keys are spread evenly.
+func (p *planner) planReplay(ctx context.Context, t *table) error {
+	if err := p.chooseOwners(ctx, t); err != nil {
+		return err
+	}
+	for {
+		candidates, shares := p.candidates(t)
+		if err := p.writePlan(ctx, t, candidates, shares, false); err != nil {
+			return err
+		}
+		if err := p.keepFamilies(ctx, t); err != nil {
+			return err
+		}
+		var planned int64
+		if err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(sum(copies), 0)::bigint, "+
+			"greatest(1, count(*) FILTER (WHERE period = %d)) FROM %s", t.periods, t.planName)).
+			Scan(&planned, &t.donors); err != nil {
+			return err
+		}
+		switch {
+		case planned == t.m:
+			return nil
+		case t.owners != nil: // none of the parents of its donors has a copy
+			t.owners = nil
+		case t.shifts != nil: // none of the copies falls before the horizon
+			t.shifts = nil
+		default:
+			return fmt.Errorf("planned %d new rows instead of %d", planned, t.m)
+		}
+	}
+}
+
+// writePlan replaces a table's plan. With fixed, needed rows keep their numbers of copies even where others get more.
+func (p *planner) writePlan(ctx context.Context, t *table, candidates string, shares []float64, fixed bool) error {
+	list := make([]string, len(shares))
+	for i, share := range shares {
+		list[i] = strconv.FormatFloat(share, 'g', 6, 64)
+	}
+	_, name, _ := strings.Cut(t.planName, ".")
+	return p.db.exec(ctx, fmt.Sprintf(planSQL, name, candidates, t.m, strings.Join(list, ","), p.opts.RandomSeed, fixed,
+		t.exposedList(func(name string) string { return t.exposed(name) })))
+}
+
+// exposedList returns an expression for each exposed column, each after a comma.
+func (t *table) exposedList(expression func(name string) string) string {
+	var out strings.Builder
+	for _, name := range t.exposes {
+		out.WriteString(", " + expression(name))
+	}
+	return out.String()
+}
+
+// candidates returns the query of the donors in each period, and the shares of the weeks into which it divides them.
+func (p *planner) candidates(t *table) (query string, shares []float64) {
+	var joins strings.Builder
+	for i, f := range t.owners {
+		owner := fmt.Sprintf("o%d", i)
+		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s", f.parent.planName, owner, f.inPlan(owner))
+		if t.shifts != nil {
+			fmt.Fprintf(&joins, " AND %s.shift = s.shift", owner)
+		}
+	}
+	owner := func(column string) string {
+		parts := []string{"NULL"}
+		for i := range t.owners {
+			parts = append(parts, fmt.Sprintf("o%d.%s", i, column))
+		}
+		return "coalesce(" + strings.Join(parts, ", ") + ")"
+	}
+	var from, period, shift, at string
+	order, weekOf, shares := t.keyOrder(""), "0", []float64{1}
+	switch {
+	case t.shifts != nil:
+		t.dated, t.periods = true, len(t.shifts)
+		period, shift, at = "s.period", "s.shift", "("+t.time.at("t")+" + s.shift)"
+		shifts := make([]string, len(t.shifts))
+		for i, s := range t.shifts {
+			shifts[i] = interval(s)
+		}
+		// Candidates beyond the horizon get no copies, but stay in the plan so that references to them can be cleared.
+		from = fmt.Sprintf("%s t JOIN unnest(ARRAY[%s]) WITH ORDINALITY s(shift, period) ON %s > %s AND (%[3]s <= %[5]s "+
+			"OR %[3]s > %[6]s)%[7]s WHERE %[8]s", t.from(), strings.Join(shifts, ", "), at, timestamp(t.since),
+			timestamp(t.until), timestamp(p.opts.To), joins.String(), t.inWindow())
+		if all := weeklyShares(t.until.Sub(t.since), p.lastWeek(t)); t.rows*int64(t.periods) >= 5*int64(len(all)) {
+			shares = all
+			weekOf = fmt.Sprintf("floor(date_part('epoch', %s - %s) / 604800)::integer", timestamp(t.until), at)
+		}
+	case t.owners != nil:
+		t.dated, t.periods = t.owners[0].parent.dated, 0
+		for _, f := range t.owners {
+			t.periods = max(t.periods, f.parent.periods)
+		}
+		period, shift, at, order = owner("period"), owner("shift"), owner("at"), owner("r")+", "+order
+		from = fmt.Sprintf("%s t%s WHERE %s > %s", t.from(), joins.String(), at, timestamp(t.since))
+	default:
+		t.dated, t.periods = false, 1
+		rows := min(t.n, t.m)
+		period, shift = "1::bigint", "interval '0'"
+		at = fmt.Sprintf(`(%s + %s * ((%[3]d.5 - t."fs$age") / %[3]d)::float8)`, timestamp(t.since),
+			interval(t.until.Sub(t.since)), rows)
+		newest := t.keyOrder(" DESC")
+		if t.time != nil {
+			newest = "t." + quote(t.time.name) + " DESC NULLS LAST, " + newest
+		}
+		from = fmt.Sprintf(`(SELECT t.tableoid, t.ctid, row_number() OVER (ORDER BY %s) AS "fs$age"%s FROM %s t) t
+			WHERE t."fs$age" <= %d`, newest, t.exposedList(func(name string) string { return "t." + quote(name) }),
+			t.from(), rows)
+		order = `t."fs$age" DESC`
+	}
+	needed := "false"
+	if t.needed && t.owners != nil {
+		needed = fmt.Sprintf("%s IS NOT NULL AND row_number() OVER (PARTITION BY %[1]s, %[2]s ORDER BY %[3]s, %[4]s) = 1",
+			owner("r"), owner("rel"), at, order)
+	}
+	return fmt.Sprintf(`SELECT row_number() OVER (ORDER BY %[1]s, %[2]s) AS r, t.tableoid AS rel, t.ctid AS tid,
+		%[3]s AS period, %[4]s AS shift, %[1]s AS at, CASE WHEN %[1]s > %[5]s THEN -1 ELSE %[6]s END AS week,
+		%[7]s::float8 AS owned, %[8]s AS needed%[9]s FROM %[10]s`,
+		at, order, period, shift, timestamp(t.until), weekOf, owner("copies"), needed,
+		t.exposedList(func(name string) string { return "t." + quote(name) + " AS " + t.exposed(name) }), from), shares
+}
+
+// keyOrder is a total order of the rows t.
+func (t *table) keyOrder(direction string) string {
+	var by []string
+	if len(t.keys) > 0 {
+		for _, name := range t.keys[0].columns {
+			by = append(by, "t."+quote(name)+direction)
+		}
+	}
+	return strings.Join(append(by, "t.tableoid"+direction, "t.ctid"+direction), ", ")
+}
+
+// keepFamilies plans a table that refers to itself again, so that a row and the rows below it, such as a question and
+// its answers, get the same number of copies.
+func (p *planner) keepFamilies(ctx context.Context, t *table) error {
+	var ups []string
+	var joins strings.Builder
+	for i, f := range t.fks {
+		if f.parent == t && !f.frozen {
+			parent := fmt.Sprintf("p%d", i)
+			ups = append(ups, fmt.Sprintf("CASE WHEN %s.r < c.r THEN %[1]s.r END", parent))
+			fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s AND %[2]s.period = c.period", t.planName, parent, f.inPlan(parent))
+		}
+	}
+	if ups == nil {
+		return nil
+	}
+	return p.writePlan(ctx, t, fmt.Sprintf(familiesSQL, t.planName, t.from(), isDonor("c"), strings.Join(ups, ", "),
+		joins.String(), p.opts.RandomSeed, t.exposedList(func(name string) string { return "c." + t.exposed(name) })),
+		[]float64{1}, true)
+}

@@ -1,0 +1,177 @@
+package seed
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// rewind takes the loaded rows back to Options.From. Rows created later are removed with the rows that depend on them.
+// Later times are cleared and derived columns are computed again. Other changes since then cannot be undone, because
+// the rows do not show them.
+func (g *grower) rewind(ctx context.Context) error {
+	if !g.opts.Rewind {
+		return nil
+	}
+	g.progress.step("rewind", "")
+	var waiting []*table
+	for _, t := range g.shape.tables {
+		if err := g.db.exec(ctx, fmt.Sprintf("CREATE UNLOGGED TABLE %s AS SELECT %s FROM %s LIMIT 0", t.stageName,
+			g.shape.referenced(t), t.from())); err != nil {
+			return err
+		}
+		if err := g.saveStates(ctx, t); err != nil {
+			return fmt.Errorf("read states of %s: %w", t.label(), err)
+		}
+		if t.time == nil || t.time.touch {
+			continue
+		}
+		if _, err := g.remove(ctx, t, "", fmt.Sprintf("%s > %s", t.time.at("c"), timestamp(g.opts.From))); err != nil {
+			return err
+		}
+		waiting = append(waiting, t)
+	}
+	for ; len(waiting) > 0; waiting = waiting[1:] {
+		for _, child := range g.shape.tables {
+			for _, f := range child.fks {
+				if f.parent != waiting[0] || !f.parent.shrunk {
+					continue
+				}
+				removed, err := g.detach(ctx, child, f)
+				if err != nil {
+					return fmt.Errorf("rewind %s: %w", child.label(), err)
+				}
+				if removed {
+					waiting = append(waiting, child)
+				}
+			}
+		}
+	}
+	for _, t := range slices.Backward(g.shape.parentsFirst()) {
+		if err := g.rewindValues(ctx, t); err != nil {
+			return fmt.Errorf("rewind %s: %w", t.label(), err)
+		}
+	}
+	return nil
+}
+
+// stateColumn returns a table's state column, if the table also has times that tell when a state was reached.
+func (t *table) stateColumn() *column {
+	i := slices.IndexFunc(t.columns, t.holdsState)
+	if i < 0 || !slices.ContainsFunc(t.columns, t.holdsEvent) {
+		return nil
+	}
+	return t.columns[i]
+}
+
+// events is the SQL of a text that says which events of row t had happened until a time.
+func (t *table) events(until time.Time) string {
+	var happened []string
+	for _, c := range t.columns {
+		if t.holdsEvent(c) {
+			happened = append(happened, fmt.Sprintf("(%s <= %s) IS TRUE", c.at("t"), timestamp(until)))
+		}
+	}
+	return "ARRAY[" + strings.Join(happened, ", ") + "]::text"
+}
+
+// saveStates records which states today's rows have after which events, such as "closed" once closed_at is set.
+func (g *grower) saveStates(ctx context.Context, t *table) error {
+	c := t.stateColumn()
+	if c == nil {
+		return nil
+	}
+	return g.db.exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE %s AS SELECT %s AS events, array_agg(DISTINCT t.%[3]s::text) AS seen,
+		mode() WITHIN GROUP (ORDER BY t.%[3]s::text) AS usual FROM %[4]s t GROUP BY 1`, t.planName,
+		t.events(g.opts.LoadedAt.Add(clockSkew)), quote(c.name), t.from()))
+}
+
+// referenced lists the columns of a table that references lead to. It may be empty.
+func (sh *shape) referenced(t *table) string {
+	var names []string
+	for _, child := range sh.tables {
+		for _, f := range child.fks {
+			for _, name := range f.refColumns {
+				if f.parent == t && !slices.Contains(names, quote(name)) {
+					names = append(names, quote(name))
+				}
+			}
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// remove deletes the rows c that meet a condition, and keeps their keys in the table's support table.
+func (g *grower) remove(ctx context.Context, t *table, using, condition string) (bool, error) {
+	sql := fmt.Sprintf("DELETE FROM %s c%s WHERE %s", t.from(), using, condition)
+	if keys := g.shape.referenced(t); keys != "" {
+		sql = fmt.Sprintf("WITH gone AS (%s RETURNING c.*) INSERT INTO %s SELECT %s FROM gone", sql, t.stageName, keys)
+	}
+	tag, err := g.db.Exec(ctx, sql)
+	if n := tag.RowsAffected(); n > 0 {
+		t.total -= t.total * n / t.n
+		t.n, t.source, t.shrunk = t.n-n, t.source-n, true
+	}
+	return tag.RowsAffected() > 0, err
+}
+
+// detach handles the rows that refer to removed parents. An optional reference was set later and becomes NULL. Other
+// rows were created after their parents and are removed. A reference is optional if some rows do without it.
+func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed bool, err error) {
+	c, optional := t.column(f.columns[len(f.columns)-1]), false
+	if !c.notNull && !c.generated && !g.shape.secured {
+		if err := g.db.scan(ctx, &optional, "SELECT EXISTS (SELECT FROM %s WHERE %s IS NULL)", t.from(),
+			quote(c.name)); err != nil {
+			return false, err
+		}
+	}
+	if optional {
+		done, err := succeeded(g.db.exec(ctx, fmt.Sprintf("UPDATE %s c SET %s = NULL FROM %s p WHERE %s", t.from(),
+			quote(c.name), f.parent.stageName, f.on("p", "c"))))
+		if done || err != nil {
+			return false, err
+		}
+	}
+	return g.remove(ctx, t, " USING "+f.parent.stageName+" p", f.on("p", "c"))
+}
+
+// rewindValues clears the times after Options.From, or sets them to the row's creation where they cannot be NULL. It
+// also closes the gaps that the removed rows have left.
+func (g *grower) rewindValues(ctx context.Context, t *table) error {
+	if err := g.db.exec(ctx, "DROP TABLE "+t.stageName); err != nil {
+		return err
+	}
+	values := map[*column]string{}
+	for _, c := range t.columns {
+		if !c.past || !t.updatable(c) {
+			continue
+		}
+		earlier := "NULL"
+		switch {
+		case c.ticks > 0 && !c.touch:
+			earlier = "0"
+		case t.time != nil && t.time != c && (c.notNull || c.touch):
+			earlier = c.fromTimestamp(fmt.Sprintf("least(%s, %s)", t.time.at("t"), timestamp(g.opts.From)))
+		case c.notNull:
+			earlier = c.fromTimestamp(timestamp(g.opts.From))
+		}
+		values[c] = fmt.Sprintf("CASE WHEN %s > %s THEN %s ELSE t.%s END", c.at("t"), timestamp(g.opts.From), earlier,
+			quote(c.name))
+	}
+	joins := t.recompute(values)
+	if c := t.stateColumn(); c != nil { // a state that needs a later event gives way to the usual one without it
+		joins += fmt.Sprintf(" LEFT JOIN %s states ON states.events = %s", t.planName, t.events(g.opts.From))
+		values[c] = fmt.Sprintf("CASE WHEN t.%s::text <> ALL (array_remove(states.seen, NULL)) THEN states.usual::%s "+
+			"ELSE t.%[1]s END", quote(c.name), c.typeName)
+	}
+	if t.n > 0 && !t.shrunk && (t.time == nil || t.time.touch) {
+		g.report.note(t, CheckNote, "not rewound: no column or reference tells when its rows were created")
+	}
+	if len(values) == 0 && !t.shrunk {
+		return nil
+	}
+	_, err := g.rewrite(ctx, t, values, joins, "its rows keep later times and today's derived columns")
+	return err
+}

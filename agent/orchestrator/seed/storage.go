@@ -1,0 +1,140 @@
+package seed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/restore"
+	"foreshadow/sql/lexer"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Storage says how densely the primary stores a table or partition. A table that has lived has free space and dead rows,
+// and its indexes have been split, so both are larger than after a restore.
+type Storage struct {
+	RowsPerPage float64            // 0 if unknown
+	DeadShare   float64            // dead rows for each live one
+	IndexBloat  map[string]float64 // by the index's name: its size as a multiple of that of a newly built index
+}
+
+// storage gives tables and indexes the primary's density. It lowers their fillfactors for the duration of the build.
+type storage struct {
+	db     *session
+	opts   Options
+	shape  *shape
+	report *Report
+	resets []string // statements that restore the fillfactors
+}
+
+// newStorage adds fillfactors to the entries of the dump that create B-tree indexes.
+func newStorage(db *session, o Options, sh *shape, report *Report) *storage {
+	s := &storage{db: db, opts: o, shape: sh, report: report}
+	entries := map[string]int{}
+	for i, e := range sh.post {
+		entries[e.Head()] = i
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.Storage)) {
+		place := sh.loads[name]
+		for _, x := range place.indexes {
+			i, found := entries[place.head(x)]
+			bloat := o.Storage[name].IndexBloat[x.Name]
+			if !found || place.whole || x.Method != "btree" || len(x.Options) > 0 || bloat <= 0 || math.Abs(bloat-1) < 0.03 {
+				continue
+			}
+			sh.post[i].SQL = withFillfactor(sh.post[i].SQL, x, fillfactor(defaultIndexFill/bloat))
+			s.resets = append(s.resets, "ALTER INDEX IF EXISTS "+pgx.Identifier{place.name[0], x.Name}.Sanitize())
+		}
+	}
+	return s
+}
+
+const defaultIndexFill = 90
+
+// fillfactor rounds to a value that PostgreSQL accepts.
+func fillfactor(percent float64) int { return int(math.Round(min(max(percent, 10), 100))) }
+
+// withFillfactor adds the parameter to the first statement of an entry. It leaves a statement unchanged if the place is
+// not certain.
+func withFillfactor(entry string, x catalog.Index, percent int) string {
+	for _, statement := range lexer.Statements(entry) {
+		end := len(strings.TrimRight(statement, "; \n"))
+		if x.Predicate != "" {
+			if end = strings.Index(statement, " WHERE "); strings.Count(statement, " WHERE ") != 1 {
+				return entry
+			}
+		} else if strings.Contains(statement, " DEFERRABLE") {
+			return entry
+		}
+		return strings.Replace(entry, statement, fmt.Sprintf("%s WITH (fillfactor = %d)%s", statement[:end], percent,
+			statement[end:]), 1)
+	}
+	return entry
+}
+
+// spread leaves as much free space in the pages of each table as the primary has. New rows are stored likewise.
+func (s *storage) spread(ctx context.Context) error {
+	for _, name := range slices.Sorted(maps.Keys(s.opts.Storage)) {
+		place, wanted := s.shape.loads[name], s.opts.Storage[name].RowsPerPage
+		if place.root == nil || place.whole || wanted <= 0 ||
+			slices.ContainsFunc(place.options, func(o string) bool { return strings.HasPrefix(o, "fillfactor=") }) {
+			continue
+		}
+		var density float64 // 0 for a table of a few pages, whose last page would count too much
+		ident := place.name.Sanitize()
+		if err := s.db.scan(ctx, &density, `SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY %s) / (pages - 0.5)
+			ELSE 0 END FROM (SELECT pg_relation_size(%s) / current_setting('block_size')::float8 AS pages) s`,
+			ident, literal(ident)); err != nil {
+			return fmt.Errorf("read the density of %s: %w", name, err)
+		}
+		if density < 1.1*wanted {
+			continue
+		}
+		// a page takes whole rows, so it stays half a row below its fillfactor on average
+		percent := fillfactor(100 * (wanted + 0.5) / (density + 0.5))
+		for _, sql := range []string{fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent), "VACUUM FULL " + ident} {
+			if _, err := s.db.admin.Exec(ctx, sql); err != nil {
+				return fmt.Errorf("spread the rows of %s: %w", name, err)
+			}
+		}
+		s.resets = append(s.resets, "ALTER TABLE "+ident)
+	}
+	return nil
+}
+
+// finish restores the fillfactors and adds the dead rows, by an UPDATE that is rolled back. It must follow the last
+// VACUUM.
+func (s *storage) finish(ctx context.Context) error {
+	for _, sql := range s.resets {
+		if _, err := s.db.admin.Exec(ctx, sql+" RESET (fillfactor)"); err != nil {
+			return fmt.Errorf("reset fillfactor: %w", err)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.opts.Storage)) {
+		place, share := s.shape.loads[name], s.opts.Storage[name].DeadShare
+		if place.root == nil || place.whole || share < 0.01 {
+			continue
+		}
+		i := slices.IndexFunc(place.root.columns, place.root.updatable)
+		if i < 0 {
+			continue
+		}
+		err := s.db.exec(ctx, fmt.Sprintf("BEGIN; UPDATE ONLY %s SET %s = %[2]s WHERE hashtid(ctid) & 1023 < %.0f; ROLLBACK",
+			place.name.Sanitize(), quote(place.root.columns[i].name), 1024*share))
+		if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
+			s.report.Note(name, "has no dead rows: "+restore.Reason(e))
+			err = s.db.exec(ctx, "ROLLBACK")
+		}
+		if err != nil {
+			return fmt.Errorf("add dead rows to %s: %w", name, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+package seed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/restore"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// updated reports whether rows of a table change after growth.
+func (t *table) updated() bool { return len(t.derived) > 0 || len(t.updates) > 0 || len(t.settled) > 0 }
+
+// update gives the rows of a table the values that they have at the horizon. Final states are given up first if they
+// violate a constraint, because the schema may tie them to other columns.
+func (g *grower) update(ctx context.Context, t *table) error {
+	values := maps.Clone(t.updates)
+	joins := t.recompute(values)
+	if len(t.settled) > 0 {
+		all := maps.Clone(t.settled)
+		maps.Copy(all, values)
+		if done, err := g.rewrite(ctx, t, all, joins, "pending rows keep their state"); done || err != nil {
+			return err
+		}
+	}
+	_, err := g.rewrite(ctx, t, values, joins, "derived columns and times of the last change are not updated")
+	return err
+}
+
+// recompute adds the expressions of the derived columns to values, and returns the joins that these need. A row is
+// only recomputed if it is new or its children have changed, so that rows which are inconsistent today stay as they are.
+func (t *table) recompute(values map[*column]string) string {
+	var joins strings.Builder
+	latest := map[*column][]string{}
+	for i, d := range t.derived {
+		first := slices.IndexFunc(t.derived, d.sharesRows)
+		alias := fmt.Sprintf("a%d", first)
+		if first == i {
+			joins.WriteString(t.aggregate(d, alias))
+		}
+		affected := fmt.Sprintf(`%s OR %s."fs$new"`, t.isNew("t"), alias)
+		if d.child.shrunk && !d.child.sampled || d.child.moved {
+			affected = "true"
+		}
+		c, value, own := d.column, fmt.Sprintf(`%s."fs$%d"`, alias, i), "t."+quote(d.column.name)
+		if c.measure() {
+			values[c] = fmt.Sprintf("CASE WHEN %s THEN coalesce(%s, CASE WHEN %s IS NOT NULL THEN 0 END) ELSE %[3]s END",
+				affected, value, own)
+			continue
+		}
+		if value = c.fromTimestamp(value); d.bound {
+			latest[c] = append(latest[c], value)
+			continue
+		}
+		if c.notNull { // a row without children
+			value = fmt.Sprintf("coalesce(%s, %s)", value, valueOf(values, c))
+		}
+		latest[c] = append(latest[c], fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", affected, value, valueOf(values, c)))
+	}
+	for _, d := range t.derived {
+		if times := latest[d.column]; times != nil {
+			if !t.determined(d.column) {
+				times = append(times, valueOf(values, d.column))
+			}
+			values[d.column] = "greatest(" + strings.Join(times, ", ") + ")"
+			delete(latest, d.column)
+		}
+	}
+	return joins.String()
+}
+
+// determined reports whether a column equals a summary of other rows.
+func (t *table) determined(c *column) bool {
+	return slices.ContainsFunc(t.derived, func(d *derived) bool { return d.column == c && !d.bound })
+}
+
+// valueOf returns the new value of a column of row t.
+func valueOf(values map[*column]string, c *column) string {
+	if value, ok := values[c]; ok {
+		return value
+	}
+	return "t." + quote(c.name)
+}
+
+// sharesRows reports whether two derived columns are aggregates over the same rows.
+func (d *derived) sharesRows(other *derived) bool { return d.ref == other.ref && d.via == other.via }
+
+// aggregate joins the rows t with all summaries over the same rows as d.
+func (t *table) aggregate(d *derived, alias string) string {
+	var keys, sums []string
+	for _, name := range d.ref.columns {
+		keys = append(keys, "c."+quote(name))
+	}
+	for i, other := range t.derived {
+		if d.sharesRows(other) {
+			sums = append(sums, fmt.Sprintf(`%s AS "fs$%d"`, other.sql, i))
+		}
+	}
+	return fmt.Sprintf(` LEFT JOIN (SELECT %s, bool_or(%s) AS "fs$new", %s FROM %s WHERE true%s GROUP BY %[1]s) %[6]s ON %[7]s`,
+		strings.Join(keys, ", "), d.child.isNew("c"), strings.Join(sums, ", "), d.from(d.child), d.ref.tagged("c"), alias,
+		d.ref.untagged().on("t", alias))
+}
+
+// rewrite replaces a table's rows by the same rows, in the same order, with new values in some columns. An UPDATE would
+// move the rows and leave dead ones, whose number must follow the primary instead. If a new value violates a constraint,
+// rewrite changes nothing, notes the consequence and returns false.
+func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]string, joins, consequence string) (bool, error) {
+	var names, expressions []string
+	for _, c := range t.columns {
+		if !c.generated {
+			names = append(names, quote(c.name))
+			expressions = append(expressions, "("+valueOf(values, c)+")::"+c.typeName)
+		}
+	}
+	list := strings.Join(names, ", ")
+	err := g.db.exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE foreshadow_seed.rewritten
+			(LIKE %s INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING COMPRESSION, "fs$new" boolean);
+		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s ORDER BY t.tableoid, t.ctid`,
+		t.ident(), list, strings.Join(expressions, ", "), t.isNew("t"), t.from(), joins))
+	if e := (*pgconn.PgError)(nil); errors.As(err, &e) && byValues(restore.Failure{Err: err}) {
+		g.report.note(t, CheckNote, "%s: %s", consequence, restore.Reason(e))
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	insert := fmt.Sprintf(`INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %[2]s FROM foreshadow_seed.rewritten WHERE`,
+		t.ident(), list)
+	if err := g.db.exec(ctx, fmt.Sprintf(`TRUNCATE %s; %s NOT "fs$new"`, t.from(), insert)); err != nil {
+		return false, err
+	}
+	if t.firstXID, err = g.db.nextXID(ctx); err != nil {
+		return false, err
+	}
+	return true, g.db.exec(ctx, insert+` "fs$new"; DROP TABLE foreshadow_seed.rewritten`)
+}

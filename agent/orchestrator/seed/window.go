@@ -1,0 +1,163 @@
+package seed
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+const (
+	day  = 24 * time.Hour
+	week = 7 * day
+)
+
+// window is the part of the recent past that is replayed for a table. The rows created in (start, end] are repeated
+// once for each shift, and the copies that fall into (since, until] are candidates for new rows.
+//
+// All tables have the same end and the same last shift, so that a row and its parent move together. The last shift is
+// a whole number of weeks, which keeps hours and weekdays, and it takes the end of the window to the horizon or up to
+// six days beyond. The youngest rows of the instance are therefore copies of the youngest rows of today.
+type window struct {
+	since, until time.Time
+	start, end   time.Time
+	shifts       []time.Duration // ascending; empty if the table's own times cannot be replayed
+	rows         int64           // in the window
+}
+
+// planWindows chooses the window of each growing table.
+func (p *planner) planWindows(ctx context.Context) error {
+	oldest := map[*table]time.Time{}
+	var first, latest time.Time
+	if err := p.eachGrowing(ctx, p.planPeriod, func(ctx context.Context, t *table) error {
+		if t.time == nil || t.moved {
+			return nil
+		}
+		var low, high *time.Time // a few very old rows do not make a long history
+		err := p.db.QueryRow(ctx, fmt.Sprintf(`SELECT percentile_disc(0.02) WITHIN GROUP (ORDER BY at), max(at)
+			FROM (SELECT %s AS at FROM %s) s WHERE isfinite(at) AND at <= %s`,
+			t.time.at("t"), p.sample(t), p.now(t))).Scan(&low, &high)
+		if err != nil || low == nil {
+			return err
+		}
+		if oldest[t] = *low; first.IsZero() || low.Before(first) {
+			first = *low
+		}
+		if high.After(latest) {
+			latest = *high
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	end := p.opts.From
+	if end.Sub(latest) > week && end.Sub(latest) < 20*365*day { // a database that has been idle, such as an old copy
+		end = latest
+	}
+	last := (p.opts.To.Sub(end) + week - 1) / week * week
+	length := last
+	if history := end.Sub(first); history < last+last/4 { // some parents must be older than the window
+		length = wholePeriod(history / 4 * 3)
+	}
+	p.end, p.lastShift = end, last
+	return p.eachGrowing(ctx, func(ctx context.Context, t *table) error {
+		if oldest[t].IsZero() {
+			return nil
+		}
+		own := length
+		if history := end.Sub(oldest[t]); history < length {
+			own = wholePeriod(history)
+		}
+		return p.planWindow(ctx, t, own)
+	})
+}
+
+// wholePeriod rounds down to a day or to 1, 2, 4, ... weeks, so that tables of similar age get the same period. It
+// returns 0 for less than a day.
+func wholePeriod(d time.Duration) time.Duration {
+	if d < week {
+		return max(0, min(d, day)) / day * day
+	}
+	period := week
+	for period <= d/2 {
+		period *= 2
+	}
+	return period
+}
+
+// planWindow sets a table's window, unless it is empty or has far more rows than the table needs, as after an import.
+func (p *planner) planWindow(ctx context.Context, t *table, length time.Duration) error {
+	if length == 0 {
+		return nil
+	}
+	t.start, t.end = p.end.Add(-length), p.end
+	for shift := p.lastShift; t.end.Add(shift).After(t.since); shift -= length {
+		if t.start.Add(shift).Before(t.until) {
+			t.shifts = append(t.shifts, shift)
+		}
+	}
+	slices.Reverse(t.shifts)
+	err := p.db.scan(ctx, &t.rows, "SELECT count(*) FROM %s t WHERE %s", t.from(), t.inWindow())
+	if t.rows == 0 || t.rows*int64(len(t.shifts)) > 2*t.n+20*t.m+100_000 {
+		t.shifts = nil
+	}
+	return err
+}
+
+// inWindow is the condition that row t was created in the window.
+func (t *table) inWindow() string {
+	return fmt.Sprintf("%s > %s AND %[1]s <= %[3]s", t.time.at("t"), timestamp(t.start), timestamp(t.end))
+}
+
+// planPeriod sets the time range of a table's new rows: until the horizon, but inside existing partitions.
+func (p *planner) planPeriod(ctx context.Context, t *table) error {
+	t.since, t.until = p.opts.From.UTC(), p.opts.To.UTC()
+	if t.time == nil || t.time.ticks > 0 || t.time.name != t.partitionColumn() {
+		return nil
+	}
+	low, high, ok := t.lastRange()
+	if !ok {
+		return nil
+	}
+	var bounds [2]time.Time
+	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT %s::timestamptz, %s::timestamptz - interval '1 second'",
+		literal(low), literal(high))).Scan(&bounds[0], &bounds[1])
+	if err != nil || !bounds[1].Before(p.opts.To) {
+		return err
+	}
+	p.report.note(t, CheckNote, "new rows are dated before %s, where the partitions end", high)
+	t.until = bounds[1].UTC()
+	if !p.opts.From.Before(bounds[1]) {
+		t.since = bounds[0].UTC()
+	}
+	return nil
+}
+
+// weeklyShares divides the new rows among the weeks of a period, the last week first. The rate changes linearly, so
+// that the last week gets the given share; 0 means an even rate. No week gets less than a fifth of the mean rate.
+func weeklyShares(period time.Duration, lastWeek float64) []float64 {
+	weeks := max(float64(period)/float64(week), 1e-9)
+	var slope float64
+	if lastWeek > 0 && weeks >= 2 {
+		slope = (1 - min(max(lastWeek*weeks, 0.3), 1.4)) / (weeks - 1) * 2
+	}
+	shares := make([]float64, int(math.Ceil(weeks)))
+	for i := range shares {
+		length := min(1, weeks-float64(i))
+		shares[i] = max(0.2, 1+slope*(float64(i)+length/2-weeks/2)) * length / weeks
+	}
+	return shares
+}
+
+// lastWeek returns the share of a table's new rows that the forecast expects in the last week, or 0.
+func (p *planner) lastWeek(t *table) float64 {
+	if t.renewed > 0 || !t.until.Equal(p.opts.To) { // the forecast describes other rows than the new ones
+		return 0
+	}
+	rows, _ := p.projected(p.opts.LastWeek, t)
+	if t.sampled {
+		return float64(rows) / float64(max(1, t.all-t.total))
+	}
+	return float64(rows) / float64(t.m)
+}
