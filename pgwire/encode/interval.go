@@ -16,17 +16,18 @@ type span struct {
 }
 
 func textInterval(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
+	switch v := c.Intervals[i]; {
+	case e.set.finiteIntervals:
+	case v.Months == math.MaxInt32 && v.Days == math.MaxInt32 && v.Micros == math.MaxInt64:
+		return append(dst, "infinity"...), nil
+	case v.Months == math.MinInt32 && v.Days == math.MinInt32 && v.Micros == math.MinInt64:
+		return append(dst, "-infinity"...), nil
+	}
 	return appendInterval(dst, c.Intervals[i], e.set.interval), nil
 }
 
-// appendInterval writes an interval as PostgreSQL's EncodeInterval does.
+// appendInterval writes a finite interval as PostgreSQL's EncodeInterval does.
 func appendInterval(dst []byte, v result.Span, style intervalStyle) []byte {
-	switch {
-	case v.Months == math.MaxInt32 && v.Days == math.MaxInt32 && v.Micros == math.MaxInt64:
-		return append(dst, "infinity"...)
-	case v.Months == math.MinInt32 && v.Days == math.MinInt32 && v.Micros == math.MinInt64:
-		return append(dst, "-infinity"...)
-	}
 	seconds := v.Micros / microsPerSecond
 	s := &span{
 		year: int64(v.Months / 12), mon: int64(v.Months % 12), day: int64(v.Days),

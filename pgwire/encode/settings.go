@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -36,12 +37,18 @@ type Settings struct {
 	style    dateStyle
 	dayFirst bool
 	interval intervalStyle
+	// Before PostgreSQL 17, the least and the greatest interval are ordinary values.
+	finiteIntervals bool
 }
 
 // ParseSettings reads TimeZone, DateStyle and IntervalStyle out of a session's reported parameters; a missing one has
 // PostgreSQL's default, with UTC as the zone. An unknown value is an error, since a guess would show wrong times.
 func ParseSettings(status map[string]string) (*Settings, error) {
 	s := &Settings{Location: time.UTC}
+	var major int
+	if _, err := fmt.Sscanf(status["server_version"], "%d", &major); err == nil {
+		s.finiteIntervals = major < 17
+	}
 	if name := status["TimeZone"]; name != "" {
 		loc, err := location(name)
 		if err != nil {
