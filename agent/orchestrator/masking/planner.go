@@ -187,6 +187,10 @@ func (p *planner) decide(group []*cell) {
 		if len(group) == 1 && inLedger(group[0]) {
 			rule, why = Rule{Method: Keep}, "migration ledger"
 		}
+		if c := group[0]; len(group) == 1 && c.relation.Name == "spatial_ref_sys" &&
+			slices.Contains([]string{"auth_name", "srtext", "proj4text"}, c.info.Name) {
+			rule, why = Rule{Method: Keep}, "coordinate systems of PostGIS"
+		}
 		for _, c := range group {
 			if by := p.listedBy(c); by != "" {
 				rule, why = Rule{Method: Keep}, by

@@ -34,7 +34,7 @@ func TestStrictKinds(t *testing.T) {
 		CREATE TABLE t (phone bigint, "dateOfBirth" date, mac macaddr, home point, area polygon, latitude float8,
 			address postal, earlier postal[], doc xml, query tsquery,
 			capacity int, phone_id bigint, phone_verified_at timestamptz, tax_id int REFERENCES taxes, range span);
-		CREATE TABLE schema_migrations (version varchar PRIMARY KEY);
+		CREATE TABLE schema_migrations (version varchar PRIMARY KEY); CREATE TABLE spatial_ref_sys (srtext text);
 		CREATE TABLE flyway_schema_history (version text, script text, installed_by text);
 		CREATE TABLE "SequelizeMeta" (name text); CREATE TABLE migrations (name text, destination text);
 		INSERT INTO t SELECT 4917012345678, '1984-02-29', '08:00:2b:01:02:03', '(52.520008,-13.404954)',
@@ -56,7 +56,7 @@ func TestStrictKinds(t *testing.T) {
 		}
 	}
 	want := "SequelizeMeta.name flyway_schema_history.script flyway_schema_history.version schema_migrations.version " +
-		"capacity phone_id phone_verified_at range tax_id id"
+		"spatial_ref_sys.srtext capacity phone_id phone_verified_at range tax_id id"
 	if got := strings.Join(kept, " "); got != want {
 		t.Errorf("not masked: %s\nwant %s", got, want)
 	}

@@ -55,7 +55,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 	}
 	s := sample{l, keys, store, relations}
 	for _, t := range l.shape.tables {
-		t.sampled = t.total > SmallTable && !l.shape.refersWithoutCase(t)
+		t.sampled = t.total > SmallTable && !t.configuration && !l.shape.refersWithoutCase(t)
 	}
 	for _, t := range l.shape.parentsFirst() {
 		if err := s.loadTable(ctx, t); err != nil {

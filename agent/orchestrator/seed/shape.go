@@ -50,6 +50,8 @@ type table struct {
 	lookups      []string // columns that have an index of their own and no check
 	indexes      []string // how the entries of those begin in a dump that depend on nothing else
 
+	configuration bool // an extension's functions read it, so a sample keeps all its rows
+
 	growth
 }
 
@@ -195,7 +197,8 @@ func newShape(all []catalog.Table, post []restore.Entry) *shape {
 	for _, c := range all {
 		sh.secured = sh.secured || c.RowSecurity
 		if c.OID == c.Root {
-			roots[c.OID] = &table{schema: c.Schema, name: c.Name, partitioned: c.Kind == "p", partitionKey: c.PartitionKey}
+			roots[c.OID] = &table{schema: c.Schema, name: c.Name, partitioned: c.Kind == "p", partitionKey: c.PartitionKey,
+				configuration: c.Configuration}
 			sh.tables = append(sh.tables, roots[c.OID])
 		}
 	}

@@ -30,6 +30,8 @@ type Table struct {
 	Indexes      []Index // the primary key first, then by name
 	ForeignKeys  []ForeignKey
 	Checks       []Check
+
+	Configuration bool // it is a configuration table of an extension
 }
 
 // Column is a column. The Base fields describe its type after all domains have been resolved.

@@ -75,6 +75,7 @@ WITH RECURSIVE relations AS (
 )
 SELECT json_build_object(
   'OID', r.oid::bigint, 'Schema', r.nspname, 'Name', r.relname, 'Kind', r.relkind, 'RowSecurity', r.relrowsecurity,
+  'Configuration', r.oid IN (SELECT pg_catalog.unnest(extconfig) FROM pg_catalog.pg_extension),
   'Root', coalesce(pg_partition_root(r.oid)::oid, r.oid)::bigint, 'Options', r.reloptions,
   'Parents', (SELECT json_agg(n.nspname || '.' || p.relname ORDER BY h.inhseqno)
     FROM pg_catalog.pg_inherits h JOIN pg_catalog.pg_class p ON p.oid = h.inhparent
