@@ -6,7 +6,7 @@ BIN := bin/foreshadow
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
 .PHONY: help setup build install dist dist-check test long clients console matrix kubernetes storage monitoring soak queries \
-	patroni schedules mutants demo demo-check bench lint fmt golden ci
+	patroni regress schedules mutants demo demo-check bench lint fmt golden ci
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -66,6 +66,9 @@ soak: setup ## random programs against a real primary until DURATION is over (de
 
 queries: setup ## random queries on a primary and through the agent until DURATION is over (default 1h) or too many differ; SEED replays
 	$(GO) test ./agent/e2e -run TestRandomQueries -count=1 -timeout 0 -v -queries $(or $(DURATION),1h) -queries-seed $(or $(SEED),0)
+
+regress: setup ## PostgreSQL's regression suite on a primary and through the agent; FILES="join window" limits it
+	@scripts/regress $(FILES)
 
 schedules: ## random decisions while agents fail: N (default 100) on real ones, 100 times as many on simulated; SEED replays
 	$(GO) test ./cluster -run Schedules -count=1 -timeout 0 -parallel 16 -schedules $(or $(N),100) -simulations $(or $(N),100)00 -schedule-seed $(or $(SEED),0)
