@@ -61,7 +61,10 @@ var (
 
 // EngineSource is a database for the engine, as its mirror and its shadow have it.
 func EngineSource(name string, m *mirror.Mirror, db *shadow.DB, in *ingest.Ingest) engine.Source {
-	return engine.Source{Name: name, Mirror: mirrors{m, name}, Shadow: shadows{db, in, func() {}}}
+	return engine.Source{Name: name, Mirror: mirrors{m, name}, Shadow: shadows{db, in, func() {}},
+		Primary: func(ctx context.Context, sql string, params [][]byte, oids []uint32) ([][][]byte, error) {
+			return m.ReadPrimary(ctx, name, sql, params, oids)
+		}}
 }
 
 // mirrors gives the mirror's sessions as the engine's interface.

@@ -166,6 +166,10 @@ func TestCorpus(t *testing.T) {
 		}
 	}
 	t.Logf("%v", total)
+	s.set(t, "TimeZone", "'Asia/Tokyo'") // where the first day begins before the first timestamp
+	if want, got, _ := s.both(t, "SELECT d::timestamptz FROM public.edges"); want.code != "22008" || got.code != want.code {
+		t.Errorf("the earliest date as a timestamp: %q on the primary, %q %v through the agent", want.code, got.code, got.rows)
+	}
 	if a := run(t, s.agent, "EXPLAIN SELECT id FROM public.mine ORDER BY big"); len(a.rows) != 2 || !strings.Contains(a.rows[0][0], "rows=1000 ") {
 		t.Errorf("the plan tells of hidden rows: %s %v", a.err, a.rows)
 	}

@@ -99,6 +99,9 @@ func (m *Mirror) check(ctx context.Context, w *watcher) (spent time.Duration, er
 	if err == nil && !changed {
 		err = w.copySizes(ctx, o, g)
 	}
+	if err == nil && !changed {
+		changed, err = w.copyConfiguration(ctx, o, g)
+	}
 	if err != nil || !changed {
 		return spent, err
 	}

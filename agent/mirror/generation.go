@@ -41,6 +41,8 @@ type generation struct {
 	defaults atomic.Pointer[[]*defaults] // of each database that the primary has; nil if not known since the agent's start
 	changes  atomic.Int64                // of the settings that sessions start with
 
+	configured map[string]configured // as info.Configured, but of the running server; used by Mirror.follow alone
+
 	scratch scratchServer
 }
 
@@ -65,6 +67,8 @@ type info struct {
 	Locked [][]string `json:"Taken"`
 	// PublicationTriggers are the databases whose event triggers let schema changes of published tables succeed.
 	PublicationTriggers []string `json:"Released"`
+	// Configured describes, by database, the rows that the base has in the configuration tables of extensions.
+	Configured map[string]configured `json:",omitempty"`
 }
 
 // settings keep the private server small and read-only. It can be rebuilt at any time, so nothing waits for the disk.
@@ -260,6 +264,13 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 	}
 	if g.server, err = postgres.Open(serverOptions(o, dir, false)); err != nil {
 		return nil, err
+	}
+	g.configured = map[string]configured{}
+	for database, have := range g.info.Configured { // the server may have newer rows than its base
+		g.configured[database] = configured{}
+		for oid := range have {
+			g.configured[database][oid] = "unknown"
+		}
 	}
 	if err := g.reopenBase(o); err != nil {
 		return nil, err

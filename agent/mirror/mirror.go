@@ -1,8 +1,8 @@
 // Package mirror keeps a schema-only replica of the primary: a private PostgreSQL, the catalog server, with the
 // primary's schema, roles and grants, schema foreshadow, and no rows. It does what only PostgreSQL itself can do the
 // same: catalog queries, analysis of statements, transaction states, privileges. The SQL engine opens one Session per
-// client. The package only reads the primary's catalogs and runs pg_dump; it must never write there, copy rows or
-// passwords, or let a role reach files or programs of this host. See DESIGN.md.
+// client. The package only reads from the primary; it must never write there, store passwords or rows other than the
+// configuration tables of extensions, or let a role reach files or programs of this host. See DESIGN.md.
 package mirror
 
 import (

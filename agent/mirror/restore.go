@@ -119,8 +119,7 @@ func (g *generation) createDatabase(ctx context.Context, admin *pgconn.PgConn, d
 	}
 	collation := cmp.Or(d.Locale, d.Collate)
 	g.warn("%s: collation %q does not exist on this host, so text cannot be ordered: %v", d.Name, collation, missing)
-	set := fmt.Sprintf("ALTER DATABASE %s SET foreshadow.missing_collation = %s", ident(d.Name), literal(collation))
-	return restore.Exec(ctx, admin, set)
+	return setForDatabase(ctx, admin, d.Name, "missing_collation", collation)
 }
 
 // entriesPerBatch is how many entries of a dump run in one implicit transaction, as long as none of them fails.
@@ -151,6 +150,9 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 		g.warn("%s: %s: %s", d.Name, f.Title(), f.Reason())
 	}
 	if err := restore.Exec(ctx, conn, restore.Unguard); err != nil {
+		return err
+	}
+	if err := g.configureBase(ctx, o, conn, d.Name); err != nil {
 		return err
 	}
 	return g.applySizes(ctx, conn, d.Sizes) // on the base, so that later copies of it need only what has changed
@@ -187,7 +189,12 @@ func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgC
 		}
 	}
 	if !g.info.OIDsKept { // CREATE EXTENSION then also inserts rows into the extension's tables
-		if err := restore.Exec(ctx, conn, "ALTER DATABASE "+ident(d.Name)+" SET foreshadow.extension_rows = on"); err != nil {
+		if err := setForDatabase(ctx, conn, d.Name, "extension_rows", "on"); err != nil {
+			return err
+		}
+	}
+	if d.Redefined != "" {
+		if err := setForDatabase(ctx, conn, d.Name, "redefined_columns", d.Redefined); err != nil {
 			return err
 		}
 	}

@@ -24,6 +24,8 @@ var (
 	sourceMembers string
 	//go:embed source_database.sql
 	sourceDatabase string
+	//go:embed redefined.sql
+	redefinedSQL string
 )
 
 // source is what a build reads from the primary by SQL; pg_dump reads the rest.
@@ -65,6 +67,7 @@ type database struct {
 	Parts                            [][]string    `json:"-"` // relations that one pg_dump may lock; see dumpParts
 	Statistics                       string        `json:"-"` // for a dump in parts
 	Sizes                            []byte        // for applySizes
+	Redefined                        string        `json:",omitempty"` // see redefined.sql
 	Comment                          string
 	Defaults                         defaults
 	dropped                          *droppedDatabase // nil if the primary has it
@@ -76,7 +79,11 @@ var sourceSession = conninfo.Settings{
 }
 
 func connect(ctx context.Context, o Options, db string) (*pgx.Conn, error) {
-	cfg, err := conninfo.Session(o.SourceDSN, sourceSession)
+	return connectWith(ctx, o, db, sourceSession)
+}
+
+func connectWith(ctx context.Context, o Options, db string, settings conninfo.Settings) (*pgx.Conn, error) {
+	cfg, err := conninfo.Session(o.SourceDSN, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -180,6 +187,9 @@ func (src *source) readDatabase(ctx context.Context, conn *pgx.Conn, name string
 	d.Owner = restore.Role(d.Owner)
 	if err == nil {
 		d.Locked, err = readLocked(ctx, conn)
+	}
+	if err == nil {
+		err = conn.QueryRow(ctx, redefinedSQL).Scan(&d.Redefined)
 	}
 	if err == nil && whole {
 		err = d.readParts(ctx, conn)

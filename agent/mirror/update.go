@@ -138,7 +138,10 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 			return nil, err
 		}
 	}
-	return u, g.open(ctx, o, src)
+	if err := g.open(ctx, o, src); err != nil {
+		return nil, err
+	}
+	return u, g.reconfigure(ctx, o)
 }
 
 // copyBase gives away the copy that was made ahead, if there is one.
@@ -173,7 +176,7 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 			return fmt.Errorf("%w: %s", errWhole, w)
 		}
 	}
-	g.info.OIDsKept = true
+	g.info.OIDsKept, g.info.Configured = true, old.info.Configured
 	for _, r := range src.roles {
 		g.info.Roles = append(g.info.Roles, r.name)
 	}

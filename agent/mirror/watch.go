@@ -44,6 +44,10 @@ type watcher struct {
 	defaultsCost time.Duration
 	sizesRead    time.Time
 	sizesCost    time.Duration
+
+	configurationSeen string // the snapshot before the configuration tables were last compared
+	configurationRead time.Time
+	configurationCost time.Duration
 }
 
 // lookDue says whether to read the fingerprint. The first look with a reason comes at once, later ones in their share of

@@ -46,6 +46,9 @@ func Entries(dump string) []Entry {
 		if leftOut.MatchString(sql) {
 			sql = ""
 		}
+		if strings.HasSuffix(e.Kind, "VIEW") || e.Kind == "RULE" || e.Kind == "FUNCTION" {
+			sql = lexer.RepairCycleMarks(sql)
+		}
 		e.SQL += before + renameOwner(sql)
 	}
 	return slices.DeleteFunc(out, func(e Entry) bool {

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"foreshadow/sql/ast"
@@ -86,7 +87,8 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 			Within: u.Within()})
 	}
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
-		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread()}
+		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread(),
+		TableOID: slices.ContainsFunc(u.Relation.Columns, func(c rewrite.Column) bool { return c.Name == "tableoid" })}
 	if d.today(u) {
 		for _, n := range shadow.Renew(ctx, ref.OID) {
 			d.s.mirror.notice(n)

@@ -40,10 +40,12 @@ func checkASCII(b *result.Batch, only []bool) error {
 		}
 		for _, v := range c.Bytes[:b.Len] {
 			if slices.ContainsFunc(v, func(char byte) bool { return char >= 0x80 }) {
-				return sqlerr.New(sqlerr.FeatureNotSupported, "text that is not ASCII can be read in UTF8 only").
-					WithHint("SET client_encoding = 'UTF8'")
+				return errNotASCII
 			}
 		}
 	}
 	return nil
 }
+
+var errNotASCII = sqlerr.New(sqlerr.FeatureNotSupported, "text that is not ASCII can be read in UTF8 only").
+	WithHint("SET client_encoding = 'UTF8'")

@@ -30,6 +30,8 @@ type Source struct {
 	Predictor Predictor
 	Comparer  Comparer
 	Views     map[string]View
+	// Primary runs a query on the primary with parameters in binary format, and returns its rows as text.
+	Primary func(ctx context.Context, sql string, params [][]byte, oids []uint32) ([][][]byte, error)
 }
 
 // Options are what an engine works with. Without Governance there is no need of a Planner, Instances and a Rehearser:

@@ -30,10 +30,12 @@ type fallbackQuery struct {
 	fold  fold
 }
 
-// copiedPart is one relation of such a statement; fields are the columns that come from arrays.
+// copiedPart is one relation of such a statement; fields are the columns that come from the shadow.
 type copiedPart struct {
 	rewrite.Part
-	fields []result.Field
+	fields      []result.Field
+	arrays      []uint32 // the types of its parameters
+	fromPrimary string   // what makes it necessary to read the rows from the primary; see primary.go
 }
 
 func (st *shadowStatement) needFallback(ctx context.Context, refusal error) (err error) {
@@ -76,9 +78,7 @@ func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regro
 		if bodies[i], err = part.body(ctx, st, len(out.oids)); err != nil {
 			return nil, err
 		}
-		for _, f := range part.fields {
-			out.oids = append(out.oids, arrayType(f.TypeOID))
-		}
+		out.oids = append(out.oids, part.arrays...)
 		plan.Parts[i].Untyped = part.Untyped
 		if part.Untyped && st.calls("pg_typeof") {
 			return nil, refusal
@@ -145,6 +145,11 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 	if len(rows) != len(names) {
 		return "", sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(names))
 	}
+	if i := slices.IndexFunc(rows, func(r []*string) bool { return yes(r[7]) }); i >= 0 {
+		part.fromPrimary, generated = "generated column "+quoteIdent(names[i]), false
+	} else if part.Query == nil {
+		part.fromPrimary = "sequence " + quoteIdent(part.Relation.Name)
+	}
 	var columns, items []string
 	for i, c := range part.Columns {
 		r, name := rows[i], quoteIdent(c.Name)
@@ -161,11 +166,16 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		if c.Generated && slices.Contains(st.history.viewed[relation], c.Name) {
 			continue // PostgreSQL tells whether the view reads it
 		}
-		if c.Generated {
+		if c.Generated && generated {
 			columns = append(columns, fmt.Sprintf("(%s)::%s AS %s", text(r[2]), typ, name))
 			continue
 		}
-		part.fields = append(part.fields, result.Field{Name: c.Name, TypeOID: c.OID, TypMod: c.TypMod})
+		if !c.Generated {
+			part.fields = append(part.fields, result.Field{Name: c.Name, TypeOID: c.OID, TypMod: c.TypMod})
+		}
+		if part.arrays = append(part.arrays, arrayType(c.OID)); part.fromPrimary != "" {
+			part.arrays[len(items)] = types.TextArray
+		}
 		from, inner := fmt.Sprintf("u.c%d", len(items)), name
 		if generated {
 			inner = quoteIdent(text(r[6]))
@@ -178,6 +188,9 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 			from = "pg_catalog.regclassin(pg_catalog.textout(" + from + "))"
 		}
 		items = append(items, fmt.Sprintf("%s::%s AS %s", from, typ, inner))
+	}
+	if part.fromPrimary != "" && part.lookupKey() == nil { // the unfiltered rows show how much the primary would send
+		part.Filtered = nil
 	}
 	body := fromArrays(items, params)
 	if generated {
@@ -281,21 +294,32 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *known, filtered bool) (a
 		return nil, err
 	}
 	room := p.st.s.e.o.MaxCopied
+	var copied [][][]byte // for each query
 	err = p.st.s.source.Shadow.Together(ctx, func(query func(history.Query) (result.Rows, error)) error {
 		for _, q := range queries {
 			rows, err := query(q)
 			if err != nil {
 				return err
 			}
-			more, err := readArrays(ctx, rows, q.Fields, &room, p.st.s.inUTF8())
+			more, err := readArrays(ctx, rows, q.Fields, &room, p.st.s)
 			_ = rows.Close() // all of them have been read, or the error counts
 			if err != nil {
 				return err
 			}
-			arrays = append(arrays, more...)
+			copied = append(copied, more)
 		}
 		return nil
 	})
+	for _, part := range p.st.fallback.parts {
+		var own [][]byte
+		if err == nil && part.Query != nil {
+			own, copied = copied[0], copied[1:]
+		}
+		if err == nil && part.fromPrimary != "" {
+			own, err = p.st.readPrimary(ctx, k, part, own)
+		}
+		arrays = append(arrays, own...)
+	}
 	return arrays, err
 }
 
@@ -303,9 +327,12 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *known, filtered bool) (a
 func (st *shadowStatement) partQueries(ctx context.Context, k *known, filtered bool) ([]history.Query, error) {
 	in := st.filled(ctx, k)
 	in.Fallback = true
-	queries := make([]history.Query, len(st.fallback.parts))
-	for i, part := range st.fallback.parts {
+	var queries []history.Query
+	for _, part := range st.fallback.parts {
 		q := part.Query
+		if q == nil {
+			continue
+		}
 		if filtered && part.Filtered != nil {
 			q = part.Filtered
 		}
@@ -319,9 +346,11 @@ func (st *shadowStatement) partQueries(ctx context.Context, k *known, filtered b
 		if err != nil {
 			return nil, err
 		}
-		if queries[i], err = st.query(ctx, plan, part.fields, k); err != nil {
+		query, err := st.query(ctx, plan, part.fields, k)
+		if err != nil {
 			return nil, err
 		}
+		queries = append(queries, query)
 	}
 	return queries, nil
 }
@@ -347,20 +376,24 @@ func (p *shadowPortal) tooMuch(k *known, refusal error) error {
 
 // readArrays reads rows into one array for each column, in PostgreSQL's binary form of arrays. A session on the mirror that
 // is not in UTF-8 would take their text for other characters.
-func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, room *int, utf8 bool) ([][]byte, error) {
+func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, room *int, s *querySession) ([][]byte, error) {
 	arrays := make([][]byte, len(fields))
 	for i := range arrays {
 		arrays[i] = make([]byte, arrayHeader)
 	}
 	formats := elementFormats(fields)
-	enc, err := encode.New(fields, formats, func() (*encode.Settings, error) { return encode.ParseSettings(nil) })
+	enc, err := encode.New(fields, formats, func() (*encode.Settings, error) {
+		// No IntervalStyle changes how ISO 8601 is read, and only this form can be read for the least interval.
+		return encode.ParseSettings(map[string]string{"server_version": s.Status()["server_version"],
+			"IntervalStyle": "iso_8601"})
+	})
 	if err != nil {
 		return nil, err
 	}
 	var row []byte
 	count := 0
 	for b, err := range result.Batches(ctx, rows) {
-		if err == nil && !utf8 {
+		if err == nil && !s.inUTF8() {
 			err = checkASCII(b, nil)
 		}
 		if err == nil {
@@ -390,11 +423,15 @@ func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, ro
 		if formats[i] == 1 {
 			element = f.TypeOID
 		}
-		for word, v := range []uint32{1, 1, element, uint32(count), 1} {
-			binary.BigEndian.PutUint32(arrays[i][4*word:], v)
-		}
+		putArrayHeader(arrays[i], element, count)
 	}
 	return arrays, nil
+}
+
+func putArrayHeader(array []byte, element uint32, count int) {
+	for word, v := range []uint32{1, 1, element, uint32(count), 1} {
+		binary.BigEndian.PutUint32(array[4*word:], v)
+	}
 }
 
 // arrayHeader has the number of dimensions, whether there are NULLs, the elements' type, how many, and the first one's

@@ -10,7 +10,10 @@ SELECT CASE WHEN d.closed AND t.oid = n.typ THEN pg_catalog.format_type(d.oid, d
   coalesce(d.closed, false)::text,
   (t.typcategory = 'S' AND pg_catalog.getdatabaseencoding() = 'SQL_ASCII')::text,
   -- today's name, which the expressions of generated columns have; one that was dropped has a name like no other's
-  coalesce((SELECT o.attname FROM pg_catalog.pg_attribute o WHERE o.attrelid = $1::oid AND o.attnum = n.num), n.name)
+  coalesce((SELECT o.attname FROM pg_catalog.pg_attribute o WHERE o.attrelid = $1::oid AND o.attnum = n.num), n.name),
+  -- the stored values of a generated column may differ from what its expression yields today
+  (a.attgenerated <> '' AND pg_catalog.concat(a.attrelid, '.', a.attnum) = ANY (
+    pg_catalog.string_to_array(pg_catalog.current_setting('foreshadow.redefined_columns', true), ' ')))::text
 FROM ROWS FROM (pg_catalog.unnest($2::text[]), pg_catalog.unnest($3::oid[]), pg_catalog.unnest($4::int4[]),
   pg_catalog.unnest($5::int2[])) WITH ORDINALITY AS n(name, typ, mod, num, place)
 LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = $1::oid AND a.attnum > 0 AND NOT a.attisdropped

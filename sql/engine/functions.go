@@ -49,8 +49,8 @@ func checkBuiltIn(called []rewrite.FunctionName) error {
 	return nil
 }
 
-// checkUserDefined is checkFunctions for those that users of the primary wrote, which may do either unless they are immutable;
-// those of extensions do not, but for a few.
+// checkUserDefined is checkFunctions for those that users of the primary wrote, which may do either unless they
+// are immutable or their bodies only compute; those of extensions do not, but for a few.
 func checkUserDefined(
 	ctx context.Context, mirror *backend, called []rewrite.FunctionName, sql string, params []uint32,
 ) error {

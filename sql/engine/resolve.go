@@ -77,6 +77,7 @@ type named struct {
 	denied         bool   // to an approver who could not connect to the database
 	uncaptured     string // a partition or child table whose rows the log does not have
 	viewDefinition string
+	union          string            // of a parent and its descendants, if these generate its columns in different ways
 	filtered       bool              // a view for whose owner row-level security is active
 	secret         bool              // a view whose reader must not learn of the rows that it leaves out
 	schemas        map[string]string // of the tables that the definition names without one
@@ -108,7 +109,9 @@ func (k *knownRelations) resolve(
 		var met, unknown []string
 		for _, n := range q.Relations() {
 			key := n.Key()
-			if rels[key] != nil {
+			// A view that was expanded comes back if another view reads it.
+			if r := rels[key]; r != nil && (r.viewDefinition == "" && r.union == "" || n.Only && r.union != "" ||
+				slices.Contains(met, key)) {
 				continue
 			}
 			met = append(met, key)
@@ -122,22 +125,23 @@ func (k *knownRelations) resolve(
 		case depth == maxViews:
 			return nil, sqlerr.New(sqlerr.ProgramLimitExceeded, "views of views are more than %d deep", maxViews)
 		}
-		if err := lookUp(ctx, mirror, unknown, k.named); err != nil {
-			return nil, err
-		}
+		err := lookUp(ctx, mirror, unknown, k.named)
 		for _, key := range unknown {
 			if rels[key] = k.named[key]; rels[key] == nil {
 				rels[key] = &named{system: true}
 			}
 		}
-		if q.Kind != rewrite.Select {
-			return rels, nil
+		if err != nil || q.Kind != rewrite.Select {
+			return rels, err
 		}
 		for _, key := range met {
 			if r := rels[key]; r.viewDefinition != "" {
-				if err := q.ExpandView(key, r.viewDefinition, r.secret, r.schemas); err != nil {
-					return nil, err
-				}
+				err = q.ExpandView(key, r.viewDefinition, r.secret, r.schemas)
+			} else if r.union != "" {
+				err = q.ExpandParent(key, r.union)
+			}
+			if err != nil {
+				return nil, err
 			}
 		}
 	}
@@ -158,8 +162,9 @@ func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string
 	for _, r := range rows {
 		n := &named{Relation: &rewrite.Relation{Schema: text(r[2]), Name: text(r[3])}, kind: text(r[4]),
 			system: yes(r[5]), rowSecurity: yes(r[6]), viewDefinition: text(r[8]), uncaptured: text(r[14]),
-			secret: yes(r[15]), policies: yes(r[17]), filtered: yes(r[18])}
+			secret: yes(r[15]), policies: yes(r[17]), filtered: yes(r[18]), union: text(r[19])}
 		n.Parent, n.Bare = n.kind == "p" || yes(r[7]), n.kind == "p" && !yes(r[7])
+		n.Sequence = n.kind == "S"
 		n.Default = rewrite.Collation{Collated: yes(r[11]), Cased: yes(r[12]), Recoded: text(r[13]) != "UTF8",
 			Bytewise: text(r[13]) == "SQL_ASCII"}
 		for at, part := range map[int]any{1: &n.OID, 9: &n.Columns, 10: &n.Key, 16: &n.schemas} {

@@ -73,7 +73,23 @@ SELECT n.name, c.oid::bigint::text, ns.nspname, c.relname, CASE WHEN c.relpersis
       JOIN pg_catalog.pg_class k ON p.refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass AND k.oid = p.refobjid
       JOIN pg_catalog.pg_roles o ON o.oid = c.relowner
     WHERE w.ev_class = c.oid AND k.relrowsecurity AND NOT o.rolsuper AND NOT o.rolbypassrls
-      AND (k.relforcerowsecurity OR NOT pg_catalog.pg_has_role(o.oid, k.relowner, 'USAGE'))))::text
+      AND (k.relforcerowsecurity OR NOT pg_catalog.pg_has_role(o.oid, k.relowner, 'USAGE'))))::text,
+  -- Generated columns are computed for each table, so a parent is read as a union if its descendants differ in them.
+  CASE WHEN c.relhassubclass AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't' THEN (
+    WITH RECURSIVE tree (oid) AS (
+      SELECT c.oid UNION SELECT i.inhrelid FROM pg_catalog.pg_inherits i JOIN tree ON i.inhparent = tree.oid
+    ), members AS (
+      SELECT k.oid, k.relkind, pg_catalog.format('ONLY %s.%I', k.relnamespace::pg_catalog.regnamespace, k.relname) AS name,
+        ARRAY(SELECT a.attname || ' ' || pg_catalog.pg_get_expr(e.adbin, e.adrelid)
+          FROM pg_catalog.pg_attrdef e JOIN pg_catalog.pg_attribute a ON a.attrelid = e.adrelid AND a.attnum = e.adnum
+            JOIN pg_catalog.pg_attribute p ON p.attrelid = c.oid AND p.attname = a.attname
+          WHERE e.adrelid = k.oid AND a.attgenerated <> '' ORDER BY a.attname) AS generated
+      FROM tree JOIN pg_catalog.pg_class k USING (oid) WHERE k.relpersistence <> 't')
+    SELECT pg_catalog.string_agg(pg_catalog.format('SELECT %s FROM %s', (
+        SELECT pg_catalog.string_agg(pg_catalog.quote_ident(attname), ', ' ORDER BY attnum) FROM pg_catalog.pg_attribute
+        WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped), name), ' UNION ALL ' ORDER BY oid)
+      FILTER (WHERE relkind <> 'p')
+    FROM members HAVING pg_catalog.count(DISTINCT generated) > 1) END
 FROM pg_catalog.unnest($1::text[]) AS n(name)
 JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n.name)
 JOIN pg_catalog.pg_namespace ns ON ns.oid = c.relnamespace

@@ -134,7 +134,7 @@ var (
 
 // activity are the relations and functions of PostgreSQL's that tell what a server does, has counted or has come to.
 var activity = regexp.MustCompile(`^pg_(stat(io)?_|stats(_ext|$)|(locks|prepared_xacts|replication_slots|sequences)$|` +
-	`sequence_last_value$|(current|last)_wal_|postmaster_start_time$)`)
+	`(sequence_last_value|get_sequence_data)$|(current|last)_wal_|postmaster_start_time$)`)
 
 // noticeActivity is no error, since tools ask for such things when they connect.
 var noticeActivity = sqlerr.Notice("statistics, activity and sequences are not known here").
@@ -173,9 +173,9 @@ func usable(n *named) error {
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "table \"%s\" has row-level security", name).
 			WithDetail("Foreshadow does not apply its policies.").
 			WithHint("Use a role that bypasses row-level security.")
-	case n.kind == "f" || n.kind == "S":
+	case n.kind == "f":
 		return sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" is not a captured table", name).
-			WithDetail("Rows of foreign tables and sequences are not captured.")
+			WithDetail("Rows of foreign tables are not captured.")
 	case n.uncaptured != "":
 		return sqlerr.New(sqlerr.FeatureNotSupported, "table \"%s\" is not captured completely", name).
 			WithDetail("The primary's log has no rows of %s, which is foreign or unlogged.", n.uncaptured).

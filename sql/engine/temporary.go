@@ -179,7 +179,7 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 	for !some.ended {
 		some.left = batchesAtOnce
 		room := f.s.e.o.MaxCopied
-		arrays, err := readArrays(ctx, some, f.query.fields, &room, f.s.inUTF8())
+		arrays, err := readArrays(ctx, some, f.query.fields, &room, f.s)
 		if err == nil {
 			err = p.execute(ctx, name, arrays...)
 		}

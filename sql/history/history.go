@@ -69,6 +69,7 @@ type Ref struct {
 	Versions bool
 	Since    AsOf     // the zero value is the beginning of the history
 	Only     bool     // without the rows of its partitions and child tables
+	TableOID bool     // with one more column, tableoid: the table, partition or child table that has the row
 	Readable []uint32 // the tables whose changes a relation of schema foreshadow may show; nil means all
 	Unread   []string // columns that may have anything, or be left out, if that saves work
 	Within   Within   // a relation of schema foreshadow may have anything in rows of other times

@@ -33,3 +33,16 @@ func TestStatements(t *testing.T) {
 		t.Errorf("got\n%q, want\n%q", got, want)
 	}
 }
+
+func TestRepairCycleMarks(t *testing.T) {
+	for printed, want := range map[string]string{
+		"x CYCLE a SET c TO 'y'::text DEFAULT 'n''o'::text USING p":      "x CYCLE a SET c TO text 'y' DEFAULT text 'n''o' USING p",
+		"x CYCLE a SET c TO '1'::character varying(3) DEFAULT 0 USING p": "x CYCLE a SET c TO character varying(3) '1' DEFAULT 0 USING p",
+		"x CYCLE a SET c USING p WHERE a SIMILAR TO 'y'::text ESCAPE ''": "x CYCLE a SET c USING p WHERE a SIMILAR TO 'y'::text ESCAPE ''",
+		"SELECT t.cycle, ' CYCLE ' SIMILAR TO 'y'::text FROM t":          "SELECT t.cycle, ' CYCLE ' SIMILAR TO 'y'::text FROM t",
+	} {
+		if got := lexer.RepairCycleMarks(printed); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}

@@ -246,8 +246,9 @@ func (c *converter) announced(v value, f result.Field) string {
 		return c.text(v)
 	case isDateTime(v.oid) && !v.opaque: // PostgreSQL's calendar begins later than DuckDB's
 		what := map[bool]string{true: "date", false: "timestamp"}[v.oid == types.Date]
-		return fmt.Sprintf("CASE WHEN %[1]s < '4714-11-24 (BC)' AND isfinite(%[1]s) THEN %[2]s ELSE %[3]s END", v.sql,
-			cast(fail("22008", what+" out of range"), ty.DuckDB), cast(v.sql, ty.DuckDB))
+		zone := map[bool]string{true: " 00:00:00+00"}[v.oid == types.TimestampTZ]
+		return fmt.Sprintf("CASE WHEN %[1]s < '4714-11-24 (BC)%[4]s' AND isfinite(%[1]s) THEN %[2]s ELSE %[3]s END", v.sql,
+			cast(fail("22008", what+" out of range"), ty.DuckDB), cast(v.sql, ty.DuckDB), zone)
 	}
 	return cast(v.sql, ty.DuckDB)
 }

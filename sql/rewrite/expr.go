@@ -138,6 +138,12 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 		return truth(parts[0], true)
 	case pg.BoolExprType_OR_EXPR:
 		word = " OR "
+		for i, part := range parts {
+			// DuckDB 1.5.6 skips stored blocks that have only NULLs for such a branch, although these are distinct.
+			if strings.Contains(part, " DISTINCT FROM ") {
+				parts[i] = hidden(part)
+			}
+		}
 	}
 	text := "(" + strings.Join(parts, word) + ")"
 	// DuckDB 1.5.6 takes a = b OR (a IS NULL AND b IS NULL) for IS NOT DISTINCT FROM, which is never NULL

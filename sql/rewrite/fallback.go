@@ -7,6 +7,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -28,10 +29,12 @@ type Fallback struct {
 // Part is one relation of the statement, or one function of schema foreshadow, with the columns that the statement
 // may read. Query is a SELECT of those that are not generated, as PostgreSQL computes these from the others.
 type Part struct {
-	Query    *Query
+	Query    *Query    // nil for a sequence
 	Filtered *Query    // leaves out rows that the statement does not need; nil where nothing is known of them
 	Relation *Relation // nil for a function
 	Columns  []Column
+	Period   ast.Period
+	Only     bool // without partitions and child tables
 	Untyped  bool // a whole row cannot be cast to the relation's type
 }
 
@@ -39,7 +42,7 @@ type Part struct {
 // table's primary key alone, regroup adds the table's other columns, since copied rows have no key.
 func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	stmt := proto.CloneOf(q.stmt)
-	if err := copyable(stmt); err != nil {
+	if err := copyable(stmt, q.tableOIDs); err != nil {
 		return nil, err
 	}
 	in.Fields, in.Values, in.Fallback = nil, nil, true
@@ -89,8 +92,8 @@ var locks = map[pg.LockClauseStrength]string{
 // storage are the functions that tell how a table's file holds a value.
 var storage = set("pg_column_size pg_column_compression pg_column_toast_chunk_id")
 
-// copyable refuses what would mean something else over copied rows.
-func copyable(stmt *pg.Node) (err error) {
+// copyable refuses what would mean something else over copied rows. tableOIDs says that these have the column tableoid.
+func copyable(stmt *pg.Node, tableOIDs bool) (err error) {
 	visit(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.LockingClause:
@@ -105,7 +108,7 @@ func copyable(stmt *pg.Node) (err error) {
 					WithDetail("Values are stored in another way here.").WithHint("Query the primary itself.")
 			}
 		case *pg.ColumnRef:
-			if name := last(n.Fields); systemColumns[name] {
+			if name := last(n.Fields); systemColumns[name] && !(tableOIDs && name == tableOID) {
 				err = sqlerr.New(sqlerr.FeatureNotSupported, "system column \"%s\" is not captured", name).
 					WithDetail("The primary does not replicate it.").WithHint("Leave it out, or query the primary itself.")
 			}
@@ -161,7 +164,13 @@ var textual = set("text varchar bpchar")
 
 // relation has a table's rows copied for the statement.
 func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters []*pg.Node) (err error) {
-	part, alias := Part{Relation: rel}, n.GetRangeVar().Alias
+	part, alias := Part{Relation: rel, Only: !n.GetRangeVar().Inh}, n.GetRangeVar().Alias
+	part.Period, _ = l.q.Period(int(n.GetRangeVar().Location))
+	if rel.Sequence {
+		part.Columns = rel.Columns
+		l.Parts, l.places = append(l.Parts, part), append(l.places, n)
+		return nil
+	}
 	all := read.all || read.last[visibleName(n.GetRangeVar())] || len(alias.GetColnames()) > 0
 	for _, c := range rel.Columns {
 		all = all || c.Generated && read.last[c.Name]
@@ -221,24 +230,19 @@ func (l *Fallback) part(sel *pg.Node) (*Query, error) {
 	return part, nil
 }
 
-// regroup adds what depends on a primary key to the lists that group by it.
+// regroup adds the columns that depend on a primary key to the lists that group by it. A column that the list names
+// already is not added, since grouping sets may leave it out.
 func (l *Fallback) regroup() {
 	parts := map[*pg.RangeVar]Part{}
 	for i, n := range l.places {
 		parts[n.GetRangeVar()] = l.Parts[i]
 	}
 	each(l.stmt, func(sel *pg.SelectStmt) {
-		if len(sel.GroupClause) == 0 {
-			return
-		}
 		for _, item := range sel.FromClause {
 			visit(item, func(n proto.Message) bool {
 				rv, _ := n.(*pg.RangeVar)
-				part := parts[rv]
-				if rv != nil && part.Relation != nil && groupsBy(sel, visibleName(rv), part.Relation.Key) {
-					for _, c := range part.Columns {
-						sel.GroupClause = append(sel.GroupClause, column(visibleName(rv), c.Name))
-					}
+				if part := parts[rv]; rv != nil && part.Relation != nil && len(part.Relation.Key) > 0 {
+					addDependent(sel, rv, part)
 				}
 				_, inner := n.(*pg.SelectStmt)
 				return !inner
@@ -247,18 +251,56 @@ func (l *Fallback) regroup() {
 	})
 }
 
-// groupsBy says that a SELECT groups by all columns of a table's key.
-func groupsBy(sel *pg.SelectStmt, table string, key []string) bool {
-	by := func(k string) bool {
-		return slices.ContainsFunc(sel.GroupClause, func(g *pg.Node) bool {
-			if at := g.GetAConst().GetIval().GetIval(); at > 0 && int(at) <= len(sel.TargetList) {
-				g = sel.TargetList[at-1].GetResTarget().GetVal()
-			}
-			f := g.GetColumnRef().GetFields()
-			return last(f) == k && (len(f) == 1 || len(f) == 2 && last(f[:1]) == table)
-		})
+// addDependent is regroup for one table of a SELECT.
+func addDependent(sel *pg.SelectStmt, rv *pg.RangeVar, part Part) {
+	var dependent []*pg.Node
+	for i, c := range part.Relation.Columns {
+		name := columnName(rv, i, c)
+		some, all := groupsBy(sel, sel.GroupClause, visibleName(rv), name)
+		if !all && slices.Contains(part.Relation.Key, c.Name) {
+			return
+		}
+		if !some && slices.Contains(part.Columns, c) {
+			dependent = append(dependent, column(visibleName(rv), name))
+		}
 	}
-	return len(key) > 0 && !slices.ContainsFunc(key, func(k string) bool { return !by(k) })
+	sel.GroupClause = append(sel.GroupClause, dependent...)
+}
+
+// groupsBy reports whether a table's column is in some, and in all, of the grouping sets that a list of items forms.
+func groupsBy(sel *pg.SelectStmt, items []*pg.Node, table, name string) (some, all bool) {
+	for _, g := range items {
+		var in, always bool
+		if set := g.GetGroupingSet(); set != nil {
+			always = set.Kind == pg.GroupingSetKind_GROUPING_SET_SETS
+			for i := range set.Content {
+				inSome, inAll := groupsBy(sel, set.Content[i:i+1], table, name)
+				in, always = in || inSome, always && inAll
+			}
+		} else if row := g.GetRowExpr(); row != nil {
+			in, always = groupsBy(sel, row.Args, table, name)
+		} else {
+			in = slices.ContainsFunc(groupedExpressions(sel, g), func(n *pg.Node) bool {
+				f := n.GetColumnRef().GetFields()
+				return last(f) == name && (len(f) == 1 || len(f) == 2 && last(f[:1]) == table)
+			})
+			always = in
+		}
+		some, all = some || in, all || always
+	}
+	return some, all
+}
+
+// groupedExpressions are what an item of GROUP BY may mean: itself, or the output column of that position or name.
+func groupedExpressions(sel *pg.SelectStmt, g *pg.Node) []*pg.Node {
+	meant, f := []*pg.Node{g}, g.GetColumnRef().GetFields()
+	for i, item := range sel.TargetList {
+		t := item.GetResTarget()
+		if int(g.GetAConst().GetIval().GetIval()) == i+1 || len(f) == 1 && t.Name == last(f) {
+			meant = append(meant, t.Val)
+		}
+	}
+	return meant
 }
 
 // function has copied what a function of schema foreshadow returns; any other is PostgreSQL's.
@@ -411,10 +453,13 @@ func rowsOf(relation, body string) string {
 func (l *Fallback) SQL(bodies []string) (string, error) {
 	for i, n := range l.places {
 		body, rel := bodies[i], l.Parts[i].Relation
-		typed := rel != nil && !rel.Historical && !l.Parts[i].Untyped && l.whole[visibleName(n.GetRangeVar())] &&
-			len(n.GetRangeVar().Alias.GetColnames()) == 0
+		whole := rel != nil && l.whole[visibleName(n.GetRangeVar())]
+		typed := whole && !rel.Historical && !l.Parts[i].Untyped
 		if typed {
 			body = rowsOf(quoteIdent(rel.Schema)+"."+quoteIdent(rel.Name), body)
+		} else if whole && len(n.GetRangeVar().Alias.GetColnames()) > 0 { // the row's fields would have the aliases
+			return "", sqlerr.New(sqlerr.FeatureNotSupported, "whole rows of table \"%s\" are not supported with column "+
+				"aliases", rel.Name).WithHint("Remove the column aliases from the FROM clause.")
 		}
 		stmt := parse(body)
 		if stmt == nil {

@@ -94,7 +94,7 @@ func calledOn(stmt *pg.Node, ours map[*pg.RangeVar]*Relation) map[*pg.RangeVar]b
 
 // namesOthers says that a SELECT has something after a table's name that is none of its columns.
 func namesOthers(sel *pg.SelectStmt, rv *pg.RangeVar, rel *Relation) (found bool) {
-	columns := map[string]bool{}
+	columns := map[string]bool{tableOID: true}
 	for i, c := range rel.Columns {
 		columns[columnName(rv, i, c)] = true
 	}

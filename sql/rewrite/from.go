@@ -61,6 +61,7 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 	}
 	rel := f.in.relation(n)
 	refuseIf(rel == nil, n.Location, "relation %s cannot be joined with relations of the shadow", nameOf(n).Key())
+	refuseIf(rel.Sequence, n.Location, "sequences are not in the shadow")
 	period, _ := f.q.Period(int(n.Location))
 	u := f.use(rel, period, !n.Inh)
 	cols := make([]col, len(rel.Columns))

@@ -14,8 +14,32 @@ func (t *translator) groupBy(s *scope, n *pg.SelectStmt) string {
 	refuseIf(n.GroupDistinct, 0, "GROUP BY DISTINCT is not supported by the shadow")
 	s.groups = &grouping{exprs: map[string]bool{}, raw: 1}
 	items := t.groupItems(s, n, n.GroupClause)
+	// PostgreSQL groups by entries of the select list, so a grouping set can leave out one of two equal entries.
+	refuseIf(s.groups.sets && t.listsGroupedTwice(s, n), 0,
+		"a column of grouping sets that is selected twice is not supported by the shadow")
 	s.groups.raw = 0
 	return " GROUP BY " + items
+}
+
+// listsGroupedTwice reports whether the select list has a grouped column more than once.
+func (t *translator) listsGroupedTwice(s *scope, n *pg.SelectStmt) bool {
+	listed := map[string]int{}
+	for _, target := range n.TargetList {
+		switch item := target.GetResTarget().Val; {
+		case isStar(item):
+			for _, c := range s.star(item.GetColumnRef()) {
+				listed[c.sql]++
+			}
+		case uncast(item).GetColumnRef() != nil: // PostgreSQL drops a cast to the column's own type
+			listed[t.exprs.value(s, uncast(item)).sql]++
+		}
+	}
+	for sql := range s.groups.exprs {
+		if listed[sql] > 1 {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *translator) groupItems(s *scope, n *pg.SelectStmt, items []*pg.Node) string {

@@ -97,6 +97,8 @@ func toNumber(v value, oid uint32) value {
 		out.sql = float(v, duck)
 	case v.oid == types.Numeric:
 		out.sql = cast(round(v, 0, false).sql, duck)
+	case isFloat(v.oid) && oid != types.Int8: // DuckDB checks the range before it rounds, so 32767.75 would wrap around
+		out.sql = narrowed(cast(v.sql, "BIGINT"), oid)
 	case isInt(v.oid) && types.Of(oid, -1).Size < types.Of(v.oid, -1).Size:
 		out.sql = narrowed(v.sql, oid)
 	case isInt(v.oid) && v.literal() != "":

@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/pgquery"
 	"foreshadow/sql/sqlerr"
 )
@@ -82,6 +83,7 @@ func faithful(stmt *pg.Node) (string, error) {
 
 // spelled prints a statement, which it changes. The operands of IS NULL, IS TRUE and their like, which pg_query does
 // not put into parentheses where they need them, are printed by themselves, and have names until then.
+// So are the casts among the marks of CYCLE, which it does not print at all.
 func spelled(stmt *pg.Node) (string, error) {
 	var operands []*pg.Node
 	named := func(n *pg.Node) *pg.Node {
@@ -97,6 +99,13 @@ func spelled(stmt *pg.Node) (string, error) {
 			test.Arg = named(test.Arg)
 		case *pg.BooleanTest:
 			test.Arg = named(test.Arg)
+		case *pg.CTECycleClause:
+			for _, mark := range []**pg.Node{&test.CycleMarkValue, &test.CycleMarkDefault} {
+				if (*mark).GetTypeCast() != nil {
+					operands = append(operands, *mark)
+					*mark = pg.MakeAConstStrNode(fmt.Sprintf("operand %d", len(operands)), 0)
+				}
+			}
 		}
 		return true
 	})
@@ -104,7 +113,12 @@ func spelled(stmt *pg.Node) (string, error) {
 	for i := 0; i < len(operands) && err == nil; i++ {
 		var operand string
 		operand, err = spelled(selecting(operands[i : i+1]))
-		text = strings.ReplaceAll(text, fmt.Sprintf("\"operand %d\"", i+1), "("+strings.TrimPrefix(operand, "SELECT ")+")")
+		operand = strings.TrimPrefix(operand, "SELECT ")
+		if operands[i].GetTypeCast() != nil {
+			text = strings.ReplaceAll(text, fmt.Sprintf("'operand %d'", i+1), operand)
+		} else {
+			text = strings.ReplaceAll(text, fmt.Sprintf("\"operand %d\"", i+1), "("+operand+")")
+		}
 	}
-	return text, err
+	return lexer.RepairCycleMarks(text), err
 }

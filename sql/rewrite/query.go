@@ -32,6 +32,7 @@ const (
 type RelationName struct {
 	Schema, Name string
 	Location     int // byte offset; that of its view, as -offset-2, for one that a view reads
+	Only         bool
 }
 
 // FunctionName names a function as the statement does; pg_catalog is no schema.
@@ -49,7 +50,8 @@ func (r RelationName) Key() string {
 func (r RelationName) Viewed() bool { return r.Location < 0 }
 
 func nameOf(r *pg.RangeVar) RelationName {
-	return RelationName{Schema: r.GetSchemaname(), Name: r.GetRelname(), Location: int(r.GetLocation())}
+	return RelationName{Schema: r.GetSchemaname(), Name: r.GetRelname(), Location: int(r.GetLocation()),
+		Only: !r.GetInh()}
 }
 
 func quoteIdent(s string) string   { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
@@ -66,6 +68,8 @@ type Query struct {
 	names   []RelationName
 	funcs   []FunctionName
 	hiding  bool // a view leaves out rows that the caller must not learn of
+	// the tables that need it have tableoid as an ordinary column
+	tableOIDs bool
 }
 
 // Parse reads one statement. periods holds what it says of system time by the byte offset of the table.

@@ -86,6 +86,10 @@ func (s *scope) column(n *pg.ColumnRef) value {
 			v.at = n.Location
 			return s.take(at, col{name, v}, n.Location)
 		}
+		// The innermost table of that name is meant. A name that is not its column is a function of its row.
+		if len(parts) == 2 && slices.ContainsFunc(at.tables, func(t *table) bool { return t.name == parts[0] }) {
+			break
+		}
 	}
 	if whole, _ := s.table(name); name == "" || len(parts) == 1 && whole != nil {
 		refuse(n.Location, "whole-row references are not supported by the shadow")

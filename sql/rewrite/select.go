@@ -176,6 +176,9 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 	if len(n.SortClause) > 0 || n.LimitCount != nil || n.LimitOffset != nil || n.WithClause != nil {
 		refuse(e.Location, "this form of recursive query is not supported by the shadow")
 	}
+	each(n.Rarg, func(w *pg.WithClause) { // DuckDB runs the inner one to its end, where PostgreSQL stops for a LIMIT
+		refuseIf(w.Recursive, e.Location, "a recursive query within a recursive term is not supported by the shadow")
+	})
 	left := t.query(n.Larg, s).decided()
 	mixed(left.cols)
 	for _, c := range left.cols {

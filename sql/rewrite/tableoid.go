@@ -1,18 +1,124 @@
 package rewrite
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/types"
 )
 
-// NameTables puts a table's OID in the place of its column tableoid, where the statement leaves no doubt which table's
-// it is: not beside outer joins, which may make it NULL, nor of a table whose rows may be in its partitions or child
-// tables.
+const tableOID = "tableoid"
+
+// NameTables provides the system column tableoid. It may add entries to relations.
 func (q *Query) NameTables(relations map[string]*Relation) {
+	if namesTableOID(q.stmt, "") {
+		q.inlineTableOIDs(relations)
+	}
+	if namesTableOID(q.stmt, "") {
+		q.readTableOIDs(relations)
+	}
+}
+
+// namesTableOID reports whether a tree may refer to the tableoid of a table; "" stands for any table.
+func namesTableOID(tree proto.Message, table string) (found bool) {
+	each(tree, func(n *pg.ColumnRef) {
+		of, name := dotted(n)
+		found = found || name == tableOID && (table == "" || of == "" || of == table)
+	})
+	return found
+}
+
+// readTableOIDs gives tables an ordinary column tableoid, which the shadow fills for each partition or child table.
+// Stars are expanded so that they do not include it. The statement stays unchanged if the column would show elsewhere.
+func (q *Query) readTableOIDs(relations map[string]*Relation) {
+	stmt := proto.CloneOf(q.stmt)
+	captured, extended, expanded := map[*pg.RangeVar]*Relation{}, map[*pg.RangeVar]*Relation{}, true
+	tables(stmt, nil, func(rv *pg.RangeVar) { captured[rv] = relations[nameOf(rv).Key()] })
+	called := calledOn(stmt, captured)
+	each(stmt, func(sel *pg.SelectStmt) {
+		items, plain := fromItems(sel.FromClause)
+		for _, item := range items {
+			rv := item.GetRangeVar()
+			if rel := captured[rv]; rel != nil && rel.Schema != "foreshadow" && namesTableOID(sel, visibleName(rv)) {
+				extended[rv] = rel
+				expanded = expanded && plain && !called[rv] && expandStars(sel, items, rv, rel)
+			}
+		}
+	})
+	if !expanded {
+		return
+	}
+	for rv, rel := range extended {
+		if rv.Alias == nil {
+			rv.Alias = &pg.Alias{Aliasname: rv.Relname}
+		}
+		with := *rel
+		with.Columns = append(slices.Clip(rel.Columns), Column{Name: tableOID, OID: types.OID, TypMod: -1})
+		rv.Relname += "\x00" + tableOID // no other relation can have this name
+		relations[nameOf(rv).Key()] = &with
+	}
+	q.stmt, q.tableOIDs = stmt, true
+}
+
+// fromItems lists the items of FROM below its joins. plain is false if a join merges or renames columns.
+func fromItems(from []*pg.Node) (items []*pg.Node, plain bool) {
+	plain = true
+	for _, item := range from {
+		j := item.GetJoinExpr()
+		if j == nil {
+			items = append(items, item)
+			continue
+		}
+		below, ok := fromItems([]*pg.Node{j.Larg, j.Rarg})
+		items, plain = append(items, below...), plain && ok && !j.IsNatural && j.Alias == nil && j.UsingClause == nil
+	}
+	return items, plain
+}
+
+// expandStars lists the columns of a table in the place of the stars in a select list, and reports whether nothing else
+// refers to all its columns.
+func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Relation) bool {
+	var values []*pg.Node
+	table, ok := visibleName(rv), true
+	add := func(of string) {
+		if ok = ok && of != ""; of != table {
+			values = append(values, pg.MakeResTargetNodeWithVal(
+				pg.MakeColumnRefNode([]*pg.Node{pg.MakeStrNode(of), pg.MakeAStarNode()}, -1), -1))
+			return
+		}
+		for i, c := range rel.Columns {
+			values = append(values, pg.MakeResTargetNodeWithVal(column(table, columnName(rv, i, c)), -1))
+		}
+	}
+	for _, target := range sel.TargetList {
+		switch ref := target.GetResTarget().Val.GetColumnRef(); {
+		case ref == nil || last(ref.Fields) != "":
+			values = append(values, target)
+		case len(ref.Fields) > 1:
+			add(last(ref.Fields[:len(ref.Fields)-1]))
+		default:
+			for _, item := range items {
+				add(cmp.Or(item.GetRangeVar().GetAlias().GetAliasname(), item.GetRangeVar().GetRelname(),
+					item.GetRangeSubselect().GetAlias().GetAliasname(), item.GetRangeFunction().GetAlias().GetAliasname()))
+			}
+		}
+	}
+	sel.TargetList = values
+	each(sel, func(n *pg.ColumnRef) {
+		of, name := dotted(n)
+		ok = ok && !(of == table && name == "" || of == "" && name == table)
+	})
+	return ok
+}
+
+// inlineTableOIDs puts a table's OID in the place of its column tableoid, where that is constant: not beside outer joins,
+// which may make it NULL, nor of a table whose rows may be in its partitions or child tables.
+func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 	each(q.stmt, func(sel *pg.SelectStmt) {
 		from := map[string]*Relation{}
 		if !joined(sel.FromClause, relations, from) {

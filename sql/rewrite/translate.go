@@ -34,6 +34,7 @@ type Relation struct {
 	Hidden     map[string]string
 	Parent     bool      // it is partitioned or has child tables
 	Bare       bool      // it is partitioned and has no partitions
+	Sequence   bool      // the shadow has nothing of it
 	Default    Collation // the database's
 	Historical bool      // the columns are those of the time that the relation is read at, not today's
 }

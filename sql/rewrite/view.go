@@ -7,6 +7,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -14,7 +15,14 @@ import (
 // that the caller must not learn of rows that the view leaves out. schemas are those of the tables that the
 // definition names without one: a WITH query of the statement's must not be taken for one of them.
 func (q *Query) ExpandView(key, definition string, secret bool, schemas map[string]string) error {
-	definition = strings.TrimSuffix(strings.TrimSpace(definition), ";")
+	return q.expand(key, definition, secret, false, schemas)
+}
+
+// ExpandParent puts the union of a table and its descendants in the place of its name, except after ONLY.
+func (q *Query) ExpandParent(key, union string) error { return q.expand(key, union, false, true, nil) }
+
+func (q *Query) expand(key, definition string, secret, inherited bool, schemas map[string]string) error {
+	definition = strings.TrimSuffix(strings.TrimSpace(lexer.RepairCycleMarks(definition)), ";")
 	body := parse(definition)
 	if sel := body.GetSelectStmt(); secret && sel != nil && hides(sel) {
 		q.hiding = true
@@ -36,7 +44,7 @@ func (q *Query) ExpandView(key, definition string, secret bool, schemas map[stri
 	}
 	whole := wholeRows(q.stmt)
 	meant := map[*pg.RangeVar]bool{} // the others of that name are WITH queries
-	tables(q.stmt, nil, func(rv *pg.RangeVar) { meant[rv] = nameOf(rv).Key() == key })
+	tables(q.stmt, nil, func(rv *pg.RangeVar) { meant[rv] = nameOf(rv).Key() == key && (rv.Inh || !inherited) })
 	q.replace(func(rv *pg.RangeVar) *pg.Node {
 		if !meant[rv] {
 			return nil

@@ -96,3 +96,25 @@ CREATE FUNCTION own.substr(text, int) RETURNS text IMMUTABLE LANGUAGE sql AS 'SE
 CREATE FUNCTION own.same(varchar, varchar) RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT pg_catalog.lower($1) OPERATOR(pg_catalog.=) pg_catalog.lower($2)';
 CREATE OPERATOR own.= (LEFTARG = varchar, RIGHTARG = varchar, FUNCTION = own.same);
 CREATE FUNCTION own.length(varchar) RETURNS int STABLE LANGUAGE sql AS 'SELECT max(id) FROM public.tame';
+CREATE TABLE edges (id int PRIMARY KEY, f4 real, f8 float8, d date);
+INSERT INTO edges VALUES (1, 32767.75, 2147483647.75, '4714-11-24 BC'), (2, -32768.4, -2147483648.4, NULL);
+CREATE VIEW walk AS WITH RECURSIVE w (node) AS (SELECT 1 UNION ALL SELECT id FROM spans, w WHERE id <> node)
+  CYCLE node SET looped TO 'yes' DEFAULT 'no' USING trail SELECT node, looped FROM w;
+CREATE VIEW dated_walk AS WITH RECURSIVE w (node) AS (SELECT 1 UNION ALL SELECT id FROM spans, w WHERE id <> node)
+  CYCLE node SET looped TO date '2026-01-01' DEFAULT date '2000-01-01' USING trail SELECT node, looped FROM w;
+CREATE VIEW walked AS SELECT node FROM walk;
+-- Functions that are not declared immutable: two that only compute, and two that read a table.
+CREATE FUNCTION halved(n int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN n / 2; END';
+CREATE FUNCTION halves(n int) RETURNS SETOF int STABLE LANGUAGE sql AS 'SELECT halved(i) FROM generate_series(1, n) i';
+CREATE FUNCTION first_code() RETURNS text LANGUAGE plpgsql AS $$
+DECLARE found text;
+BEGIN
+  SELECT min(c) INTO STRICT found FROM Codes HAVING count(*) > 0;
+  RETURN found;
+EXCEPTION WHEN no_data_found THEN RETURN 'none';
+END $$;
+CREATE FUNCTION code_label() RETURNS text LANGUAGE sql RETURN 'code ' || first_code();
+GRANT SELECT ON edges, walk, dated_walk, walked TO reader;
+CREATE TABLE unknowns (b boolean, n int);
+INSERT INTO unknowns VALUES (NULL, NULL);
+GRANT SELECT ON unknowns TO reader;

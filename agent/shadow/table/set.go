@@ -2,6 +2,7 @@ package table
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"foreshadow/agent/change"
@@ -45,7 +46,16 @@ func (s Set) Rows(log Log, r history.Ref) (string, error) {
 		}
 	}
 	rows, err := t.History(log).Rows(r)
-	return rows.SQL, err
+	return rows.withOID(t.OID, r).SQL, err
+}
+
+// withOID adds the column tableoid if it is asked for.
+func (r Rows) withOID(oid uint32, ref history.Ref) Rows {
+	if !ref.TableOID {
+		return r
+	}
+	return Rows{fmt.Sprintf("SELECT *, %d::UINTEGER AS tableoid FROM (%s)", oid, r.SQL),
+		append(slices.Clip(r.Names), "tableoid"), append(slices.Clip(r.Types), "UINTEGER")}
 }
 
 // partitioned gives the SELECT of a partitioned table: the rows of its parts, by the columns' names. It is empty when
@@ -56,7 +66,7 @@ func (s Set) partitioned(log Log, r history.Ref) (string, error) {
 		return "", err
 	}
 	if len(show) == 0 {
-		return model(parts).present(r.Unread).SQL + " WHERE false", nil
+		return model(parts).present(r.Unread).withOID(0, r).SQL + " WHERE false", nil
 	}
 	if r.Versions && r.Since != (history.AsOf{}) {
 		_, before, err := s.partsAt(r.OID, r.Since)
@@ -88,6 +98,7 @@ func (s Set) unite(log Log, tables []*Table, r history.Ref) (string, error) {
 		if all[n], err = t.History(log).Rows(of); err != nil {
 			return "", err
 		}
+		all[n] = all[n].withOID(t.OID, r)
 	}
 	return unite(all, tables[0].OID != r.OID)
 }

@@ -193,3 +193,11 @@ SELECT (NOT (NULL AND (tm <> tm))) FROM tame GROUP BY CUBE ((tm <> tm)) ORDER BY
 SELECT ('apple' IN ('apple', s)), count(*) FROM tame GROUP BY ROLLUP (v, ('apple' IN ('apple', s)));
 
 SELECT g AS k, b, count(*) FROM tame GROUP BY CUBE (k, 2) ORDER BY 1, 2, 3;
+
+SELECT g AS kept, g AS rolled FROM tame GROUP BY kept, ROLLUP (rolled) ORDER BY 1, 2;
+
+SELECT *, id AS again FROM (SELECT id FROM spans) s GROUP BY 1, CUBE (2) ORDER BY 1, 2;
+
+SELECT id, s, g, b, grouping(g, b) FROM tame GROUP BY GROUPING SETS ((id, g), (id, b));
+
+SELECT t.k AS key, s, g FROM tame t (k) GROUP BY key, ROLLUP (3);

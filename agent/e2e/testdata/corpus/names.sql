@@ -104,3 +104,19 @@ SELECT (SELECT count FROM tallies WHERE id IN (SELECT id FROM cased) ORDER BY id
 SELECT (SELECT count FROM tallies WHERE id = 1), s.count FROM (SELECT id FROM cased) s LIMIT 1;
 
 SELECT s.count, s.nextval, s.to_json FROM (SELECT * FROM tallies) s ORDER BY id LIMIT 1;
+
+SELECT (SELECT s.count FROM (SELECT id FROM spans) s) FROM tallies s ORDER BY id;
+
+SELECT to_jsonb(p), row_to_json(p.*), k FROM tallies p (k, v);
+
+SELECT * FROM public.walk JOIN public.walked USING (node);
+
+SELECT * FROM dated_walk;
+
+SELECT halved(id), halves(id) FROM tallies;
+
+-- refused
+SELECT first_code() FROM tallies;
+
+-- refused
+SELECT code_label();

@@ -297,3 +297,12 @@ SELECT sum(e), max(e), sum(e)::float8, max(e)::text FROM (SELECT (id * 0.25)::nu
 
 -- translated
 SELECT id, b * b * 0.99 FROM (SELECT id, (g * 0.1)::numeric(18,18) AS b FROM tame) x ORDER BY id;
+
+-- error
+SELECT f4::smallint FROM edges WHERE id = 1;
+
+-- error
+SELECT f8::int FROM edges WHERE id = 1;
+
+-- translated
+SELECT f4::smallint, f8::int FROM edges WHERE id = 2;

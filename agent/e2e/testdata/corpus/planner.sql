@@ -143,3 +143,12 @@ SELECT id, count(*) OVER (PARTITION BY least(g), g), count(*) OVER (PARTITION BY
 
 -- translated
 SELECT id FROM (SELECT id, tz + interval '15 minutes' AS tz FROM wild WHERE id = 8) a WHERE EXISTS (SELECT FROM (SELECT ts FROM wild WHERE id = 8 UNION ALL SELECT ts + interval '30 minutes' FROM wild WHERE id = 8) b WHERE b.ts < a.tz);
+
+-- translated
+SELECT count(*) FROM unknowns WHERE b IS TRUE OR b IS NOT TRUE;
+
+-- translated
+SELECT count(*) FROM unknowns WHERE n = 1 OR NOT (n IS NOT DISTINCT FROM 2);
+
+WITH RECURSIVE a AS (SELECT id FROM spans UNION ALL (WITH RECURSIVE b AS (SELECT id FROM spans UNION ALL (TABLE a UNION ALL TABLE b)) TABLE b))
+SELECT count(*) FROM (SELECT FROM a LIMIT 20) s;

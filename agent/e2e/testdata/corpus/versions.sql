@@ -19,7 +19,6 @@ SELECT count(*) FROM tame WHERE v = lower(v)::varchar;
 
 SELECT count(*) FROM tame WHERE v IN (upper(s)::varchar, lower(s)::varchar);
 
--- refused
 SELECT id, round(f8, 2) FROM tame ORDER BY id;
 
 -- refused

@@ -1,0 +1,86 @@
+package engine
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"foreshadow/sql/ast"
+	"foreshadow/sql/history"
+	"foreshadow/sql/result"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/types"
+)
+
+// Replication omits two kinds of values that the agent cannot compute either: the state of a sequence, and a stored
+// generated column whose function or text search configuration was changed after rows were written. The fallback reads
+// such a relation from the primary. The shadow still selects the rows, so that the primary gets a lookup by key, and
+// MaxCopied bounds it. No text of the client's reaches the primary.
+
+// lookupKey lists the fields by which the rows of a part are looked up; it is empty if the table is read as a whole.
+func (part *copiedPart) lookupKey() (key []int) {
+	for _, name := range part.Relation.Key {
+		i := slices.IndexFunc(part.fields, func(f result.Field) bool { return f.Name == name })
+		if i < 0 || !types.Of(part.fields[i].TypeOID, part.fields[i].TypMod).Exact {
+			return nil
+		}
+		key = append(key, i)
+	}
+	return key
+}
+
+// primaryQuery selects all columns of a part. Its parameters are taken from the arrays that the shadow has returned.
+func (part *copiedPart) primaryQuery(shadow [][]byte) (sql string, params [][]byte, oids []uint32) {
+	var columns, key, values []string
+	for _, c := range part.Columns {
+		columns = append(columns, quoteIdent(c.Name))
+	}
+	for n, i := range part.lookupKey() {
+		f := part.fields[i]
+		key, values = append(key, quoteIdent(f.Name)), append(values, fmt.Sprintf("u.c%d::%s", n, types.Of(f.TypeOID, -1).Name))
+		params, oids = append(params, shadow[i]), append(oids, arrayType(f.TypeOID))
+	}
+	sql = "SELECT " + strings.Join(columns, ", ") + " FROM " + map[bool]string{true: "ONLY "}[part.Only] +
+		quoteIdent(part.Relation.Schema) + "." + quoteIdent(part.Relation.Name)
+	if key != nil {
+		sql += " WHERE (" + strings.Join(key, ", ") + ") IN (" + fromArrays(values, 0) + ")"
+	}
+	return sql, params, oids
+}
+
+// readPrimary returns the rows of a part as one array of text for each column.
+func (st *shadowStatement) readPrimary(ctx context.Context, k *known, part copiedPart, shadow [][]byte) ([][]byte, error) {
+	if part.Period.Kind != ast.AsOf || k.spans[part.Period].To != (history.AsOf{}) {
+		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "past values of %s are not known", part.fromPrimary).
+			WithDetail("Only the primary has the values of sequences, and of generated columns whose function or text " +
+				"search configuration was changed.").
+			WithHint("Query the present, or leave it out.")
+	}
+	sql, params, oids := part.primaryQuery(shadow)
+	rows, err := st.s.source.Primary(ctx, sql, params, oids)
+	if err != nil && ctx.Err() == nil {
+		err = sqlerr.New(sqlerr.ObjectNotInState, "could not read %s from the primary", part.fromPrimary).
+			WithDetail("Replication does not provide it.").WithHint("Retry when the primary is available, or leave it out.")
+	}
+	if err != nil {
+		return nil, err
+	}
+	arrays := make([][]byte, len(part.Columns))
+	for i := range arrays {
+		arrays[i] = make([]byte, arrayHeader)
+		for _, row := range rows {
+			length := uint32(len(row[i]))
+			if row[i] == nil {
+				length = ^uint32(0)
+			}
+			if !st.s.inUTF8() && slices.ContainsFunc(row[i], func(char byte) bool { return char >= 0x80 }) {
+				return nil, errNotASCII
+			}
+			arrays[i] = append(binary.BigEndian.AppendUint32(arrays[i], length), row[i]...)
+		}
+		putArrayHeader(arrays[i], types.Text, len(rows))
+	}
+	return arrays, nil
+}
