@@ -47,6 +47,8 @@ type primary struct {
 	own    restore.Database      // what a dump leaves out
 	before func(context.Context) // called before the rows of each relation are read
 
+	order string // the ORDER BY clause with which whole tables are read
+
 	partitions []forecast.Reference
 	load       []forecast.QueryLoad
 }
@@ -109,7 +111,7 @@ func (p *primary) Series(context.Context, forecast.SeriesFilter) ([]forecast.Ser
 func (p *primary) Position(context.Context) (history.LSN, time.Time, error) { return 0x1000, now, nil }
 
 func (p *primary) Rows(ctx context.Context, oid uint32, _ history.LSN) (result.Rows, error) {
-	return p.rows(ctx, oid, "")
+	return p.rows(ctx, oid, p.order)
 }
 
 func (p *primary) Count(_ context.Context, oid uint32, _ history.LSN) (int64, error) {

@@ -65,6 +65,12 @@ func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Sto
 		}
 		s := seed.Storage{RowsPerPage: t.Size.Rows / float64(t.Size.Pages), IndexBloat: map[string]float64{},
 			DeadShare: float64(dead[t.Relation()]) / t.Size.Rows}
+		for _, c := range t.Columns {
+			if c.Correlation != nil && *c.Correlation > max(0.9, s.Correlation) && c.NullFraction < 0.01 &&
+				(c.Distinct < 0 || c.Distinct > 100) {
+				s.Order, s.Correlation = c.Name, *c.Correlation
+			}
+		}
 		for j := range t.Indexes {
 			s.IndexBloat[t.Indexes[j].Name] = t.Bloat(&t.Indexes[j])
 		}

@@ -38,7 +38,7 @@ var replayed = map[string]string{
 	"old users sign in":                    "SELECT count(*) > 50 FROM users WHERE id < 300 AND last_login_at > ago(-83)",
 	"only the newest issues are open":      "SELECT count(*) > 30 AND min(created_at) > ago(-84) FROM issues WHERE status = 'open'",
 	"rows lie in the order of their keys": `SELECT bool_and(ctid > before) FROM (SELECT ctid, lag(ctid) OVER (ORDER BY id) AS before
-		FROM issues WHERE id > 4100) s`,
+		FROM journals) s`,
 	"fillfactors are the schema's": "SELECT count(*) = 0 FROM pg_class WHERE reloptions::text LIKE '%fillfactor%'",
 	"dead rows":                    "SELECT n_dead_tup BETWEEN 3500 AND 5500 FROM pg_stat_user_tables WHERE relname = 'tokens'",
 }
@@ -61,6 +61,7 @@ func TestReplay(t *testing.T) {
 	p := newTracker(t)
 	p.growth = map[string]float64{"public.users": 470, "public.issues": 5170, "public.wiki_pages": 930,
 		"public.journals": 11000, "public.votes": 8500, "public.time_entries": 5100, "public.tokens": 9000}
+	p.order = " ORDER BY hashtid(ctid)" // the shadow does not keep the order of the rows
 	dead := series.VolumeDeadRows.Series("public.tokens")
 	dead.Values = []float64{3000}
 	p.series = append(p.series, dead)

@@ -25,6 +25,8 @@ CREATE TABLE seats (id int PRIMARY KEY, user_id int REFERENCES users, project_id
 INSERT INTO seats SELECT row_number() OVER (), * FROM memberships;
 CREATE TABLE documents (id int PRIMARY KEY, project_id int REFERENCES projects);
 INSERT INTO documents SELECT i, 1 + i % 30 FROM generate_series(1, 100) i;
+CREATE TABLE articles (id int PRIMARY KEY, status text, created_at timestamptz NOT NULL);
+INSERT INTO articles SELECT i, CASE WHEN i > 95 THEN 'draft' ELSE 'public' END, date '2026-08-14' + i FROM generate_series(1, 100) i;
 CREATE FUNCTION granted() RETURNS bool LANGUAGE sql AS 'SELECT false';
 ALTER TABLE documents ENABLE ROW LEVEL SECURITY; GRANT SELECT ON documents TO ann;
 CREATE POLICY everybody ON documents USING (true);
@@ -58,6 +60,7 @@ func TestRowSecurity(t *testing.T) {
 	for what, sql := range map[string]string{
 		"members":    "SELECT count(*) >= 128 AND bool_and((user_id + project_id) % 7 = 0) FROM memberships",
 		"seats":      "SELECT count(*) >= 128 AND bool_and(coalesce((user_id + project_id) % 7 = 0, false)) FROM seats",
+		"drafts":     "SELECT count(*) = 5 FROM articles WHERE status = 'draft'",
 		"costs":      "SELECT current_setting('random_page_cost') = '1.25'",
 		"statistics": "SELECT max(cardinality(histogram_bounds::text::text[])) = 8 FROM pg_stats WHERE tablename = 'documents'",
 	} {

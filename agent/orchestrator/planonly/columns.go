@@ -12,6 +12,7 @@ type move struct {
 	kept     float64 // share of the rows of now that are still there; the oldest go first
 	from, to float64 // where the new values lie; NaN if they lie as those of now
 	parents  bool    // the values are keys of parents, and new parents have as many rows as those of now
+	lasting  bool    // the parents go on getting children, so the most common ones keep their shares
 	days     bool    // the values are days
 }
 
@@ -39,7 +40,9 @@ func (p *projector) move(t *Table, c *Column) *move {
 	return m
 }
 
-// reference follows the parent's column: new parents have as many children as those of now.
+// reference follows the parent's column, as the replay of an instance with rows does. If the values lie in the order of
+// the rows, parents get their children while they are young, and new parents have as many as those of now. Otherwise
+// popular parents stay popular.
 func (p *projector) reference(t *Table, c *Column) *move {
 	for _, r := range t.References {
 		i := slices.Index(r.Columns, c.Name)
@@ -53,6 +56,7 @@ func (p *projector) reference(t *Table, c *Column) *move {
 		}
 		m := *p.move(parent, pc)
 		m.old, m.parents = math.Min(1, 1/m.distinct), true
+		m.lasting = c.Correlation != nil && math.Abs(*c.Correlation) < 0.8
 		// The more children there are for each parent, the more parents have any.
 		now, then := p.rows(t)
 		parents := pc.count(parent.Size.Rows)

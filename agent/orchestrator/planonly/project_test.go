@@ -50,6 +50,8 @@ func TestProjectColumns(t *testing.T) {
 			"[] []", "2147483647"},
 		{"reference", planonly.Column{Type: "bigint", Distinct: 100, Histogram: []string{"1", "50", "100"}}, 400, "[] []",
 			"397"},
+		{"long-lived parents", planonly.Column{Type: "bigint", Distinct: 100, Correlation: new(0.1), Common: []string{"7"},
+			CommonFreqs: []float64{0.3}, Histogram: []string{"1", "50", "100"}}, 400, "[7] [0.3]", "397"},
 		{"time", planonly.Column{Type: "timestamp with time zone", Distinct: -1,
 			Histogram: []string{"2026-01-01 00:00:00+00", "2026-02-15 00:00:00+00", "2026-04-01 00:00:00+00"}}, -1, "[] []",
 			"2026-06-30 00:00:00+00"},

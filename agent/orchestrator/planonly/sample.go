@@ -14,10 +14,14 @@ const (
 	listed  = 100
 )
 
-// keepCommon projects the most common values. Those of parents have company: for each hot parent of now there are as
+// keepCommon projects the most common values. Those of short-lived parents have company: for each hot parent of now there are as
 // many as the parents have multiplied by, and the list takes the hottest of all. The keys of new ones are not known, so
 // numbers between the new keys stand in for them.
 func (c *Column) keepCommon(now *Column, m *move) {
+	if m.lasting {
+		c.Common, c.CommonFreqs = slices.Clone(now.Common), slices.Clone(now.CommonFreqs)
+		return
+	}
 	size := max(listed, len(now.Common))
 	c.Common, c.CommonFreqs = nil, nil
 	copies := 1.0

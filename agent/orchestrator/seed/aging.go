@@ -22,10 +22,10 @@ func (p *planner) planAging(ctx context.Context) error {
 			case !t.updatable(c) || t.determined(c):
 			case c.touch:
 				err = p.planTouch(ctx, t, c)
-			case t.time != nil && t.holdsState(c):
+			case t.time != nil && t.holdsState(c) && !c.inView && !p.shape.secured: // a draft must not become visible
 				err = p.planSettling(ctx, t, c)
 			}
-			if err != nil {
+			if err = p.tolerate(t, err); err != nil {
 				return fmt.Errorf("plan updates of %s.%s: %w", t.label(), c.name, err)
 			}
 		}

@@ -81,9 +81,10 @@ func (p *planner) changes(t *table) bool {
 	return p.opts.Rewind || p.expires(t) || ok && target != max(t.n, t.total)
 }
 
-// updatable reports whether a column can change without affecting a key, a reference or the row's partition.
+// updatable reports whether a column can change without affecting a key, a reference, the row's partition or row security.
 func (t *table) updatable(c *column) bool {
-	return !c.generated && !t.inKey(c.name) && t.reference(c.name) == nil && !strings.Contains(t.partitionKey, c.name)
+	return !c.generated && !c.inPolicy && !t.inKey(c.name) && t.reference(c.name) == nil &&
+		!strings.Contains(t.partitionKey, c.name)
 }
 
 // measure reports whether a column holds quantities.

@@ -2,10 +2,15 @@ package seed
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
+
+	"foreshadow/agent/restore"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // growth is the state of a table during a build. The table has n rows and gets m new ones, which are numbered
@@ -95,11 +100,22 @@ func (p *planner) inspect(ctx context.Context) error {
 			if t.n == 0 {
 				continue
 			}
-			if err := step(ctx, t); err != nil {
+			if err := p.tolerate(t, step(ctx, t)); err != nil {
 				return fmt.Errorf("inspect %s: %w", t.label(), err)
 			}
 		}
 	}
+	return nil
+}
+
+// tolerate turns an error that is caused by a table's values or types into a note. The table then grows without the
+// knowledge that the failed query would have given.
+func (p *planner) tolerate(t *table, err error) error {
+	var e *pgconn.PgError
+	if !errors.As(err, &e) || e.Code[:2] != "22" && e.Code[:2] != "42" {
+		return err
+	}
+	p.report.note(t, CheckNote, "some relations between its columns could not be examined: %s", restore.Reason(e))
 	return nil
 }
 

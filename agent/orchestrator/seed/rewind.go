@@ -172,6 +172,6 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 	if len(values) == 0 && !t.shrunk {
 		return nil
 	}
-	_, err := g.rewrite(ctx, t, values, joins, "its rows keep later times and today's derived columns")
+	_, err := g.rewrite(ctx, t, values, joins+inPlace, "its rows keep later times and today's derived columns")
 	return err
 }

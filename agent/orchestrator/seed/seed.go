@@ -173,7 +173,7 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	prove := &prover{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
 	end := &finisher{db, o, sh.tables, report, work, space}
 	for _, step := range []func(context.Context) error{prove.setAside, load.load, plan.inspect, grow.rewind, plan.count,
-		space.spread, plan.turnOver, grow.shrink, plan.plan, plan.planAging, end.fanOutsBefore, prove.start, grow.grow,
+		grow.sort, space.spread, plan.turnOver, grow.shrink, plan.plan, plan.planAging, end.fanOutsBefore, prove.start, grow.grow,
 		prove.prove, prove.numberNested, prove.countChildren, prove.refresh, end.finish} {
 		if err := step(ctx); err != nil {
 			return Report{}, err

@@ -56,17 +56,18 @@ type table struct {
 }
 
 type column struct {
-	name, typeName string
-	base           uint32
-	baseName       string
-	typmod         int32
-	enum           bool
-	notNull        bool
-	generated      bool
-	past           bool  // a time that never lies in the future
-	touch          bool  // a past time that the application sets again and again, such as that of the last change
-	ahead          bool  // a time that reaches beyond today and is never NULL, such as that at which the row expires
-	ticks          int64 // for a number that counts time since 1970: its units in a second
+	name, typeName   string
+	base             uint32
+	baseName         string
+	typmod           int32
+	enum             bool
+	notNull          bool
+	generated        bool
+	inPolicy, inView bool  // the column may decide who sees a row
+	past             bool  // a time that never lies in the future
+	touch            bool  // a past time that the application sets again and again, such as that of the last change
+	ahead            bool  // a time that reaches beyond today and is never NULL, such as that at which the row expires
+	ticks            int64 // for a number that counts time since 1970: its units in a second
 }
 
 // key is a unique index. Predicate is set for a partial one.
@@ -212,7 +213,8 @@ func newShape(all []catalog.Table, post []restore.Entry) *shape {
 		sh.loads[c.Label()] = place
 		for _, a := range c.Columns {
 			place.columns[a.Name] = &column{name: a.Name, typeName: a.Type, base: a.BaseOID, baseName: a.BaseName,
-				typmod: a.BaseMod, enum: a.Enum && a.Category != "A", notNull: a.NotNull, generated: a.Generated}
+				typmod: a.BaseMod, enum: a.Enum && a.Category != "A", notNull: a.NotNull, generated: a.Generated,
+				inPolicy: a.InPolicy, inView: a.InView}
 		}
 		for _, x := range c.Indexes {
 			head := place.head(x)

@@ -2,6 +2,7 @@ package seed
 
 import (
 	"context"
+	_ "embed" // the correlation
 	"errors"
 	"fmt"
 	"maps"
@@ -22,6 +23,8 @@ import (
 type Storage struct {
 	RowsPerPage float64            // 0 if unknown
 	DeadShare   float64            // dead rows for each live one
+	Order       string             // the column that follows the physical order of the rows most closely, if any does
+	Correlation float64            // of that column
 	IndexBloat  map[string]float64 // by the index's name: its size as a multiple of that of a newly built index
 }
 
@@ -77,6 +80,41 @@ func withFillfactor(entry string, x catalog.Index, percent int) string {
 			statement[end:]), 1)
 	}
 	return entry
+}
+
+//go:embed sql/correlation.sql
+var correlationSQL string
+
+// sort restores the order of the primary's rows, which the shadow does not keep. The planner's costs and the pages that a
+// range of rows occupies depend on it. Without statistics, rows are taken to lie in the order of a numeric primary key.
+func (g *grower) sort(ctx context.Context) error {
+	orders := map[*table]Storage{}
+	for _, name := range slices.Sorted(maps.Keys(g.opts.Storage)) {
+		if s, t := g.opts.Storage[name], g.shape.loads[name].root; t != nil && s.Correlation > orders[t].Correlation {
+			orders[t] = s
+		}
+	}
+	for _, t := range g.shape.tables {
+		c, wanted := t.column(orders[t].Order), orders[t].Correlation
+		if k := t.primaryKey(); g.opts.Storage == nil && k != nil && integer(k) {
+			c, wanted = k, 1
+		}
+		if c == nil || t.n < SmallTable {
+			continue
+		}
+		var found float64
+		if err := g.db.scan(ctx, &found, correlationSQL, t.from(), quote(c.name), min(100, 100*5000/float64(t.n))); err != nil {
+			return fmt.Errorf("read the order of %s: %w", t.label(), err)
+		}
+		if found >= wanted-0.01 {
+			continue
+		}
+		g.progress.step("load", t.label())
+		if _, err := g.rewrite(ctx, t, nil, " ORDER BY t."+quote(c.name)+", "+t.keyOrder(""), "its rows are not sorted"); err != nil {
+			return fmt.Errorf("sort %s: %w", t.label(), err)
+		}
+	}
+	return nil
 }
 
 // spread leaves as much free space in the pages of each table as the primary has. New rows are stored likewise.

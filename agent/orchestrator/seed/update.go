@@ -20,7 +20,7 @@ func (t *table) updated() bool { return len(t.derived) > 0 || len(t.updates) > 0
 // violate a constraint, because the schema may tie them to other columns.
 func (g *grower) update(ctx context.Context, t *table) error {
 	values := maps.Clone(t.updates)
-	joins := t.recompute(values)
+	joins := t.recompute(values) + inPlace
 	if len(t.settled) > 0 {
 		all := maps.Clone(t.settled)
 		maps.Copy(all, values)
@@ -106,10 +106,13 @@ func (t *table) aggregate(d *derived, alias string) string {
 		d.ref.untagged().on("t", alias))
 }
 
-// rewrite replaces a table's rows by the same rows, in the same order, with new values in some columns. An UPDATE would
-// move the rows and leave dead ones, whose number must follow the primary instead. If a new value violates a constraint,
-// rewrite changes nothing, notes the consequence and returns false.
-func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]string, joins, consequence string) (bool, error) {
+// inPlace is the order in which the rows t are stored.
+const inPlace = " ORDER BY t.tableoid, t.ctid"
+
+// rewrite replaces a table's rows t by the same rows with new values in some columns; clauses has the joins and the order.
+// An UPDATE would move the rows and leave dead ones, whose number must follow the primary instead. If a new value violates
+// a constraint, rewrite changes nothing, notes the consequence and returns false.
+func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]string, clauses, consequence string) (bool, error) {
 	var names, expressions []string
 	for _, c := range t.columns {
 		if !c.generated {
@@ -120,8 +123,8 @@ func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]strin
 	list := strings.Join(names, ", ")
 	err := g.db.exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE foreshadow_seed.rewritten
 			(LIKE %s INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING COMPRESSION, "fs$new" boolean);
-		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s ORDER BY t.tableoid, t.ctid`,
-		t.ident(), list, strings.Join(expressions, ", "), t.isNew("t"), t.from(), joins))
+		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s`,
+		t.ident(), list, strings.Join(expressions, ", "), t.isNew("t"), t.from(), clauses))
 	if e := (*pgconn.PgError)(nil); errors.As(err, &e) && byValues(restore.Failure{Err: err}) {
 		g.report.note(t, CheckNote, "%s: %s", consequence, restore.Reason(e))
 		return false, nil

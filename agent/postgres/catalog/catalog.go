@@ -49,6 +49,8 @@ type Column struct {
 	Domains    []string // as schema.name
 	NotNull    bool     // by the column or by a domain
 	Generated  bool
+	InPolicy   bool   // a row security policy uses the column
+	InView     bool   // a view or rule uses the column
 	Expression string // the default, or the expression of a generated column
 }
 

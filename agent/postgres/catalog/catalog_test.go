@@ -18,6 +18,7 @@ ALTER TABLE "A" DROP gone;
 CREATE UNIQUE INDEX by_name ON "A" (lower(name), id) WITH (fillfactor = 50) WHERE id > 0;
 CREATE TABLE b (a int REFERENCES "A" MATCH FULL) PARTITION BY RANGE (a);
 CREATE TABLE b1 PARTITION OF b FOR VALUES FROM (1) TO (9);
+CREATE POLICY p ON "A" USING (twice > 0);
 CREATE VIEW v AS SELECT id FROM "A"`
 
 func TestTables(t *testing.T) {
@@ -35,6 +36,7 @@ func TestTables(t *testing.T) {
 	}
 	id, twice := integer("id", 1), integer("twice", 5)
 	id.NotNull, twice.Generated, twice.Expression = true, true, "(id * 2)"
+	id.InView, twice.InPolicy = true, true
 	a, b := got[0].OID, got[1].OID
 	want := []catalog.Table{{OID: a, Root: a, Schema: "public", Name: "A", Kind: "r",
 		Columns: []catalog.Column{id,

@@ -12,18 +12,25 @@ WITH RECURSIVE relations AS (
     b.domains || (n.nspname || '.' || t.typname) COLLATE "default"
   FROM types b JOIN pg_catalog.pg_type t ON t.oid = b.typid AND t.typtype = 'd'
   JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
+), uses AS (
+  SELECT d.refobjid AS attrelid, d.refobjsubid AS attnum, bool_or(d.classid = 'pg_catalog.pg_policy'::regclass) AS policy,
+    bool_or(d.classid = 'pg_catalog.pg_rewrite'::regclass) AS rule
+  FROM pg_catalog.pg_depend d JOIN relations r ON r.oid = d.refobjid
+  WHERE d.refclassid = 'pg_catalog.pg_class'::regclass AND d.refobjsubid > 0 GROUP BY 1, 2
 ), columns AS (
   SELECT b.attrelid, json_agg(json_build_object(
     'Name', b.attname, 'Number', b.attnum, 'TypeOID', a.atttypid::bigint, 'Type', format_type(a.atttypid, a.atttypmod),
     'Category', t.typcategory, 'BaseOID', t.oid::bigint, 'BaseSchema', n.nspname, 'BaseName', t.typname,
     'BaseMod', b.typmod, 'Enum', 'e' IN (t.typtype, e.typtype), 'Domains', nullif(b.domains, '{}'),
-    'NotNull', b.notnull, 'Generated', a.attgenerated <> '', 'Expression', pg_get_expr(d.adbin, d.adrelid))
+    'NotNull', b.notnull, 'Generated', a.attgenerated <> '', 'Expression', pg_get_expr(d.adbin, d.adrelid),
+    'InPolicy', u.policy, 'InView', u.rule)
     ORDER BY b.attnum) AS list
   FROM types b JOIN pg_catalog.pg_type t ON t.oid = b.typid AND t.typtype <> 'd'
   JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
   JOIN pg_catalog.pg_attribute a ON a.attrelid = b.attrelid AND a.attnum = b.attnum
   LEFT JOIN pg_catalog.pg_type e ON e.oid = t.typelem AND t.typcategory = 'A'
   LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = b.attrelid AND d.adnum = b.attnum
+  LEFT JOIN uses u ON u.attrelid = b.attrelid AND u.attnum = b.attnum
   GROUP BY b.attrelid
 ), indexes AS (
   SELECT i.indrelid, json_agg(json_build_object(
