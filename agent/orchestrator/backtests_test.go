@@ -95,7 +95,7 @@ func TestBacktest(t *testing.T) {
 		t.Errorf("a backtest without a horizon gives %v", err)
 	}
 
-	for _, basis := range []string{"history"} {
+	for _, basis := range []string{"history", "creation_times"} {
 		s.hasHistory = basis == "history"
 		if c := build(t, o, basis, map[string]string{"backtest": "on"}); c.Backtest.Basis != basis {
 			t.Errorf("the basis is %s, want %s", c.Backtest.Basis, basis)

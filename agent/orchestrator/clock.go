@@ -127,7 +127,7 @@ func (o *Options) clock(r *record) postgres.Clock {
 	return postgres.Clock{}
 }
 
-// clockNotice returns the notice for clients of an instance that has the real clock although nobody asked for it, or "".
+// clockNotice returns the notice for clients of an instance that has the real clock as a fallback, or "".
 func clockNotice(c *InstanceConfig, running server) string {
 	reason := c.ClockReason
 	if s, ok := running.(*local.Server); ok && c.Clock == clockHorizon && s.Clock().Library == "" {
