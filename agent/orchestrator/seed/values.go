@@ -126,9 +126,13 @@ func (r copies) from() string {
 			}
 		}
 	}
+	order := ""
+	if r.t.staggered { // the rows are stored in the order of their times
+		order = ` ORDER BY d."fs$at", d."fs$u", "fs$j"`
+	}
 	return fmt.Sprintf(`(SELECT d.*, d."fs$before" + 1 + d."fs$u" AS "fs$j"%s
-		FROM (SELECT d.*, generate_series(0, d."fs$copies" - 1) AS "fs$u" FROM (%s) d) d OFFSET 0) d%s`,
-		numbers.String(), r.donors(), stages.String())
+		FROM (SELECT d.*, generate_series(0, d."fs$copies" - 1) AS "fs$u" FROM (%s) d) d%s OFFSET 0) d%s`,
+		numbers.String(), r.donors(), order, stages.String())
 }
 
 // donors is a query of the rows that get copies, with the columns of their own plan and of their parents' plans.
@@ -154,6 +158,6 @@ func (r copies) donors() string {
 		shift = fmt.Sprintf("CASE WHEN isfinite(%s) THEN p.at - %[1]s ELSE p.shift END", t.time.at("t"))
 	}
 	return fmt.Sprintf(`SELECT t.*, p.period AS "fs$period", %s AS "fs$shift", p.at AS "fs$at", p.copies AS "fs$copies",
-		p.before AS "fs$before"%s FROM %s t JOIN %s p ON %s AND p.copies > 0%s ORDER BY p.r OFFSET 0`,
+		p.before AS "fs$before"%s FROM %s t JOIN %s p ON %s AND p.copies > 0%s ORDER BY p.at, p.r OFFSET 0`,
 		shift, columns.String(), t.from(), t.planName, isDonor("p"), joins.String())
 }
