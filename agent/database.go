@@ -21,6 +21,7 @@ import (
 	"foreshadow/agent/conninfo"
 	"foreshadow/agent/iceberg"
 	"foreshadow/agent/ingest"
+	"foreshadow/agent/notice"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/predict"
 	"foreshadow/agent/rates"
@@ -210,6 +211,7 @@ func (ds *databases) openCapture(d *database, o capture.Options) error {
 	d.ingest, err = ingest.New(ingest.Options{Name: d.name, Source: source, Store: d.shadow, Budget: budget, MinFree: free,
 		LogFree: func(ctx context.Context) (int64, bool) { return d.sampler.LogFree(ctx) },
 		Copies:  cap(ds.copying), Copying: ds.copying, Renew: s.Source.Renew, Changed: ds.mirror.Changed,
+		Gap:      func(g shadow.Gap) { ds.notify(gapNotice(g)) },
 		Handover: func(ctx context.Context, slot string) (capture.Handover, bool) { return ds.handover(ctx, slot) }, Log: ds.log})
 	if err != nil {
 		return err
@@ -218,6 +220,19 @@ func (ds *databases) openCapture(d *database, o capture.Options) error {
 		Reached: func() history.LSN { return d.ingest.Status().Received },
 		Ready:   d.ingest.Ready(), Interval: s.Verify.Interval, Hold: s.Verify.Snapshot, Log: ds.log})
 	return err
+}
+
+// gapNotice tells the operators of a gap in capture, and of the commits that the primary lost with it.
+func gapNotice(g shadow.Gap) notice.Notice {
+	n := notice.Notice{Topic: "capture", Object: g.Source, Source: g.Source, Text: g.Reason, Stands: true,
+		Subject:   fmt.Sprintf("the history of database %s has a gap after %s", g.Source, g.From),
+		Statement: "SELECT * FROM foreshadow.capture_gaps ORDER BY noticed_at DESC"}
+	if g.Lost != "" {
+		n.Subject = fmt.Sprintf("the primary of database %s %s", g.Source, g.Lost)
+		n.Statement = fmt.Sprintf("SELECT * FROM foreshadow.change_log WHERE lsn > '%s' AND lsn < '%s' ORDER BY lsn, seq",
+			g.From, g.To)
+	}
+	return n
 }
 
 func (ds *databases) openForecasts(d *database, dsn, dir string) (err error) {

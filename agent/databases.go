@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/ingest"
 	"foreshadow/agent/mirror"
+	"foreshadow/agent/notice"
 	"foreshadow/agent/snapshots"
 	"foreshadow/sql/sqlerr"
 )
@@ -38,6 +39,7 @@ type databases struct {
 	snapshots *snapshots.Keeper // states of them that are held
 	// handover says what a planned switch to another primary has proven about a slot.
 	handover func(ctx context.Context, slot string) (capture.Handover, bool)
+	notify   func(notice.Notice)
 
 	mu  sync.RWMutex
 	all []*database
@@ -45,7 +47,7 @@ type databases struct {
 
 func newDatabases(s *config.Settings, log *slog.Logger) *databases {
 	return &databases{settings: s, log: log, slots: leftSlots{s, log, unlisted(s)}, present: make(chan mirror.Found, 1),
-		copying: make(chan struct{}, cmp.Or(s.Source.Copies, ingest.DefaultCopies()))}
+		notify: func(notice.Notice) {}, copying: make(chan struct{}, cmp.Or(s.Source.Copies, ingest.DefaultCopies()))}
 }
 
 func (ds *databases) list() []*database {

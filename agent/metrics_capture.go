@@ -47,6 +47,9 @@ func (a *Agent) captureMetrics() []metric {
 		ofDatabase("foreshadow_capture_last_gap_timestamp_seconds", "When it was last noticed that a stretch of "+
 			"the log is missing.",
 			func(d *database, to give) { to.at(d.shadow.Figures().Last) }),
+		ofDatabase("foreshadow_capture_last_loss_timestamp_seconds", "When it was last noticed that the primary lost "+
+			"captured commits in a failover or restore.",
+			func(d *database, to give) { to.at(d.shadow.Figures().LastLoss()) }),
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/console"
 	"foreshadow/agent/mirror"
+	"foreshadow/agent/notice"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/masking"
@@ -110,6 +111,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	}
 	a.databases = newDatabases(a.settings, a.log)
 	a.databases.handover = a.successors.switcher.Handover
+	a.databases.notify = func(n notice.Notice) { a.notices.Send(n) } // opened later, before capture runs
 	a.closers = append(a.closers, a.databases.close)
 	o := mirror.Options{All: source.All(), Found: a.databases.found, Dir: a.dir("mirror"), SourceDSN: dsn,
 		CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser, MaxSessions: maxClients + ownSessions + console.MaxPages,

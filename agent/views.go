@@ -180,9 +180,10 @@ func (v views) captureLine(d *database, explained bool) []any {
 		}
 		message = strings.Join(slices.DeleteFunc(messages, func(m string) bool { return m == "" }), "; ")
 	}
-	return []any{d.name, s.State, s.Slot, int64(s.Received), int64(s.Confirmed), int64(sealed), moment(at),
+	lsn := func(position history.LSN) int64 { return int64(d.shadow.Forks().Primary(position)) }
+	return []any{d.name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), moment(at),
 		moment(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, known(message), moment(verified.At),
-		known(int64(verified.LSN)), known(int64(stored.Sealed)), moment(stored.At)}
+		known(lsn(verified.LSN)), known(lsn(stored.Sealed)), moment(stored.At)}
 }
 
 func (v views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {

@@ -133,11 +133,9 @@ func (s *Source) DropSlot(ctx context.Context) error {
 // Raise increases the offset of Shift so that the snapshot's position is greater than above. It returns the new
 // offset.
 func (s *Source) Raise(n *SlotSnapshot, above history.LSN) history.LSN {
-	const step = 16 << 20 // a WAL segment, so that page boundaries stay aligned
 	if n.LSN <= above {
-		by := (above-n.LSN)/step*step + step
-		s.positions.offset.Add(uint64(by))
-		n.LSN += by
+		offset := above - above%history.BranchSize + history.BranchSize
+		n.LSN += offset - history.LSN(s.positions.offset.Swap(uint64(offset)))
 		s.confirmed.Store(uint64(n.LSN))
 	}
 	return history.LSN(s.positions.offset.Load())

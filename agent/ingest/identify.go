@@ -90,6 +90,7 @@ func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.St
 		why = g.broken
 	}
 	g.back = why != "" && (g.putBack || wentBack(sys, st, fork))
+	g.shared, g.exact = g.sharedPosition(sys, slot, st, fork)
 	if why == "" && promoted {
 		g.o.Log.Warn("the primary was promoted and has all captured changes; capture continues", "timeline",
 			sys.Timeline)
@@ -130,6 +131,10 @@ func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys captu
 	if err := g.recognize(ctx, &cat, g.back); err != nil {
 		return nil, err
 	}
+	gap, err := g.describeGap(ctx, sys, st, why)
+	if err != nil {
+		return nil, err
+	}
 	snap, err := g.createSlot(ctx)
 	if err != nil {
 		return nil, err
@@ -137,17 +142,20 @@ func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys captu
 	id := shadow.Identity{SystemID: sys.ID, Timeline: sys.Timeline, Database: sys.Database, Slot: g.o.Source.Slot(),
 		Shift: g.o.Source.Raise(snap, st.Reach)}
 	if id.Shift != st.Identity.Shift {
-		why += fmt.Sprintf("; its WAL had gone back, so its positions are raised by %s from now on", id.Shift)
+		gap.Reason += fmt.Sprintf("; its WAL had gone back, so the agent's positions are raised by %s from now on", id.Shift)
 	}
-	var gap *shadow.Gap
-	if st.Identity.SystemID != "" {
-		g.o.Log.Error("replication cannot continue; copying every table again and recording the gap",
-			"reason", why)
-		gap = &shadow.Gap{Source: g.o.Name, From: st.Commit, To: snap.LSN, At: cat.Time, Reason: why}
+	gap.To, gap.At = snap.LSN, cat.Time
+	gap.Fork = g.fork(sys, st, gap, id.Shift)
+	if st.Identity.SystemID == "" { // the first start
+		gap = nil
 	}
 	if err := g.o.Store.Follow(ctx, id, snap.LSN, gap); err != nil {
 		snap.Close()
 		return nil, err
+	}
+	if gap != nil {
+		g.o.Log.Error("replication cannot continue; copying every table again and recording the gap", "reason", gap.Reason)
+		g.o.Gap(*gap)
 	}
 	g.broken, g.putBack = "", false
 	g.progress.update(func(s *Status) { s.Retained = 0 })

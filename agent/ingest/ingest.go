@@ -45,6 +45,8 @@ type Options struct {
 	Renew time.Duration
 	// Changed is called when the primary's catalog may have changed. It must not block, and may be nil.
 	Changed func()
+	// Gap is called when a gap in the capture of all tables has been recorded. It may be nil.
+	Gap func(shadow.Gap)
 	// Handover returns what a planned switch to another primary has proven about a slot, and waits while one is under way.
 	// nil knows of no switch.
 	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
@@ -68,9 +70,11 @@ type Ingest struct {
 	current atomic.Int64                    // how often the applied catalog was found to be current
 
 	// used by Run only
-	broken       string   // why the stream cannot continue, until the gap is recorded
-	putBack      bool     // because the primary was put back
-	back         bool     // the primary was put back to an earlier state, and this session begins anew
+	broken       string      // why the stream cannot continue, until the gap is recorded
+	putBack      bool        // because the primary was put back
+	back         bool        // the primary was put back to an earlier state, and this session begins anew
+	shared       history.LSN // see sharedPosition
+	exact        bool
 	unsynced     []uint32 // tables that are to be copied
 	deferred     bool     // the budget left tables for later
 	sendFailures int      // consecutive failures to send the next change
@@ -87,6 +91,9 @@ func New(o Options) (*Ingest, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With("source", o.Name)
 	if o.Changed == nil {
 		o.Changed = func() {}
+	}
+	if o.Gap == nil {
+		o.Gap = func(shadow.Gap) {}
 	}
 	if o.LogFree == nil {
 		o.LogFree = func(context.Context) (int64, bool) { return 0, false }

@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"foreshadow/agent/pgtest"
 	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
 )
 
 // known is the state of table acc that must stay readable through whatever happens to the primary.
@@ -228,8 +230,10 @@ func TestPrimaryGoesBack(t *testing.T) {
 			if g := a.gaps(); len(g) != 1 || !strings.Contains(g[0], c.reason) || !strings.Contains(g[0], "raised by") {
 				t.Errorf("gaps: %q", g)
 			}
+			a.lostCommits(first.at, lost.at, c.promoted)
 			a.stop()
 			a = run(t, pg, dir) // the raised positions are remembered
+			a.lostCommits(first.at, lost.at, c.promoted)
 			pg.Exec(t, "postgres", "UPDATE acc SET v = 5 WHERE id = 2")
 			a.catchUp()
 			a.same("acc")
@@ -238,6 +242,42 @@ func TestPrimaryGoesBack(t *testing.T) {
 				t.Errorf("gaps after a restart: %q", g)
 			}
 		})
+	}
+}
+
+// lostCommits requires that the gap covers all commits after kept, up to lost, and that an LSN is never read on the
+// wrong branch of the WAL.
+func (a *agent) lostCommits(kept, lost history.LSN, exact bool) {
+	a.t.Helper()
+	want := a.text(fmt.Sprintf("SELECT count(DISTINCT lsn)::VARCHAR FROM log WHERE lsn > %d AND lsn <= %d", kept, lost))
+	got := a.text("SELECT count(DISTINCT lsn)::VARCHAR FROM log, gaps WHERE relation IS NULL AND lsn > from_lsn AND lsn < to_lsn")
+	missed := a.text(fmt.Sprintf("SELECT count(*)::VARCHAR FROM log, gaps WHERE relation IS NULL AND lsn > %d AND lsn <= from_lsn", kept))
+	if exact && got != want || missed != "0" || want == "0" {
+		a.t.Errorf("the gap covers %s commits and misses %s changes, want %s commits", got, missed, want)
+	}
+	if g := a.gaps(); exact == strings.Contains(g[0], "may also cover") {
+		a.t.Errorf("exact is %t, and the reason is %q", exact, g)
+	}
+	if g := a.gaps(); exact && !strings.HasPrefix(g[0], "the primary lost "+want+" of") || a.store.Figures().LastLoss().IsZero() {
+		a.t.Errorf("the loss of %s commits is not recorded: %q", want, g)
+	}
+	if n := a.text("SELECT count(*)::VARCHAR FROM gaps WHERE reason LIKE '%changes are in the log'"); n != "0" {
+		a.t.Errorf("%s gaps of tables claim that their changes are in the log", n)
+	}
+	if at, err := a.store.Moment(a.t.Context(), history.AsOf{LSN: lost}); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
+		a.t.Errorf("the LSN of a lost commit is read as %s: %v", at.LSN, err)
+	}
+	later := lost + 1<<30
+	if at, err := a.store.Moment(a.t.Context(), history.AsOf{LSN: later}); err != nil || at.LSN != later+history.BranchSize {
+		a.t.Errorf("%s of the new primary is read as %s: %v", later, at.LSN, err)
+	}
+	log, err := a.store.Source(a.t.Context(), history.Ref{Name: "change_log"})
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	offsets := a.text("SELECT string_agg(DISTINCT lsn - primary_lsn, ' ' ORDER BY lsn - primary_lsn) FROM (" + log + ")")
+	if want := fmt.Sprintf("0 %d", history.BranchSize); offsets != want {
+		a.t.Errorf("lsn and primary_lsn differ by %s, want %s", offsets, want)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/duckdb"
+	"foreshadow/sql/history"
 )
 
 // Figures is what monitoring wants to know of a shadow.
@@ -19,6 +20,17 @@ type Figures struct {
 type Gaps struct {
 	Count int64
 	Last  time.Time // when the last one was noticed
+	Forks history.Forks
+}
+
+// LastLoss returns when it was last noticed that the primary had lost captured commits; zero if it never has.
+func (g Gaps) LastLoss() (at time.Time) {
+	for _, f := range g.Forks {
+		if f.Lost.After(at) {
+			at = f.Lost
+		}
+	}
+	return at
 }
 
 // Figures waits for no statement and no merge.
@@ -41,8 +53,12 @@ func (d *DB) Figures() (f Figures) {
 // countGaps reads them anew.
 func (d *state) countGaps() error {
 	rows, err := d.w.Rows("SELECT count(*), max(noticed_at) FROM gaps")
+	if err != nil {
+		return err
+	}
+	forks, err := d.readForks()
 	if err == nil {
-		d.gaps.Store(&Gaps{rows[0][0].(int64), duckdb.Time(rows[0][1])})
+		d.gaps.Store(&Gaps{rows[0][0].(int64), duckdb.Time(rows[0][1]), forks})
 	}
 	return err
 }

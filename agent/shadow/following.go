@@ -106,6 +106,9 @@ type Gap struct {
 	From, To         history.LSN
 	At               time.Time
 	Reason           string
+
+	Lost string        `json:"-"` // what the primary lost, such as "lost 8 of the captured commits"; usually empty
+	Fork *history.Fork `json:"-"` // the branch of WAL that the primary abandoned; usually nil
 }
 
 // Follow starts to follow a primary through a new slot, from its consistent point on. Every table must be loaded
@@ -138,6 +141,11 @@ func (d stream) Follow(_ context.Context, id Identity, from history.LSN, gap *Ga
 		}
 		if err := d.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
 			return err
+		}
+		if gap != nil && gap.Fork != nil {
+			if err := d.addFork(*gap.Fork); err != nil {
+				return err
+			}
 		}
 		return d.addGap(gap)
 	})

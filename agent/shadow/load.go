@@ -431,6 +431,14 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 		t.Compute(l.Relation.Generated, at)
 	}
 	if g != nil {
+		_, interrupted, err := duckdb.One[bool](d.w, "SELECT true FROM gaps WHERE relation IS NULL AND to_lsn > $1",
+			uint64(g.From.LSN))
+		if err != nil {
+			return err
+		}
+		if interrupted {
+			reason = "the table was copied again after a gap in capture; its changes in that gap are not in the change log"
+		}
 		if err := d.addGap(&Gap{Relation: table.QualifiedName(&l.Relation), From: g.From.LSN, To: l.LSN, At: l.At,
 			Reason: reason}); err != nil {
 			return err

@@ -466,6 +466,7 @@ func (d *DB) reopen() error {
 	d.pending, d.pendingCount, d.pendingBytes = n.pending, n.pendingCount, n.pendingBytes
 	d.archive.Follow(n.archive)
 	d.measured.Continue(n.measured.Last())
+	d.gaps.Store(n.gaps.Load())
 	d.db.Store(n.db.Load())
 	return nil
 }

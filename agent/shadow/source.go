@@ -110,10 +110,11 @@ func (d reader) fetched(ctx context.Context, past bool, write func(table.Log) (s
 }
 
 // Moment gives a time its position: that of the last commit at or before it, so that all tables of a statement show
-// the same one.
-func (d reader) Moment(_ context.Context, a history.AsOf) (history.AsOf, error) {
+// the same one. An LSN is one that a user gave, and becomes the agent's position for it.
+func (d reader) Moment(_ context.Context, a history.AsOf) (_ history.AsOf, err error) {
 	if a.Time.IsZero() {
-		return a, nil
+		a.LSN, err = d.Forks().Resolve(a.LSN)
+		return a, err
 	}
 	d.lockFor(true)
 	defer d.mu.Unlock()
@@ -181,6 +182,9 @@ func within(ref history.Ref, view string) string {
 		cmp.Or(ref.Within.Until, "NULL"))
 }
 
+// primaryMark stands in a view's text for the LSN that a change had on the primary.
+const primaryMark = "/*primary*/"
+
 // errorsMark stands in a view's text for the forecasts' errors, which are a view themselves.
 const errorsMark = "/*errors*/"
 
@@ -228,7 +232,7 @@ func (d reader) view(ref history.Ref) (string, error) {
 		}
 	}
 	return strings.TrimSpace(strings.NewReplacer(readableMark, list, shownMark, shown, keysMark, keys, withinMark,
-		within(ref, name)).Replace(string(b))), nil
+		within(ref, name), primaryMark, primaryLSN(d.Forks())).Replace(string(b))), nil
 }
 
 // tablesView lists the captured tables with their counts as they are now.

@@ -48,6 +48,15 @@ groups:
           description: It copies every table again. Times in the gap cannot be queried.
           runbook_url: docs/alerts.md#foreshadowgap
 
+      - alert: ForeshadowCommitsLost
+        expr: time() - foreshadow_capture_last_loss_timestamp_seconds < 86400
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The primary of the agent {{ $labels.instance }} has lost commits
+          description: A failover or restore dropped commits that the agent had captured. They are still in its change log.
+          runbook_url: docs/alerts.md#foreshadowcommitslost
+
       - alert: ForeshadowDiskNearlyFull
         expr: foreshadow_shadow_free_bytes / on (job, instance) group_left () foreshadow_shadow_free_limit_bytes < 2
         for: 10m

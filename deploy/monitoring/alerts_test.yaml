@@ -91,8 +91,18 @@ tests:
     interval: 1m
     input_series:
       - {series: 'foreshadow_capture_last_gap_timestamp_seconds{job="foreshadow", instance="a", database="shop"}', values: '_x60 3600x1600'}
+      - {series: 'foreshadow_capture_last_loss_timestamp_seconds{job="foreshadow", instance="a", database="shop"}', values: '_x60 3600x1600'}
     alert_rule_test:
       - {eval_time: 30m, alertname: ForeshadowGap, exp_alerts: []}
+      - {eval_time: 30m, alertname: ForeshadowCommitsLost, exp_alerts: []}
+      - eval_time: 2h
+        alertname: ForeshadowCommitsLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: foreshadow, instance: a, database: shop}
+            exp_annotations:
+              summary: The primary of the agent a has lost commits
+              description: A failover or restore dropped commits that the agent had captured. They are still in its change log.
+              runbook_url: docs/alerts.md#foreshadowcommitslost
       - eval_time: 2h
         alertname: ForeshadowGap
         exp_alerts:

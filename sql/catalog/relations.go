@@ -15,7 +15,7 @@ var Relations = []Relation{
 	relation("change_log", "Every committed change since capture began, in commit order; logical messages "+
 		"(transaction_type message, ddl) for logins that may read every table",
 		"commit_time timestamptz -- By the primary's clock; NULL, as xid is, for a message outside a transaction",
-		"lsn pg_lsn -- Position of the commit in the primary's write-ahead log",
+		"lsn pg_lsn -- Position of the commit: its LSN on the primary, plus an offset once the primary's WAL has gone back",
 		"seq bigint, xid bigint, relation text, transaction_type text",
 		"primary_key jsonb -- The columns of the replica identity; of a table whose rows are sent whole, those "+
 			"of its primary key, NULL without one",
@@ -26,7 +26,8 @@ var Relations = []Relation{
 			"comma-separated; NULL when all are known",
 		"schema_version integer, forecast_run bigint",
 		"surprise double precision -- How far the change's time bucket lay from its forecast, in standard "+
-			"deviations; while it lasts, only too many changes count"),
+			"deviations; while it lasts, only too many changes count",
+		"primary_lsn pg_lsn -- LSN of the commit on the primary that wrote it"),
 	relation("change_profile", "Changes of each table by minute, with what the forecast in force expected",
 		"relation text, bucket timestamptz, inserts bigint, updates bigint, deletes bigint, bytes bigint",
 		"forecast_run bigint, expected double precision, lo double precision, hi double precision",
@@ -43,7 +44,10 @@ var Relations = []Relation{
 		"stored_at timestamptz -- When that was sealed"),
 	relation("capture_gaps", "Stretches of the log that could not be captured and, with a relation, in which its "+
 		"rows are not known; and why",
-		"source text, relation text, from_lsn pg_lsn, to_lsn pg_lsn, noticed_at timestamptz, reason text"),
+		"source text, relation text",
+		"from_lsn pg_lsn -- The gap begins after it. Without a relation, the commits of change_log between from_lsn and "+
+			"to_lsn are those that the primary lost",
+		"to_lsn pg_lsn, noticed_at timestamptz, reason text"),
 	relation("tables", "The captured tables",
 		"relation text, oid oid, schema_version integer, replica_identity text, rows bigint, versions bigint",
 		"folded_lsn pg_lsn -- Up to where changes are merged into the table",
@@ -259,9 +263,9 @@ var Relations = []Relation{
 		"request_id bigint -- The request that it made",
 		"ended_at timestamptz, statement text",
 		"detail text -- For members of the two accounts, since it can hold values of rows"),
-	relation("notices", "What policies and successors told people, a row for each receiver",
+	relation("notices", "The notices of policies, successors and capture, a row for each receiver",
 		"notice bigint, at timestamptz",
-		"topic text -- policy or successor",
+		"topic text -- policy, successor or capture",
 		"object text -- Its name",
 		"subject text",
 		"statement text -- What answers it",

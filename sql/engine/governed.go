@@ -286,7 +286,7 @@ func (s *querySession) evaluateInstance(ctx context.Context, st ast.CreateInstan
 		return sqlerr.New(sqlerr.DuplicateObject, "\"%s\" is the name of a source", st.Name)
 	}
 	if in.Horizon, err = horizon(ctx, s.mirror, st.Horizon); err == nil && st.AsOf != "" {
-		in.AsOf, err = pointInTime(ctx, s.mirror, st.AsOf)
+		in.AsOf, err = s.times.requested(ctx, st.AsOf)
 	}
 	return err
 }

@@ -120,7 +120,7 @@ type Shadow interface {
 	// Together runs queries that all see the same state. Each one's rows must be closed before the next is asked.
 	Together(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error
 	// Moment gives a time the position of the last commit at or before it, so that all tables of a statement show the
-	// same one.
+	// same one. An LSN that a user gave becomes the agent's position for it, or is refused as ambiguous.
 	Moment(ctx context.Context, at history.AsOf) (history.AsOf, error)
 	// At tells which captured table a name stood for at a point in time; nil when none did.
 	At(ctx context.Context, n history.Named, at history.AsOf) (*history.Shape, error)

@@ -49,7 +49,7 @@ func (s *querySession) evaluateSnapshot(ctx context.Context, st ast.CreateSnapsh
 			return err
 		}
 	}
-	in.AsOf, err = pointInTime(ctx, s.mirror, st.AsOf)
+	in.AsOf, err = s.times.requested(ctx, st.AsOf)
 	return err
 }
 

@@ -70,6 +70,15 @@ func (l timeline) asOf(ctx context.Context, value *string) (history.AsOf, error)
 	return l.shadow.Moment(ctx, at)
 }
 
+// requested reads the AS OF clause of a request. An LSN becomes the agent's position; the planner resolves a time.
+func (l timeline) requested(ctx context.Context, value string) (history.AsOf, error) {
+	at, err := pointInTime(ctx, l.mirror, value)
+	if err != nil || !at.Time.IsZero() {
+		return at, err
+	}
+	return l.shadow.Moment(ctx, at)
+}
+
 // timeItems are expressions of the times of a statement's periods, in a form that no setting changes.
 func timeItems(periods []ast.Period) ([]string, error) {
 	var items []string

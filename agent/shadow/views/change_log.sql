@@ -13,7 +13,8 @@ SELECT l.commit_time, l.lsn, l.seq, l.xid, s.relation, ['insert', 'update', 'del
   -- a condition may be computed before the last line leaves a row out: an error would show the values
   CASE WHEN /*shown*/ THEN l.pk END AS primary_key, CASE WHEN /*shown*/ THEN l.before END AS before,
   CASE WHEN /*shown*/ THEN l.after END AS after,
-  l.unknown AS unknown_columns, l.version AS schema_version, c.run_id AS forecast_run, c.surprise
+  l.unknown AS unknown_columns, l.version AS schema_version, c.run_id AS forecast_run, c.surprise,
+  /*primary*/ AS primary_lsn
 FROM log l LEFT JOIN shapes s ON s.oid = l.oid AND s.version = l.version
 LEFT JOIN counted c ON c.oid = l.oid AND c.bucket = minute_of(l.commit_time)
 WHERE l.oid IN (/*readable*/) AND /*shown*/
