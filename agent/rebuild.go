@@ -55,7 +55,7 @@ func Rebuild(
 
 // shadowOptions words the settings of the shadow.
 func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Options, error) {
-	o := shadow.Options{Dir: filepath.Join(dir, "shadow"), MemoryLimit: s.Shadow.Memory,
+	o := shadow.Options{Dir: filepath.Join(dir, "shadow"), MemoryLimit: s.Shadow.MemoryLimit(),
 		Threads: cmp.Or(s.Shadow.Threads, runtime.GOMAXPROCS(0)),
 		Seal:    s.Shadow.Seal, Local: s.Storage.Local, Log: log, KeepTables: map[string]shadow.Limit{}}
 	var err error

@@ -14,9 +14,10 @@ import (
 )
 
 type checkCommand struct {
-	Source      string `help:"Connection string of the primary, with the role that the agent will use; that of the settings file when empty." placeholder:"DSN"`
-	Slot        string `help:"Replication slot, with --source." default:"foreshadow"`
-	Publication string `help:"Publication, with --source." default:"foreshadow"`
+	Source       string `help:"Connection string of the primary, with the role that the agent will use; that of the settings file when empty." placeholder:"DSN"`
+	PasswordFile string `help:"File that holds the password of that role; replaces the one of the settings file." placeholder:"FILE"`
+	Slot         string `help:"Replication slot, with --source." default:"foreshadow"`
+	Publication  string `help:"Publication, with --source." default:"foreshadow"`
 
 	Config          string `help:"Settings file (YAML): its primary and certificates are checked." placeholder:"FILE"`
 	TLSCertFile     string `name:"tls-cert-file" help:"Certificate for clients, of which to check the end." placeholder:"FILE"`
@@ -69,8 +70,9 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 // databases gives the one that --source names, or those of the settings file, as the agent would capture them.
 func (c checkCommand) databases() (names []string, databases []capture.Options, err error) {
 	if c.Source != "" {
-		return []string{""}, []capture.Options{{DSN: c.Source, Slot: c.Slot, Publication: c.Publication,
-			Failover: true, Triggers: true}}, nil
+		dsn, err := agent.SourceDSN(config.Source{DSN: c.Source, PasswordFile: c.PasswordFile})
+		return []string{""}, []capture.Options{{DSN: dsn, Slot: c.Slot, Publication: c.Publication,
+			Failover: true, Triggers: true}}, err
 	}
 	file, err := openSettings(c.Config)
 	if err != nil {
@@ -79,6 +81,9 @@ func (c checkCommand) databases() (names []string, databases []capture.Options, 
 	s, err := config.Read(file)
 	if err != nil {
 		return nil, nil, err
+	}
+	if c.PasswordFile != "" {
+		s.Source.PasswordFile = c.PasswordFile
 	}
 	names = named(s.Source)
 	for _, name := range names {

@@ -40,7 +40,7 @@ type commands struct {
 	Rebuild   rebuildCommand   `cmd:"" help:"Make the shadow's database file anew from its sealed segments."`
 	Recover   recoverCommand   `cmd:"" help:"Go on with one agent's decisions after a majority of the agents was lost for good."`
 	Passwd    passwdCommand    `cmd:"" help:"Add a login to a users file, or change its password."`
-	Version   versionCommand   `cmd:"" help:"Print the version."`
+	Version   versionCommand   `cmd:"" help:"Print the version, as --version does."`
 	Calibrate calibrateCommand `cmd:"" help:"Measure this host, for the durations that EXPLAIN RISK tells."`
 }
 
@@ -64,8 +64,9 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	}
 	exit := -1
 	var c commands
-	parser, err := kong.New(&c, kong.Name("foreshadow"), kong.Description(about), kong.DefaultEnvars("FORESHADOW"),
-		kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }), kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))
+	parser, err := kong.New(&c, append(config.Spellings(), kong.Name("foreshadow"), kong.Description(about),
+		kong.DefaultEnvars("FORESHADOW"), kong.Writers(out, errOut), kong.Exit(func(code int) { exit = code }),
+		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))...)
 	if err != nil {
 		fmt.Fprintln(errOut, "foreshadow:", err)
 		return 2
@@ -78,6 +79,8 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	}
 	if len(args) == 0 {
 		args = []string{"--help"}
+	} else if args[0] == "--version" || args[0] == "-V" {
+		args = []string{"version"}
 	}
 	parsed, err := parser.Parse(args)
 	if exit >= 0 { // --help

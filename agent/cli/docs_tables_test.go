@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,7 +41,7 @@ func TestDocsTables(t *testing.T) {
 	rows.WriteString("| setting | default | meaning |\n|---|---|---|\n")
 	for _, f := range settings.Flags {
 		if !inFile[f.Name] {
-			fmt.Fprintf(&rows, "| `%s` | %s | %s |\n", key(f.Name), code(f.Default), f.Help)
+			fmt.Fprintf(&rows, "| `%s` | %s | %s |\n", config.Key(f.Name), code(f.Default), f.Help)
 		}
 		inFile[f.Name] = true
 	}
@@ -164,16 +163,6 @@ func wrap(text, separator string) string {
 		}
 	}
 	return out.String() + line + "\n"
-}
-
-// key is a setting's name in the settings file, as foreshadow.settings shows it.
-func key(flag string) string {
-	for f := range reflect.TypeFor[config.Settings]().Fields() {
-		if rest, ok := strings.CutPrefix(flag, f.Tag.Get("prefix")); ok && rest != flag {
-			return strings.TrimSuffix(f.Tag.Get("prefix"), "-") + "." + rest
-		}
-	}
-	return flag
 }
 
 func code(text string) string {

@@ -5,6 +5,9 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -41,18 +44,18 @@ type Source struct {
 	Databases   []string `help:"Databases of the primary to follow, or all, which also finds new ones; the one of the connection string when empty." placeholder:"NAME"`
 	Slot        string   `help:"Replication slot; further databases add their name to it." default:"foreshadow"`
 	Publication string   `help:"Publication, created when missing." default:"foreshadow"`
-	WALBudget   string   `name:"wal-budget" help:"Most log that the primary may keep for this agent; past it the slot is given up and every table copied again. 0 is without bound." default:"16GB" placeholder:"SIZE"`
+	WALBudget   string   `name:"wal-budget" help:"Most log that the primary may keep for this agent; past it the slot is given up and every table copied again. 0 is without bound." default:"16GB" placeholder:"SIZE" off:"0"`
 	Failover    bool     `help:"Let standbys keep a copy of the slot, so that capture goes on after a promotion (PostgreSQL 17 and newer)." default:"true" negatable:""`
 	Triggers    bool     `help:"Create event triggers that let every schema change of the application succeed, where the agent's role is a superuser." default:"true" negatable:""`
 	Copies      int      `help:"Sessions that copy tables at the same time, of all databases; 0 means one for each core, at most 4." default:"0"`
 	// Renew costs the primary one small query, and a twentieth of the time at most for reading.
-	Renew time.Duration `help:"How often tables without a replica identity are looked at, and read again if their rows changed; 0 is never." default:"10s"`
+	Renew time.Duration `help:"How often tables without a replica identity are looked at, and read again if their rows changed; 0 is never." default:"10s" off:"0"`
 }
 
 // Server is where clients connect and what the agent keeps.
 type Server struct {
 	Listen      string `help:"Address for PostgreSQL clients." default:"127.0.0.1:6543" placeholder:"HOST:PORT"`
-	AdminListen string `help:"Address for metrics and health over HTTP; empty turns it off." default:"127.0.0.1:6544" placeholder:"HOST:PORT"`
+	AdminListen string `help:"Address for metrics and health over HTTP; empty turns it off." default:"127.0.0.1:6544" placeholder:"HOST:PORT" off:""`
 	DataDir     string `help:"Folder for everything the agent keeps." default:"/var/lib/foreshadow" placeholder:"DIR"`
 	TLSCertFile string `name:"tls-cert-file" help:"Server certificate (PEM); one is made when empty." placeholder:"FILE"`
 	TLSKeyFile  string `name:"tls-key-file" help:"Key of the server certificate (PEM)." placeholder:"FILE"`
@@ -62,7 +65,7 @@ type Server struct {
 
 	ClientCAFile string `name:"client-ca-file" help:"Authority of clients' certificates (PEM), for logins that the users file gives a certificate's name." placeholder:"FILE"`
 
-	ConsoleListen string `help:"Address of the web console; empty turns it off. Beyond the loopback interface it speaks TLS." default:"127.0.0.1:6547" placeholder:"HOST:PORT"`
+	ConsoleListen string `help:"Address of the web console; empty turns it off. Beyond the loopback interface it speaks TLS." default:"127.0.0.1:6547" placeholder:"HOST:PORT" off:""`
 }
 
 // Shadow bounds the embedded database.
@@ -72,7 +75,7 @@ type Shadow struct {
 	Queries   int           `help:"Statements of clients that it computes at the same time, others wait; 0 means two for each core." default:"0"`
 	Seal      time.Duration `help:"How often the history is sealed in segments, after which the primary may let go of its log." default:"10s"`
 	MinFree   string        `help:"Capture pauses while less of the data folder's disk is free." default:"1GB" placeholder:"SIZE"`
-	Keep      string        `help:"How much of every table's past is kept: an age such as 720h, a size such as 10GB, both as 720h+10GB, or all. The last ten seconds always stay." default:"all" placeholder:"LIMIT"`
+	Keep      string        `help:"How much of every table's past is kept: an age such as 30d, a size such as 10GB, both as 30d+10GB, or all. The last ten seconds always stay." default:"all" placeholder:"LIMIT"`
 	KeepTable []string      `help:"The same for one table, as schema.table=LIMIT." placeholder:"TABLE=LIMIT"`
 }
 
@@ -85,7 +88,7 @@ type Storage struct {
 	InstanceRole    bool          `help:"Without other credentials, use the IAM role of the EC2 instance."`
 	CAFile          string        `name:"ca-file" help:"Authority of the storage's certificate (PEM); the system's when empty." placeholder:"FILE"`
 	Interval        time.Duration `help:"How often what was sealed is copied: what a lost host may cost." default:"1m"`
-	Local           time.Duration `help:"Versions of rows that ended longer ago are only kept in the object storage, and read from there; 0 keeps all of them here too." default:"0"`
+	Local           time.Duration `help:"Versions of rows that ended longer ago are only kept in the object storage, and read from there; 0 keeps all of them here too." default:"0" off:"0"`
 	Cache           string        `help:"Most disk for what statements read from the object storage." default:"10GB" placeholder:"SIZE"`
 	Iceberg         string        `help:"Place below which the change log of each database is an Apache Iceberg table, as s3://BUCKET/PREFIX; empty is none. It needs no storage.url." placeholder:"URL"`
 	IcebergInterval time.Duration `help:"How often changes are appended to the Iceberg table." default:"10m"`
@@ -93,7 +96,7 @@ type Storage struct {
 
 // Verify sets how often the shadow is compared with the primary, and what that may ask of it.
 type Verify struct {
-	Interval time.Duration `help:"Time between comparisons of all tables with the primary; 0 turns them off." default:"24h"`
+	Interval time.Duration `help:"Time between comparisons of all tables with the primary; 0 turns them off." default:"24h" off:"0"`
 	Snapshot time.Duration `help:"How long the primary may have to keep one snapshot for a comparison." default:"2m"`
 }
 
@@ -154,7 +157,7 @@ type Successor struct {
 	Dir       string        `help:"Folder for successors, on a disk that will hold the database; below the data folder when empty." placeholder:"DIR"`
 	Listen    string        `help:"Address of a successor until it takes over." default:"127.0.0.1:6546" placeholder:"HOST:PORT"`
 	WALKeep   string        `name:"wal-keep" help:"Most log that the primary may keep for a successor; past it the successor is built anew." default:"16GB" placeholder:"SIZE"`
-	Rate      string        `help:"Most bytes a second that a successor copies from the primary while it is built; 0 is without bound." default:"0" placeholder:"SIZE"`
+	Rate      string        `help:"Most bytes a second that a successor copies from the primary while it is built; 0 is without bound." default:"0" placeholder:"SIZE" off:"0"`
 	Stop      string        `secret:"" help:"Command of the shell that stops the primary cleanly, such as systemctl stop postgresql; its own pg_ctl when empty." placeholder:"COMMAND"`
 	Start     string        `secret:"" help:"Command that starts the primary again after a switch that was given up; its own pg_ctl when empty." placeholder:"COMMAND"`
 	Clients   string        `secret:"" help:"Command that leads clients to the new primary; it gets its address as HOST and PORT." placeholder:"COMMAND"`
@@ -172,7 +175,7 @@ type Successor struct {
 type Log struct {
 	Level  string        `help:"Least level written." enum:"debug,info,warn,error" default:"info"`
 	Format string        `help:"Form of a line." enum:"text,json" default:"text"`
-	Slow   time.Duration `help:"Statements of clients that take at least so long are logged, without their text; 0 is none." default:"0"`
+	Slow   time.Duration `help:"Statements of clients that take at least so long are logged, without their text; 0 is none." default:"0" off:"0"`
 }
 
 // Check finds what flags alone cannot: a missing source, a password in the connection string, half a certificate.
@@ -203,31 +206,72 @@ func (s *Settings) Check() error {
 			return fmt.Errorf("cluster.peers: %q is not of the form id=host:port", p)
 		}
 	}
-	if _, err := ParseSize(s.Shadow.Memory); err != nil && len(s.Source.Databases) > 0 {
-		return fmt.Errorf("shadow.memory: several databases divide it: %w", err)
-	}
-	if _, err := ParseSize(s.Source.WALBudget); err != nil {
-		return fmt.Errorf("source.wal-budget: %w", err)
-	}
-	if _, err := ParseSize(s.Instances.MaxSize); err != nil {
-		return fmt.Errorf("instances.max-size: %w", err)
-	}
-	if _, err := ParseSize(s.Storage.Cache); err != nil && s.Storage.URL != "" {
-		return fmt.Errorf("storage.cache: %w", err)
-	}
 	if s.Storage.Local != 0 && (s.Storage.URL == "" || s.Storage.Local < time.Minute) {
 		return errors.New("storage.local needs a storage.url, and is a minute at least")
 	}
 	if n := s.Instances.Nice; n < 0 || n > 19 {
 		return fmt.Errorf("instances.nice: %d is not between 0 and 19", n)
 	}
-	return s.Shadow.check()
+	return errors.Join(s.checkNumbers(), s.checkAddresses(), s.Shadow.check())
+}
+
+func (s *Settings) checkNumbers() (all error) {
+	memory := s.Shadow.Memory
+	if len(s.Source.Databases) == 0 && (memory == "" || duckDBMemory.MatchString(memory)) {
+		memory = "0" // only several databases need a size, which they divide
+	}
+	for _, size := range []struct {
+		key, value string
+		least      float64 // a smaller number without a unit is a mistake
+	}{
+		{"source.wal-budget", s.Source.WALBudget, 16e6}, {"shadow.memory", memory, 16e6},
+		{"shadow.min-free", s.Shadow.MinFree, 1e6}, {"storage.cache", s.Storage.Cache, 1e6},
+		{"instances.max-size", s.Instances.MaxSize, 1e6}, {"successor.wal-keep", s.Successor.WALKeep, 16e6},
+		{"successor.rate", s.Successor.Rate, 1e4},
+	} {
+		if err := checkSize(size.value, size.least); err != nil && (size.key != "storage.cache" || s.Storage.URL != "") {
+			all = errors.Join(all, fmt.Errorf("%s: %w", size.key, err))
+		}
+	}
+	counts := map[string]int{"source.copies": s.Source.Copies, "shadow.threads": s.Shadow.Threads,
+		"shadow.queries": s.Shadow.Queries}
+	for _, key := range slices.Sorted(maps.Keys(counts)) {
+		if counts[key] < 0 {
+			all = errors.Join(all, fmt.Errorf("%s: %d is negative", key, counts[key]))
+		}
+	}
+	return all
+}
+
+func (s *Settings) checkAddresses() (all error) {
+	addresses := [][2]string{{"admin-listen", s.Server.AdminListen}, {"console-listen", s.Server.ConsoleListen},
+		{"cluster.listen", s.Cluster.Listen}, {"successor.listen", s.Successor.Listen}}
+	if !strings.HasPrefix(s.Server.Listen, "unix:") && !strings.HasPrefix(s.Server.Listen, "/") { // not a socket
+		addresses = append(addresses, [2]string{"listen", s.Server.Listen})
+	}
+	for _, peer := range s.Cluster.Peers {
+		_, address, _ := strings.Cut(peer, "=")
+		addresses = append(addresses, [2]string{"cluster.peers", address})
+	}
+	for _, a := range addresses {
+		_, port, err := net.SplitHostPort(a[1])
+		if err == nil {
+			_, err = net.LookupPort("tcp", port)
+		}
+		if err != nil && a[1] != "" {
+			all = errors.Join(all, fmt.Errorf("%s: %q is not of the form HOST:PORT, such as 127.0.0.1:6543", a[0], a[1]))
+		}
+	}
+	for _, w := range [][2]string{{"cluster.webhook", s.Cluster.Webhook}, {"audit.webhook", s.Audit.Webhook},
+		{"notices.webhook", s.Notices.Webhook}} {
+		if u, err := url.Parse(w[1]); w[1] != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+			all = errors.Join(all, fmt.Errorf("%s is not an http or https URL", w[0])) // the value may hold a secret
+		}
+	}
+	return all
 }
 
 func (s *Shadow) check() error {
-	if _, err := ParseSize(s.MinFree); err != nil {
-		return fmt.Errorf("shadow.min-free: %w", err)
-	}
 	if _, _, err := ParseKeep(s.Keep); err != nil {
 		return fmt.Errorf("shadow.keep: %w", err)
 	}
@@ -257,7 +301,7 @@ func Read(file kong.Resolver) (*Settings, error) {
 
 func parsed(options ...kong.Option) (*Settings, error) {
 	var s Settings
-	k, err := kong.New(&s, options...)
+	k, err := kong.New(&s, append(options, Spellings()...)...)
 	if err != nil {
 		return nil, fmt.Errorf("read settings: %w", err)
 	}

@@ -3,6 +3,7 @@ package config
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/kong"
 )
@@ -14,7 +15,7 @@ func parse(t *testing.T, yaml string, args ...string) (Settings, error) {
 	if err != nil {
 		return s, err
 	}
-	k, err := kong.New(&s, kong.DefaultEnvars("FORESHADOW"), kong.Resolvers(resolver))
+	k, err := kong.New(&s, append(Spellings(), kong.DefaultEnvars("FORESHADOW"), kong.Resolvers(resolver))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +69,10 @@ func TestUnknownKey(t *testing.T) {
 
 func TestCheck(t *testing.T) {
 	t.Parallel()
-	good := Settings{Source: Source{DSN: "host=h user=u dbname=d", WALBudget: "1GB"}, Instances: Instances{MaxSize: "1GB"}, Shadow: Shadow{MinFree: "1GB"}}
+	good, err := parse(t, "source: {dsn: host=h user=u dbname=d}")
+	if err != nil {
+		t.Fatal(err)
+	}
 	if err := good.Check(); err != nil {
 		t.Errorf("good settings: %v", err)
 	}
@@ -83,7 +87,7 @@ func TestCheck(t *testing.T) {
 		"shadow.min-free":                    func(s *Settings) { s.Shadow.MinFree = "little" },
 		"neither an age":                     func(s *Settings) { s.Shadow.Keep = "720h+much" },
 		"not of the form schema.table=LIMIT": func(s *Settings) { s.Shadow.KeepTable = []string{"orders=1h"} },
-		"not a size;":                        func(s *Settings) { s.Instances.MaxSize = "1kb" },
+		"not a size;":                        func(s *Settings) { s.Instances.MaxSize = "1kg" },
 	} {
 		s := good
 		change(&s)
@@ -97,14 +101,68 @@ func TestCheck(t *testing.T) {
 
 func TestParseSize(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]int64{"0": 0, "12": 12, "8kB": 8192, "512MB": 512 << 20, "2 GB": 2 << 30, "1TB": 1 << 40} {
+	for text, want := range map[string]int64{"0": 0, "12": 12, "8kB": 8192, "512MB": 512 << 20, "2 GB": 2 << 30, "1TB": 1 << 40, "1.5GB": 3 << 29} {
 		if got, err := ParseSize(text); err != nil || got != want {
 			t.Errorf("ParseSize(%q) = %d, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "GB", "-1", "1.5GB", "1Gb", "99999999999TB"} {
+	for _, text := range []string{"", "GB", "-1", "1,5GB", "99999999999TB"} {
 		if _, err := ParseSize(text); err == nil {
 			t.Errorf("ParseSize(%q) must fail", text)
+		}
+	}
+}
+
+func TestSpellings(t *testing.T) {
+	t.Parallel()
+	s, err := parse(t, "source: {dsn: host=h, failover: off, renew: 1h30m, wal-budget: -1}\nadmin-listen: off\n"+
+		"shadow: {keep: 30d + 10GB, memory: 1073741824, seal: 500 ms}\nverify: {interval: OFF}\nforecast: {interval: 15min}\n"+
+		"instances: {ttl: 7 days, require-activation: On, masking: Strict}\nlog: {level: WARNING}\n", "--log-format=JSON", "--no-source-triggers")
+	if err != nil || s.Check() != nil {
+		t.Fatal(err, s.Check())
+	}
+	age, size, _ := ParseKeep(s.Shadow.Keep)
+	for i, c := range [][2]any{
+		{s.Source.Failover, false}, {s.Source.Triggers, false}, {s.Source.Renew, 90 * time.Minute}, {s.Source.WALBudget, "0"},
+		{s.Server.AdminListen, ""}, {age, 720 * time.Hour}, {size, int64(10 << 30)}, {s.Shadow.MemoryLimit(), "1073741824B"},
+		{s.Shadow.Seal, 500 * time.Millisecond}, {s.Verify.Interval, time.Duration(0)}, {s.Forecast.Interval, 15 * time.Minute},
+		{s.Instances.TTL, 168 * time.Hour}, {s.Instances.RequireActivation, true}, {s.Instances.Masking, "strict"},
+		{s.Log.Level, "warn"}, {s.Log.Format, "json"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("value %d is %v, want %v", i, c[0], c[1])
+		}
+	}
+}
+
+// TestInvalidValues checks that each error names the key, and never a flag.
+func TestInvalidValues(t *testing.T) {
+	t.Parallel()
+	for yaml, want := range map[string]string{
+		"shadow: {keep: 30}":                     "shadow.keep: 30 without a unit means 30 bytes; did you mean 30d",
+		"shadow: {keep: 6M}":                     "shadow.keep: ",
+		"shadow: {keep-table: [public.t=1h+90]}": "shadow.keep-table: 90 without a unit",
+		"source-wal-budget: 16":                  "source.wal-budget: 16 without a unit means 16 bytes; did you mean 16GB",
+		"source-wal-budgt: 16GB":                 "unknown key source.wal-budgt",
+		"shadow: {memory: '1,5GB'}":              "shadow.memory: ",
+		"shadow: {memory: 512}":                  "shadow.memory: 512 without a unit",
+		"shadow: {threads: many}":                "shadow.threads: ",
+		"shadow: {threads: -2}":                  "shadow.threads: ",
+		"shadow: {seal: off}":                    "shadow.seal: ",
+		"successor: {wal-keep: much}":            "successor.wal-keep: ",
+		"verify: {interval: 30}":                 "verify.interval: ",
+		"source-failover: maybe":                 "source.failover: ",
+		"log: {level: loud}":                     "log.level: ",
+		"listen: 41201":                          "listen: ",
+		"admin-listen: localhost:99999":          "admin-listen: ",
+		"notices: {webhook: chat.example/hook}":  "notices.webhook ",
+	} {
+		s, err := parse(t, "source: {dsn: host=h}\n"+yaml)
+		if err == nil {
+			err = s.Check()
+		}
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "--") {
+			t.Errorf("%s: got %v, want %q", yaml, err, want)
 		}
 	}
 }

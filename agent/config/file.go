@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"sort"
 	"strings"
 
@@ -21,7 +22,37 @@ func File(r io.Reader) (kong.Resolver, error) {
 	}
 	flat := file{}
 	flat.add("", tree)
-	return flat, nil
+	return flat, flat.checkValues()
+}
+
+// checkValues refuses values that their settings cannot take. kong would do so later, but would name a flag that the
+// user never gave.
+func (f file) checkValues() (all error) {
+	parser, err := kong.New(&Settings{}, append(Spellings(), kong.DefaultEnvars("FORESHADOW"))...)
+	if err != nil {
+		return fmt.Errorf("read settings: %w", err)
+	}
+	for _, flag := range parser.Model.Flags {
+		value, ok := f[flag.Name]
+		if !ok || fromEnvironment(flag) {
+			continue
+		}
+		ctx := &kong.DecodeContext{Value: flag.Value, Scan: kong.Scan().PushTyped(value, kong.FlagValueToken)}
+		if err := flag.Mapper.Decode(ctx, flag.Target); err != nil {
+			all = errors.Join(all, fmt.Errorf("settings file: %s: %w", Key(flag.Name), err))
+		}
+	}
+	return all
+}
+
+// Key returns the name that a flag has in the settings file, such as source.wal-budget.
+func Key(flag string) string {
+	for f := range reflect.TypeFor[Settings]().Fields() {
+		if rest, ok := strings.CutPrefix(flag, f.Tag.Get("prefix")); ok && rest != flag {
+			return strings.TrimSuffix(f.Tag.Get("prefix"), "-") + "." + rest
+		}
+	}
+	return flag
 }
 
 // entry is what stands behind a key: a branch, or a value as it is written. YAML would make a number of the database
@@ -72,7 +103,7 @@ func (f file) Validate(app *kong.Application) error {
 	var unknown []string
 	for key := range f {
 		if !known[key] {
-			unknown = append(unknown, strings.ReplaceAll(key, "-", "."))
+			unknown = append(unknown, Key(key))
 		}
 	}
 	if len(unknown) > 0 {

@@ -6,20 +6,24 @@ import (
 	"time"
 )
 
-// ParseKeep reads how much of a table's past is kept: an age such as 720h, a size such as 10GB, both as 720h+10GB, or
+// ParseKeep reads how much of a table's past is kept: an age such as 30d, a size such as 10GB, both as 30d+10GB, or
 // all, which is also what nothing means. Zero is without bound.
 func ParseKeep(text string) (age time.Duration, bytes int64, err error) {
-	if text == "" || text == "all" {
+	if text == "" || strings.EqualFold(text, "all") {
 		return 0, 0, nil
 	}
-	for _, part := range strings.Split(text, "+") {
-		if d, err := time.ParseDuration(part); err == nil && d > 0 {
+	for part := range strings.SplitSeq(text, "+") {
+		part = strings.TrimSpace(part)
+		if d, err := parseDuration(part); err == nil && d > 0 {
 			age = d
 			continue
 		}
-		if bytes, err = ParseSize(part); err != nil || bytes == 0 {
-			return 0, 0, fmt.Errorf("%q is neither an age such as 720h nor a size such as 10GB, nor both as 720h+10GB, nor all",
+		if bytes, err = ParseSize(part); err != nil || bytes == 0 || capitalM.MatchString(part) {
+			return 0, 0, fmt.Errorf("%q is neither an age such as 30d nor a size such as 10GB, nor both as 30d+10GB, nor all",
 				text)
+		}
+		if n, ok := withoutUnit(part); ok && n < 1e6 {
+			return 0, 0, fmt.Errorf("%[1]s without a unit means %[1]s bytes; did you mean %[1]sd (days) or %[1]sGB?", part)
 		}
 	}
 	return age, bytes, nil

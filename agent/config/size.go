@@ -2,21 +2,46 @@ package config
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
+
+	"foreshadow/agent/parameter"
 )
 
-// ParseSize reads a size such as 512MB or 20GB, in PostgreSQL's units of 1024, as bytes.
+// ParseSize reads a size such as 512MB or 1.5GB, in PostgreSQL's units of 1024. A number without a unit means bytes.
 func ParseSize(text string) (int64, error) {
-	t := strings.TrimSpace(text)
-	number := strings.TrimRight(t, "kMGTB ")
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%q is not a size; write a whole number and a unit such as 512MB or 20GB", text)
+	n, err := parameter.ParseSize(text)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a size; write a number and one of the units B, kB, MB, GB and TB", text)
 	}
-	shift, ok := map[string]uint{"": 0, "B": 0, "kB": 10, "MB": 20, "GB": 30, "TB": 40}[strings.TrimSpace(t[len(number):])]
-	if !ok || n > int64(1)<<62>>shift {
-		return 0, fmt.Errorf("%q is not a size; the units are B, kB, MB, GB and TB", text)
+	return n, nil
+}
+
+// withoutUnit returns the value of a size that is only a number.
+func withoutUnit(text string) (n float64, ok bool) {
+	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	return n, err == nil
+}
+
+// checkSize also refuses a number without a unit that is too small to be meant as bytes.
+func checkSize(text string, least float64) error {
+	if _, err := ParseSize(text); err != nil {
+		return err
 	}
-	return n << shift, nil
+	if n, ok := withoutUnit(text); ok && n > 0 && n < least {
+		return fmt.Errorf("%[1]s without a unit means %[1]s bytes; did you mean %[1]sGB or %[1]sMB?", text)
+	}
+	return nil
+}
+
+// duckDBMemory matches the spellings of a memory limit that only DuckDB knows.
+var duckDBMemory = regexp.MustCompile(`(?i)^(\d+(\.\d+)?\s*(%|(kilo|mega|giga|tera)?bytes?)|none|-1)$`)
+
+// MemoryLimit returns shadow.memory for DuckDB, which requires a unit.
+func (s Shadow) MemoryLimit() string {
+	if n, ok := withoutUnit(s.Memory); ok && n > 0 {
+		return s.Memory + "B"
+	}
+	return s.Memory
 }
