@@ -28,6 +28,8 @@ func (a *Agent) forecastMetrics() []metric {
 	return []metric{
 		ofDatabase("foreshadow_predict_last_run_timestamp_seconds", "When the forecasts in force were made.",
 			func(d *database, to give) { at, _ := d.predictor.Last(); to.at(at) }),
+		ofDatabase("foreshadow_predict_failing_bool", "1 while the forecasts cannot be renewed.",
+			func(d *database, to give) { to(truth(d.predictor.Failed())) }),
 		ofDatabase("foreshadow_predict_limit_timestamp_seconds", "When the first limit of each kind is reached: the early "+
 			"date, with one chance in ten that it comes sooner, and the median. Not given while none is in sight.",
 			func(d *database, to give) { _, limits := d.predictor.Last(); firstLimits(limits, to) }, "kind", "date"),

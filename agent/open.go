@@ -214,6 +214,7 @@ func (a *Agent) source(d *database) engine.Source {
 	s := EngineSource(d.name, a.mirror, d.shadow, d.ingest)
 	s.Shadow = shadows{d.shadow, d.ingest, func() { a.databases.wake(d) }}
 	s.Predictor, s.Comparer = forecasts{d.predictor.Tables(), a.instances, d.name}, d.verifier
+	s.Omissions = d.omissions
 	s.Views = views{a.settings, a.databases, a.mirror, a.cluster, a.instances, a.rehearser, a.masker,
 		a.policies, a.notices, a.successors, a.registry}.of(d)
 	return s

@@ -19,6 +19,7 @@ import (
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
 )
 
 // views are the relations of schema foreshadow that the agent computes.
@@ -81,6 +82,18 @@ func (v views) of(d *database) map[string]engine.View {
 		"notices":              private(v.notices.List, func(n notice.Delivery) string { return n.Source }, noticeLine),
 		"successors":           lines(v.successors.List, successorLine),
 	}
+}
+
+// omissions explains why a relation lacks rows, where the shadow does not know the reason.
+func (d *database) omissions(relation string, login engine.Login) []*sqlerr.Error {
+	switch {
+	case relation == "masking_suggestions" && login.Account == "":
+		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
+	case strings.HasSuffix(relation, "_forecast") && d.predictor.Failed():
+		return []*sqlerr.Error{sqlerr.Notice("the last forecast run failed, so forecasts are missing or out of date").
+			WithHint("The agent's log has the error.")}
+	}
+	return nil
 }
 
 // public is a view that everybody may see.

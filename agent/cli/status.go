@@ -33,7 +33,7 @@ type statusCommand struct {
 // Help is shown by --help.
 func (statusCommand) Help() string {
 	return `Asks a running agent, as any client: a login that reads is enough. Without a host and a port it is 127.0.0.1:6543.
-The exit status is 0 when all is well, 1 when something needs attention, and 2 when the agent does not answer.`
+The exit status is 0 when nothing needs attention, 1 when something does, and 2 when the agent does not answer.`
 }
 
 // statusTimeout bounds one look at the agent, which must also show when it hangs.
@@ -121,12 +121,13 @@ func (c statusCommand) ask(ctx context.Context, t terminal) (*agentStatus, error
 	if err != nil {
 		return nil, err
 	}
+	r := &agentStatus{Agent: net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { r.Unchecked = append(r.Unchecked, n.Message) }
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	r := &agentStatus{Agent: net.JoinHostPort(config.Host, strconv.Itoa(int(config.Port)))}
 	return r, r.read(ctx, conn)
 }
 

@@ -21,6 +21,7 @@ func TestStatus(t *testing.T) {
 			text("ops")}},
 		Instances: []instanceStatus{{"next_month", "ready", 5 << 30, in(3 * day)}},
 		Agents:    []memberStatus{{"agent-1", "127.0.0.1:6545", "voting", true}},
+		coverage:  []limitCoverage{{"shop", 2}},
 	}
 	seconds := func(at time.Time) float64 { return float64(at.Unix()) }
 	r.measure(figures{
@@ -41,11 +42,48 @@ func TestStatus(t *testing.T) {
 		{"foreshadow_cluster_leader_known_bool", `{}`, 1},
 		{"foreshadow_cluster_certificate_left_seconds", `{}`, 100 * day.Seconds()},
 		{"foreshadow_cluster_certificate_expiry_timestamp_seconds", `{"certificate": "clients"}`, seconds(now.Add(100 * day))},
+		{"foreshadow_predict_last_run_timestamp_seconds", `{"database": "shop"}`, seconds(now)},
+		{"foreshadow_predict_last_run_timestamp_seconds", `{"database": "crm"}`, seconds(now)},
+		{"foreshadow_predict_limit_timestamp_seconds", `{"database": "shop", "kind": "integer_key", "date": "early"}`, seconds(*in(10 * day))},
 		{"foreshadow_pgwire_connections", `{}`, 3},
 	}, now)
 	var out strings.Builder
 	r.print(&out, false)
 	block(t, "../../docs/monitoring.md", "status", "```\n"+out.String()+"```\n")
+}
+
+// TestAllIsWell checks that status says so only when everything was checked and nothing was found.
+func TestAllIsWell(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC)
+	ago := func(d time.Duration) float64 { return float64(now.Add(-d).Unix()) }
+	const lastRun, lastLoss = "foreshadow_predict_last_run_timestamp_seconds", "foreshadow_capture_last_loss_timestamp_seconds"
+	run := measurement{lastRun, "{}", ago(time.Minute)}
+	for _, c := range []struct {
+		want    string
+		status  agentStatus
+		metrics figures
+	}{
+		{"All is well.", agentStatus{}, figures{run, {lastLoss, "{}", ago(25 * time.Hour)}}},
+		{"! shop: the primary lost captured commits", agentStatus{}, figures{run, {lastLoss, "{}", ago(time.Hour)}}},
+		{"! shop: the history has a gap: the slot is gone", agentStatus{gaps: []gapStatus{{"shop", "the slot is gone"}}}, figures{run}},
+		{"! shop: the forecasts are not being renewed", agentStatus{}, figures{run, {"foreshadow_predict_failing_bool", "{}", 1}}},
+		{"! shop: the forecasts are not being renewed", agentStatus{}, figures{{lastRun, "{}", ago(3 * time.Hour)}}},
+		{"! shop: a limit of kind integer_key, not listed here", agentStatus{}, figures{run,
+			{"foreshadow_predict_limit_timestamp_seconds", `{"kind": "integer_key", "date": "early"}`, ago(-time.Hour)}}},
+		{"? shop: limits have not been forecast", agentStatus{}, nil},
+		{"? shop: too little history to date 3", agentStatus{coverage: []limitCoverage{{"shop", 3}}}, figures{run}},
+		{"? limits are omitted", agentStatus{Unchecked: []string{"limits are omitted"}}, figures{run}},
+	} {
+		c.status.Databases = []databaseStatus{{Name: "shop", State: "streaming"}}
+		c.status.measure(append(c.metrics, figures{{"foreshadow_capture_state", "{}", 1}, {"foreshadow_cluster_leader_known_bool", "{}", 1},
+			{"foreshadow_cluster_certificate_left_seconds", "{}", 1e9}}...), now)
+		var out strings.Builder
+		c.status.print(&out, false)
+		if got := out.String(); !strings.Contains(got, c.want) || strings.Contains(got, "All is well") != (c.want == "All is well.") {
+			t.Errorf("want %q in:\n%s", c.want, got)
+		}
+	}
 }
 
 // TestPlain holds that texts of others do not steer the terminal.

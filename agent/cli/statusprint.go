@@ -21,10 +21,17 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 	const bold, red, green = 1, 31, 32
 	fmt.Fprintf(out, "Foreshadow %s at %s, %s\n\n", r.Version, r.Agent, r.At.UTC().Format("2006-01-02 15:04:05 UTC"))
 	for _, what := range r.Attention {
-		fmt.Fprintln(out, paint(red, "! "+plain(what, 110)))
+		fmt.Fprintln(out, paint(red, "! "+plain(what, 160)))
 	}
-	if len(r.Attention) == 0 {
+	switch {
+	case len(r.Attention) > 0:
+	case len(r.Unchecked) > 0:
+		fmt.Fprintln(out, "No problem was found, but not everything could be checked.")
+	default:
 		fmt.Fprintln(out, paint(green, "All is well."))
+	}
+	for _, what := range r.Unchecked {
+		fmt.Fprintln(out, "? "+plain(what, 110))
 	}
 	table := func(title string, lines [][]string) {
 		if len(lines) == 0 {

@@ -4,9 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/forecast"
 )
 
 // agentStatus is what foreshadow status tells of an agent, in the form of its JSON. Times that are not known are null.
@@ -15,6 +18,7 @@ type agentStatus struct {
 	Version      string               `json:"version"`
 	At           time.Time            `json:"at"`
 	Attention    []string             `json:"attention"`
+	Unchecked    []string             `json:"unchecked"` // what this answer says nothing about, and why
 	Databases    []databaseStatus     `json:"databases"`
 	FreeBytes    int64                `json:"free_bytes"`
 	Clients      int64                `json:"clients"`
@@ -23,6 +27,16 @@ type agentStatus struct {
 	Instances    []instanceStatus     `json:"instances"`
 	Agents       []memberStatus       `json:"agents"`
 	Certificates map[string]time.Time `json:"certificates"`
+
+	gaps     []gapStatus     // of the last day, in the database of the connection
+	coverage []limitCoverage // one row
+}
+
+type gapStatus struct{ Source, Reason string }
+
+type limitCoverage struct {
+	Database string
+	Unjudged int64 // limits with too little history for a date
 }
 
 type databaseStatus struct {
@@ -124,6 +138,11 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 		{rows(&r.Databases), "SELECT source, state, message, retained_bytes FROM foreshadow.capture_status"},
 		{rows(&r.Limits), "SELECT limit_kind, object, p10, p50 FROM foreshadow.limits_forecast " +
 			"WHERE run_id = (SELECT max(run_id) FROM foreshadow.limits_forecast) AND p10 IS NOT NULL ORDER BY p10, object LIMIT 5"},
+		{rows(&r.coverage), "SELECT current_database()::text, count(*) FROM foreshadow.limits_forecast " +
+			"WHERE run_id = (SELECT max(run_id) FROM foreshadow.limits_forecast) AND p10 IS NULL " +
+			"AND (note LIKE '%too little history%' OR note = 'no values')"},
+		{rows(&r.gaps), "SELECT source, reason FROM foreshadow.capture_gaps " +
+			"WHERE relation IS NULL AND noticed_at > now() - interval '1 day' ORDER BY noticed_at DESC LIMIT 3"},
 		{rows(&r.Requests), "SELECT request_id, kind, statement, proposed_at, missing FROM foreshadow.requests " +
 			"WHERE state IN ('PENDING', 'APPROVED') ORDER BY request_id"},
 		{rows(&r.Instances), "SELECT name, state, size_bytes, expires_at FROM foreshadow.instances ORDER BY name"},
@@ -177,14 +196,15 @@ func (r *agentStatus) measure(all figures, now time.Time) {
 			r.Certificates[name] = *end
 		}
 	}
-	r.Attention = r.attention(all)
+	r.Attention, r.Unchecked = r.attention(all), r.unchecked(all)
 }
 
-// soon is how long before its end a limit or a certificate needs attention, and behind how late changes may come. The
-// alerts of deploy/monitoring have the same bounds.
+// The alerts of deploy/monitoring have the same bounds.
 const (
-	soon   = 14 * 24 * time.Hour
-	behind = 5 * time.Minute
+	soon     = 14 * 24 * time.Hour // how long before its end a limit or a certificate needs attention
+	behind   = 5 * time.Minute     // how late changes may arrive
+	recent   = 24 * time.Hour      // how long lost commits need attention
+	outdated = 2 * time.Hour       // the age at which forecasts need attention
 )
 
 // attention lists what an operator should look at.
@@ -205,6 +225,17 @@ func (r *agentStatus) attention(all figures) []string {
 		warned, _ := all.find("foreshadow_capture_retained_warning_bool", "database", d.Name)
 		say(warned > 0, "%s: the primary keeps much log for the agent", d.Name)
 		say(d.Differing > 0, "%s: %d rows differ from the primary", d.Name, d.Differing)
+		lost := all.time("foreshadow_capture_last_loss_timestamp_seconds", "database", d.Name)
+		say(lost != nil && r.At.Sub(*lost) < recent, "%s: the primary lost captured commits in a failover or restore", d.Name)
+		say(all.bytes("foreshadow_offsite_failing_bool", "database", d.Name) > 0,
+			"%s: the history cannot be copied to the object storage", d.Name)
+		run := all.time("foreshadow_predict_last_run_timestamp_seconds", "database", d.Name)
+		say(all.bytes("foreshadow_predict_failing_bool", "database", d.Name) > 0 || run != nil && r.At.Sub(*run) > outdated,
+			"%s: the forecasts are not being renewed", d.Name)
+		found = append(found, r.unlistedLimits(all, d.Name)...)
+	}
+	for _, g := range r.gaps {
+		say(true, "%s: the history has a gap: %s", g.Source, g.Reason)
 	}
 	for _, l := range r.Limits {
 		say(l.Early != nil && l.Early.Sub(r.At) < soon, "%s of %s may be reached on %s", l.Kind, l.Object, date(l.Early))
@@ -218,4 +249,42 @@ func (r *agentStatus) attention(all figures) []string {
 	say(all.bytes("foreshadow_audit_behind_entries") > 0, "a receiver of the audit trail is behind")
 	say(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be judged")
 	return found
+}
+
+// unlistedLimits warns of near limits that only the metrics show: those of other databases, and of tables that the login
+// may not read.
+func (r *agentStatus) unlistedLimits(all figures, database string) (found []string) {
+	connected := slices.ContainsFunc(r.coverage, func(c limitCoverage) bool { return c.Database == database })
+	for _, kind := range forecast.LimitKinds {
+		early := all.time("foreshadow_predict_limit_timestamp_seconds", "database", database, "kind", kind, "date", "early")
+		if early == nil || early.Sub(r.At) >= soon {
+			continue
+		}
+		listed := func(l limitStatus) bool { return l.Kind == kind && l.Early.Sub(*early) < time.Minute }
+		if !connected || !slices.ContainsFunc(r.Limits, listed) {
+			found = append(found, fmt.Sprintf("%s: a limit of kind %s, not listed here, may be reached on %s", database, kind,
+				date(early)))
+		}
+	}
+	return found
+}
+
+// unchecked adds what could not be checked for lack of data to the notices that came with the answers.
+func (r *agentStatus) unchecked(all figures) []string {
+	found := append([]string{}, r.Unchecked...)
+	for _, d := range r.Databases {
+		_, followed := all.find("foreshadow_capture_state", "database", d.Name)
+		if d.State == "copying" {
+			found = append(found, d.Name+": tables are still being copied")
+		} else if followed && all.time("foreshadow_predict_last_run_timestamp_seconds", "database", d.Name) == nil {
+			found = append(found, d.Name+": limits have not been forecast since the agent started")
+		}
+	}
+	for _, c := range r.coverage {
+		if c.Unjudged > 0 {
+			found = append(found, fmt.Sprintf("%s: too little history to date %d of the limits", c.Database, c.Unjudged))
+		}
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
 }

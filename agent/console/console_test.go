@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"foreshadow/pgwire/auth"
+	"foreshadow/sql/sqlerr"
 )
 
 // browser keeps a cookie, and sends it with what it asks for.
@@ -134,6 +135,28 @@ func TestPages(t *testing.T) {
 		if s.User != "analyst" || s.Database != "shop" || s.Params["default_transaction_read_only"] != "on" {
 			t.Errorf("a session of %+v", s)
 		}
+	}
+}
+
+// TestIncomplete checks that a page shows the notices of its queries, and then does not claim that no limit is in sight.
+func TestIncomplete(t *testing.T) {
+	t.Parallel()
+	f, b := start(t)
+	b.signIn("secret")
+	f.answers["limits"] = [][]string{{"limit_kind", "object", "p10", "unjudged", "current_value", "max_value", "unit", "note"},
+		{"disk", "host", "", "", "", "2", "bytes", ""}}
+	const well = "No limit is in sight"
+	if page := text(t, b.ask("/db/shop/", nil)); !strings.Contains(page, well) {
+		t.Errorf("a complete answer without dates:\n%s", page)
+	}
+	f.notices = []*sqlerr.Error{sqlerr.Notice("limits are omitted %s", hostile)}
+	if page := text(t, b.ask("/db/shop/", nil)); strings.Contains(page, well) || strings.Count(page, "limits are omitted") != 1 ||
+		inline.MatchString(page) {
+		t.Errorf("an answer with a notice:\n%s", page)
+	}
+	f.notices, f.answers["limits"][1][3] = nil, "1"
+	if page := text(t, b.ask("/db/shop/", nil)); strings.Contains(page, well) || !strings.Contains(page, "too little history") {
+		t.Errorf("a limit without enough history:\n%s", page)
 	}
 }
 

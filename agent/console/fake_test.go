@@ -20,6 +20,7 @@ type fake struct {
 	many      int // how often each last row is repeated
 	opened    []session.Startup
 	ran       []string
+	notices   []*sqlerr.Error // come with every answer
 }
 
 const hostile = `"a'&<script>alert(1)</script>` + "\u202e" + `gpj.evil'; DROP--`
@@ -68,6 +69,7 @@ type fakeSession struct {
 func (fakeSession) Status() map[string]string  { return settings }
 func (fakeSession) Sync(context.Context) error { return nil }
 func (fakeSession) Close() error               { return nil }
+func (s fakeSession) Notices() []*sqlerr.Error { return s.fake.notices }
 
 func (fakeSession) Parse(_ context.Context, sql string) ([]session.Text, error) {
 	return []session.Text{{SQL: sql}}, nil

@@ -128,7 +128,7 @@ func (s *Server) show(make page) http.HandlerFunc {
 		}
 		defer reader.close()
 		name, data, err := make(&view{reader: reader, request: r, database: database, now: time.Now().UTC()})
-		around.Data = data
+		around.Data, around.Notices = data, reader.notices
 		if err != nil {
 			s.fail(w, r, around, err)
 			return

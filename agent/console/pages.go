@@ -101,8 +101,9 @@ func limitsPage(v *view) (string, any, error) {
 	return "limits", struct {
 		Limits           list
 		Dated, Undated   []row
+		Unjudged         string
 		Waiting, Capture answer
-	}{limits, all[:undated], all[undated:], v.read("waiting"), v.read("capture", v.database)}, nil
+	}{limits, all[:undated], all[undated:], limits.First()["unjudged"], v.read("waiting"), v.read("capture", v.database)}, nil
 }
 
 func requestsPage(v *view) (string, any, error) {

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"encoding/binary"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,6 +22,7 @@ var queries embed.FS
 type reader struct {
 	ctx     context.Context // of the request: the queries end with it
 	session session.Session
+	notices []*sqlerr.Error // of all queries so far, each once
 }
 
 // settings are those of every session. The rest of the login's session is as in psql.
@@ -32,7 +34,7 @@ func open(ctx context.Context, door Door, user, database, remote string, tls boo
 	if err != nil {
 		return nil, err
 	}
-	return &reader{ctx, s}, nil
+	return &reader{ctx: ctx, session: s}, nil
 }
 
 func (r *reader) close() { _ = r.session.Close() }
@@ -45,6 +47,8 @@ type answer struct {
 	Rows  []row
 	SQL   string
 	Error *sqlerr.Error
+	// Incomplete is true if a notice came with the rows. The frame of the page shows it.
+	Incomplete bool
 }
 
 // First is the first row, without any columns if there is none.
@@ -72,6 +76,12 @@ func (r *reader) read(name string, args ...any) answer {
 	}
 	if err := r.session.Sync(r.ctx); err != nil && a.Error == nil {
 		a.Error = sqlerr.From(err)
+	}
+	for _, n := range r.session.Notices() {
+		a.Incomplete = true
+		if !slices.ContainsFunc(r.notices, func(seen *sqlerr.Error) bool { return seen.Message == n.Message }) {
+			r.notices = append(r.notices, n)
+		}
 	}
 	return a
 }

@@ -32,6 +32,7 @@ type frame struct {
 	Page, User, Database string
 	Databases            []string
 	Data                 any
+	Notices              []*sqlerr.Error
 }
 
 // render writes a page. Nothing has been written before, so that an error of a template can still be told.

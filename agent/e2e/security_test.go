@@ -43,7 +43,6 @@ var attacks = []attack{
 	{"analyst", "EXPLAIN RISK ALTER TABLE salaries ADD COLUMN a int", "42501"},
 	{"analyst", "SELECT * FROM foreshadow.assess_ddl('DROP INDEX salaries_pkey')", "42501"},
 	{"analyst", "EXPLAIN RISK DROP TABLE foreshadow.requests", "42809"},
-	{"alice", "EXPLAIN RISK ALTER TABLE orders ADD COLUMN a int", "42501"},
 	{"analyst", "SELECT secret FROM partly VERSIONS BETWEEN MINVALUE AND MAXVALUE", "42501"},
 	{"analyst", "SELECT count(*) FROM guarded VERSIONS BETWEEN MINVALUE AND MAXVALUE", "42501"},
 	{"analyst", "SELECT count(*) FROM private.t AS OF now()", "42501"},
@@ -211,6 +210,7 @@ func TestSecurity(t *testing.T) {
 		t.Logf("no request to attack: %v", err)
 	}
 	d.secure(t)
+	t.Run("omissions", d.omissions)
 	t.Run("attacks", func(t *testing.T) {
 		shared := map[string]*pgx.Conn{}
 		for _, a := range attacks {

@@ -65,6 +65,7 @@ type Runner struct {
 
 	mu     sync.Mutex
 	last   *snapshot
+	failed bool // the last periodic run
 	params Params
 	model  Model
 }
@@ -160,7 +161,11 @@ func (r *Runner) Run(ctx context.Context) error {
 			return
 		}
 		due = now.Add(r.o.Interval)
-		if _, err := r.Refresh(ctx); err != nil && ctx.Err() == nil {
+		_, err := r.Refresh(ctx)
+		r.mu.Lock()
+		r.failed = err != nil
+		r.mu.Unlock()
+		if err != nil && ctx.Err() == nil {
 			r.o.Log.Warn("could not renew forecasts", "error", err)
 			due = now.Add(min(r.o.Interval, time.Minute))
 		}
@@ -237,6 +242,13 @@ func (r *Runner) Last() (at time.Time, limits []forecast.Limit) {
 		at, limits = r.last.run.StartedAt, r.last.run.Limits
 	}
 	return at, limits
+}
+
+// Failed reports whether the last attempt to renew the forecasts failed.
+func (r *Runner) Failed() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.failed
 }
 
 // latest returns the last run with its inputs. The first call after a start makes one.

@@ -185,13 +185,13 @@ func within(ref history.Ref, view string) string {
 // primaryMark stands in a view's text for the LSN that a change had on the primary.
 const primaryMark = "/*primary*/"
 
-// errorsMark stands in a view's text for the forecasts' errors, which are a view themselves.
-const errorsMark = "/*errors*/"
+// includedViews maps the marks that stand for another view's text to its file.
+var includedViews = map[string]string{"/*errors*/": "views/forecast_errors.sql", "/*limits*/": "views/limits_forecast.sql"}
 
 // view gives the SELECT of one of the relations of schema foreshadow that the shadow itself answers.
 func (d reader) view(ref history.Ref) (string, error) {
 	name := strings.TrimPrefix(ref.Name, "foreshadow.")
-	if name == "tables" {
+	if name == "tables" && !ref.Omissions {
 		d.mu.wake()
 		if !d.open {
 			if err := d.mergeAll(); err != nil {
@@ -200,17 +200,22 @@ func (d reader) view(ref history.Ref) (string, error) {
 		}
 		return d.tablesView(ref), nil
 	}
-	b, err := viewFiles.ReadFile("views/" + name + ".sql")
+	file := name
+	if ref.Omissions {
+		file = "omissions"
+	}
+	b, err := viewFiles.ReadFile("views/" + file + ".sql")
 	if err != nil {
 		return "", sqlerr.New(sqlerr.UndefinedTable, "relation \"foreshadow.%s\" does not exist", name)
 	}
-	if name == "forecast_accuracy" {
-		errors, err := viewFiles.ReadFile("views/forecast_errors.sql")
+	for mark, file := range includedViews {
+		included, err := viewFiles.ReadFile(file)
 		if err != nil {
 			return "", err
 		}
-		b = bytes.Replace(b, []byte(errorsMark), errors, 1)
+		b = bytes.Replace(b, []byte(mark), included, 1)
 	}
+	b = []byte(d.requestMarks(ref, name).Replace(string(b)))
 	// whoever may read all tables sees messages too
 	list, shown, keys := fmt.Sprintf("SELECT DISTINCT oid FROM shapes UNION ALL SELECT %d", noTable), "true", "['*']"
 	if ref.Readable != nil {
@@ -233,6 +238,19 @@ func (d reader) view(ref history.Ref) (string, error) {
 	}
 	return strings.TrimSpace(strings.NewReplacer(readableMark, list, shownMark, shown, keysMark, keys, withinMark,
 		within(ref, name), primaryMark, primaryLSN(d.Forks())).Replace(string(b))), nil
+}
+
+// requestMarks replaces the marks by which views, omissions.sql above all, learn what is asked and by whom.
+func (d reader) requestMarks(ref history.Ref, name string) *strings.Replacer {
+	expired := int64(0) // the time before which changes have expired, in microseconds
+	for _, t := range d.committed() {
+		if t.Expired > 0 {
+			expired = max(expired, t.SinceTime.UnixMicro())
+		}
+	}
+	return strings.NewReplacer("/*relation*/", duckdb.Quote(name), "/*approver*/", fmt.Sprint(ref.Approver),
+		"/*restricted*/", fmt.Sprint(ref.Readable != nil), "/*expired*/", fmt.Sprint(expired),
+		"/*since*/", cmp.Or(ref.Within.Since, "NULL"))
 }
 
 // tablesView lists the captured tables with their counts as they are now.

@@ -293,3 +293,10 @@ var Hidden = map[string]map[string]string{
 	"rehearsal_statements": {"statement": "TRUE", "plan": "TRUE"},
 	"series":               {"description": "s.kind = 'load'"},
 }
+
+// HiddenPlans are those of Hidden that stay hidden from members of the two accounts. Statements are normalized, but a plan
+// can contain values of rows.
+var HiddenPlans = map[string]map[string]string{
+	"plan_changes":         {"plan_now": "TRUE", "plan_then": "TRUE", "what": "TRUE"},
+	"rehearsal_statements": {"plan": "TRUE"},
+}

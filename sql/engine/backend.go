@@ -26,6 +26,7 @@ type backend struct {
 	notices   []*sqlerr.Error // our own
 
 	approver bool // the login is nobody on the primary
+	member   bool // of one of the two accounts
 
 	ran    bool          // something that may change settings, since the last Sync
 	last   *surroundings // as they were when last asked for, and still are if steady

@@ -59,6 +59,11 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 	case u.Function != "":
 		return d.function(ctx, u)
 	}
+	if u.Relation.Schema == "foreshadow" {
+		if err := d.reportOmissions(ctx, u); err != nil {
+			return "", err
+		}
+	}
 	if view := d.s.source.Views[u.Relation.Name]; u.Relation.Schema == "foreshadow" && view != nil {
 		rows, err := view(ctx, d.s.login)
 		return d.table(u.Relation.Columns, rows), err
@@ -83,8 +88,9 @@ func (d *definer) table(columns []rewrite.Column, rows [][]any) string {
 func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 	shadow, at := d.s.source.Shadow, d.spans[u.Period]
 	if u.Relation.Schema == "foreshadow" {
-		return shadow.Source(ctx, history.Ref{Name: u.Relation.Name, Readable: d.rights.readable, Unread: u.Unread(),
-			Within: u.Within()})
+		ref := d.rights.ref(u.Relation.Name)
+		ref.Unread, ref.Within = u.Unread(), u.Within()
+		return shadow.Source(ctx, ref)
 	}
 	ref := history.Ref{OID: u.Relation.OID, AsOf: at.To, Historic: u.Relation.Historical, Only: u.Only,
 		Versions: u.Period.Kind != ast.AsOf, Since: at.From, Unread: u.Unread(),

@@ -32,6 +32,9 @@ type Source struct {
 	Views     map[string]View
 	// Primary runs a query on the primary with parameters in binary format, and returns its rows as text.
 	Primary func(ctx context.Context, sql string, params [][]byte, oids []uint32) ([][][]byte, error)
+	// Omissions returns notices about rows that a relation of schema foreshadow lacks for reasons that the shadow does not
+	// know. It may be nil.
+	Omissions func(relation string, login Login) []*sqlerr.Error
 }
 
 // Options are what an engine works with. Without Governance there is no need of a Planner, Instances and a Rehearser:

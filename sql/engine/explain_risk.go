@@ -66,15 +66,15 @@ func (s *querySession) assess(
 	if err != nil {
 		return nil, false, err
 	}
-	catalog, err := script.Catalog(ctx, s.mirror.Query)
+	rt, err := rightsOf(ctx, s.mirror)
+	if err != nil {
+		return nil, false, err
+	}
+	catalog, err := s.riskCatalog(ctx, script, rt)
 	if err != nil {
 		return nil, false, err
 	}
 	if err := catalog.Restrict(); err != nil {
-		return nil, false, err
-	}
-	rt, err := rightsOf(ctx, s.mirror)
-	if err != nil {
 		return nil, false, err
 	}
 	steps, err := s.rehearse(ctx, script, catalog)
@@ -82,7 +82,22 @@ func (s *querySession) assess(
 		return nil, false, err
 	}
 	found, err = s.source.Predictor.Assess(ctx, steps, catalog, horizon)
-	return found, rt.stats, err
+	return found, rt.stats || rt.member, err
+}
+
+// riskCatalog describes the relations of a script as the login's role sees them. Members of the two accounts need verdicts
+// on all tables. For them the description comes from an empty copy of the database, whose role owns everything; rows are
+// still read with their own privileges.
+func (s *querySession) riskCatalog(ctx context.Context, script *risk.Script, rt rights) (*risk.Catalog, error) {
+	if !rt.member || !rt.partial {
+		return script.Catalog(ctx, s.mirror.Query)
+	}
+	scratch, err := s.scratch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer scratch.Close()
+	return script.Catalog(ctx, scratch.Query)
 }
 
 func scriptVerdict(all []risk.Assessment) string {
@@ -143,6 +158,9 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 	}
 	for _, b := range a.Breaks {
 		say("clients", "%s", broken(b))
+	}
+	if !stats && len(a.Broken) > 0 {
+		say("used by", "%d of the application's statements, whose texts require pg_read_all_stats", len(a.Broken))
 	}
 	for i, q := range a.Broken {
 		if stats && i < 5 {
@@ -205,8 +223,8 @@ func orUnknown(v float64) any {
 	return v
 }
 
-// rehearse runs a script on a copy of the database, with rows that the login may read.
-func (s *querySession) rehearse(ctx context.Context, script *risk.Script, catalog *risk.Catalog) ([]risk.Step, error) {
+// scratch copies the database without its rows, and applies the session's settings to the copy.
+func (s *querySession) scratch(ctx context.Context) (Scratch, error) {
 	now, err := s.mirror.Query(ctx, `SELECT name, setting FROM pg_catalog.pg_settings
 		WHERE name IN ('search_path', 'TimeZone', 'DateStyle', 'IntervalStyle',
 		'default_text_search_config', 'xmloption', 'standard_conforming_strings', 'check_function_bodies')`)
@@ -217,7 +235,12 @@ func (s *querySession) rehearse(ctx context.Context, script *risk.Script, catalo
 	for _, row := range now {
 		settings[text(row[0])] = text(row[1])
 	}
-	scratch, err := s.source.Mirror.Scratch(ctx, s.source.Name, settings)
+	return s.source.Mirror.Scratch(ctx, s.source.Name, settings)
+}
+
+// rehearse runs a script on a copy of the database, with rows that the login may read.
+func (s *querySession) rehearse(ctx context.Context, script *risk.Script, catalog *risk.Catalog) ([]risk.Step, error) {
+	scratch, err := s.scratch(ctx)
 	if err != nil {
 		return nil, err
 	}

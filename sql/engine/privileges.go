@@ -89,7 +89,25 @@ func (b *backend) outside(ctx context.Context) (bool, error) {
 // rights are what a login may see of the agent's own relations: readable nil means all tables.
 type rights struct {
 	readable []uint32
-	stats    bool
+	partial  bool // the primary has a table that is not readable
+	stats    bool // the role may read texts and plans of all statements
+	member   bool // of one of the two accounts, who see all limits and normalized statements in order to decide
+}
+
+// ref asks the shadow for a relation of schema foreshadow with these rights.
+func (r rights) ref(name string) history.Ref {
+	return history.Ref{Name: name, Readable: r.readable, Approver: r.member}
+}
+
+// hidden returns the columns of a relation or function that the login may not see.
+func (r rights) hidden(name string) map[string]string {
+	switch {
+	case r.stats:
+		return nil
+	case r.member:
+		return catalog.HiddenPlans[name]
+	}
+	return catalog.Hidden[name]
 }
 
 func rightsOf(ctx context.Context, mirror *backend) (rights, error) {
@@ -101,13 +119,13 @@ func rightsOf(ctx context.Context, mirror *backend) (rights, error) {
 		return rights{}, sqlerr.New(sqlerr.Internal, "the mirror gave no rights")
 	}
 	if outside, err := mirror.outside(ctx); err != nil || outside {
-		return rights{readable: []uint32{}}, err
+		return rights{readable: []uint32{}, partial: true, member: mirror.member}, err
 	}
-	r := rights{stats: yes(rows[0][1])}
+	r := rights{stats: yes(rows[0][1]), member: mirror.member}
 	if yes(rows[0][0]) {
 		return r, nil
 	}
-	r.readable = []uint32{}
+	r.readable, r.partial = []uint32{}, yes(rows[0][3])
 	for _, o := range strings.Split(text(rows[0][2]), ",") {
 		if n, err := strconv.ParseUint(o, 10, 32); err == nil {
 			r.readable = append(r.readable, uint32(n))
@@ -126,22 +144,19 @@ func hide(ctx context.Context, mirror *backend, rels map[string]*rewrite.Relatio
 	}
 	rt, err = rightsOf(ctx, mirror)
 	for _, r := range ours {
-		r.Hidden = catalog.Hidden[r.Name]
-		if rt.stats {
-			r.Hidden = nil
-		}
+		r.Hidden = rt.hidden(r.Name)
 	}
 	return rt, err
 }
 
 // hideTexts takes texts of statements out of a function's rows unless the login may see them.
 func hideTexts(ctx context.Context, mirror *backend, f catalog.Function, rows [][]any) error {
-	hidden := catalog.Hidden[f.Name]
-	if hidden == nil {
+	if catalog.Hidden[f.Name] == nil {
 		return nil
 	}
 	rt, err := rightsOf(ctx, mirror)
-	if err != nil || rt.stats {
+	hidden := rt.hidden(f.Name)
+	if err != nil || hidden == nil {
 		return err
 	}
 	for i, c := range f.Columns {
@@ -151,7 +166,7 @@ func hideTexts(ctx context.Context, mirror *backend, f catalog.Function, rows []
 			}
 		}
 	}
-	return nil
+	return mirror.noticeOnce(ctx, noticeHiddenTexts)
 }
 
 // maySee refuses a series of a key that foreshadow.series does not show to the login, as if there were none. Other
@@ -164,7 +179,7 @@ func maySee(ctx context.Context, mirror *backend, shadow Shadow, id string) erro
 	if err != nil || rt.readable == nil {
 		return err
 	}
-	from, err := shadow.Source(ctx, history.Ref{Name: "series", Readable: rt.readable})
+	from, err := shadow.Source(ctx, rt.ref("series"))
 	if err != nil {
 		return err
 	}
@@ -180,5 +195,5 @@ func maySee(ctx context.Context, mirror *backend, shadow Shadow, id string) erro
 		return err
 	}
 	return sqlerr.New(sqlerr.UndefinedObject, "series \"%s\" does not exist", id).
-		WithHint("SELECT series FROM foreshadow.series lists them.")
+		WithHint("SELECT series FROM foreshadow.series lists them. A series of a key requires SELECT on its table.")
 }

@@ -37,7 +37,7 @@ var (
 )
 
 func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *querySession {
-	mirror := &backend{MirrorSession: m, approver: login.Role == catalog.Approver}
+	mirror := &backend{MirrorSession: m, approver: login.Role == catalog.Approver, member: login.Account != ""}
 	n := &names{mirror: mirror, kept: &e.kept, cursors: map[string]*cursor{}, statements: map[string]*prepared{}}
 	l := &listener{mirror: mirror, member: login.Account != "", feeds: feeds(e.o, login), stops: map[string]func(){}}
 	s := &querySession{names: n, listener: l, e: e, source: src, login: login, mirror: mirror,

@@ -32,9 +32,6 @@ func verifyShadow(st ast.VerifyShadow) handler {
 		if err != nil {
 			return outcome{}, err
 		}
-		if tables != nil && len(tables) == 0 {
-			s.mirror.notice(sqlerr.Notice("nothing was compared, because this login may read no table"))
-		}
 		ctx, cancel := context.WithCancel(ctx)
 		r := &verdicts{mirror: s.mirror, cancel: cancel, next: make(chan history.Comparison)}
 		go func() {
@@ -58,10 +55,17 @@ func verifyShadow(st ast.VerifyShadow) handler {
 // verifiable gives the OIDs of tables that the login may read; without names, of all such, or nil for everything.
 func verifiable(ctx context.Context, mirror *backend, tables [][]string) ([]uint32, error) {
 	rt, err := rightsOf(ctx, mirror)
-	if err != nil || len(tables) == 0 {
-		return rt.readable, err
+	switch {
+	case err != nil:
+		return nil, err
+	case len(tables) > 0:
+		return capturedTables(ctx, mirror, tables, rt.readable)
+	case rt.readable != nil && len(rt.readable) == 0:
+		mirror.notice(sqlerr.Notice("nothing was compared, because this login may read no table"))
+	case rt.partial:
+		mirror.notice(sqlerr.Notice("tables that this login may not read are not compared"))
 	}
-	return capturedTables(ctx, mirror, tables, rt.readable)
+	return rt.readable, nil
 }
 
 // capturedTables gives the OIDs of tables by their names. They must be among those that may be read; nil means all.

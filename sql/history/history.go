@@ -73,6 +73,10 @@ type Ref struct {
 	Readable []uint32 // the tables whose changes a relation of schema foreshadow may show; nil means all
 	Unread   []string // columns that may have anything, or be left out, if that saves work
 	Within   Within   // a relation of schema foreshadow may have anything in rows of other times
+	Approver bool     // the login sees the limits of all tables, also of those that are not Readable
+	// Omissions asks, instead of the rows of a relation of schema foreshadow, for a message and a hint about each kind
+	// of rows that it omits.
+	Omissions bool
 }
 
 // Within bounds a time by constants in DuckDB's SQL, which belong to it. An empty one is no bound.

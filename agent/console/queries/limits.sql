@@ -1,4 +1,6 @@
-SELECT limit_kind, object, current_value, max_value, unit, p10, p50, p90, note
+SELECT limit_kind, object, current_value, max_value, unit, p10, p50, p90, note,
+       nullif(count(*) FILTER (WHERE p10 IS NULL AND (note LIKE '%too little history%' OR note = 'no values')) OVER (), 0)
+         AS unjudged
   FROM foreshadow.limits_forecast
  WHERE run_id = (SELECT max(run_id) FROM foreshadow.forecast_runs)
    AND strpos(lower(object), lower($1)) > 0
