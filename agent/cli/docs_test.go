@@ -57,7 +57,7 @@ func TestDocsNames(t *testing.T) {
 		}
 	}
 	for _, f := range settings.Flags {
-		keys[key(f.Name)] = true
+		keys[config.Key(f.Name)] = true
 	}
 	for _, m := range strings.Fields(read(t, "../testdata/metrics.txt")) {
 		metrics[m] = true

@@ -12,17 +12,17 @@ import (
 // omissions checks, beside the guarded shop, that answers say what they leave out, and that the approver alice, who has no
 // role on the primary, gets limits and risk verdicts but no values of rows.
 func (d *dev) omissions(t *testing.T) {
-	const limit = "SELECT count(*) FROM foreshadow.limits_forecast WHERE limit_kind = 'integer_key' AND object = 'public.salaries.id'"
+	const limit = "SELECT count(*) FROM foreshadow.limits_forecast WHERE limit_kind = 'integer_key' AND object = 'public.bonuses.id'"
 	eventually(t, 2*time.Minute, "alice sees the limit of a key", func() bool { return d.value(t, "alice", "shop", limit) != "0" })
 	for _, c := range []struct{ login, sql, want, notice string }{
 		{"analyst", limit, "0", "limits of keys, columns and partitions are omitted"},
 		{"analyst", "SET client_min_messages = warning; " + limit, "0", ""},
 		{"analyst", "SELECT count(*) FROM foreshadow.tables WHERE relation = 'public.salaries'", "0", "tables that you may not read"},
 		{"analyst", "SELECT count(*) FROM foreshadow.change_log WHERE relation = 'public.salaries'", "0", "tables that you may not read"},
-		{"analyst", "SELECT count(*) FROM foreshadow.series WHERE series LIKE 'key.%salaries%'", "0", "series of keys"},
+		{"analyst", "SELECT count(*) FROM foreshadow.series WHERE series LIKE 'key.%bonuses%'", "0", "series of keys"},
 		{"analyst", "SELECT count(*) FROM foreshadow.masking_suggestions", "0", "only to members"},
 		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps WHERE relation IS NULL", "0", ""},
-		{"alice", "SELECT count(current_value) FROM foreshadow.limits_forecast WHERE object LIKE 'public.salaries.%' " +
+		{"alice", "SELECT count(current_value) FROM foreshadow.limits_forecast WHERE object LIKE 'public.bonuses.%' " +
 			"AND limit_kind <> 'integer_key'", "0", ""},
 		{"alice", "SELECT count(*) FROM foreshadow.load_forecast WHERE query = ''", "0", ""},
 		{"alice", "SELECT count(plan) FROM foreshadow.rehearsal_statements", "0", "shown as NULL"},

@@ -41,3 +41,6 @@ CREATE TABLE family_child (PRIMARY KEY (id)) INHERITS (family);
 INSERT INTO family VALUES (1, 'parent');
 INSERT INTO family_child VALUES (2, 'child');
 GRANT SELECT ON family TO analyst;
+CREATE TABLE bonuses (id serial PRIMARY KEY, amount smallint CHECK (amount < 32000));
+INSERT INTO bonuses (amount) VALUES (31337);
+ANALYZE bonuses;
