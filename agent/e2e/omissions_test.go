@@ -24,6 +24,7 @@ func (d *dev) omissions(t *testing.T) {
 		{"analyst", "SELECT count(*) FROM foreshadow.capture_gaps WHERE relation IS NULL", "0", ""},
 		{"alice", "SELECT count(current_value) FROM foreshadow.limits_forecast WHERE object LIKE 'public.bonuses.%' " +
 			"AND limit_kind <> 'integer_key'", "0", ""},
+		{"alice", "SELECT count(*) FROM foreshadow.series_points WHERE value = 31337", "0", "series of keys or columns"},
 		{"alice", "SELECT count(*) FROM foreshadow.load_forecast WHERE query = ''", "0", ""},
 		{"alice", "SELECT count(plan) FROM foreshadow.rehearsal_statements", "0", "shown as NULL"},
 		{"alice", "SELECT count(*) FROM foreshadow.change_log WHERE relation = 'public.salaries'", "0", "tables that you may not read"},

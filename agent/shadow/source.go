@@ -248,9 +248,13 @@ func (d reader) requestMarks(ref history.Ref, name string) *strings.Replacer {
 			expired = max(expired, t.SinceTime.UnixMicro())
 		}
 	}
-	return strings.NewReplacer("/*relation*/", duckdb.Quote(name), "/*approver*/", fmt.Sprint(ref.Approver),
-		"/*restricted*/", fmt.Sprint(ref.Readable != nil), "/*expired*/", fmt.Sprint(expired),
-		"/*since*/", cmp.Or(ref.Within.Since, "NULL"))
+	private := "'key.'" // the prefix of the series that require SELECT on their table
+	if ref.Approver {
+		private = "'key.column_'"
+	}
+	return strings.NewReplacer("/*private*/", private, "/*relation*/", duckdb.Quote(name),
+		"/*approver*/", fmt.Sprint(ref.Approver), "/*restricted*/", fmt.Sprint(ref.Readable != nil),
+		"/*expired*/", fmt.Sprint(expired), "/*since*/", cmp.Or(ref.Within.Since, "NULL"))
 }
 
 // tablesView lists the captured tables with their counts as they are now.

@@ -32,5 +32,5 @@ SELECT s.run_id, s.model_version, s.id AS series, s.kind, s.object, s.measure, s
   abs(s.actual - s.mean) AS error, abs(s.actual - n.value) AS naive_error, s.actual BETWEEN s.lo AND s.hi AS inside
 FROM scored s ASOF LEFT JOIN seen n ON n.id = s.id AND n.at <= s.naive_at
 WHERE s.ts - s.measured_at < to_microseconds(s.step_us) AND s.ts > s.started_at
-  AND (NOT starts_with(s.id, 'key.') OR list_has_any(/*keys*/, ['*', regexp_replace(s.id, '^[^:]*:|\.[^.]*$', '',
+  AND (NOT starts_with(s.id, /*private*/) OR list_has_any(/*keys*/, ['*', regexp_replace(s.id, '^[^:]*:|\.[^.]*$', '',
     'g')]))

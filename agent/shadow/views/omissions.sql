@@ -17,10 +17,10 @@ UNION ALL
 SELECT 'changes that have expired are omitted', 'The settings shadow.keep and shadow.keep-table limit the history.'
 WHERE /*relation*/ IN ('change_log', 'change_profile') AND /*expired*/ > epoch_us((FROM asked))
 UNION ALL
-SELECT 'series of keys and columns are omitted for tables that you may not read',
+SELECT 'series of keys or columns are omitted for tables that you may not read',
   'They require SELECT on the whole table without row-level security.'
 WHERE /*relation*/ IN ('series', 'series_points', 'forecast_runs', 'forecast_errors', 'forecast_accuracy')
-  AND EXISTS (FROM series WHERE starts_with(id, 'key.')
+  AND EXISTS (FROM series WHERE starts_with(id, /*private*/)
     AND NOT list_has_any(/*keys*/, ['*', regexp_replace(id, '^[^:]*:|\.[^.]*$', '', 'g')]))
 UNION ALL
 SELECT 'limits of keys, columns and partitions are omitted for tables that you may not read',

@@ -162,8 +162,8 @@ SET foreshadow.as_of = :'then';
 SELECT 'events then, by session: ' || count(*) FROM events;
 RESET foreshadow.as_of;
 SELECT 'events then, by parameter: ' || count(*) FROM events AS OF :'then';
-SELECT 'deleted since: ' || count(*) FROM foreshadow.change_log WHERE relation = 'public.events' AND transaction_type = 'delete';
 \set VERBOSITY terse
+SELECT 'deleted since: ' || count(*) FROM foreshadow.change_log WHERE relation = 'public.events' AND transaction_type = 'delete';
 UPDATE orders SET id = 0;
 \echo write: :LAST_ERROR_SQLSTATE
 \endif
