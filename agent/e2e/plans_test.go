@@ -35,7 +35,7 @@ func plans(t *testing.T, d *dev) {
 	if err != nil || !strings.Contains(out, "this instance has no rows") || !strings.Contains(out, "rows=50000000 ") {
 		t.Errorf("a plan, %v:\n%s", err, out)
 	}
-	for login, want := range map[string]string{"analyst": "SELECT count(*) FROM orders|t", "alice": "|t"} {
+	for login, want := range map[string]string{"analyst": "SELECT count(*) FROM orders|t", "alice": "SELECT count(*) FROM orders|t"} {
 		got := d.value(t, login, "shop", "SELECT statement, cost_then > 1000 * cost_now FROM foreshadow.plan_changes('plans') ORDER BY cost_then DESC LIMIT 1")
 		if got != want {
 			t.Errorf("%s sees that %q changes", login, got)

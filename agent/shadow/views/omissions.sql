@@ -1,6 +1,6 @@
 -- A message and a hint for each reason why one relation of schema foreshadow lacks rows that a reader could expect.
 WITH latest AS (SELECT max(run_id) AS run_id FROM runs),
-  asked AS (SELECT greatest(/*since*/, TIMESTAMPTZ '1970-01-01 00:00+00') AS since)
+  asked AS (SELECT greatest(/*since*/, TIMESTAMPTZ '1970-01-01 00:00:00+00') AS since)
 SELECT 'rows of tables that you may not read are omitted' AS message,
   'They require SELECT on the whole table without row-level security. Dropped tables require pg_read_all_data ' ||
     'and BYPASSRLS.' AS hint
