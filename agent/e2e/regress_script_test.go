@@ -54,7 +54,8 @@ var (
 	unstableQuery = pattern(`\b(random|now|(clock|statement|transaction)_timestamp|timeofday|current_\w+|localtime\w*)\b`,
 		`\b(session_user|currval|lastval|txid_\w+|gen_random_uuid|information_schema|ctid|xmin|xmax|cmin|cmax)\b`,
 		`\bpg_(class|attr\w+|index\w*|constraint|depend|shdepend|trigger|proc|type|stat\w*|locks|rewrite|rules|views)\b`,
-		`\bpg_(get_\w+|\w*relation_\w+|\w+_size|settings|namespace|inherits|description|sequences?|enum|operator)\b`)
+		`\bpg_(get_\w+|\w*relation_\w+|\w+_size|settings|namespace|inherits|description|sequences?|enum|operator)\b`,
+		`\b(pg_my_temp_schema|explain_\w+)\b`) // the suite's explain_ functions return plans
 	queryStatement   = pattern(`^[(\s]*(select|values|with|table)\b`)
 	writingQuery     = pattern(`\b(insert|update|delete|merge|into|nextval|setval|set_config|share)\b`)
 	sessionStatement = pattern(`^(set|reset|analyze|prepare|deallocate)\b`)
@@ -64,7 +65,7 @@ var (
 	localSetting     = pattern(`^set\s+local\b`)
 	sendsQuery       = regexp.MustCompile(`\\(;|(g|gx|gset|gexec|gdesc)\b.*)`)
 	dataFile         = regexp.MustCompile(`^\\set filename :abs_srcdir '(.*)'`)
-	copyIn           = pattern(`^\s*copy\b.*\bfrom\s+(stdin|:'filename')`)
+	copyIn           = pattern(`^\s*copy\b.*\bfrom\s+(stdin|stdout|:'filename')`)
 )
 
 // readRegressScript reads a file of the suite. Its temporary objects become permanent objects of the schema.

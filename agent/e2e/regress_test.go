@@ -70,6 +70,7 @@ func TestRegress(t *testing.T) {
 type regressRun struct {
 	t              *testing.T
 	primary, agent *regressSession
+	reference      *regressSession // a read-only session on the primary
 	files          []*regressFile
 	version        int
 	known          string
@@ -111,6 +112,7 @@ func newRegressRun(t *testing.T) *regressRun {
 	}
 	t.Logf("%d files", len(names))
 	d := startDev(t, "", "--source", dsn)
+	r.reference = &regressSession{t: t, dsn: dsn + " default_transaction_read_only=on"}
 	r.agent = &regressSession{t: t, dsn: d.url(t, "analyst", "regression")}
 	return r
 }
@@ -216,8 +218,11 @@ func (r *regressRun) compareWaiting() {
 }
 
 func (r *regressRun) compare(file string, s regressStep, settled time.Time) {
-	r.primary.apply(s.settings)
-	want := r.primary.run(s.sql, "")
+	r.reference.apply(s.settings)
+	want := r.reference.run(s.sql, "")
+	if want.code == sqlerr.ReadOnlyTransaction { // a function writes, so the statement is no query
+		return
+	}
 	// Syntax errors, unknown names and invalid literals test only the parser; a timeout tests nothing.
 	if strings.HasPrefix(want.code, "42") || want.code == sqlerr.QueryCanceled || s.lifted && want.position > 0 {
 		return
@@ -360,7 +365,7 @@ func (s *regressSession) value(sql string, params ...string) string {
 	return ""
 }
 
-var copiesIn = regexp.MustCompile(`(?is)^copy\b.*\bstdin\b`)
+var copiesIn = regexp.MustCompile(`(?is)^copy\b.*\bfrom\s+std(in|out)\b`)
 
 func (s *regressSession) run(sql, data string) (a regressAnswer) {
 	var result pgconn.Result

@@ -98,7 +98,7 @@ WITH written(oid, version) AS (
     UNION ALL SELECT 'tablespace', oid, xmin FROM pg_catalog.pg_tablespace
   ) o WHERE oid >= 16384
   UNION ALL SELECT 0, pg_catalog.hash_record_extended(ROW(text 'ts_config_map', mapcfg, maptokentype, mapseqno, mapdict), 0)
-  FROM pg_catalog.pg_ts_config_map WHERE mapcfg >= 16384
+  FROM pg_catalog.pg_ts_config_map
   UNION ALL SELECT 0, pg_catalog.hash_record_extended(ROW(text 'language', oid, xmin), 0) FROM pg_catalog.pg_language
   UNION ALL SELECT 0, pg_catalog.hash_record_extended(ROW(text 'acl', oid, relacl::text), 0) FROM pg_catalog.pg_class
   WHERE oid < 16384 AND relacl IS NOT NULL
