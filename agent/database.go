@@ -252,6 +252,7 @@ func (ds *databases) openForecasts(d *database, dsn, dir string) (err error) {
 	}
 	d.predictor, err = predict.New(predict.Options{Rates: measured, Store: d.shadow, Ready: d.ingest.Ready(),
 		References: d.sampler.References, Partitions: d.sampler.Partitions, Held: d.sampler.Held, Inbox: inbox,
+		Ranges: d.sampler.Ranges, Sampled: d.sampler.Sampled(),
 		Events: f.EventsFile, Interval: f.Interval, Log: ds.log})
 	return err
 }

@@ -63,3 +63,12 @@ type Expectation struct {
 
 // Reference is a foreign key between two tables, or a partition and a table above it, by qualified names.
 type Reference struct{ Child, Parent string }
+
+// PartitionRange is the range of a partition whose parent is partitioned by one integer or time column, Key. Times are
+// seconds since 1970. Open ends, and both ends of a default partition, are infinite.
+type PartitionRange struct {
+	Partition, Parent, Key string
+	Timed, Default         bool
+	TopLevel               bool // the parent is not itself a partition
+	From, Until            float64
+}

@@ -167,7 +167,7 @@ step_policy() {
   policy=$(date +%s)
   approved "CREATE PREDICTIVE POLICY keys WHEN LIMIT 'integer_key' OF 'public.events.id' REACHED WITHIN '1 year' DO CREATE PREDICTIVE INSTANCE next_year AT HORIZON '1 year' WITH (fidelity = plan, volume = 'orders=x50')"
   explain "Before they approved, both saw when it would have acted in the last 90 days, and whether rightly:"
-  show alice shop "SELECT f ->> 'at' AS would_have_acted, f ->> 'outcome' AS outcome FROM foreshadow.requests, jsonb_array_elements(plan -> 'would_have_fired') f WHERE kind = 'CREATE PREDICTIVE POLICY'"
+  show alice shop "SELECT f ->> 'at' AS would_have_acted, f ->> 'outcome' AS outcome, f ->> 'days_of_warning' AS days_of_warning FROM foreshadow.requests, jsonb_array_elements(plan -> 'would_have_fired') f WHERE kind = 'CREATE PREDICTIVE POLICY'"
 }
 
 step_built() {

@@ -16,7 +16,7 @@ import (
 type seriesFlags struct {
 	csvfile.Format `embed:""`
 
-	Input   string  `help:"CSV file: wide (id,V1,V2,...; one series a line) or long (id,time,value); - is standard input." required:"" placeholder:"FILE"`
+	Input   string  `help:"CSV file: wide (id,V1,V2,...; one series a line), long (id,time,value) or dated (day,orders,users; one series a column); - is standard input." required:"" placeholder:"FILE"`
 	Horizon int     `help:"Steps ahead." required:"" placeholder:"N"`
 	Model   string  `help:"volume for amounts that accumulate, with one value a day; load (the default) for rates and levels." enum:",volume,load" default:"" placeholder:"volume|load"`
 	Level   float64 `help:"Level of the interval in percent." default:"95"`

@@ -16,9 +16,8 @@ const modelSum = "sum of its tables"
 
 // group is a partitioned table, or all tables. Its history is daily and ends now.
 type group struct {
-	relation string
-	members  []int // of v.tables
-	history  forecast.Series
+	table         // only its name, rows and history
+	members []int // of v.tables
 }
 
 // addGroups finds the partitioned tables with captured partitions, and adds the total last.
@@ -43,7 +42,9 @@ func (v *volumes) addGroups(partitions []forecast.Reference) {
 		names = append(names, total)
 	}
 	for _, name := range names {
-		v.groups = append(v.groups, group{name, members[name], v.sumHistory(name, members[name], series.VolumeRows)})
+		history := v.sumHistory(name, members[name], series.VolumeRows)
+		whole := table{relation: name, rows: lastKnown(history.Values), history: history}
+		v.groups = append(v.groups, group{whole, members[name]})
 	}
 }
 
@@ -77,59 +78,8 @@ func (v *volumes) sumHistory(name string, members []int, m series.Measure) forec
 	return overlay(until(v.at, s, sums), v.series[s.ID], now, v.at)
 }
 
-// shareDays is over how many days the shares of partitions in new rows are measured.
-const shareDays = 2
-
-// reconcile distributes the forecast growth of a partitioned table to its partitions by their recent shares. Their
-// own history says little: the newest partition has none, and the others are full.
-func (v *volumes) reconcile(fans []forecast.Fan, days int) error {
-	for _, g := range v.groups {
-		if g.relation == total || len(g.history.Values) < minDays || v.nested(g) {
-			continue
-		}
-		whole, err := v.p.grow(g.history, days)
-		if err != nil {
-			return fmt.Errorf("forecast rows of %s: %w", g.relation, err)
-		}
-		shares, now := v.shares(g), g.history.Values[len(g.history.Values)-1]
-		for n, i := range g.members {
-			t, fan := &v.tables[i], &fans[i]
-			fan.Quantiles, fan.Points = slices.Clone(fan.Quantiles), slices.Clone(fan.Points)
-			for k, q := range whole.Quantiles {
-				part := func(v float64) float64 { return max(0, t.rows+shares[n]*(v-now)) }
-				fan.Quantiles[k] = forecast.Quantiles{P10: part(q.P10), P50: part(q.P50), P90: part(q.P90)}
-				fan.Points[k] = point(fan.Points[k].At, fan.Quantiles[k])
-			}
-			fan.Model, fan.Backtest = whole.Model+" of "+g.relation, whole.Backtest
-		}
-	}
-	return nil
-}
-
-// shares are the members' shares in the recent growth of a group, or in its rows if it did not grow.
-func (v *volumes) shares(g group) []float64 {
-	gains, rows := make([]float64, len(g.members)), make([]float64, len(g.members))
-	var gained, all float64
-	for n, i := range g.members {
-		past := v.tables[i].past()
-		before := 0.0 // all of a new partition came lately
-		if at := len(past.Values) - 1 - shareDays; at >= 0 && measured(past.Values[at]) {
-			before = past.Values[at]
-		}
-		gains[n], rows[n] = max(0, v.tables[i].rows-before), v.tables[i].rows
-		gained, all = gained+gains[n], all+rows[n]
-	}
-	if gained == 0 {
-		gains, gained = rows, max(all, 1)
-	}
-	for n := range gains {
-		gains[n] /= gained
-	}
-	return gains
-}
-
 // nested reports whether a group lies inside another one, except the total. The outer one then decides.
-func (v *volumes) nested(g group) bool {
+func (v *volumes) nested(g *group) bool {
 	return slices.ContainsFunc(v.groups, func(o group) bool {
 		return o.relation != total && len(o.members) > len(g.members) &&
 			!slices.ContainsFunc(g.members, func(i int) bool { return !slices.Contains(o.members, i) })

@@ -36,28 +36,25 @@ func (r *reader) remembered(rel change.Relation) *remembered {
 	return m
 }
 
-// createdCounts returns rows by day of creation; none if no column tells it.
-func (r *reader) createdCounts(ctx context.Context, rel change.Relation, now time.Time) (time.Time, []float64, error) {
+// createdCounts returns rows by day of creation; none if no column tells it for long enough to forecast from. The
+// history of a partition may be short, because it is part of its table's.
+func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partition bool,
+	now time.Time) (time.Time, []float64, error) {
 	m := r.remembered(rel)
 	if now.Sub(m.chosenAt) > columnCheck {
 		columns, err := r.o.Store.TimeColumns(ctx, rel.OID)
 		if err != nil {
 			return time.Time{}, nil, err
 		}
-		m.created, m.chosenAt = createdColumn(columns), now
+		name, long := forecast.CreatedColumn(columns)
+		if m.created, m.chosenAt = name, now; !long && !partition {
+			m.created = ""
+		}
 	}
 	if m.created == "" {
 		return time.Time{}, nil, nil
 	}
 	return r.o.Store.DailyCounts(ctx, rel.OID, m.created)
-}
-
-// createdColumn returns the created-at column if its history is long enough to forecast from.
-func createdColumn(columns []forecast.TimeColumn) string {
-	if name, history := forecast.CreatedColumn(columns); history {
-		return name
-	}
-	return ""
 }
 
 // cumulate turns rows by day of creation into daily row counts up to now, each at the current time of day. It starts

@@ -24,9 +24,12 @@ func TestCreatedColumn(t *testing.T) {
 		{"", []forecast.TimeColumn{with(full("created_at"), func(c *forecast.TimeColumn) { c.Future = 300 })}},
 		{"", []forecast.TimeColumn{with(full("created_at"), func(c *forecast.TimeColumn) { c.Days = 2 })}},
 		{"", []forecast.TimeColumn{with(full("created_at"), func(c *forecast.TimeColumn) { c.Rows = 3 })}},
+		{"created_at", []forecast.TimeColumn{with(full("created_at"), func(c *forecast.TimeColumn) { // monthly batches
+			c.Days, c.First, c.Last = 11, noon.AddDate(0, -10, 0), noon
+		})}},
 		{"", nil},
 	} {
-		if got := createdColumn(test.columns); got != test.want {
+		if got, long := forecast.CreatedColumn(test.columns); long != (test.want != "") || long && got != test.want {
 			t.Errorf("of %+v: %q, want %q", test.columns, got, test.want)
 		}
 	}

@@ -59,9 +59,13 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 		return nil, fmt.Errorf("read relations: %w", err)
 	}
 	v := &in.volumes
-	v.samples, v.p = in.samples, p
+	v.samples, v.p, v.ranges = in.samples, p, r.o.Ranges()
+	partitions, isPartition := r.o.Partitions(), map[string]bool{}
+	for _, p := range partitions {
+		isPartition[p.Child] = true
+	}
 	for _, rel := range relations {
-		t, err := r.gatherTable(ctx, in, rel)
+		t, err := r.gatherTable(ctx, in, rel, isPartition[rel.Schema+"."+rel.Name])
 		if err != nil {
 			return nil, fmt.Errorf("read history of %s.%s: %w", rel.Schema, rel.Name, err)
 		}
@@ -69,7 +73,7 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	}
 	slices.SortFunc(v.tables, func(a, b table) int { return strings.Compare(a.relation, b.relation) })
 	v.chooseParents(r.o.References())
-	v.addGroups(r.o.Partitions())
+	v.addGroups(partitions)
 	in.learned = append(in.learned, v.groupSamples()...)
 	return in, nil
 }
@@ -102,7 +106,7 @@ func readEvents(file string) ([]forecast.Event, error) {
 	return events, nil
 }
 
-func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relation) (table, error) {
+func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relation, partition bool) (table, error) {
 	t := table{relation: rel.Schema + "." + rel.Name}
 	rows, err := r.o.Store.RowCount(ctx, rel.OID)
 	if err != nil {
@@ -111,7 +115,7 @@ func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relatio
 	t.rows = float64(rows)
 	in.measureSizes(&t)
 	t.history = series.VolumeRows.Series(t.relation)
-	start, counts, err := r.createdCounts(ctx, rel, in.at)
+	start, counts, err := r.createdCounts(ctx, rel, partition, in.at)
 	if err != nil {
 		return t, err
 	}
@@ -128,6 +132,8 @@ func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relatio
 		in.learned = append(in.learned, in.unstored(t)...)
 	}
 	t.history = overlay(t.history, in.series[t.history.ID], t.rows, in.at)
+	deleted, counted := in.last(series.VolumeRowsDeleted.Of(t.relation))
+	t.insertOnly = counted && deleted == 0 && slices.IsSorted(known(t.history.Values))
 	t.columns, err = r.columnUses(ctx, in.samples, rel)
 	rowsNow := forecast.Sample{Series: series.VolumeRows.Series(t.relation), At: in.at, Value: t.rows}
 	in.learned = append(append(in.learned, rowsNow), t.columnSamples(in.at)...)

@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"fmt"
 	"math"
 
 	"foreshadow/forecast"
@@ -9,6 +10,9 @@ import (
 )
 
 const meetsKeys = "then it meets keys that exist"
+
+// nearlyUsed is the share of its range from which a key gets a warning even without a history.
+const nearlyUsed = 0.8
 
 // ownKey finds when a key reaches the end of its range, or the first value ahead that a row already has.
 func (b *bounds) ownKey(object string) error {
@@ -29,6 +33,12 @@ func (b *bounds) ownKey(object string) error {
 	if meets && !l.P10.IsZero() {
 		l.Note = meetsKeys
 	}
+	if share := last / ceiling; !meets && share > nearlyUsed && share < 1 && l.P10.IsZero() && b.ahead == 0 {
+		if l.Note == tooLittle { // nothing rules out that it ends today
+			l.P10 = b.at
+		}
+		l.Note = fmt.Sprintf("more than %.0f %% of its range is used; %s", 100*nearlyUsed, l.Note)
+	}
 	b.found = append(b.found, l)
 	return err
 }
@@ -40,7 +50,9 @@ func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Lim
 	ask := limits.Ask{Kind: "sequence", Object: object, Unit: "ids"}
 	used := forecast.Series{ID: id, Start: b.at, Step: day, Values: []float64{0}}
 	if t := b.volumes.tableOf(object); t != nil {
-		ask.Kind = "integer_key"
+		if b.volumes.named(t.relation) != nil { // the key of a partitioned table is listed as a sequence
+			ask.Kind = "integer_key"
+		}
 		used = b.keyHistory(t, object, last)
 	}
 	stored := b.series[id]
@@ -60,15 +72,19 @@ func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Lim
 // most rows are deleted.
 const farMore = 10
 
+// keysPerRow is the number of values of a key that each existing row took on average.
+func (s samples) keysPerRow(t *table, object string, last float64) float64 {
+	if first, ok := s.last(series.KeyFirst.Of(object)); ok && t.rows >= minRows {
+		return max(1, (math.Abs(last-first)+1)/t.rows)
+	}
+	return 1
+}
+
 // keyHistory derives a key's history from its table's rows, with as many values for each row as existing rows took on
 // average: how far it was behind its current value, as numbers up to 0. With far more values than rows it is that of
 // the largest key by the rows' creation dates, if they are known.
 func (s samples) keyHistory(t *table, object string, last float64) forecast.Series {
-	perRow := 1.0
-	if first, ok := s.last(series.KeyFirst.Of(object)); ok && t.rows >= minRows {
-		perRow = max(1, (math.Abs(last-first)+1)/t.rows)
-	}
-	out := t.past()
+	perRow, out := s.keysPerRow(t, object, last), t.past()
 	if perRow > farMore {
 		perRow = 1
 		for i := range t.columns {

@@ -2,7 +2,9 @@ package predict
 
 import (
 	"math"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"foreshadow/agent/change"
@@ -75,4 +77,38 @@ func TestKeyOfAnotherTime(t *testing.T) {
 	if in := l.P50.Sub(noon).Hours() / 24; math.Abs(in-50) > 3 || l.Current != 1e6 {
 		t.Errorf("the renamed table's key: in %.1f days: %+v", in, l)
 	}
+}
+
+func TestNearlyUsedKeyWarnsWithoutHistory(t *testing.T) {
+	t.Parallel()
+	for last, warns := range map[float64]bool{2e9: true, 1e9: false, -2e9: true} {
+		f := &fake{now: noon}
+		f.table("events", 1)
+		f.sample("key.last:public.events.id", 0, last)
+		f.sample("key.max:public.events.id", 0, math.Copysign(1<<31-1, last))
+		if l := limitOf(t, f, "integer_key"); l.P10.Equal(noon) != warns || !l.P50.IsZero() ||
+			strings.Contains(l.Note, "80 %") != warns {
+			t.Errorf("the key is at %v: %+v", last, l)
+		}
+	}
+}
+
+func TestFirstRunWaitsForTheKeys(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f, sampled := &fake{now: noon}, make(chan struct{})
+		r, err := New(Options{Store: f, Clock: f.Clock, Sampled: sampled})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go func() { _, err = r.Refresh(t.Context()) }()
+		synctest.Wait()
+		f.sample("key.last:public.ids", 0, 2e9)
+		f.sample("key.max:public.ids", 0, 1<<31-1)
+		close(sampled)
+		synctest.Wait()
+		if _, limits := r.Last(); err != nil || len(limits) != 1 {
+			t.Errorf("%+v, %v", limits, err)
+		}
+	})
 }

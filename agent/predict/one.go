@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -70,6 +71,9 @@ func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecas
 			}
 			r.Series = withoutValues(s)
 			return r, err
+		}
+		if fan, err := in.volumes.ofPartition(t, steps, level); measure == series.VolumeRows && (fan != nil || err != nil) {
+			return cmp.Or(fan, &forecast.Fan{}).Result, err
 		}
 		if measure == series.VolumeRows && len(s.Values) < minDays {
 			return unchanged(t, steps, level).Result, nil

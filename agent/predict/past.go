@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"foreshadow/forecast"
@@ -63,6 +62,7 @@ func (r *Runner) hindsight(in *inputs, t forecast.Threshold) *hindsight {
 	h := &hindsight{Threshold: t, references: r.o.References(), partitions: r.o.Partitions()}
 	h.now = &inputs{samples: in.samples, p: in.p, loads: in.loads}
 	h.now.volumes.tables, h.now.volumes.groups = in.volumes.tables, in.volumes.groups
+	h.now.volumes.ranges = in.volumes.ranges
 	h.now.volumes.samples, h.now.p.Origins = in.samples, -1 // medians need none
 	h.now.volumes.p = h.now.p
 	if h.load() != "" {
@@ -178,9 +178,8 @@ func (h *hindsight) before(at time.Time) *inputs {
 		}
 	}
 	v.chooseParents(h.references)
-	if h.Kind == "" && strings.HasPrefix(h.Series[0], "volume.") {
-		v.addGroups(h.partitions)
-	}
+	v.ranges = h.now.volumes.ranges
+	v.addGroups(h.partitions)
 	return in
 }
 

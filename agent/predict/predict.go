@@ -45,12 +45,14 @@ type Store interface {
 // Options configures a Runner. Only Store is required. Interval is 15 minutes by default.
 type Options struct {
 	Store      Store
-	Ready      <-chan struct{}                // closed when the initial copy is complete; nil if it is
-	References func() []forecast.Reference    // foreign keys, by which tables without times follow their parents
-	Partitions func() []forecast.Reference    // each partition with the tables above it
-	Held       func() map[string]sampler.Held // tables that transactions hold now
-	Inbox      string                         // where import commands leave their files; may be empty
-	Events     string                         // a file of known changes of the load, read at every run; may be empty
+	Ready      <-chan struct{}                  // closed when the initial copy is complete; nil if it is
+	Sampled    <-chan struct{}                  // closed when keys, references and partitions have been read; may be nil
+	Ranges     func() []forecast.PartitionRange // of partitions
+	References func() []forecast.Reference      // foreign keys, by which tables without times follow their parents
+	Partitions func() []forecast.Reference      // each partition with the tables above it
+	Held       func() map[string]sampler.Held   // tables that transactions hold now
+	Inbox      string                           // where import commands leave their files; may be empty
+	Events     string                           // a file of known changes of the load, read at every run; may be empty
 	Interval   time.Duration
 	Rates      risk.Rates // of schema changes; zero means the shipped ones
 	Clock      func() time.Time
@@ -108,6 +110,9 @@ func New(o Options) (*Runner, error) {
 	}
 	if o.Partitions == nil {
 		o.Partitions = none
+	}
+	if o.Ranges == nil {
+		o.Ranges = func() []forecast.PartitionRange { return nil }
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -190,6 +195,13 @@ func every(ctx context.Context, d time.Duration, f func()) {
 
 // Refresh forecasts everything now, stores the run and returns it.
 func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
+	if r.o.Sampled != nil { // a run without the keys would say that no limit is in sight
+		select {
+		case <-r.o.Sampled:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
 	r.reader.mu.Lock()
 	defer r.reader.mu.Unlock()
 	r.mu.Lock()

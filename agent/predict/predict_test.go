@@ -284,3 +284,39 @@ func TestRunWaitsAndRepeats(t *testing.T) {
 		}
 	})
 }
+
+// Tables without a creation time follow their parents over generations, and also once they have a history of their own.
+func TestDescendantsGrowInProportion(t *testing.T) {
+	t.Parallel()
+	f := &fake{now: noon}
+	f.table("orders", 0, days(400, func(d int) float64 { return float64(100 + d) })...)
+	orders := f.tables[0].rows
+	f.table("lines", 3*orders)
+	f.table("line_taxes", 6*orders)
+	f.table("refunds", orders/5)
+	f.table("notes", 2*orders)
+	for ago := 20; ago > 0; ago-- {
+		f.sample("volume.rows:public.notes", time.Duration(ago)*day, float64(2*int(orders)-ago*(1000-ago)))
+	}
+	f.table("settings", 10)
+	f.sample("volume.rows_deleted:public.settings", 0, 0)
+	r, err := New(Options{Store: f, Clock: f.Clock, References: func() (all []forecast.Reference) {
+		for _, child := range []string{"lines", "refunds", "notes", "settings"} {
+			all = append(all, forecast.Reference{Child: "public." + child, Parent: "public.orders"})
+		}
+		return append(all, forecast.Reference{Child: "public.line_taxes", Parent: "public.lines"})
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := state(t, r, 365*day)
+	factor := volumeOf(t, s, "public.orders").Rows.P50 / float64(orders)
+	for _, name := range []string{"lines", "line_taxes", "refunds", "notes"} {
+		if v := volumeOf(t, s, "public."+name); math.Abs(v.Rows.P50/v.RowsNow/factor-1) > 0.1 {
+			t.Errorf("%s: %+v, want a factor of %.2f", name, v, factor)
+		}
+	}
+	if v := volumeOf(t, s, "public.settings"); v.Rows.P10 != 10 || v.Rows.P50 != 10 {
+		t.Errorf("a small table that never lost a row: %+v", v.Rows)
+	}
+}

@@ -18,6 +18,7 @@ type table struct {
 	heap, index, toast amount
 	history            forecast.Series
 	doubt              float64 // rows a day by which deleted rows may distort the growth in created-at columns
+	insertOnly         bool    // it is not known to have lost a row
 	columns            []columnUse
 	parent             *table // followed if there is no history
 }

@@ -45,29 +45,48 @@ func (t Tables) predictedState(ctx context.Context, horizon time.Duration) (rows
 		return nil, err
 	}
 	ahead := t.r.o.Clock().Add(horizon).Sub(last.in.at)
-	volumes, err := last.in.volumes.ahead(ctx, ahead)
-	if err != nil {
+	if rows, err = last.in.volumes.stateRows(ctx, ahead); err != nil {
 		return nil, err
 	}
 	_, risks, err := t.r.changes(ctx, last, ahead)
 	if err != nil {
 		return nil, err
 	}
-	for i, v := range volumes {
-		now := &last.in.volumes.tables[i]
-		for _, m := range []struct {
-			name string
-			now  float64
-			q    forecast.Quantiles
-		}{
-			{"rows", now.rows, v.Rows}, {"heap_bytes", now.heap.now, v.Heap},
-			{"index_bytes", now.index.now, v.Index}, {"toast_bytes", now.toast.now, v.Toast},
-		} {
-			rows = append(rows, []any{v.Relation, m.name, m.now, m.q.P10, m.q.P50, m.q.P90})
-		}
-	}
 	for _, c := range risks {
 		rows = append(rows, []any{c.Relation, c.What + "_seconds", nil, c.Hold.P10, c.Hold.P50, c.Hold.P90})
+	}
+	return rows, nil
+}
+
+// stateRows returns the rows of predicted_state about sizes. A partition has only the rows within its bounds; its table
+// has all of them.
+func (v *volumes) stateRows(ctx context.Context, ahead time.Duration) (rows [][]any, err error) {
+	fans, err := v.forecast(ctx, wholeDays(ahead))
+	if err != nil {
+		return nil, err
+	}
+	bounded, err := v.distribute(fans, wholeDays(ahead), volumeLevel, false)
+	if err != nil {
+		return nil, err
+	}
+	add := func(relation string, sizes []forecast.TableVolume, members ...int) {
+		for n, measure := range []string{"rows", "heap_bytes", "index_bytes", "toast_bytes"} {
+			var now, p10, p50, p90 float64
+			for _, i := range members {
+				q := []forecast.Quantiles{sizes[i].Rows, sizes[i].Heap, sizes[i].Index, sizes[i].Toast}[n]
+				now, p10, p50, p90 = now+amounts[n].of(&v.tables[i]).now, p10+q.P10, p50+q.P50, p90+q.P90
+			}
+			rows = append(rows, []any{relation, measure, now, p10, p50, p90})
+		}
+	}
+	own, all := v.sizes(bounded, ahead), v.sizes(fans, ahead)
+	for i := range v.tables {
+		add(v.tables[i].relation, own, i)
+	}
+	for _, g := range v.groups {
+		if g.relation != total {
+			add(g.relation, all, g.members...)
+		}
 	}
 	return rows, nil
 }
@@ -83,10 +102,14 @@ func (t Tables) forecast(ctx context.Context, series string, horizon time.Durati
 		return nil, err
 	}
 	b := r.Backtest
+	var coverage any // NULL if the history is too short for this horizon
+	if measured(b.Coverage) {
+		coverage = b.Coverage
+	}
 	var rows [][]any
 	for _, p := range r.Points {
 		rows = append(rows, []any{p.At, p.Mean, p.Lo, p.Hi, r.Model, last.run.ID, r.From, r.To,
-			b.Origins, b.MASE, b.Skill, b.Coverage})
+			b.Origins, b.MASE, b.Skill, coverage})
 	}
 	return rows, nil
 }

@@ -34,24 +34,54 @@ type volumes struct {
 	p      Params
 	tables []table
 	groups []group
+	ranges []forecast.PartitionRange
 
 	mu   sync.Mutex
 	fans []forecast.Fan // the last forecast, because many tables take a while
 	days int            // that it reaches
 }
 
-// chooseParents gives each table without history a parent to follow: of the tables that it references, the largest
-// that has its own history and fewer rows, such as orders for order_items.
+// chooseParents gives each table without a created-at column a parent to follow: of the tables that it references, the
+// largest that has a history and fewer rows, such as orders for order_items; failing that, one with up to ten times its
+// rows. A parent that follows another table stands for that one. Once the table has its own measured history, the
+// parent's supplies the time before it.
 func (v *volumes) chooseParents(references []forecast.Reference) {
-	for _, ref := range references {
-		child, parent := v.named(ref.Child), v.named(ref.Parent)
-		if child == nil || parent == nil || child == parent || child.hasHistory() || !parent.hasHistory() ||
-			parent.rows < 1 || parent.rows > child.rows {
-			continue
+	for _, most := range []float64{1, 1, 1, 10, 1} { // each round reaches one generation further
+		chosen := map[*table]*table{}
+		for _, ref := range references {
+			child, parent := v.named(ref.Child), v.named(ref.Parent)
+			if child == nil || parent == nil || child.parent != nil || child.history.Source == "created_at" ||
+				parent.rows < 1 || parent.rows > most*child.rows {
+				continue
+			}
+			older := len(parent.past().Values) > len(child.history.Values) && len(parent.past().Values) >= minDays
+			if older && (chosen[child] == nil || chosen[child].rows < parent.rows) {
+				chosen[child] = parent
+			}
 		}
-		if child.parent == nil || child.parent.rows < parent.rows {
+		for child, parent := range chosen {
+			if !parent.hasHistory() {
+				parent = parent.parent
+			}
+			chosen[child] = parent
+		}
+		for child, parent := range chosen {
 			child.parent = parent
 		}
+		for i := range v.tables {
+			if chosen[&v.tables[i]] != nil {
+				v.tables[i].extendHistory()
+			}
+		}
+	}
+}
+
+// extendHistory prepends the parent's history, in proportion, to a measured history that has grown.
+func (t *table) extendHistory() {
+	own, parent := t.history.Values, t.parent.history.Values
+	if n := len(parent) - len(own); t.hasHistory() && n > 0 && own[0] < t.rows && parent[n] > 0 {
+		t.history.Start = t.history.Start.Add(-time.Duration(n) * day)
+		t.history.Values = append(times(parent[:n], own[0]/parent[n]), own...)
 	}
 }
 
@@ -71,6 +101,11 @@ func (v *volumes) tableOf(object string) *table {
 	for i := range v.tables {
 		if rest, ok := strings.CutPrefix(object, v.tables[i].relation+"."); ok && rest != "" {
 			return &v.tables[i]
+		}
+	}
+	for i := range v.groups {
+		if g := &v.groups[i]; g.relation != total && strings.HasPrefix(object, g.relation+".") {
+			return &g.table
 		}
 	}
 	return nil
@@ -109,7 +144,8 @@ func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error
 			fans[i] = unchanged(t, days, volumeLevel)
 		}
 	}
-	if err := v.reconcile(fans, days); err != nil {
+	fans, err := v.distribute(fans, days, volumeLevel, true)
+	if err != nil {
 		return nil, err
 	}
 	v.fans, v.days = fans, days
@@ -149,6 +185,9 @@ func unchanged(t *table, days int, level float64) forecast.Fan {
 	for k := range fan.Points {
 		half, change := 0.1*math.Sqrt(float64(k+1)/7)*max(t.rows, 100), pace*float64(k+1)
 		down, up := max(half, -change), max(half, change)
+		if t.insertOnly {
+			down = 0
+		}
 		fan.Quantiles[k] = forecast.Quantiles{P10: max(0, t.rows-down), P50: t.rows, P90: t.rows + up}
 		fan.Points[k] = forecast.Point{At: s.End().Add(time.Duration(k) * day), Mean: t.rows,
 			Lo: max(0, t.rows-wide*down), Hi: t.rows + wide*up}
@@ -177,6 +216,18 @@ func (v *volumes) results(ctx context.Context) ([]forecast.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	sums, err := v.groupResults(v.tableResults(fans, days), days)
+	if err != nil {
+		return nil, err
+	}
+	if fans, err = v.distribute(fans, days, volumeLevel, false); err != nil {
+		return nil, err
+	}
+	return append(v.tableResults(fans, days), sums...), nil
+}
+
+// tableResults returns the results of each table's amounts.
+func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result {
 	var out []forecast.Result
 	for i, fan := range fans {
 		t := &v.tables[i]
@@ -198,16 +249,21 @@ func (v *volumes) results(ctx context.Context) ([]forecast.Result, error) {
 			out = append(out, r)
 		}
 	}
-	sums, err := v.groupResults(out, days)
-	return append(out, sums...), err
+	return out
 }
 
-// ahead returns every table's size at a time after the inputs.
+// ahead returns every table's size at a time after the inputs. The last partition of a table includes the rows of those
+// that do not exist yet.
 func (v *volumes) ahead(ctx context.Context, ahead time.Duration) ([]forecast.TableVolume, error) {
 	fans, err := v.forecast(ctx, wholeDays(ahead))
 	if err != nil {
 		return nil, err
 	}
+	return v.sizes(fans, ahead), nil
+}
+
+// sizes returns the tables' sizes at the end of their fans.
+func (v *volumes) sizes(fans []forecast.Fan, ahead time.Duration) []forecast.TableVolume {
 	out := make([]forecast.TableVolume, len(fans))
 	for i := range fans {
 		t := &v.tables[i]
@@ -215,7 +271,7 @@ func (v *volumes) ahead(ctx context.Context, ahead time.Duration) ([]forecast.Ta
 		out[i] = forecast.TableVolume{Relation: t.relation, RowsNow: t.rows, Rows: rows,
 			Heap: each(rows, t.heap.holding), Index: each(rows, t.index.holding), Toast: each(rows, t.toast.holding)}
 	}
-	return out, nil
+	return out
 }
 
 // between interpolates daily quantiles between the last two days.

@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -69,6 +71,11 @@ func Read(ctx context.Context, o Options, use func([]forecast.Sample) error) (mi
 		o.Progress = func(Progress) {}
 	}
 	c := &client{o: o, endpoint: base.JoinPath("api/v1/query_range").String()}
+	for i := range exporters {
+		if err := c.checkOneServer(ctx, &exporters[i]); err != nil {
+			return nil, err
+		}
+	}
 	for i := range sources {
 		n, err := c.read(ctx, &sources[i], use)
 		if err != nil {
@@ -83,6 +90,31 @@ func Read(ctx context.Context, o Options, use func([]forecast.Sample) error) (mi
 			WithHint("Check that Prometheus scrapes postgres_exporter and node_exporter, and that the name and selectors match.")
 	}
 	return missing, nil
+}
+
+// checkOneServer refuses matchers that select several servers at a time, because the queries would add them up. One
+// server after another is accepted, as after a failover or the restart of a pod.
+func (c client) checkOneServer(ctx context.Context, e *exporter) error {
+	c.o.Progress = func(Progress) {}
+	servers, names := map[time.Time]float64{}, map[string]bool{}
+	_, err := c.read(ctx, &e.servers, func(samples []forecast.Sample) error {
+		for _, s := range samples {
+			servers[s.At] += s.Value
+			names[s.Series.Object] = true
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("list the servers of %s: %w", e.name, err)
+	}
+	days := len(servers)
+	if maps.DeleteFunc(servers, func(_ time.Time, n float64) bool { return n <= 1 }); len(servers) <= days/20 {
+		return nil
+	}
+	list := slices.Sorted(maps.Keys(names))
+	return sqlerr.New(sqlerr.InvalidParameterValue, "Prometheus has metrics of %s for several servers", e.name).
+		WithDetail("The label instance has values such as %q.", list[:min(len(list), 10)]).
+		WithHint("Select the primary with label matchers, such as %s 'instance=%q'.", e.flag, list[0])
 }
 
 type client struct {
@@ -226,6 +258,8 @@ func (c *client) ask(ctx context.Context, query string, from, to time.Time, step
 func understand(status int, body []byte) ([]timeSeries, error) {
 	var a answer
 	err := json.Unmarshal(body, &a)
+	// Prometheus 2.48 to 2.53 lists hints about the query among the warnings.
+	a.Warnings = slices.DeleteFunc(a.Warnings, func(w string) bool { return strings.HasPrefix(w, "PromQL info:") })
 	switch {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return nil, sqlerr.New(sqlerr.InvalidAuthorization, "Prometheus rejected the credentials (HTTP %d)", status).

@@ -255,3 +255,37 @@ func TestRefusals(t *testing.T) {
 		t.Errorf("a server that is away: %v", err)
 	}
 }
+
+func TestSeveralServers(t *testing.T) {
+	t.Parallel()
+	present := func(from, to int) func(time.Time) float64 { // between so many days ago
+		return func(at time.Time) float64 {
+			if at.Before(now.AddDate(0, 0, -from)) || at.After(now.AddDate(0, 0, -to)) {
+				return -1
+			}
+			return 1
+		}
+	}
+	for _, e := range exporters {
+		for oldUntil, refused := range map[int]bool{0: true, 49: false} {
+			k := shop()
+			both := append(one(present(100, oldUntil)), one(present(50, 0))...)
+			both[0].labels["instance"], both[1].labels["instance"] = "old", "new"
+			k[e.servers.text(&Options{Postgres: `instance="db1:9187"`})] = both
+			got, _, err := read(t, serve(t, &server{known: k}), nil)
+			if !refused && err != nil || refused && (err == nil || len(got) > 0 ||
+				!strings.Contains(sqlerr.From(err).Hint, e.flag+` 'instance="new"'`)) {
+				t.Errorf("%s, the old server until %d days ago: %d series, %v", e.name, oldUntil, len(got), err)
+			}
+		}
+	}
+}
+
+func TestHintsAreNoWarnings(t *testing.T) {
+	t.Parallel()
+	found, err := understand(200, []byte(`{"status":"success","warnings":["PromQL info: metric might not be a counter"],`+
+		`"data":{"resultType":"matrix","result":[{"values":[[1,"5"]]}]}}`))
+	if err != nil || len(found) != 1 {
+		t.Errorf("%v, %v", found, err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
@@ -55,6 +56,19 @@ var sources = []source{
 	{series.VolumeIndexBytes,
 		`max by (schemaname, relname) (last_over_time(pg_stat_user_tables_index_size_bytes{$db}[1h]))`,
 		[]string{"schemaname", "relname"}},
+}
+
+// exporter has the query that counts an exporter's servers on each day, and the flag that selects one of them.
+type exporter struct {
+	name, flag string
+	servers    source
+}
+
+var exporters = []exporter{
+	{"postgres_exporter", "--postgres", source{series.Measure{Step: 24 * time.Hour},
+		`count by (instance) (count by (instance, server) (pg_stat_database_numbackends{$pg}))`, []string{"instance"}}},
+	{"node_exporter", "--node", source{series.Measure{Step: 24 * time.Hour},
+		`count by (instance) (count by (instance) (node_cpu_seconds_total{$node}))`, []string{"instance"}}},
 }
 
 // text is the query with its label matchers.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 )
 
@@ -75,30 +76,38 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 	return nil
 }
 
+// readPartitions reads the ranges of partitions, and samples where the last one of each table ends.
 func (s *Sampler) readPartitions(ctx context.Context, b *batch) error {
-	rows, err := s.conn.Query(ctx, partitionsSQL, s.o.MaxObjects)
+	rows, err := s.conn.Query(ctx, partitionsSQL)
 	if err != nil {
 		return err
 	}
-	var table, column string
-	var timed, rest bool
-	var end *float64
-	_, err = pgx.ForEachRow(rows, []any{&table, &column, &timed, &end, &rest}, func() error {
-		if end == nil || math.IsInf(*end, 0) {
-			return nil
+	ranges, err := pgx.CollectRows(rows, pgx.RowToStructByPos[forecast.PartitionRange])
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.ranges = ranges
+	s.mu.Unlock()
+	for tables := 0; len(ranges) > 0 && tables < s.o.MaxObjects; tables++ {
+		first, end, hasDefault := ranges[0], math.Inf(-1), 0.0
+		for ; len(ranges) > 0 && ranges[0].Parent == first.Parent; ranges = ranges[1:] {
+			if ranges[0].Default {
+				hasDefault = 1
+			} else {
+				end = max(end, ranges[0].Until)
+			}
 		}
-		last, hasDefault := series.KeyPartitionEnd, 0.0
-		if timed {
+		last := series.KeyPartitionEnd
+		if first.Timed {
 			last = series.KeyPartitionUntil
 		}
-		if rest {
-			hasDefault = 1
+		if first.TopLevel && !math.IsInf(end, 0) {
+			b.add(last, first.Parent+"."+first.Key, end)
+			b.add(series.KeyPartitionDefault, first.Parent+"."+first.Key, hasDefault)
 		}
-		b.add(last, table+"."+column, *end)
-		b.add(series.KeyPartitionDefault, table+"."+column, hasDefault)
-		return nil
-	})
-	return err
+	}
+	return nil
 }
 
 // check is one bound that a constraint puts on a column. Its measure is that of upper, lower or length bounds.

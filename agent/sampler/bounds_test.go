@@ -2,11 +2,13 @@ package sampler
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
 
 	"foreshadow/agent/pgtest"
+	"foreshadow/forecast"
 )
 
 func TestBounds(t *testing.T) {
@@ -31,6 +33,13 @@ func TestBounds(t *testing.T) {
 		"key.partition_until:public.daily.at": year + 59*86400, "key.partition_default:public.daily.at": 0,
 		"key.partition_end:public.rest.id": 5000, "key.partition_default:public.rest.id": 1,
 		"limit.xid_freeze": 150_000_000, "limit.table_bytes": 8192 * 4294967295, "limit.mxid_freeze": 400_000_000,
+	}
+	inf := math.Inf(1)
+	daily := forecast.PartitionRange{Partition: "public.daily1", Parent: "public.daily", Key: "at", Timed: true,
+		TopLevel: true, From: -inf, Until: year + 31*86400}
+	if r := s.Ranges(); len(r) != 5 || r[0] != daily || r[2].From != year || r[2].Until != inf || r[3].From != -10 ||
+		r[3].Until != 5000 || r[3].Timed || !r[4].Default {
+		t.Errorf("the ranges are %+v", r)
 	}
 	got := map[string]float64{}
 	for _, p := range store.samples {

@@ -62,6 +62,8 @@ type Sampler struct {
 	references []forecast.Reference
 	partitions []forecast.Reference
 	usage      []forecast.RoleUsage
+	ranges     []forecast.PartitionRange
+	sampled    chan struct{} // closed after the first round of readings
 	data       string        // like that of host
 	searched   chan struct{} // closed once the primary is located, or was not for long
 	endSearch  func()
@@ -127,6 +129,7 @@ func New(o Options) (*Sampler, error) {
 		{name: "bounds", every: perRound * o.Interval, read: s.readBounds},
 		{name: "references", every: perRound * o.Interval, read: s.readReferences},
 	}
+	s.sampled = make(chan struct{})
 	return s, nil
 }
 
@@ -139,6 +142,11 @@ func (s *Sampler) Run(ctx context.Context) error {
 	for {
 		if err := s.Sample(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("could not store samples", "error", err)
+		}
+		select {
+		case <-s.sampled:
+		default:
+			close(s.sampled)
 		}
 		select {
 		case <-ctx.Done():
@@ -222,3 +230,13 @@ func (s *Sampler) Partitions() []forecast.Reference {
 	defer s.mu.Unlock()
 	return s.partitions
 }
+
+// Ranges returns the ranges of partitions that were read last.
+func (s *Sampler) Ranges() []forecast.PartitionRange {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ranges
+}
+
+// Sampled is closed when Run has ended its first round of readings, whether they succeeded or not.
+func (s *Sampler) Sampled() <-chan struct{} { return s.sampled }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/table"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 )
@@ -118,5 +120,26 @@ func TestFlags(t *testing.T) {
 		if got != "bad even" {
 			t.Errorf("%s flags %q, want bad and even", view, got)
 		}
+	}
+}
+
+// A partitioned table has no rows of its own, but its limits are shown to those who may read it.
+func TestLimitsOfPartitionedTables(t *testing.T) {
+	t.Parallel()
+	d := start(t, t.TempDir())
+	defer d.Close()
+	parents := []change.Relation{{OID: 7, Schema: "public", Name: "pay"}, {OID: 8, Schema: "public", Name: "secret"}}
+	if err := d.Partitioned(t.Context(), parents, table.Mark{LSN: 1, Time: monday}, table.Mark{}); err != nil {
+		t.Fatal(err)
+	}
+	unknown := forecast.Basis{Model: "m", From: monday, To: monday, Backtest: forecast.Backtest{Coverage: math.NaN()}}
+	run := forecast.Run{StartedAt: monday, Limits: []forecast.Limit{
+		{Kind: "partition_range", Object: "public.pay.at", Basis: unknown}, {Kind: "sequence", Object: "public.secret.id"}}}
+	if _, err := d.SaveRun(t.Context(), run); err != nil {
+		t.Fatal(err)
+	}
+	view := source(t, d, history.Ref{Name: "foreshadow.limits_forecast", Readable: []uint32{7}})
+	if got := ask(t, d, "SELECT object, coverage IS NULL FROM ("+view+")"); got != "public.pay.at|true" {
+		t.Errorf("the limits are %q", got)
 	}
 }

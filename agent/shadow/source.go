@@ -229,6 +229,7 @@ func (d reader) view(ref history.Ref) (string, error) {
 		}
 		shown = "l.oid IN (" + list + ")" + earlier
 		names := d.committed().Names(func(t *table.Table) bool { return slices.Contains(ref.Readable, t.OID) })
+		names = append(names, d.parents.Names(ref.Readable)...)
 		for i := range names {
 			names[i] = duckdb.Quote(names[i])
 		}

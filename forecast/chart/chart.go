@@ -57,8 +57,12 @@ func title(s forecast.Series, f forecast.Result) string {
 	if f.Model != "" {
 		words = append(words, "model "+clean(f.Model))
 	}
-	if b := f.Backtest; b.Origins > 0 && !math.IsNaN(b.Skill) && !math.IsNaN(b.Coverage) {
-		words = append(words, fmt.Sprintf("backtest skill %.2f, coverage %.0f %%", b.Skill, 100*b.Coverage))
+	if b := f.Backtest; b.Origins > 0 && !math.IsNaN(b.Skill) {
+		coverage := "unknown"
+		if !math.IsNaN(b.Coverage) {
+			coverage = fmt.Sprintf("%.0f %%", 100*b.Coverage)
+		}
+		words = append(words, fmt.Sprintf("backtest skill %.2f, coverage %s", b.Skill, coverage))
 	}
 	return strings.Join(words, "  ")
 }

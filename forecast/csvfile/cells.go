@@ -20,6 +20,7 @@ var (
 	slashed    = regexp.MustCompile(`^(\d{1,2})[/-](\d{1,2})[/-](\d{4}|\d{2})\b`)
 	named      = regexp.MustCompile(`:\d\d(\.\d+)? ?([AP]M )?[A-Z][A-Za-z/_]{2,}$`)
 	compact    = regexp.MustCompile(`^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$`)
+	datelike   = regexp.MustCompile(`^((19|20)\d\d([-/.]\d\d?\b|[- ]?[WQ]\d|[01]\d[0-3]\d$)|\d\d?[-/.]\d\d?[-/.]\d\d)`)
 	commaSigns = strings.NewReplacer(".", "", ",", ".")
 	pointSigns = strings.NewReplacer(",", "")
 )

@@ -1,6 +1,7 @@
-// Package csvfile reads series from CSV and writes forecasts to it, for the command's forecast and backtest. Two
-// shapes are read: wide, one series a line (id,V1,V2,...), and long, one value a line (id,time,value). Table reads any
-// CSV file as people save it, also for the imports of agent/predict. It makes no forecasts.
+// Package csvfile reads series from CSV and writes forecasts to it, for the command's forecast and backtest. Three
+// shapes are read: wide, one series a line (id,V1,V2,...); long, one value a line (id,time,value); and dated, one series
+// a column (day,orders,users). Table reads any CSV file as people save it, also for the imports of agent/predict. It
+// makes no forecasts.
 package csvfile
 
 import (
@@ -40,7 +41,7 @@ func Each(in io.Reader, f Format, take func(forecast.Series) error) error {
 	}
 	header := t.Header
 	if long, ok := longColumns(header); ok {
-		return eachLong(t, long, take)
+		return eachLong(t, long, false, take)
 	}
 	if len(header) < 2 {
 		return fmt.Errorf("line %d: the header %q has one column; it must be id,V1,V2,... or id,time,value", t.Line(),
@@ -49,6 +50,14 @@ func Each(in io.Reader, f Format, take func(forecast.Series) error) error {
 	if _, err := strconv.ParseFloat(header[len(header)-1], 64); err == nil {
 		return fmt.Errorf("line %d: the header ends in the number %q; a header line id,V1,V2,... or id,time,value "+
 			"must come first", t.Line(), header[len(header)-1])
+	}
+	if t.unread, err = t.Read(); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if t.unread != nil {
+		if dated, ok := t.datedColumns(t.unread[0]); ok {
+			return eachLong(t, dated, true, take)
+		}
 	}
 	return eachWide(t, take)
 }

@@ -104,6 +104,10 @@ func TestEvents(t *testing.T) {
 		got[0].To.Sub(got[0].From) != 24*time.Hour {
 		t.Errorf("%v %+v", err, got)
 	}
+	got, err = Events(strings.NewReader("name,start,end\nSale,2026-11-27,\nSALE,2026-12-27,\n"), Format{})
+	if err != nil || got[1].Name != "Sale" {
+		t.Errorf("names that differ in case: %v %+v", err, got)
+	}
 	for text, want := range map[string]string{
 		"":                                    "the file is empty",
 		"a,b\n":                               "line 1",

@@ -12,7 +12,7 @@ import (
 )
 
 // Events reads known events: name,start,end and, where any recurs, every. An empty end is a change for good, such as a
-// deployment; every is a duration such as 168h. Errors name the line.
+// deployment; every is a duration such as 168h. Names that differ only in case are one event. Errors name the line.
 func Events(in io.Reader, f Format) ([]forecast.Event, error) {
 	t, err := Open(in, f, func(header []string) bool { return eventColumns(header) != nil })
 	if errors.Is(err, io.EOF) {
@@ -45,6 +45,9 @@ func Events(in io.Reader, f Format) ([]forecast.Event, error) {
 		e, err := t.event(cells)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", t.Line(), err)
+		}
+		if i := slices.IndexFunc(out, func(o forecast.Event) bool { return strings.EqualFold(o.Name, e.Name) }); i >= 0 {
+			e.Name = out[i].Name
 		}
 		out = append(out, e)
 	}

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,11 +16,14 @@ import (
 )
 
 // columns are the places of the long shape's columns.
-type columns struct{ id, time, value int }
+type columns struct {
+	id, time int
+	values   []int
+}
 
 // longColumns finds the long shape by its header, in any order of columns; id may be missing for a single series.
 func longColumns(header []string) (columns, bool) {
-	c := columns{-1, -1, -1}
+	c := columns{id: -1, time: -1}
 	for i, name := range header {
 		switch strings.ToLower(strings.TrimSpace(name)) {
 		case "id", "unique_id", "series":
@@ -26,10 +31,29 @@ func longColumns(header []string) (columns, bool) {
 		case "time", "timestamp", "at", "ds", "date":
 			c.time = i
 		case "value", "y":
-			c.value = i
+			c.values = []int{i}
 		}
 	}
-	return c, c.time >= 0 && c.value >= 0
+	return c, c.time >= 0 && c.values != nil
+}
+
+// timeHeader matches the names that spreadsheets and dashboards give to a column of times.
+var timeHeader = regexp.MustCompile(`(?i)^(time|timestamp|at|ds|date|datetime|hour|day|week|month|quarter|year)$`)
+
+// datedColumns recognizes a table with times in its first column and a series in each other one, by the header and the
+// first cell. The header of the wide shape rules it out.
+func (t *Table) datedColumns(cell string) (columns, bool) {
+	c := columns{id: -1}
+	for i := 1; i < len(t.Header); i++ {
+		if t.Header[i] != "" {
+			c.values = append(c.values, i)
+		}
+	}
+	probe, cell := *t, strings.TrimSpace(cell)
+	_, notTime := probe.Time(cell)
+	_, notNumber := strconv.ParseFloat(cell, 64)
+	dated := timeHeader.MatchString(t.Header[0]) || notTime == nil && notNumber != nil || datelike.MatchString(cell)
+	return c, dated && c.values != nil && !strings.EqualFold(t.Header[0], "id") && t.Header[1] != "V1"
 }
 
 // measured is one line of the long shape.
@@ -39,10 +63,11 @@ type measured struct {
 	line  int
 }
 
-func eachLong(t *Table, c columns, take func(forecast.Series) error) error {
+// eachLong reads times and values. With byHeader each column of values is a series.
+func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) error) error {
 	byID := map[string][]measured{}
 	var order []string
-	need := max(c.id, c.time, c.value) + 1
+	need := max(c.id, c.time, c.values[0]) + 1
 	for {
 		row, err := t.Read()
 		if errors.Is(err, io.EOF) {
@@ -63,15 +88,24 @@ func eachLong(t *Table, c columns, take func(forecast.Series) error) error {
 		if err != nil {
 			return fmt.Errorf("line %d, column %d: %w", line, c.time+1, err)
 		}
-		v, err := t.Number(row[c.value])
-		if err != nil {
-			return fmt.Errorf("line %d, column %d: %w", line, c.value+1, err)
+		row = append(row, make([]string, max(0, len(t.Header)-len(row)))...) // the last cells may be left out
+		for _, column := range c.values {
+			v, err := t.Number(row[column])
+			if err != nil {
+				return fmt.Errorf("line %d, column %d: %w", line, column+1, err)
+			}
+			if byHeader {
+				id = t.Header[column]
+			}
+			if slices.Index(t.Header, id) != column && byHeader {
+				return fmt.Errorf("line %d: two columns are named %q", line, id)
+			}
+			if _, known := byID[id]; !known {
+				id = strings.Clone(id)
+				order = append(order, id)
+			}
+			byID[id] = append(byID[id], measured{at, v, line})
 		}
-		if _, known := byID[id]; !known {
-			id = strings.Clone(id)
-			order = append(order, id)
-		}
-		byID[id] = append(byID[id], measured{at, v, line})
 	}
 	if len(order) == 0 {
 		return errors.New("the file holds a header and no values")

@@ -28,13 +28,14 @@ type Format struct {
 type Table struct {
 	Header  []string
 	csv     *csv.Reader
-	comma   bool   // the decimal sign
-	sure    bool   // the file shows which one it is, or the caller said it
-	month   bool   // 01/02/2026 begins with the month
-	ordered bool   // the file shows it, or the caller said it
-	layout  string // of the last time that was read
-	counted bool   // a time was a number
-	days    bool   // such numbers are a spreadsheet's days since 1899
+	unread  []string // the row that Read returns next, if it was only looked at
+	comma   bool     // the decimal sign
+	sure    bool     // the file shows which one it is, or the caller said it
+	month   bool     // 01/02/2026 begins with the month
+	ordered bool     // the file shows it, or the caller said it
+	layout  string   // of the last time that was read
+	counted bool     // a time was a number
+	days    bool     // such numbers are a spreadsheet's days since 1899
 }
 
 // sampleSize is how much of a file is looked at to find out how it is written.
@@ -129,6 +130,10 @@ func filled(cells []string) int {
 
 // Read gives the next row that is not empty; it is valid until the next call.
 func (t *Table) Read() ([]string, error) {
+	if row := t.unread; row != nil {
+		t.unread = nil
+		return row, nil
+	}
 	for {
 		row, err := t.csv.Read()
 		if err != nil {

@@ -5,6 +5,7 @@ package load
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"foreshadow/forecast"
@@ -83,6 +84,10 @@ func (t *trend) put(step int, mean, lo, hi float64, nonNegative bool) (float64, 
 func (p *prepared) interval(path, low, high float64, step int) (mean, lo, hi float64) {
 	least, most := p.extent.after(step)
 	mean = p.floor(p.scale.back(path))
+	if !slices.Contains(p.missing[1:], false) { // a single value shows no variation: it may double or vanish
+		half := max(math.Abs(mean), 1) * math.Sqrt(float64(step))
+		return mean, p.floor(mean - half), p.floor(mean + half)
+	}
 	lo = min(max(p.floor(p.scale.back(low)), least), mean)
 	hi = max(min(p.floor(p.scale.back(high)), most), mean)
 	return mean, lo, hi

@@ -9,14 +9,16 @@ import (
 )
 
 // byDrift forecasts a series without a regular rate of growth: bursts between pauses, or a level that fluctuates or
-// falls. The median is that of three robust slopes and of no change. Quantiles are those of the changes observed over as many steps.
+// falls. The median is that of three robust slopes and of the last weeks' pace as it fades.
+// Quantiles are those of the changes observed over as many steps.
 // recent are the values since the last change of pace, without single drops.
 func byDrift(values, recent []float64, horizon int) curve {
-	at, year := knots(horizon), lastSteps(recent, window)
+	at, year, lately := knots(horizon), lastSteps(recent, window), lastSteps(recent, lastWeeks*week+1)
 	paths := [][]float64{drift(year, at), medianChange(year, at), drift(lastSteps(recent, 2*window), at)}
 	median, perStep := make([]float64, len(at)), batchPace(values)
 	for i, k := range at {
-		median[i] = cmp.Or(perStep*float64(k), forecast.Median([]float64{paths[0][i], paths[1][i], paths[2][i], 0}))
+		fading := (lately[len(lately)-1] - lately[0]) * (1 - math.Exp(-float64(k)/float64(len(lately))))
+		median[i] = cmp.Or(perStep*float64(k), forecast.Median([]float64{paths[0][i], paths[1][i], paths[2][i], fading}))
 	}
 	return func(p float64) []float64 {
 		out, z, width := slices.Clone(median), score(p), 0.0
@@ -50,7 +52,7 @@ func seenWidth(values []float64, k int, expected, p float64) float64 {
 	for i := range off {
 		off[i] = math.Copysign(1, z) * (off[i]*float64(k)/float64(lag) - expected)
 	}
-	return max(lowerWidth*math.Abs(z)*meanAbs(off), forecast.Nth(off, forecast.ConformalRank(len(off), max(p, 1-p))-1))
+	return max(1.4*math.Abs(z)*meanAbs(off), forecast.Nth(off, forecast.ConformalRank(len(off), max(p, 1-p))-1))
 }
 
 // drop is the share that must disappear in one step to count as a purge.

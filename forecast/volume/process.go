@@ -26,7 +26,7 @@ type process struct {
 // strong yearly season. Variances are relative to that of a single week's noise.
 var processes = sync.OnceValue(func() (all []process) {
 	for _, wander := range []float64{0.15, 0.6} {
-		for _, trend := range []float64{6, 600} {
+		for _, trend := range []float64{50, 600} {
 			for _, season := range []float64{0, 1, 8} {
 				all = append(all, newProcess(func(lag float64) float64 {
 					phase := math.Abs(math.Sin(math.Pi * lag * week / 365.25))
@@ -34,7 +34,7 @@ var processes = sync.OnceValue(func() (all []process) {
 						trend*(1+lag/500)*math.Exp(-lag/500) + // a slope that lasts for years
 						season*math.Exp(-phase/0.6-lag/1000) +
 						wander*math.Exp(-lag/30) + // deviations that last for half a year,
-						0.5*math.Exp(-lag/4) + // for a month,
+						math.Exp(-lag/8) + // for two months,
 						max(0, 1-lag) // and for one week
 				}))
 				all[len(all)-1].season = season

@@ -47,10 +47,11 @@ const launchWeeks = 4
 // The widths of intervals were chosen so that a tenth of the outcomes lie beyond each of p10 and p90, over series of
 // several kinds together (docs/benchmarks.md).
 const (
-	lowerWidth = 1.4 // times the standard deviation of the process
-	upperWidth = 1.0
-	riseWidth  = 1.6 // times the yearly rise, after one year
-	usualRise  = 0.4 // at most, while the history is too short to show the yearly rise
+	lowerWidth = 1.2 // times the standard deviation of the process
+	upperWidth = 0.8
+	riseWidth  = 1.8  // times the yearly rise, after one year
+	smallRise  = 0.03 // is chance
+	usualRise  = 0.4  // at most, while the history is too short to show the yearly rise
 )
 
 // byRate forecasts the growth of each week with a Gaussian process on the square root of the weekly growth, and
@@ -135,7 +136,7 @@ func yearlyRise(roots []float64) float64 {
 		for i := at; i < at+quarter && i+yearWeeks < len(roots); i++ {
 			now, before = now+square(roots[i]), before+square(roots[i+yearWeeks])
 		}
-		sum += square(min(math.Log(max(now/max(before, tiny), 1)), 1))
+		sum += square(min(max(math.Log(now/max(before, tiny))-smallRise, 0), 1))
 		quarters++
 	}
 	if quarters == 0 {

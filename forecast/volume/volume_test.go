@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"compress/gzip"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -346,4 +347,109 @@ func growth(t *testing.T) [][]float64 {
 		out[len(out)-1], day = append(out[len(out)-1], math.Max(v, 0)), at
 	}
 	return out
+}
+
+// Batches on the first day of a month or a quarter come again, alone or on top of daily growth, and no quantile of a
+// table that never lost a row is below its size.
+func TestPeriodicBatches(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		months       int // 0 is weekly
+		batch, daily float64
+	}{
+		"weekly": {0, 1000, 0}, "monthly": {1, 1000, 0}, "quarterly": {3, 1000, 0},
+		"monthly and daily": {1, 1000, 100}, "quarterly and daily": {3, 9000, 100},
+	} {
+		for _, days := range []int{290, 340, 800} {
+			values := []float64{0}
+			for d := 1; d < days+200; d++ {
+				at, v := start.AddDate(0, 0, d), values[d-1]+c.daily+float64(d*7919%5)*c.daily/50
+				if c.months == 0 && d%7 == 0 || c.months > 0 && at.Day() == 1 && int(at.Month()-1)%c.months == 0 {
+					v += c.batch
+				}
+				values = append(values, v)
+			}
+			fan, err := Forecast(forecast.Series{Values: values[:days]}, 200, Options{Origins: -1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			wrong := 0
+			for k, q := range fan.Quantiles {
+				if math.Abs(q.P50-values[days+k]) > c.batch/2 {
+					wrong++
+				}
+				if q.P10 < values[days-1] {
+					t.Fatalf("%s after %d days: %+v is below %v", name, days, q, values[days-1])
+				}
+			}
+			if wrong > 10 {
+				t.Errorf("%s after %d days: %d of 200 days are off by half a batch", name, days, wrong)
+			}
+		}
+	}
+}
+
+// The shared sets of real growth, scored as docs/benchmarks.md describes.
+func TestBeatsALine(t *testing.T) {
+	t.Parallel()
+	for _, set := range []string{"forum", "rides"} {
+		series, horizons := runningTotals(t, set), []int{30, 90, 365}
+		var own, line, above [3]float64
+		var origins float64
+		for _, values := range series {
+			var missed, lineMissed, grown [3]float64
+			for o := len(values) - 365; o >= 120; o -= 137 {
+				q, now := quantiles(values[:o], 365, 0.5, 0.9), values[o-1]
+				origins++
+				for i, h := range horizons {
+					came := values[o+h-1]
+					missed[i] += math.Abs(came - q[0][h-1])
+					lineMissed[i] += math.Abs(came - now - (now-values[o-92])/91*float64(h))
+					if grown[i] += came - now; came > q[1][h-1] {
+						above[i]++
+					}
+				}
+			}
+			for i := range horizons {
+				own[i], line[i] = own[i]+missed[i]/grown[i], line[i]+lineMissed[i]/grown[i]
+			}
+		}
+		for i, h := range horizons {
+			t.Logf("%s, %d days: %.2f of the line's error, %.0f %% above p90", set, h, own[i]/line[i], 100*above[i]/origins)
+			if own[i] > 0.9*line[i] || above[i] > 0.18*origins {
+				t.Errorf("%s is not forecast well enough at %d days", set, h)
+			}
+		}
+	}
+}
+
+// runningTotals reads a shared set of growth; the test is skipped where there is none.
+func runningTotals(t *testing.T, set string) (series [][]float64) {
+	t.Helper()
+	f, err := os.Open(forecasttest.SharedData(t, "growth", set+".csv.gz"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	text, err := gzip.NewReader(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := csv.NewReader(text)
+	r.FieldsPerRecord = -1
+	rows, err := r.ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range rows[1:] {
+		values := make([]float64, len(row)-2)
+		for i, cell := range row[2:] {
+			if values[i], err = strconv.ParseFloat(cell, 64); err != nil {
+				values[i] = math.NaN()
+			}
+		}
+		_, values = fill(values)
+		series = append(series, values)
+	}
+	return series
 }

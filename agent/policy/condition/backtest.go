@@ -12,18 +12,21 @@ import (
 // Outcomes of a firing.
 const (
 	Right      = "right"
+	Early      = "early"    // it came later than the condition said, but soon enough for the warning to be useful
 	TooLate    = "too late" // it had come by then
 	FalseAlarm = "false alarm"
 	Undecided  = "not decided yet"
 )
 
-// Firing is a day on which a policy would have acted. It is right if what it foresaw came within the condition's span
-// of time, on the day Reached.
+// Firing is a day on which a policy would have acted. It is right if what it forecast came within the condition's span
+// of time, and early if it came within one and a half times that span. WarningDays is the
+// time from At to Reached, the day on which it came.
 type Firing struct {
-	At      time.Time `json:"at"`
-	Object  string    `json:"object,omitempty"`
-	Outcome string    `json:"outcome"`
-	Reached time.Time `json:"reached,omitzero"`
+	At          time.Time `json:"at"`
+	Object      string    `json:"object,omitempty"`
+	Outcome     string    `json:"outcome"`
+	Reached     time.Time `json:"reached,omitzero"`
+	WarningDays *int      `json:"days_of_warning,omitempty"`
 }
 
 // testedDays is how far a backtest looks back.
@@ -79,17 +82,21 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 func (c Condition) outcome(f Finding, days []forecast.Prospect) Firing {
 	out := Firing{At: f.At, Object: f.Object, Outcome: Undecided}
 	if !f.Median.After(f.At) {
-		out.Outcome, out.Reached = TooLate, f.Median
+		out.Outcome, out.Reached, out.WarningDays = TooLate, f.Median, new(int)
 		return out
 	}
 	foreseen, _ := limitOf(days[0], f.Object)
 	for _, p := range days {
-		if p.At.Sub(f.At) > c.Within {
+		if p.At.Sub(f.At) > c.Within*3/2 {
 			out.Outcome = FalseAlarm
 			return out
 		}
 		if l, known := limitOf(p, f.Object); known && reached(foreseen, l.Current) {
-			out.Outcome, out.Reached = Right, p.At
+			warning := int(p.At.Sub(f.At) / day)
+			out.Outcome, out.Reached, out.WarningDays = Right, p.At, &warning
+			if p.At.Sub(f.At) > c.Within {
+				out.Outcome = Early
+			}
 			return out
 		}
 	}

@@ -115,6 +115,17 @@ func TestOutcomes(t *testing.T) {
 	if fired := backtest(t, grows(60), c); len(fired) != 1 || fired[0].Outcome != FalseAlarm {
 		t.Errorf("the growth ended 60 days ago, 10 days before the limit: %+v", fired)
 	}
+	paused := line(300, 41_000, 100)
+	for i := range paused { // no growth between 60 and 50 days ago
+		paused[i] -= 100 * float64(min(max(i-239, 0), 10))
+	}
+	s := newStore()
+	s.table(paused...)
+	c.Value = "36000"
+	if fired := backtest(t, s, c); len(fired) == 0 || fired[0].Outcome != Early || *fired[0].WarningDays < 36 ||
+		*fired[0].WarningDays > 40 {
+		t.Errorf("a pause delayed the limit by 10 days: %+v", fired)
+	}
 	c.Value = "42000"
 	if fired := backtest(t, grows(0), c); len(fired) != 1 || fired[0].Outcome != Undecided {
 		t.Errorf("the limit comes in 20 days: %+v", fired)

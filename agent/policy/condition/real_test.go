@@ -17,7 +17,7 @@ func TestAlarmsOnRealGrowth(t *testing.T) {
 	t.Parallel()
 	const every = 6 // 1 takes a minute
 	count := map[string]int{}
-	missed, reached := 0, 0
+	missed, reached, foreseeable := 0, 0, 0
 	for i, rows := range growth(t) {
 		if i%every != 0 {
 			continue
@@ -40,6 +40,11 @@ func TestAlarmsOnRealGrowth(t *testing.T) {
 				}
 				for _, f := range fired {
 					count[f.Outcome]++
+					// A size that was reached by two weeks of growth that was no faster than before must be forecast.
+					at := len(part) - 1 - int(s.now.Sub(f.Reached)/day)
+					if f.Outcome == TooLate && part[at]-part[at-14] < 14*(part[at-14]-part[at-105])/91 {
+						foreseeable++
+					}
 				}
 				for _, v := range part[len(part)-testedDays:] {
 					if v >= before*more {
@@ -54,6 +59,9 @@ func TestAlarmsOnRealGrowth(t *testing.T) {
 		}
 	}
 	t.Logf("alarms: %v; %d sizes were reached, %d without an alarm", count, reached, missed)
+	if foreseeable > count[TooLate]/10 {
+		t.Errorf("%d of %d late alarms followed growth at its usual pace", foreseeable, count[TooLate])
+	}
 	if count[FalseAlarm] > count[Right] || missed > reached/10 {
 		t.Errorf("alarms: %v; %d of %d sizes were reached without one", count, missed, reached)
 	}

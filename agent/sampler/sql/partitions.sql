@@ -1,19 +1,19 @@
--- Where the ranges of tables partitioned by one column end. A date or timestamp ends in seconds since 1970. No row for
--- a table whose last range has no end.
-SELECT n.nspname || '.' || c.relname, a.attname, a.atttypid NOT IN (20, 21, 23),
-       max(CASE WHEN a.atttypid IN (20, 21, 23) THEN substring(b.text FROM 'TO \(''?(-?\d+)''?\)$')::float8
-                ELSE extract(epoch FROM substring(b.text FROM 'TO \(''([^'']*)''\)$')::timestamptz)::float8 END),
-       bool_or(b.text = 'DEFAULT')
+-- The ranges of the partitions of tables that are partitioned by one integer or time column, as forecast.PartitionRange.
+SELECT pn.nspname || '.' || p.relname, n.nspname || '.' || c.relname, a.attname, k.timed, b.text = 'DEFAULT',
+       NOT c.relispartition,
+       coalesce(CASE WHEN k.timed THEN extract(epoch FROM b.lower::timestamptz)::float8 ELSE b.lower::float8 END, '-Infinity'),
+       coalesce(CASE WHEN k.timed THEN extract(epoch FROM b.upper::timestamptz)::float8 ELSE b.upper::float8 END, 'Infinity')
   FROM pg_partitioned_table pt
-  JOIN pg_class c ON c.oid = pt.partrelid AND NOT c.relispartition
+  JOIN pg_class c ON c.oid = pt.partrelid
   JOIN pg_namespace n ON n.oid = c.relnamespace
   JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = pt.partattrs[0] AND a.atttypid IN (20, 21, 23, 1082, 1114,
     1184)
   JOIN pg_inherits i ON i.inhparent = c.oid
   JOIN pg_class p ON p.oid = i.inhrelid
- CROSS JOIN LATERAL (SELECT pg_get_expr(p.relpartbound, p.oid) AS text) b
- WHERE pt.partstrat = 'r' AND pt.partnatts = 1
- GROUP BY 1, 2, 3
-HAVING NOT bool_or(b.text LIKE '%TO (MAXVALUE)') AND max(CASE WHEN b.text <> 'DEFAULT' THEN 1 END) = 1
- ORDER BY 1
- LIMIT $1
+  JOIN pg_namespace pn ON pn.oid = p.relnamespace
+ CROSS JOIN LATERAL (SELECT a.atttypid NOT IN (20, 21, 23) AS timed) k
+ CROSS JOIN LATERAL (SELECT text, substring(text FROM 'FROM \(''?([-0-9i][^'')]*)') AS lower,
+                            substring(text FROM ' TO \(''?([-0-9i][^'')]*)') AS upper
+                       FROM pg_get_expr(p.relpartbound, p.oid) text) b
+ WHERE pt.partstrat = 'r' AND pt.partnatts = 1 AND b.text IS NOT NULL
+ ORDER BY 2, 1

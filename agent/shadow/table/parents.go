@@ -45,6 +45,20 @@ func (p Parents) See(all []change.Relation, before, at Mark) (Parents, bool) {
 	return out, len(out) > len(p)
 }
 
+// Names returns the current qualified names of those among some tables that are partitioned.
+func (p Parents) Names(oids []uint32) (names []string) {
+	now := map[uint32]Parent{}
+	for _, e := range p {
+		now[e.OID] = e
+	}
+	for _, oid := range oids {
+		if e := now[oid]; e.Name != "" {
+			names = append(names, e.Schema+"."+e.Name)
+		}
+	}
+	return names
+}
+
 // Had lists the tables that have or had a name.
 func (p Parents) Had(schema, name string) (oids []uint32) {
 	for _, e := range p {
