@@ -6,7 +6,7 @@ BIN := bin/foreshadow
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
 .PHONY: help setup build install dist dist-check test long clients console matrix kubernetes storage monitoring soak queries \
-	patroni regress schedules mutants demo demo-check bench lint fmt golden ci
+	limits patroni regress schedules mutants demo demo-check bench lint fmt golden ci
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -69,6 +69,9 @@ queries: setup ## random queries on a primary and through the agent until DURATI
 
 regress: setup ## PostgreSQL's regression suite on a primary and through the agent; FILES="join window" limits it
 	@scripts/regress $(FILES)
+
+limits: setup ## nest and repeat every construct at sizes from 10 to 100,000, under limits on memory and CPU time; SEED replays
+	$(GO) test ./agent/e2e -run 'TestLimits$$' -count=1 -timeout 0 -v -limits 10,24,90,190,390,1000,3000,10000,100000 -limits-seed $(or $(SEED),0)
 
 schedules: ## random decisions while agents fail: N (default 100) on real ones, 100 times as many on simulated; SEED replays
 	$(GO) test ./cluster -run Schedules -count=1 -timeout 0 -parallel 16 -schedules $(or $(N),100) -simulations $(or $(N),100)00 -schedule-seed $(or $(SEED),0)

@@ -89,14 +89,22 @@ func settings(o Options, build bool) map[string]string {
 	return all
 }
 
+// sessionMemory limits the address space of each client's backend. PostgreSQL's planner can need exponential memory for
+// a short statement, and ignores a cancel request meanwhile; at the limit the statement fails with 53200.
+const sessionMemory = 1536 << 20
+
 func serverOptions(o Options, dir string, build bool) postgres.Options {
 	if o.BinDir == "" { // the newest, also for a generation from before the primary's upgrade, which then is made anew
 		o.BinDir, _ = postgres.FindBinDir()
 	}
-	return postgres.Options{
+	so := postgres.Options{
 		BinDir: o.BinDir, OSUser: o.OSUser, Dir: filepath.Join(dir, "data"), Settings: settings(o, build),
 		Expendable: true, Log: o.Log,
 	}
+	if !build {
+		so.Limits = &postgres.Limits{Memory: sessionMemory}
+	}
+	return so
 }
 
 // newGeneration makes the directory of the generation after old, which may be nil.

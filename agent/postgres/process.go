@@ -95,7 +95,10 @@ func (b *Limits) command(path string, args []string) *exec.Cmd {
 	if b == nil {
 		return exec.Command(path, args...)
 	}
-	set := fmt.Sprintf(`ulimit -v %d && ulimit -f %d && exec "$0" "$@"`, b.Memory/1024, b.File/512)
+	set := fmt.Sprintf(`ulimit -v %d && exec "$0" "$@"`, b.Memory/1024)
+	if b.File > 0 {
+		set = fmt.Sprintf("ulimit -f %d && %s", b.File/512, set)
+	}
 	return exec.Command("/bin/sh", append([]string{"-c", set, path}, args...)...)
 }
 

@@ -67,7 +67,7 @@ func parse(sql string) (*Script, error) {
 		return nil, syntaxError(sql, 0, err)
 	}
 	s := &Script{}
-	from := 0
+	from, counted, offset := 0, 0, 0 // offset characters stand before the byte counted
 	for _, text := range pieces {
 		if text == "" {
 			continue
@@ -79,7 +79,8 @@ func parse(sql string) (*Script, error) {
 		from = at + len(text)
 		text = text[comments(text):]
 		at = from - len(text)
-		st := &statement{text: text, offset: utf8.RuneCountInString(sql[:at]), end: from}
+		counted, offset = at, offset+utf8.RuneCountInString(sql[counted:at])
+		st := &statement{text: text, offset: offset, end: from}
 		if st.node, st.newer, err = read(text); err != nil {
 			return nil, syntaxError(text, st.offset, err)
 		}

@@ -104,6 +104,8 @@ func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*
 			return nil, nil
 		}
 		return [][]*string{{p("public")}}, nil
+	case strings.Contains(sql, "name = 'statement_timeout'"):
+		return nil, nil
 	case strings.Contains(sql, "timestamptz"):
 		return [][]*string{{p("1767225600000000")}}, nil
 	case strings.Contains(sql, "pg_read_all_data"):

@@ -27,6 +27,7 @@ func explainRisk(st ast.ExplainRisk) handler {
 		return parse.Shift(err, st.Offset)
 	}
 	return handler{fields: []result.Field{column("item", types.Text, -1), column("finding", types.Text, -1)},
+		timeout: anyTimeout,
 		check: func() error {
 			_, err := risk.Parse(st.DDL)
 			return placed(err)

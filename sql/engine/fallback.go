@@ -62,7 +62,7 @@ func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (
 
 // tryFallback prepares the statement on the mirror with queries of arrays in the places of its relations.
 func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regroup bool) (*fallbackQuery, error) {
-	in := st.input(&st.fold)
+	in := st.input(ctx, &st.fold)
 	var err error
 	if in.Gathering, err = st.gathering(ctx); err != nil {
 		return nil, err

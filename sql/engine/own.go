@@ -2,7 +2,10 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"io"
+	"strconv"
+	"time"
 
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
@@ -24,10 +27,35 @@ type outcome struct {
 // handler executes one of our statements. text is what the client wrote.
 type handler struct {
 	fields       []result.Field
-	outsideBlock bool         // it may not stand inside a transaction block: ROLLBACK would not undo it
-	governance   bool         // an agent without governance refuses it
+	outsideBlock bool // it may not stand inside a transaction block: ROLLBACK would not undo it
+	governance   bool // an agent without governance refuses it
+	timeout      timeoutRule
 	check        func() error // refuses it when it is prepared
 	run          func(ctx context.Context, s *querySession, text string) (outcome, error)
+}
+
+// timeoutRule says which statement_timeout applies to one of our statements.
+type timeoutRule uint8
+
+const (
+	noTimeout      timeoutRule = iota // it is short, or it runs another statement that has a timeout
+	anyTimeout                        // also the default
+	sessionTimeout                    // only one that the client has set, since the statement may need hours
+)
+
+// apply gives a context that ends when the statement's time is over.
+func (rule timeoutRule) apply(ctx context.Context, mirror *backend) (context.Context, func(), error) {
+	if rule == noTimeout {
+		return ctx, func() {}, nil
+	}
+	rows, err := mirror.Query(ctx, `SELECT setting, (source IN ('session', 'client'))::text
+		FROM pg_catalog.pg_settings WHERE name = 'statement_timeout' AND setting <> '0'`)
+	if err != nil || len(rows) == 0 || rule == sessionTimeout && !yes(rows[0][1]) {
+		return ctx, func() {}, err
+	}
+	ms, err := strconv.Atoi(text(rows[0][0]))
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(ms)*time.Millisecond)
+	return ctx, cancel, err
 }
 
 // handlerOf is the table of our statements; gochecksumtype names a missing case.
@@ -157,12 +185,20 @@ func (o *ownStatement) Rows(ctx context.Context) (result.Rows, error) {
 	case o.governance && o.s.e.o.Governance == nil:
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "this agent runs without governance")
 	}
+	ctx, cancel, err := o.timeout.apply(ctx, o.s.mirror)
+	if err != nil {
+		return nil, err
+	}
 	out, err := o.run(ctx, o.s, o.text)
+	if err == nil && out.stream != nil { // its work goes on, until the timeout at most
+		return out.stream, nil
+	}
+	defer cancel()
 	switch {
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return nil, sqlerr.From(ctx.Err())
 	case err != nil:
 		return nil, parse.Shift(err, o.offset)
-	case out.stream != nil:
-		return out.stream, nil
 	}
 	return newMemory(o.fields, out), nil
 }

@@ -10,6 +10,7 @@ import (
 	"foreshadow/sql/parse"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
+	"foreshadow/sql/sqlerr"
 )
 
 // parsed is a statement of PostgreSQL's grammar that is to be prepared. oids are the parameters' types, as far as the
@@ -221,11 +222,23 @@ func (s *querySession) prepareInner(ctx context.Context, p *parsed, query sessio
 	return st, parse.Shift(err, query.Offset-p.text.Offset)
 }
 
+// longText is the length from which preparing a statement may take long enough to need statement_timeout.
+const longText = 8 << 10
+
 func (s *querySession) prepareQuery(ctx context.Context, p *parsed, m *meaning) (session.Statement, error) {
-	if err := tooLong(p.text.SQL, maxSQL); err != nil {
+	rule := noTimeout
+	if len(p.text.SQL) > longText {
+		rule = anyTimeout
+	}
+	timed, cancel, err := rule.apply(ctx, s.mirror)
+	if err != nil {
 		return nil, err
 	}
-	st, err := s.prepareShadow(ctx, p, m)
+	defer cancel()
+	st, err := s.prepareShadow(timed, p, m)
+	if err != nil && timed.Err() != nil {
+		err = sqlerr.From(timed.Err())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ func rehearsal(tag, relation string, st ast.Statement, duration string) handler 
 	for _, c := range catalog.RelationNamed(relation).Columns {
 		fields = append(fields, column(c.Name, c.OID(), types.Of(c.OID(), -1).Size))
 	}
-	return handler{fields: fields, outsideBlock: true, governance: true,
+	return handler{fields: fields, outsideBlock: true, governance: true, timeout: sessionTimeout,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 			d, err := horizon(ctx, s.mirror, duration)
 			if err != nil {

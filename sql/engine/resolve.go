@@ -123,7 +123,7 @@ func (k *knownRelations) resolve(
 		case len(met) == 0:
 			return rels, nil
 		case depth == maxViews:
-			return nil, sqlerr.New(sqlerr.ProgramLimitExceeded, "views of views are more than %d deep", maxViews)
+			return nil, sqlerr.New(sqlerr.StatementTooComplex, "views of views are more than %d deep", maxViews)
 		}
 		err := lookUp(ctx, mirror, unknown, k.named)
 		for _, key := range unknown {

@@ -95,26 +95,24 @@ func (s *querySession) Close() error {
 }
 
 // maxText, maxWeight and maxListed bound a query string whoever answers it: parsing takes memory and time in
-// proportion, and cannot be interrupted. The first is enough for 65,535 parameters, each with a cast. maxSQL is the
-// weight for DuckDB's planner, whose time grows faster than the text.
+// proportion, and cannot be interrupted. The first is enough for 65,535 parameters, each with a cast.
 const (
 	maxText   = 2 << 20
 	maxWeight = 256 << 10
-	maxSQL    = 64 << 10
 	maxListed = 100_000
 )
 
 // tooLong is PostgreSQL's code for a statement beyond a limit.
-func tooLong(sql string, weight int) error {
+func tooLong(sql string) error {
 	if len(sql) > maxText {
 		return sqlerr.New(sqlerr.StatementTooComplex, "the statement is longer than %d bytes", maxText)
 	}
-	if len(sql) <= weight {
+	if len(sql) <= maxWeight {
 		return nil
 	}
 	switch w, listed := parse.Weight(sql); {
-	case w > weight:
-		return sqlerr.New(sqlerr.StatementTooComplex, "the statement is longer than %d bytes", weight).
+	case w > maxWeight:
+		return sqlerr.New(sqlerr.StatementTooComplex, "the statement is longer than %d bytes", maxWeight).
 			WithDetail("Constants and parameters are not counted.")
 	case listed > maxListed:
 		return sqlerr.New(sqlerr.StatementTooComplex,
@@ -128,7 +126,7 @@ func (s *querySession) Parse(ctx context.Context, sql string) ([]session.Text, e
 	if !s.mirror.temporary && s.keeps(sql) {
 		return []session.Text{{SQL: sql}}, nil
 	}
-	if err := tooLong(sql, maxWeight); err != nil {
+	if err := tooLong(sql); err != nil {
 		return nil, err
 	}
 	texts, err := parse.Split(sql, s.mirror.meant(sql))
@@ -163,7 +161,7 @@ func (s *querySession) Prepare(ctx context.Context, t session.Text, oids []uint3
 }
 
 func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {
-	if err := tooLong(t.SQL, maxWeight); err != nil {
+	if err := tooLong(t.SQL); err != nil {
 		return nil, err
 	}
 	if t.Parsed == nil && !s.mirror.temporary {

@@ -176,7 +176,7 @@ func (p *shadowPortal) turnToFallback(ctx context.Context, k *known, refusal err
 
 // filled is the input with the values that the mirror computed.
 func (st *shadowStatement) filled(ctx context.Context, k *known) rewrite.Input {
-	in := st.input(k.fold)
+	in := st.input(ctx, k.fold)
 	in.Alike = func(zone string) bool {
 		if zone == "" {
 			zone = k.zone()

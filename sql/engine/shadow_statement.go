@@ -104,7 +104,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 		t := st.types[f.TypeOID]
 		st.fields[i].Enum = t.Enum || t.Equal == rewrite.ByLowerCase
 	}
-	constants, err := st.q.Constants()
+	constants, err := st.q.Constants(ctx)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan, err := st.q.Translate(st.input(&st.fold))
+	plan, err := st.q.Translate(st.input(ctx, &st.fold))
 	switch d := routeTranslated(err); d.to {
 	case duckDB:
 		st.fold, err = st.compute(ctx, plan.Constants)
@@ -129,7 +129,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 }
 
 // input is what is known of the statement before it runs.
-func (st *shadowStatement) input(f *fold) rewrite.Input {
+func (st *shadowStatement) input(ctx context.Context, f *fold) rewrite.Input {
 	for _, rel := range st.tables() {
 		if rel.Schema == "foreshadow" {
 			continue
@@ -141,7 +141,7 @@ func (st *shadowStatement) input(f *fold) rewrite.Input {
 	}
 	return rewrite.Input{Relations: st.relations, Types: st.types, Historical: st.history.relations, Fields: st.fields,
 		Constants: f.constants, ISODates: true, Plain: true, Dollars: true,
-		Own: st.own}
+		Own: st.own, Interrupted: ctx.Err}
 }
 
 // tables are all relations that the statement reads, as they are now and as they were.

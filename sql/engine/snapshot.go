@@ -60,7 +60,7 @@ var proofFields = []result.Field{
 
 // prove runs a statement whose rows come as the work goes on; it ends when they are no longer asked for.
 func prove(tag string, st ast.Statement) handler {
-	return handler{fields: proofFields, outsideBlock: true, governance: true,
+	return handler{fields: proofFields, outsideBlock: true, governance: true, timeout: sessionTimeout,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 			if s.e.o.Evidence == nil {
 				return outcome{}, sqlerr.New(sqlerr.ObjectNotInState, "this agent keeps no snapshots")

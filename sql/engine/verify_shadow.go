@@ -23,7 +23,7 @@ var verdictFields = []result.Field{
 
 // verifyShadow compares the tables that the login may read, since the rows that differ are named by their keys.
 func verifyShadow(st ast.VerifyShadow) handler {
-	return handler{fields: verdictFields, run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
+	run := func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 		v := s.source.Comparer
 		if v == nil {
 			return outcome{}, sqlerr.New(sqlerr.ObjectNotInState, "this agent cannot verify the shadow")
@@ -49,7 +49,8 @@ func verifyShadow(st ast.VerifyShadow) handler {
 			}
 		}()
 		return outcome{stream: r}, nil
-	}}
+	}
+	return handler{fields: verdictFields, timeout: sessionTimeout, run: run}
 }
 
 // verifiable gives the OIDs of tables that the login may read; without names, of all such, or nil for everything.

@@ -26,9 +26,10 @@ func Split(sql, meant string) ([]session.Text, error) {
 	}
 	var out []session.Text
 	from, depth, used := 0, 0, false
+	counted, offset := 0, 0 // offset characters stand before the byte counted
 	cut := func(to int) error {
 		if used {
-			offset := utf8.RuneCountInString(sql[:from])
+			counted, offset = from, offset+utf8.RuneCountInString(sql[counted:from])
 			p, err := Read(sql[from:to], meant[from:to])
 			if err != nil {
 				return Shift(err, offset)

@@ -7,8 +7,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// MaxDepth is how many levels a statement may have. A parenthesis, a CASE, a join, a set operation and each operator
-// in a chain such as a + b + c are one level each, and a subquery is four. Lists, AND and OR add no levels.
+// MaxDepth is how many levels a statement may have. A join, a set operation and each operator in a chain such as
+// a + b + c are one level each, a parenthesis or CASE is at least one, and a subquery four. Lists, AND and OR add none.
 const MaxDepth = 2000
 
 const (
@@ -74,7 +74,7 @@ type depth struct {
 // group is a list of expressions. The current one is at most as deep as its operators plus its deepest inner group.
 type group struct {
 	outer     int // the levels above the group
-	own       int // the levels of the group itself
+	own       int // the levels of a query itself
 	operators int // in the current expression
 	inner     int // the deepest closed group in the current expression
 	deepest   int // of the previous expressions
@@ -96,7 +96,7 @@ func (d *depth) levels() int { return d.chained + d.top().outer + d.top().levels
 
 func (d *depth) open(isCase bool) {
 	g := d.top()
-	d.groups = append(d.groups, group{outer: g.outer + g.own + g.operators, own: 1, isCase: isCase})
+	d.groups = append(d.groups, group{outer: g.outer + max(1, g.own+g.operators), isCase: isCase})
 }
 
 func (d *depth) close() {

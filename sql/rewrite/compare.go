@@ -192,19 +192,25 @@ func (c *converter) membership(l value, items []value, not bool) value {
 	if len(items) == 0 {
 		return truth("FALSE", not)
 	}
-	var keys, tests []string
+	var lefts, keys []string
 	var right []value
 	left, alike := "", true
 	for _, r := range items {
 		a, b := c.comparands("=", l, r)
-		alike = alike && (left == "" || left == a.key())
-		left = a.key()
-		keys, right = append(keys, b.key()), append(right, b)
-		tests = append(tests, "("+left+" = "+b.key()+")")
+		if key := a.key(); key != left {
+			alike, left = left == "", key
+			c.spend(left)
+		}
+		lefts, keys, right = append(lefts, left), append(keys, b.key()), append(right, b)
 	}
 	switch {
 	case !alike:
-		return truth("("+strings.Join(tests, " OR ")+")", not)
+		tests := make([]string, len(keys))
+		for i := range keys {
+			tests[i] = "(" + lefts[i] + " = " + keys[i] + ")"
+			c.spend(tests[i])
+		}
+		return truth(anyOf(tests), not)
 	case len(keys) > maxCompared:
 		return truth("("+left+" IN ("+listed(right)+"))", not)
 	}

@@ -1,6 +1,8 @@
 package rewrite
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -35,11 +37,25 @@ var foldable = set(`
 	to_hex encode decode interval`)
 
 // constant says that an expression holds no column, query, aggregate or function that is not known to be safe.
-func constant(n *pg.Node) bool {
-	ok := true
-	visit(n, func(n proto.Message) bool {
-		switch c := n.(type) {
-		case *pg.Node, *pg.A_Const, *pg.ParamRef, *pg.TypeCast, *pg.TypeName, *pg.A_Expr, *pg.BoolExpr, *pg.NullTest,
+func constant(n *pg.Node) bool { return folder{}.constant(n) }
+
+// folder remembers which nodes are constant, so that asking at every level of an expression takes linear time.
+type folder map[*pg.Node]bool
+
+func (f folder) constant(n *pg.Node) bool {
+	ok, known := f[n]
+	if known {
+		return ok
+	}
+	ok = true
+	visit(n, func(m proto.Message) bool {
+		switch c := m.(type) {
+		case *pg.Node:
+			if c != n {
+				ok = ok && f.constant(c)
+				return false
+			}
+		case *pg.A_Const, *pg.ParamRef, *pg.TypeCast, *pg.TypeName, *pg.A_Expr, *pg.BoolExpr, *pg.NullTest,
 			*pg.CaseExpr, *pg.CaseWhen, *pg.CoalesceExpr, *pg.MinMaxExpr, *pg.SQLValueFunction, *pg.A_ArrayExpr,
 			*pg.String, *pg.List, *pg.Integer, *pg.Float, *pg.Boolean, *pg.BitString, *pg.BooleanTest, *pg.NamedArgExpr:
 		case *pg.FuncCall:
@@ -51,32 +67,41 @@ func constant(n *pg.Node) bool {
 		}
 		return ok
 	})
+	f[n] = ok
 	return ok
 }
 
 // folds says that an expression is constant and not a plain literal, whose type the context gives.
-func folds(n *pg.Node) bool {
+func folds(n *pg.Node) bool { return folder{}.folds(n) }
+
+func (f folder) folds(n *pg.Node) bool {
 	switch n.GetNode().(type) {
 	case *pg.Node_AConst, *pg.Node_List, *pg.Node_RowExpr, *pg.Node_String_, *pg.Node_NamedArgExpr, *pg.Node_CaseWhen,
 		*pg.Node_Integer, *pg.Node_Float, *pg.Node_Boolean, *pg.Node_BitString, *pg.Node_TypeName, nil:
 		return false
 	}
-	return constant(n)
+	return f.constant(n)
 }
 
 // Constants are the largest constant expressions of the statement, each once. Their types are for Input.Types, in
 // this order.
-func (q *Query) Constants() ([]string, error) {
+func (q *Query) Constants(ctx context.Context) ([]string, error) {
 	var out []string
-	seen := map[string]bool{}
+	q.printed = map[*pg.Node]string{}
+	seen, f := map[string]bool{}, folder{}
 	var failed error
 	visit(q.stmt, func(m proto.Message) bool {
 		n, _ := m.(*pg.Node)
-		if !folds(n) {
+		if !f.folds(n) {
 			return failed == nil && n.GetTypeName() == nil
 		}
+		if failed = cmp.Or(failed, ctx.Err()); failed != nil {
+			return false
+		}
 		text, err := deparse(n)
-		if err != nil {
+		if q.printed[n] = text; sqlerr.Code(err) == sqlerr.StatementTooComplex {
+			failed = err
+		} else if err != nil {
 			failed = sqlerr.New(sqlerr.FeatureNotSupported, "this expression is not supported by the shadow").
 				WithDetail("%s", err.Error())
 		} else if !seen[text] {
@@ -124,18 +149,22 @@ func (c Constant) Text() string {
 
 // constants are those of one translation, with the values that the mirror computed for them.
 type constants struct {
-	list   []Constant
-	places map[string]int // by their texts
-	values []*string      // nil while the statement is only prepared
+	list    []Constant
+	places  map[string]int // by their texts
+	values  []*string      // nil while the statement is only prepared
+	printed map[*pg.Node]string
 }
 
 func (c *constants) pending() bool { return c.values == nil }
 
 // computed gives a constant expression's value. It was listed by Constants.
 func (c *constants) computed(n *pg.Node) (oid uint32, text *string) {
-	sql, err := deparse(n)
+	sql, ok := c.printed[n]
+	if !ok {
+		sql, _ = deparse(n) // what cannot be printed has no place
+	}
 	i, ok := c.places[sql]
-	refuseIf(err != nil || !ok, location(n), "this expression is not supported by the shadow")
+	refuseIf(!ok, location(n), "this expression is not supported by the shadow")
 	return c.list[i].OID, c.value(i)
 }
 

@@ -17,6 +17,7 @@ type converter struct {
 	collation Collation // the database's
 	mayNarrow bool      // see Plan.Narrow
 	narrowed  bool
+	work      int // see spend
 }
 
 // as is an implicit cast: literals are read, numbers widened, dates made timestamps.

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +18,9 @@ type expressions struct {
 	depth   int                                 // how deep what is being translated lies, queries counted, too
 	named   []Collation                         // of the columns that have been named
 	filters map[*pg.BoolExpr]bool               // where NULL does what false does
+	folder  folder
+	inlined int   // the sum of value.inlined over the columns that have been named
+	shape   shape // of the query that is being translated
 }
 
 // value translates an expression. In a grouped SELECT an expression that is grouped by is taken as a whole.
@@ -25,12 +29,14 @@ func (e *expressions) value(s *scope, n *pg.Node) value {
 		refuse(location(n), "the expression is nested too deeply for the shadow")
 	}
 	defer func() { e.depth-- }()
-	if folds(n) {
+	if e.folder.folds(n) {
 		oid, text := e.convert.constants.computed(n)
 		if _, isList := elements[oid]; isList {
 			refuse(location(n), "arrays are supported only in = ANY (...) by the shadow")
 		}
-		return e.convert.literal(oid, text, location(n))
+		v := e.convert.literal(oid, text, location(n))
+		e.convert.spend(v.sql)
+		return v
 	}
 	if g := s.groups; g != nil && g.raw == 0 && len(g.exprs) > 0 && n.GetAConst() == nil && n.GetSubLink() == nil {
 		g.raw++
@@ -78,9 +84,9 @@ func (e *expressions) plain(s *scope, n *pg.Node) value {
 		v = plainLiteral(x)
 	case *pg.ColumnRef:
 		v = s.column(x)
-		e.named = append(e.named, v.Collation)
+		e.named, e.inlined = append(e.named, v.Collation), e.inlined+v.inlined
 	case *pg.TypeCast:
-		v = e.typeCast(s, x)
+		v = once(func(a []value) value { return e.typeCast(x, a[0]) }, e.value(s, x.Arg))
 	case *pg.A_Expr:
 		v = e.operator(s, x)
 	case *pg.BoolExpr:
@@ -92,9 +98,9 @@ func (e *expressions) plain(s *scope, n *pg.Node) value {
 	case *pg.CaseExpr:
 		v = e.caseExpr(s, x)
 	case *pg.CoalesceExpr:
-		v = e.variadic(s, "coalesce", x.Args)
+		v = e.variadic("coalesce", e.list(s, x.Args))
 	case *pg.MinMaxExpr:
-		v = e.minMax(s, x)
+		v = e.minMax(x, e.list(s, x.Args))
 	case *pg.FuncCall:
 		v = e.call(s, x)
 	case *pg.SubLink:
@@ -106,6 +112,7 @@ func (e *expressions) plain(s *scope, n *pg.Node) value {
 	default:
 		refuse(location(n), "this expression is not supported by the shadow")
 	}
+	e.convert.spend(v.sql)
 	if v.at == 0 {
 		v.at = location(n)
 	}
@@ -132,22 +139,21 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 	for i, a := range n.Args {
 		parts[i] = e.boolean(s, a)
 	}
-	word := " AND "
 	switch n.Boolop {
 	case pg.BoolExprType_NOT_EXPR:
 		return truth(parts[0], true)
 	case pg.BoolExprType_OR_EXPR:
-		word = " OR "
 		for i, part := range parts {
 			// DuckDB 1.5.6 skips stored blocks that have only NULLs for such a branch, although these are distinct.
 			if strings.Contains(part, " DISTINCT FROM ") {
 				parts[i] = hidden(part)
 			}
 		}
+		return of(types.Bool, anyOf(parts))
 	}
-	text := "(" + strings.Join(parts, word) + ")"
+	text := "(" + strings.Join(parts, " AND ") + ")"
 	// DuckDB 1.5.6 takes a = b OR (a IS NULL AND b IS NULL) for IS NOT DISTINCT FROM, which is never NULL
-	if word == " AND " && !e.filters[n] && strings.Count(text, " IS NULL)") > 1 {
+	if !e.filters[n] && strings.Count(text, " IS NULL)") > 1 {
 		text = hidden(text)
 	}
 	return of(types.Bool, text)
@@ -171,14 +177,13 @@ var booleanTests = map[pg.BoolTestType]string{pg.BoolTestType_IS_TRUE: "IS NOT D
 
 // caseExpr evaluates its simple form's operand again for each branch, which is alike as nothing here is volatile.
 func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
-	var conditions []string
-	var results []value
+	var tests, results []value
 	for _, w := range n.Args {
 		when := w.GetCaseWhen()
 		if n.Arg != nil {
-			conditions = append(conditions, e.convert.compare("=", e.value(s, n.Arg), e.value(s, when.Expr)).sql)
+			tests = append(tests, e.value(s, when.Expr))
 		} else {
-			conditions = append(conditions, e.filter(s, when.Expr))
+			tests = append(tests, of(types.Bool, e.filter(s, when.Expr)))
 		}
 		results = append(results, e.value(s, when.Result))
 	}
@@ -187,48 +192,67 @@ func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
 		last = e.value(s, n.Defresult)
 	}
 	results = append(results, last)
-	choice := func(texts []string) string {
-		var b strings.Builder
-		b.WriteString("CASE")
-		for i, c := range conditions {
-			b.WriteString(" WHEN " + c + " THEN " + texts[i])
+	if n.Arg == nil {
+		return e.choose(texts(tests), results)
+	}
+	args := slices.Concat([]value{e.value(s, n.Arg)}, tests, results)
+	simple := func(a []value) value {
+		conditions := make([]string, len(tests))
+		for i := range tests {
+			conditions[i] = e.convert.compare("=", a[0], a[1+i]).sql
+			e.convert.spend(conditions[i])
 		}
-		return b.String() + " ELSE " + texts[len(conditions)] + " END"
+		return e.choose(conditions, a[1+len(tests):])
+	}
+	if slices.ContainsFunc(args[1:], func(v value) bool { return !v.konst && strings.Contains(v.sql, "(") }) {
+		return simple(args) // once would also compute the branches that are not taken, which may fail
+	}
+	return once(simple, args...)
+}
+
+// choose is a CASE with conditions. The last result is that of ELSE.
+func (e *expressions) choose(conditions []string, results []value) value {
+	choice := func(texts []string) string {
+		return "CASE" + whens(conditions, " THEN ", texts) + " ELSE " + texts[len(conditions)] + " END"
 	}
 	out := e.convert.settled(results)
 	out.sql = choice(e.convert.allLike(results, out))
 	return picked(out, results, choice, func(_, scales []string) string { return choice(scales) })
 }
 
+// whens prints the branches of a CASE.
+func whens(tests []string, then string, results []string) string {
+	var b strings.Builder
+	for i, test := range tests {
+		b.WriteString(" WHEN " + test + then + results[i])
+	}
+	return b.String()
+}
+
 // variadic calls a function whose arguments and result share a type.
-func (e *expressions) variadic(s *scope, f string, args []*pg.Node) value {
+func (e *expressions) variadic(f string, values []value) value {
 	choice := func(texts []string) string {
 		if len(texts) == 1 { // a least of one is ours: see hidden
 			return texts[0]
 		}
 		return call(f, texts...)
 	}
-	values := e.list(s, args)
 	out := e.convert.settled(values)
 	if out.sql = choice(e.convert.allLike(values, out)); f == "coalesce" {
 		return picked(out, values, choice, firstScale)
 	}
 	return picked(out, values, choice, func(numbers, scales []string) string { // of equal ones PostgreSQL keeps the first
-		text := "CASE " + choice(numbers)
-		for i := range numbers {
-			text += " WHEN " + numbers[i] + " THEN " + scales[i]
-		}
-		return text + " END"
+		return "CASE " + choice(numbers) + whens(numbers, " THEN ", scales) + " END"
 	})
 }
 
 // minMax is GREATEST and LEAST, which pass over NULL in both engines.
-func (e *expressions) minMax(s *scope, n *pg.MinMaxExpr) value {
+func (e *expressions) minMax(n *pg.MinMaxExpr, args []value) value {
 	f := "greatest"
 	if n.Op == pg.MinMaxOp_IS_LEAST {
 		f = "least"
 	}
-	v := e.variadic(s, f, n.Args)
+	v := e.variadic(f, args)
 	e.convert.comparable(v, true)
 	refuseIf(v.oid == types.Interval, n.Location, "%s of intervals is not supported by the shadow", f)
 	if !v.dyn {
@@ -259,6 +283,7 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 		}
 	}
 	rel := e.query(n.Subselect.GetSelectStmt(), s)
+	e.shape.addSubquery(rel.shape, n.SubLinkType == pg.SubLinkType_EXPR_SUBLINK)
 	word := " ANY "
 	switch n.SubLinkType {
 	case pg.SubLinkType_EXISTS_SUBLINK:
@@ -295,7 +320,7 @@ var castNames = map[string]uint32{"bool": types.Bool, "int2": types.Int2, "int4"
 	"interval": types.Interval, "uuid": types.UUID, "pg_lsn": types.LSN, "oid": types.OID}
 
 // typeCast is x::type and CAST(x AS type) of something that is not constant.
-func (e *expressions) typeCast(s *scope, n *pg.TypeCast) value {
+func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
 	name := last(n.TypeName.Names)
 	oid, ok := castNames[name]
 	if !ok || len(n.TypeName.ArrayBounds) > 0 || e.convert.in.Own["::"] {
@@ -305,7 +330,6 @@ func (e *expressions) typeCast(s *scope, n *pg.TypeCast) value {
 	for _, m := range n.TypeName.Typmods {
 		mods = append(mods, int(m.GetAConst().GetIval().GetIval()))
 	}
-	v := e.value(s, n.Arg)
 	if isNumber(oid) && (oid != types.Numeric || len(mods) > 0) {
 		v = numbered(v)
 	}

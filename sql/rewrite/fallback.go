@@ -24,6 +24,7 @@ type Fallback struct {
 	places     []*pg.Node      // in the order of Parts
 	whole      map[string]bool // the tables whose rows are values, by the names that the statement has for them
 	limited    map[*pg.RangeVar]limited
+	work       int // see maxFilterWork
 }
 
 // Part is one relation of the statement, or one function of schema foreshadow, with the columns that the statement
@@ -196,25 +197,44 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 	if part.Query, err = l.part(sel); err != nil {
 		return err
 	}
-	applied := 0
-	for _, f := range filters {
-		with := proto.CloneOf(sel)
-		if where := sel.GetSelectStmt().WhereClause; where != nil {
-			f = pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, []*pg.Node{where, f}, -1)
-		}
-		with.GetSelectStmt().WhereClause = f
-		if q, err := l.part(with); err == nil { // what cannot be translated is left to PostgreSQL alone
+	filters = l.applicable(sel, filters)
+	for ; len(filters) > 0; filters = filters[:len(filters)/2] { // together they may be too complex
+		with := filtered(sel, filters...)
+		if q, err := l.part(with); err == nil {
 			sel, part.Filtered = with, q
-			applied++
+			break
 		}
 	}
-	if by, ok := l.limited[n.GetRangeVar()]; ok && applied == by.conditions {
+	if by, ok := l.limited[n.GetRangeVar()]; ok && len(filters) == by.conditions {
 		if q := l.first(sel, by, names); q != nil {
 			part.Filtered = q
 		}
 	}
 	l.Parts, l.places = append(l.Parts, part), append(l.places, n)
 	return nil
+}
+
+// applicable returns the conditions that can be translated for a SELECT of one table. PostgreSQL alone applies the rest.
+func (l *Fallback) applicable(sel *pg.Node, filters []*pg.Node) (out []*pg.Node) {
+	for _, f := range filters {
+		if l.work += proto.Size(sel) + proto.Size(f) + stepWork + len(l.Constants); l.work > maxFilterWork {
+			break
+		}
+		if _, err := l.part(filtered(sel, f)); err == nil {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// filtered is a copy of a SELECT with conditions.
+func filtered(sel *pg.Node, conditions ...*pg.Node) *pg.Node {
+	with, where := proto.CloneOf(sel), conditions[0]
+	if len(conditions) > 1 {
+		where = pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, conditions, -1)
+	}
+	with.GetSelectStmt().WhereClause = where
+	return with
 }
 
 // part is a SELECT made of parts of the statement, at the same times. It can be translated.

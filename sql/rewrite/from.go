@@ -29,6 +29,7 @@ func (f *sources) list(s *scope, items []*pg.Node) string {
 	for i, n := range items {
 		out[i] = f.item(s, n)
 	}
+	f.exprs.shape.joins += innerJoin * max(len(items)-1, 0)
 	return strings.Join(out, ", ")
 }
 
@@ -56,6 +57,7 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 			// DuckDB 1.5.6 would mix the rows that it has for different outer rows
 			refuseIf(c.outward && s.ctes[n.Relname] != c, n.Location,
 				"a WITH query that depends on an outer query is not supported by the shadow in a subquery")
+			f.exprs.shape = f.exprs.shape.with(c.shape)
 			return f.addOrdered(s, n.Relname, n.Alias, c.alias, c)
 		}
 	}
@@ -192,6 +194,7 @@ var joins = map[pg.JoinType]string{pg.JoinType_JOIN_INNER: " JOIN ", pg.JoinType
 func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 	word, ok := joins[n.Jointype]
 	refuseIf(!ok || n.Alias != nil, 0, "this kind of join is not supported by the shadow")
+	f.exprs.shape.addJoin(n.Jointype == pg.JoinType_JOIN_INNER)
 	before := len(s.visible)
 	left, right, both := f.side(s, n.Larg), f.side(s, n.Rarg), s.beside()
 	if n.Jointype == pg.JoinType_JOIN_RIGHT || n.Jointype == pg.JoinType_JOIN_FULL {

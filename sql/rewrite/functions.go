@@ -28,8 +28,7 @@ var functions = map[string][]function{
 	"lower":        {form("c", types.Text, "lower(%s)")},
 	"upper": {form("c", types.Text, "CASE WHEN contains(%[1]s, 'ß') THEN array_to_string("+ // which stays as it is
 		"list_transform(string_split(%[1]s, 'ß'), lambda x: upper(x)), 'ß') ELSE upper(%[1]s) END")},
-	"replace": {form("ttt", types.Text, "CASE WHEN %[2]s = '' THEN CASE WHEN %[3]s IS NULL THEN NULL ELSE %[1]s END "+
-		"ELSE replace(%[1]s, %[2]s, %[3]s) END")},
+	"replace":   {form("ttt", types.Text, "replace(%s, %s, %s)")},
 	"translate": {form("ttt", types.Text, "translate(%s, %s, %s)")},
 	"btrim":     trim("trim"), "ltrim": trim("ltrim"), "rtrim": trim("rtrim"), "lpad": pad("lpad"), "rpad": pad("rpad"),
 	"left": {form("ti", types.Text, "left(%s, %s)")}, "right": {form("ti", types.Text, "right(%s, %s)")},
@@ -140,7 +139,7 @@ func (e *expressions) call(s *scope, n *pg.FuncCall) value {
 		}
 	}
 	oneCollation(args...)
-	return forms[i].call(e.convert, args, n.Location)
+	return once(func(a []value) value { return forms[i].call(e.convert, a, n.Location) }, args...)
 }
 
 func splitPart(c *converter, args []value, at int32) value {

@@ -25,7 +25,8 @@ func (e *expressions) operator(s *scope, n *pg.A_Expr) value {
 	case pg.A_Expr_Kind_AEXPR_NOT_DISTINCT:
 		return e.convert.compare("IS NOT DISTINCT FROM", e.value(s, n.Lexpr), e.value(s, n.Rexpr))
 	case pg.A_Expr_Kind_AEXPR_NULLIF:
-		return e.convert.nullIf(e.value(s, n.Lexpr), e.value(s, n.Rexpr))
+		nullIf := func(a []value) value { return e.convert.nullIf(a[0], a[1]) }
+		return once(nullIf, e.value(s, n.Lexpr), e.value(s, n.Rexpr))
 	case pg.A_Expr_Kind_AEXPR_IN:
 		if row := n.Lexpr.GetRowExpr(); row != nil {
 			return e.rowIn(s, row, n.Rexpr.GetList().Items, op == "<>")
@@ -35,9 +36,10 @@ func (e *expressions) operator(s *scope, n *pg.A_Expr) value {
 	case pg.A_Expr_Kind_AEXPR_LIKE, pg.A_Expr_Kind_AEXPR_ILIKE:
 		return e.like(s, n, op)
 	case pg.A_Expr_Kind_AEXPR_BETWEEN, pg.A_Expr_Kind_AEXPR_NOT_BETWEEN:
-		l, bounds := e.value(s, n.Lexpr), e.list(s, n.Rexpr.GetList().Items)
-		return truth("("+e.convert.compare(">=", l, bounds[0]).sql+" AND "+e.convert.compare("<=", l, bounds[1]).sql+")",
-			n.Kind == pg.A_Expr_Kind_AEXPR_NOT_BETWEEN)
+		return once(func(a []value) value {
+			return truth("("+e.convert.compare(">=", a[0], a[1]).sql+" AND "+e.convert.compare("<=", a[0], a[2]).sql+")",
+				n.Kind == pg.A_Expr_Kind_AEXPR_NOT_BETWEEN)
+		}, e.list(s, append([]*pg.Node{n.Lexpr}, n.Rexpr.GetList().Items...))...)
 	}
 	return refuse(n.Location, "this operator is not supported by the shadow")
 }
@@ -54,7 +56,7 @@ func (e *expressions) rowIn(s *scope, l *pg.RowExpr, items []*pg.Node, not bool)
 		}
 		tests[i] = "(" + strings.Join(pairs, " AND ") + ")"
 	}
-	return truth("("+strings.Join(tests, " OR ")+")", not)
+	return truth(anyOf(tests), not)
 }
 
 // nullIf has the type in which PostgreSQL's = takes the first operand: an integer beside a numeric is one, too.
@@ -91,13 +93,18 @@ func (e *expressions) plainOperator(s *scope, n *pg.A_Expr, op string) value {
 	if l.at == 0 {
 		l.at = n.Location
 	}
-	switch {
-	case op == "=" && (l.null || r.null) && e.nullEquals():
+	if op == "=" && (l.null || r.null) && e.nullEquals() {
 		tested := n.Lexpr
 		if l.null {
 			tested = n.Rexpr
 		}
 		return e.nullTest(s, &pg.NullTest{Arg: tested, Nulltesttype: pg.NullTestType_IS_NULL})
+	}
+	return once(func(a []value) value { return e.binary(n, op, a[0], a[1]) }, l, r)
+}
+
+func (e *expressions) binary(n *pg.A_Expr, op string, l, r value) value {
+	switch {
 	case comparisons[op]:
 		return e.convert.compare(op, l, r)
 	case op == "||":

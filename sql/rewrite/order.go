@@ -45,6 +45,7 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top boo
 		} else if top && parts == nil && text != v.stored {
 			text = hidden(text)
 		}
+		e.convert.spend(text)
 		parts = append(parts, text+direction(by))
 	}
 	if len(parts) == 0 {

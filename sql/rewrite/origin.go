@@ -2,7 +2,6 @@ package rewrite
 
 import (
 	"cmp"
-	"fmt"
 	"strconv"
 
 	"foreshadow/sql/types"
@@ -91,9 +90,5 @@ func picked(out value, values []value, number func([]string) string, scale func(
 
 // firstScale is the scale of the first number that is not NULL.
 func firstScale(numbers, scales []string) string {
-	text := "CASE"
-	for i := range numbers {
-		text += fmt.Sprintf(" WHEN %s IS NOT NULL THEN %s", numbers[i], scales[i])
-	}
-	return text + " END"
+	return "CASE" + whens(numbers, " IS NOT NULL THEN ", scales) + " END"
 }

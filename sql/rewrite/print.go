@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -73,7 +74,7 @@ func faithful(stmt *pg.Node) (string, error) {
 	}
 	again := parse(text)
 	if again == nil {
-		return "", errors.New("it would be no statement, or several")
+		return "", cmp.Or(pgquery.Check(text), errors.New("it would be no statement, or several"))
 	}
 	if relocate(again, unlocated); !proto.Equal(again, stmt) {
 		return "", errors.New("it would mean something else")

@@ -61,13 +61,15 @@ func quoteLiteral(s string) string { return "'" + strings.ReplaceAll(s, "'", "''
 type Query struct {
 	Kind Kind
 	// Command is the tag PostgreSQL would answer, such as INSERT or CREATE TABLE.
-	Command string
-	sql     string
-	periods map[int]ast.Period
-	stmt    *pg.Node
-	names   []RelationName
-	funcs   []FunctionName
-	hiding  bool // a view leaves out rows that the caller must not learn of
+	Command  string
+	sql      string
+	periods  map[int]ast.Period
+	stmt     *pg.Node
+	names    []RelationName
+	funcs    []FunctionName
+	hiding   bool                // a view leaves out rows that the caller must not learn of
+	expanded int                 // bytes of the views' definitions in it
+	printed  map[*pg.Node]string // the texts that Constants has found
 	// the tables that need it have tableoid as an ordinary column
 	tableOIDs bool
 }
@@ -130,20 +132,29 @@ func unqualify(stmt *pg.Node) {
 // prune takes out the WITH queries that nothing names: PostgreSQL analyses them and never runs them, so that they
 // cannot fail either.
 func prune(stmt *pg.Node) {
-	for again := true; again; {
-		again = false
-		each(stmt, func(n *pg.SelectStmt) {
-			ctes := n.WithClause.GetCtes()
-			kept := slices.DeleteFunc(slices.Clone(ctes), func(c *pg.Node) bool {
-				name := c.GetCommonTableExpr().Ctename
-				return named(n, name) == named(c, name)
-			})
-			if again = again || len(kept) < len(ctes); len(kept) == 0 {
-				n.WithClause = nil
-			} else {
-				n.WithClause.Ctes = kept
+	var queries []*pg.SelectStmt
+	each(stmt, func(n *pg.SelectStmt) { queries = append(queries, n) })
+	for _, n := range slices.Backward(queries) { // inner ones first: what they drop names nothing any more
+		if n.WithClause == nil {
+			continue
+		}
+		ctes, used := map[string]*pg.Node{}, map[*pg.Node]bool{}
+		for _, c := range n.WithClause.Ctes {
+			ctes[c.GetCommonTableExpr().Ctename] = c
+		}
+		var use func(proto.Message) bool
+		use = func(m proto.Message) bool {
+			if r, ok := m.(*pg.RangeVar); ok && r.Schemaname == "" && ctes[r.Relname] != nil && !used[ctes[r.Relname]] {
+				used[ctes[r.Relname]] = true
+				visit(ctes[r.Relname], use)
 			}
-		})
+			return m != n.WithClause
+		}
+		visit(n, use)
+		n.WithClause.Ctes = slices.DeleteFunc(n.WithClause.Ctes, func(c *pg.Node) bool { return !used[c] })
+		if len(n.WithClause.Ctes) == 0 {
+			n.WithClause = nil
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"regexp"
@@ -86,7 +87,7 @@ func translate(input string, database Collation) (string, error) {
 		return fmt.Sprintf("kind %d %s", q.Kind, q.Command), nil
 	}
 	q.OmitPlaces()
-	names, err := q.Constants()
+	names, err := q.Constants(context.Background())
 	if err != nil {
 		return "", err
 	}
@@ -145,7 +146,7 @@ func fallback(input string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	names, err := q.Constants()
+	names, err := q.Constants(context.Background())
 	if err != nil {
 		return "", err
 	}
@@ -242,7 +243,7 @@ func FuzzTranslate(f *testing.F) {
 		if err != nil || q.Kind != Select {
 			return
 		}
-		names, err := q.Constants()
+		names, err := q.Constants(context.Background())
 		if err != nil {
 			return
 		}

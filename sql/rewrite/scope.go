@@ -22,6 +22,7 @@ type table struct {
 	cols  []col
 	// the rows are in an order; of an item of FROM, the column n has their numbers
 	ordered bool
+	shape   shape
 	outward bool // a CTE that may name columns of an outer query
 }
 

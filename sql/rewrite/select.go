@@ -38,8 +38,9 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 		c.mayNarrow = true
 		defer func() { c.mayNarrow = false }()
 	}
-	s := newScope(outer)
+	s, around := newScope(outer), t.exprs.shape
 	with := t.with(s, n.WithClause)
+	t.exprs.shape = shape{} // a WITH query counts where it is read
 	var rel *table
 	switch {
 	case n.Op != pg.SetOperation_SETOP_NONE:
@@ -53,6 +54,9 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 		refuse(0, "a set operation, DISTINCT or ORDER BY over an aggregate is not supported by the shadow in a query "+
 			"that depends on an outer one")
 	}
+	t.convert.spend(rel.sql)
+	rel.shape = t.exprs.shape.closed(n)
+	t.exprs.shape = around.with(rel.shape)
 	rel.sql, rel.ordered = with+rel.sql, rel.ordered || len(n.SortClause) > 0
 	if outer != nil && chooses(n) {
 		// DuckDB computes it by itself: 1.5.6 pushes the keys of a join, and the bounds of an ORDER BY ... LIMIT, below a
@@ -164,7 +168,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 
 // cteTable is how a CTE is seen: its columns without a table before them.
 func cteTable(rel *table, e *pg.CommonTableExpr, name string) *table {
-	out := &table{alias: name, cols: rel.plain(), ordered: rel.ordered}
+	out := &table{alias: name, cols: rel.plain(), ordered: rel.ordered, shape: rel.shape}
 	for i := range min(len(out.cols), len(e.Aliascolnames)) {
 		out.cols[i].name = last(e.Aliascolnames[:i+1])
 	}
@@ -191,7 +195,9 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 	if n.All {
 		op = " UNION ALL "
 	}
-	return t.finish(t.branch(left, left.cols)+op+t.branch(right, left.cols), left.cols)
+	rel := t.finish(t.branch(left, left.cols)+op+t.branch(right, left.cols), left.cols)
+	rel.shape.stacked = max(left.shape.stacked, right.shape.stacked)
+	return rel
 }
 
 // core translates SELECT ... FROM ... WHERE ... GROUP BY ... ORDER BY ... LIMIT.
@@ -214,7 +220,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	}
 	clauses += t.groupBy(s, n)
 	before := s.lent
-	targets := t.targets(s, n.TargetList)
+	targets := t.targets(s, n)
 	correlated := s.lent > before
 	one := oneRow(n)
 	refuseIf(!one && len(n.GroupClause) == 0 && aggregated(n.SortClause), 0,
@@ -265,16 +271,20 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 }
 
 // targets expands * and names what has no name.
-func (t *translator) targets(s *scope, list []*pg.Node) []col {
+func (t *translator) targets(s *scope, sel *pg.SelectStmt) []col {
 	out := []col{}
-	for _, n := range list {
+	for _, n := range sel.TargetList {
 		r := n.GetResTarget()
 		if isStar(r.Val) {
 			out = append(out, s.star(r.Val.GetColumnRef())...)
 			continue
 		}
+		before := t.exprs.inlined
 		v := t.exprs.value(s, r.Val)
-		v.sql = v.decided().sql
+		v.sql, v.inlined = v.decided().sql, 0
+		if sel.LimitCount == nil && sel.LimitOffset == nil {
+			v.inlined = inlinedSize(v, t.exprs.inlined-before)
+		}
 		out = append(out, col{outputName(r), v})
 	}
 	return out

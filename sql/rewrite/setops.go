@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-
-	"foreshadow/sql/sqlerr"
 )
 
 // maxSetOperations bounds what DuckDB's planner, which cannot be interrupted there, is given.
@@ -14,9 +12,8 @@ const maxSetOperations = 200
 
 // setOperation casts both branches to the types PostgreSQL finds for them.
 func (t *translator) setOperation(s *scope, n *pg.SelectStmt) *table {
-	if t.setops++; t.setops > maxSetOperations {
-		raise(sqlerr.ProgramLimitExceeded, "the statement has too many set operations")
-	}
+	t.setops++
+	refuseIf(t.setops > maxSetOperations, 0, tooComplex)
 	left, right := t.query(n.Larg, s), t.query(n.Rarg, s)
 	word := map[pg.SetOperation]string{pg.SetOperation_SETOP_UNION: " UNION ",
 		pg.SetOperation_SETOP_INTERSECT: " INTERSECT ", pg.SetOperation_SETOP_EXCEPT: " EXCEPT "}[n.Op]

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -63,6 +64,8 @@ type Input struct {
 	// functions that may not give one row for each, such as aggregates
 	Gathering map[string]bool
 	Wide      bool // the plan must not be narrow
+	// Interrupted returns an error once the statement is canceled or has timed out; it may be nil.
+	Interrupted func() error
 }
 
 // relation is what a name stands for; nil if that is nothing of the shadow's.
@@ -106,9 +109,6 @@ type Plan struct {
 	Narrow bool
 }
 
-// maxSQL bounds the text for DuckDB, which may be much longer than PostgreSQL's.
-const maxSQL = 4 << 20
-
 // maxRelations bounds what DuckDB's planner is asked to join.
 const maxRelations = 200
 
@@ -126,9 +126,9 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		}
 	}()
 	if len(q.names) > maxRelations {
-		raise(sqlerr.ProgramLimitExceeded, "the statement names too many relations")
+		raise(sqlerr.StatementTooComplex, fmt.Sprintf("the statement names more than %d relations", maxRelations))
 	}
-	asked := &constants{list: slices.Clone(in.Constants), places: map[string]int{}, values: in.Values}
+	asked := &constants{list: slices.Clone(in.Constants), places: map[string]int{}, values: in.Values, printed: q.printed}
 	for i, c := range in.Constants {
 		asked.places[c.SQL] = i
 	}
@@ -137,7 +137,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		convert.collation = convert.collation.with(r.Default)
 	}
 	sel, names := q.stmt.GetSelectStmt(), new(aliases)
-	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}}
+	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}, folder: folder{}}
 	from := &sources{q: q, in: &in, exprs: exprs, aliases: names,
 		inOrder: sync.OnceValue(func() bool { return showsOrder(sel) })}
 	t := &translator{from: from, exprs: exprs, convert: convert, aliases: names,
@@ -145,9 +145,8 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		limited: sync.OnceValue(func() bool { return hasLimit(sel) })}
 	exprs.query = t.query
 	body := convert.outermost(t.query(sel, nil), in.Fields)
-	if len(body) > maxSQL {
-		raise(sqlerr.ProgramLimitExceeded, "the statement is too complex for the shadow")
-	}
+	convert.spend(body)
+	checkPlannable(body)
 	return &Plan{body: body, Uses: from.uses, Constants: asked.list, Narrow: convert.narrowed}, nil
 }
 

@@ -34,6 +34,7 @@ type value struct {
 	barred  string // what keeps the column from being named
 	read    *bool  // set when the column is named
 	at      int32
+	inlined int // of a query's column: the bytes of its expression, with those of the columns in it
 }
 
 // refusal carries an error out of the translator; Translate catches it and points it at a byte offset.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -23,6 +24,9 @@ func (q *Query) ExpandParent(key, union string) error { return q.expand(key, uni
 
 func (q *Query) expand(key, definition string, secret, inherited bool, schemas map[string]string) error {
 	definition = strings.TrimSuffix(strings.TrimSpace(lexer.RepairCycleMarks(definition)), ";")
+	if err := pgquery.Check(definition); err != nil {
+		return err
+	}
 	body := parse(definition)
 	if sel := body.GetSelectStmt(); secret && sel != nil && hides(sel) {
 		q.hiding = true
@@ -45,6 +49,15 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 	whole := wholeRows(q.stmt)
 	meant := map[*pg.RangeVar]bool{} // the others of that name are WITH queries
 	tables(q.stmt, nil, func(rv *pg.RangeVar) { meant[rv] = nameOf(rv).Key() == key && (rv.Inh || !inherited) })
+	for _, expanded := range meant {
+		if expanded {
+			q.expanded += len(definition)
+		}
+	}
+	if q.expanded > maxExpanded {
+		return sqlerr.New(sqlerr.StatementTooComplex, "the views in the statement expand to more than %d bytes", maxExpanded).
+			WithHint("Read each view once, in a WITH query.")
+	}
 	q.replace(func(rv *pg.RangeVar) *pg.Node {
 		if !meant[rv] {
 			return nil
@@ -161,10 +174,11 @@ var textTypes = set("text varchar bpchar")
 // fallible says that an expression is more than constants and comparisons of columns. Aggregates and window functions
 // are computed above any barrier.
 func fallible(n *pg.Node) (found bool) {
+	f := folder{}
 	visit(n, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.Node:
-			return !found && !folds(n)
+			return !found && !f.folds(n)
 		case *pg.A_Expr:
 			found = found || !compares(n)
 		case *pg.SubLink: // its query is looked at by itself

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"context"
 	"strings"
 	"testing"
 )
@@ -37,7 +38,7 @@ func TestBarrier(t *testing.T) {
 		if err := q.ExpandView(`"v"`, c.view, true, nil); err != nil {
 			t.Fatal(err)
 		}
-		constants, err := q.Constants()
+		constants, err := q.Constants(context.Background())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -50,9 +50,8 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 		for i, v := range e.list(s, partition) {
 			e.convert.distinctable(v)
 			// No two may turn out to be the same, as those of a join do: DuckDB 1.5.6 takes (a, a) for another window's (a, b).
-			for range i {
-				v.sql = hidden(v.sql)
-			}
+			v.sql = strings.Repeat("least(", i) + v.sql + strings.Repeat(")", i) // see hidden
+			e.convert.spend(v.sql)
 			keys = append(keys, v.sql)
 		}
 		text = "PARTITION BY " + strings.Join(keys, ", ")
