@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -189,6 +190,8 @@ func (c *Column) element(p *permuter, dst, v []byte) []byte {
 		return c.noise(p, dst, v)
 	case c.method == Paths:
 		return p.document(dst, v, c.arguments)
+	case c.method == Except:
+		return c.except(p, dst, v)
 	case c.family == records:
 		return c.record(p, dst, v)
 	}
@@ -197,6 +200,18 @@ func (c *Column) element(p *permuter, dst, v []byte) []byte {
 		size = 32
 	}
 	return p.value(c.family, size, dst, v)
+}
+
+// except masks a text unless the rule lists it. A result that is listed is masked again, so that no two values become one.
+func (c *Column) except(p *permuter, dst, v []byte) []byte {
+	listed := func(v []byte) bool { return slices.Contains(c.arguments, string(bytes.TrimRight(v, " "))) }
+	if !listed(v) {
+		v = p.text(nil, v)
+		for n := 0; n < len(c.arguments) && listed(v); n++ {
+			v = p.text(nil, v)
+		}
+	}
+	return append(dst, v...)
 }
 
 // hash gives 32 hexadecimal digits, or as many as the column takes. They are a UUID as they are, and a bytea behind \x.

@@ -76,7 +76,7 @@ func (c *Column) compile() error {
 
 // keepsForm reports whether a masked value looks like its original, and no two become one.
 func (c *Column) keepsForm() bool {
-	return slices.Contains([]Method{Default, Email, Name, Text, Digits, Paths}, c.method)
+	return slices.Contains([]Method{Default, Email, Name, Text, Digits, Paths, Except}, c.method)
 }
 
 func (c *Column) number() bool {

@@ -48,6 +48,10 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 			p = Proposal{Rule: c.ruleUsing(Method(s.Rule)), Reason: fmt.Sprintf("looks personal: %s (%s)", s.Looks, s.Evidence),
 				personal: true}
 		}
+		if names := builtIn(c, values, n); len(names) > 0 {
+			p = Proposal{Rule: c.ruleUsing(Except), Reason: "has the names of built-in accounts", personal: true}
+			p.Arguments = names
+		}
 		if p.Reason != "" {
 			proposed[spot{t.Relation, name}] = p
 		}
@@ -69,6 +73,25 @@ var (
 	codeColumn = regexp.MustCompile(`(^|_)(module|permission|feature|flag)s?\.(name|key)$|^django_content_type\.model$`)
 	codeValue  = regexp.MustCompile(`^[A-Za-z][A-Za-z_:/\\.+-]{0,63}\d{0,2}$|^---\s*(\[\]\s*)?(- :\w+\s*)*$`)
 )
+
+var (
+	accountName  = regexp.MustCompile(`(?i)(user|account|member|principal)s?\.(login|(user|last|sur)?_?name)$`)
+	builtInNames = regexp.MustCompile(`(?i)^(admin|administrator|anonymous|ghost|guest|nobody|system)$`)
+)
+
+// builtIn returns the names in a table of accounts by which applications look up their own rows.
+func builtIn(c *cell, values *result.Column, n int) (names []string) {
+	if values.Kind != result.Text || !accountName.MatchString(c.relation.Name+"."+c.info.Name) {
+		return nil
+	}
+	for i := range n {
+		if !values.Null(i) && builtInNames.Match(values.Bytes[i]) {
+			names = append(names, string(values.Bytes[i]))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
 
 // codes explains why a column seems to hold codes that the application interprets, such as class names or time zones.
 // It returns "" if it does not.

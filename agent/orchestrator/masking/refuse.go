@@ -104,6 +104,7 @@ func (p *planner) verify() {
 var suited = map[Method][]family{
 	Email: {textual}, Name: {textual}, Text: {textual}, Digits: {textual, integers, numerics, floats},
 	Hash: {textual, uuids, hardware, blobs}, Noise: {integers, numerics, floats, days, moments}, Paths: {documents},
+	Except: {textual},
 }
 
 // suits checks the method against the column's type, and a constant against the type's values.

@@ -24,10 +24,11 @@ const (
 	Constant Method = "constant" // one value for all rows; it takes the value
 	Noise    Method = "noise"    // near the original; it takes a share such as 0.1, or an interval such as '10 days'
 	Paths    Method = "paths"    // parts of a JSON document; it takes paths such as 'customer.email'
+	Except   Method = "except"   // text as a whole, but the values that it takes stay, such as the name of a built-in account
 	Keep     Method = "keep"     // declares a column harmless
 )
 
-var methods = []Method{Email, Name, Text, Digits, Hash, Null, Constant, Noise, Paths, Keep}
+var methods = []Method{Email, Name, Text, Digits, Hash, Null, Constant, Noise, Paths, Except, Keep}
 
 // Rule is how one column is to be masked. Names are as in the catalog, without quotes.
 type Rule struct {
@@ -193,6 +194,10 @@ func (r *Rule) checkArguments() error {
 			}
 		}
 		return bad("Write USING noise 0.1 for a tenth, or USING noise '10 days' for dates and times.")
+	case Except:
+		if len(r.Arguments) == 0 {
+			return bad("Write USING except 'admin', 'Anonymous'.")
+		}
 	case Paths:
 		if len(r.Arguments) == 0 || slices.Contains(r.Arguments, "") {
 			return bad("Write USING paths 'customer.email', 'phone'.")

@@ -85,6 +85,23 @@ func TestStrictKinds(t *testing.T) {
 	}
 }
 
+// TestExcept holds that listed values stay, and that all others are masked to different values that are not listed.
+func TestExcept(t *testing.T) {
+	t.Parallel()
+	c := Column{Type: "text", Using: "except 'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'admin'"}
+	if err := c.compile(); err != nil {
+		t.Fatal(err)
+	}
+	p, seen := newPermuter(key), map[string]bool{}
+	for _, v := range append(strings.Split("abcdefghijklmnopqrstuvwxyz", ""), "admin", "annsmith") {
+		masked := string(c.mask(p, nil, []byte(v)))
+		if seen[masked] || slices.Contains(c.arguments, v) && masked != v || masked == "annsmith" {
+			t.Errorf("%s becomes %s", v, masked)
+		}
+		seen[masked] = true
+	}
+}
+
 // tableStore has the values of columns, by the OIDs of their tables.
 type tableStore map[uint32]map[string][]any
 
@@ -112,13 +129,13 @@ func TestPropose(t *testing.T) {
 	schema := schemaOf(t, pgtest.Start(t), `CREATE TABLE users (type text, timezone text, status text, start text DEFAULT 'unread',
 		mail_notification text, mail text, role text, token varchar(8) UNIQUE, hotline bigint, bytes bigint, home point,
 		url text CHECK (url LIKE 'http%'), phone text CHECK (phone LIKE '+49%'), ssn text NOT NULL CHECK (ssn LIKE '1%'),
-		filter jsonpath, language text)`)
+		filter jsonpath, language text, login text UNIQUE)`)
 	users := schema.Relations[0].OID
 	store := tableStore{users: {"type": {"User", "Group"}, "timezone": {"UTC", "Europe/Berlin"}, "status": {"on holiday", "ill"},
 		"start": {"unread", "unread"}, "mail_notification": {"all", "none"}, "mail": {"a@b.org", "c@d.org"},
 		"role": {"admin", "a@b.org"}, "token": {"a", "b"}, "hotline": {int64(491701234567), int64(4155550123)},
 		"bytes": {int64(491701234567), int64(4155550123)}, "home": {"(1,2)", "(3,4)"}, "url": {"http://a", "http://b"},
-		"phone": {"+49 1", "+49 2"}, "ssn": {"1", "12"}, "language": {"en", "de"}}}
+		"phone": {"+49 1", "+49 2"}, "ssn": {"1", "12"}, "language": {"en", "de"}, "login": {"admin", "ann"}}}
 	rules := rulesOf(t, "users.language USING null")
 	found, err := Propose(t.Context(), schema, rules, store, []change.Relation{{OID: users, Schema: "public", Name: "users"}}, 0)
 	if err != nil {
@@ -132,7 +149,7 @@ func TestPropose(t *testing.T) {
 		}
 		got = append(got, p.Column+":"+string(p.Method))
 	}
-	want := "filter:null home: hotline: mail:email mail_notification:keep phone:null role:email ssn:undecided start:keep " +
+	want := "filter:null home: hotline: login:except mail:email mail_notification:keep phone:null role:email ssn:undecided start:keep " +
 		"timezone:keep type:keep url:keep"
 	if strings.Join(got, " ") != want {
 		t.Errorf("proposed: %s\nwant      %s", strings.Join(got, " "), want)
