@@ -159,10 +159,7 @@ func (m masker) setRules(ctx context.Context, q *state.Propose, st ast.MaskColum
 	if err != nil {
 		return nil, err
 	}
-	q.Kind = state.InitializeModel
-	if m.cluster.Model(q.Target.Source).Initialized {
-		q.Kind = state.AlterModel
-	}
+	q.Kind = m.cluster.ModelKind(q.Target.Source)
 	if len(plans) == 1 {
 		return plans[0], nil
 	}

@@ -242,8 +242,8 @@ func (a *Agent) openClients() error {
 	o := engine.Options{
 		Logins: a.logins, Governance: deciders{a.logins, a.audit}, Instances: entered,
 		Planner: planner{node: a.cluster, instances: a.instances, successors: a.successors, databases: a.databases, masker: a.masker,
-			settings: a.settings, evaluator: a.evaluator},
-		Rehearser: rehearser{a.rehearser.Runner, entered.role}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
+			settings: a.settings, evaluator: a.evaluator, logins: a.logins},
+		Rehearser: rehearser{a.rehearser.Runner, entered.role, entered.mayTest}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
 	}
 	o.Notices, o.SystemID = a.notices, a.databases.systemID
 	o.Evidence = notary{a.databases.snapshots, a.cluster}

@@ -26,6 +26,7 @@ type planner struct {
 	successors *successors
 	databases  *databases
 	masker     masker
+	logins     logins
 	settings   *config.Settings
 	evaluator  func(by, source string) (*condition.Evaluator, error)
 	later      bool // what is planned is built when there may be more room
@@ -62,6 +63,8 @@ func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	case ast.AlterModel:
 		q.Kind = state.AlterModel
 		plan, err = p.model(&q, st.Params)
+	case ast.GrantTest:
+		plan, err = p.grantTest(ctx, &q, st)
 	case ast.MaskColumn:
 		plan, err = p.masker.setRules(ctx, &q, st)
 	case ast.ActivateInstances:

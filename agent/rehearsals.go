@@ -15,29 +15,50 @@ import (
 // rehearser lets the SQL engine rehearse on predictive instances.
 type rehearser struct {
 	*rehearse.Runner
-	role func(ctx context.Context, user, instance string) (string, error) // nil unless it serves the engine
+	// These two are nil unless it serves the engine.
+	role    func(ctx context.Context, user, instance string) (string, error)
+	mayTest func(login engine.Login, instance string) error
 }
 
-// Rehearse is for members of the two accounts: a rehearsal costs the host, and a load changes the instance.
+// tester checks that a login may run tests and loads on an instance. It returns the zero value for a member of the
+// accounts.
+func (r rehearser) tester(ctx context.Context, login engine.Login, instance string) (rehearse.Tester, error) {
+	if login.Account != "" {
+		return rehearse.Tester{}, nil
+	}
+	if err := r.mayTest(login, instance); err != nil {
+		return rehearse.Tester{}, err
+	}
+	role, err := r.role(ctx, login.User, instance)
+	return rehearse.Tester{Login: login.Name, Role: role}, err
+}
+
+// Rehearse is for members of the two accounts and for logins to which they have granted the right: a rehearsal costs
+// the host, and a load changes the instance.
 func (r rehearser) Rehearse(
 	ctx context.Context, login engine.Login, st ast.Statement, d time.Duration,
 ) ([][]any, string, error) {
-	if login.Account == "" {
-		return nil, "", sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to rehearse on predictive instances").
-			WithDetail("Only members of the two accounts may.")
-	}
 	var p *rehearse.Report
 	var err error
 	switch st := st.(type) {
 	case ast.RunLoad:
-		p, err = r.Load(ctx, rehearse.LoadRequest{Instance: st.Name, Duration: d, Params: values(st.Params)})
+		q := rehearse.LoadRequest{Instance: st.Name, Duration: d, Params: values(st.Params)}
+		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
+			p, err = r.Load(ctx, q)
+		}
 	case ast.RunDrill:
+		if login.Account == "" {
+			return nil, "", sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to rehearse on predictive instances").
+				WithDetail("Only members of the two accounts may run drills.")
+		}
 		p, err = r.Drill(ctx, rehearse.DrillRequest{Instance: st.Name, Params: values(st.Params)})
 	case ast.TestRelease:
-		var role string // a session's can be another, as members enter the agent without one
-		if role, err = r.role(ctx, login.User, st.Name); err == nil {
-			p, err = r.Release(ctx, rehearse.ReleaseRequest{Instance: st.Name, Role: role, Script: st.Script,
-				Params: values(st.Params)})
+		q := rehearse.ReleaseRequest{Instance: st.Name, Script: st.Script, Params: values(st.Params)}
+		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
+			q.Role, err = r.role(ctx, login.User, st.Name) // a session's can be another, as members enter the agent without one
+		}
+		if err == nil {
+			p, err = r.Release(ctx, q)
 		}
 	}
 	if err != nil {
@@ -66,9 +87,9 @@ func (r rehearser) view(d *database, lines func(rehearse.Report) [][]any) engine
 }
 
 // shownTo leaves out what can hold values of rows, such as a migration's text or PostgreSQL's error, for all but
-// members of the two accounts, who may read every row of an instance.
+// members of the two accounts, who may read every row of an instance, and the login that ran the test with its own role.
 func shownTo(login engine.Login, p rehearse.Report) rehearse.Report {
-	if login.Account != "" {
+	if login.Account != "" || p.Tester != (rehearse.Tester{}) && p.Tester == (rehearse.Tester{Login: login.Name, Role: login.Role}) {
 		return p
 	}
 	p.Reason, p.Steps = "", slices.Clone(p.Steps)

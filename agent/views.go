@@ -74,6 +74,7 @@ func (v views) of(d *database) map[string]engine.View {
 		"rehearsals":           v.rehearser.view(d, rehearsalLine),
 		"rehearsal_statements": v.rehearser.view(d, rehearsalStatements),
 		"rehearsal_steps":      v.rehearser.view(d, rehearsalSteps),
+		"test_grants":          public(func() [][]any { return v.testGrants(d) }),
 		"masking_rules":        v.masker.list(d.name),
 		"masking_proposal":     v.masker.proposal(d),
 		"masking_suggestions":  v.masker.suggestions(d),

@@ -156,6 +156,19 @@ func (v views) Model(source string) state.Model {
 	return look(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
 }
 
+// ModelKind is the kind of request that sets parameters of a model of this agent.
+func (v views) ModelKind(source string) state.Kind {
+	if v.Model(source).Initialized {
+		return state.AlterModel
+	}
+	return state.InitializeModel
+}
+
+// TestGrants gives the reading logins of this agent that may test on its instances.
+func (v views) TestGrants() []state.TestGrant {
+	return look(v.fsm, func(s *state.State) []state.TestGrant { return s.TestGrants(v.id) })
+}
+
 // MaskingRules gives the decisions about masking the columns of a source of this agent, oldest first. primary is its
 // system identifier.
 func (v views) MaskingRules(primary, source string) []state.MaskingRule {

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"foreshadow/agent/ledger"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 )
@@ -57,8 +58,9 @@ func notSQL(name string) error {
 }
 
 // readMigrations reads a file, or the .sql files of a folder in the order and in the parts in which its migration tool
-// runs them. Those up to the one called after are left out. What only the tool itself can run is refused.
-func readMigrations(path, after string) ([]migrationFile, error) {
+// runs them. Those up to the one called after, and those that are applied, are left out. What only
+// the tool itself can run is refused.
+func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFile, error) {
 	files, programs, err := listMigrations(path)
 	if err != nil {
 		return nil, err
@@ -86,10 +88,16 @@ func readMigrations(path, after string) ([]migrationFile, error) {
 	if parts, err = following(path, after, parts); err != nil {
 		return nil, err
 	}
+	has := func(name, id string) bool { return ledger.Entries(applied).Has(filepath.ToSlash(name), id) }
+	found := len(parts) > 0
+	parts = slices.DeleteFunc(parts, func(f migrationFile) bool { return has(f.path, f.id) })
 	for _, name := range programs {
-		if after == "" || compareVersions(within(path, name), after) > 0 {
+		if !has(name, "") && (after == "" || compareVersions(within(path, name), after) > 0) {
 			return nil, notSQL(name)
 		}
+	}
+	if found && len(parts) == 0 {
+		return nil, errAllApplied
 	}
 	if len(parts) == 0 {
 		return nil, fmt.Errorf("%s has no migration to test", path)

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -22,6 +23,8 @@ type testCommand struct {
 	Migration         string            `help:"File or folder of the migrations to test." required:"" placeholder:"DIR|FILE" type:"path"`
 	Instance          string            `help:"Predictive instance whose copies they run on." required:"" placeholder:"NAME"`
 	After             string            `help:"Last migration that the instance has; those up to it are left out." placeholder:"NAME"`
+	Pending           bool              `help:"Leave out the migrations that the migration tool's ledger on the instance lists."`
+	Wait              time.Duration     `help:"How long to wait for an instance that is being built or rebuilt." placeholder:"DURATION"`
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
 	With              map[string]string `help:"Parameter of TEST RELEASE; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
 	Format            string            `help:"Form of the report: text, json or markdown." enum:"text,json,markdown" default:"text"`
@@ -76,7 +79,7 @@ const (
 
 // Run prints the report.
 func (c testCommand) Run(ctx context.Context, t terminal) error {
-	r, err := c.test(ctx, t)
+	r, err := c.testWhenReady(ctx, t)
 	if err == nil {
 		err = r.print(t.out, c.Format)
 	}
@@ -101,7 +104,11 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 }
 
 func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, error) {
-	files, err := readMigrations(c.Migration, c.After)
+	applied, err := c.applied(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	files, err := readMigrations(c.Migration, c.After, applied...)
 	if err != nil {
 		return nil, err
 	}
@@ -109,14 +116,9 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 	if err != nil {
 		return nil, err
 	}
-	config, err := c.config(t)
+	conn, err := c.connectTo(ctx, t, "")
 	if err != nil {
 		return nil, err
-	}
-	config.OnNotice = nil // the verdict, which the report has
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, fmt.Errorf("connect to the agent: %w", err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	var id int64

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/backtest"
+	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/sql/sqlerr"
@@ -72,7 +73,7 @@ func (run *comparison) measure(ctx context.Context, b *build) (*backtest.Snapsho
 	l := lease(&b.config, b.server)
 	o := workload.Options{Statements: run.statements, Seed: 1, Horizon: b.config.Horizon,
 		Guard:   workload.Guard{SocketDir: l.SocketDir, Primary: run.source.SystemID, Postmaster: l.PID},
-		Connect: func(ctx context.Context) (*pgx.Conn, error) { return l.ConnectForLoad(ctx, l.Name) }}
+		Connect: func(ctx context.Context) (*pgx.Conn, error) { return l.ConnectForLoad(ctx, inside.Approver, l.Name) }}
 	conn, err := o.Connect(ctx)
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ import (
 // LoadRequest asks for a run of the projected load.
 type LoadRequest struct {
 	Instance string
+	Tester   Tester
 	Duration time.Duration
 	Params   map[string]string // of WITH
 }
@@ -29,6 +30,7 @@ const longestLoad = 7 * 24 * time.Hour
 type trial struct {
 	r       *Runner
 	options loadOptions
+	tester  Tester
 	lease   *inside.Lease
 	source  Source
 	load    *projection
@@ -62,6 +64,7 @@ func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 	}
 	t := &trial{r: r, options: o, lease: lease, report: &Report{Kind: Load, Instance: q.Instance, Source: lease.Source,
 		Horizon: lease.Horizon, StartedAt: r.opts.Now().UTC()}}
+	t.tester, t.report.Tester = q.Tester, q.Tester
 	if t.source, err = r.opts.Source(lease.Source); err != nil {
 		return nil, err
 	}
@@ -164,7 +167,15 @@ func (t *trial) factor() float64 { return cmp.Or(t.options.factor, t.lease.Load,
 var freeConnectionsSQL string
 
 func (t *trial) connect(ctx context.Context) (*pgx.Conn, error) {
-	return t.lease.ConnectForLoad(ctx, t.lease.Name)
+	return t.lease.ConnectForLoad(ctx, unprivileged(t.tester.Role), t.lease.Name)
+}
+
+// unprivileged replaces the instance's superuser, and no role at all, by Approver.
+func unprivileged(role string) string {
+	if role == "" || role == inside.Owner {
+		return inside.Approver
+	}
+	return role
 }
 
 // dates fills in when the forecast reaches the headroom.

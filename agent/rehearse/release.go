@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/forecast/risk"
@@ -23,6 +22,7 @@ import (
 type ReleaseRequest struct {
 	Instance string
 	Role     string // that the migration runs as, never a superuser
+	Tester   Tester
 	Script   string
 	Params   map[string]string // of WITH
 }
@@ -76,9 +76,7 @@ func (r *Runner) Release(ctx context.Context, q ReleaseRequest) (*Report, error)
 	}
 	t := &release{runner: r, options: options, script: script, role: q.Role,
 		report: &Report{Kind: Release, Instance: q.Instance, StartedAt: r.opts.Now().UTC()}}
-	if t.role == "" || t.role == inside.Owner {
-		t.role = inside.Approver
-	}
+	t.role, t.report.Tester = unprivileged(q.Role), q.Tester
 	step, end := r.opts.Instances.Track("release", q.Instance)
 	t.step = step
 	if err = r.opts.Instances.SparingDisk(ctx, t.run); ctx.Err() != nil {
@@ -177,7 +175,8 @@ func (t *release) after(ctx context.Context) error {
 // they do while a release is rolled out. begun, if given, is told when calls are under way.
 func (t *release) load(ctx context.Context, c *local.Lease, d time.Duration, migrated bool,
 	begun func()) (*workload.Report, error) {
-	l := trial{r: t.runner, options: t.options.load, lease: c.Use(), source: t.source, load: t.projection}
+	l := trial{r: t.runner, options: t.options.load, lease: c.Use(), source: t.source, load: t.projection,
+		tester: t.report.Tester}
 	o, err := l.workload(ctx)
 	if err != nil {
 		return nil, err

@@ -49,8 +49,8 @@ func (t *release) verdict() (verdict, reason string) {
 	steps := t.report.Steps
 	if t.refused != nil {
 		last := steps[len(steps)-1]
-		if unjudged(t.refused) {
-			return Unknown, fmt.Sprintf("%s: %s; nobody is a superuser on an instance", oneLine(last.Text), last.Detail)
+		if why := unjudged(t.refused, t.role); why != "" {
+			return Unknown, fmt.Sprintf("%s: %s; %s", oneLine(last.Text), last.Detail, why)
 		}
 		return Fail, fmt.Sprintf("%s: %s", oneLine(last.Text), last.Detail)
 	}

@@ -208,10 +208,22 @@ func tableFiles(ctx context.Context, conn *pgx.Conn) (map[uint32]tableFile, erro
 	return out, err
 }
 
-// unjudged are refusals that say more of an instance than of the migration: nobody is a superuser there, and extensions
-// may be missing on its host.
-func unjudged(e *pgconn.PgError) bool {
-	missing := e.Code == "58P01" || e.Code == sqlerr.FeatureNotSupported &&
-		strings.HasSuffix(e.Routine, "extension_control_file")
-	return e.Code == sqlerr.InsufficientPrivilege || missing
+// superuserChecks are the routines of PostgreSQL that demand a superuser, or a privilege that no role has on an instance.
+var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigger AlterSystemSetConfigFile CreateRole
+	AlterRole CreatePublication CreateSubscription CreateForeignDataWrapper CreateTableSpace CreateProceduralLanguage
+	CreateAccessMethod DefineOpClass DefineOpFamily DefineType DoCopy set_config_option set_config_option_ext
+	set_config_with_handle`)
+
+// unjudged explains an error that says more about the instance or the test's role than about the migration. It returns ""
+// for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
+func unjudged(e *pgconn.PgError, role string) string {
+	switch {
+	case e.Code == "58P01", e.Code == sqlerr.FeatureNotSupported && strings.HasSuffix(e.Routine, "extension_control_file"):
+		return "the instance's host lacks an extension or a file"
+	case e.Code != sqlerr.InsufficientPrivilege || e.Routine == "exec_stmt_raise":
+		return ""
+	case slices.Contains(superuserChecks, e.Routine):
+		return "nobody is a superuser on an instance"
+	}
+	return fmt.Sprintf("the migration ran as role %q, which lacks this privilege on the instance", role)
 }

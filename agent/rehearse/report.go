@@ -29,6 +29,14 @@ const (
 	Unknown = "unknown"
 )
 
+// Tester is a reading login that was granted the right to test. Its load runs as its own role: as Approver, its
+// statements, or a trigger that its migration creates, could read what the primary hides from it. The zero value stands
+// for a member of the accounts.
+type Tester struct {
+	Login string `json:"login"`
+	Role  string `json:"role"`
+}
+
 // Report is what a rehearsal came to. It has no constants and no values of parameters.
 type Report struct {
 	ID        int64     `json:"id"`
@@ -38,6 +46,7 @@ type Report struct {
 	Horizon   time.Time `json:"horizon"` // zero for an instance of now or of the past
 	StartedAt time.Time `json:"started_at"`
 	EndedAt   time.Time `json:"ended_at"`
+	Tester    Tester    `json:"tester,omitzero"`
 	Verdict   string    `json:"verdict"`
 	Reason    string    `json:"reason"`
 	// Headroom is how many times the load an instance bears, 0 if that was not asked. P10, P50 and P90 are when the

@@ -114,6 +114,11 @@ func (s *State) primaryOf(m *Model) string {
 
 // Title is the statement that the request stands for.
 func (r *Request) Title() string {
+	if role, ok := r.Args[ArgTestRole]; ok && role == "" {
+		return "REVOKE TEST"
+	} else if ok {
+		return "GRANT TEST"
+	}
 	if _, masking := r.Args[ArgMasking]; !masking {
 		return string(r.Kind)
 	}

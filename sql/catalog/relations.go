@@ -198,6 +198,10 @@ var Relations = []Relation{
 		"relation text, column_name text",
 		"rule text -- NULL where a column cannot be masked and may be personal",
 		"reason text"),
+	relation("test_grants", "The reading logins of this agent that may run TEST RELEASE and RUN LOAD",
+		"instance text, login text",
+		"role text -- The right holds while the login has this role",
+		"request_id bigint -- The request that granted it"),
 	relation("rehearsals", "What was tried out on instances: the projected load, releases, drills; reports stay for "+
 		"400 days, also when the instance is gone",
 		"rehearsal bigint, kind text, instance text, source text, horizon timestamptz, started_at timestamptz",

@@ -121,6 +121,11 @@ func handlerOf(st ast.Statement) handler {
 			return rehearsal("TEST RELEASE", "rehearsal_steps", st, "")
 		}
 		return releaseInstance(st)
+	case ast.GrantTest:
+		if st.Revoke {
+			return governed("REVOKE", st, "", nil)
+		}
+		return governed("GRANT", st, "", nil)
 	case ast.MaskColumn:
 		return maskColumn(st)
 	case ast.CreateSnapshot:

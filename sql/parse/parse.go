@@ -52,6 +52,8 @@ var statements = []row{
 	{"run load on", runLoad},
 	{"run drill on", runDrill},
 	{"test release", testRelease},
+	{"grant test on predictive instance", grantTest},
+	{"revoke test on predictive instance", revokeTest},
 	{"mask column", maskColumn},
 	{"unmask column", unmaskColumn},
 	{"alter account", alterKey},

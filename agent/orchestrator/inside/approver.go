@@ -43,9 +43,9 @@ func (s *Server) AddApprover(ctx context.Context, database string, a Approvers) 
 	return restore.Exec(ctx, c.PgConn(), "CREATE ROLE "+Approver+" LOGIN;"+a.grants(database))
 }
 
-// ConnectForLoad opens a session as Approver that finds the tables of all schemas, as the application's role may.
-func (s *Server) ConnectForLoad(ctx context.Context, database string) (*pgx.Conn, error) {
-	c, err := s.ConnectAs(ctx, Approver, database)
+// ConnectForLoad opens a session as a role that finds the tables of all schemas, as the application's role may.
+func (s *Server) ConnectForLoad(ctx context.Context, role, database string) (*pgx.Conn, error) {
+	c, err := s.ConnectAs(ctx, role, database)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/ledger"
+	"foreshadow/sql/sqlerr"
+)
+
+// errAllApplied says that the instance's ledger lists every migration.
+var errAllApplied = errors.New("the instance has all migrations already")
+
+// testWhenReady waits for an instance that is being rebuilt, and starts again if the instance ends during the test.
+func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseReport, error) {
+	deadline := time.Now().Add(c.Wait)
+	for {
+		request, err := c.awaitInstance(ctx, t, deadline)
+		if err != nil {
+			return nil, err
+		}
+		r, err := c.test(ctx, t)
+		if errors.Is(err, errAllApplied) {
+			return &releaseReport{Instance: c.Instance, Verdict: "pass", Reason: err.Error(),
+				Steps: []releaseStep{}, Statements: []loadStatement{}}, nil
+		}
+		if err == nil || request == 0 || time.Now().After(deadline) {
+			return r, err
+		}
+		if now, failure := c.awaitInstance(ctx, t, time.Time{}); failure != nil || now == request {
+			return nil, err
+		}
+	}
+}
+
+// awaitInstance returns the number of the request that built the instance, or 0 if it is not ready by the deadline.
+// Without --wait it returns 0 at once.
+func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline time.Time) (request int64, err error) {
+	if c.Wait <= 0 {
+		return 0, nil
+	}
+	conn, err := c.connectTo(ctx, t, "")
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	const readySQL = `SELECT coalesce(max(request_id), 0) FROM foreshadow.instances WHERE name = $1 AND state = 'ready'`
+	for first := true; ; first = false {
+		if err := conn.QueryRow(ctx, readySQL, c.Instance).Scan(&request); err != nil || request != 0 || time.Now().After(deadline) {
+			return request, err
+		}
+		if first {
+			fmt.Fprintf(t.err, "foreshadow: waiting for predictive instance %q\n", c.Instance)
+		}
+		select {
+		case <-time.After(2 * time.Second):
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+}
+
+// connectTo opens a session on the agent, to an instance if one is named.
+func (c testCommand) connectTo(ctx context.Context, t terminal, instance string) (*pgx.Conn, error) {
+	config, err := c.config(t)
+	if err != nil {
+		return nil, err
+	}
+	if config.OnNotice = nil; instance != "" { // the notice is the verdict, which the report has
+		config.Database = instance
+	}
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the agent: %w", err)
+	}
+	return conn, nil
+}
+
+// applied reads the migration ledger of the instance if --pending is given.
+func (c testCommand) applied(ctx context.Context, t terminal) (ledger.Entries, error) {
+	if !c.Pending {
+		return nil, nil
+	}
+	conn, err := c.connectTo(ctx, t, c.Instance)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	known := slices.Sorted(maps.Keys(ledger.Queries))
+	var found []string
+	if err := conn.QueryRow(ctx, `SELECT array_agg(name) FROM unnest($1::text[]) name WHERE to_regclass(name) IS NOT NULL`,
+		known).Scan(&found); err != nil {
+		return nil, fmt.Errorf("look for the migration ledger: %w", err)
+	}
+	if len(found) != 1 {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "--pending needs one migration ledger in the search path of "+
+			"predictive instance %q, and found %d", c.Instance, len(found)).
+			WithHint("It reads %s. Otherwise name the last applied migration with --after.", strings.Join(known, ", "))
+	}
+	rows, err := conn.Query(ctx, ledger.Queries[found[0]])
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[ledger.Entry])
+}

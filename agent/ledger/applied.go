@@ -1,0 +1,68 @@
+package ledger
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Queries read the ledgers of tools whose migrations are SQL files, by the name of the table. Each returns the columns of
+// Entry.
+var Queries = map[string]string{
+	// golang-migrate keeps one row with the latest version, and has the column dirty; dbmate keeps a row for each.
+	"schema_migrations": `SELECT version::text, to_jsonb(l) -> 'dirty' IS NOT NULL FROM schema_migrations l`,
+	"flyway_schema_history": `SELECT version, type LIKE '%BASELINE' FROM flyway_schema_history
+		WHERE success AND version IS NOT NULL`,
+	"databasechangelog": `SELECT author || ':' || id, false FROM databasechangelog`,
+	"goose_db_version": `SELECT version_id::text, false FROM goose_db_version GROUP BY version_id
+		HAVING (array_agg(is_applied ORDER BY id DESC))[1]`,
+	"gorp_migrations":            `SELECT id, false FROM gorp_migrations`,
+	"_sqlx_migrations":           `SELECT version::text, false FROM _sqlx_migrations WHERE success`,
+	"__diesel_schema_migrations": `SELECT version, false FROM __diesel_schema_migrations`,
+	"_prisma_migrations": `SELECT migration_name, false FROM _prisma_migrations
+		WHERE finished_at IS NOT NULL AND rolled_back_at IS NULL`,
+}
+
+// Entry is a migration that a ledger lists as applied.
+type Entry struct {
+	Key     string // a version, a file or directory name, or Liquibase's author:id
+	Earlier bool   // all migrations with earlier versions count as applied too
+}
+
+// Entries are the contents of a ledger.
+type Entries []Entry
+
+// Has reports whether a migration is applied. file is its path, with slashes. id is
+// the author:id of a Liquibase changeset, and otherwise empty.
+func (entries Entries) Has(file, id string) bool {
+	name := path.Base(file)
+	if dir := path.Base(path.Dir(file)); version(name) == nil && version(dir) != nil { // Diesel and Prisma
+		name = dir
+	}
+	own := version(name)
+	return slices.ContainsFunc(entries, func(e Entry) bool {
+		if id != "" || own == nil || leadingVersion.FindString(e.Key) != e.Key {
+			return e.Key == id && id != "" || e.Key == name
+		}
+		order := slices.Compare(own, version(e.Key))
+		return order == 0 || order < 0 && e.Earlier
+	})
+}
+
+// leadingVersion matches Flyway's V1.2 and V1_2, and numbers such as 0003 and Diesel's 2026-01-02-030405.
+var leadingVersion = regexp.MustCompile(`^(V\d+([._]\d+)*|\d+([.-]\d+)*)`)
+
+// version returns the numbers of the version with which a name begins, or nil.
+func version(name string) (out []uint64) {
+	text := strings.NewReplacer("V", "", "-", "", "_", ".").Replace(leadingVersion.FindString(name))
+	for part := range strings.SplitSeq(text, ".") {
+		n, err := strconv.ParseUint(part, 10, 64)
+		if err != nil {
+			return nil
+		}
+		out = append(out, n)
+	}
+	return out
+}
