@@ -23,7 +23,7 @@ type Store interface {
 	AppendSamples(ctx context.Context, samples []forecast.Sample) error
 }
 
-// Options configures a Sampler. Zero values mean 10 seconds, 40 statements, 2,000 tables and keys, /proc and /.
+// Options configures a Sampler. Zero values mean 10 seconds, 80 statements, 2,000 tables and keys, /proc and /.
 type Options struct {
 	DSN           string
 	Store         Store
@@ -91,7 +91,7 @@ func New(o Options) (*Sampler, error) {
 		o.Interval = 10 * time.Second
 	}
 	if o.TopStatements <= 0 {
-		o.TopStatements = 40
+		o.TopStatements = 80
 	}
 	if o.MaxObjects <= 0 {
 		o.MaxObjects = 2000
