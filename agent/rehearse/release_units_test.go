@@ -68,8 +68,8 @@ func TestRefusals(t *testing.T) {
 		if !errors.As(err, &e) {
 			t.Fatalf("%s: %v", c.sql, err)
 		}
-		if got := refusal(e); c.want != "" && got != c.want || unjudged(e) != c.unjudged {
-			t.Errorf("%s: %s, %v; %+v", c.sql, got, unjudged(e), e)
+		if got := refusal(e); c.want != "" && got != c.want || (unjudged(e, "ci") != "") != c.unjudged {
+			t.Errorf("%s: %s, %v; %+v", c.sql, got, unjudged(e, "ci"), e)
 		}
 	}
 }
