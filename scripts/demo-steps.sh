@@ -48,9 +48,9 @@ until_true() {
 }
 
 start_everything() {
-  headline "Starting: a throw-away primary with a shop of more than a year, then an agent beside it"
+  headline "Starting: a throw-away primary with a generated shop of more than a year, then an agent beside it"
   scripts/shop/history 4 >"$dir/history.csv"
-  explain "Minutes of running cannot show weeks of load, so $(($(wc -l <"$dir/history.csv") - 1)) hourly points of load history are imported from a generated file. All else is real: the rows, the running load, and what is measured of them."
+  explain "The shop is generated: its rows, its running load, and $(($(wc -l <"$dir/history.csv") - 1)) hourly points of load history that are imported from a file. The servers and the measurements are real. Generated data is easy to predict, so the demo says nothing about accuracy; docs/benchmarks.md has figures for real histories."
   bin/foreshadow dev --data-dir "$dir" --listen 127.0.0.1:0 --database shop --init scripts/shop/schema.sql,scripts/shop/data.sql,scripts/shop/constraints.sql,scripts/shop/foreshadow.sql \
     --history "$dir/history.csv" >"$dir/out" 2>"$dir/agent.log" &
   agent=$!
