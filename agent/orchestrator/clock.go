@@ -1,6 +1,7 @@
 package orchestrator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -49,8 +50,12 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 		c.ClockReason = noClockLibrary
 	default:
 		_, pre, post, err := o.Schema.SchemaDump(ctx, c.Source)
+		var gates timeGates
 		if err == nil {
-			c.ClockReason, err = timeDependentPolicy(pre, post)
+			gates, err = findTimeGates(pre, post)
+		}
+		if c.ClockReason = gates.policy; requested != clockHorizon { // few views hide rows, so a request may overrule them
+			c.ClockReason = cmp.Or(gates.policy, gates.view)
 		}
 		if err != nil {
 			return fmt.Errorf("read row security policies: %w", err)
@@ -68,46 +73,55 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 	return nil
 }
 
-// timeDependentPolicy describes the first row security policy in the dump files that reads the clock, or returns "".
-// With a shifted clock, such a policy could show rows that the primary still hides, such as those under an embargo.
-func timeDependentPolicy(files ...string) (string, error) {
-	var policies []restore.Entry
-	bodies := map[string]string{}
+// timeGates describes objects that decide by the current time which rows a role sees. With a shifted clock they could
+// show rows that the primary still hides, such as those under an embargo. A description is empty if there is no such object.
+type timeGates struct {
+	policy string // a row security policy
+	view   string // a view that is granted to other roles, or a SECURITY DEFINER function that is not a trigger function
+}
+
+// findTimeGates searches dump files.
+func findTimeGates(files ...string) (gates timeGates, err error) {
+	var entries []restore.Entry
+	bodies, granted := map[string]string{}, map[string]bool{}
 	for _, path := range files {
 		if path == "" {
 			continue
 		}
 		dump, err := os.ReadFile(path)
 		if err != nil {
-			return "", err
+			return gates, err
 		}
-		for _, e := range restore.Entries(string(dump)) {
-			if e.Kind == "POLICY" {
-				policies = append(policies, e)
-			} else if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
-				name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
-				bodies[name] += code(e)
-			}
+		entries = append(entries, restore.Entries(string(dump))...)
+	}
+	for _, e := range entries {
+		if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
+			name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
+			bodies[name] += code(e)
+		} else if name, ok := strings.CutPrefix(e.Name, "TABLE "); ok && e.Kind == "ACL" {
+			granted[strings.Trim(name, `"`)] = true
 		}
 	}
-	for _, p := range policies {
-		if masking.ReadsClock(p.SQL, bodies) {
-			return fmt.Sprintf("row security depends on the current time (%s)", p.Title()), nil
+	for _, e := range entries {
+		definer := e.Kind == "FUNCTION" && strings.Contains(e.SQL, " SECURITY DEFINER") &&
+			!strings.Contains(e.SQL, " RETURNS trigger") && !strings.Contains(e.SQL, " RETURNS event_trigger")
+		if e.Kind == "POLICY" && gates.policy == "" && masking.ReadsClock(e.SQL, bodies) {
+			gates.policy = fmt.Sprintf("row security depends on the current time (%s)", e.Title())
+		}
+		if (definer || e.Kind == "VIEW" && granted[e.Name]) && gates.view == "" && masking.ReadsClock(code(e), bodies) {
+			gates.view = fmt.Sprintf("%s may hide rows by the current time; if it does not, ask for clock = horizon", e.Title())
 		}
 	}
-	return "", nil
+	return gates, nil
 }
 
-// checkClock fails a build with a shifted clock if a time-dependent policy was created after the plan was made.
+// checkClock looks for time-dependent policies. It fails a build with a shifted clock if one was created after the plan.
 func (b *build) checkClock(pre string) error {
-	if b.config.Clock != clockHorizon {
-		return nil
-	}
-	reason, err := timeDependentPolicy(pre, b.post)
-	if err != nil || reason == "" {
+	gates, err := findTimeGates(pre, b.post)
+	if b.timedPolicies = gates.policy != ""; err != nil || !b.timedPolicies || b.config.Clock != clockHorizon {
 		return err
 	}
-	return sqlerr.New(sqlerr.ObjectNotInState, "the instance cannot have the planned clock: %s", reason).
+	return sqlerr.New(sqlerr.ObjectNotInState, "the instance cannot have the planned clock: %s", gates.policy).
 		WithHint("Propose the instance again.")
 }
 

@@ -123,9 +123,16 @@ func TestClockInPlan(t *testing.T) {
 	plan(0, "horizon", "", "", sqlerr.InvalidParameterValue)
 	plan(day, "soon", "", "", sqlerr.InvalidParameterValue)
 
+	p.Exec(t, p.db, "CREATE VIEW due AS SELECT * FROM children WHERE created_at <= now()")
+	plan(day, "", "horizon", "", "")
+	p.Exec(t, p.db, "GRANT SELECT ON due TO PUBLIC")
+	plan(day, "", "real", "due may hide rows", "")
+	plan(day, "horizon", "horizon", "", "")
+
 	p.Exec(t, p.db, `CREATE FUNCTION released(at timestamptz) RETURNS boolean LANGUAGE sql AS 'SELECT at <= CURRENT_DATE';
 		CREATE POLICY embargo ON children USING (released(created_at))`)
 	plan(day, "", "real", "embargo", "")
+	plan(day, "horizon", "", "", sqlerr.FeatureNotSupported)
 	if err := o.Create(within(t), shifted, "hash", 1); sqlerr.Code(err) != sqlerr.ObjectNotInState {
 		t.Errorf("a build with a policy that is newer than its plan gives %v", err)
 	}

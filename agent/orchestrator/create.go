@@ -129,6 +129,8 @@ type build struct {
 	code       map[string]string // of functions, views and generated columns, by their names
 	policies   []string          // of row security
 	closed     []string          // policies that would show masked rows which the primary hides
+
+	timedPolicies bool // a row security policy reads the clock
 }
 
 // build turns a plan into a ready instance.
@@ -313,7 +315,8 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 		Targets: targets, Expected: expected, Expiring: expiring, From: from, To: c.Horizon,
 		Rewind: c.Backtest != nil && c.Backtest.Basis == fromCreationTimes, LoadedAt: c.PlannedAt,
 		LastWeek: lastWeekRows(c.DataSeed.Growth), Storage: storage, RandomSeed: c.DataSeed.RandomSeed,
-		Progress: func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
+		TimedPolicies: b.timedPolicies,
+		Progress:      func(phase, object string, done, total int64) { b.op.step(phase, done, total, "rows", object) },
 	})
 	if h, ok := source.Store.(History); ok && err == nil {
 		altered, dropped := h.ChangedSince(lsn)

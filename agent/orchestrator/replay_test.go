@@ -5,7 +5,6 @@ import (
 	"os"
 	"strconv"
 	"testing"
-	"time"
 
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/forecast/series"
@@ -101,27 +100,57 @@ func TestReplay(t *testing.T) {
 	}
 }
 
+// buildSeed builds a database from a primary, without an instance around it.
+func buildSeed(t *testing.T, p *primary, database string, o seed.Options) {
+	t.Helper()
+	_, pre, post, err := p.SchemaDump(within(t), "")
+	if err == nil {
+		o.Relations, err = p.Relations(within(t), 0)
+	}
+	p.CreateDatabase(t, database)
+	if err == nil {
+		err = bare{p}.Load(within(t), database, pre, true)
+	}
+	if o.Server, o.Database, o.Post, o.Store = (bare{p}), database, post, p; err == nil {
+		_, err = seed.Build(within(t), o)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestTenants checks that growing and rewinding neither join tenants, nor invent values, nor grant access.
+func TestTenants(t *testing.T) {
+	t.Parallel()
+	sql, err := os.ReadFile("testdata/tenants.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newPrimary(t, string(sql))
+	buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(90 * day), TimedPolicies: true,
+		Targets: map[string]int64{"public.accounts": 245, "public.users": 900, "public.tasks": 2200, "public.notes": 4400,
+			"public.refunds": 230, "public.shares": 260}})
+	buildSeed(t, p, "earlier", seed.Options{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now})
+	older := p.Query(t, p.db, "SELECT count(*) FROM tasks WHERE created_at <= ago(90)")[0][0]
+	for _, c := range [][2]string{
+		{"later", "SELECT bool_and(t.account_id = u.account_id) AND max(t.account_id) = 245 FROM tasks t JOIN users u ON u.id = assignee_id"},
+		{"later", "SELECT count(*) = 2200 AND min(price) = 10 FROM tasks"},
+		{"later", "SELECT count(*) = 4400 FROM notes"},
+		{"later", "SELECT count(*) = 260 AND max(expires_at) < ago(0) FROM shares"},
+		{"earlier", "SELECT count(*) = " + older + " AND min(price) = 10 FROM tasks t JOIN notes n ON n.id = last_note_id AND task_id = t.id"},
+		{"earlier", "SELECT count(*) = 3 FROM tasks WHERE id NOT IN (TABLE visible_tasks)"},
+	} {
+		if got := p.Query(t, c[0], c[1])[0][0]; got != "t" {
+			t.Errorf("%s: %s", c[0], c[1])
+		}
+	}
+}
+
 // TestRewind checks that rewinding leaves a consistent database without any later event.
 func TestRewind(t *testing.T) {
 	t.Parallel()
 	p := newTracker(t)
-	_, pre, post, err := p.SchemaDump(within(t), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	relations, err := p.Relations(within(t), 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.CreateDatabase(t, "earlier")
-	if err := (bare{p}).Load(within(t), "earlier", pre, true); err != nil {
-		t.Fatal(err)
-	}
-	cut := now.Add(-90 * 24 * time.Hour)
-	if _, err := seed.Build(within(t), seed.Options{Server: bare{p}, Database: "earlier", Post: post, Relations: relations,
-		Store: p, From: cut, To: cut, Rewind: true, LoadedAt: now}); err != nil {
-		t.Fatal(err)
-	}
+	buildSeed(t, p, "earlier", seed.Options{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now})
 	rewound := map[string]string{
 		"issues":     "SELECT count(*) = 3100 AND max(greatest(created_at, updated_at, closed_at)) <= ago(90) FROM issues",
 		"states":     "SELECT count(*) = 50 AND min(id) = 3051 FROM issues WHERE status = 'open'",

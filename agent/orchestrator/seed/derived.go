@@ -17,7 +17,8 @@ type derived struct {
 	child  *table
 	ref    *foreignKey
 	summary
-	bound bool // the column is at least the summary, because other events set it too
+	bound   bool // the column is at least the summary, because other events set it too
+	partial bool // rows without children have values of their own
 }
 
 // summary is an aggregate over the rows c of a child table.
@@ -173,7 +174,9 @@ func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey
 	}
 	for i, c := range numbers {
 		if s, ok := all.explain(stored[i], computed); ok && !f.parent.determined(c) {
-			p.addDerived(&derived{column: c, child: child, ref: f, summary: s})
+			if err := p.addDerived(ctx, &derived{column: c, child: child, ref: f, summary: s}); err != nil {
+				return err
+			}
 		}
 	}
 	for _, s := range all.times {
@@ -185,20 +188,35 @@ func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey
 		}
 		for i, c := range times {
 			if exact, bound := followsTime(stored[i], computed[0], c.resolution()); exact || bound && c.touch {
-				p.addDerived(&derived{column: c, child: child, ref: f, summary: s, bound: !exact})
+				if err := p.addDerived(ctx, &derived{column: c, child: child, ref: f, summary: s, bound: !exact}); err != nil {
+					return err
+				}
 			}
 		}
 	}
 	return nil
 }
 
-func (p *planner) addDerived(d *derived) {
-	t, relation := d.ref.parent, "is"
+// addDerived accepts a candidate that holds for the parents with children, unless those without children contradict it:
+// the total of an order equals its refunds where it has any, but is not their sum. In a sample, parents lack their children.
+func (p *planner) addDerived(ctx context.Context, d *derived) error {
+	t, relation, value := d.ref.parent, "is", "t."+quote(d.column.name)
+	if d.column.measure() {
+		value = "nullif(" + value + ", 0)"
+	}
+	if err := p.db.scan(ctx, &d.partial, `SELECT count(%s) > (1 - %g) * count(*) FROM %s
+		WHERE NOT EXISTS (SELECT FROM %s c WHERE %s)`, value, almost, p.sample(t), d.child.from(), d.ref.on("t", "c")); err != nil {
+		return err
+	}
+	if d.partial && d.column.measure() && !d.child.sampled {
+		return nil
+	}
 	if d.bound {
 		relation = "is at least"
 	}
 	t.derived = append(t.derived, d)
 	p.report.note(t, CheckDerived, "%s %s %s in %s", d.column.name, relation, d.text, d.child.label())
+	return nil
 }
 
 // sampleParents reads some parents that have children. It returns the values of each of their columns and of each

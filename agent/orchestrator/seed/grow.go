@@ -115,7 +115,7 @@ func (g *grower) insert(ctx context.Context, r copies) error {
 		return g.db.exec(ctx, fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", t.ident(),
 			list, strings.Join(values, ", "), rows))
 	}
-	sql := fmt.Sprintf(`DROP TABLE IF EXISTS %[1]s; CREATE UNLOGGED TABLE %[1]s (LIKE %[2]s INCLUDING CONSTRAINTS);
+	sql := fmt.Sprintf(`DROP TABLE IF EXISTS %[1]s; CREATE UNLOGGED TABLE %[1]s (LIKE %[2]s INCLUDING CONSTRAINTS INCLUDING GENERATED);
 		ALTER TABLE %[1]s ADD COLUMN "fs$j" bigint;
 		INSERT INTO %[1]s (%[3]s, "fs$j") SELECT %[4]s, d."fs$j" FROM %[5]s`, t.stageName, t.ident(), list,
 		strings.Join(values, ", "), rows)

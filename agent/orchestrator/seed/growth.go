@@ -171,7 +171,7 @@ func (p *planner) plan(ctx context.Context) error {
 	if err := p.planWindows(ctx); err != nil {
 		return err
 	}
-	err := p.eachGrowing(ctx, p.planExclusions, p.readPaths, p.readLineages, p.planKeys, p.readMembers)
+	err := p.eachGrowing(ctx, p.planExclusions, p.readPaths, p.readLineages, p.planKeys, p.readMembers, p.findTenants)
 	if err != nil {
 		return err
 	}

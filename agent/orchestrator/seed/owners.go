@@ -46,6 +46,32 @@ func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 		}
 	}
 	t.owners, t.needed = best.refs, float64(best.parents) >= almost*float64(best.donors)
+	if i := slices.IndexFunc(refs, func(f *foreignKey) bool { return f.parent.tenant }); i >= 0 && t.shifts != nil {
+		t.tenantRef = refs[i]
+		t.owners = append(refs[i:i+1:i+1], slices.DeleteFunc(t.owners, func(f *foreignKey) bool { return f == refs[i] })...)
+	}
+	return nil
+}
+
+// findTenants marks the tables that a row shares with one of its other parents, as a task and its assignee share their
+// account. All rows of a new tenant are copied with it. Otherwise a copy could keep a parent of the donor's tenant.
+func (p *planner) findTenants(ctx context.Context, t *table) error {
+	for _, own := range t.fks {
+		for _, f := range t.fks {
+			i := slices.IndexFunc(f.parent.fks, func(g *foreignKey) bool {
+				return g.parent == own.parent && g.tag == "" && slices.Equal(g.refColumns, own.refColumns)
+			})
+			if i < 0 || own.frozen || own.parent.tenant || own.parent == t || own.parent == f.parent || own.tag != "" ||
+				len(own.columns) > 1 {
+				continue
+			}
+			if err := p.db.scan(ctx, &own.parent.tenant, `SELECT coalesce(avg((t.%s = p.%s)::integer) >= %g, false)
+				FROM %s JOIN %s p ON %s`, quote(own.columns[0]), quote(f.parent.fks[i].columns[0]), almost, p.sample(t),
+				f.parent.from(), f.on("p", "t")); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 

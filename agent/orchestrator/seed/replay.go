@@ -13,12 +13,14 @@ import (
 // columns are rel and tid (the donor), period, shift, at (the time of the copies), copies, before (the number of new
 // rows before them) and the exposed keys. Children join it to find the new rows of their parents.
 type replay struct {
-	exposes []string      // columns by which others look for a donor
-	owners  []*foreignKey // the reference whose parents decide how many copies a row gets; several if it is polymorphic
-	needed  bool          // every such parent has a child, so thinning must not take the first one
-	dated   bool          // the copies keep the distances in time between the donors, by its own times or its owner's
-	periods int
-	donors  int64 // in the last period; 0 until the table has a plan
+	exposes   []string      // columns by which others look for a donor
+	owners    []*foreignKey // the reference whose parents decide how many copies a row gets; several if it is polymorphic
+	needed    bool          // every such parent has a child, so thinning must not take the first one
+	tenant    bool          // its rows are tenants, whose children are copied without thinning or thickening
+	tenantRef *foreignKey   // the reference to such a table; it is the first owner
+	dated     bool          // the copies keep the distances in time between the donors, by its own times or its owner's
+	periods   int
+	donors    int64 // in the last period; 0 until the table has a plan
 }
 
 // expose adds a key column to the table's plan.
@@ -58,7 +60,7 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 	}
 	for {
 		candidates, shares := p.candidates(t)
-		if err := p.writePlan(ctx, t, candidates, shares, false); err != nil {
+		if err := p.writePlan(ctx, t, candidates, shares, t.tenantRef != nil); err != nil {
 			return err
 		}
 		if err := p.keepFamilies(ctx, t); err != nil {
@@ -74,7 +76,7 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 		case planned == t.m:
 			return nil
 		case t.owners != nil: // none of the parents of its donors has a copy
-			t.owners = nil
+			t.owners, t.tenantRef = nil, nil
 		case t.shifts != nil: // none of the copies falls before the horizon
 			t.shifts = nil
 		default:
@@ -164,6 +166,9 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 	if t.needed && t.owners != nil {
 		needed = fmt.Sprintf("%s IS NOT NULL AND row_number() OVER (PARTITION BY %[1]s, %[2]s ORDER BY %[3]s, %[4]s) = 1",
 			owner("r"), owner("rel"), at, order)
+	}
+	if t.tenantRef != nil {
+		needed += " OR o0.r IS NOT NULL"
 	}
 	return fmt.Sprintf(`SELECT row_number() OVER (ORDER BY %[1]s, %[2]s) AS r, t.tableoid AS rel, t.ctid AS tid,
 		%[3]s AS period, %[4]s AS shift, %[1]s AS at, CASE WHEN %[1]s > %[5]s THEN -1 ELSE %[6]s END AS week,

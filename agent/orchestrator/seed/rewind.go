@@ -57,10 +57,16 @@ func (g *grower) rewind(ctx context.Context) error {
 	return nil
 }
 
+// guards reports whether a column may decide who sees rows, as the time of a deletion or revocation does. Rewinding it
+// could show rows that the primary hides.
+func (g *grower) guards(c *column) bool {
+	return c.inPolicy || !c.touch && (c.inView || g.shape.secured)
+}
+
 // stateColumn returns a table's state column, if the table also has times that tell when a state was reached.
-func (t *table) stateColumn() *column {
+func (g *grower) stateColumn(t *table) *column {
 	i := slices.IndexFunc(t.columns, t.holdsState)
-	if i < 0 || !slices.ContainsFunc(t.columns, t.holdsEvent) {
+	if i < 0 || g.guards(t.columns[i]) || !slices.ContainsFunc(t.columns, t.holdsEvent) {
 		return nil
 	}
 	return t.columns[i]
@@ -79,13 +85,13 @@ func (t *table) events(until time.Time) string {
 
 // saveStates records which states today's rows have after which events, such as "closed" once closed_at is set.
 func (g *grower) saveStates(ctx context.Context, t *table) error {
-	c := t.stateColumn()
+	c := g.stateColumn(t)
 	if c == nil {
 		return nil
 	}
 	return g.db.exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE %s AS SELECT %s AS events, array_agg(DISTINCT t.%[3]s::text) AS seen,
 		mode() WITHIN GROUP (ORDER BY t.%[3]s::text) AS usual FROM %[4]s t GROUP BY 1`, t.planName,
-		t.events(g.opts.LoadedAt.Add(clockSkew)), quote(c.name), t.from()))
+		t.events(g.opts.LoadedAt.Add(day)), quote(c.name), t.from()))
 }
 
 // referenced lists the columns of a table that references lead to. It may be empty.
@@ -117,24 +123,42 @@ func (g *grower) remove(ctx context.Context, t *table, using, condition string) 
 	return tag.RowsAffected() > 0, err
 }
 
-// detach handles the rows that refer to removed parents. An optional reference was set later and becomes NULL. Other
-// rows were created after their parents and are removed. A reference is optional if some rows do without it.
+// detach handles the rows that refer to removed parents. In a row that is known to be older, the reference was set later.
+// It goes to the row's newest remaining child, as that to the last post of a topic does, or becomes NULL. Other rows were
+// created after their parents and are removed, unless many rows of the table do without a parent.
 func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed bool, err error) {
-	c, optional := t.column(f.columns[len(f.columns)-1]), false
-	if !c.notNull && !c.generated && !g.shape.secured {
-		if err := g.db.scan(ctx, &optional, "SELECT EXISTS (SELECT FROM %s WHERE %s IS NULL)", t.from(),
-			quote(c.name)); err != nil {
+	c, parent := t.column(f.columns[len(f.columns)-1]), f.parent
+	update := func(value, join, condition string) error {
+		_, err := succeeded(g.db.exec(ctx, fmt.Sprintf("UPDATE %s c SET %s = %s FROM %s p%s WHERE %s%s", t.from(),
+			quote(c.name), value, parent.stageName, join, f.on("p", "c"), condition)))
+		return err
+	}
+	optional := t.time != nil && !t.time.touch
+	back := slices.IndexFunc(parent.fks, func(b *foreignKey) bool { return b.parent == t && b != f && len(b.columns) == 1 })
+	if optional && back >= 0 && parent != t && parent.time != nil && len(f.columns) == 1 && !c.generated {
+		b := parent.fks[back]
+		if err := update("b.key", fmt.Sprintf(", (SELECT DISTINCT ON (1) b.%s AS owner, b.%s AS key FROM %s b WHERE true%s "+
+			"ORDER BY 1, %s DESC, 2) b", quote(b.columns[0]), quote(f.refColumns[0]), parent.from(), b.tagged("b"),
+			parent.time.at("b")), " AND b.owner = c."+quote(b.refColumns[0])); err != nil {
 			return false, err
 		}
 	}
-	if optional {
-		done, err := succeeded(g.db.exec(ctx, fmt.Sprintf("UPDATE %s c SET %s = NULL FROM %s p WHERE %s", t.from(),
-			quote(c.name), f.parent.stageName, f.on("p", "c"))))
-		if done || err != nil {
+	if !optional {
+		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", quote(c.name), almost,
+			t.from()); err != nil {
 			return false, err
 		}
 	}
-	return g.remove(ctx, t, " USING "+f.parent.stageName+" p", f.on("p", "c"))
+	if optional && !c.notNull && !c.generated && !g.shape.secured {
+		if err := update("NULL", "", ""); err != nil {
+			return false, err
+		}
+	}
+	removed, err = g.remove(ctx, t, " USING "+parent.stageName+" p", f.on("p", "c"))
+	if removed && t.time != nil && !t.time.touch {
+		g.report.note(t, CheckNote, "some older rows are missing, because they need a later row of %s", parent.label())
+	}
+	return removed, err
 }
 
 // rewindValues clears the times after Options.From, or sets them to the row's creation where they cannot be NULL. It
@@ -145,7 +169,10 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 	}
 	values := map[*column]string{}
 	for _, c := range t.columns {
-		if !c.past || !t.updatable(c) {
+		if c.past && c != t.time && g.guards(c) {
+			g.report.note(t, CheckNote, "%s keeps today's values, because it may decide who sees rows", c.name)
+		}
+		if !c.past || !t.updatable(c) || g.guards(c) {
 			continue
 		}
 		earlier := "NULL"
@@ -161,7 +188,7 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 			quote(c.name))
 	}
 	joins := t.recompute(values)
-	if c := t.stateColumn(); c != nil { // a state that needs a later event gives way to the usual one without it
+	if c := g.stateColumn(t); c != nil { // a state that needs a later event gives way to the usual one without it
 		joins += fmt.Sprintf(" LEFT JOIN %s states ON states.events = %s", t.planName, t.events(g.opts.From))
 		values[c] = fmt.Sprintf("CASE WHEN t.%s::text <> ALL (array_remove(states.seen, NULL)) THEN states.usual::%s "+
 			"ELSE t.%[1]s END", quote(c.name), c.typeName)

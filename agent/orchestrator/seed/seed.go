@@ -46,14 +46,16 @@ type Options struct {
 	LastWeek map[string]int64
 	// Rewind says that the rows are those of LoadedAt, which is after From. Rows created since From are removed, and times
 	// and derived columns are set back.
-	Rewind     bool
-	LoadedAt   time.Time
-	Storage    map[string]Storage // by "schema.table"; without it, tables and indexes are as compact as after a restore
-	RandomSeed int64
-	Counters   map[string]int64 // how far sequences had counted, by "schema.sequence"; for those that fill no column
-	Expected   map[string]int64 // rows of tables without a target, for the progress
-	Expiring   map[string]bool  // tables of which most rows are deleted again
-	Progress   func(phase, object string, done, total int64)
+	Rewind   bool
+	LoadedAt time.Time
+	// TimedPolicies says that row security depends on the current time, so that a later time could grant access.
+	TimedPolicies bool
+	Storage       map[string]Storage // by "schema.table"; without it, tables and indexes are as compact as after a restore
+	RandomSeed    int64
+	Counters      map[string]int64 // how far sequences had counted, by "schema.sequence"; for those that fill no column
+	Expected      map[string]int64 // rows of tables without a target, for the progress
+	Expiring      map[string]bool  // tables of which most rows are deleted again
+	Progress      func(phase, object string, done, total int64)
 }
 
 // Names of the checks in a report.

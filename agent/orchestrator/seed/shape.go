@@ -67,6 +67,7 @@ type column struct {
 	past             bool  // a time that never lies in the future
 	touch            bool  // a past time that the application sets again and again, such as that of the last change
 	ahead            bool  // a time that reaches beyond today and is never NULL, such as that at which the row expires
+	pinned           bool  // a time that must not move, because row security may compare it with the clock
 	ticks            int64 // for a number that counts time since 1970: its units in a second
 }
 

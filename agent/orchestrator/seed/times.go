@@ -42,13 +42,13 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 		err := p.db.QueryRow(ctx,
 			fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE %[1]s IS NULL), count(*) FILTER (WHERE %[1]s > %[2]s), "+
 				"count(DISTINCT %[1]s::date) FROM %[3]s",
-				c.timestamp("t."+quote(c.name)), timestamp(loaded.Add(clockSkew)), p.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
+				c.timestamp("t."+quote(c.name)), timestamp(loaded.Add(c.skew())), p.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
 		if err != nil {
 			return err
 		}
-		c.past = f.Future == 0
+		c.past = f.Future*1000 <= f.Rows-f.Nulls // a few times may be wrong
 		c.touch = c.past && has(c.name, "updat", "modif", "chang", "last", "seen", "touch", "sync")
-		c.ahead = f.Future > 0 && f.Nulls == 0
+		c.ahead = !c.past && f.Nulls == 0
 		columns = append(columns, f)
 	}
 	name, _ := forecast.CreatedColumn(columns)
@@ -64,6 +64,9 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 		}
 	}
 	t.time = t.column(name)
+	for _, c := range t.columns { // a policy may also read a column through a function, which leaves no dependency
+		c.pinned = p.opts.TimedPolicies && (c.inPolicy || c != t.time && !c.touch)
+	}
 	return nil
 }
 
@@ -112,6 +115,14 @@ func (p *planner) now(t *table) string {
 
 // clockSkew is how far the primary's clock may be ahead of the agent's.
 const clockSkew = 5 * time.Minute
+
+// skew is how far a column's times may seem to lie in the future. A type without a time zone may hold local times.
+func (c *column) skew() time.Duration {
+	if c.base == types.Timestamp || c.base == types.Date {
+		return 14 * time.Hour
+	}
+	return clockSkew
+}
 
 // timestamp is the SQL of a point in time.
 func timestamp(at time.Time) string { return "timestamptz " + literal(at.UTC().Format(timeFormat)) }

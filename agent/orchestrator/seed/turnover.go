@@ -233,6 +233,8 @@ func (p *planner) laterValue(t *table, c *column) string {
 	switch {
 	case c == t.counter():
 		moved = fmt.Sprintf("%s + %d", own, t.step)
+	case c.pinned:
+		return own
 	case c.ticks > 0: // zero and less mean never
 		moved = fmt.Sprintf("CASE WHEN %s > 0 THEN %[1]s + %d ELSE %[1]s END", own, int64(ahead.Seconds())*c.ticks)
 	case c.base == types.Date: // a birthday stays

@@ -49,6 +49,9 @@ func (t *table) recompute(values map[*column]string) string {
 		}
 		c, value, own := d.column, fmt.Sprintf(`%s."fs$%d"`, alias, i), "t."+quote(d.column.name)
 		if c.measure() {
+			if d.partial {
+				value += ", " + own
+			}
 			values[c] = fmt.Sprintf("CASE WHEN %s THEN coalesce(%s, CASE WHEN %s IS NOT NULL THEN 0 END) ELSE %[3]s END",
 				affected, value, own)
 			continue
@@ -57,7 +60,7 @@ func (t *table) recompute(values map[*column]string) string {
 			latest[c] = append(latest[c], value)
 			continue
 		}
-		if c.notNull { // a row without children
+		if c.notNull || d.partial { // a row without children
 			value = fmt.Sprintf("coalesce(%s, %s)", value, valueOf(values, c))
 		}
 		latest[c] = append(latest[c], fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", affected, value, valueOf(values, c)))
@@ -134,8 +137,11 @@ func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]strin
 	}
 	insert := fmt.Sprintf(`INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %[2]s FROM foreshadow_seed.rewritten WHERE`,
 		t.ident(), list)
-	if err := g.db.exec(ctx, fmt.Sprintf(`TRUNCATE %s; %s NOT "fs$new"`, t.from(), insert)); err != nil {
-		return false, err
+	// The first TRUNCATE frees the old file at once. The second one lets the INSERT skip the WAL.
+	for _, sql := range []string{"TRUNCATE " + t.from(), fmt.Sprintf(`TRUNCATE %s; %s NOT "fs$new"`, t.from(), insert)} {
+		if err := g.db.exec(ctx, sql); err != nil {
+			return false, err
+		}
 	}
 	if t.firstXID, err = g.db.nextXID(ctx); err != nil {
 		return false, err

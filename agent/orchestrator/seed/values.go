@@ -44,7 +44,7 @@ func (r copies) value(c *column) string {
 		return r.movedPath(c)
 	case len(t.members[c.name]) > 0:
 		return r.movedMembers(c)
-	case r.dated && (t.time != nil || t.dated) && (timed(c) || c.ticks > 0):
+	case r.dated && !c.pinned && (t.time != nil || t.dated) && (timed(c) || c.ticks > 0):
 		return r.newTime(c)
 	}
 	return own
