@@ -229,18 +229,19 @@ func (s maskingState) try(plans []rulePlan) error {
 	return err
 }
 
-// list shows our own rules. While the primary does not answer, their columns have the names that they were decided for.
+// list shows our own rules. Only members of the accounts cause the primary to be asked for today's names of the columns.
+// Otherwise, and while the primary does not answer, the columns have the names that they were decided for.
 func (m masker) list(database string) engine.View {
-	return func(ctx context.Context, _ engine.Login) (rows [][]any, err error) {
+	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		decisions, err := m.decisions(database)
 		if err != nil || len(decisions) == 0 {
 			return nil, err
 		}
-		s, err := m.load(ctx, database)
-		if err == nil {
-			decisions = s.inForce()
-		} else {
-			decisions = masking.Latest(decisions)
+		decisions = masking.Latest(decisions)
+		if login.Account != "" {
+			if s, err := m.load(ctx, database); err == nil {
+				decisions = s.inForce()
+			}
 		}
 		for _, d := range decisions {
 			rows = append(rows, []any{d.Relation(), d.Column, d.String(), int64(d.Request), d.Name})

@@ -88,7 +88,7 @@ func (v views) of(d *database) map[string]engine.View {
 // omissions explains why a relation lacks rows, where the shadow does not know the reason.
 func (d *database) omissions(relation string, login engine.Login) []*sqlerr.Error {
 	switch {
-	case relation == "masking_suggestions" && login.Account == "":
+	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
 		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
 	case strings.HasSuffix(relation, "_forecast") && d.predictor.Failed():
 		return []*sqlerr.Error{sqlerr.Notice("the last forecast run failed, so forecasts are missing or out of date").

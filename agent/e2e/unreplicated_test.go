@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,6 +57,10 @@ func TestUnreplicated(t *testing.T) {
 		if got := agent.run(sql, ""); got.code != code {
 			t.Errorf("%s: %q %s, want %q", sql, got.code, got.message, code)
 		}
+	}
+	risk := agent.run("EXPLAIN RISK $s$ DO $$ BEGIN RAISE 'found %', upper((SELECT max(name) FROM public.units)); END $$ $s$", "")
+	if answer := fmt.Sprint(risk); !strings.Contains(answer, "found <NULL>") {
+		t.Errorf("a script reads a configuration table that is not public: %s", answer)
 	}
 	primary.run("UPDATE units SET metres = 1852", "")
 	eventually(t, 10*time.Second, "a configuration table is copied again", func() bool { return equal("SELECT metres('mile')") })

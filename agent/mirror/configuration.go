@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/conninfo"
 	"foreshadow/agent/restore"
+	"foreshadow/sql/sqlerr"
 )
 
 // Functions of extensions read their configuration tables, as PostGIS reads spatial_ref_sys. These tables are therefore
@@ -30,10 +31,13 @@ var (
 // maxConfiguration is the size in bytes above which a configuration table stays empty. spatial_ref_sys has 7 MB.
 const maxConfiguration = 32 << 20
 
+// maxRead is the size in bytes at which a result from the primary is abandoned.
+const maxRead = 64 << 20
+
 // rowSession are the settings of sessions that read rows of the primary as text for the private server.
 var rowSession = conninfo.Settings{
 	"statement_timeout": "60000", "lock_timeout": "5000", "default_transaction_read_only": "on",
-	"datestyle": "ISO, YMD", "intervalstyle": "iso_8601", "extra_float_digits": "3",
+	"datestyle": "ISO, YMD", "intervalstyle": "iso_8601", "extra_float_digits": "3", "row_security": "off",
 }
 
 // ReadPrimary runs a query on the primary with parameters in binary format, and returns its rows as text.
@@ -51,9 +55,20 @@ func readRows(ctx context.Context, o Options, database, sql string, params [][]b
 			return err
 		}
 		defer conn.Close(ctx)
-		result := conn.PgConn().ExecParams(reading, sql, params, oids, slices.Repeat([]int16{1}, len(params)), nil).Read()
-		rows = result.Rows
-		return result.Err
+		result := conn.PgConn().ExecParams(reading, sql, params, oids, slices.Repeat([]int16{1}, len(params)), nil)
+		rows = nil
+		for size := 0; result.NextRow(); {
+			row := slices.Clone(result.Values())
+			for i := range row {
+				row[i], size = slices.Clone(row[i]), size+len(row[i])
+			}
+			if rows = append(rows, row); size > maxRead {
+				return sqlerr.New(sqlerr.ProgramLimitExceeded, "the statement would read more than %d MB from the primary", maxRead>>20).
+					WithHint("Select fewer rows, or run it on the primary.")
+			}
+		}
+		_, err = result.Close()
+		return err
 	})
 	return rows, err
 }

@@ -25,7 +25,8 @@ WITH RECURSIVE used (definition, classid, objid) AS (
   SELECT d.adrelid, a.attname
   FROM used u JOIN pg_attrdef d ON d.oid = u.definition JOIN pg_attribute a ON a.attrelid = d.adrelid AND a.attnum = d.adnum,
   LATERAL (
-    SELECT xmin, cmin FROM pg_proc WHERE tableoid = u.classid AND oid = u.objid
+    -- CREATE OR REPLACE FUNCTION writes the function's dependencies again. GRANT and a change of its owner do not.
+    SELECT xmin, cmin FROM pg_depend WHERE classid = 'pg_proc'::regclass AND classid = u.classid AND objid = u.objid
       AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = u.classid AND objid = u.objid AND deptype = 'e')
     UNION ALL SELECT xmin, cmin FROM pg_ts_dict WHERE tableoid = u.classid AND oid = u.objid
     -- Each change of a mapping, also DROP MAPPING, writes the configuration's dependencies anew.

@@ -1,6 +1,18 @@
 -- Makes a database a template for scripts. Their role owns what superusers own and is a member of every role, but is no
 -- superuser itself. Schema foreshadow is not the primary's.
 DROP SCHEMA IF EXISTS foreshadow CASCADE;
+-- A script can read any table, so the configuration tables of extensions keep their rows only if everybody may read them.
+DO $$
+DECLARE t pg_catalog.regclass;
+BEGIN
+  PERFORM pg_catalog.set_config('session_replication_role', 'replica', true);
+  FOR t IN SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_extension e ON c.oid = ANY (e.extconfig)
+      WHERE c.relkind = 'r' AND NOT (pg_catalog.has_table_privilege('public', c.oid, 'SELECT')
+        AND pg_catalog.has_schema_privilege('public', c.relnamespace, 'USAGE')) LOOP
+    EXECUTE pg_catalog.format('DELETE FROM ONLY %s', t);
+  END LOOP;
+  PERFORM pg_catalog.set_config('session_replication_role', 'origin', true);
+END $$;
 DO $$
 DECLARE r name;
 BEGIN

@@ -186,6 +186,7 @@ func TestTextsWithoutCommentsAndLiterals(t *testing.T) {
 		"select \"a  -- b\", f$1$x from \"t/*\" where \"q\"\"\" = $2": "select \"a  -- b\", f$1$x from \"t/*\" where \"q\"\"\" = $2",
 		"ALTER ROLE x PASSWORD 'it''s -- secret' VALID":               "ALTER ROLE x PASSWORD '...' VALID",
 		`select E'a\'b /*' || e'' || $q$ x $$ y $q$ || $$ z`:          "select '...' || '...' || '...' || '...'",
+		"CALL charge(4111111111111111, $1)":                           "CALL charge('...', $1)",
 		"CREATE USER y   PASSWORD $$secret$$":                         "CREATE USER y PASSWORD '...'",
 		"COPY t FROM '/etc/passwd' (DELIMITER ',')":                   "COPY t FROM '...' (DELIMITER '...')",
 		"(SELECT 'é') UNION SELECT straße FROM größe":                 "(SELECT '...') UNION SELECT straße FROM größe",

@@ -1,6 +1,7 @@
 package sampler
 
 import (
+	"slices"
 	"strings"
 
 	"foreshadow/sql/lexer"
@@ -9,11 +10,15 @@ import (
 // masked replaces strings: an entry that PostgreSQL did not normalize may contain a password or a client's data.
 const masked = "'...'"
 
-// plain removes comments from a statement, collapses white space and masks strings. Quoted names stay. A text cut off
+// utilityWords begin the statements whose numbers pg_stat_statements may keep, and which can contain a client's data.
+var utilityWords = []string{"call", "copy", "create", "declare", "execute", "explain", "set"}
+
+// plain removes comments from a statement, collapses white space and masks strings, and numbers that were not normalized.
+// Quoted names stay. A text cut off
 // in a comment or string ends there.
 func plain(text string) string {
 	var out strings.Builder
-	end := 0
+	end, unnormalized := 0, false
 	for t := range lexer.Tokens(text) {
 		if t.Kind == lexer.Comment {
 			continue
@@ -21,8 +26,10 @@ func plain(text string) string {
 		if out.Len() > 0 && t.From > end {
 			out.WriteByte(' ')
 		}
-		end = t.To
-		if t.Kind == lexer.Literal {
+		if end = t.To; out.Len() == 0 {
+			unnormalized = slices.ContainsFunc(utilityWords, t.Is)
+		}
+		if t.Kind == lexer.Literal || t.Kind == lexer.Numeral && unnormalized {
 			out.WriteString(masked)
 		} else {
 			out.WriteString(text[t.From:t.To])

@@ -36,7 +36,8 @@ func (d *state) addFork(f history.Fork) error {
 	return d.setMeta(map[string]string{"forks": string(text)})
 }
 
-// readForks reads the stored forks. Earlier releases stored only the offset; their fork is taken to span all gaps.
+// readForks reads the stored forks. Earlier releases stored only the offset and the end of a gap, but not where the
+// branches diverged, so no LSN is known to be shared.
 func (d *state) readForks() (forks history.Forks, err error) {
 	if stored, err := d.readMeta("forks", &forks); err != nil || stored != "" {
 		return forks, err
@@ -49,13 +50,9 @@ func (d *state) readForks() (forks history.Forks, err error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, err := d.w.Rows("SELECT coalesce(min(from_lsn), 0)::BIGINT, coalesce(max(to_lsn) - 1, 0)::BIGINT FROM gaps " +
-		"WHERE relation IS NULL")
-	if err != nil {
-		return nil, err
-	}
-	shared, end := rows[0][0].(int64), rows[0][1].(int64)
-	return history.Forks{{Shared: history.LSN(shared), End: history.LSN(end), After: offset}}, nil
+	end, _, err := duckdb.One[int64](d.w, "SELECT coalesce(max(to_lsn) FILTER (reason LIKE '%positions are raised%') - 1, "+
+		"max(to_lsn) - 1, 0)::BIGINT FROM gaps WHERE relation IS NULL")
+	return history.Forks{{End: history.LSN(end), After: offset}}, err
 }
 
 // primaryLSN is Forks.Primary as an SQL expression of the log's column l.lsn.

@@ -37,7 +37,7 @@ func TestOmissions(t *testing.T) {
 	expect(history.Ref{Name: "change_log", Within: history.Within{Since: "TIMESTAMPTZ '2999-01-01'"}}, "")
 }
 
-// TestForksOfEarlierReleases checks that a history with only a small offset refuses the LSNs after its gap.
+// TestForksOfEarlierReleases checks that a history with only a small offset refuses LSNs as ambiguous.
 func TestForksOfEarlierReleases(t *testing.T) {
 	t.Parallel()
 	const offset = 16 << 20
@@ -47,8 +47,8 @@ func TestForksOfEarlierReleases(t *testing.T) {
 	if err := d.Follow(t.Context(), Identity{SystemID: "1", Shift: offset}, offset+5, &Gap{From: 10, To: offset + 5}); err != nil {
 		t.Fatal(err)
 	}
-	if at, err := d.Moment(t.Context(), history.AsOf{LSN: 10}); err != nil || at.LSN != 10 {
-		t.Errorf("before the gap: %s, %v", at.LSN, err)
+	if at, err := d.Moment(t.Context(), history.AsOf{LSN: 10}); err == nil {
+		t.Errorf("an LSN that may belong to a lost commit is read as %s", at.LSN)
 	}
 	if at, err := d.Moment(t.Context(), history.AsOf{LSN: 3 * offset}); err == nil {
 		t.Errorf("an LSN after the gap is read as %s", at.LSN)

@@ -42,10 +42,14 @@ func (part *copiedPart) primaryQuery(shadow [][]byte) (sql string, params [][]by
 		key, values = append(key, quoteIdent(f.Name)), append(values, fmt.Sprintf("u.c%d::%s", n, types.Of(f.TypeOID, -1).Name))
 		params, oids = append(params, shadow[i]), append(oids, arrayType(f.TypeOID))
 	}
-	sql = "SELECT " + strings.Join(columns, ", ") + " FROM " + map[bool]string{true: "ONLY "}[part.Only] +
-		quoteIdent(part.Relation.Schema) + "." + quoteIdent(part.Relation.Name)
+	// The privileges were checked on the mirror, so the name must still mean the same relation. A view has no tableoid, and
+	// another relation causes a division by zero while the statement is planned.
+	name := quoteIdent(part.Relation.Schema) + "." + quoteIdent(part.Relation.Name)
+	sql = fmt.Sprintf("SELECT %s FROM %s%s WHERE tableoid IS NOT NULL AND 1 / (E'%s'::regclass::oid = %d)::integer = 1",
+		strings.Join(columns, ", "), map[bool]string{true: "ONLY "}[part.Only], name,
+		strings.NewReplacer(`\`, `\\`, "'", "''").Replace(name), part.Relation.OID)
 	if key != nil {
-		sql += " WHERE (" + strings.Join(key, ", ") + ") IN (" + fromArrays(values, 0) + ")"
+		sql += " AND (" + strings.Join(key, ", ") + ") IN (" + fromArrays(values, 0) + ")"
 	}
 	return sql, params, oids
 }
@@ -60,7 +64,7 @@ func (st *shadowStatement) readPrimary(ctx context.Context, k *known, part copie
 	}
 	sql, params, oids := part.primaryQuery(shadow)
 	rows, err := st.s.source.Primary(ctx, sql, params, oids)
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && sqlerr.Code(err) != sqlerr.ProgramLimitExceeded {
 		err = sqlerr.New(sqlerr.ObjectNotInState, "could not read %s from the primary", part.fromPrimary).
 			WithDetail("Replication does not provide it.").WithHint("Retry when the primary is available, or leave it out.")
 	}

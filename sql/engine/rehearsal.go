@@ -27,6 +27,17 @@ func rehearsal(tag, relation string, st ast.Statement, duration string) handler 
 			if verdict != "" {
 				s.mirror.notice(sqlerr.Notice("%s", verdict))
 			}
+			if err == nil && s.login.Account == "" { // a login with the right to test sees as much as in the relation
+				var r rights
+				r, err = rightsOf(ctx, s.mirror)
+				for i, f := range fields {
+					for _, row := range rows {
+						if r.hidden(relation)[f.Name] != "" {
+							row[i] = nil
+						}
+					}
+				}
+			}
 			return outcome{tag: tag, rows: rows}, err
 		}}
 }

@@ -14,6 +14,7 @@ CREATE TABLE doubled (n int PRIMARY KEY, d int GENERATED ALWAYS AS (twice(n)) ST
 INSERT INTO titles VALUES (1, '2026-01-01', 'The Hobbit'), (3, '2026-01-01', NULL);
 INSERT INTO blurbs VALUES ('running dogs');
 INSERT INTO doubled VALUES (1);
+GRANT EXECUTE ON FUNCTION twice TO pg_monitor; -- which changes no value
 CREATE OR REPLACE FUNCTION fold(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT upper($1)';
 ALTER TEXT SEARCH CONFIGURATION books ALTER MAPPING FOR asciiword WITH simple;
 INSERT INTO titles VALUES (2, '2026-01-02', 'The Road');
