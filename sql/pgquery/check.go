@@ -15,6 +15,8 @@ const (
 	queryLevels = 4
 	// maxTokens bounds the parser's time and memory. It is above what the engine accepts from a client.
 	maxTokens = 1_000_000
+	// maxWindows bounds the OVER clauses. PostgreSQL plans 1,000 different ones for half a minute and cannot be canceled.
+	maxWindows = 500
 	// maxRescanned bounds the bytes that the scanner reads again: see rescanned.
 	maxRescanned = 10 << 20
 )
@@ -23,6 +25,8 @@ var (
 	errTooDeep = sqlerr.New(sqlerr.StatementTooComplex, "the statement is nested more than %d levels deep", MaxDepth).
 			WithDetail("Each parenthesis, CASE, join, set operation and operator in a chain counts as a level.").
 			WithHint("Split the statement, or use a list such as IN, VALUES or concat() instead of a chain.")
+	errTooManyWindows = sqlerr.New(sqlerr.StatementTooComplex, "the statement defines more than %d windows", maxWindows).
+				WithHint("Define each window once, in a WINDOW clause.")
 	errTooLong = sqlerr.New(sqlerr.StatementTooComplex, "the text is too long to be parsed").
 			WithHint("Split it into parts of fewer than %d words, operators and comments.", maxTokens)
 )
@@ -32,10 +36,18 @@ func Check(sql string) error {
 	if len(sql) < MaxDepth/2 { // no byte adds more than one level
 		return nil
 	}
-	d, tokens := newDepth(), 0
+	d, tokens, windows, afterOver := newDepth(), 0, 0, false
 	for t := range lexer.Tokens(sql) {
 		if tokens++; tokens > maxTokens {
 			return errTooLong
+		}
+		if afterOver && t.Is("(") {
+			windows++
+		} else if t.Is(";") {
+			windows = 0
+		}
+		if afterOver = t.Is("over"); windows > maxWindows {
+			return errTooManyWindows
 		}
 		if d.add(t); d.levels() > MaxDepth {
 			return errTooDeep

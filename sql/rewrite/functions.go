@@ -149,7 +149,9 @@ func splitPart(c *converter, args []value, at int32) value {
 	}
 	d := args[1].text("the delimiter")
 	refuseIf(d == "", at, "an empty delimiter is not supported by the shadow")
-	return of(types.Text, call("split_part", c.textual(args[0]), quoteLiteral(d), strconv.Itoa(n)))
+	// DuckDB's split_part is a macro that repeats its argument unseen, which would double the plan with each nested call.
+	return of(types.Text, fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN coalesce(string_split(%[1]s, %s)[%d], '') END",
+		c.textual(args[0]), quoteLiteral(d), n))
 }
 
 // constInt is an argument that must be a constant integer.

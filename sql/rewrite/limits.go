@@ -159,7 +159,7 @@ func groupingSets(items []*pg.Node) int {
 // checkPlannable refuses a translated statement that has too many operators, or too many or too deep calls.
 func checkPlannable(body string) {
 	var depths []int // of the open parentheses, each within its own query
-	cost, operators, depth := 0, 0, 0
+	cost, operators, depth, innermost := 0, 0, 0, false
 	for i, part := range strings.Split(body, "'") {
 		if i%2 == 1 { // a string constant
 			continue
@@ -173,8 +173,11 @@ func checkPlannable(body string) {
 				if strings.HasPrefix(part[at:], "(SELECT ") {
 					depth = 0
 				}
-				cost += callCost + depth*depth
+				cost, innermost = cost+callCost+depth*depth, true
 			case ')', ']', '}':
+				if innermost { // mostly the cast of a constant, of which a list may have 65,535
+					cost, innermost = cost-callCost*3/4, false
+				}
 				depths, depth = depths[:len(depths)-1], depths[len(depths)-1]
 			}
 		}
