@@ -140,8 +140,8 @@ func TestTenants(t *testing.T) {
 		{"earlier", "SELECT count(*) = " + older + " AND min(price) = 10 FROM tasks t JOIN notes n ON n.id = last_note_id AND task_id = t.id"},
 		{"earlier", "SELECT count(*) = 3 FROM tasks WHERE id NOT IN (TABLE visible_tasks)"},
 	} {
-		if got := p.Query(t, c[0], c[1])[0][0]; got != "t" {
-			t.Errorf("%s: %s", c[0], c[1])
+		if got := p.Query(t, c[0], c[1])[0]; got[0] != "t" {
+			t.Errorf("%s: %v from %s", c[0], got, c[1])
 		}
 	}
 }

@@ -11,8 +11,12 @@ WITH based AS (
   SELECT week, sum(base) AS total, coalesce(sum(base) FILTER (WHERE needed), 0) AS kept,
     ('{%[4]s}'::float8[])[week + 1] AS share
   FROM based GROUP BY week HAVING sum(base) > 0
-), goals AS (
-  SELECT *, %[3]d * share / sum(share) OVER () AS goal FROM weeks
+), due AS (
+  SELECT *, %[3]d * share / sum(share) OVER () AS due FROM weeks
+), goals AS ( -- a week whose needed rows exceed its share takes rows from the other weeks
+  SELECT week, total, kept, CASE WHEN sum(kept) OVER () <= %[3]d AND sum(spare) OVER () > 0
+    THEN kept + (%[3]d - sum(kept) OVER ()) * spare / sum(spare) OVER () ELSE due END AS goal
+  FROM (SELECT *, CASE WHEN %[6]t AND kept >= total - 1e-6 THEN 0 ELSE greatest(0, due - kept) END AS spare FROM due) s
 ), weighed AS (
   SELECT b.*, coalesce(base * CASE
     WHEN kept >= total - 1e-6 OR goal >= total AND NOT %[6]t THEN goal / total
