@@ -58,7 +58,8 @@ func TestUnreplicated(t *testing.T) {
 			t.Errorf("%s: %q %s, want %q", sql, got.code, got.message, code)
 		}
 	}
-	risk := agent.run("EXPLAIN RISK $s$ DO $$ BEGIN RAISE 'found %', upper((SELECT max(name) FROM public.units)); END $$ $s$", "")
+	risk := agent.run(`EXPLAIN RISK $s$ DO $$ DECLARE v text; BEGIN
+		EXECUTE 'SELECT max(name) FROM public.un' || 'its' INTO v; RAISE 'found %', v; END $$ $s$`, "")
 	if answer := fmt.Sprint(risk); !strings.Contains(answer, "found <NULL>") {
 		t.Errorf("a script reads a configuration table that is not public: %s", answer)
 	}

@@ -109,7 +109,7 @@ func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*
 	case strings.Contains(sql, "timestamptz"):
 		return [][]*string{{p("1767225600000000")}}, nil
 	case strings.Contains(sql, "pg_read_all_data"):
-		return [][]*string{{p("false"), p("false"), p("16384")}}, nil
+		return [][]*string{{p("false"), p("false"), p("16384"), p("false")}}, nil
 	case strings.Contains(sql, "row_security_active") && strings.Contains(sql, "json_agg"):
 		var rows [][]*string
 		deep := "" // a view of a view without end
