@@ -29,7 +29,7 @@ linters:
         - (*github.com/jackc/pgx/v5.Conn).Close
         - (*github.com/jackc/pgx/v5/pgconn.PgConn).Close
         - (foreshadow/sql/result.Rows).Close
-        - (*foreshadow/agent/duckdb.Rows).Close
+        - (*foreshadow/agent/shadow/duckdb.Rows).Close
         - (*foreshadow/agent/shadow.rows).Close
         - os.Remove
         - os.RemoveAll

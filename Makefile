@@ -35,9 +35,9 @@ test: setup ## run the tests but for those of make long and make clients; RAPID_
 	@echo "not among them: the test on a real Patroni cluster, which make patroni runs"
 
 long: setup ## the tests that make test leaves out for their length; SWITCHES=50 also makes so many switches, 20 with a fault
-	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/successor ./agent/e2e -run 'TestBoundsLog|TestKill$$|TestLeaves|TestFollowsSettings|TestTakesOver|TestPartsFromPrimary|TestDocs'
+	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/orchestrator/successor ./agent/e2e -run 'TestBoundsLog|TestKill$$|TestLeaves|TestFollowsSettings|TestTakesOver|TestPartsFromPrimary|TestDocs'
 	$(GO) test -vet=off $(GOLD) -timeout 0 ./agent/shadow -run TestKilledWhileStoring
-	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/successor/switchover -switches $(or $(SWITCHES),3)
+	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/orchestrator/successor/switchover -switches $(or $(SWITCHES),3)
 
 clients: setup ## every real client against a primary and against the agent beside it: what they show must be the same
 	@scripts/clients --all
@@ -62,7 +62,7 @@ storage: setup ## the tests of the object storage on a real server of its protoc
 	@scripts/storage/test
 
 soak: setup ## random programs against a real primary until DURATION is over (default 1h) or one fails; SEED replays
-	$(GO) test ./agent/ingest -run 'TestPrograms|TestUnnoticed|TestMigrationsTogether' -count=1 -timeout 0 -parallel 3 -soak $(or $(DURATION),1h) -soak-seed $(or $(SEED),0)
+	$(GO) test ./agent/shadow/ingest -run 'TestPrograms|TestUnnoticed|TestMigrationsTogether' -count=1 -timeout 0 -parallel 3 -soak $(or $(DURATION),1h) -soak-seed $(or $(SEED),0)
 
 queries: setup ## random queries on a primary and through the agent until DURATION is over (default 1h) or too many differ; SEED replays
 	$(GO) test ./agent/e2e -run TestRandomQueries -count=1 -timeout 0 -v -queries $(or $(DURATION),1h) -queries-seed $(or $(SEED),0)

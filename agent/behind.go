@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/rehearse"
+	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/types"
 )

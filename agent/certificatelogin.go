@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"foreshadow/agent/audit"
+	"foreshadow/agent/governance/audit"
 	"foreshadow/sql/engine"
 )
 

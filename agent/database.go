@@ -16,19 +16,19 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"foreshadow/agent/capture"
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
-	"foreshadow/agent/iceberg"
-	"foreshadow/agent/ingest"
-	"foreshadow/agent/notice"
+	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/predict"
-	"foreshadow/agent/rates"
-	"foreshadow/agent/sampler"
+	"foreshadow/agent/predict/rates"
+	"foreshadow/agent/predict/sampler"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/iceberg"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/agent/shadow/offsite"
-	"foreshadow/agent/verify"
+	"foreshadow/agent/shadow/verify"
 	"foreshadow/sql/history"
 )
 

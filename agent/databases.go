@@ -13,12 +13,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"foreshadow/agent/capture"
 	"foreshadow/agent/config"
-	"foreshadow/agent/ingest"
+	"foreshadow/agent/governance/notice"
+	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/notice"
-	"foreshadow/agent/snapshots"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // following is an agent's work on the databases of a primary, without a mirror that finds them.

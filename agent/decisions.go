@@ -13,8 +13,8 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/predict"
-	"foreshadow/agent/successor"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"

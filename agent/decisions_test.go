@@ -12,7 +12,7 @@ import (
 
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/successor"
+	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/rehearse"
+	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )

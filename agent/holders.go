@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"foreshadow/agent/evidence"
+	"foreshadow/agent/governance/evidence"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/catalog"
 )

@@ -1,19 +1,19 @@
 package agent
 
 import (
-	"foreshadow/agent/kubernetes"
-	pods "foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/agent/postgres"
 )
 
 // kubernetes is the cluster for instances, if the settings or the agent's pod say how to reach one.
-func (a *Agent) kubernetes() (*pods.Cluster, error) {
+func (a *Agent) kubernetes() (*kubernetes.Cluster, error) {
 	s := a.settings.Instances
-	client, err := kubernetes.New(s.Kubeconfig)
+	client, err := api.New(s.Kubeconfig)
 	if err != nil {
 		return nil, err
 	}
-	id, err := pods.Identity(client, a.dir("instances"))
+	id, err := kubernetes.Identity(client, a.dir("instances"))
 	if err != nil {
 		return nil, err
 	}
@@ -31,6 +31,6 @@ func (a *Agent) kubernetes() (*pods.Cluster, error) {
 	if operator == "none" {
 		operator = ""
 	}
-	return pods.New(pods.Options{Client: client, Agent: id, Major: major, Namespace: s.Namespace, Image: s.Image,
+	return kubernetes.New(kubernetes.Options{Client: client, Agent: id, Major: major, Namespace: s.Namespace, Image: s.Image,
 		StorageClass: s.StorageClass, PriorityClass: s.PriorityClass, Operator: operator, Log: a.log}), nil
 }

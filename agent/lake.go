@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/iceberg"
-	"foreshadow/agent/objectstore"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/iceberg"
+	"foreshadow/agent/shadow/objectstore"
 )
 
 // lake is the Iceberg table of a database's change log; nil where the settings have no place for one. What goes there

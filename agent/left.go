@@ -8,12 +8,12 @@ import (
 	"log/slog"
 	"slices"
 
-	"foreshadow/agent/capture"
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
-	"foreshadow/agent/ingest"
 	"foreshadow/agent/mirror"
+	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
 )
 
 // leftSlots looks after the replication slots of databases that are not captured any more: PostgreSQL keeps its log for

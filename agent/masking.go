@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
 	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/parse"
 	"foreshadow/sql/sqlerr"

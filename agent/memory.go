@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/machine"
+	"foreshadow/agent/postgres/machine"
 )
 
 const (

@@ -3,7 +3,7 @@ package agent
 import (
 	"time"
 
-	"foreshadow/agent/ingest"
+	"foreshadow/agent/shadow/ingest"
 )
 
 // captureStates are all that foreshadow.capture_status shows, copyPhases those of a table's first copy.

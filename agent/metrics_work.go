@@ -5,9 +5,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"foreshadow/agent/notice"
+	"foreshadow/agent/governance/notice"
+	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/policy"
 	"foreshadow/cluster"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/forecast"

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
-	"foreshadow/agent/objectstore"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/objectstore"
 	"foreshadow/agent/shadow/offsite"
 )
 

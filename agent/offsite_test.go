@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestStorageAway holds that an agent with a history starts without its object storage, and one without any does not.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"foreshadow/agent/config"
+	"foreshadow/agent/governance/policy/condition"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/policy/condition"
+	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/predict"
-	"foreshadow/agent/rehearse"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/notice"
-	"foreshadow/agent/policy"
-	"foreshadow/agent/policy/condition"
+	"foreshadow/agent/governance/notice"
+	"foreshadow/agent/governance/policy"
+	"foreshadow/agent/governance/policy/condition"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"

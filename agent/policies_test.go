@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/capture"
-	"foreshadow/agent/ingest"
-	"foreshadow/agent/policy"
+	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster/state"
 )
 

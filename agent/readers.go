@@ -15,7 +15,7 @@ import (
 	"sync"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/evidence"
+	"foreshadow/agent/governance/evidence"
 )
 
 // readers are the reading logins of this host: the lines of its users file without an account. They are nobody on other

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"foreshadow/agent/audit"
+	"foreshadow/agent/governance/audit"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )

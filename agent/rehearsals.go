@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/rehearse"
+	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/sqlerr"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // settingList shows the settings in force. Names of secret files are shown, their content and a password in the

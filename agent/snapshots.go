@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/evidence"
-	"foreshadow/agent/snapshots"
+	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/governance/snapshots"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"

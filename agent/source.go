@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // SourceDSN adds the password to the connection string. That from a file is read at each connection.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // TestPasswordCommand holds that connections take what the command printed last, that one which fails changes nothing,

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
 	"foreshadow/agent/orchestrator/planonly"
+	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/sql/sqlerr"
 )
 

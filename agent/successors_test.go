@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/pgtest"
-	"foreshadow/agent/successor/switchover"
+	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestRevivesPrimary holds that a successor which is the primary starts with its host, whatever keeps the agent from that.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/notice"
-	"foreshadow/agent/policy"
+	"foreshadow/agent/governance/notice"
+	"foreshadow/agent/governance/policy"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/engine"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
-	"foreshadow/agent/notice/post"
+	"foreshadow/agent/governance/notice/post"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
 )

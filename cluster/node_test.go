@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/pgwire"
 	"foreshadow/pgwire/auth"
 	"foreshadow/pgwire/wiretest"

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/rates"
+	"foreshadow/agent/predict/rates"
 )
 
 type calibrateCommand struct {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"foreshadow/agent"
-	"foreshadow/agent/capture"
 	"foreshadow/agent/config"
+	"foreshadow/agent/shadow/capture"
 )
 
 type checkCommand struct {

@@ -15,9 +15,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent"
-	"foreshadow/agent/capture"
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/capture"
 )
 
 // devLook lets the condition of a policy come true within half a minute rather than three days.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"foreshadow/agent/snapshots"
+	"foreshadow/agent/governance/snapshots"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/predict"
-	"foreshadow/agent/prometheus"
+	"foreshadow/agent/predict/prometheus"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
 )

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"foreshadow/agent/ledger"
+	"foreshadow/agent/postgres/ledger"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"foreshadow/agent"
-	"foreshadow/agent/ingest"
+	"foreshadow/agent/shadow/ingest"
 )
 
 // progressEvery is how often dev looks whether there is progress to print.

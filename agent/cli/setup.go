@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"foreshadow/agent"
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 type setupCommand struct {

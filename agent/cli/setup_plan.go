@@ -10,9 +10,9 @@ import (
 	"os"
 	"strings"
 
-	"foreshadow/agent/capture"
 	"foreshadow/agent/config"
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/state"
 	"foreshadow/pgwire/auth"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/sys/unix"
 
-	"foreshadow/agent/capture"
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/capture"
 )
 
 // administered is the primary as the role of the connection string sees it.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // check looks at the primary with the agent's settings, and under its account, so that it also finds files that the

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/conninfo"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // supervisor stands for systemd.

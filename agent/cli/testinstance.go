@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/ledger"
+	"foreshadow/agent/postgres/ledger"
 	"foreshadow/sql/sqlerr"
 )
 

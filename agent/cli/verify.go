@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/sql/sqlerr"
 )
 

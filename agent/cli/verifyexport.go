@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"foreshadow/agent/evidence"
-	"foreshadow/agent/snapshots"
+	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/governance/snapshots"
 )
 
 type verifyExportCommand struct {

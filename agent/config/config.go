@@ -14,7 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // Settings is what `foreshadow run` needs. Secrets are named as files, never given inline; a setting that may hold one all

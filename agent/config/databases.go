@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"foreshadow/agent/conninfo"
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // all stands for every database of the primary.

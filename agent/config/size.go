@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"foreshadow/agent/parameter"
+	"foreshadow/sql/parameter"
 )
 
 // ParseSize reads a size such as 512MB or 1.5GB, in PostgreSQL's units of 1024. A number without a unit means bytes.

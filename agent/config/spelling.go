@@ -10,7 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"foreshadow/agent/parameter"
+	"foreshadow/sql/parameter"
 )
 
 // Spellings makes a parser accept values as postgresql.conf does: durations such as 30d and 15min, the Booleans on and

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 var allClients = flag.Bool("all-clients", false, "run every client of TestClients, as make clients does")

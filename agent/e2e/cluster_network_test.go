@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // network is a switch with agents on it, each in a network namespace of its own. Nothing of it touches the host's network.

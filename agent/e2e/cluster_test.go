@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestClusterLosesItsLeader kills the leader of three agents between two approvals: first the one that has to build an instance, then one

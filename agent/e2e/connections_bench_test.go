@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // BenchmarkConnections has 200 clients connect at once and each ask for rows by their keys and for a catalog entry, all together; first of the primary, then

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestDatabases has one agent follow every database of a primary that is written to all the time: those that were there, one that comes later, and one that is

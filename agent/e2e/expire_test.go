@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/history"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // formats are folders that released versions have written, primary included: testdata/format-N.tar.xz is what `foreshadow dev` left, without the mirror,

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/kubetest"
+	"foreshadow/agent/orchestrator/kubernetes/kubetest"
 )
 
 // kubelet runs the agents of pods as processes on this host: a pod is a folder for its volumes and an address of the

@@ -13,8 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/kubetest"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestKubernetesCluster installs the chart with three agents. They form a cluster by themselves, decide, and go on

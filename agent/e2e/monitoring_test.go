@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 var prometheus = flag.String("prometheus", "", "folder of prometheus and promtool, for TestMonitoring")

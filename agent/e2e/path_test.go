@@ -3,7 +3,7 @@ package e2e_test
 import (
 	"testing"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/session"
 )

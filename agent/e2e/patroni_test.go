@@ -17,8 +17,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 var withPatroni = flag.Bool("patroni", false, "run TestPatroni, which needs the programs patroni and etcd")

@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 var (

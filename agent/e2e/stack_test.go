@@ -17,10 +17,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent"
-	"foreshadow/agent/change"
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/engine"

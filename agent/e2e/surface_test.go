@@ -18,8 +18,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestSurface does what people and BI tools do first, over relations of the shadow; the clients themselves are run by TestClients.

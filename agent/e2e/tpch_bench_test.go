@@ -18,10 +18,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/capture"
-	"foreshadow/agent/ingest"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"

@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )

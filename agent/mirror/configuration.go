@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/conninfo"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )
 

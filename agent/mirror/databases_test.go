@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/sqlerr"
 )

@@ -13,10 +13,10 @@ import (
 	"github.com/cenkalti/backoff/v5"
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/conninfo"
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
-	"foreshadow/agent/yield"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/agent/postgres/yield"
 )
 
 // maxLockWait is how long the application waits for a dump's locks at most, less than migrations' usual lock_timeout.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // Refresh rebuilds the copy if the primary's schema has changed, and waits for it.

@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // adminRole is the private server's own superuser. No client can connect as it.

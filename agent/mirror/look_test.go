@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/catalog"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/catalog"
 )
 

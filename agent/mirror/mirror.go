@@ -22,8 +22,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/conninfo"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )
 

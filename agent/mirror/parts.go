@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // pg_dump locks all relations that it describes until it ends. On a primary with very many of them that would fill the

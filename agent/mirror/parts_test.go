@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/catalog"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/sqlerr"
 )

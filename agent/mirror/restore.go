@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
 
 	"github.com/jackc/pgx/v5/pgconn"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/pgtest"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/postgres/restore"
 )
 
 // TestMissingCollation holds that a database is created without its collation if need be, and names the missing one.

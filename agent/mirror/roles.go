@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5"
 )

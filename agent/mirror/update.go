@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // Most schema changes concern few relations, functions and roles. Then only these are dumped, and restored on a copy of

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 var (

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/catalog"
 )
 

@@ -12,7 +12,7 @@ import (
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )
 

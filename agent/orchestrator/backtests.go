@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/backtest"
-	"foreshadow/agent/parameter"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 )
 

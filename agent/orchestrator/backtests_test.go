@@ -11,7 +11,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/backtest"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"

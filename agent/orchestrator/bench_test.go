@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/capture"
-	"foreshadow/agent/ingest"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )

@@ -11,9 +11,9 @@ import (
 
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/parameter"
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"

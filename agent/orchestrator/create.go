@@ -11,7 +11,7 @@ import (
 
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/seed"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"

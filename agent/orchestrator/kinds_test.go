@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/pgtest"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/forecast"
 )
 

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	api "foreshadow/agent/kubernetes"
-	"foreshadow/agent/kubetest"
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/kubernetes"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/sqlerr"
 )
 

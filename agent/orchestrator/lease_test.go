@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestCopy holds that a copy has the instance's rows, also after a crash, leaves the instance as it is, and leaves

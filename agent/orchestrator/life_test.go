@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )

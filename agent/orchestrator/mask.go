@@ -10,13 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/seed"
-	"foreshadow/agent/parameter"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/parameter"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/seed"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // keptOperations is how many finished operations stay visible.

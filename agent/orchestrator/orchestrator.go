@@ -16,11 +16,11 @@ import (
 	"syscall"
 	"time"
 
-	"foreshadow/agent/machine"
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/machine"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
 )

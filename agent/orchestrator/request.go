@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/parameter"
+	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 )
 

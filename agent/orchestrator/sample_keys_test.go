@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/capture"
-	"foreshadow/agent/ingest"
 	"foreshadow/agent/orchestrator/seed"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
 )
 
 // keyTypes are types of keys, each with an expression of 1..3000, and the type of a column that refers to the key.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )

@@ -11,7 +11,7 @@ import (
 
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // securedSQL is a database in which rows of memberships and seats decide who sees which documents.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/parameter"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -7,11 +7,11 @@ import (
 	"context"
 	"time"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/orchestrator/kubernetes"
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"

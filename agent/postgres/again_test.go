@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestStartsWithItsSettings holds that a server whose settings are outside its data directory, as Debian has them, is started

@@ -25,7 +25,7 @@ func closeFilesOnExec() error {
 }
 
 // usualTimers gives the processes that the calling thread starts timers as precise as usual. Ours may be less so, for the
-// whole process (see agent/capture), which they would inherit. The thread gets its own setting back from restore.
+// whole process (see agent/shadow/capture), which they would inherit. The thread gets its own setting back from restore.
 func usualTimers() (restore func()) {
 	const slack = 50_000 // nanoseconds
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, slack, 0, 0, 0)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestNice checks that the backends of a server give way, and that this process, which started it, does not.

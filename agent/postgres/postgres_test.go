@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 func timeout(t *testing.T) context.Context {

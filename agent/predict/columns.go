@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/limits"
 	"foreshadow/forecast/series"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/sqlerr"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/hazard"
 	"foreshadow/sql/parse"

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/capture"
-	"foreshadow/agent/change"
-	"foreshadow/agent/ingest"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/ingest"
 	"foreshadow/forecast"
 	"foreshadow/forecast/hazard"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/history"

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
 	"foreshadow/forecast/series"

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
-	"foreshadow/agent/sampler"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/predict/sampler"
 	"foreshadow/forecast"
 	"foreshadow/forecast/limits"
 )

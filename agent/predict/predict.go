@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/sampler"
+	"foreshadow/agent/predict/sampler"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/history"

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"foreshadow/agent/sampler"
+	"foreshadow/agent/predict/sampler"
 	"foreshadow/forecast"
 	"foreshadow/forecast/risk"
 	"foreshadow/forecast/series"

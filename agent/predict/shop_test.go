@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/pgtest"
-	"foreshadow/agent/sampler"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/predict/sampler"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 
 	"github.com/jackc/pgx/v5/pgxpool"

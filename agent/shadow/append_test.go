@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 )
 

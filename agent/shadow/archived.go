@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/duckdb"
-	"foreshadow/agent/measurements"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/agent/shadow/measurements"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 	"foreshadow/sql/types"
 )

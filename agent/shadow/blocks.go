@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 )
 
 // While DuckDB adds rows to a table, it holds two blocks of the file for each column in memory: with its own of 256 kB

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )

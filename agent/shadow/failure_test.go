@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

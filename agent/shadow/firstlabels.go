@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 )
 
 // firstLabels are the texts with which rows were read before Relabel had seen them. A copy runs ahead of the stream, which

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

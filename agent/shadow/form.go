@@ -9,9 +9,9 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/result"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"

@@ -1,8 +1,8 @@
 package shadow
 
 import (
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )

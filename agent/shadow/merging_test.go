@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 )
 

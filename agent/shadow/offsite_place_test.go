@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/objectstore"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/objectstore"
 	"foreshadow/agent/shadow/offsite"
 	"foreshadow/sql/history"
 )

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/objectstore"
-	"foreshadow/agent/objectstore/storetest"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/objectstore"
+	"foreshadow/agent/shadow/objectstore/storetest"
 	"foreshadow/agent/shadow/offsite"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"

@@ -3,7 +3,7 @@ package shadow
 import (
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 )
 

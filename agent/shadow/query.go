@@ -8,8 +8,8 @@ import (
 	"io"
 	"strings"
 
-	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/statistics"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"

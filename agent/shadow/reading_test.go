@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

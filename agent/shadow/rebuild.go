@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 	"foreshadow/sql/types"

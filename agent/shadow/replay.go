@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"reflect"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/types"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"

@@ -17,9 +17,9 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/duckdb"
-	"foreshadow/agent/measurements"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/agent/shadow/measurements"
 	"foreshadow/agent/shadow/offsite"
 	"foreshadow/agent/shadow/statistics"
 	"foreshadow/agent/shadow/table"

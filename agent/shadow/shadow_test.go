@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"

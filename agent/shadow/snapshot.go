@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )

@@ -11,10 +11,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
-	"foreshadow/agent/measurements"
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/agent/shadow/measurements"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )

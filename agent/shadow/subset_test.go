@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 )
 

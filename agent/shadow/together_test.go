@@ -5,7 +5,7 @@ import (
 	"io"
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )

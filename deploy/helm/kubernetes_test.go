@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"foreshadow/agent/kubetest"
+	"foreshadow/agent/orchestrator/kubernetes/kubetest"
 )
 
 // TestKubernetesInstall installs the values in ci/ with Helm 3 and 4 on a real API server, in namespaces that admit only

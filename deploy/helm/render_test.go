@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/kubetest"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/orchestrator/kubernetes/kubetest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // binary finds Helm: the one that make kubernetes has built, or the machine's.

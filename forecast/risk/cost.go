@@ -8,7 +8,7 @@ import (
 )
 
 // Rates are a server's throughput per second. The defaults are about half of what one core of a small virtual machine
-// reached in memory, and all of it for indexes of random text (see agent/rates). Servers that read from disk are
+// reached in memory, and all of it for indexes of random text (see agent/predict/rates). Servers that read from disk are
 // slower, those with parallel workers faster. Factor is the uncertainty of hold times each way, at the 10 % and 90 %
 // points.
 type Rates struct {

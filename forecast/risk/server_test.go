@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/mirror"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/sqlerr"
 )

@@ -16,7 +16,7 @@ import (
 
 	"github.com/xdg-go/scram"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestVerifierAsPostgreSQL makes PostgreSQL hash passwords and gets the same keys for the same salt, also for passwords

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )

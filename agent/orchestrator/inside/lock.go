@@ -5,7 +5,7 @@ import (
 	_ "embed" // the lock-down statements
 	"fmt"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5"
 )

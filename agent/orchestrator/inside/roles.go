@@ -4,7 +4,7 @@ import (
 	"context"
 	"os"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
 )
 

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	api "foreshadow/agent/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
 // agentPod is what is read of the pod that the agent runs in.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	api "foreshadow/agent/kubernetes"
 	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 
 	"github.com/jackc/pgx/v5"
 )

@@ -12,8 +12,8 @@ import (
 	"math/big"
 	"time"
 
-	api "foreshadow/agent/kubernetes"
 	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
 // keys is the content of an instance's secret: a certificate for the server, and one for the agent. Each side trusts

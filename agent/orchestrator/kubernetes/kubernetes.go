@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	api "foreshadow/agent/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
 // Options configures a Cluster. Client, Agent and Major are required.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	api "foreshadow/agent/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
 // What tells the objects of instances from others.

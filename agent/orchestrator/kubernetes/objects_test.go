@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	api "foreshadow/agent/kubernetes"
-	"foreshadow/agent/kubetest"
+	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/orchestrator/kubernetes/kubetest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	api "foreshadow/agent/kubernetes"
 	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	api "foreshadow/agent/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes/api"
 	"foreshadow/sql/sqlerr"
 )
 

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	api "foreshadow/agent/kubernetes"
 	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"

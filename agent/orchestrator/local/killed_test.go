@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestDestroyKilled holds that the system does not keep the shared memory of a server that was killed, then destroyed.

@@ -8,7 +8,7 @@ import (
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // Lease is the use of a server on this host by the agent itself, with its files and processes. Release must be called.

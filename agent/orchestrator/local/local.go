@@ -14,7 +14,7 @@ import (
 
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/postgres"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/sql/sqlerr"
 )
 

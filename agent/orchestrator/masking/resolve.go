@@ -3,7 +3,7 @@ package masking
 import (
 	"slices"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/sqlerr"
 )
 

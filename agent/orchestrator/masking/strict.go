@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/ledger"
+	"foreshadow/agent/postgres/ledger"
 )
 
 // typedLook is a kind of personal data in a type that holds no text. Without a name pattern, the type is enough.

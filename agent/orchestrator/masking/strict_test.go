@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/result"
 )
 

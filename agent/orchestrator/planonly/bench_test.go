@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // usage is what a directory occupies on disk and what its files claim to be large, in MB.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/statement"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 // TestChanges holds that each statement is compared, and that the day on which its plan changes is right: on the day

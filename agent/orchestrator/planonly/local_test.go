@@ -11,8 +11,8 @@ import (
 	"foreshadow/agent/orchestrator/inside"
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/pgtest"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"

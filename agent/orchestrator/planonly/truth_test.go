@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 )
 
 //go:embed testdata

@@ -9,7 +9,7 @@ import (
 	"maps"
 	"slices"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"

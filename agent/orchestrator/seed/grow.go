@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )

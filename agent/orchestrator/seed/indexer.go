@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 )
 
 // indexer creates indexes and keys of tables that have all their rows, while others still grow. It takes only those

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"

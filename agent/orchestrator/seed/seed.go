@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 

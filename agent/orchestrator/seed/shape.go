@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 
 	"github.com/jackc/pgx/v5"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/catalog"
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
 
 	"github.com/jackc/pgx/v5"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/restore"
+	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/types"
 
 	"github.com/jackc/pgx/v5/pgconn"

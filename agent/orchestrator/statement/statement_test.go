@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/pgtest"
+	"foreshadow/agent/postgres/pgtest"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/jackc/pgx/v5/pgconn"

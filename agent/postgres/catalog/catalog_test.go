@@ -3,8 +3,8 @@ package catalog_test
 import (
 	"testing"
 
-	"foreshadow/agent/pgtest"
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/agent/postgres/pgtest"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"

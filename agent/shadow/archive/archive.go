@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 )

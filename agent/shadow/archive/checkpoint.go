@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/result"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
 )

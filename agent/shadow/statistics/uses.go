@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
 )
 

@@ -3,7 +3,7 @@ package table
 import (
 	"fmt"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

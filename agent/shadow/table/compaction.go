@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"

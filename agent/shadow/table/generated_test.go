@@ -3,7 +3,7 @@ package table
 import (
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 )
 
 // TestGenerated holds since when generated columns are known to be computed as they are: from the beginning, though they

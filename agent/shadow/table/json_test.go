@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/types"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

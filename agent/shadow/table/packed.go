@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 )
 
 // Packed is a row in the exact form in which the log and the pending changes hold it: for each value its state and, if it is

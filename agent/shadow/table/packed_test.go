@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 )
 
 // TestPacked holds that a packed row has the values and the keys of the row, and that one that is cut off is refused.

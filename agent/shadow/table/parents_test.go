@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )

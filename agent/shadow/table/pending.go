@@ -8,7 +8,7 @@ import (
 	"sort"
 	"strings"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 	"foreshadow/sql/result"
 )

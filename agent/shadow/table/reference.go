@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 )
 
 // Large is from how many bytes on a value is kept apart from its rows. DuckDB works on 2,048 rows at a time, so this

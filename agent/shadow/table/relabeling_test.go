@@ -3,7 +3,7 @@ package table
 import (
 	"testing"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 )
 
 // TestRelabelText holds how a value's text changes with a label within it, written as PostgreSQL writes it.

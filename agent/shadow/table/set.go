@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"

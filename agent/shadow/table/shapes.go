@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/forecast"
 	"foreshadow/sql/types"
 )

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent/change"
-	"foreshadow/agent/duckdb"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
 )
 

@@ -3,7 +3,7 @@ package table
 import (
 	"slices"
 
-	"foreshadow/agent/change"
+	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
 )
 

@@ -7,7 +7,7 @@ WITH actual AS (
   SELECT oid, bucket, max(run_id) AS run_id, arg_max(expected, run_id) AS expected, arg_max(lo, run_id) AS lo,
     arg_max(hi, run_id) AS hi
   FROM expectations WHERE oid IN (/*readable*/) AND bucket /*within*/
-    -- never without a condition: see the design of agent/duckdb
+    -- never without a condition: see the design of agent/shadow/duckdb
     AND bucket <= (SELECT max(commit_time) FROM (
       (SELECT commit_time FROM changes WHERE commit_time IS NOT NULL ORDER BY 1 DESC LIMIT 1)
       UNION ALL (SELECT commit_time FROM older_log WHERE commit_time IS NOT NULL ORDER BY 1 DESC LIMIT 1)))

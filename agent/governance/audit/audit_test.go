@@ -1,0 +1,341 @@
+package audit
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/state"
+)
+
+// history is an audit log that grows.
+type history struct {
+	id  string
+	mu  sync.Mutex
+	all []state.AuditEntry
+}
+
+func (h *history) ClusterID() string { return h.id }
+
+func (h *history) grow(n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for range n {
+		seq := uint64(len(h.all) + 1)
+		h.all = append(h.all, state.AuditEntry{Seq: seq, At: 1_800_000_000_000, Actor: "alice", Action: "FREEZE",
+			Detail: "line 1\nline 2 \x1b[2J \u202e \U000e0041 ü"})
+	}
+}
+
+func (h *history) AuditEntries() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return uint64(len(h.all))
+}
+
+func (h *history) AuditAfter(seq uint64) ([]state.AuditEntry, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.all[min(seq, uint64(len(h.all))):], nil
+}
+
+// start runs a trail until the returned function is called, without long pauses.
+func start(t *testing.T, o Options) (*Trail, func()) {
+	t.Helper()
+	o.Agent, o.Log = "a1", slog.New(slog.DiscardHandler)
+	trail, err := Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range trail.senders {
+		s.look, s.pauses = time.Millisecond, &backoff.ConstantBackOff{Interval: time.Millisecond}
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() { defer close(done); _ = trail.Run(ctx) }()
+	stop := func() { cancel(); <-done }
+	t.Cleanup(stop)
+	return trail, stop
+}
+
+func eventually(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	for until := time.Now().Add(30 * time.Second); !is(); time.Sleep(time.Millisecond) {
+		if time.Now().After(until) {
+			t.Fatalf("it does not happen: %s", what)
+		}
+	}
+}
+
+// numbers gives the numbers of decisions in lines of JSON, once each; they must come in their order.
+func numbers(t *testing.T, lines []string) (n uint64) {
+	t.Helper()
+	for _, l := range lines {
+		var e struct {
+			Log, Agent, Time, Detail string
+			Seq                      uint64
+		}
+		if err := json.Unmarshal([]byte(l), &e); err != nil {
+			t.Fatalf("%q: %v", l, err)
+		}
+		if e.Log != "decisions" {
+			continue
+		}
+		if e.Seq > n+1 || e.Agent != "a1" || e.Time != "2027-01-15T08:00:00.000Z" ||
+			!strings.HasPrefix(e.Detail, "line 1\nline 2 \x1b") {
+			t.Fatalf("after %d: %s", n, l)
+		}
+		if strings.ContainsAny(l, "\n\x1b\u202e\U000e0041") || !strings.Contains(l, "ü") {
+			t.Fatalf("text that is more than text: %q", l)
+		}
+		n = max(n, e.Seq)
+	}
+	return n
+}
+
+func linesOf(t *testing.T, file string) []string {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	if err != nil && !os.IsNotExist(err) {
+		t.Fatal(err)
+	}
+	text := strings.TrimSuffix(string(b), "\n")
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, "\n")
+}
+
+// TestFile rotates the file in both ways of logrotate, and restarts the agent.
+func TestFile(t *testing.T) {
+	t.Parallel()
+	dir, h := t.TempDir(), &history{}
+	o := Options{Dir: filepath.Join(dir, "own"), File: filepath.Join(dir, "audit.log"), Decisions: h}
+	trail, stop := start(t, o)
+	h.grow(250)
+	eventually(t, "all are sent", func() bool { return trail.Behind() == 0 })
+	if err := os.Rename(o.File, o.File+".1"); err != nil {
+		t.Fatal(err)
+	}
+	h.grow(5)
+	eventually(t, "they are sent after a rename", func() bool { return trail.Behind() == 0 })
+	stop()
+	renamed, now := linesOf(t, o.File+".1"), linesOf(t, o.File)
+	if n := numbers(t, append(renamed, now...)); n != 255 || len(renamed) != 250 || len(now) != 5 {
+		t.Errorf("%d in %d and %d lines", n, len(renamed), len(now))
+	}
+	if err := os.WriteFile(o.File, []byte(`{"log":"decis`), 0o600); err != nil { // truncated, and cut by a full disk
+		t.Fatal(err)
+	}
+	h.grow(1)
+	trail, _ = start(t, o)
+	eventually(t, "one is sent after a restart", func() bool { return trail.Behind() == 0 })
+	if got := linesOf(t, o.File); len(got) != 2 || !strings.Contains(got[1], `"seq":256,`) {
+		t.Errorf("after a restart: %q", got)
+	}
+}
+
+// TestBegunAnew has an agent go on where an earlier version has stopped, and send the whole log of a governance that was
+// begun anew.
+func TestBegunAnew(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	o := Options{Dir: dir, File: filepath.Join(dir, "audit.log")}
+	if err := os.WriteFile(filepath.Join(dir, "file.json"), []byte(`{"decisions":3}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		cluster string
+		lines   int
+	}{{"first", 2}, {"first", 2}, {"second", 7}} {
+		h := &history{id: c.cluster}
+		h.grow(5)
+		o.Decisions = h
+		trail, stop := start(t, o)
+		eventually(t, "all are sent", func() bool { return trail.Behind() == 0 })
+		stop()
+		lines := linesOf(t, o.File)
+		if len(lines) != c.lines || !strings.Contains(lines[len(lines)-1], `"cluster":"`+c.cluster+`"`) {
+			t.Errorf("%d lines of the %s cluster: %q", len(lines), c.cluster, lines)
+		}
+	}
+}
+
+// TestWebhook has a server that fails every third time, sometimes after it has read the entry.
+func TestWebhook(t *testing.T) {
+	t.Parallel()
+	h := &history{}
+	var mu sync.Mutex
+	var lines []string
+	calls := 0
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		b, _ := io.ReadAll(r.Body)
+		mu.Lock()
+		defer mu.Unlock()
+		if calls++; calls%3 != 0 || calls%2 == 0 {
+			lines = append(lines, string(b))
+		}
+		if calls%3 == 0 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer server.Close()
+	h.grow(20)
+	trail, stop := start(t, Options{Dir: t.TempDir(), Webhook: server.URL, Decisions: h})
+	trail.Add(time.Now(), Refusal{Actor: "mallory", Action: "APPROVE", Request: 7})
+	eventually(t, "all are sent", func() bool { return trail.Behind() == 0 })
+	stop()
+	refused := `"actor":"mallory","action":"APPROVE","request":7`
+	if n := numbers(t, lines); n != 20 || !strings.Contains(strings.Join(lines, "\n"), refused) {
+		t.Errorf("%d: %q", n, lines)
+	}
+}
+
+// TestSyslog reads what comes by TCP and TLS, whose server is down at first, and what the host's own socket gets.
+func TestSyslog(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewTLSServer(nil) // for its certificate
+	defer web.Close()
+	for _, scheme := range []string{"tcp", "tls"} {
+		addr := pgtest.FreeAddress(t)
+		h := &history{}
+		h.grow(3)
+		trail, err := Open(Options{Dir: t.TempDir(), Syslog: scheme + "://" + addr, Decisions: h, Agent: "a1",
+			Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := trail.senders[0]
+		if _, err := s.round(t.Context()); err == nil || s.behind() != 3 {
+			t.Errorf("a server that is down: %v, %d behind", err, s.behind())
+		}
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		if scheme == "tls" {
+			roots := x509.NewCertPool()
+			roots.AddCert(web.Certificate())
+			s.to.(syslog).tls.RootCAs = roots
+			l = tls.NewListener(l, &tls.Config{Certificates: web.TLS.Certificates})
+		}
+		got := make(chan string, 1)
+		go func() {
+			c, err := l.Accept()
+			if err != nil {
+				return
+			}
+			b, _ := io.ReadAll(c)
+			_ = c.Close()
+			got <- string(b)
+		}()
+		if _, err := s.round(t.Context()); err != nil || s.behind() != 0 {
+			t.Fatalf("%s: %v, %d behind", scheme, err, s.behind())
+		}
+		var lines []string
+		for text := <-got; text != ""; {
+			size := 0
+			if _, err := fmt.Sscanf(text, "%d ", &size); err != nil {
+				t.Fatalf("%s: %q: %v", scheme, text, err)
+			}
+			_, text, _ = strings.Cut(text, " ")
+			head, body, _ := strings.Cut(text[:size], " audit - ")
+			if !strings.HasPrefix(head, "<85>1 2027-01-15T08:00:00.000Z ") || len(strings.Fields(head)) != 5 {
+				t.Errorf("%s: %q", scheme, head)
+			}
+			lines, text = append(lines, body), text[size:]
+		}
+		if n := numbers(t, lines); n != 3 {
+			t.Errorf("%s: %d of 3 in %q", scheme, n, lines)
+		}
+		h.grow(1)
+		soon, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := s.round(soon); err == nil || s.behind() != 1 { // the connection comes about all the same
+			t.Errorf("%s: a server that reads no more: %v, %d behind", scheme, err, s.behind())
+		}
+	}
+	socket := filepath.Join(t.TempDir(), "log")
+	c, err := net.ListenPacket("unixgram", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	h := &history{}
+	h.grow(1)
+	start(t, Options{Dir: t.TempDir(), Syslog: socket, Decisions: h})
+	b := make([]byte, 4096)
+	n, _, err := c.ReadFrom(b)
+	if text := string(b[:n]); err != nil || !strings.HasPrefix(text, "<85>Jan 15 ") ||
+		!strings.Contains(text, `]: {"log":"decisions"`) {
+		t.Errorf("%q %v", text, err)
+	}
+}
+
+// TestRefusals floods the log, which must stay small, keep who else was refused, and never give a number twice.
+func TestRefusals(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "own", "refusals.jsonl")
+	open := func() *Refusals {
+		r, err := OpenRefusals(file, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	r, at := open(), time.Unix(1_800_000_000, 0)
+	for range 100_000 {
+		r.Add(at, Refusal{Action: SignIn})
+	}
+	r.Add(at, Refusal{Actor: "alice", Action: SignIn})
+	r.Add(at, Refusal{Actor: "alice", Action: "APPROVE"})
+	flood := r.List(0)
+	if n := len(flood); n != 8+13+2 || flood[n-3].Times != 1<<16 || flood[n-2].Times != 1 || flood[n-1].Times != 1 {
+		t.Errorf("%d refusals: %+v", n, flood)
+	}
+	r.Add(at.Add(time.Hour), Refusal{Action: SignIn})
+	if got := r.List(23); len(got) != 1 || got[0].Seq != 24 || got[0].Times != 1 {
+		t.Errorf("in the next hour: %+v", got)
+	}
+	f, err := os.OpenFile(file, os.O_APPEND|os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _ = f.WriteString(`{"seq":25,"at":18`)
+	_ = f.Close()
+	r = open()
+	r.Add(at, Refusal{Actor: "bob"})
+	if got := open().List(0); len(got) != 25 || got[24].Seq != 25 || got[24].Actor != "bob" {
+		t.Errorf("after a line was cut: %+v", got)
+	}
+}
+
+// TestAddresses refuses what is no address, without showing a URL, which can hold a token.
+func TestAddresses(t *testing.T) {
+	t.Parallel()
+	for _, o := range []Options{{File: "audit.log"}, {Syslog: "udp://h:1"}, {Syslog: "tcp://h"}, {Syslog: "h:514"},
+		{Webhook: "token"}, {Webhook: "ftp://token"}, {Webhook: "http://token\x7f"}} {
+		o.Dir, o.Log = t.TempDir(), slog.New(slog.DiscardHandler)
+		if _, err := Open(o); err == nil || !strings.HasPrefix(err.Error(), "audit.") ||
+			strings.Contains(err.Error(), "token") {
+			t.Errorf("%+v: %v", o, err)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package notice
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	"foreshadow/agent/governance/notice/post"
+)
+
+// commandPatience is how long a command may take.
+const commandPatience = time.Minute
+
+// command of the user's gets the JSON, and the main fields by themselves for a shell, which reads none. Those for people
+// may well be printed on a terminal; a statement stays exact.
+type command struct {
+	text     string
+	patience time.Duration
+}
+
+func newCommand(o Options) (receiver, error) { return command{o.Command, commandPatience}, nil }
+
+func (c command) take(ctx context.Context, m *message) error {
+	cmd := exec.Command("/bin/sh", "-c", c.text)
+	cmd.Env = append(os.Environ(), "NOTICE_ID="+m.Key, "NOTICE_AGENT="+m.Agent, "NOTICE_TOPIC="+m.Topic,
+		"NOTICE_OBJECT="+m.Object, "NOTICE_SUBJECT="+post.Visible(m.Subject), "NOTICE_WHY="+post.Visible(m.Text),
+		"NOTICE_STATEMENT="+m.Statement, "NOTICE_AT="+m.At.UTC().Format(time.RFC3339))
+	return run(ctx, cmd, append(post.Line(m), '\n'), c.patience)
+}
+
+// failure of a command. What it has said may hold secrets: it is for the log alone.
+type failure struct {
+	error
+	output string
+}
+
+// LogValue is what the log has of it.
+func (f failure) LogValue() slog.Value { return slog.StringValue(f.Error() + ": " + f.output) }
+
+// run gives a command its input and ends it, with all that it has started, after some time.
+func run(ctx context.Context, cmd *exec.Cmd, input []byte, patience time.Duration) error {
+	// The kernel ends the command with the thread that started it, not only with our process.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	out := &tail{}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), out, out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.WaitDelay = time.Second // for children that hold its output
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	end := func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	late := time.AfterFunc(patience, end)
+	stop := context.AfterFunc(ctx, end)
+	err := cmd.Wait()
+	inTime := late.Stop()
+	stop()
+	end()
+	switch {
+	case err == nil, errors.Is(err, exec.ErrWaitDelay):
+		return nil
+	case !inTime:
+		err = fmt.Errorf("it took longer than %v", patience)
+	}
+	return failure{err, strings.ToValidUTF8(string(out.text), "?")}
+}
+
+// tail keeps the end of what is written.
+type tail struct{ text []byte }
+
+func (t *tail) Write(p []byte) (int, error) {
+	t.text = append(t.text, p...)
+	t.text = t.text[max(0, len(t.text)-1000):]
+	return len(p), nil
+}

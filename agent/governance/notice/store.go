@@ -1,0 +1,147 @@
+package notice
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"foreshadow/agent/governance/evidence"
+)
+
+// What is kept at most. The newest notice always is, for its number.
+const (
+	mostKept    = 1000
+	longestKept = 90 * 24 * time.Hour
+)
+
+// kept is a notice with what became of it, in a file of its own.
+type kept struct {
+	message
+	Again      int        `json:"again"` // how often it happened after it was told
+	Stands     bool       `json:"stands,omitempty"`
+	Deliveries []delivery `json:"deliveries"`
+}
+
+type delivery struct {
+	Receiver string    `json:"receiver"`
+	State    State     `json:"state"`
+	Tries    int       `json:"tries"`
+	Error    string    `json:"error"`
+	Since    time.Time `json:"since"`
+}
+
+func (k *kept) to(receiver string) *delivery {
+	for i := range k.Deliveries {
+		if k.Deliveries[i].Receiver == receiver {
+			return &k.Deliveries[i]
+		}
+	}
+	return nil
+}
+
+func (k *kept) waits() bool {
+	return slices.ContainsFunc(k.Deliveries, func(d delivery) bool { return d.State == Waiting })
+}
+
+func (k *kept) tried() bool {
+	return slices.ContainsFunc(k.Deliveries, func(d delivery) bool { return d.Tries > 0 })
+}
+
+// store is a folder of notices, the oldest first.
+type store struct {
+	dir  string
+	most int
+	all  []*kept
+}
+
+// openStore reads a folder. One notice that cannot be read must not keep the agent from starting.
+func openStore(dir string, log *slog.Logger) (*store, error) {
+	s := &store{dir: dir, most: mostKept}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("open the folder of notices: %w", err)
+	}
+	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
+	if err != nil {
+		return nil, fmt.Errorf("open the folder of notices: %w", err)
+	}
+	for _, file := range files { // in the order of their numbers
+		k := &kept{}
+		text, err := os.ReadFile(file)
+		if err == nil {
+			err = json.Unmarshal(text, k)
+		}
+		if err != nil {
+			log.Error("a notice cannot be read and is left out", "file", file, "error", err)
+			continue
+		}
+		s.all = append(s.all, k)
+	}
+	return s, nil
+}
+
+func (s *store) file(k *kept) string { return filepath.Join(s.dir, fmt.Sprintf("%012d.json", k.ID)) }
+
+func (s *store) write(k *kept) error {
+	text, err := json.Marshal(k)
+	if err != nil {
+		return err
+	}
+	return evidence.Write(s.file(k), text)
+}
+
+// add gives a notice its number and keeps it, also if the disk does not take it: that may be the news.
+func (s *store) add(k *kept) error {
+	k.ID = 1
+	if n := len(s.all); n > 0 {
+		k.ID = s.all[n-1].ID + 1
+	}
+	s.all = append(s.all, k)
+	return errors.Join(s.drop(k.At), s.write(k))
+}
+
+// drop deletes what is too old and what is too much: first what waits for nobody.
+func (s *store) drop(now time.Time) error {
+	var failed error
+	drop := func(i int) {
+		if err := os.Remove(s.file(s.all[i])); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			failed = err
+		}
+		s.all = slices.Delete(s.all, i, i+1)
+	}
+	for len(s.all) > 1 && now.Sub(s.all[0].At) > longestKept {
+		drop(0)
+	}
+	for len(s.all) > s.most {
+		drop(max(0, slices.IndexFunc(s.all[:s.most], func(k *kept) bool { return !k.waits() })))
+	}
+	return failed
+}
+
+// last gives the newest notice about an object.
+func (s *store) last(topic, object string) *kept {
+	for _, k := range slices.Backward(s.all) {
+		if k.Topic == topic && k.Object == object {
+			return k
+		}
+	}
+	return nil
+}
+
+// held says whether a notice has to wait, because its object has had its share of them within an hour. Those that stand
+// have none.
+func (s *store) held(k *kept, now time.Time) bool {
+	before := 0
+	for _, other := range s.all {
+		if !other.Stands && other.ID < k.ID && other.Topic == k.Topic && other.Object == k.Object &&
+			now.Sub(other.At).Abs() < quiet {
+			before++
+		}
+	}
+	return before >= mostAnHour && !k.Stands
+}

@@ -1,0 +1,177 @@
+package policy
+
+import (
+	"strings"
+	"time"
+	"unicode"
+
+	"foreshadow/agent/governance/policy/condition"
+	"foreshadow/agent/governance/policy/cron"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/ast"
+	"foreshadow/sql/sqlerr"
+)
+
+const (
+	day          = 24 * time.Hour
+	longest      = 90 * day // for which a policy may act by itself
+	usualRuns    = 10       // that a condition may cause
+	usualPause   = 7 * day
+	testLifetime = day              // of the instance of TEST RELEASE
+	mostHeld     = 100              // snapshots of a schedule, since all agents keep their plans
+	shortestLife = 10 * time.Minute // of an instance that a schedule builds again and again
+)
+
+// Intent is CREATE PREDICTIVE POLICY with its clauses evaluated; Merge gives the statement that ALTER comes to.
+type Intent struct {
+	Statement ast.CreatePolicy
+	Source    string
+	Within    time.Duration // of the condition
+	MaxSize   int64         // the largest instance that this agent builds
+	TTL       time.Duration // how long one lives unless its statement says so
+	Now       time.Time
+}
+
+// Define checks a policy for all that would keep it from ever running as it is meant. The errors have a SQLSTATE and a
+// hint. What needs data is left to the caller: whether Statement can be planned now, whether the condition can be
+// judged, and when it would have fired.
+func Define(in Intent) (Definition, error) {
+	st := in.Statement
+	d := Definition{Name: st.Name, Source: in.Source, Do: strings.Trim(st.Do, "; \t\r\n")}
+	if err := checkName(st.Name); err != nil {
+		return d, err
+	}
+	l, err := readLimits(st.Params, in.Now)
+	if err == nil {
+		d.With, d.Ends = l.given, l.ends
+		err = d.limitAction(in, l)
+	}
+	if err != nil {
+		return d, err
+	}
+	if st.When != nil {
+		return d, d.onCondition(in, l)
+	}
+	return d, d.onSchedule(in, l)
+}
+
+// checkName refuses names that pass for another one, since whoever stops a policy in a hurry types what he sees.
+func checkName(name string) error {
+	unseen := func(r rune) bool { return !unicode.IsPrint(r) }
+	if len(name) > 63 || strings.TrimSpace(name) != name || strings.ContainsFunc(name, unseen) {
+		return sqlerr.New(sqlerr.InvalidName, "invalid name for a predictive policy: %q", name).
+			WithHint("Use at most 63 bytes, without signs that cannot be seen.")
+	}
+	return nil
+}
+
+// onCondition fills in what a condition needs.
+func (d *Definition) onCondition(in Intent, l limits) error {
+	c, err := condition.Parse(*in.Statement.When, in.Within)
+	d.When, d.Runs, d.PauseSeconds = &c, l.runs, int64(l.pause/time.Second)
+	if d.Runs == 0 {
+		d.Runs = usualRuns
+	}
+	return err
+}
+
+// onSchedule fills in what a schedule needs: by default all runs until it ends.
+func (d *Definition) onSchedule(in Intent, l limits) error {
+	if l.given["pause"] != "" {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"pause\" needs a condition").
+			WithHint("Omit it. A schedule says itself when it runs.")
+	}
+	zone, err := location(in.Statement.TimeZone)
+	if err != nil {
+		return err
+	}
+	d.Every, d.TimeZone = strings.Join(strings.Fields(in.Statement.Every), " "), zone.String()
+	s, err := d.schedule()
+	if err != nil {
+		return err
+	}
+	shortGap, longGap := longest, time.Duration(0)
+	for at := s.Next(in.Now); at.Before(d.Ends); d.Runs++ {
+		if d.Runs < 3 {
+			d.Next = append(d.Next, at)
+		}
+		gap := s.Next(at).Sub(at)
+		shortGap, longGap, at = min(shortGap, gap), max(longGap, gap), at.Add(gap)
+	}
+	if d.Runs == 0 {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "schedule \"%s\" does not come before the policy ends", d.Every).
+			WithDetail("It comes on %s, and the policy ends on %s.", moment(s.Next(in.Now)), moment(d.Ends)).
+			WithHint("Choose another schedule, or a later end: at most 90 days ahead.")
+	}
+	if l.runs != 0 {
+		d.Runs = l.runs
+	}
+	if d.Action == state.CreateSnapshot && d.Runs > mostHeld {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would take %d snapshots, more than %d", d.Runs, mostHeld).
+			WithHint("Choose a rarer schedule, or fewer runs: each snapshot stays, with the history it needs, until DROP SNAPSHOT.")
+	}
+	return d.makeRoom(in, shortGap, longGap)
+}
+
+// schedule reads when the policy runs.
+func (d *Definition) schedule() (cron.Schedule, error) {
+	zone, err := location(d.TimeZone)
+	if err != nil {
+		return cron.Schedule{}, err
+	}
+	return cron.Parse(d.Every, zone)
+}
+
+// makeRoom has each instance of a schedule gone before the next one takes its name. The gaps are the shortest and the
+// longest time between two runs.
+func (d *Definition) makeRoom(in Intent, shortGap, longGap time.Duration) error {
+	st, builds := in.Statement.Action.(ast.CreateInstance)
+	ttl := time.Duration(d.TTLSeconds) * time.Second
+	if isSuccessor(st) {
+		ttl = longest
+	}
+	if !builds || d.Runs == 1 || ttl < shortGap {
+		return nil
+	}
+	said := isSuccessor(st) || d.With["ttl"] != "" || param(st.Params, "ttl") != ""
+	if said || shortGap-spare(shortGap) < shortestLife {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "predictive instance \"%s\" would still exist at the next run",
+			st.Name).WithHint("Choose a rarer schedule, or a shorter ttl.")
+	}
+	d.TTLSeconds = int64(min(ttl, longGap) / time.Second) // at most; see starting
+	return nil
+}
+
+// spare is for how long a schedule goes without its instance before it builds the next one.
+func spare(between time.Duration) time.Duration { return min(between/10, 5*time.Minute) }
+
+// starting is the definition for a run that begins now, maybe late: its instance is gone when the schedule comes again.
+func (p plan) starting(now time.Time) Definition {
+	d := p.def
+	if d.Every != "" && d.Runs > 1 {
+		left := p.schedule.Next(now).Sub(now)
+		d.TTLSeconds = min(d.TTLSeconds, int64(max(left-spare(left), shortestLife)/time.Second))
+	}
+	return d
+}
+
+// location finds a time zone by its name, also in small letters, as PostgreSQL does. The default is UTC, never that of
+// the host.
+func location(name string) (*time.Location, error) {
+	if name == "" {
+		return time.UTC, nil
+	}
+	words := []byte(strings.ToLower(name)) // Europe/Berlin
+	for i := range words {
+		if i == 0 || strings.IndexByte("/_-", words[i-1]) >= 0 {
+			words[i] = strings.ToUpper(string(words[i]))[0]
+		}
+	}
+	for _, spelling := range []string{name, string(words), strings.ToUpper(name)} {
+		if z, err := time.LoadLocation(spelling); err == nil && !strings.EqualFold(spelling, "local") {
+			return z, nil
+		}
+	}
+	return nil, sqlerr.New(sqlerr.InvalidParameterValue, "time zone \"%s\" not recognized", name).
+		WithHint("Give a name such as 'Europe/Berlin'. SELECT name FROM pg_timezone_names lists them.")
+}

@@ -1,0 +1,176 @@
+package policy
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"foreshadow/cluster/state"
+	"foreshadow/sql/ast"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/sqlerr"
+)
+
+// limits are the parameters of a policy. What was not given is zero, but for the end and the pause.
+type limits struct {
+	now, ends       time.Time
+	runs, instances int
+	maxSize         int64
+	ttl, pause      time.Duration
+	given           map[string]string
+}
+
+var parameters = parameter.List[limits]{
+	{Name: "ends", Read: readEnd},
+	{Name: "runs", Read: func(l *limits, v string) error { return parameter.Int(v, "runs", 1, 1_000_000, &l.runs) }},
+	{Name: "instances", Read: func(l *limits, v string) error { return parameter.Int(v, "instances", 1, 100, &l.instances) }},
+	{Name: "max_size", Read: func(l *limits, v string) error { return readSize(v, &l.maxSize) }},
+	{Name: "ttl", Read: func(l *limits, v string) error { return readSpan(v, "ttl", time.Minute, &l.ttl) }},
+	{Name: "pause", Read: func(l *limits, v string) error { return readSpan(v, "pause", time.Second, &l.pause) }},
+}
+
+func readLimits(params ast.Params, now time.Time) (limits, error) {
+	l := limits{now: now, ends: now.Add(longest), pause: usualPause, given: map[string]string{}}
+	for _, p := range params {
+		l.given[p.Name] = p.Value
+	}
+	err := parameters.Read(&l, "predictive policy", l.given)
+	l.ends = l.ends.UTC().Truncate(time.Second)
+	l.given["ends"] = l.ends.Format(time.RFC3339) // ALTER keeps the day, not the span
+	return l, err
+}
+
+// readEnd takes an interval, or a day with or without its time, in UTC.
+func readEnd(l *limits, v string) error {
+	l.ends = time.Time{}
+	if i, err := parameter.ParseInterval(v); err == nil {
+		l.ends = i.Add(l.now)
+	}
+	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", time.DateTime, "2006-01-02 15:04:05Z07", time.RFC3339} {
+		if t, err := time.Parse(layout, v); err == nil {
+			l.ends = t
+		}
+	}
+	switch {
+	case l.ends.IsZero():
+		return parameter.Invalid("ends", v, "Give an interval such as '90 days', or a day such as '2027-03-01'.")
+	case !l.ends.After(l.now):
+		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would have ended on %s", moment(l.ends)).
+			WithHint("Give a later end, such as ends = '90 days'.")
+	case l.ends.After(l.now.Add(longest)):
+		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would end more than 90 days ahead, on %s", moment(l.ends)).
+			WithHint("Both accounts look at it again after 90 days at the latest: ALTER PREDICTIVE POLICY renews it.")
+	}
+	return nil
+}
+
+func readSize(v string, to *int64) error {
+	n, err := parameter.ParseSize(v)
+	if *to = n; err != nil || n < 1<<20 {
+		return parameter.Invalid("max_size", v, "Give a size of at least 1MB, such as '20GB'.")
+	}
+	return nil
+}
+
+// readSpan reads an interval that lasts from a shortest one up to a year.
+func readSpan(v, name string, shortest time.Duration, to *time.Duration) error {
+	i, err := parameter.ParseInterval(v)
+	start := time.Unix(0, 0).UTC()
+	if *to = i.Add(start).Sub(start); err != nil || *to < shortest || *to > 366*day {
+		return parameter.Invalid(name, v, "Give an interval of up to a year, such as '7 days'.")
+	}
+	return nil
+}
+
+// kindOf gives the kind of request that a statement makes, "" if it makes none; ok is false for what is no work of a
+// policy.
+func kindOf(st ast.Statement) (kind state.Kind, ok bool) {
+	switch st := st.(type) {
+	case nil, ast.RunLoad, ast.RunDrill: // nil is NOTIFY
+		return "", true
+	case ast.TestRelease:
+		if st.Horizon == "" {
+			return "", true
+		}
+		return state.CreateInstance, true
+	case ast.CreateInstance:
+		return state.CreateInstance, true
+	case ast.CreateSnapshot:
+		return state.CreateSnapshot, true
+	default:
+		return "", false
+	}
+}
+
+// limitAction sets what the statement of a policy may do, and refuses limits that do not fit it.
+func (d *Definition) limitAction(in Intent, l limits) error {
+	kind, ok := kindOf(in.Statement.Action)
+	if !ok {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "a predictive policy cannot run this statement").
+			WithHint("It can run CREATE PREDICTIVE INSTANCE, CREATE SNAPSHOT, TEST RELEASE, RUN LOAD and RUN DRILL, or NOTIFY.")
+	}
+	d.Action = kind
+	successor := isSuccessor(in.Statement.Action)
+	if kind == state.CreateInstance && !successor {
+		return d.limitInstances(in, l)
+	}
+	if successor {
+		d.Asks = "both accounts decide on each successor"
+	}
+	for _, name := range ofInstances {
+		if l.given[name] != "" {
+			return sqlerr.New(sqlerr.InvalidParameterValue, "parameter %q limits instances, and this policy builds none that "+
+				"have limits", name).WithHint("Omit it.")
+		}
+	}
+	return nil
+}
+
+// isSuccessor says whether a statement builds the next primary, which lives until it is dropped.
+func isSuccessor(st ast.Statement) bool {
+	create, ok := st.(ast.CreateInstance)
+	return ok && strings.EqualFold(param(create.Params, "role"), "successor")
+}
+
+// ofInstances are the limits that only instances have.
+var ofInstances = []string{"instances", "max_size", "ttl"}
+
+// limitInstances sets what an instance may take: what its statement says, else what the policy says, else what the agent
+// does anyway.
+func (d *Definition) limitInstances(in Intent, l limits) error {
+	own := limits{ttl: testLifetime}
+	create, named := in.Statement.Action.(ast.CreateInstance)
+	if named {
+		own.ttl = 0
+		if v := param(create.Params, "ttl"); v != "" {
+			if err := readSpan(v, "ttl", time.Second, &own.ttl); err != nil {
+				return err
+			}
+		}
+		if v := param(create.Params, "max_size"); v != "" {
+			if err := readSize(v, &own.maxSize); err != nil {
+				return err
+			}
+		}
+	}
+	d.Instances, d.MaxSize = cmp.Or(l.instances, 1), cmp.Or(own.maxSize, l.maxSize, in.MaxSize)
+	d.TTLSeconds = int64(cmp.Or(own.ttl, l.ttl, in.TTL) / time.Second)
+	switch {
+	case l.ttl != 0 && own.ttl > l.ttl:
+		return contradiction("ttl")
+	case l.maxSize != 0 && own.maxSize > l.maxSize:
+		return contradiction("max_size")
+	case d.MaxSize > in.MaxSize:
+		return sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %d MB", in.MaxSize>>20).
+			WithHint("Give a smaller max_size. The limit is the agent's setting instances.max-size.")
+	case named && d.Instances > 1:
+		return sqlerr.New(sqlerr.InvalidParameterValue, "instances = %d contradicts a statement that always builds \"%s\"",
+			d.Instances, create.Name).WithHint("Omit instances.")
+	}
+	return nil
+}
+
+func contradiction(name string) error {
+	return sqlerr.New(sqlerr.InvalidParameterValue, "the statement asks for more than the policy's %s", name).
+		WithHint("Omit %s in one of the two, or make them agree.", name)
+}

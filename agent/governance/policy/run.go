@@ -1,0 +1,244 @@
+package policy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"foreshadow/agent/governance/policy/condition"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/parse"
+	"foreshadow/sql/sqlerr"
+)
+
+// Causes of a run.
+const (
+	ByCondition = "condition"
+	BySchedule  = "schedule"
+	Missed      = "missed" // a schedule that could not begin in time, made up for once
+)
+
+// Outcomes of a run.
+const (
+	Running   = "running"
+	Done      = "done"
+	Requested = "requested" // it waits for both accounts
+	Skipped   = "skipped"   // the one before had not ended, or that of another policy did the same
+	Failed    = "failed"
+)
+
+// Run is a row of foreshadow.policy_runs. It is written before anything is done, so a run that was broken off shows.
+type Run struct {
+	ID        int64     `json:"run"`
+	Policy    string    `json:"policy"`
+	Source    string    `json:"source"`
+	At        time.Time `json:"at"`
+	Due       time.Time `json:"due,omitzero"` // by the schedule
+	Cause     string    `json:"cause"`
+	Outcome   string    `json:"outcome"`
+	Request   uint64    `json:"request_id,omitempty"` // that it made
+	EndedAt   time.Time `json:"ended_at,omitzero"`
+	Statement string    `json:"statement"`
+	Detail    string    `json:"detail,omitempty"`
+
+	Made     uint64     `json:"made"`            // the request that the policy had then
+	Proposer string     `json:"proposer"`        // of the policy, and so of the request that the run makes
+	Kind     state.Kind `json:"kind,omitempty"`  // of the request that it makes; "" if it makes none
+	Tries    int        `json:"tries"`           // to make it
+	Asked    bool       `json:"asked,omitempty"` // whether the policy approves it
+	Times    int        `json:"times,omitempty"` // how many runs were skipped
+}
+
+// mostTries is how often a run makes its request before it is given up. It tries again only if the agent was stopped, or
+// cut off from the others, and they know of no request.
+const mostTries = 3
+
+// Runs gives the runs of the last 400 days, the oldest first.
+func (r *Runner) Runs() []Run {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.runs)
+}
+
+// open finds the run of a policy that has not ended.
+func (r *Runner) open(policy string) *Run {
+	for i := range r.runs {
+		if run := &r.runs[i]; run.Policy == policy && run.EndedAt.IsZero() {
+			return run
+		}
+	}
+	return nil
+}
+
+// beside says why a run would be one too many; "" if it is not. Policies with the same statement whose schedules
+// coincide have one run.
+func (r *Runner) beside(run Run) string {
+	if before := r.open(run.Policy); before != nil {
+		return fmt.Sprintf("run %d had not ended", before.ID)
+	}
+	for _, other := range r.runs {
+		if !run.Due.IsZero() && other.Due.Equal(run.Due) && other.Outcome != Skipped &&
+			other.Statement == run.Statement && other.Source == run.Source {
+			return fmt.Sprintf("run %d, of policy %s, did the same", other.ID, other.Policy)
+		}
+	}
+	return ""
+}
+
+// used counts the runs since the policy was approved. One that could not make its request has done nothing.
+func (r *Runner) used(k known) (n int) {
+	for _, run := range r.runs {
+		idle := run.Kind != "" && run.Outcome == Failed && run.Request == 0
+		if run.Made == k.Request.ID && run.Outcome != Skipped && !idle {
+			n++
+		}
+	}
+	return max(n, k.Runs) // more than there are were approved if the agent has lost its files
+}
+
+// frozen says why no request of a kind can be made; "" if it can.
+func (r *Runner) frozen(kind state.Kind) string {
+	if reason, frozen := r.o.Frozen(); frozen && kind != "" {
+		return "governance is frozen" + also(reason)
+	}
+	return ""
+}
+
+// begin writes a new run down, or that it was skipped.
+func (r *Runner) begin(k known, cause string, due, now time.Time) (Run, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	run := Run{ID: 1, Policy: k.def.Name, Source: k.def.Source, At: now.UTC(), Due: due.UTC(), Cause: cause, Outcome: Running,
+		Statement: k.def.Do, Made: k.Request.ID, Proposer: k.Request.Proposer, Kind: k.def.Action, Tries: 1}
+	if n := len(r.runs); n > 0 {
+		run.ID = r.runs[n-1].ID + 1
+	}
+	if why := r.beside(run); why != "" {
+		run = r.skipped(run, why)
+	}
+	err := write(r.path(run.ID), run)
+	if err != nil && k.unwritten == nil {
+		r.o.Log.Error("a policy cannot run because its run cannot be written down", "policy", run.Policy, "error", err)
+	}
+	if k.unwritten = err; err != nil {
+		return run, false
+	}
+	if n := len(r.runs); n > 0 && r.runs[n-1].ID == run.ID {
+		r.runs[n-1] = run
+	} else {
+		r.runs = append(r.runs, run)
+	}
+	k.began(run)
+	r.forget(now)
+	r.save()
+	if run.Outcome == Skipped {
+		return run, false
+	}
+	r.busy[run.ID] = true
+	return run, true
+}
+
+// skipped makes a run one that was left out. Of several in a row there is one, which counts them.
+func (r *Runner) skipped(run Run, why string) Run {
+	if last := r.runs[len(r.runs)-1]; last.Outcome == Skipped && last.Policy == run.Policy {
+		last.Due = run.Due
+		run = last
+	}
+	run.Outcome, run.Detail, run.EndedAt, run.Times = Skipped, why, time.Now().UTC(), run.Times+1
+	if run.Times > 1 {
+		run.Detail += fmt.Sprintf("; %d times so far", run.Times)
+	}
+	return run
+}
+
+// change alters a run and writes it down.
+func (r *Runner) change(id int64, alter func(*Run)) Run {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := slices.IndexFunc(r.runs, func(run Run) bool { return run.ID == id })
+	before := r.runs[i]
+	alter(&r.runs[i])
+	if r.runs[i] != before {
+		if err := write(r.path(id), r.runs[i]); err != nil {
+			r.o.Log.Error("what became of a run cannot be written down", "policy", before.Policy, "run", id, "error", err)
+		}
+	}
+	return r.runs[i]
+}
+
+// act runs the statement of a policy.
+func (r *Runner) act(ctx context.Context, k known, run Run) {
+	r.acting.Go(func() {
+		defer func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			delete(r.busy, run.ID)
+		}()
+		st, text, err := parse.Action(k.def.Do)
+		if err == nil && st == nil {
+			r.notify(k, run, text)
+			return
+		}
+		var out Outcome
+		if err == nil {
+			at := run.Due
+			if at.IsZero() {
+				at = run.At
+			}
+			out, err = r.o.Act(ctx, k.Policy, k.starting(time.Now()), at)
+		}
+		switch {
+		case err == nil && out.Request != 0:
+			r.check(ctx, r.change(run.ID, func(run *Run) { run.Request = out.Request }))
+		case err == nil:
+			r.end(run.ID, Done, out.Text)
+		case ctx.Err() != nil || run.Kind != "" && unreached(err): // follow finds out what became of it
+		default:
+			r.end(run.ID, Failed, sqlerr.From(err).Message)
+		}
+	})
+}
+
+// end writes down what a run came to, and tells people what they have not heard yet. A condition whose run failed has to
+// hold anew before there is another one.
+func (r *Runner) end(id int64, outcome, detail string) {
+	run := r.change(id, func(run *Run) { run.Outcome, run.Detail, run.EndedAt = outcome, detail, time.Now().UTC() })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.progress[run.Policy]
+	if p == nil {
+		p = &progress{} // the policy was dropped
+	}
+	before := p.record
+	if p.Failing = outcome == Failed; p.Failing && run.Cause == ByCondition {
+		p.Holding = condition.Holding{}
+	}
+	if m := rehearsed.FindStringSubmatch(detail); m != nil {
+		p.Verdict = m[1]
+	}
+	r.save()
+	if outcome == Failed || run.Request == 0 {
+		detail = "" // errors and reports can hold values of rows, and notices leave the host
+	}
+	switch {
+	case p.Failing && !before.Failing:
+		r.tell(run.Policy, "could not do its work", detail, run.show())
+	case p.Failing || notifies(run.Statement):
+	case p.Verdict != "" && p.Verdict != cmp.Or(before.Verdict, "pass"):
+		r.tell(run.Policy, "has another result: "+p.Verdict, detail, "SELECT * FROM foreshadow.rehearsals")
+	case before.Failing || run.Cause == ByCondition:
+		r.tell(run.Policy, "has done its work", detail, run.show())
+	}
+}
+
+// rehearsed finds the verdict in what a rehearsal, or a request with one, says of itself.
+var rehearsed = regexp.MustCompile(`\brehearsal \d+: (pass|fail|unknown)\b`)
+
+// unreached says whether an error leaves open if a request was made.
+func unreached(err error) bool {
+	code := sqlerr.Code(err)
+	return code == sqlerr.CannotConnectNow || code == sqlerr.TransactionUnknown || code == sqlerr.QueryCanceled
+}

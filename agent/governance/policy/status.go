@@ -1,0 +1,162 @@
+package policy
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"foreshadow/agent/governance/policy/condition"
+)
+
+// States of a policy. Failed is one too: its last run failed, or its condition cannot be judged.
+const (
+	Watching = "watching"
+	Warned   = "warned"  // the early date lies within the time of the condition
+	Fired    = "fired"   // it has acted, and the date has not moved away since
+	Waiting  = "waiting" // for the end of its pause, a freeze or an instance, or for the approval of what it asked for
+	Paused   = "paused"
+	NoData   = "no data"
+	Ended    = "ended"
+)
+
+// Status is a row of foreshadow.policies. Message always says why the policy does not act now.
+type Status struct {
+	Name, Source, Agent, State       string
+	Condition                        string // "" for a schedule
+	Schedule, TimeZone               string // "" for a condition
+	Action                           string
+	Value                            string
+	Early, Median, CheckedAt, NextAt time.Time // zero if it is not known, or not in sight
+	Holds                            int
+	Runs                             int64
+	EndsAt                           time.Time
+	Request                          uint64
+	Message                          string
+}
+
+// Status gives the policies of this agent by name.
+func (r *Runner) Status() []Status {
+	var out []Status
+	for _, k := range r.policies() {
+		out = append(out, r.status(k, time.Now()))
+	}
+	return out
+}
+
+func (r *Runner) status(k known, now time.Time) Status {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d := k.def
+	s := Status{Name: k.Request.Target.Name, Source: k.Request.Target.Source, Agent: r.o.Agent, Schedule: d.Every,
+		TimeZone: d.TimeZone, Action: d.Do, Runs: int64(r.used(k)), EndsAt: d.Ends, Request: k.Request.ID}
+	if d.When != nil {
+		f := k.finding
+		s.Condition, s.Holds, s.Value, s.Early, s.Median = d.When.String(), k.Holding.Runs, f.Value, f.Early, f.Median
+		s.CheckedAt = k.checked
+	}
+	s.State, s.Message = r.state(k, now)
+	if s.State != Ended && s.State != Paused && k.err == nil {
+		s.NextAt = r.next(k, now)
+	}
+	return s
+}
+
+// next is when the schedule comes, or the condition is looked at again.
+func (r *Runner) next(k known, now time.Time) time.Time {
+	if k.def.When != nil {
+		if t := k.nextLook(r.o.Look); t.After(now) {
+			return t
+		}
+		return now
+	}
+	return k.schedule.Next(now)
+}
+
+// state says how a policy is and why it does not act: first what keeps it from acting at all.
+func (r *Runner) state(k known, now time.Time) (state, why string) {
+	if k.err != nil {
+		return Failed, "this agent cannot read it: " + k.err.Error()
+	}
+	if !r.current {
+		return Waiting, "it goes on when the other agents say what was decided while this one was away"
+	}
+	if k.Paused {
+		return Paused, "paused by " + k.PausedBy + also(k.Reason)
+	}
+	if run := r.open(k.def.Name); run != nil {
+		if run.Outcome == Requested {
+			return Waiting, fmt.Sprintf("request %d waits for both accounts: %s", run.Request, run.Detail)
+		}
+		if run.Request == 0 && !r.busy[run.ID] {
+			return Waiting, fmt.Sprintf("run %d goes on when the other agents say what became of it", run.ID)
+		}
+		return Fired, fmt.Sprintf("run %d is at work", run.ID)
+	}
+	if why := r.over(k, now); why != "" {
+		return Ended, why
+	}
+	if r.due(k, now) {
+		if why := r.obstacle(k); why != "" {
+			return Waiting, why
+		}
+	}
+	switch last := r.last(k); {
+	case errors.Is(k.trouble, condition.ErrNoData), errors.Is(k.trouble, condition.ErrStale):
+		return NoData, reason(k.trouble)
+	case k.trouble != nil:
+		return Failed, reason(k.trouble)
+	case k.unwritten != nil:
+		return Failed, "its run cannot be written down: " + k.unwritten.Error()
+	case k.Failing && last != nil:
+		return Failed, fmt.Sprintf("run %d failed%s", last.ID, also(last.Detail))
+	case k.def.When == nil:
+		return Watching, "it waits for its schedule" + also(k.asks())
+	}
+	return r.watching(k, now)
+}
+
+// watching says how far a condition is that can be judged.
+func (r *Runner) watching(k known, now time.Time) (state, why string) {
+	state, within := Watching, k.def.When.Within
+	if k.Warned {
+		state = Warned
+	}
+	switch ahead := k.finding.Median.Sub(k.finding.At); {
+	case k.checked.IsZero():
+		why = "its condition has not been judged yet"
+	case !k.Fires.IsZero() && now.Before(r.pausedUntil(k)):
+		return Waiting, "it acts when the pause after its last run is over, on " + moment(r.pausedUntil(k))
+	case k.Holding.Fired:
+		return Fired, "it has acted, and acts again only after the date was well beyond " + span(within)
+	case k.Holding.Runs > 0:
+		next := k.Counted.Add(r.spacing(k.def))
+		why = fmt.Sprintf("its condition has held %d times in a row, and must %d times; the next that counts is from %s",
+			k.Holding.Runs, condition.RunsToHold, moment(next))
+	case k.finding.Median.IsZero():
+		why = "the date is not in sight"
+	case ahead > within:
+		why = "the date is more than " + span(within) + " ahead"
+	default:
+		why = "the date has only just come within " + span(within)
+	}
+	return state, why + also(k.asks())
+}
+
+// asks says why the next run will wait for people; "" if it need not, as one that makes no request.
+func (k known) asks() string {
+	if k.def.Action == "" {
+		return ""
+	}
+	return cmp.Or(k.Waits, k.def.Asks)
+}
+
+// last is the last run of a policy that was not skipped.
+func (r *Runner) last(k known) *Run {
+	for i := len(r.runs) - 1; i >= 0; i-- {
+		if run := &r.runs[i]; run.Policy == k.def.Name && run.Outcome != Skipped {
+			return run
+		}
+	}
+	return nil
+}

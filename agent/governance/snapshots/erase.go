@@ -1,0 +1,173 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/sql/sqlerr"
+)
+
+// scratch opens a DuckDB that keeps nothing and may read the files of exports. What does not fit into its memory goes
+// to a folder.
+func scratch(temp string) (*duckdb.DB, error) {
+	return duckdb.Open(":memory:", map[string]string{"memory_limit": "256MB", "threads": "2", "temp_directory": temp,
+		"autoinstall_known_extensions": "false", "autoload_known_extensions": "false"})
+}
+
+// within runs something on a scratch DuckDB.
+func within(ctx context.Context, do func(c *duckdb.Conn) error) error {
+	temp, err := os.MkdirTemp("", "foreshadow-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(temp)
+	db, err := scratch(temp)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	c, err := db.Connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer c.Within(ctx)()
+	return do(c)
+}
+
+// numbered is the table function that reads a Parquet file with the place of each row as its last column. A folder such
+// as year=2026 above it is no column.
+func numbered(file string) string {
+	return "read_parquet(" + duckdb.Quote(file) + ", hive_partitioning = false, " + rowNumber + " = true)"
+}
+
+// Remaining checks the rows of a table's folder after others were erased: each must have its hash among those that the
+// table had. It gives the number of rows.
+func Remaining(ctx context.Context, folder string) (left int64, err error) {
+	err = within(ctx, func(c *duckdb.Conn) error {
+		rows, salts := numbered(filepath.Join(folder, evidence.RowsFile)), numbered(filepath.Join(folder, evidence.SaltsFile))
+		columns, err := c.Rows("SELECT column_name FROM (DESCRIBE FROM " + rows + ")")
+		if err != nil {
+			return err
+		}
+		hashes := "SELECT sha256(salt || row_text) AS hash FROM (" + rowTexts(rows, len(columns)-1, "n") + ") JOIN " +
+			salts + " s(salt, n) USING (n)"
+		known := "SELECT hash FROM read_csv(" + duckdb.Quote(filepath.Join(folder, evidence.HashesFile)) +
+			", hive_partitioning = false, header = false, auto_detect = false, columns = {'hash': 'VARCHAR'})"
+		counts, err := c.Rows("SELECT (SELECT count(*) FROM " + rows + "), (SELECT count(*) FROM " + salts +
+			"), (SELECT count(*) FROM (" + hashes + " EXCEPT ALL " + known + "))")
+		if err != nil {
+			return err
+		}
+		left = counts[0][0].(int64)
+		if left != counts[0][1].(int64) || counts[0][2].(int64) != 0 {
+			return errors.New("a row is not as it was exported")
+		}
+		return nil
+	})
+	return left, err
+}
+
+// Erase removes the rows of a table whose column has a value, as text, from an export, with their salts. Their hashes
+// stay, from which nobody can find out what the rows were, so that the others can still be verified.
+func Erase(ctx context.Context, dir, name, column, value string) (n int64, err error) {
+	m, err := evidence.Read(dir)
+	if err != nil {
+		return 0, err
+	}
+	var t *evidence.Table
+	for i := 0; m.Snapshot != nil && i < len(m.Snapshot.Tables); i++ {
+		if one := &m.Snapshot.Tables[i]; one.Schema+"."+one.Name == name {
+			t = one
+		}
+	}
+	if t == nil {
+		return 0, sqlerr.New(sqlerr.UndefinedTable, "the export has no table \"%s\"", name).
+			WithHint("Give it with its schema, such as public.orders.")
+	}
+	at := slices.IndexFunc(t.Columns, func(c evidence.Column) bool { return c.Name == column })
+	if at < 0 {
+		return 0, sqlerr.New(sqlerr.UndefinedColumn, "table \"%s\" has no column \"%s\"", name, column)
+	}
+	folder := filepath.Join(dir, filepath.FromSlash(t.Folder))
+	next := folder + ".new"
+	if err := os.Mkdir(next, 0o700); err != nil {
+		return 0, fmt.Errorf("erase rows: %w", err)
+	}
+	defer os.RemoveAll(next)
+	if n, err = remove(ctx, folder, next, at, value); err != nil || n == 0 {
+		return 0, err
+	}
+	if _, err := Remaining(ctx, next); err != nil {
+		return 0, err
+	}
+	if err := evidence.NoteErased(dir, t.Folder); err != nil {
+		return 0, err
+	}
+	old := folder + ".old"
+	if err := errors.Join(durable(next), os.Rename(folder, old)); err != nil {
+		return 0, err
+	}
+	if err := os.Rename(next, folder); err != nil {
+		return 0, errors.Join(err, os.Rename(old, folder))
+	}
+	return n, os.RemoveAll(old)
+}
+
+// remove writes a table's files to another folder, without the rows whose column has a value.
+func remove(ctx context.Context, from, to string, column int, value string) (n int64, err error) {
+	err = within(ctx, func(c *duckdb.Conn) error {
+		rows, salts := numbered(filepath.Join(from, evidence.RowsFile)), numbered(filepath.Join(from, evidence.SaltsFile))
+		columns, err := c.Rows("SELECT column_name FROM (DESCRIBE FROM " + rows + ")")
+		if err != nil {
+			return err
+		}
+		chosen := duckdb.Ident(columns[column][0].(string)) + "::VARCHAR IS NOT DISTINCT FROM " + duckdb.Quote(value)
+		found, err := c.Rows("SELECT count(*) FROM " + rows + " WHERE " + chosen)
+		if err != nil {
+			return err
+		}
+		n = found[0][0].(int64)
+		kept := "FROM " + rows + " WHERE NOT (" + chosen + ")"
+		return c.ExecAll(
+			"COPY (SELECT * EXCLUDE ("+rowNumber+") "+kept+" ORDER BY "+rowNumber+") TO "+
+				duckdb.Quote(filepath.Join(to, evidence.RowsFile))+" (FORMAT parquet, COMPRESSION zstd)",
+			"COPY (SELECT salt FROM "+salts+" JOIN (SELECT "+rowNumber+" "+kept+") USING ("+rowNumber+") ORDER BY "+
+				rowNumber+") TO "+duckdb.Quote(filepath.Join(to, evidence.SaltsFile))+" (FORMAT parquet)")
+	})
+	if err != nil {
+		return 0, err
+	}
+	return n, copyFile(filepath.Join(from, evidence.HashesFile), filepath.Join(to, evidence.HashesFile))
+}
+
+func copyFile(from, to string) error {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	return errors.Join(err, out.Close())
+}
+
+// Condition reads COLUMN=VALUE.
+func Condition(s string) (column, value string, err error) {
+	column, value, ok := strings.Cut(s, "=")
+	if !ok || column == "" {
+		err = sqlerr.New(sqlerr.InvalidParameterValue, "%q is not a condition", s).WithHint("Write it as column=value.")
+	}
+	return column, value, err
+}

@@ -1,0 +1,360 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// Trail is the audit log.
+type Trail interface {
+	ClusterID() string
+	// All gives every request, by number, and the whole audit log.
+	All(ctx context.Context) ([]state.Request, []state.AuditEntry, error)
+	// Attest enters the manifest of an export and gives the log up to that entry; log is what All gave.
+	Attest(ctx context.Context, c state.Attest, log []state.AuditEntry) ([]state.AuditEntry, error)
+}
+
+// unfinished begins the names of folders in which exports are written.
+const unfinished = ".unfinished-"
+
+// Snapshot exports a snapshot, by the request that made it, to a new folder. each is called as every table is written,
+// and last for the folder.
+func (k *Keeper) Snapshot(
+	ctx context.Context, trail Trail, by string, r state.Request, folder string, each func(Line) error,
+) error {
+	return k.o.Sparing(ctx, func(ctx context.Context) error { return k.snapshot(ctx, trail, by, r, folder, each) })
+}
+
+func (k *Keeper) snapshot(
+	ctx context.Context, trail Trail, by string, r state.Request, folder string, each func(Line) error,
+) error {
+	plan, at, err := PlanOf(r)
+	if err != nil {
+		return err
+	}
+	s, err := k.o.Source(plan.Source.Database)
+	if err != nil {
+		return err
+	}
+	held, err := k.made(r, plan)
+	if err != nil {
+		return err
+	}
+	m := &evidence.Manifest{Kind: evidence.KindSnapshot, Snapshot: &evidence.Snapshot{Name: r.Target.Name, Request: r.ID,
+		Source: plan.Source, Tables: held.Tables, Excluded: plan.Excluded}}
+	if m.Snapshot.Gaps, err = gapsOf(ctx, s); err != nil {
+		return err
+	}
+	all, log, err := trail.All(ctx)
+	if err != nil {
+		return err
+	}
+	requests := slices.DeleteFunc(all, func(o state.Request) bool { return o.ID != r.ID && o.ID != r.Policy })
+	m.Audit.Entries = provenEntries(log, requests)
+	total := int64(0)
+	return k.export(folder, func(dir string) error {
+		w, err := newWriter(dir)
+		if err != nil {
+			return err
+		}
+		defer w.close()
+		m.Versions = w.versions
+		for i, p := range plan.Tables {
+			t := &held.Tables[i]
+			if err := w.table(ctx, s, p, at, t, &held); err != nil {
+				return err
+			}
+			total += t.Rows
+			if err := each(Line{t.Schema + "." + t.Name, "written", t.Rows, t.Folder}); err != nil {
+				return err
+			}
+		}
+		schema, err := s.Schema(ctx)
+		if err == nil {
+			err = evidence.Write(filepath.Join(dir, "schema.sql"), []byte(schema))
+		}
+		return err
+	}, func(dir string) error { return k.seal(ctx, trail, by, dir, m, requests, log) }, func(path string) error {
+		return each(Line{"", "signed", total, path})
+	})
+}
+
+// continued is how many earlier exports a snapshot's proves that the audit log goes on from their checkpoints.
+const continued = 100
+
+// provenEntries are those of a snapshot's request and of the last exports. Each of these is the last entry of its
+// checkpoint, so that its proof tells whether the log continues that one. If a policy approved the snapshot, its request
+// comes first, and what was decided while it was in force belongs to it.
+func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uint64) {
+	first, last, exports := uint64(1), uint64(0), 0
+	if len(requests) > 1 {
+		first, last = evidence.Ruled(log, requests[0].ID, requests[1].ID)
+	}
+	about := func(e state.AuditEntry) bool {
+		return first <= e.Seq && e.Seq <= last ||
+			!exported(e) && slices.ContainsFunc(requests, func(r state.Request) bool { return r.ID == e.Request })
+	}
+	for _, e := range slices.Backward(log) {
+		if exported(e) {
+			exports++
+		}
+		if about(e) || exported(e) && exports <= continued {
+			seqs = append(seqs, e.Seq)
+		}
+	}
+	slices.Reverse(seqs)
+	return seqs
+}
+
+// Trail exports the audit log, with all requests, to a new folder.
+func (k *Keeper) Trail(ctx context.Context, trail Trail, by, folder string, each func(Line) error) error {
+	return k.o.Sparing(ctx, func(ctx context.Context) error { return k.trail(ctx, trail, by, folder, each) })
+}
+
+func (k *Keeper) trail(ctx context.Context, trail Trail, by, folder string, each func(Line) error) error {
+	requests, log, err := trail.All(ctx)
+	if err != nil {
+		return err
+	}
+	m := &evidence.Manifest{Kind: evidence.KindAudit, Versions: versions(),
+		Audit: evidence.Audit{Entries: []uint64{uint64(len(log))}}}
+	return k.export(folder, func(dir string) error {
+		text, err := evidence.Canonical(evidence.Entries(log))
+		if err == nil {
+			err = evidence.Write(filepath.Join(dir, evidence.AuditFile), text)
+		}
+		if err == nil {
+			text, err = evidence.Canonical(k.o.Refusals(0))
+		}
+		if err == nil {
+			err = evidence.Write(filepath.Join(dir, evidence.RefusalsFile), text)
+		}
+		return err
+	}, func(dir string) error { return k.seal(ctx, trail, by, dir, m, requests, log) }, func(path string) error {
+		return each(Line{"", "signed", int64(len(log)), path})
+	})
+}
+
+// export has a folder written and sealed, and gives it its name at the end, so that no half of it looks whole.
+func (k *Keeper) export(folder string, write, seal, done func(dir string) error) (err error) {
+	to := filepath.Join(k.o.Exports, folder)
+	const longest = 200
+	if folder != filepath.Base(to) || folder[0] == '.' || len(folder) > longest || strings.ContainsFunc(folder, control) {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" is not the name of a folder", folder).
+			WithHint("Exports lie in %s. Give the name of a new folder there, without slashes.", k.o.Exports)
+	}
+	if _, err := os.Lstat(to); err == nil {
+		return sqlerr.New(sqlerr.DuplicateObject, "folder \"%s\" already exists", folder).
+			WithHint("Choose another name, or remove %s first.", to)
+	}
+	if err := os.MkdirAll(k.o.Exports, 0o700); err != nil {
+		return fmt.Errorf("make the folder of exports: %w", err)
+	}
+	dir, err := os.MkdirTemp(k.o.Exports, unfinished)
+	if err != nil {
+		return fmt.Errorf("make the folder of an export: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }() // unless it has its name by then
+	for _, step := range []func(string) error{write, seal, durable} {
+		if err := step(dir); err != nil {
+			return err
+		}
+	}
+	if err := os.Rename(dir, to); err != nil {
+		return fmt.Errorf("name an export: %w", err)
+	}
+	if err := evidence.SyncDir(k.o.Exports); err != nil {
+		return fmt.Errorf("name an export: %w", err)
+	}
+	return done(to)
+}
+
+func control(r rune) bool { return r < ' ' || r == 0x7f }
+
+// durable brings all files and folders to the disk.
+func durable(dir string) error {
+	return filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		return evidence.SyncDir(name)
+	})
+}
+
+// PublicKey is what the exports of this agent are verified with.
+func (k *Keeper) PublicKey() (string, error) {
+	key, err := k.key()
+	if err != nil {
+		return "", err
+	}
+	return key.Public, nil
+}
+
+func (k *Keeper) key() (*evidence.Key, error) {
+	k.making.Lock()
+	defer k.making.Unlock()
+	return evidence.OpenKey(filepath.Join(k.o.Dir, "key"), "foreshadow/"+k.o.Agent)
+}
+
+func (k *Keeper) seal(
+	ctx context.Context, trail Trail, by, dir string, m *evidence.Manifest, requests []state.Request,
+	log []state.AuditEntry,
+) error {
+	key, err := k.key()
+	if err != nil {
+		return err
+	}
+	m.Audit.Cluster, m.ExportedAt = trail.ClusterID(), time.Now().UTC().Format(time.RFC3339)
+	c := state.Attest{By: by, Key: key.Public}
+	if m.Snapshot != nil {
+		c.Request = m.Snapshot.Request
+	}
+	_, err = evidence.Seal(dir, m, requests, key, func(hash string) ([]state.AuditEntry, error) {
+		c.Manifest = hash
+		log, err := trail.Attest(ctx, c, log)
+		if old := keyBefore(log, key.Public); old != "" {
+			k.o.Log.Warn("exports are signed with a new key; was the old one lost?", "old", old, "new", key.Public)
+		}
+		return log, err
+	})
+	return err
+}
+
+// keyBefore gives the key with which this agent signed its last export but one, if it was another.
+func keyBefore(log []state.AuditEntry, now string) string {
+	agent, _, _ := strings.Cut(now, "+")
+	for _, e := range slices.Backward(log[:max(0, len(log)-1)]) {
+		_, key, signed := strings.Cut(e.Detail, " key ")
+		if name, _, _ := strings.Cut(key, "+"); !signed || name != agent || !exported(e) {
+			continue
+		}
+		if key == now {
+			return ""
+		}
+		return key
+	}
+	return ""
+}
+
+func exported(e state.AuditEntry) bool {
+	return e.Action == state.ExportSnapshot || e.Action == state.ExportAudit
+}
+
+// gapsOf lists what could not be captured.
+func gapsOf(ctx context.Context, s Source) ([]evidence.Gap, error) {
+	rows, err := readAll(ctx, s.Shadow, "SELECT coalesce(relation, ''), from_lsn, to_lsn, reason FROM gaps ORDER BY ALL")
+	gaps := make([]evidence.Gap, len(rows))
+	for i, r := range rows {
+		from, _ := r[1].(int64)
+		to, _ := r[2].(int64)
+		reason, _ := r[3].(string)
+		gaps[i] = evidence.Gap{Table: r[0].(string), From: history.LSN(from).String(), To: history.LSN(to).String(),
+			Reason: reason}
+	}
+	return gaps, err
+}
+
+// versions are those of what made an export.
+func versions() map[string]string {
+	v := map[string]string{"foreshadow": "unknown"}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		v["foreshadow"], v["go"] = info.Main.Version, info.GoVersion
+	}
+	return v
+}
+
+// writer writes tables. It has a DuckDB of its own, which may read the export's files.
+type writer struct {
+	dir      string
+	db       *duckdb.DB
+	versions map[string]string
+}
+
+// sorting is where the writer's DuckDB puts what does not fit into memory.
+func sorting(dir string) string { return dir + ".sorting" }
+
+func (w *writer) close() {
+	w.db.Close()
+	_ = os.RemoveAll(sorting(w.dir)) // the next start tries again
+}
+
+func newWriter(dir string) (*writer, error) {
+	db, err := scratch(sorting(dir))
+	if err != nil {
+		return nil, err
+	}
+	w := &writer{dir, db, versions()}
+	c, err := db.Connect()
+	if err == nil {
+		w.versions["duckdb"], _, err = duckdb.One[string](c, "SELECT version()")
+		c.Close()
+	}
+	if err != nil {
+		db.Close()
+		return nil, err
+	}
+	return w, nil
+}
+
+// table writes the files of a table, whose rows must be those that it had when the snapshot was made.
+func (w *writer) table(
+	ctx context.Context, s Source, p evidence.Planned, at history.LSN, t *evidence.Table, of *record,
+) error {
+	folder := filepath.Join(w.dir, filepath.FromSlash(t.Folder))
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		return fmt.Errorf("make the folder of a table: %w", err)
+	}
+	ctx, done := s.Shadow.Reading(ctx)
+	defer done()
+	sql, n, err := outward(ctx, s.Shadow, p, at, of.Labeled)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(folder, evidence.RowsFile)
+	if _, err := s.Shadow.Write(ctx, sql, file); err != nil {
+		return err
+	}
+	c, err := w.db.Connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer c.Within(ctx)()
+	rows := hashed(rowTexts(numbered(file), n, "n"), of.Secret, "n")
+	if err := c.Exec("COPY (SELECT salt FROM (" + rows + ") ORDER BY n) TO " +
+		duckdb.Quote(filepath.Join(folder, evidence.SaltsFile)) + " (FORMAT parquet)"); err != nil {
+		return err
+	}
+	sorted, err := c.Query(ctx, "SELECT hash FROM ("+rows+") ORDER BY hash", nil, nil)
+	if err != nil {
+		return err
+	}
+	defer sorted.Close()
+	to, err := os.OpenFile(filepath.Join(folder, evidence.HashesFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fmt.Errorf("write the hashes of a table: %w", err)
+	}
+	count, hash, err := writeHashes(ctx, sorted, to)
+	if err = errors.Join(err, to.Close()); err != nil {
+		return err
+	}
+	if count != t.Rows || hash != t.Hash {
+		return sqlerr.New(sqlerr.Internal, "table \"%s.%s\" has other rows than when the snapshot was made", t.Schema,
+			t.Name).WithHint("VERIFY SNAPSHOT names all such tables.")
+	}
+	return nil
+}

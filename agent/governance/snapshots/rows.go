@@ -1,0 +1,190 @@
+package snapshots
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/sql/history"
+	"foreshadow/sql/result"
+	"foreshadow/sql/types"
+)
+
+// outward gives the SELECT of a table's rows at a position as Parquet can hold them, and the number of its columns.
+// Only an interval would lose something there: it goes as text. Texts that the primary's catalog has changed since the
+// snapshot was made, such as labels of an enum, are as they were then.
+func outward(
+	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, labeled int64,
+) (sql string, n int, err error) {
+	sql, err = db.Source(ctx, history.Ref{OID: p.OID, AsOf: history.AsOf{LSN: at}, Historic: true, Only: p.Only})
+	if err != nil {
+		return "", 0, err
+	}
+	columns, err := readAll(ctx, db, "SELECT column_name, column_type FROM (DESCRIBE "+sql+")")
+	if err != nil {
+		return "", 0, err
+	}
+	former, err := formerTexts(ctx, db, p, at, labeled, sql)
+	if err != nil {
+		return "", 0, err
+	}
+	from := "(" + sql + ") t"
+	list, taken := make([]string, len(columns)), map[string]bool{rowNumber: true}
+	for i, c := range columns {
+		held := c[0].(string)
+		value := "t." + duckdb.Ident(held)
+		if c[1] == "INTERVAL" {
+			value += "::VARCHAR"
+		}
+		if pairs := former[i]; len(pairs) > 0 && c[1] == "VARCHAR" { // no other column has texts of the catalog
+			from += fmt.Sprintf(" LEFT JOIN (VALUES %s) f%d(now, former) ON f%[2]d.now = %s", strings.Join(pairs, ", "), i,
+				value)
+			value = fmt.Sprintf("coalesce(f%d.former, %s)", i, value)
+		}
+		name := types.ColumnName(held)
+		for taken[strings.ToLower(name)] { // DuckDB takes A for a
+			name += "_"
+		}
+		taken[strings.ToLower(name)] = true
+		list[i] = value + " AS " + duckdb.Ident(name)
+	}
+	return "SELECT " + strings.Join(list, ", ") + " FROM " + from, len(columns), nil
+}
+
+// formerTexts finds the texts in a table's columns, by their places, that were others at a place in the journal, as pairs
+// for VALUES.
+func formerTexts(
+	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, labeled int64, sql string,
+) (map[int][]string, error) {
+	changes, err := db.Former(ctx, labeled)
+	if err != nil || len(changes) == 0 {
+		return nil, err
+	}
+	shape, err := db.At(ctx, history.Named{OID: p.OID}, history.AsOf{LSN: at})
+	if err != nil || shape == nil {
+		return nil, err
+	}
+	out := map[int][]string{}
+	for i, c := range shape.Columns {
+		if !slices.ContainsFunc(changes, func(f shadow.Former) bool { return f.Affects(c.TypeOID) }) {
+			continue
+		}
+		rows, err := readAll(ctx, db, fmt.Sprintf("SELECT DISTINCT #%d::VARCHAR FROM (%s)", i+1, sql))
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range rows {
+			now, ok := r[0].(string)
+			was := now
+			for _, f := range changes {
+				if ok {
+					was = f.Value(c.TypeOID, was)
+				}
+			}
+			if was != now {
+				out[i] = append(out[i], "("+duckdb.Quote(now)+", "+duckdb.Quote(was)+")")
+			}
+		}
+	}
+	return out, nil
+}
+
+// rowNumber is what DuckDB calls the place of a row in its Parquet file.
+const rowNumber = "file_row_number"
+
+// rowTexts gives the SELECT of the text of each row of a relation, row_text: the texts of its n columns, each with its
+// length before it, or - for NULL. more names columns of the relation behind those.
+func rowTexts(relation string, n int, more ...string) string {
+	names, texts := make([]string, n), make([]string, n)
+	for i := range n {
+		names[i] = fmt.Sprintf("c%d", i)
+		texts[i] = fmt.Sprintf("coalesce(strlen(c%[1]d::VARCHAR) || ':' || c%[1]d::VARCHAR, '-')", i)
+	}
+	also := strings.Join(append([]string{""}, more...), ", ")
+	return fmt.Sprintf("SELECT concat(%s) AS row_text%s FROM %s r(%s)", strings.Join(texts, ", "), also, relation,
+		strings.Join(append(names, more...), ", "))
+}
+
+// hashed gives the SELECT of salt and hash of each of these texts. The same row of a snapshot always has the same salt.
+func hashed(texts, secret string, more ...string) string {
+	also := strings.Join(append([]string{""}, more...), ", ")
+	return fmt.Sprintf("SELECT salt, sha256(salt || row_text) AS hash%[1]s FROM (SELECT row_text, "+
+		"left(sha256('%[2]s' || sha256(row_text)), 32) AS salt%[1]s FROM (%[3]s))", also, secret, texts)
+}
+
+// hashAsOf computes the hash of a table's rows at a position for a snapshot.
+func hashAsOf(
+	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, of *record,
+) (rows int64, hash string, err error) {
+	reading, done := db.Reading(ctx)
+	defer done()
+	before, err := db.Former(ctx, of.Labeled)
+	if err != nil {
+		return 0, "", err
+	}
+	sql, n, err := outward(reading, db, p, at, of.Labeled)
+	if err != nil {
+		return 0, "", err
+	}
+	sql = "SELECT hash FROM (" + hashed(rowTexts("("+sql+")", n), of.Secret) + ") ORDER BY hash"
+	found, err := db.Query(ctx, history.Query{SQL: sql})
+	if err != nil {
+		return 0, "", err
+	}
+	defer found.Close()
+	now, err := db.Former(ctx, of.Labeled)
+	if err != nil {
+		return 0, "", err
+	}
+	if len(now) != len(before) { // texts have changed since the SELECT was made
+		return hashAsOf(ctx, db, p, at, of)
+	}
+	return writeHashes(ctx, found, io.Discard)
+}
+
+// writeHashes writes sorted hashes, one a line, and gives their number and the hash of all.
+func writeHashes(ctx context.Context, rows result.Rows, to io.Writer) (n int64, hash string, err error) {
+	h := sha256.New()
+	both := io.MultiWriter(h, to)
+	for {
+		b, err := rows.Next(ctx)
+		if err != nil {
+			return n, hex.EncodeToString(h.Sum(nil)), end(err)
+		}
+		for i := range b.Len {
+			if _, err := both.Write(append(b.Columns[0].Bytes[i][:64:64], '\n')); err != nil {
+				return n, "", err
+			}
+		}
+		n += int64(b.Len)
+	}
+}
+
+// readAll reads a small answer.
+func readAll(ctx context.Context, db *shadow.DB, sql string) (out [][]any, err error) {
+	rows, err := db.Query(ctx, history.Query{SQL: sql})
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for {
+		b, err := rows.Next(ctx)
+		if err != nil {
+			return out, end(err)
+		}
+		for i := range b.Len {
+			row := make([]any, len(b.Columns))
+			for c := range row {
+				row[c] = duckdb.Value(&b.Columns[c], i)
+			}
+			out = append(out, row)
+		}
+	}
+}

@@ -1,0 +1,210 @@
+package api
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// serviceAccount is where a pod finds its credentials.
+const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+// New reads credentials. An empty path stands for those of the pod that the agent runs in.
+func New(kubeconfig string) (*Client, error) {
+	if kubeconfig == "" {
+		return inCluster(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"), serviceAccount)
+	}
+	c, err := fromFile(kubeconfig)
+	if err != nil {
+		return nil, fmt.Errorf("read kubeconfig %s: %w", kubeconfig, err)
+	}
+	return c, nil
+}
+
+func inCluster(host, port, dir string) (*Client, error) {
+	if host == "" {
+		return nil, errors.New("the agent does not run in a pod, and no kubeconfig is set")
+	}
+	ca, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
+	if err != nil {
+		return nil, fmt.Errorf("read the pod's service account: %w", err)
+	}
+	namespace, err := os.ReadFile(filepath.Join(dir, "namespace"))
+	if err != nil {
+		return nil, fmt.Errorf("read the pod's service account: %w", err)
+	}
+	roots, err := pool(ca)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{server: "https://" + net.JoinHostPort(host, cmp.Or(port, "443")), token: tokenFile(filepath.Join(dir, "token")),
+		http: client(&tls.Config{RootCAs: roots}), namespace: strings.TrimSpace(string(namespace)), inPod: true}, nil
+}
+
+// tokenFile reads the token for each request, because it is replaced before it expires.
+func tokenFile(path string) func() (string, error) {
+	return func() (string, error) {
+		raw, err := os.ReadFile(path)
+		if err != nil {
+			return "", fmt.Errorf("read token of the Kubernetes API: %w", err)
+		}
+		return strings.TrimSpace(string(raw)), nil
+	}
+}
+
+// config is what is read of a kubeconfig file.
+type config struct {
+	Current  string `yaml:"current-context"`
+	Contexts []struct {
+		Name    string
+		Context struct{ Cluster, User, Namespace string }
+	}
+	Clusters []struct {
+		Name    string
+		Cluster cluster
+	}
+	Users []struct {
+		Name string
+		User user
+	}
+}
+
+type cluster struct {
+	Server     string
+	CA         string `yaml:"certificate-authority"`
+	CAData     string `yaml:"certificate-authority-data"`
+	ServerName string `yaml:"tls-server-name"`
+	Insecure   bool   `yaml:"insecure-skip-tls-verify"`
+}
+
+type user struct {
+	Token     string
+	TokenFile string `yaml:"tokenFile"`
+	Cert      string `yaml:"client-certificate"`
+	CertData  string `yaml:"client-certificate-data"`
+	Key       string `yaml:"client-key"`
+	KeyData   string `yaml:"client-key-data"`
+}
+
+// fromFile uses the file's current context. Of the ways to log in it knows tokens and certificates.
+func fromFile(path string) (*Client, error) {
+	raw, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var file config
+	if err := yaml.Unmarshal(raw, &file); err != nil {
+		return nil, errors.New("it is not YAML of the expected form") // the error could show a secret
+	}
+	var at cluster
+	var as user
+	out := &Client{}
+	for _, c := range file.Contexts {
+		if c.Name != file.Current {
+			continue
+		}
+		out.namespace = c.Context.Namespace
+		for _, k := range file.Clusters {
+			if k.Name == c.Context.Cluster {
+				at = k.Cluster
+			}
+		}
+		for _, u := range file.Users {
+			if u.Name == c.Context.User {
+				as = u.User
+			}
+		}
+	}
+	if !strings.HasPrefix(at.Server, "https://") {
+		return nil, errors.New("its current context has no server with an address that begins with https://")
+	}
+	out.server = strings.TrimRight(at.Server, "/")
+	dir := filepath.Dir(path)
+	settings, err := at.tls(dir)
+	if err != nil {
+		return nil, err
+	}
+	if out.token, err = as.login(dir, settings); err != nil {
+		return nil, err
+	}
+	out.http = client(settings)
+	return out, nil
+}
+
+func (c cluster) tls(dir string) (*tls.Config, error) {
+	settings := &tls.Config{ServerName: c.ServerName, InsecureSkipVerify: c.Insecure} //nolint:gosec // as the file asks
+	ca, err := content(dir, c.CA, c.CAData)
+	if err == nil && ca != nil {
+		settings.RootCAs, err = pool(ca)
+	}
+	return settings, err
+}
+
+// login returns the source of tokens, or adds a certificate.
+func (u user) login(dir string, settings *tls.Config) (token func() (string, error), err error) {
+	switch {
+	case u.TokenFile != "":
+		return tokenFile(resolve(dir, u.TokenFile)), nil
+	case u.Token != "":
+		return func() (string, error) { return u.Token, nil }, nil
+	case u.Cert == "" && u.CertData == "":
+		return nil, errors.New("its user has neither a token nor a certificate; programs that fetch tokens are not supported")
+	}
+	cert, err := content(dir, u.Cert, u.CertData)
+	if err != nil {
+		return nil, err
+	}
+	key, err := content(dir, u.Key, u.KeyData)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	settings.Certificates = []tls.Certificate{pair}
+	return nil, err
+}
+
+// content is that of a file, or what stands encoded in its place; nil without either.
+func content(dir, path, data string) ([]byte, error) {
+	if data != "" {
+		return base64.StdEncoding.DecodeString(data)
+	}
+	if path == "" {
+		return nil, nil
+	}
+	return os.ReadFile(resolve(dir, path))
+}
+
+func resolve(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(dir, path)
+}
+
+func pool(ca []byte) (*x509.CertPool, error) {
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(ca) {
+		return nil, errors.New("the certificate authority of the Kubernetes API has no certificate")
+	}
+	return roots, nil
+}
+
+// client follows no redirect, so that no credentials go anywhere else. It speaks HTTP/1.1: a request that gets no answer
+// ends its connection then, while one of HTTP/2 to a server that is gone would be used again for minutes.
+func client(settings *tls.Config) *http.Client {
+	settings.MinVersion = tls.VersionTLS12
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.TLSClientConfig, t.ResponseHeaderTimeout, t.ForceAttemptHTTP2 = settings, time.Minute, false
+	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}

@@ -1,0 +1,255 @@
+package kubetest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"foreshadow/agent/orchestrator/kubernetes/api"
+)
+
+// kubelet runs pods of one container as processes of this host, each at a loopback address of its own. Volumes are
+// folders, to which the paths in the pod's command lead.
+type kubelet struct {
+	t       testing.TB
+	client  *api.Client
+	dir     string
+	bin     string
+	command func(ctx context.Context, tool string, args ...string) *exec.Cmd
+	running map[string]*container // by the pod's uid
+}
+
+type container struct {
+	ip    string
+	cmd   *exec.Cmd
+	said  bytes.Buffer
+	ended chan struct{}
+	ready bool
+}
+
+// pod is what the kubelet reads of one.
+type pod struct {
+	Metadata struct{ Name, UID, DeletionTimestamp string }
+	Spec     struct {
+		Containers []struct {
+			Command, Args []string
+			Env           []struct{ Name, Value string }
+			VolumeMounts  []struct{ Name, MountPath string }
+		}
+		Volumes []volume
+	}
+}
+
+type volume struct {
+	Name                  string
+	PersistentVolumeClaim *struct{ ClaimName string }
+	Secret                *struct {
+		SecretName string
+		Items      []struct{ Key, Path string }
+	}
+}
+
+// RunPods runs those of predictive instances until the test's end. dir must be open to the user under whom command, which is as of
+// postgres.Server, runs programs; bin has PostgreSQL's.
+func RunPods(t testing.TB, client *api.Client, dir, bin string,
+	command func(ctx context.Context, tool string, args ...string) *exec.Cmd) {
+	k := &kubelet{t: t, client: client, dir: dir, bin: bin, command: command, running: map[string]*container{}}
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for ctx.Err() == nil {
+			if err := k.sync(ctx); err != nil && ctx.Err() == nil {
+				t.Logf("kubelet: %v", err)
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		for _, p := range k.running {
+			k.stop(p)
+		}
+	}()
+	t.Cleanup(func() { cancel(); <-ended })
+}
+
+func (k *kubelet) resource(plural string) api.Resource {
+	return api.Resource{Version: "v1", Plural: plural, Namespace: k.client.Namespace()}
+}
+
+// sync does for each pod what is next.
+func (k *kubelet) sync(ctx context.Context) error {
+	var pods struct{ Items []pod }
+	if err := k.client.List(ctx, k.resource("pods"), "app.kubernetes.io/component=predictive-instance", &pods); err != nil {
+		return err
+	}
+	for uid, running := range k.running { // the API server keeps no pod for us that it has given to no node
+		if !slices.ContainsFunc(pods.Items, func(p pod) bool { return p.Metadata.UID == uid }) {
+			k.stop(running)
+			delete(k.running, uid)
+		}
+	}
+	for _, p := range pods.Items {
+		running := k.running[p.Metadata.UID]
+		var err error
+		switch {
+		case p.Metadata.DeletionTimestamp != "":
+			k.stop(running)
+			delete(k.running, p.Metadata.UID)
+			running = nil
+			err = k.client.Delete(ctx, k.resource("pods"), p.Metadata.Name, object{"gracePeriodSeconds": 0})
+		case running == nil:
+			ip := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250))
+			err = k.start(ctx, &p, ip)
+		case !running.ready:
+			c, refused := net.Dial("tcp", running.ip+":5432")
+			if refused != nil {
+				break
+			}
+			_ = c.Close()
+			running.ready = true
+			err = k.report(ctx, p.Metadata.Name, running.ip, "True")
+		}
+		if err != nil {
+			return err
+		}
+		if running != nil {
+			select {
+			case <-running.ended: // the next round starts it again, at the same address
+				k.t.Logf("a container ended: %s", running.said.String())
+				err = k.start(ctx, &p, running.ip)
+			default:
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// report sets a pod's status.
+func (k *kubelet) report(ctx context.Context, name, ip, ready string) error {
+	of := k.resource("pods/" + name)
+	return k.client.Apply(ctx, of, "status", object{"apiVersion": "v1", "kind": "Pod", "metadata": object{"name": name},
+		"status": object{"phase": "Running", "podIP": ip, "podIPs": []object{{"ip": ip}},
+			"conditions": []object{{"type": "Ready", "status": ready}, {"type": "ContainersReady", "status": ready}}}})
+}
+
+// start runs a pod's container.
+func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
+	c := p.Spec.Containers[0]
+	cmd := k.command(context.Background(), c.Command[0], c.Command[1:]...)
+	var paths []string
+	for _, m := range c.VolumeMounts {
+		for _, v := range p.Spec.Volumes {
+			dir, err := k.mount(ctx, v, cmd.SysProcAttr.Credential)
+			if err != nil {
+				return err
+			}
+			if v.Name == m.Name && dir != "" {
+				paths = append(paths, m.MountPath, dir)
+			}
+		}
+	}
+	here := strings.NewReplacer(append(paths, "$(POD_IP)", ip)...)
+	cmd.Env = []string{"PATH=" + k.bin + ":" + os.Getenv("PATH"), "POD_IP=" + ip}
+	for _, e := range c.Env {
+		if e.Value != "" {
+			cmd.Env = append(cmd.Env, e.Name+"="+here.Replace(e.Value))
+		}
+	}
+	for _, a := range c.Args {
+		cmd.Args = append(cmd.Args, here.Replace(a))
+	}
+	running := &container{ip: ip, cmd: cmd, ended: make(chan struct{})}
+	cmd.Stdout, cmd.Stderr = &running.said, &running.said
+	cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
+	started := make(chan error)
+	go func() { // the signal comes when the thread that forked ends, so that thread is kept
+		runtime.LockOSThread()
+		defer close(running.ended)
+		err := cmd.Start()
+		started <- err
+		if err == nil {
+			_ = cmd.Wait()
+		}
+	}()
+	if err := <-started; err != nil {
+		return err
+	}
+	k.running[p.Metadata.UID] = running
+	return k.report(ctx, p.Metadata.Name, ip, "False")
+}
+
+// stop ends a container as a kubelet does, and waits for it.
+func (k *kubelet) stop(p *container) {
+	if p == nil {
+		return
+	}
+	_ = p.cmd.Process.Signal(syscall.SIGTERM)
+	select {
+	case <-p.ended:
+	case <-time.After(30 * time.Second):
+		k.t.Errorf("a container does not end: %s", p.said.String())
+		_ = p.cmd.Process.Kill()
+	}
+}
+
+// mount makes the folder of a volume; it has none for those in memory.
+func (k *kubelet) mount(ctx context.Context, v volume, as *syscall.Credential) (string, error) {
+	give := func(path string, mode os.FileMode, owner int) error {
+		if as != nil {
+			return os.Chown(path, owner, int(as.Gid))
+		}
+		return os.Chmod(path, mode)
+	}
+	switch {
+	case v.PersistentVolumeClaim != nil:
+		var claim struct{ Metadata struct{ UID string } }
+		if err := k.client.Get(ctx, k.resource("persistentvolumeclaims"), v.PersistentVolumeClaim.ClaimName, &claim); err != nil {
+			return "", err
+		}
+		dir := filepath.Join(k.dir, claim.Metadata.UID)
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			return "", err
+		}
+		owner := 0
+		if as != nil {
+			owner = int(as.Uid)
+		}
+		return dir, give(dir, 0o700, owner)
+	case v.Secret != nil:
+		dir := filepath.Join(k.dir, v.Secret.SecretName+"."+v.Name) // which can be in several volumes
+		var secret struct{ Data map[string][]byte }
+		if err := k.client.Get(ctx, k.resource("secrets"), v.Secret.SecretName, &secret); err != nil {
+			return "", err
+		}
+		if err := os.RemoveAll(dir); err != nil {
+			return "", err
+		}
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			return "", err
+		}
+		for _, item := range v.Secret.Items {
+			path := filepath.Join(dir, item.Path)
+			if err := os.WriteFile(path, secret.Data[item.Key], 0o440); err != nil {
+				return "", err
+			}
+			if err := give(path, 0o400, 0); err != nil {
+				return "", err
+			}
+		}
+		return dir, nil
+	}
+	return "", nil
+}

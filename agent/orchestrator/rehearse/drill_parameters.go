@@ -1,0 +1,60 @@
+package rehearse
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/sql/parameter"
+)
+
+// drillParameters are what WITH takes.
+type drillParameters struct {
+	kind   string        // crash or restore; empty is crash
+	source string        // of a restore: backup or shadow; empty is backup
+	damage string        // none or wal
+	beside loadOptions   // the load, besides the canary
+	commit string        // synchronous_commit of the canary; empty is that of the database
+	goal   time.Duration // of the recovery; 0 is none
+	loss   time.Duration // of acknowledged writes that is allowed
+}
+
+var drillList = parameter.List[drillParameters]{
+	{Name: "kind", Read: func(d *drillParameters, v string) error {
+		return oneOf(v, "kind", &d.kind, "crash", "restore")
+	}},
+	{Name: "source", Read: func(d *drillParameters, v string) error {
+		return oneOf(v, "source", &d.source, "backup", "shadow")
+	}},
+	{Name: "damage", Read: func(d *drillParameters, v string) error {
+		return oneOf(v, "damage", &d.damage, "none", "wal")
+	}},
+	{Name: "synchronous_commit", Read: func(d *drillParameters, v string) error {
+		return oneOf(v, "synchronous_commit", &d.commit, "on", "off")
+	}},
+	{Name: "statements", Read: func(d *drillParameters, v string) error { return readStatements(&d.beside, v) }},
+	{Name: "only_statements", Read: func(d *drillParameters, v string) error { return readOnlyStatements(&d.beside, v) }},
+	{Name: "roles", Read: func(d *drillParameters, v string) error { return readRoles(&d.beside, v) }},
+	{Name: "load", Read: func(d *drillParameters, v string) error {
+		return parameter.Factor(v, "load", &d.beside.factor)
+	}},
+	{Name: "goal", Read: func(d *drillParameters, v string) error { return interval(v, "goal", &d.goal) }},
+	{Name: "max_loss", Read: func(d *drillParameters, v string) error { return interval(v, "max_loss", &d.loss) }},
+}
+
+func oneOf(value, name string, to *string, allowed ...string) error {
+	if !slices.Contains(allowed, value) {
+		return parameter.Invalid(name, value, "Give "+strings.Join(allowed, " or ")+".")
+	}
+	*to = value
+	return nil
+}
+
+func interval(value, name string, to *time.Duration) error {
+	now := time.Now()
+	i, err := parameter.ParseInterval(value)
+	if *to = i.Add(now).Sub(now); err != nil || *to <= 0 {
+		return parameter.Invalid(name, value, "Give an interval such as '5 minutes'.")
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+package rehearse
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// laps are the times of phases that follow each other, and may come again.
+type laps struct {
+	mu    sync.Mutex
+	all   []Step
+	last  int
+	since time.Time
+}
+
+// enter ends a phase and begins the next. An empty name ends the last one.
+func (l *laps) enter(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	if len(l.all) > 0 {
+		l.all[l.last].Duration += float64(now.Sub(l.since)) / float64(time.Millisecond)
+	}
+	l.since = now
+	if name == "" {
+		return
+	}
+	if l.last = slices.IndexFunc(l.all, func(s Step) bool { return s.Phase == name }); l.last < 0 {
+		l.all, l.last = append(l.all, phase(name, 0)), len(l.all)
+	}
+}
+
+// restoreShadow brings the database back from the agent's own history, as if there were no backup.
+func (d *drill) restoreShadow(ctx context.Context) error {
+	if d.opts.Rebuild == nil {
+		return sqlerr.New(sqlerr.FeatureNotSupported, "this agent cannot restore a database from its history")
+	}
+	times, began := &laps{}, time.Now()
+	var last history.LSN
+	server, err := d.server(ctx, func(ctx context.Context) (l *local.Lease, err error) {
+		l, last, err = d.opts.Rebuild(ctx, d.report.Instance, func(phase string) {
+			if times.enter(phase); ctx.Err() == nil {
+				d.step(phase)
+			}
+		})
+		return l, err
+	})
+	if err != nil {
+		return err
+	}
+	defer server.Release()
+	times.enter("")
+	restored := time.Since(began)
+	d.report.Source = server.Source
+	source, err := d.opts.Source(server.Source)
+	if err != nil {
+		return err
+	}
+	d.report.Steps = append(d.report.Steps, times.all...)
+	s := phase("restore", restored)
+	if size, err := local.Size(server.DataDir()); err == nil {
+		s.Rewritten = size
+	}
+	d.add(s)
+	wrote, err := d.firstWrite(ctx, server)
+	if err != nil {
+		return err
+	}
+	d.rto = restored + wrote
+	d.add(d.recoveryTime())
+	d.step("check")
+	after, err := d.inventory(ctx, server)
+	if err != nil {
+		return err
+	}
+	if source.Past == nil {
+		d.add(check("lost writes", Unknown, "nothing is known of the primary's past"))
+	} else if err := renumber(ctx, server, source.Past, after); err != nil {
+		return err
+	} else if err := d.behind(ctx, source.Past, after, last); err != nil {
+		return err
+	}
+	d.add(compareSequences(nil, after.behind))
+	return d.sound(ctx, server)
+}
+
+// renumber gives tables the OIDs that they have on the primary, by which its past knows them: a server that was built
+// from the schema has others.
+func renumber(ctx context.Context, server *local.Lease, past Past, after *inventory) error {
+	named, ok := past.(interface{ Readable() []change.Relation })
+	if !ok {
+		return nil
+	}
+	conn, err := server.Connect(ctx, server.Name)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	oids := map[uint32]uint32{}
+	for _, r := range named.Readable() {
+		var oid *uint32
+		name := pgx.Identifier{r.Schema, r.Name}.Sanitize()
+		if err := conn.QueryRow(ctx, "SELECT to_regclass($1)::oid", name).Scan(&oid); err != nil {
+			return fmt.Errorf("find table %s: %w", name, err)
+		}
+		if oid != nil {
+			oids[*oid] = r.OID
+		}
+	}
+	for i := range after.tables {
+		after.tables[i].oid = oids[after.tables[i].oid]
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package rehearse
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/sqlerr"
+)
+
+// loadOptions are the parameters of RUN LOAD.
+type loadOptions struct {
+	hour        time.Time // whose load runs; zero is the busiest
+	factor      float64   // of all rates; 0 is the instance's own
+	quantile    float64
+	projected   bool                 // whether the forecast statements run
+	own         []workload.Statement // the user's
+	roles       []string             // whose forecast statements run; empty is all
+	headroom    bool
+	goal        workload.Goal
+	connections int
+}
+
+var loadParameters = parameter.List[loadOptions]{
+	{Name: "hour", Read: readHour},
+	{Name: "load", Read: func(o *loadOptions, v string) error { return parameter.Factor(v, "load", &o.factor) }},
+	{Name: "factor", Read: func(o *loadOptions, v string) error { return parameter.Factor(v, "factor", &o.factor) }},
+	{Name: "quantile", Read: func(o *loadOptions, v string) error {
+		return parameter.Quantile(v, "quantile", &o.quantile)
+	}},
+	{Name: "headroom", Read: func(o *loadOptions, v string) error { return parameter.Bool(v, "headroom", &o.headroom) }},
+	{Name: "goal", Read: readGoal},
+	{Name: "statements", Read: readStatements},
+	{Name: "only_statements", Read: readOnlyStatements},
+	{Name: "roles", Read: readRoles},
+	{Name: "connections", Read: func(o *loadOptions, v string) error {
+		return parameter.Int(v, "connections", 1, 1000, &o.connections)
+	}},
+}
+
+func readLoadOptions(params map[string]string) (loadOptions, error) {
+	o := loadOptions{quantile: 0.5, projected: true}
+	if err := loadParameters.Read(&o, "load", params); err != nil {
+		return o, err
+	}
+	_, load := params["load"]
+	_, factor := params["factor"]
+	switch {
+	case load && factor:
+		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameters \"load\" and \"factor\" say the same").
+			WithHint("Give one of them.")
+	case !o.projected && len(o.roles) > 0:
+		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"roles\" conflicts with \"only_statements\"").
+			WithHint("Give one of them.")
+	case !o.projected && len(o.own) == 0:
+		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"only_statements\" needs statements").
+			WithHint("Add statements = $$5/s: SELECT ...$$.")
+	}
+	return o, nil
+}
+
+// readHour reads a point in time, in UTC unless it has an offset.
+func readHour(o *loadOptions, v string) error {
+	if strings.EqualFold(v, "busiest") {
+		return nil
+	}
+	for _, zone := range []string{"", "Z07", "Z07:00", " Z07", " Z07:00"} {
+		for _, layout := range []string{"2006-01-02 15:04", "2006-01-02 15:04:05", "2006-01-02T15:04:05"} {
+			if at, err := time.Parse(layout+zone, v); err == nil {
+				o.hour = at.UTC().Truncate(time.Hour)
+				return nil
+			}
+		}
+	}
+	return parameter.Invalid("hour", v, "Give busiest, or an hour such as '2027-03-01 10:00', in UTC.")
+}
+
+func readGoal(o *loadOptions, v string) (err error) {
+	if o.goal, err = workload.ParseGoal(v); err != nil {
+		return parameter.Invalid("goal", v, "Give a limit for p50, p95 or p99, such as 'p95 < 50 ms', or 'p95 < 3 x' "+
+			"for three times the latency of a quiet server.")
+	}
+	return nil
+}
+
+func readRoles(o *loadOptions, v string) error {
+	for name := range strings.SplitSeq(v, ",") {
+		o.roles = append(o.roles, strings.TrimSpace(name))
+	}
+	if slices.Contains(o.roles, "") {
+		return parameter.Invalid("roles", v, "Give the names of roles of the primary, such as 'shop, reports'.")
+	}
+	return nil
+}
+
+func readOnlyStatements(o *loadOptions, v string) error {
+	var only bool
+	err := parameter.Bool(v, "only_statements", &only)
+	o.projected = !only
+	return err
+}
+
+// readStatements refuses what could not run in any instance.
+func readStatements(o *loadOptions, v string) (err error) {
+	const hint = "Give lines such as 5/s: SELECT * FROM orders WHERE id = $1."
+	if o.own, err = workload.ParseList(v); err != nil {
+		return parameter.Invalid("statements", v, hint)
+	}
+	wrong := slices.IndexFunc(o.own, func(s workload.Statement) bool {
+		parsed, err := statement.Parse(s.Text)
+		return err != nil || parsed.Kind != statement.Read && parsed.Kind != statement.Write
+	})
+	if wrong >= 0 {
+		return parameter.Invalid("statements", o.own[wrong].Text, "Each must be one SELECT, INSERT, UPDATE, DELETE or MERGE.")
+	}
+	return nil
+}

@@ -1,0 +1,241 @@
+package rehearse
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/forecast"
+	"foreshadow/forecast/series"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/sqlerr"
+)
+
+// projection is the load of one hour, as it is forecast.
+type projection struct {
+	hour        time.Time // zero if nothing of the forecast is in it
+	statements  []workload.Statement
+	groups      []workload.Group
+	unknown     float64 // calls a second of statements without a text
+	unknownTime float64 // milliseconds that those take in a second
+	high        float64 // how many times the median its quantile is
+}
+
+// project reads the forecast load of an hour of the day before the horizon, or of the next 24 hours if that is over.
+func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loadOptions) (*projection, error) {
+	now := r.opts.Now()
+	switch {
+	case !o.hour.IsZero():
+		if horizon = o.hour.Add(time.Hour); !horizon.After(now) {
+			return nil, parameter.Invalid("hour", o.hour.Format("2006-01-02 15:04"), "Give an hour that is not over.")
+		}
+	case !horizon.After(now):
+		horizon = now.Add(24 * time.Hour)
+	}
+	state, err := s.Predictor.PredictedState(ctx, horizon)
+	if err != nil {
+		return nil, err
+	}
+	load := slices.DeleteFunc(slices.Clone(state.AnticipatedQueryLoad), func(q forecast.QueryLoad) bool {
+		return q.Query == series.OwnStatement || !o.hour.IsZero() && !q.At.Equal(o.hour)
+	})
+	if len(o.roles) > 0 {
+		if err := restrict(load, s, o.roles); err != nil {
+			return nil, err
+		}
+	}
+	p := &projection{hour: busiest(load)}
+	median, total := 0.0, 0.0
+	for _, q := range load {
+		rate := math.Max(0, q.CallsPerSec.At(o.quantile))
+		ms := math.Max(0, q.MsPerSec.P50)
+		switch {
+		case !q.At.Equal(p.hour) || rate == 0 || controls(q.Query):
+			continue
+		case q.Query == "" || q.Fingerprint == series.Others:
+			p.unknown, p.unknownTime = p.unknown+rate, p.unknownTime+ms
+		default:
+			p.statements = append(p.statements, workload.Statement{Text: anonymous(q.Query), Rate: rate,
+				Rows: q.RowsPerCall, Measured: true, Time: ms})
+		}
+		median, total = median+q.CallsPerSec.P50, total+rate
+	}
+	if len(p.statements) == 0 {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "no load is forecast for this database").
+			WithDetail("Load is measured with the extension pg_stat_statements of the primary.").
+			WithHint("Wait for a forecast run, or give statements of your own and only_statements = on.")
+	}
+	if p.high = 1; median > 0 {
+		p.high = total / median
+	}
+	if s.Written != nil {
+		written, err := s.Written(ctx, now.Add(-24*time.Hour))
+		if err != nil {
+			return nil, err
+		}
+		p.groups = together(p.statements, written)
+	}
+	return p, nil
+}
+
+// restrict reduces the load of each statement to the share that some roles have had in pg_stat_statements.
+func restrict(load []forecast.QueryLoad, s Source, roles []string) error {
+	var usage []forecast.RoleUsage
+	if s.Usage != nil {
+		usage = s.Usage()
+	}
+	all, theirs := map[string]forecast.RoleUsage{}, map[string]forecast.RoleUsage{}
+	for _, q := range load {
+		all[q.Fingerprint] = forecast.RoleUsage{}
+	}
+	add := func(to map[string]forecast.RoleUsage, u forecast.RoleUsage) {
+		sum := to[u.Fingerprint]
+		to[u.Fingerprint] = forecast.RoleUsage{Calls: sum.Calls + u.Calls, Ms: sum.Ms + u.Ms, Rows: sum.Rows + u.Rows}
+	}
+	for _, u := range usage {
+		if _, own := all[u.Fingerprint]; !own {
+			u.Fingerprint = series.Others
+		}
+		if add(all, u); slices.Contains(roles, u.Role) {
+			add(theirs, u)
+		}
+	}
+	for _, role := range roles {
+		if !slices.ContainsFunc(usage, func(u forecast.RoleUsage) bool { return u.Role == role }) {
+			return sqlerr.New(sqlerr.InvalidParameterValue, "no statements of role %q are known", role).
+				WithHint("Give roles that pg_stat_statements on the primary shows for this database, other than the agent's.")
+		}
+	}
+	scaled := func(q forecast.Quantiles, part, whole float64) forecast.Quantiles {
+		by := part / math.Max(whole, 1e-9)
+		return forecast.Quantiles{P10: q.P10 * by, P50: q.P50 * by, P90: q.P90 * by}
+	}
+	for i := range load {
+		q := &load[i]
+		part, whole := theirs[q.Fingerprint], all[q.Fingerprint]
+		q.CallsPerSec, q.MsPerSec = scaled(q.CallsPerSec, part.Calls, whole.Calls), scaled(q.MsPerSec, part.Ms, whole.Ms)
+		if part.Calls > 0 && part.Calls < whole.Calls {
+			q.RowsPerCall = part.Rows / part.Calls
+		}
+	}
+	return nil
+}
+
+// anonymous replaces the constants of a statement by parameters. pg_stat_statements does that too, but not for
+// statements that were prepared before it forgot them: these would bring values of the primary to a masked instance.
+func anonymous(text string) string {
+	s, err := statement.Parse(text)
+	if err != nil || s.Kind != statement.Read && s.Kind != statement.Write || s.Text == s.Command {
+		return text // which does not run
+	}
+	return s.Text
+}
+
+// text is what a report says of a statement that did not run. One that cannot be read is masked.
+func (p *projection) text(s workload.Skipped) string {
+	if s.Text != "" || s.Index >= len(p.statements) {
+		return cmp.Or(s.Text, "?")
+	}
+	m, err := masking.New(masking.Plan{Mode: masking.Strict}, masking.NewKey())
+	if err != nil {
+		return "?"
+	}
+	return m.Statement(p.statements[s.Index].Text)
+}
+
+// busiest is the hour with the most calls.
+func busiest(load []forecast.QueryLoad) (hour time.Time) {
+	calls := map[int64]float64{}
+	for _, q := range load {
+		calls[q.At.Unix()] += q.CallsPerSec.P50
+	}
+	for _, q := range load {
+		if n := calls[q.At.Unix()]; hour.IsZero() || n > calls[hour.Unix()] {
+			hour = q.At
+		}
+	}
+	return hour
+}
+
+// controls says that a statement begins or ends transactions, which the groups stand for.
+func controls(text string) bool {
+	s, err := statement.Parse(text)
+	return err == nil && s.Kind == statement.Transaction
+}
+
+// mostGroups is how many kinds of transactions are told apart.
+const mostGroups = 20
+
+// together finds the statements that write what was written in one transaction. Of several that write the same, the
+// most frequent one is taken. A group runs as often as its statements allow, by its share of all such writes.
+func together(statements []workload.Statement, written []forecast.Transactions) (out []workload.Group) {
+	writers := writers(statements)
+	all := map[string]int64{}
+	for _, t := range written {
+		for _, w := range t.Writes {
+			all[w] += t.Count
+		}
+	}
+	for _, t := range written {
+		g := workload.Group{Rate: math.Inf(1)}
+		for _, w := range t.Writes {
+			i, known := writers[bare(w)]
+			if !known {
+				continue // by a trigger, or a statement that is not in the load
+			}
+			if !slices.Contains(g.Statements, i) {
+				g.Statements = append(g.Statements, i)
+			}
+			g.Rate = math.Min(g.Rate, statements[i].Rate*float64(t.Count)/float64(all[w]))
+		}
+		if len(g.Statements) > 1 {
+			out = append(out, g)
+		}
+		if len(out) == mostGroups {
+			break
+		}
+	}
+	return out
+}
+
+// bare leaves the schema out of a change such as "insert public.orders", since most statements do not name it.
+func bare(write string) string {
+	change, table, _ := strings.Cut(write, " ")
+	_, name, _ := strings.Cut(table, ".")
+	return change + " " + name
+}
+
+// writers gives the most frequent statement for each kind of change to a table, such as "insert orders".
+func writers(statements []workload.Statement) map[string]int {
+	kinds := map[string][]string{"INSERT": {"insert"}, "UPDATE": {"update"}, "DELETE": {"delete"},
+		"MERGE": {"insert", "update", "delete"}}
+	out := map[string]int{}
+	for i, s := range statements {
+		parsed, err := statement.Parse(s.Text)
+		if err != nil || parsed.Kind != statement.Write {
+			continue
+		}
+		changes := kinds[parsed.Command]
+		if parsed.Upsert {
+			changes = []string{"insert", "update"}
+		}
+		for _, r := range parsed.Relations {
+			if !r.Written {
+				continue
+			}
+			for _, change := range changes {
+				key := change + " " + r.Name
+				if known, ok := out[key]; !ok || statements[known].Rate < s.Rate {
+					out[key] = i
+				}
+			}
+		}
+	}
+	return out
+}

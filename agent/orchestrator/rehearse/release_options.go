@@ -1,0 +1,93 @@
+package rehearse
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/parameter"
+)
+
+// releaseOptions are the parameters of TEST RELEASE, among them those that say which load runs.
+type releaseOptions struct {
+	load        loadOptions
+	duration    time.Duration // of each run of the load
+	maxBlock    time.Duration
+	transaction string // on, off, or auto: as the script needs it
+	retries     int
+	after       []workload.Statement // what the new version sends besides
+}
+
+var releaseParameters = parameter.List[releaseOptions]{
+	{Name: "duration", Read: func(o *releaseOptions, v string) error { return readMoment(v, "duration", &o.duration) }},
+	{Name: "max_block", Read: func(o *releaseOptions, v string) error { return readMoment(v, "max_block", &o.maxBlock) }},
+	{Name: "transaction", Read: readTransaction},
+	{Name: "retries", Read: func(o *releaseOptions, v string) error {
+		return parameter.Int(v, "retries", 0, 100, &o.retries)
+	}},
+	{Name: "statements_after", Read: readStatementsAfter},
+	{Name: "statements", Read: readLater},
+	{Name: "only_statements", Read: readLater},
+	{Name: "roles", Read: readLater},
+	{Name: "hour", Read: readLater},
+	{Name: "load", Read: readLater},
+	{Name: "quantile", Read: readLater},
+	{Name: "connections", Read: readLater},
+}
+
+// readLater leaves a parameter to those of RUN LOAD.
+func readLater(*releaseOptions, string) error { return nil }
+
+func readReleaseOptions(params map[string]string) (releaseOptions, error) {
+	o := releaseOptions{duration: 10 * time.Second, maxBlock: time.Second, transaction: "auto"}
+	if err := releaseParameters.Read(&o, "release test", params); err != nil {
+		return o, err
+	}
+	load := maps.Clone(params)
+	maps.DeleteFunc(load, func(name, _ string) bool {
+		return !slices.ContainsFunc(loadParameters, func(p parameter.Definition[loadOptions]) bool { return p.Name == name })
+	})
+	var err error
+	o.load, err = readLoadOptions(load)
+	return o, err
+}
+
+func readMoment(v, name string, to *time.Duration) error {
+	i, err := parameter.ParseInterval(v)
+	start := time.Unix(0, 0).UTC()
+	if *to = i.Add(start).Sub(start); err != nil || *to < time.Millisecond || *to > 24*time.Hour {
+		return parameter.Invalid(name, v, "Give an interval of at most a day, such as '10 s' or '500 ms'.")
+	}
+	return nil
+}
+
+func readTransaction(o *releaseOptions, v string) error {
+	if o.transaction = strings.ToLower(v); o.transaction == "auto" {
+		return nil
+	}
+	var on bool
+	if parameter.Bool(v, "transaction", &on) != nil {
+		return parameter.Invalid("transaction", v, "Give on, off or auto.")
+	}
+	o.transaction = map[bool]string{true: "on", false: "off"}[on]
+	return nil
+}
+
+func readStatementsAfter(o *releaseOptions, v string) (err error) {
+	if o.after, err = workload.ParseList(v); err != nil {
+		return parameter.Invalid("statements_after", v, "Give lines such as 5/s: SELECT * FROM orders WHERE id = $1.")
+	}
+	return nil
+}
+
+// whole says whether the script runs in one transaction. By default it does, unless it has transactions of its own or
+// statements that PostgreSQL refuses in one: tools are told so then.
+func (o releaseOptions) whole(script []risk.Part) bool {
+	if o.transaction != "auto" {
+		return o.transaction == "on"
+	}
+	return !slices.ContainsFunc(script, func(p risk.Part) bool { return p.Control || p.Alone })
+}

@@ -1,0 +1,196 @@
+package successor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/sql/sqlerr"
+)
+
+// TestBoundsLog holds that the agent itself drops the slot of a successor that hangs, where the primary's own limit is
+// off, and builds it anew.
+func TestBoundsLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED: make long runs it")
+	}
+	t.Parallel()
+	s := newSite(t)
+	s.o.WALKeep = 48 << 20
+	var told atomic.Int32
+	s.o.Tell = func(_, subject, _ string) {
+		if subject == "Successor next is built anew" {
+			told.Add(1)
+		}
+	}
+	k, _ := s.open(t)
+	if err := s.create(t, k, s.plan(t, k)); err != nil {
+		t.Fatal(err)
+	}
+	until(t, k, "readiness", ready)
+	pid := k.successors["next"].control.PID()
+	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for child := range strings.FieldsSeq(fmt.Sprint(pid, " ", string(children))) {
+		if n, err := strconv.Atoi(child); err != nil || syscall.Kill(n, syscall.SIGSTOP) != nil {
+			t.Fatalf("process %s cannot be stopped", child)
+		}
+	}
+	conn := s.pg.Conn(t, "shop")
+	if _, err := conn.Exec(t.Context(), "CREATE TABLE filler (v text)"); err != nil {
+		t.Fatal(err)
+	}
+	for end := time.Now().Add(time.Minute); told.Load() == 0; {
+		if _, err := conn.Exec(t.Context(), "INSERT INTO filler SELECT repeat('x', 1000) FROM generate_series(1, 4000)"); err != nil {
+			t.Fatal(err)
+		}
+		if time.Now().After(end) {
+			t.Fatal("the slot is never given up")
+		}
+	}
+	defer s.checkpoint(t)()
+	until(t, k, "a new one that streams", func(l []Status) bool {
+		return slices.ContainsFunc(l, func(i Status) bool { return i.Item == "streaming" && i.OK })
+	})
+	if now := k.successors["next"].control.PID(); now == pid || now == 0 {
+		t.Errorf("server %d became %d", pid, now)
+	}
+}
+
+// TestBoundsPause holds that a standby is given up before the log that it receives, and does not replay, fills its disk.
+func TestBoundsPause(t *testing.T) {
+	t.Parallel()
+	primary := pgtest.StartDetached(t, 5432)
+	standby := primary.Follow(t, 5433, "next")
+	conn, own := primary.Asked(t).Conn(t, "postgres"), standby.Asked(t).Conn(t, "postgres")
+	k := &Keeper{}
+	check := func(keep int64) error {
+		v, err := k.view(t.Context(), conn, "next")
+		if err == nil {
+			_, err = k.follows(t.Context(), conn, own, keep, v, &list{})
+		}
+		return err
+	}
+	if _, err := own.Exec(t.Context(), "SELECT pg_wal_replay_pause()"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.Exec(t.Context(), "CREATE TABLE filler AS SELECT generate_series(1, 10000) n"); err != nil {
+		t.Fatal(err)
+	}
+	if err := check(16 << 20); err != nil {
+		t.Errorf("it is given up at once: %v", err)
+	}
+	if err := check(100 << 10); !errors.As(err, new(lost)) {
+		t.Errorf("it is not given up: %v", err)
+	}
+}
+
+// TestCancel holds that neither a cancelled build nor one that was dropped leaves anything.
+func TestCancel(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.o.Rate = 64 << 10 // it would take minutes
+	k, _ := s.open(t)
+	c := s.plan(t, k)
+	defer s.checkpoint(t)()
+	for what, end := range map[string]func(context.CancelFunc) error{
+		"context": func(cancel context.CancelFunc) error { cancel(); return nil },
+		"cancel":  func(context.CancelFunc) error { return k.Cancel("next") },
+		"drop":    func(context.CancelFunc) error { return k.Drop(t.Context(), "next") },
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		built := make(chan error, 1)
+		go func() { built <- k.Create(ctx, c, "hash", 7) }()
+		s.copying(t)
+		if err := end(cancel); err != nil {
+			t.Errorf("%s: %v", what, err)
+		}
+		if err := <-built; sqlerr.Code(err) != sqlerr.QueryCanceled {
+			t.Errorf("%s: %v", what, err)
+		}
+		cancel()
+		s.nothingLeft(t)
+	}
+}
+
+// copying waits until a base backup sends data.
+func (s *site) copying(t *testing.T) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); s.pg.Query(t, "postgres",
+		"SELECT count(*) FROM pg_stat_progress_basebackup WHERE backup_streamed > 0")[0][0] == "0"; {
+		if time.Now().After(end) {
+			t.Fatal("no backup begins")
+		}
+	}
+}
+
+// TestKill holds that a build which was killed with its agent begins anew, and leaves no second slot, process or folder.
+func TestKill(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED: make long runs it")
+	}
+	t.Parallel()
+	s := newSite(t)
+	s.o.Rate = 8 << 20 // a few seconds
+	k, stop := s.open(t)
+	c := s.plan(t, k)
+	stop()
+	raw, err := json.Marshal(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	agent := exec.Command(os.Args[0], "-test.run=^TestAgentToKill$")
+	agent.Env = append(os.Environ(), "SUCCESSOR_PLAN="+string(raw), "SUCCESSOR_DIR="+s.o.Dir, "SUCCESSOR_LISTEN="+s.o.Listen,
+		"SUCCESSOR_DSN="+s.o.DSN)
+	if err := agent.Start(); err != nil {
+		t.Fatal(err)
+	}
+	func() {
+		defer s.checkpoint(t)()
+		s.copying(t)
+	}()
+	_ = agent.Process.Kill()
+	_ = agent.Wait()
+	k, _ = s.open(t)
+	if err := s.create(t, k, c); err != nil {
+		t.Fatal(err)
+	}
+	until(t, k, "readiness", ready)
+	if got := s.pg.Query(t, "postgres", "SELECT slot_name, active FROM pg_replication_slots"); len(got) != 1 || got[0][1] != "t" {
+		t.Errorf("slots: %v", got)
+	}
+	if err := k.Drop(t.Context(), "next"); err != nil {
+		t.Error(err)
+	}
+	s.nothingLeft(t)
+}
+
+// TestAgentToKill is the process that TestKill kills.
+func TestAgentToKill(t *testing.T) {
+	plan := os.Getenv("SUCCESSOR_PLAN")
+	if plan == "" {
+		t.Skip("it is run by TestKill")
+	}
+	c, err := ParseConfig(plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	k, err := New(Options{Dir: os.Getenv("SUCCESSOR_DIR"), Listen: os.Getenv("SUCCESSOR_LISTEN"), DSN: os.Getenv("SUCCESSOR_DSN")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Fatal(k.Create(t.Context(), c, "hash", 7))
+}

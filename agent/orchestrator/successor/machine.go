@@ -1,0 +1,87 @@
+package successor
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"runtime"
+	"strconv"
+
+	"foreshadow/agent/postgres/machine"
+	"foreshadow/forecast"
+	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// equip plans memory, processors and connections: at least the primary's, and more as its data grow.
+func (k *Keeper) equip(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w wanted,
+	then []forecast.PredictedState) error {
+	memory, _, err := machine.Memory("/")
+	if err != nil {
+		return err
+	}
+	m := &c.Machine
+	m.Dir, m.Listen = k.dataDir(c.Name), k.opts.Listen
+	m.CPU, m.Memory = cmp.Or(w.cpu, runtime.GOMAXPROCS(0)), cmp.Or(w.memory, memory.Total)
+	growth := float64(c.Size.AtHorizon) / float64(max(c.Size.Now, 1))
+	buffers := max(p.sharedBuffers, min(int64(growth*float64(p.sharedBuffers)), m.Memory/4))
+	if w.memory != 0 {
+		buffers = max(p.sharedBuffers, m.Memory/4)
+	}
+	if buffers > memory.Available() {
+		return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for successor %q", c.Name).
+			WithDetail("Its shared_buffers would have %s; %s are available on this host.", pretty(buffers), pretty(memory.Available())).
+			WithHint("Give a smaller memory, or lower shared_buffers on the primary.")
+	}
+	if m.Settings, err = atLeast(ctx, conn); err != nil {
+		return err
+	}
+	m.Settings["shared_buffers"] = megabytes(buffers)
+	m.Settings["effective_cache_size"] = megabytes(max(p.expectedCache, m.Memory/4*3))
+	connections, _ := strconv.Atoi(m.Settings["max_connections"])
+	for _, s := range then {
+		for _, l := range s.RiskAssessment.Limits {
+			if l.Kind == "connections" && !l.P50.IsZero() && !l.P50.After(c.Horizon) {
+				w.connections = max(w.connections, connections+connections/2)
+			}
+		}
+	}
+	m.Settings["max_connections"] = strconv.Itoa(max(connections, w.connections))
+	if w.cpu != 0 {
+		m.Settings["max_worker_processes"] = larger(strconv.Itoa(w.cpu), m.Settings["max_worker_processes"])
+		m.Settings["max_parallel_workers"] = strconv.Itoa(w.cpu)
+	}
+	k.note(c, p, conn.Config().Database)
+	return k.checkHugePages(ctx, p, m.Settings["shared_buffers"])
+}
+
+// note says what approvers should know.
+func (k *Keeper) note(c *Config, p primary, database string) {
+	add := func(is bool, text string) {
+		if is {
+			c.Notes = append(c.Notes, text)
+		}
+	}
+	ip := net.ParseIP(k.host)
+	add(k.host != "localhost" && (ip == nil || !ip.IsLoopback()), "It listens beyond this host: who may log in to the primary may read it there.")
+	add(p.slotKeep == -1, "max_slot_wal_keep_size is unlimited on the primary: only the agent, while it runs, bounds the log that is kept.")
+	add(p.synchronous != "", "synchronous_standby_names is not taken along, as these standbys follow the old primary.")
+	add(!p.custom, "Settings of extensions and applications, whose names have a dot, are not taken along before this was run on "+
+		"the primary, in database "+pgx.Identifier{database}.Sanitize()+": GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO "+
+		pgx.Identifier{k.role}.Sanitize()+";")
+	add(p.unlogged, "Unlogged tables will be empty after a switch, as their rows are in no log.")
+	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
+}
+
+// atLeast has the primary's values of the settings that a hot standby must not have lower.
+func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
+	rows, err := conn.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name = ANY ($1)", needed)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]string{}
+	var name, value string
+	_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { all[name] = value; return nil })
+	return all, err
+}

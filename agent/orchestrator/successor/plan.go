@@ -1,0 +1,230 @@
+package successor
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"regexp"
+
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/forecast"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// diskReserve always stays free on the successor's disk.
+const diskReserve = 256 << 20
+
+// wanted holds parsed parameters.
+type wanted struct {
+	memory           int64
+	cpu, connections int
+	quantile         float64
+}
+
+// parameters are those of CREATE PREDICTIVE INSTANCE with role = successor, in the order in which hints name them.
+var parameters = parameter.List[wanted]{
+	{Name: "role", Read: func(_ *wanted, v string) error {
+		if strings.EqualFold(v, "successor") {
+			return nil
+		}
+		return parameter.Invalid("role", v, "The only valid value is successor.")
+	}},
+	{Name: "memory", Read: func(w *wanted, v string) error {
+		n, err := parameter.ParseSize(v)
+		if w.memory = n; err != nil || n < 64<<20 {
+			return parameter.Invalid("memory", v, "Give a size of at least 64MB, such as '32GB'.")
+		}
+		return nil
+	}},
+	{Name: "cpu", Read: func(w *wanted, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
+	{Name: "connections", Read: func(w *wanted, v string) error {
+		return parameter.Int(v, "connections", 1, 100_000, &w.connections)
+	}},
+	{Name: "quantile", Read: func(w *wanted, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
+}
+
+// Plan returns what a request would build, or why it cannot be built, with the remedy. It changes nothing.
+func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
+	w := wanted{quantile: 0.9}
+	if err := parameters.Read(&w, "successor", r.Params); err != nil {
+		return Config{}, err
+	}
+	if err := k.checkName(r.Name); err != nil {
+		return Config{}, err
+	}
+	if r.Now.IsZero() {
+		r.Now = k.opts.Now()
+	}
+	now := r.Now.UTC().Truncate(time.Second)
+	c := Config{Role: "successor", Name: r.Name, Source: r.Source, PlannedAt: now, Horizon: now.Add(r.Horizon.Truncate(time.Second)),
+		Burden: Burden{Slot: slotName(r.Name), WALKeep: k.opts.WALKeep, Rate: k.opts.Rate, Connections: 5},
+		Access: "It has every row and login of the primary, unmasked. Nobody can log in to it through the agent.",
+		Notes:  []string{}}
+	if r.Horizon < 0 {
+		return c, sqlerr.New(sqlerr.InvalidParameterValue, "the horizon of a successor is not in the future")
+	}
+	conn, err := session(ctx, k.opts.DSN)
+	if err != nil {
+		return c, fmt.Errorf("connect to the primary: %w", err)
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	p, err := k.readPrimary(ctx, conn, c.Burden.Slot)
+	if err == nil {
+		err = p.refuse(k.role, c.Burden.Slot)
+	}
+	if err == nil {
+		p.systemID, err = k.identify(ctx)
+	}
+	if err != nil {
+		return c, err
+	}
+	c.Of = Identity{SystemID: p.systemID, Version: p.version, Where: conninfo.Where(k.opts.DSN)}
+	if err := k.checkFiles(ctx, conn, p, &c); err != nil {
+		return c, err
+	}
+	states, err := k.size(ctx, &c, p, w)
+	if err != nil {
+		return c, err
+	}
+	return c, k.equip(ctx, conn, &c, p, w, states)
+}
+
+var instanceName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,49}$`)
+
+// checkName refuses a name that is taken or that no slot can have, and a second server at the same address.
+func (k *Keeper) checkName(name string) error {
+	if !instanceName.MatchString(name) {
+		return sqlerr.New(sqlerr.InvalidName, "invalid name for a successor: %q", name).
+			WithHint("Use at most 50 lower-case letters, digits and underscores, starting with a letter.")
+	}
+	if k.Exists(name) {
+		return exists(name)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for other, s := range k.successors {
+		if s.record.State != Primary {
+			return sqlerr.New(sqlerr.ObjectNotInState, "the primary has a successor already, %q", other).
+				WithHint("Drop it first: DROP PREDICTIVE INSTANCE %s.", other)
+		}
+	}
+	l, err := net.Listen("tcp", k.opts.Listen)
+	if err != nil {
+		return sqlerr.New(sqlerr.ObjectInUse, "a successor cannot listen on %s", k.opts.Listen).WithDetail("%v.", err).
+			WithHint("Choose another address in successor.listen.")
+	}
+	return l.Close()
+}
+
+func slotName(name string) string { return "successor_" + name }
+
+// checkFiles refuses what the successor could not read, start with or run on.
+func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *Config) error {
+	settings, err := k.readSettings(ctx)
+	if err != nil {
+		return err
+	}
+	paths := []string{p.hbaFile, p.identFile}
+	for _, name := range certificates {
+		paths = append(paths, settings[name])
+	}
+	for i, path := range paths {
+		logins := i < 2
+		_, outside := p.outside(path)
+		if !outside && !logins {
+			continue
+		}
+		text, err := k.read(ctx, conn, p, path)
+		if err == nil && logins {
+			err = refuseIncludes(path, text)
+		} else if !outside { // the backup brings it along
+			err = nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return k.checkHost(ctx, conn, p, settings, c)
+}
+
+// size plans the disk for the horizon.
+func (k *Keeper) size(ctx context.Context, c *Config, p primary, w wanted) (then []forecast.PredictedState, err error) {
+	c.Size = Size{Now: p.size, AtHorizon: p.size, Quantile: w.quantile}
+	if c.Horizon.After(c.PlannedAt) && k.opts.Predicted != nil {
+		today, err := k.opts.Predicted(ctx, c.PlannedAt)
+		if err == nil {
+			then, err = k.opts.Predicted(ctx, c.Horizon)
+		}
+		if err != nil {
+			return nil, err
+		}
+		c.Size.AtHorizon += max(0, volume(then, w.quantile)-volume(today, w.quantile))
+	}
+	c.Size.Needed = c.Size.AtHorizon + c.Size.AtHorizon/10 + p.maxWAL + diskReserve
+	if p.here && sameDisk(k.opts.Dir, p.dataDir) {
+		c.Size.Needed += c.Size.AtHorizon - c.Size.Now
+		c.Notes = append(c.Notes, "It lies on the primary's disk, which has to hold both.")
+	}
+	if c.Size.Free, err = freeDisk(k.opts.Dir); err != nil {
+		return nil, err
+	}
+	if c.Size.Needed > c.Size.Free {
+		return nil, sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
+			WithDetail("It needs %s by its horizon; %s are free in %s.", pretty(c.Size.Needed), pretty(c.Size.Free), k.opts.Dir).
+			WithHint("Name a folder on a larger disk in successor.dir.")
+	}
+	return then, nil
+}
+
+// volume is the size of all tables, with indexes and TOAST.
+func volume(states []forecast.PredictedState, q float64) int64 {
+	var sum float64
+	for _, s := range states {
+		for _, t := range s.ProjectedDataVolume {
+			if v := t.Heap.At(q) + t.Index.At(q) + t.Toast.At(q); v > 0 { // not NaN
+				sum += v
+			}
+		}
+	}
+	return int64(sum)
+}
+
+func sameDisk(a, b string) bool {
+	var one, other syscall.Stat_t
+	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
+}
+
+// freeDisk is the space that unprivileged users may still use.
+func freeDisk(dir string) (int64, error) {
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(dir, &st); err != nil {
+		return 0, fmt.Errorf("read free disk space: %w", err)
+	}
+	return int64(st.Bavail) * st.Bsize, nil
+}
+
+func megabytes(n int64) string { return strconv.FormatInt(max(n>>20, 1), 10) + "MB" }
+
+func pretty(bytes int64) string {
+	v, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
+	i := 0
+	for v >= 1024 && i < len(units)-1 {
+		v /= 1024
+		i++
+	}
+	return strings.TrimSuffix(strconv.FormatFloat(v, 'f', 1, 64), ".0") + " " + units[i]
+}
+
+func exists(name string) error {
+	return sqlerr.New(sqlerr.DuplicateObject, "successor %q already exists", name).
+		WithHint("Drop it first, or choose another name.")
+}

@@ -1,0 +1,171 @@
+package successor
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// primary is what matters of the primary for a successor. Sizes are in bytes.
+type primary struct {
+	version                      string
+	major                        int
+	standby, replicates, reads   bool
+	walLevel                     string
+	senders, slots               int // free ones
+	slotTaken                    bool
+	tablespaces, managed         string
+	size                         int64
+	synchronous                  string
+	maxWAL                       int64
+	slotKeep                     int64 // in MB; -1 = without bound
+	sharedBuffers, expectedCache int64
+	dataDir, hbaFile, identFile  string
+	here                         bool // it runs on this host
+	unlogged                     bool // it has unlogged tables
+	hugePages                    string
+	custom                       bool // the role may read which settings of extensions and applications it has
+	systemID                     string
+}
+
+//go:embed primary.sql
+var primarySQL string
+
+// readPrimary asks for all that a plan needs. slot is the name of the one that it would have.
+func (k *Keeper) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (p primary, err error) {
+	var pid int
+	err = conn.QueryRow(ctx, primarySQL, slot).Scan(&p.version, &p.major, &p.standby, &p.replicates, &p.reads, &p.walLevel,
+		&p.senders, &p.slots, &p.slotTaken, &p.tablespaces, &p.managed, &p.size, &p.synchronous, &p.maxWAL, &p.slotKeep,
+		&p.sharedBuffers, &p.expectedCache, &p.dataDir, &p.hbaFile, &p.identFile, &pid,
+		&p.unlogged, &p.hugePages, &p.custom)
+	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InsufficientPrivilege {
+		return p, sqlerr.New(sqlerr.InsufficientPrivilege, "role %q may not read the primary's settings and sizes", k.role).
+			WithHint("On the primary: GRANT pg_monitor TO %s;", pgx.Identifier{k.role}.Sanitize())
+	}
+	if err != nil {
+		return p, fmt.Errorf("read the primary's settings: %w", err)
+	}
+	p.here = isBackend(pid, conn.Config().User, conn.Config().Database)
+	return p, nil
+}
+
+// isBackend says whether a process of this host is a session of this role and database. On another host the number is
+// another process's.
+func isBackend(pid int, role, database string) bool {
+	title, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return err == nil && strings.HasPrefix(string(title), "postgres: ") &&
+		strings.Contains(string(title), " "+role+" "+database+" ")
+}
+
+// refuse returns why no successor can be made of a primary, with the remedy.
+func (p *primary) refuse(role, slot string) error {
+	name := pgx.Identifier{role}.Sanitize()
+	unfit := func(code, message string, args ...any) *sqlerr.Error { return sqlerr.New(code, message, args...) }
+	switch {
+	case p.managed != "":
+		return unfit(sqlerr.FeatureNotSupported, "a managed service does not let its data directory be copied").
+			WithDetail("Role %q exists on the primary.", p.managed).
+			WithHint("Let the service make a larger replica, and use foreshadow.volume_forecast for its size.")
+	case p.standby:
+		return unfit(sqlerr.ObjectNotInState, "the server in source.dsn is a standby").
+			WithHint("Name the primary, or all servers: host=a,b target_session_attrs=read-write.")
+	case !p.replicates:
+		return unfit(sqlerr.InsufficientPrivilege, "role %q lacks the REPLICATION attribute", role).
+			WithHint("On the primary: ALTER ROLE %s REPLICATION;", name)
+	case !p.reads:
+		return unfit(sqlerr.InsufficientPrivilege, "role %q may not read all settings and statistics", role).
+			WithHint("On the primary: GRANT pg_monitor TO %s;", name)
+	case p.walLevel == "minimal":
+		return unfit(sqlerr.ObjectNotInState, "wal_level is minimal, which lets no standby follow").
+			WithHint("On the primary: ALTER SYSTEM SET wal_level = 'logical'; then restart it.")
+	case p.senders < 2:
+		return unfit(sqlerr.ConfigurationLimit, "the primary has %d free WAL senders; a build needs 2", p.senders).
+			WithHint("Raise max_wal_senders on the primary and restart it.")
+	case p.slotTaken:
+		return unfit(sqlerr.DuplicateObject, "replication slot %q exists already on the primary", slot).
+			WithHint("Choose another name, or, if nobody uses it: SELECT pg_drop_replication_slot('%s');", slot)
+	case p.slots < 1:
+		return unfit(sqlerr.ConfigurationLimit, "all replication slots of the primary are in use").
+			WithHint("Raise max_replication_slots on the primary and restart it.")
+	case p.tablespaces != "":
+		return p.refuseTablespaces()
+	case slices.ContainsFunc(strings.FieldsFunc(p.synchronous, func(r rune) bool { return strings.ContainsRune("(), ", r) }),
+		func(s string) bool { s = strings.Trim(s, `"`); return s == "*" || strings.EqualFold(s, slot) }):
+		return unfit(sqlerr.ObjectNotInState, "synchronous_standby_names includes the successor, so commits would wait for it "+
+			"whenever it restarts").WithHint("Name your other standbys in synchronous_standby_names, and not *.")
+	}
+	return nil
+}
+
+// refuseTablespaces also refuses those that the primary got later: see postgres.Control.AllowTablespaces.
+func (p *primary) refuseTablespaces() error {
+	if p.tablespaces == "" {
+		return nil
+	}
+	return sqlerr.New(sqlerr.FeatureNotSupported, "the primary has tablespaces of its own, which a successor cannot have yet").
+		WithDetail("They are %s.", p.tablespaces).WithHint("Move their tables to pg_default and drop them.")
+}
+
+// replication runs a command of the replication protocol, outside any database, and returns its first row. Settings of
+// roles, databases and the connection string do not apply there.
+func (k *Keeper) replication(ctx context.Context, commands ...string) ([][]string, error) {
+	cfg, err := conninfo.Parse(k.opts.DSN)
+	if err != nil {
+		return nil, err
+	}
+	cfg.RuntimeParams = map[string]string{"replication": "true", "application_name": "foreshadow successor"}
+	if cfg.ValidateConnect != nil { // pgx asks by SQL, which such a connection does not take
+		cfg.ValidateConnect = func(_ context.Context, c *pgconn.PgConn) error {
+			if c.ParameterStatus("in_hot_standby") == "on" {
+				return errors.New("it is a standby")
+			}
+			return nil
+		}
+	}
+	conn, err := pgconn.ConnectConfig(ctx, &cfg.Config)
+	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InvalidAuthorization {
+		return nil, sqlerr.New(sqlerr.InvalidAuthorization, "the primary refuses a replication connection of role %q", k.role).
+			WithDetail("It says: %s.", pg.Message).
+			WithHint("Add a line to its pg_hba.conf and reload it: host replication %s ADDRESS-OF-THIS-HOST/32 scram-sha-256, "+
+				"or for a socket: local replication %[1]s scram-sha-256.", k.role)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open a replication connection: %w", err)
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	var out [][]string
+	for _, command := range commands {
+		results, err := conn.Exec(ctx, command).ReadAll()
+		if err == nil && (len(results) == 0 || len(results[0].Rows) == 0) {
+			err = errors.New("no answer")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s in a replication connection: %w", command, err)
+		}
+		var row []string
+		for _, v := range results[0].Rows[0] {
+			row = append(row, string(v))
+		}
+		out = append(out, row)
+	}
+	return out, nil
+}
+
+// identify returns the primary's system identifier, and so proves that a standby could connect.
+func (k *Keeper) identify(ctx context.Context) (string, error) {
+	rows, err := k.replication(ctx, "IDENTIFY_SYSTEM")
+	if err != nil {
+		return "", err
+	}
+	return rows[0][0], nil
+}

@@ -1,0 +1,131 @@
+package successor
+
+import (
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/forecast"
+	"foreshadow/sql/sqlerr"
+
+	"context"
+)
+
+// TestRefuses holds that a plan says what a successor would lack, and what to do, before anything is copied.
+func TestRefuses(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	k, _ := s.open(t)
+	request := func(name string, params ...string) Request {
+		r := Request{Name: name, Source: "shop", Horizon: time.Hour, Params: map[string]string{}}
+		for i := 0; i < len(params); i += 2 {
+			r.Params[params[i]] = params[i+1]
+		}
+		return r
+	}
+	refused := func(why string, r Request, code, says, hint string) {
+		t.Helper()
+		_, err := k.Plan(t.Context(), r)
+		e := sqlerr.From(err)
+		if e == nil || e.Code != code || !strings.Contains(e.Message, says) || !strings.Contains(e.Hint, hint) {
+			t.Errorf("%s: %+v", why, e)
+		}
+	}
+	refused("a name", request("Next One"), sqlerr.InvalidName, "invalid name", "lower-case")
+	refused("another role", request("next", "role", "leader"), sqlerr.InvalidParameterValue, "role", "successor")
+	refused("a parameter", request("next", "fidelity", "full"), sqlerr.InvalidParameterValue, "fidelity", "memory")
+	refused("a memory", request("next", "memory", "lots"), sqlerr.InvalidParameterValue, "memory", "32GB")
+	refused("too much memory", request("next", "memory", "900TB"), sqlerr.OutOfMemory, "memory", "smaller memory")
+
+	s.pg.Exec(t, "postgres", "ALTER ROLE foreshadow NOREPLICATION")
+	refused("no replication", request("next"), sqlerr.InsufficientPrivilege, "REPLICATION", `ALTER ROLE "foreshadow" REPLICATION`)
+	s.pg.Exec(t, "postgres", "ALTER ROLE foreshadow REPLICATION; REVOKE pg_monitor FROM foreshadow")
+	refused("no pg_monitor", request("next"), sqlerr.InsufficientPrivilege, "may not read", "GRANT pg_monitor")
+	s.pg.Exec(t, "postgres", "GRANT pg_monitor TO foreshadow")
+	s.pg.Exec(t, "postgres", "SELECT pg_create_physical_replication_slot('successor_next')")
+	refused("a slot", request("next"), sqlerr.DuplicateObject, "successor_next", "pg_drop_replication_slot")
+	s.pg.Exec(t, "postgres", "SELECT pg_drop_replication_slot('successor_next')")
+	s.pg.Exec(t, "postgres", "CREATE ROLE rds_superuser")
+	refused("a managed service", request("next"), sqlerr.FeatureNotSupported, "managed service", "larger replica")
+	s.pg.Exec(t, "postgres", "DROP ROLE rds_superuser")
+	s.pg.Exec(t, "postgres", "ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (a, *)'")
+	s.pg.Exec(t, "postgres", "SELECT pg_reload_conf()")
+	// the new setting arrives a moment later
+	for end := time.Now().Add(time.Minute); s.pg.Query(t, "postgres", "SHOW synchronous_standby_names")[0][0] == ""; {
+		if time.Now().After(end) {
+			t.Fatal("the setting does not arrive")
+		}
+	}
+	refused("every standby is synchronous", request("next"), sqlerr.ObjectNotInState, "synchronous_standby_names", "Name your other")
+	s.pg.Exec(t, "postgres", "ALTER SYSTEM RESET synchronous_standby_names")
+	s.pg.Exec(t, "postgres", "SELECT pg_reload_conf()")
+
+	k.opts.Predicted = func(_ context.Context, at time.Time) ([]forecast.PredictedState, error) {
+		size := float64(1<<50) * time.Until(at).Hours()
+		return []forecast.PredictedState{{ProjectedDataVolume: []forecast.TableVolume{
+			{Heap: forecast.Quantiles{P10: size, P50: size, P90: size}}}}}, nil
+	}
+	refused("a disk", request("next"), sqlerr.DiskFull, "disk space", "successor.dir")
+	if e := sqlerr.From(k.checkHugePages(t.Context(), primary{major: pgtest.Major(t), hugePages: "on"}, "8000GB")); e == nil ||
+		e.Code != sqlerr.OutOfMemory || !strings.Contains(e.Hint, "vm.nr_hugepages") {
+		t.Errorf("huge pages: %+v", e)
+	}
+	l, err := net.Listen("tcp", s.o.Listen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	refused("an address in use", request("next"), sqlerr.ObjectInUse, s.o.Listen, "successor.listen")
+	s.nothingLeft(t)
+}
+
+// TestRefusesServers holds the same for what the whole server is.
+func TestRefusesServers(t *testing.T) {
+	t.Parallel()
+	fit := primary{replicates: true, reads: true, walLevel: "replica", senders: 5, slots: 5}
+	if err := fit.refuse("foreshadow", "s"); err != nil {
+		t.Fatal(err)
+	}
+	for says, change := range map[string]func(*primary){
+		"is a standby":     func(p *primary) { p.standby = true },
+		"wal_level":        func(p *primary) { p.walLevel = "minimal" },
+		"free WAL senders": func(p *primary) { p.senders = 1 },
+		"slots":            func(p *primary) { p.slots = 0 },
+		"tablespaces":      func(p *primary) { p.tablespaces = "fast" },
+		"commits":          func(p *primary) { p.synchronous = `ANY 1 (a, "S")` },
+	} {
+		p := fit
+		change(&p)
+		if e := sqlerr.From(p.refuse("foreshadow", "s")); e == nil || !strings.Contains(e.Message, says) || e.Hint == "" {
+			t.Errorf("%s: %+v", says, e)
+		}
+	}
+	has := versions{{"extension", "hstore"}: "1.8", {"locale", "de_DE.utf8"}: "2.36"}
+	for says, used := range map[string]versions{
+		"":           {{"extension", "hstore"}: "1.8", {"collation", "mine"}: "1"},
+		"postgis":    {{"extension", "postgis"}: "3.3"},
+		"no locale":  {{"locale", "fr_FR.utf8"}: "2.36"},
+		"version 2.": {{"locale", "de_DE.utf8"}: "2.31"},
+	} {
+		if err := has.lack(used); (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
+			t.Errorf("%q: %v", says, err)
+		}
+	}
+}
+
+// TestRefusesConnection holds that a primary whose pg_hba.conf has no line for replication is told which one.
+func TestRefusesConnection(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.StartWith(t, postgres.Options{HBA: "local all all trust"})
+	s := &site{pg: pg, o: Options{Dir: pgtest.Dir(t), Listen: "127.0.0.1:1", DSN: pg.DSN("postgres", "postgres")}}
+	k, err := New(s.o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = k.identify(t.Context()); !strings.Contains(sqlerr.From(err).Hint, "host replication postgres") {
+		t.Errorf("%+v", sqlerr.From(err))
+	}
+}

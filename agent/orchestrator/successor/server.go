@@ -1,0 +1,200 @@
+package successor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Server is a successor in the hands of a switchover.
+type Server struct {
+	k *Keeper
+	s *successor
+}
+
+// Server gives a successor that has been built.
+func (k *Keeper) Server(name string) (*Server, error) {
+	s, err := k.lookup(name)
+	if err != nil {
+		return nil, err
+	}
+	if k.recordOf(s).State == Building {
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "successor %q is still being built", name).
+			WithHint("See foreshadow.successors.")
+	}
+	return &Server{k: k, s: s}, nil
+}
+
+// Control starts, stops and promotes it.
+func (s *Server) Control() *postgres.Control { return s.s.control }
+
+// Address is where it listens until it takes over.
+func (s *Server) Address() (host string, port int) {
+	if f := s.s.record.Follower; f != nil {
+		return f.Host, f.Port
+	}
+	return s.k.host, s.k.port
+}
+
+// Slot is the one that the primary keeps for it.
+func (s *Server) Slot() string { return s.s.record.Config.Burden.Slot }
+
+// DSN is the connection string of the agent's role over the server's socket, which needs no password.
+func (s *Server) DSN(database string) string { return s.k.dsn(s.s.record, database) }
+
+// Begin gives a successor to a switchover, also one that a crash interrupted. Until Abandon or TookOver the keeper leaves
+// it alone, and its slot too.
+func (s *Server) Begin() error {
+	s.s.work.Lock() // the keeper may be restarting it
+	defer s.s.work.Unlock()
+	name := s.s.record.Config.Name
+	switch s.k.recordOf(s.s).State {
+	case Building:
+		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is being built", name)
+	case Primary:
+		return sqlerr.New(sqlerr.ObjectNotInState, "%q is the primary already", name)
+	}
+	return s.k.update(s.s, func(r *record) { r.State = Switching })
+}
+
+// Abandon gives it back as a standby. If it has parted from the primary, it is built anew.
+func (s *Server) Abandon() error { return s.k.update(s.s, func(r *record) { r.State = Streaming }) }
+
+// TookOver says that it is the primary now; it may be said twice. The keeper starts it again after the host did, and
+// leaves it alone otherwise.
+func (s *Server) TookOver() error {
+	if err := os.Remove(s.k.passwordFile(s.s.record.Config.Name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if err := s.s.control.AllowTablespaces(true); err != nil {
+		return err
+	}
+	return s.k.update(s.s, func(r *record) { r.State = Primary })
+}
+
+// Follower is an old primary that follows the new one after a switch.
+type Follower struct {
+	Of             string // the successor that took over
+	Dir            string // its data directory
+	BinDir, OSUser string
+	Host           string // where it listens
+	Port           int
+	Slot           string // that the new primary keeps for it
+	Pass           string // the file with the password by which it follows; "" if it needs none
+}
+
+// Adopt lists an old primary as a successor, so that one can switch back to it; it may be called twice. Its files and
+// settings stay the user's: the agent neither starts it, nor changes it, nor builds it anew. It only renews the password.
+func (k *Keeper) Adopt(f Follower) error {
+	of, err := k.lookup(f.Of)
+	if err != nil {
+		return err
+	}
+	r := record{State: Streaming, Config: of.record.Config, Built: true, Whole: true, Follower: &f, Boot: boot(),
+		CreatedAt: k.opts.Now().UTC().Truncate(time.Second)}
+	r.Config.Name = f.Of + "_previous"
+	for _, s := range k.all() {
+		if s.control.Dir() == f.Dir { // it was a successor before
+			r.Config = s.record.Config
+		}
+	}
+	r.Config.Burden.Slot, r.Config.Machine.Prewarm = f.Slot, false
+	s, err := k.take(r)
+	if err == nil {
+		err = os.MkdirAll(k.folder(r.Config.Name), 0o700)
+	}
+	if err == nil {
+		err = k.save(r)
+	}
+	if err != nil {
+		return err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.successors[r.Config.Name] = s
+	return nil
+}
+
+// dsn leads to a database of a successor. One that the agent built knows the agent by its OS user on a socket.
+func (k *Keeper) dsn(r record, database string) string {
+	dsn, host, port := "", k.socketDir(r.Config.Name), k.port
+	if f := r.Follower; f != nil {
+		dsn, host, port = k.opts.DSN, f.Host, f.Port
+	}
+	for _, p := range [][2]string{{"host", host}, {"port", strconv.Itoa(port)}, {"user", k.role}, {"dbname", database},
+		{"target_session_attrs", "any"}} {
+		dsn = conninfo.With(dsn, p[0], p[1])
+	}
+	return dsn
+}
+
+// open connects to a successor, in the database of the plan.
+func (k *Keeper) open(ctx context.Context, s *successor) (*pgx.Conn, error) {
+	conn, err := session(ctx, k.dsn(s.record, s.record.Config.Source))
+	if err != nil {
+		return nil, fmt.Errorf("connect to successor %q: %w", s.record.Config.Name, err)
+	}
+	return conn, nil
+}
+
+// session opens one of the agent's own sessions. It must not wait for the application's locks: what waits holds a
+// snapshot, and others wait behind it.
+func session(ctx context.Context, dsn string) (*pgx.Conn, error) {
+	cfg, err := conninfo.Session(dsn, conninfo.Settings{"application_name": "foreshadow successor", "lock_timeout": "1s"})
+	if err != nil {
+		return nil, err
+	}
+	cfg.ConnectTimeout = 10 * time.Second
+	return pgx.ConnectConfig(ctx, cfg)
+}
+
+// replayed is the end of the log that a standby has replayed.
+func replayed(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
+	var end string
+	if err := conn.QueryRow(ctx, "SELECT coalesce(pg_last_wal_replay_lsn(), '0/0')::text").Scan(&end); err != nil {
+		return 0, err
+	}
+	return history.ParseLSN(end)
+}
+
+// start starts a successor's server, which may be running.
+func (k *Keeper) start(ctx context.Context, s *successor) error {
+	if err := s.control.MakeDir(k.socketDir(s.record.Config.Name)); err != nil {
+		return err
+	}
+	return s.control.Start(ctx)
+}
+
+// boot is another text after each start of the host.
+func boot() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(id))
+}
+
+// ended says that a server stopped together with its host, or was killed: nobody meant it to be down.
+func (s *successor) ended() bool {
+	_, err := s.control.ReadFile("postmaster.pid")
+	return !s.control.Running() && (err == nil || s.record.Boot != boot())
+}
+
+func (k *Keeper) lookup(name string) (*successor, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s, ok := k.successors[name]
+	if !ok {
+		return nil, sqlerr.New(sqlerr.UndefinedObject, "successor %q does not exist", name).
+			WithHint("See foreshadow.successors.")
+	}
+	return s, nil
+}

@@ -1,0 +1,190 @@
+package successor
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/parameter"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// left are settings of the primary that a successor has its own of, or none: they name places, or standbys that follow
+// the primary and not the successor.
+var left = []string{
+	"application_name", "client_encoding",
+	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "stats_temp_directory",
+	"listen_addresses", "port", "unix_socket_directories", "unix_socket_group", "unix_socket_permissions", "bonjour",
+	"bonjour_name", "cluster_name", "log_directory", "logging_collector",
+	"primary_conninfo", "primary_slot_name", "restore_command", "archive_cleanup_command", "recovery_end_command",
+	"promote_trigger_file", "synchronous_standby_names", "synchronized_standby_slots", "sync_replication_slots",
+	"recovery_min_apply_delay", "hot_standby_feedback", // a standby would be late, or keep the primary from vacuuming
+}
+
+// needed are the settings that a hot standby must not have lower than its primary.
+var needed = []string{"max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions",
+	"max_locks_per_transaction"}
+
+//go:embed settings.sql
+var settingsSQL string
+
+//go:embed custom.sql
+var customSQL string
+
+// readSettings returns the primary's settings that are not defaults, as its files, its command line and ALTER SYSTEM
+// have them, wherever these files are.
+func (k *Keeper) readSettings(ctx context.Context) (map[string]string, error) {
+	cfg, err := conninfo.Parse(k.opts.DSN) // conninfo.Session would hide the timeouts
+	if err != nil {
+		return nil, err
+	}
+	conn, err := pgx.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the primary: %w", err)
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	rows, err := conn.Query(ctx, settingsSQL)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]string{}
+	var hidden, ask []string
+	var name, scope, value string
+	var overridden bool
+	_, err = pgx.ForEachRow(rows, []any{&name, &scope, &value, &overridden}, func() error {
+		switch {
+		case slices.Contains(left, name) || strings.HasPrefix(name, "recovery_target"):
+		case overridden:
+			hidden, ask = append(hidden, name), append(ask, "SHOW "+name)
+		default:
+			all[name] = value
+		}
+		return nil
+	})
+	if err == nil {
+		err = readCustom(ctx, conn, all)
+	}
+	if err != nil || len(hidden) == 0 {
+		return all, err
+	}
+	shown, err := k.replication(ctx, ask...)
+	for i, row := range shown {
+		all[hidden[i]] = row[0]
+	}
+	return all, err
+}
+
+// readCustom adds settings of extensions and applications. A role that may not read them gets none, as the plan says.
+func readCustom(ctx context.Context, conn *pgx.Conn, all map[string]string) error {
+	var may bool // or the primary would log a refusal each time
+	err := conn.QueryRow(ctx, "SELECT has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')").Scan(&may)
+	if err != nil || !may {
+		return err
+	}
+	rows, err := conn.Query(ctx, customSQL)
+	if err == nil {
+		var name, value string
+		_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { all[name] = value; return nil })
+	}
+	return err
+}
+
+// settings are all those of a successor: the primary's, or more where the plan has more, and its own.
+func (k *Keeper) settings(c Config, primary map[string]string) map[string]string {
+	all := maps.Clone(primary)
+	for name, planned := range c.Machine.Settings {
+		all[name] = larger(planned, all[name])
+	}
+	if all["archive_mode"] == "always" { // as a standby it must not archive what the primary does
+		all["archive_mode"] = "on"
+	}
+	maps.Copy(all, map[string]string{
+		"listen_addresses": k.host, "port": strconv.Itoa(k.port), "unix_socket_directories": k.socketDir(c.Name),
+		"cluster_name": c.Name, "hot_standby": "on", "primary_slot_name": c.Burden.Slot,
+		"primary_conninfo":  k.primaryConnInfo(c),
+		"logging_collector": "on", "log_directory": "log",
+	})
+	if all["log_filename"] == "" { // a week of logs, which no other tool removes
+		all["log_filename"], all["log_truncate_on_rotation"] = "postgresql-%a.log", "on"
+	}
+	if c.Machine.Prewarm {
+		preload := libraries(all["shared_preload_libraries"])
+		if !slices.Contains(preload, prewarmLibrary) {
+			preload = append(preload, prewarmLibrary)
+		}
+		all["shared_preload_libraries"] = strings.Join(preload, ",")
+		all["pg_prewarm.autoprewarm"] = "on"
+		all["pg_prewarm.autoprewarm_interval"] = strconv.Itoa(int(k.dumpCache.Seconds())) + "s"
+	}
+	return all
+}
+
+// server is one whose programs can be run.
+type server interface {
+	Dir() string
+	Command(ctx context.Context, tool string, args ...string) *exec.Cmd
+}
+
+// unknown names the settings with which a server of this host would not start: the primary's minor release can be newer.
+func (k *Keeper) unknown(ctx context.Context, on server, settings map[string]string) (names []string, err error) {
+	has := func(name string) bool {
+		return on.Command(ctx, "postgres", "-C", name, "-D", on.Dir(), "-c", "config_file=/dev/null").Run() == nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if _, known := k.known.Load(name); known || strings.Contains(name, ".") { // libraries have those with a dot
+			continue
+		}
+		switch {
+		case has(name):
+			k.known.Store(name, true)
+		case !has("port"):
+			return nil, errors.New("this host's PostgreSQL does not say which settings it has")
+		default:
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// larger returns the greater number or size; one that the primary does not set is that of the plan.
+func larger(planned, current string) string {
+	a, err1 := parameter.ParseSize(planned)
+	b, err2 := parameter.ParseSize(current)
+	if err1 == nil && err2 == nil && b > a {
+		return current
+	}
+	return planned
+}
+
+// passwordFile has the password with which a successor follows the primary. It lies beside the data directory, so that no
+// backup of a later primary has it.
+func (k *Keeper) passwordFile(name string) string { return filepath.Join(k.folder(name), "pgpass") }
+
+// primaryConnInfo is how a successor connects to the primary, without the password.
+func (k *Keeper) primaryConnInfo(c Config) string {
+	dsn := conninfo.WithoutPassword(k.opts.DSN)
+	if cfg, err := conninfo.Parse(k.opts.DSN); err == nil && len(cfg.Fallbacks) == 0 { // libpq has another default
+		dsn = conninfo.With(conninfo.With(dsn, "host", cfg.Host), "port", strconv.Itoa(int(cfg.Port)))
+	}
+	dsn = conninfo.With(dsn, "user", k.role)
+	dsn = conninfo.With(dsn, "passfile", k.passwordFile(c.Name))
+	return conninfo.With(dsn, "application_name", c.Burden.Slot)
+}
+
+// password is the content of the password file.
+func (k *Keeper) password() []byte {
+	cfg, err := conninfo.Parse(k.opts.DSN)
+	if err != nil || cfg.Password == "" {
+		return nil
+	}
+	return []byte("*:*:*:*:" + strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(cfg.Password) + "\n")
+}

@@ -1,0 +1,230 @@
+package successor
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/sql/sqlerr"
+)
+
+// TestTakesOver holds that a successor which has taken over is kept as the primary, and that the old primary is listed as
+// its successor. The connection string names both.
+func TestTakesOver(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED: make long runs it")
+	}
+	t.Parallel()
+	s := newSite(t)
+	host, port, _ := strings.Cut(s.o.Listen, ":")
+	folder := filepath.Join(s.o.Dir, "next", "run")
+	s.o.DSN = fmt.Sprintf("host=%s,%s port=%d,%s user=foreshadow dbname=shop target_session_attrs=read-write",
+		s.pg.SocketDir(), folder, s.pg.Port(), port)
+	k, _ := s.open(t)
+	if err := s.create(t, k, s.plan(t, k)); err != nil {
+		t.Fatal(err)
+	}
+	until(t, k, "readiness", ready)
+	next, err := k.Server("next")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if h, p := next.Address(); h != host || fmt.Sprint(p) != port || next.Slot() != "successor_next" {
+		t.Errorf("%s:%d through %s", h, p, next.Slot())
+	}
+	if err := next.Begin(); err != nil {
+		t.Fatal(err)
+	}
+	if err := k.Drop(t.Context(), "next"); sqlerr.Code(err) != sqlerr.ObjectInUse {
+		t.Errorf("dropped while it takes over: %v", err)
+	}
+	if err := s.pg.Stop(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+	if err := next.Control().Promote(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := next.TookOver(); err != nil {
+		t.Fatal(err)
+	}
+	if err := k.Drop(t.Context(), "next"); sqlerr.Code(err) != sqlerr.ObjectNotInState {
+		t.Errorf("the primary was dropped: %v", err)
+	}
+	killed := func() {
+		t.Helper()
+		before := next.Control().PID()
+		if err := syscall.Kill(before, syscall.SIGKILL); err != nil {
+			t.Fatal(err)
+		}
+		until(t, k, "primary after it was killed", func(l []Status) bool {
+			pid := next.Control().PID()
+			return pid != 0 && pid != before && s.ask(t, k, "SELECT 'up'") == "up" && l[0].State == Primary
+		})
+	}
+	killed()
+	number, _ := strconv.Atoi(port)
+	if err := k.Adopt(Follower{Of: "next", Dir: next.Control().Dir(), Host: folder, Port: number}); err != nil { // it followed for a while
+		t.Fatal(err)
+	}
+	if next, err = k.Server("next"); err == nil {
+		err = next.TookOver()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	killed()
+
+	s.follow(t, k, next)
+	until(t, k, "readiness of the old primary", func(l []Status) bool {
+		return len(l) > 1 && l[1].Name == "next_previous" && l[1].State == Ready
+	})
+	if err := k.Drop(t.Context(), "next_previous"); err != nil {
+		t.Error(err)
+	}
+	if !s.pg.Running() || s.ask(t, k, "SELECT count(*)::text FROM pg_replication_slots") != "0" {
+		t.Error("the old primary was ended, or its slot is left")
+	}
+}
+
+// follow makes the old primary a standby of the new one, as a switchover does.
+func (s *site) follow(t *testing.T, k *Keeper, next *Server) {
+	t.Helper()
+	if got := s.ask(t, k, "SELECT slot_name::text FROM pg_create_physical_replication_slot('old', true)"); got != "old" {
+		t.Fatal(got)
+	}
+	control, err := postgres.NewControl("", s.pg.Dir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := postgres.FormatSettings(map[string]string{"primary_conninfo": next.DSN(""),
+		"primary_slot_name": "old"})
+	if err == nil {
+		err = control.WriteFile("postgresql.auto.conf", []byte(text))
+	}
+	if err == nil {
+		err = control.WriteFile(standbySignal, nil)
+	}
+	if err == nil {
+		err = s.pg.Start(t.Context())
+	}
+	if err == nil {
+		err = k.Adopt(Follower{Of: "next", Dir: s.pg.Dir(), Host: s.pg.SocketDir(), Port: s.pg.Port(), Slot: "old"})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestPartsFromPrimary holds that a standby which was promoted for a moment is built anew when the switch is abandoned.
+func TestPartsFromPrimary(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED: make long runs it")
+	}
+	t.Parallel()
+	s := newSite(t)
+	k, _ := s.open(t)
+	if err := s.create(t, k, s.plan(t, k)); err != nil {
+		t.Fatal(err)
+	}
+	until(t, k, "readiness", ready)
+	next, err := k.Server("next")
+	if err == nil {
+		err = next.Begin()
+	}
+	if err == nil {
+		err = next.Control().Promote(t.Context())
+	}
+	if err == nil {
+		err = next.Control().Stop(t.Context())
+	}
+	if err == nil {
+		err = next.Control().WriteFile(standbySignal, nil)
+	}
+	if err == nil {
+		err = next.Abandon()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.checkpoint(t)()
+	since := time.Now()
+	until(t, k, "readiness of a new one", func(l []Status) bool {
+		return ready(l) && l[0].CheckedAt.After(since) && s.ask(t, k, "SELECT timeline_id::text FROM pg_control_checkpoint()") == "1"
+	})
+}
+
+// TestStaysDown holds that a primary which was stopped on purpose is left alone, whoever had started it, and that it comes back
+// with its host, unless another server has become the primary.
+func TestStaysDown(t *testing.T) {
+	t.Parallel()
+	server := pgtest.StartDetached(t, 5432)
+	k := &Keeper{opts: Options{Dir: pgtest.Dir(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil))}, successors: map[string]*successor{}}
+	if err := os.Symlink(filepath.Dir(server.Dir()), k.folder("next")); err != nil {
+		t.Fatal(err)
+	}
+	s, err := k.take(record{State: Primary, Whole: true, Config: Config{Name: "next"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	k.successors["next"] = s
+	k.tend(t.Context(), nil, s, nil)
+	if err := server.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if k.tend(t.Context(), nil, s, nil); server.Running() {
+		t.Error("it was started again")
+	}
+	restart := func() {
+		t.Helper()
+		if err := k.update(s, func(r *record) { r.Boot = "the host's life before" }); err != nil {
+			t.Fatal(err)
+		}
+		k.tend(t.Context(), nil, s, nil)
+	}
+	if restart(); !server.Running() {
+		t.Error("it is down after the host's start")
+	}
+	if err := server.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	k.tend(t.Context(), pgtest.Start(t).Conn(t, "postgres"), s, nil)
+	if restart(); server.Running() {
+		t.Error("there are two primaries after the host's start")
+	}
+	if err := server.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	k.tend(t.Context(), nil, s, nil)
+	if err := server.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if restart(); !server.Running() {
+		t.Error("it is down after the host's start, though it was the primary again")
+	}
+}
+
+// TestRenewsPassword holds that an old primary goes on to follow when the password of the agent's role changes.
+func TestRenewsPassword(t *testing.T) {
+	t.Parallel()
+	dir := pgtest.Dir(t)
+	file := filepath.Join(dir, "pgpass")
+	k := &Keeper{opts: Options{Dir: dir, DSN: "host=/nowhere password=ne:w"}}
+	s, err := k.take(record{Config: Config{Name: "next_previous"}, Follower: &Follower{Dir: filepath.Join(dir, "data"), Pass: file}})
+	if err == nil {
+		err = s.control.WriteFile(file, []byte("*:*:*:*:old\n"))
+	}
+	if err == nil {
+		err = k.keepFollowing(t.Context(), s)
+	}
+	if text, _ := os.ReadFile(file); err != nil || string(text) != "*:*:*:*:ne\\:w\n" {
+		t.Errorf("it has %q, %v", text, err)
+	}
+}

@@ -1,0 +1,318 @@
+package switchover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// forward promotes the successor and leads everybody over. Each step may be repeated after a crash.
+func (w *work) forward(ctx context.Context) (string, error) {
+	s := w.s
+	s.between(true)
+	trying, cancel := context.WithTimeoutCause(ctx, undecided, errors.New("it was not promoted in time"))
+	defer cancel()
+	s.enter("promote")
+	conn, err := w.promote(trying)
+	if err != nil {
+		return "", w.turn(ctx, err)
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	if s.enter("slots"); !w.j.Handed {
+		w.handOver(trying, conn)
+	}
+	s.enter("open")
+	if err := w.open(trying, conn); err != nil {
+		return "", fmt.Errorf("%w: let clients write: %w", ErrUndecided, err)
+	}
+	s.between(false)
+	if w.j.Opened.IsZero() {
+		if err := s.write(w.j, func(j *journal) { j.Opened = time.Now() }); err != nil {
+			s.o.Log.Warn("the journal of switches could not be written", "error", err)
+		}
+	}
+	pause := w.j.Opened.Sub(w.j.Stopped).Round(time.Millisecond)
+	s.o.Log.Info("the successor is the primary now", "successor", w.j.Plan.Name, "pause", pause)
+	s.enter("lead")
+	notes := []error{w.leadClients(ctx), w.releaseClients(ctx), w.new.TookOver()}
+	s.enter("follow")
+	notes = append(notes, w.follow(ctx, conn))
+	receipt := fmt.Sprintf("%s is the primary; the old one stopped %s before", w.j.Plan.Name, pause)
+	for _, err := range notes {
+		if err != nil {
+			s.o.Log.Error("a person is needed after the switch", "error", err)
+			receipt += "; " + oneLine(err.Error())
+		}
+	}
+	s.enter("end")
+	if err := s.write(w.j, func(j *journal) { j.Ended, j.Receipt = true, receipt }); err != nil {
+		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
+	}
+	w.release()
+	return receipt, nil
+}
+
+// promote makes the successor accept writes, also if it has to be started again for that.
+func (w *work) promote(ctx context.Context) (*pgx.Conn, error) {
+	for {
+		conn, err := w.promoteOnce(ctx)
+		if err == nil {
+			return conn, nil
+		}
+		if e := sleep(ctx, 50*time.Millisecond); e != nil {
+			return nil, errors.Join(e, err)
+		}
+	}
+}
+
+func (w *work) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
+	c := w.new.Control()
+	if err := c.Start(ctx); err != nil { // does nothing to one that runs
+		return nil, err
+	}
+	conn, err := w.connectNew(ctx, w.s.database())
+	if err != nil {
+		return nil, err
+	}
+	for asked, standby := false, true; ; asked = true {
+		if err = conn.QueryRow(ctx, "SELECT pg_is_in_recovery()").Scan(&standby); err == nil && !standby {
+			return conn, nil
+		}
+		if err == nil && !asked {
+			_, err = c.Command(ctx, "pg_ctl", "promote", "--no-wait", "--silent", "--pgdata="+c.Dir()).Output()
+		}
+		if err == nil {
+			err = sleep(ctx, pollEvery)
+		}
+		if err != nil {
+			_ = conn.Close(context.WithoutCancel(ctx))
+			return nil, fmt.Errorf("promote the successor: %w", err)
+		}
+	}
+}
+
+// turn goes back after all if the successor cannot be promoted and never accepted a write.
+func (w *work) turn(ctx context.Context, why error) error {
+	c := w.new.Control()
+	promoted, err := w.promoted(ctx)
+	if err != nil {
+		return err
+	}
+	if promoted { // it only lets us not in, perhaps as clients have taken all connections: they may write at least
+		return fmt.Errorf("%w: %w", ErrUndecided, errors.Join(why, w.letWrite()))
+	}
+	if err := c.Kill(); err != nil {
+		return fmt.Errorf("%w: %w", ErrUndecided, err)
+	}
+	f, err := readControlFile(ctx, c)
+	if err != nil || !f.standby() {
+		return fmt.Errorf("%w: %w", ErrUndecided, errors.Join(why, err))
+	}
+	if err := c.WriteFile(standbySignal, nil); err != nil { // a promotion may have begun
+		return fmt.Errorf("%w: %w", ErrUndecided, err)
+	}
+	if err := w.s.write(w.j, func(j *journal) { j.Promoting = false }); err != nil {
+		return fmt.Errorf("%w: %w", ErrUndecided, err)
+	}
+	return w.back(ctx, why)
+}
+
+// open lets clients write, and holds that new sessions may: the postmaster reads its settings before it tells sessions to.
+// It needs no new session, as clients may have taken all. Its own role may be set to read only.
+func (w *work) open(ctx context.Context, conn *pgx.Conn) error {
+	const loaded = "SELECT pg_conf_load_time()::text"
+	var before string
+	if err := conn.QueryRow(ctx, loaded).Scan(&before); err != nil {
+		return err
+	}
+	if err := w.letWrite(); err != nil {
+		return err
+	}
+	for now := before; now == before; {
+		if err := sleep(ctx, pollEvery); err != nil {
+			return err
+		}
+		if err := conn.QueryRow(ctx, loaded).Scan(&now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *work) letWrite() error {
+	c := w.new.Control()
+	if err := c.WriteFile(autoConf, []byte(w.j.After)); err != nil {
+		return err
+	}
+	return errors.Join(syncPath(c.Dir()), c.Reload())
+}
+
+// leadClients runs the user's command.
+func (w *work) leadClients(ctx context.Context) (err error) {
+	if w.s.o.Clients == "" {
+		return nil
+	}
+	host, port := w.new.Address()
+	if w.j.Plan.TakeAddress {
+		host, port = w.j.Old.address()
+	}
+	const tries = 3
+	for range tries {
+		within, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("it took longer than a minute"))
+		err = run(within, w.s.o.Clients, "HOST="+host, "PORT="+strconv.Itoa(port))
+		cancel()
+		if err == nil {
+			return nil
+		}
+		_ = sleep(ctx, 200*time.Millisecond)
+	}
+	return fmt.Errorf("clients were not led to %s, as the command in successor.clients failed: %w", at(host, port), err)
+}
+
+// followerSlot is the slot that the new primary keeps for the old one.
+const followerSlot = "foreshadow_previous"
+
+// follow makes the old primary a standby of the new one. It ended exactly where the other one went on, so it needs no
+// pg_rewind.
+func (w *work) follow(ctx context.Context, conn *pgx.Conn) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("it does not stream after a minute"))
+	defer cancel()
+	f := Follower{Of: w.j.Plan.Name, Dir: w.j.Old.Dir, BinDir: w.j.Old.BinDir, OSUser: w.j.Old.OSUser, Slot: followerSlot}
+	if f.Host, f.Port = w.j.Old.address(); w.j.Plan.TakeAddress {
+		f.Host, f.Port = w.new.Address()
+	}
+	if cfg, err := conninfo.Parse(w.s.o.DSN); err == nil && strings.HasPrefix(w.host(cfg), "/") {
+		f.Host = w.host(cfg) // its pg_hba.conf may let the agent in nowhere else
+	}
+	err := w.convert(ctx, conn, &f)
+	if err == nil {
+		err = w.startOld(ctx)
+	}
+	for streams := false; err == nil && !streams; {
+		err = conn.QueryRow(ctx, "SELECT active FROM pg_replication_slots WHERE slot_name = $1", followerSlot).Scan(&streams)
+		if err == nil && !streams {
+			err = sleep(ctx, 20*time.Millisecond)
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("the old primary in %s does not follow the new one: %w", f.Dir, err)
+	}
+	return errors.Join(err, w.s.o.Follow(f))
+}
+
+// convert gives a stopped primary what a standby needs, and takes away the slots that would keep log there for ever.
+func (w *work) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
+	if w.old.Running() { // a supervisor may have started it, as a standby of nobody
+		if err := w.stopOld(ctx); err != nil {
+			return err
+		}
+	}
+	if err := w.makeStandby(); err != nil {
+		return err
+	}
+	if err := w.old.AllowTablespaces(false); err != nil {
+		return err
+	}
+	slots, err := os.ReadDir(filepath.Join(w.old.Dir(), "pg_replslot"))
+	if err != nil {
+		return err
+	}
+	for _, slot := range slots {
+		if w.j.Plan.TakeAddress || !slices.Contains(w.j.Standbys, slot.Name()) {
+			if err := os.RemoveAll(filepath.Join(w.old.Dir(), "pg_replslot", slot.Name())); err != nil {
+				return err
+			}
+		}
+	}
+	conninfo, err := w.conninfo(f)
+	if err != nil {
+		return err
+	}
+	set, err := atLeast(ctx, conn)
+	if err != nil {
+		return err
+	}
+	set["primary_conninfo"], set["primary_slot_name"], set["hot_standby"] = conninfo, f.Slot, "on"
+	if w.j.Plan.TakeAddress {
+		set["port"] = strconv.Itoa(f.Port)
+		if strings.HasPrefix(f.Host, "/") {
+			set["unix_socket_directories"] = together(w.j.Old.Sockets, f.Host)
+		} else {
+			set["listen_addresses"] = f.Host
+		}
+	}
+	text, err := w.old.ReadFile(autoConf)
+	if err != nil {
+		return err
+	}
+	after, err := withSettings(string(text), set)
+	if err != nil {
+		return err
+	}
+	return w.old.WriteFile(autoConf, []byte(after))
+}
+
+// atLeast has the new primary's values of the settings that a standby must not have lower: its replay would stop, and the
+// log that it still receives fill the disk.
+func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
+	rows, err := conn.Query(ctx, `SELECT name, setting FROM pg_settings WHERE name IN ('max_connections',
+		'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions', 'max_locks_per_transaction')`)
+	if err != nil {
+		return nil, err
+	}
+	set := map[string]string{}
+	var name, value string
+	_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { set[name] = value; return nil })
+	return set, err
+}
+
+// conninfo is how the old primary reaches the new one: as the agent does, at its present address.
+func (w *work) conninfo(f *Follower) (string, error) {
+	cfg, err := conninfo.Parse(w.s.o.DSN)
+	if err != nil {
+		return "", err
+	}
+	host, port := w.new.Address()
+	if w.j.Plan.TakeAddress {
+		host, port = w.host(cfg), w.j.Old.Port
+	}
+	set := [][2]string{{"host", host}, {"port", strconv.Itoa(port)}, {"application_name", followerSlot},
+		{"target_session_attrs", "any"}}
+	if cfg.Password != "" {
+		dir := filepath.Join(w.s.o.Dir, "follower")
+		if err := w.old.MakeDir(dir); err != nil {
+			return "", err
+		}
+		f.Pass = filepath.Join(dir, "pgpass")
+		line := "*:*:*:*:" + strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(cfg.Password) + "\n"
+		if err := w.old.WriteFile(f.Pass, []byte(line)); err != nil {
+			return "", err
+		}
+		set = append(set, [2]string{"passfile", f.Pass})
+	}
+	dsn := conninfo.WithoutPassword(w.s.o.DSN)
+	for _, p := range set {
+		dsn = conninfo.With(dsn, p[0], p[1])
+	}
+	return dsn, nil
+}
+
+// host is the one at which the agent reaches the primary, of those that its connection string lists.
+func (w *work) host(cfg *pgx.ConnConfig) string {
+	for _, f := range cfg.Fallbacks {
+		if int(cfg.Port) != w.j.Old.Port && int(f.Port) == w.j.Old.Port {
+			return f.Host
+		}
+	}
+	return cfg.Host
+}

@@ -1,0 +1,164 @@
+package switchover
+
+import (
+	"cmp"
+	"crypto/tls"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/sqlerr"
+)
+
+// patroni answers as the REST API of Patroni 4 does, of a cluster with a leader, a replica and one that lags too much.
+type patroni struct {
+	mu      sync.Mutex
+	leader  string
+	drop    bool // ends the connection after it has switched, as one that restarts does
+	slow    int  // how often the cluster is looked at until a switch is done
+	next    string
+	line    int // timeline
+	refuses string
+	state   string // of the replicas; streaming when empty
+}
+
+func (p *patroni) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch r.Method + " " + r.URL.Path {
+	case "GET /cluster":
+		if p.next != "" {
+			if p.slow--; p.slow <= 0 {
+				p.leader, p.next = p.next, ""
+				p.line++
+			}
+		}
+		var members []string
+		for i, name := range []string{"pg1", "pg2", "pg3"} {
+			role, status := "replica", cmp.Or(p.state, "streaming")
+			if name == p.leader {
+				role, status = "leader", "running"
+			}
+			members = append(members, fmt.Sprintf(`{"name": %q, "role": %q, "state": %q, "api_url": "http://10.0.0.%d:8008/patroni",
+				"host": "10.0.0.%d", "port": 5432, "timeline": %d, "lag": 0}`, name, role, status, i+1, i+1, p.line))
+		}
+		fmt.Fprintf(w, `{"members": [%s], "scope": "shop"}`, strings.Join(members, ","))
+	case "POST /switchover":
+		var asked struct{ Leader, Candidate string }
+		if err := json.NewDecoder(r.Body).Decode(&asked); err != nil || asked.Leader != p.leader {
+			w.WriteHeader(http.StatusPreconditionFailed)
+			fmt.Fprint(w, "leader name does not match")
+			return
+		}
+		if p.refuses == asked.Candidate {
+			w.WriteHeader(http.StatusPreconditionFailed)
+			fmt.Fprint(w, "switchover is not possible: no good candidates have been found")
+			return
+		}
+		if p.slow > 0 {
+			p.next = asked.Candidate
+			w.WriteHeader(http.StatusServiceUnavailable)
+			fmt.Fprint(w, "Switchover status unknown")
+			return
+		}
+		p.leader = asked.Candidate
+		p.line++
+		if p.drop {
+			panic(http.ErrAbortHandler)
+		}
+		fmt.Fprintf(w, `Successfully switched over to "%s"`, asked.Candidate)
+	default:
+		w.WriteHeader(http.StatusNotFound)
+	}
+}
+
+// TestPatroni holds that Patroni is asked to switch to its own replica, and that its answers reach the user.
+func TestPatroni(t *testing.T) {
+	t.Parallel()
+	p := &patroni{leader: "pg1", refuses: "pg3", line: 3}
+	server := httptest.NewServer(p)
+	defer server.Close()
+	s, err := New(Options{Dir: t.TempDir(), DSN: "host=h", Slots: func() []Slot { return nil }, Ready: func(string) []Item { return nil },
+		Standby: func(string) (Standby, error) { return nil, nil }, Patroni: server.URL + "/"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"next": `"next" is no member of Patroni's cluster`, "pg1": `"pg1" is the leader already`} {
+		if _, err := s.Plan(t.Context(), name, nil); sqlerr.From(err).Message != want {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	request := func(name string) state.Request {
+		plan, err := s.Plan(t.Context(), name, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return state.Request{ID: 1, Plan: plan.Text()}
+	}
+	if _, err := s.Execute(t.Context(), request("pg3")); err == nil || !strings.Contains(err.Error(), "no good candidates") {
+		t.Errorf("a replica that Patroni refuses: %v", err)
+	}
+	r := request("pg2")
+	for range 2 { // the second time after a crash of the agent
+		receipt, err := s.Execute(t.Context(), r)
+		if err != nil || receipt != "Patroni made pg2 the primary" {
+			t.Errorf("%q, %v", receipt, err)
+		}
+	}
+	back := request("pg1")
+	p.drop = true
+	if receipt, err := s.Execute(t.Context(), back); err != nil {
+		t.Errorf("%q, %v", receipt, err)
+	}
+	p.drop = false
+	again := request("pg2")
+	p.slow = 3 // longer than Patroni itself waits
+	if receipt, err := s.Execute(t.Context(), again); err != nil || receipt != "Patroni made pg2 the primary" {
+		t.Errorf("a slow switch: %q, %v", receipt, err)
+	}
+	if _, err := s.Execute(t.Context(), back); err == nil || !strings.Contains(err.Error(), "not the one for which") {
+		t.Errorf("a switch that was approved for an earlier primary: %v", err)
+	}
+}
+
+// TestPatroniTLS checks the authority and the client certificate, and that a replica which only runs is not ready.
+func TestPatroniTLS(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewUnstartedServer(&patroni{leader: "pg1", state: "running"})
+	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	server.StartTLS()
+	defer server.Close()
+	file := func(text string) string {
+		name := filepath.Join(t.TempDir(), "file.pem")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	cert, key := pgtest.Certificate(t)
+	cert, key = file(cert), file(key)
+	ca := file(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	s := &Switcher{o: Options{DSN: "host=" + t.TempDir(), Patroni: server.URL, Limit: patience}}
+	for _, s.o.PatroniTLS = range []TLSFiles{{}, {CA: ca}, {Cert: cert, Key: key}, {CA: key}} {
+		if _, err := s.planPatroni(t.Context(), "pg2"); err == nil {
+			t.Errorf("connected with %+v", s.o.PatroniTLS)
+		}
+	}
+	s.o.PatroniTLS = TLSFiles{CA: ca, Cert: cert, Key: key}
+	plan, err := s.planPatroni(t.Context(), "pg2")
+	if err != nil || plan.Checked[0].OK {
+		t.Fatalf("plan for a replica that does not stream: %+v, %v", plan, err)
+	}
+	if _, err := s.askPatroni(t.Context(), plan); err == nil || !strings.Contains(err.Error(), "is not ready") {
+		t.Errorf("switch to a replica that does not stream: %v", err)
+	}
+}

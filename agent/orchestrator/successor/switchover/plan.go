@@ -1,0 +1,228 @@
+package switchover
+
+import (
+	"context"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/parameter"
+	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Plan is what approvers see and approve.
+type Plan struct {
+	Name     string   `json:"switch_over_to"`
+	Manager  string   `json:"manager,omitempty"` // who switches, if not this agent
+	SystemID string   `json:"system_id,omitempty"`
+	Timeline int32    `json:"timeline,omitempty"`
+	From     string   `json:"from"` // where clients reach the primary now
+	To       string   `json:"to"`   // and afterwards
+	Clients  string   `json:"clients"`
+	Limit    string   `json:"limit,omitempty"`
+	Checked  []Item   `json:"checked,omitempty"`
+	Notes    []string `json:"notes"`
+
+	TakeAddress bool `json:"take_address"` // the successor gets the old primary's address, which gets the successor's
+}
+
+// ParsePlan reads an approved plan.
+func ParsePlan(text string) (p Plan, err error) {
+	d := json.NewDecoder(strings.NewReader(text))
+	d.DisallowUnknownFields()
+	if err = d.Decode(&p); err != nil {
+		return p, fmt.Errorf("read the plan of a switch: %w", err)
+	}
+	return p, nil
+}
+
+// Text is what is hashed and approved: JSON with fields in a fixed order.
+func (p *Plan) Text() string {
+	b, _ := json.Marshal(p) // of strings, numbers and lists
+	return string(b)
+}
+
+// request is what WITH asks for.
+type request struct {
+	take  bool
+	limit time.Duration
+}
+
+var parameters = parameter.List[request]{
+	{Name: "address", Read: func(r *request, value string) error {
+		if value != "take" && value != "keep" {
+			return parameter.Invalid("address", value, "Give take, and the successor gets the primary's address, or keep.")
+		}
+		r.take = value == "take"
+		return nil
+	}},
+	{Name: "limit", Read: func(r *request, value string) (err error) {
+		limit, err := parameter.ParseInterval(value)
+		r.limit = limit.Add(time.Time{}).Sub(time.Time{})
+		if err != nil || r.limit < 10*time.Second || r.limit > time.Hour {
+			return parameter.Invalid("limit", value, "Give a time from 10 seconds to 1 hour.")
+		}
+		return nil
+	}},
+}
+
+//go:embed check.sql
+var checkSQL string
+
+//go:embed notes.sql
+var notesSQL string
+
+// Plan says what SWITCH OVER TO name would do. It refuses what could not be carried out, but not a successor that is not
+// ready yet: that is looked at again before the switch begins.
+func (s *Switcher) Plan(ctx context.Context, name string, params map[string]string) (Plan, error) {
+	r := request{take: s.o.Clients == "", limit: s.o.Limit}
+	if err := parameters.Read(&r, "switch", params); err != nil {
+		return Plan{}, err
+	}
+	if s.o.Patroni != "" {
+		return s.planPatroni(ctx, name)
+	}
+	standby, err := s.o.Standby(name)
+	if err != nil {
+		return Plan{}, err
+	}
+	conn, err := connect(ctx, s.o.DSN)
+	if err != nil {
+		return Plan{}, fmt.Errorf("connect to the primary: %w", err)
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	old, err := findPrimary(ctx, conn)
+	if err != nil {
+		return Plan{}, err
+	}
+	if err := refuseManaged(ctx, conn, old.Dir); err != nil {
+		return Plan{}, err
+	}
+	if err := s.refuseUnit(&old, os.Geteuid()); err != nil {
+		return Plan{}, err
+	}
+	if r.take && old.Fixed { // it would fight for its address with the new primary when the host starts
+		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "the primary's address is on its command line, so a successor cannot take it").
+			WithHint("Write port, listen_addresses and unix_socket_directories into postgresql.conf and restart it, " +
+				"or use WITH (address = keep).")
+	}
+	p := Plan{Name: name, TakeAddress: r.take, Limit: r.limit.String()}
+	if err := p.identify(ctx, &old, standby); err != nil {
+		return p, err
+	}
+	p.From = at(old.address())
+	if p.To = at(standby.Address()); r.take {
+		p.To = p.From
+	}
+	p.Clients = s.wayOfClients(r.take)
+	if p.Checked, err = s.check(ctx, conn, name, standby.Slot()); err != nil {
+		return p, err
+	}
+	rows, err := conn.Query(ctx, notesSQL, s.slotNames(), standby.Slot(), r.take)
+	if err == nil {
+		p.Notes, err = pgx.CollectRows(rows, pgx.RowTo[string])
+	}
+	if err == nil {
+		err = s.noteUnlogged(ctx, conn, &p)
+	}
+	if unit := unitOf(standby.Control().PID()); unit != "" {
+		p.Notes = append(p.Notes, unitNotes(unit, killMode(ctx, unit))...)
+	}
+	if !r.take && !s.leadsTo(standby) {
+		p.Notes = append(p.Notes, fmt.Sprintf("source.dsn does not name %s: capture goes on only once its address leads there",
+			p.To))
+	}
+	if err == nil {
+		err = s.noteDifferences(ctx, conn, &old, standby, &p)
+	}
+	return p, err
+}
+
+// identify compares both servers on disk.
+func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) error {
+	control, err := old.control()
+	if err != nil {
+		return err
+	}
+	a, err := readControlFile(ctx, control)
+	if err != nil {
+		return err
+	}
+	b, err := readControlFile(ctx, standby.Control())
+	if err != nil {
+		return err
+	}
+	if a.SystemID != b.SystemID || control.Dir() == standby.Control().Dir() {
+		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is no standby of this primary", p.Name)
+	}
+	p.SystemID, p.Timeline = a.SystemID, old.Timeline
+	return nil
+}
+
+// wayOfClients tells people how clients get to the new primary.
+func (s *Switcher) wayOfClients(take bool) string {
+	var ways []string
+	if s.o.Pooler != "" {
+		ways = append(ways, "PgBouncer holds them back")
+	}
+	switch {
+	case take:
+		ways = append(ways, "the new primary gets the address of the old one")
+	case s.o.Clients != "":
+		ways = append(ways, "the command in successor.clients leads them over")
+	default:
+		ways = append(ways, "their connection strings must name both servers, with target_session_attrs=read-write")
+	}
+	return strings.Join(ways, "; ")
+}
+
+// check looks at everything that must be in order, as it is now.
+func (s *Switcher) check(ctx context.Context, conn *pgx.Conn, name, slot string) ([]Item, error) {
+	rows, err := conn.Query(ctx, checkSQL, s.slotNames(), slot)
+	if err != nil {
+		return nil, err
+	}
+	own, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Item])
+	if err != nil {
+		return nil, fmt.Errorf("check the primary: %w", err)
+	}
+	return append(s.o.Ready(name), own...), nil
+}
+
+func (s *Switcher) slotNames() []string {
+	names := []string{}
+	for _, slot := range s.o.Slots() {
+		names = append(names, slot.Name)
+	}
+	return names
+}
+
+// leadsTo says whether the agent's own connection string lists a successor.
+func (s *Switcher) leadsTo(standby Standby) bool {
+	cfg, err := conninfo.Parse(s.o.DSN)
+	if err != nil {
+		return false
+	}
+	host, port := standby.Address()
+	there := cfg.Host == host && int(cfg.Port) == port
+	for _, f := range cfg.Fallbacks {
+		there = there || f.Host == host && int(f.Port) == port
+	}
+	return there
+}
+
+// at writes an address for people.
+func at(host string, port int) string {
+	if strings.HasPrefix(host, "/") {
+		return fmt.Sprintf("%s, port %d", host, port)
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
+}

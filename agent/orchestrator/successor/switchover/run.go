@@ -1,0 +1,69 @@
+package switchover
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// run runs a command of the user's in a shell. It ends with ctx, with all that it has started.
+func run(ctx context.Context, command string, env ...string) error {
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
+	cmd.Env = append(os.Environ(), env...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = time.Second // what it leaves in the background may keep its output open
+	var said bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &said, &said
+	err := cmd.Run()
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err == nil || errors.Is(err, exec.ErrWaitDelay):
+		return nil
+	}
+	return fmt.Errorf("%w: %s", err, oneLine(said.String()))
+}
+
+// tellPooler runs a command on PgBouncer's console, which knows only the simple protocol.
+func (s *Switcher) tellPooler(ctx context.Context, command string) error {
+	cfg, err := conninfo.Parse(s.o.Pooler)
+	if err != nil {
+		return err
+	}
+	conn, err := pgconn.ConnectConfig(ctx, &cfg.Config)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	_, err = conn.Exec(ctx, command).ReadAll()
+	return err
+}
+
+// releaseClients ends what holdClients began, also if it never came to that.
+func (w *work) releaseClients(ctx context.Context) error {
+	if w.s.o.Pooler == "" {
+		return nil
+	}
+	var err error
+	for range 10 {
+		err = w.s.tellPooler(ctx, "RESUME")
+		if answer := (*pgconn.PgError)(nil); err == nil || errors.As(err, &answer) { // it was not paused
+			return nil
+		}
+		if sleep(ctx, time.Second) != nil {
+			break
+		}
+	}
+	w.s.o.Log.Error("clients still wait in PgBouncer: run RESUME on its console", "error", err)
+	return fmt.Errorf("clients still wait in PgBouncer, run RESUME on its console: %w", err)
+}

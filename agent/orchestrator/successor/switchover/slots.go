@@ -1,0 +1,148 @@
+package switchover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/sql/history"
+
+	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
+)
+
+// handOver makes the slots of the new primary while clients cannot write yet: those of capture in each database, and
+// one for each standby that will follow. What fails here costs a copy of all tables, with the gap recorded, and never
+// keeps clients waiting.
+func (w *work) handOver(ctx context.Context, conn *pgx.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	found := map[string]capture.Handover{}
+	err := w.makeStandbySlots(ctx, conn)
+	if err == nil {
+		found, err = w.makeCaptureSlots(ctx, conn)
+	}
+	if err != nil {
+		w.s.o.Log.Error("capture cannot go on without a gap on the new primary", "error", err)
+	}
+	if err := w.s.write(w.j, func(j *journal) { j.Handovers, j.Handed = found, true }); err != nil {
+		w.s.o.Log.Error("capture goes on without a gap only if the agent does not end now", "error", err)
+	}
+}
+
+// makeStandbySlots makes the old primary's slot, and those of its other standbys if they find the new one at its address.
+func (w *work) makeStandbySlots(ctx context.Context, conn *pgx.Conn) error {
+	names := []string{followerSlot}
+	if w.j.Plan.TakeAddress {
+		names = append(names, w.j.Standbys...)
+	}
+	_, err := conn.Exec(ctx, `SELECT pg_create_physical_replication_slot(name, true) FROM unnest($1::text[]) name
+		WHERE name NOT IN (SELECT slot_name FROM pg_replication_slots)`, names)
+	if err != nil {
+		return fmt.Errorf("create slots for standbys: %w", err)
+	}
+	return nil
+}
+
+// makeCaptureSlots makes a slot in each database and proves that nothing was committed that capture would miss.
+func (w *work) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string]capture.Handover, error) {
+	slots := w.j.Slots
+	if slots == nil {
+		slots = w.s.o.Slots()
+	}
+	at := make([]history.LSN, len(slots))
+	group, making := errgroup.WithContext(ctx)
+	group.SetLimit(4)
+	for i, slot := range slots {
+		group.Go(func() (err error) {
+			at[i], err = w.makeCaptureSlot(making, slot)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	// The next transaction ID is still that of the old primary's last record, so no transaction has written since.
+	var next uint64
+	var timeline int32
+	if err := conn.QueryRow(ctx, `SELECT pg_snapshot_xmax(pg_current_snapshot())::text::int8,
+		('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int`).Scan(&next, &timeline); err != nil {
+		return nil, err
+	}
+	if next != w.j.Last.NextXID {
+		return nil, fmt.Errorf("transactions %d to %d ran on the new primary before its slots stood", w.j.Last.NextXID, next-1)
+	}
+	from, err := w.lastCommit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]capture.Handover{}
+	for i, slot := range slots {
+		if at[i] != 0 {
+			found[slot.Name] = capture.Handover{SystemID: w.j.Last.SystemID, Timeline: timeline, From: from, To: at[i]}
+		}
+	}
+	return found, nil
+}
+
+// makeCaptureSlot returns where the slot begins; 0 for one that the standby kept in step, which needs no proof.
+func (w *work) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, error) {
+	conn, err := w.connectNew(ctx, slot.Database)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	var synced bool
+	err = conn.QueryRow(ctx, "SELECT coalesce((to_jsonb(s) ->> 'synced')::bool, false) FROM pg_replication_slots s "+
+		"WHERE slot_name = $1", slot.Name).Scan(&synced)
+	switch {
+	case synced:
+		return 0, nil
+	case err == nil: // a first try before a crash made it, or it is older than that
+		_, err = conn.Exec(ctx, "SELECT pg_drop_replication_slot($1)", slot.Name)
+	case errors.Is(err, pgx.ErrNoRows):
+		err = nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	at, err := scanLSN(conn.QueryRow(ctx, "SELECT lsn::text FROM pg_create_logical_replication_slot($1, 'pgoutput')",
+		slot.Name))
+	if err != nil {
+		return 0, fmt.Errorf("create slot %q: %w", slot.Name, err)
+	}
+	return at, nil
+}
+
+// commit finds where a record of a commit begins, in a line of pg_waldump.
+var commit = regexp.MustCompile(`lsn: ([0-9A-F]+/[0-9A-F]+), .*desc: COMMIT`)
+
+// lastCommit is where the last commit of the old primary begins. It reads its log from shortly before the stop on: a
+// subscriber that was told of everything may still lack what was not yet on disk at that moment.
+func (w *work) lastCommit(ctx context.Context) (history.LSN, error) {
+	last := w.j.Mark - 1 // who has everything up to the mark misses nothing
+	if w.j.Mark >= w.j.Last.Checkpoint {
+		return last, nil
+	}
+	const header = 64 // pg_waldump wants the beginning of the record at which it ends
+	cmd := w.old.Command(ctx, "pg_waldump", "--path="+w.old.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", w.j.Last.Timeline),
+		"--start="+w.j.Mark.String(), "--end="+(w.j.Last.Checkpoint+header).String(), "--rmgr=Transaction")
+	cmd.Env = append(cmd.Env, "LC_ALL=C")
+	var out, said strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &said
+	if err := cmd.Run(); err != nil {
+		return 0, fmt.Errorf("read the end of the old primary's log: %w: %s", err, oneLine(said.String()))
+	}
+	for line := range strings.Lines(out.String()) {
+		if m := commit.FindStringSubmatch(line); m != nil {
+			var err error
+			if last, err = history.ParseLSN(m[1]); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return last, nil
+}

@@ -1,0 +1,307 @@
+package switchover
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/sqlerr"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// begin is the first thing that a next start of the agent would have to undo.
+func (w *work) begin(context.Context, *pgx.Conn) error {
+	if err := w.s.write(w.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
+		return err
+	}
+	if err := w.claim(); err != nil {
+		return err
+	}
+	return w.new.Begin()
+}
+
+// checkpoint writes now what both servers would have to write while they stop, and clients wait. A role that may not do
+// that makes the pause longer.
+func (w *work) checkpoint(ctx context.Context, conn *pgx.Conn) error {
+	successor, err := w.connectNew(ctx, w.s.database())
+	if err != nil {
+		return err
+	}
+	defer successor.Close(context.WithoutCancel(ctx))
+	for _, server := range []*pgx.Conn{conn, successor} {
+		if _, err := server.Exec(ctx, "CHECKPOINT"); err != nil {
+			if ctx.Err() != nil || server.IsClosed() {
+				return fmt.Errorf("write a checkpoint: %w", err)
+			}
+			w.s.o.Log.Warn("no checkpoint before the switch, so clients may have to wait longer; grant pg_checkpoint",
+				"error", err)
+		}
+	}
+	return nil
+}
+
+// holdClients lets the pooler finish what runs and keep the rest waiting.
+func (w *work) holdClients(ctx context.Context, _ *pgx.Conn) error {
+	if w.s.o.Pooler == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := w.s.tellPooler(ctx, "PAUSE"); err != nil {
+		if ctx.Err() != nil {
+			return sqlerr.New(sqlerr.ObjectInUse, "clients of PgBouncer did not finish within %s", patience)
+		}
+		return fmt.Errorf("pause PgBouncer: %w", err)
+	}
+	return nil
+}
+
+// stop stops the old primary cleanly. It sends its standbys and subscribers everything before it ends.
+func (w *work) stop(ctx context.Context, conn *pgx.Conn) error {
+	mark, err := position(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if err := w.s.write(w.j, func(j *journal) { j.Mark, j.Stopped = mark, time.Now() }); err != nil {
+		return err
+	}
+	return w.stopOld(ctx)
+}
+
+func (w *work) stopOld(ctx context.Context) error {
+	command := w.s.stopCommand(&w.j.Old)
+	if command == "" {
+		return w.old.Stop(ctx)
+	}
+	if err := run(ctx, command); err != nil {
+		return fmt.Errorf("stop the primary with %s: %w", command, err)
+	}
+	for w.old.Running() {
+		if err := sleep(ctx, pollEvery); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const pollEvery = 5 * time.Millisecond
+
+// confirm holds that the old primary ended cleanly, and that the archive and the successor have all that it ever wrote.
+func (w *work) confirm(ctx context.Context, _ *pgx.Conn) error {
+	last, err := readControlFile(ctx, w.old)
+	if err != nil {
+		return err
+	}
+	if last.State != shutDown || w.old.Running() {
+		return fmt.Errorf("the primary has not stopped cleanly: its control file says %q", last.State)
+	}
+	if err := w.s.write(w.j, func(j *journal) { j.Last = last }); err != nil {
+		return err
+	}
+	if err := w.archived(); err != nil {
+		return err
+	}
+	return w.replayed(ctx)
+}
+
+// archived holds that no file of the log still waits to be archived: the archiver ends with the primary also where it has
+// failed, and neither a standby nor the new primary archives that file, so that no backup could be restored past it.
+func (w *work) archived() error {
+	if !w.j.Old.Archive {
+		return nil
+	}
+	waiting, err := filepath.Glob(filepath.Join(w.old.Dir(), "pg_wal", "archive_status", "*.ready"))
+	if err == nil && len(waiting) > 0 {
+		err = sqlerr.New(sqlerr.ObjectNotInState, "the primary stopped before its log was archived; files missing: %d", len(waiting)).
+			WithHint("Its server log says why they could not be archived.")
+	}
+	return err
+}
+
+// arrives is how long the last of the log may be on its way after the old primary has ended.
+const arrives = 2 * time.Second
+
+// replayed waits until the successor has applied the old primary's last record, its checkpoint at the end.
+func (w *work) replayed(ctx context.Context) error {
+	conn, err := w.connectNew(ctx, w.s.database())
+	if err != nil {
+		return err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	for began := time.Now(); ; {
+		var received, replayed bool
+		if err := conn.QueryRow(ctx, `SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) > $1::pg_lsn,
+			pg_last_wal_replay_lsn() > $1::pg_lsn`, w.j.Last.Checkpoint.String()).Scan(&received, &replayed); err != nil {
+			return fmt.Errorf("ask the successor what it has: %w", err)
+		}
+		if replayed {
+			return nil
+		}
+		if !received && time.Since(began) > arrives {
+			return fmt.Errorf("the successor did not receive the end of the primary's log, at %s", w.j.Last.Checkpoint)
+		}
+		if err := sleep(ctx, pollEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// closed are settings of the successor while there is no primary. Clients cannot write before capture has its slots.
+// Autovacuum would use transaction IDs, whose absence is the proof that nobody wrote. And the successor looks for no more
+// log: at the old primary's address it would find itself, and a promotion could wait five seconds for the next try.
+const closed = "default_transaction_read_only = 'on'\nautovacuum = 'off'\nprimary_conninfo = ''\n" +
+	"wal_retrieve_retry_interval = '10ms'\n"
+
+// planSettings computes the successor's settings before and after the switch. All are in postgresql.auto.conf, which
+// wins over its other files.
+func (w *work) planSettings(sockets string) error {
+	before, err := w.new.Control().ReadFile(autoConf)
+	if err != nil {
+		return err
+	}
+	w.j.Before, w.j.After = string(before), string(before)
+	if !w.j.Plan.TakeAddress {
+		return nil
+	}
+	old := w.j.Old
+	w.j.After, err = withSettings(w.j.Before, map[string]string{"port": strconv.Itoa(old.Port), "listen_addresses": old.Listen,
+		"unix_socket_directories": together(old.Sockets, sockets), "unix_socket_group": old.Group,
+		"unix_socket_permissions": old.Mode})
+	return err
+}
+
+// together joins lists of folders, each of them once.
+func together(lists ...string) string {
+	var all []string
+	seen := map[string]bool{"": true}
+	for dir := range strings.SplitSeq(strings.Join(lists, ","), ",") {
+		if dir = strings.TrimSpace(dir); !seen[dir] {
+			all, seen[dir] = append(all, dir), true
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+const autoConf = "postgresql.auto.conf"
+
+// withSettings changes some settings in the text of a postgresql.auto.conf.
+func withSettings(text string, set map[string]string) (string, error) {
+	var kept strings.Builder
+	for line := range strings.Lines(text) {
+		name, _, _ := strings.Cut(line, "=")
+		if _, changed := set[strings.TrimSpace(name)]; !changed {
+			kept.WriteString(strings.TrimRight(line, "\n") + "\n")
+		}
+	}
+	added, err := postgres.FormatSettings(set)
+	return kept.String() + added, err
+}
+
+// takeAddress closes the successor to writers and gives it the address of the old primary, where that is planned.
+func (w *work) takeAddress(ctx context.Context, _ *pgx.Conn) error {
+	c := w.new.Control()
+	if err := c.WriteFile(autoConf, []byte(w.j.After+closed)); err != nil {
+		return err
+	}
+	if !w.j.Plan.TakeAddress {
+		return c.Reload()
+	}
+	if err := c.Stop(ctx); err != nil {
+		return err
+	}
+	err := c.Start(ctx)
+	if err != nil && w.old.Running() { // it has its address again
+		return errStartedAgain
+	}
+	return err
+}
+
+var errStartedAgain = sqlerr.New(sqlerr.ObjectNotInState, "something has started the old primary again").
+	WithHint("Set successor.stop and successor.start to the commands of what supervises it.")
+
+const standbySignal = "standby.signal"
+
+// endless keeps a standby from becoming a primary by itself, where it reaches what an earlier restore was to stop at.
+const endless = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +
+	"recovery_target_name = ''\nrecovery_target_time = ''\nrecovery_target_xid = ''\nrecovery_target_timeline = 'latest'\n"
+
+// makeStandby has the old primary start as a standby.
+func (w *work) makeStandby() error {
+	text, err := w.old.ReadFile(autoConf)
+	if err != nil {
+		return err
+	}
+	if err := w.old.WriteFile(autoConf, []byte(strings.ReplaceAll(string(text), endless, "")+endless)); err != nil {
+		return err
+	}
+	if err := w.old.WriteFile(standbySignal, nil); err != nil {
+		return err
+	}
+	return syncPath(w.old.Dir())
+}
+
+// makePrimary undoes makeStandby.
+func (w *work) makePrimary() error {
+	if err := removeDurably(filepath.Join(w.old.Dir(), standbySignal)); err != nil {
+		return err
+	}
+	text, err := w.old.ReadFile(autoConf)
+	if before := strings.ReplaceAll(string(text), endless, ""); err == nil && before != string(text) {
+		return w.old.WriteFile(autoConf, []byte(before))
+	}
+	return err
+}
+
+// fence makes the old primary a standby for whoever starts it from now on: a supervisor, or the host's next start.
+func (w *work) fence(ctx context.Context, _ *pgx.Conn) error {
+	if err := w.makeStandby(); err != nil {
+		return err
+	}
+	if err := w.fenced(ctx); err != nil {
+		return err
+	}
+	if err := w.replayed(ctx); err != nil { // the successor may have been started again
+		return err
+	}
+	return w.s.write(w.j, func(j *journal) { j.Promoting = true })
+}
+
+// fenced holds that the old primary has not run since it stopped.
+func (w *work) fenced(ctx context.Context) error {
+	now, err := readControlFile(ctx, w.old)
+	if err == nil && (w.old.Running() || now != w.j.Last) {
+		err = errStartedAgain
+	}
+	return err
+}
+
+// dsn leads to the successor, at the address that it has at the moment.
+func (w *work) dsn(database string) string {
+	dsn := w.new.DSN(database)
+	now, err := w.new.Control().ReadFile(autoConf)
+	if err != nil || !w.j.Plan.TakeAddress || string(now) == w.j.Before {
+		return dsn
+	}
+	dsn = conninfo.With(dsn, "port", strconv.Itoa(w.j.Old.Port))
+	own, err1 := conninfo.Parse(dsn)
+	agent, err2 := conninfo.Parse(w.s.o.DSN)
+	if err1 == nil && err2 == nil && !strings.HasPrefix(own.Host, "/") { // it may no longer listen there
+		dsn = conninfo.With(dsn, "host", w.host(agent))
+	}
+	return dsn
+}
+
+func (w *work) connectNew(ctx context.Context, database string) (*pgx.Conn, error) {
+	conn, err := connect(ctx, w.dsn(database))
+	if err != nil {
+		return nil, fmt.Errorf("connect to the successor: %w", err)
+	}
+	return conn, nil
+}

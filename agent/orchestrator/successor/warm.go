@@ -1,0 +1,142 @@
+package successor
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"foreshadow/sql/parameter"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// A successor's cache is filled by PostgreSQL's own autoprewarm, which loads the pages that a file names when the server
+// starts, and writes there from time to time which pages it has. A physical standby has the primary's file numbers, so
+// the file can name what is hot on the primary, and tells afterwards how much of that is in memory.
+const (
+	prewarmLibrary = "pg_prewarm"
+	prewarmFile    = "autoprewarm.blocks"
+)
+
+// warmShare of the hot pages make a cache warm; hotShare of shared_buffers is how many pages are called hot.
+const (
+	warmShare = 0.8
+	hotShare  = 0.75
+)
+
+// rewarm is the least time between two restarts of a successor that fill its cache.
+const rewarm = time.Hour
+
+// pages are a part of a relation's main fork, from one block up to another.
+type pages struct {
+	database, tablespace, file int64
+	from, to                   int64
+	heat                       float64
+}
+
+//go:embed hot.sql
+var hotSQL string
+
+// hot returns the primary's busiest pages, as many as the successor's cache can hold.
+func (k *Keeper) hot(ctx context.Context, c Config) ([]pages, error) {
+	if !c.Machine.Prewarm {
+		return nil, nil
+	}
+	var all []pages
+	err := k.eachDatabase(ctx, func(_ string, conn *pgx.Conn) error {
+		rows, err := conn.Query(ctx, hotSQL)
+		if err != nil {
+			return err
+		}
+		var p pages
+		_, err = pgx.ForEachRow(rows, []any{&p.database, &p.tablespace, &p.file, &p.to, &p.heat}, func() error {
+			all = append(all, p)
+			return nil
+		})
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read which pages are hot: %w", err)
+	}
+	slices.SortStableFunc(all, func(a, b pages) int { return cmp.Compare(b.heat, a.heat) })
+	buffers, err := parameter.ParseSize(c.Machine.Settings["shared_buffers"])
+	room := int64(hotShare*float64(buffers)) / 8192
+	for i := range all {
+		if all[i].to > room { // the youngest rows are at the end
+			all[i].from = all[i].to - room
+			all = all[:i+1]
+			break
+		}
+		room -= all[i].to
+	}
+	return all, err
+}
+
+// startWarm starts a server so that it loads these pages.
+func (k *Keeper) startWarm(ctx context.Context, s *successor, hot []pages) error {
+	if err := s.control.Stop(ctx); err != nil {
+		return err
+	}
+	if len(hot) > 0 {
+		var b bytes.Buffer
+		var n int64
+		for _, p := range hot {
+			n += p.to - p.from
+		}
+		fmt.Fprintf(&b, "<<%d>>\n", n)
+		for _, p := range hot {
+			prefix := p.prefix()
+			for block := p.from; block < p.to; block++ {
+				b.WriteString(prefix + strconv.FormatInt(block, 10) + "\n")
+			}
+		}
+		if err := s.control.WriteFile(prewarmFile, b.Bytes()); err != nil {
+			return err
+		}
+	}
+	s.warmed = time.Now()
+	return k.start(ctx, s)
+}
+
+// warmth is the share of the hot pages that the successor has written down as its own. It is unknown until it did.
+func (s *successor) warmth(hot []pages) (share float64, known bool, err error) {
+	if len(hot) == 0 { // nobody has asked the primary for anything yet
+		return 1, true, nil
+	}
+	path := filepath.Join(s.control.Dir(), prewarmFile)
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, false, err
+	}
+	defer f.Close()
+	if st, err := f.Stat(); err != nil || !st.ModTime().After(s.warmed) {
+		return 0, false, err
+	}
+	wanted := map[string]pages{} // by the start of their lines
+	var all, there int64
+	for _, p := range hot {
+		wanted[p.prefix()] = p
+		all += p.to - p.from
+	}
+	for lines := bufio.NewScanner(f); lines.Scan(); {
+		line := lines.Bytes()
+		at := bytes.LastIndexByte(line, ',') + 1
+		if p, is := wanted[string(line[:at])]; is {
+			if block, err := strconv.ParseInt(string(line[at:]), 10, 64); err == nil && block >= p.from && block < p.to {
+				there++
+			}
+		}
+	}
+	return float64(there) / float64(max(all, 1)), true, nil
+}
+
+// prefix is what a line of the file has before the block.
+func (p pages) prefix() string { return fmt.Sprintf("%d,%d,%d,0,", p.database, p.tablespace, p.file) }

@@ -1,0 +1,161 @@
+package sampler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"foreshadow/agent/postgres/machine"
+	"foreshadow/forecast/series"
+)
+
+// host reads the kernel's statistics of the agent's machine.
+type host struct {
+	proc, disk string
+	data       string  // the primary's data directory, if it is known and on this machine
+	located    bool    // it is known whether the primary runs here
+	remote     bool    // the primary runs elsewhere
+	busy, all  float64 // processor time at the last reading
+	counters   map[series.Measure]float64
+	at         time.Time // of the counters
+}
+
+// readHost measures CPU, memory, traffic and disk: as host.* where the primary runs here, otherwise as agent.*.
+// Without /proc only the disk is measured.
+func (s *Sampler) readHost(_ context.Context, b *batch) error {
+	h := s.host
+	if !h.located {
+		return nil
+	}
+	if err := errors.Join(h.cpu(b), h.memory(b), h.traffic(b)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	disk, free, total := h.disk, series.HostDiskFree.OfAgent(), series.HostDiskTotal.OfAgent()
+	if h.data != "" {
+		disk, free, total = h.data, series.HostDiskFree, series.HostDiskTotal
+	}
+	return b.addDisk(disk, free, total, "")
+}
+
+// add appends a value of this host: the primary's or, if that runs elsewhere, the agent's.
+func (h *host) add(b *batch, m series.Measure, value float64) {
+	if h.remote {
+		m = m.OfAgent()
+	}
+	b.add(m, "", value)
+}
+
+// cpu reads the first line of /proc/stat: user, nice, system, idle, iowait, irq, softirq, steal. Stolen time counts
+// as busy.
+func (h *host) cpu(b *batch) error {
+	text, err := os.ReadFile(filepath.Join(h.proc, "stat"))
+	if err != nil {
+		return fmt.Errorf("read processor time: %w", err)
+	}
+	line, _, _ := strings.Cut(string(text), "\n")
+	fields := strings.Fields(line)
+	if len(fields) < 6 || fields[0] != "cpu" {
+		return errors.New("read processor time: the first line of stat is not for all processors")
+	}
+	var all, idle float64
+	for i, f := range fields[1:min(len(fields), 9)] {
+		v, err := strconv.ParseFloat(f, 64)
+		if err != nil {
+			return fmt.Errorf("read processor time: %w", err)
+		}
+		all += v
+		if i == 3 || i == 4 {
+			idle += v
+		}
+	}
+	spanBusy, spanAll := all-idle-h.busy, all-h.all
+	first := h.all == 0
+	h.busy, h.all = all-idle, all
+	if !first && spanAll > 0 {
+		h.add(b, series.HostCPU, min(max(spanBusy/spanAll, 0), 1))
+	}
+	return nil
+}
+
+// memory measures that of the whole host, or of the agent's container where the primary runs elsewhere.
+func (h *host) memory(b *batch) error {
+	u, err := machine.Host(h.proc)
+	if err != nil {
+		return err
+	}
+	if own, limited, err := machine.Memory(filepath.Dir(h.proc)); err == nil && limited && h.remote {
+		u = own
+	}
+	h.add(b, series.HostMemoryUsed, float64(u.Used))
+	h.add(b, series.HostMemoryTotal, float64(u.Total))
+	return nil
+}
+
+// sector is the unit of /proc/diskstats, whatever the disk's own is.
+const sector = 512
+
+// traffic reads the counters in /proc/diskstats and /proc/net/dev. It skips partitions and what is built on other
+// devices, so that nothing counts twice.
+func (h *host) traffic(b *batch) error {
+	disks, err := os.ReadFile(filepath.Join(h.proc, "diskstats"))
+	if err != nil {
+		return fmt.Errorf("read disk traffic: %w", err)
+	}
+	network, err := os.ReadFile(filepath.Join(h.proc, "net", "dev"))
+	if err != nil {
+		return fmt.Errorf("read network traffic: %w", err)
+	}
+	now := map[series.Measure]float64{}
+	disk := "none"
+	for line := range strings.Lines(string(disks)) {
+		f := strings.Fields(line)
+		if len(f) < 10 || strings.HasPrefix(f[2], disk) || stacked.MatchString(f[2]) {
+			continue
+		}
+		disk = f[2]
+		now[series.HostDiskRead] += sector * number(f[5])
+		now[series.HostDiskWritten] += sector * number(f[9])
+	}
+	devices, _ := filepath.Glob(filepath.Join(filepath.Dir(h.proc), "sys/class/net/*/device"))
+	for line := range strings.Lines(string(network)) {
+		name, figures, ok := strings.Cut(line, ":")
+		if f := strings.Fields(figures); ok && len(f) >= 9 && carries(strings.TrimSpace(name), devices) {
+			now[series.HostNetworkIn] += number(f[0])
+			now[series.HostNetworkOut] += number(f[8])
+		}
+	}
+	before, seconds := h.counters, b.at.Sub(h.at).Seconds()
+	h.counters, h.at = now, b.at
+	for m, v := range now {
+		if last, known := before[m]; known && seconds > 0 && v >= last {
+			h.add(b, m, (v-last)/seconds)
+		}
+	}
+	return nil
+}
+
+// carries reports whether an interface's traffic counts: that of network cards, or, where there is none, as in a
+// container, of all but loopback. devices are the cards' links in /sys; bonds, bridges and VLANs have none.
+func carries(name string, devices []string) bool {
+	if len(devices) == 0 {
+		return name != "lo"
+	}
+	return slices.ContainsFunc(devices, func(path string) bool { return filepath.Base(filepath.Dir(path)) == name })
+}
+
+// stacked matches devices that lie on others.
+var stacked = regexp.MustCompile(`^(loop|ram|zram|dm-|md|sr)`)
+
+// number returns 0 for text that is not a number.
+func number(text string) float64 {
+	v, _ := strconv.ParseFloat(text, 64)
+	return v
+}

@@ -1,0 +1,242 @@
+// Package sampler measures the primary and its host: statements, sessions, database counters, sizes, bloat, keys,
+// locks, CPU, memory, disk and network. The agent runs it beside capture and stores the samples for forecasts. It
+// only reads, under short timeouts, and slows down when a reading fails or takes long, so that it never harms the
+// primary.
+package sampler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/forecast"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Store keeps samples.
+type Store interface {
+	AppendSamples(ctx context.Context, samples []forecast.Sample) error
+}
+
+// Options configures a Sampler. Zero values mean 10 seconds, 80 statements, 2,000 tables and keys, /proc and /.
+type Options struct {
+	DSN           string
+	Store         Store
+	Interval      time.Duration
+	TopStatements int    // statements, users and applications with their own series; the others are summed as "other"
+	MaxObjects    int    // tables, and keys, that are measured
+	DiskPath      string // a path on the disk that holds the agent's data
+	Proc          string // where the kernel's figures are read
+	Clock         func() time.Time
+	Log           *slog.Logger
+}
+
+// A reading is cancelled after timeout. One that takes longer than slow runs less often.
+const (
+	timeout    = 2 * time.Second
+	slow       = 500 * time.Millisecond
+	maxBackoff = 10 * time.Minute
+	perRound   = 6 // sizes and keys move slowly: they are read once in so many rounds
+)
+
+// Sampler takes a round of readings at each interval.
+type Sampler struct {
+	o          Options
+	conn       *pgx.Conn
+	counted    *pgx.Conn // read the last counters; those of another server must not be compared with them
+	collectors []*collector
+	connectAt  time.Time // no attempt to connect before
+	connectErr int
+	statements *statements
+	database   *database
+	activity   *activity
+	host       *host
+	locks      locks
+	found      map[string]lookUp // by key
+	mu         sync.Mutex
+	references []forecast.Reference
+	partitions []forecast.Reference
+	usage      []forecast.RoleUsage
+	ranges     []forecast.PartitionRange
+	sampled    chan struct{} // closed after the first round of readings
+	data       string        // like that of host
+	searched   chan struct{} // closed once the primary is located, or was not for long
+	endSearch  func()
+}
+
+// collector is one kind of reading with its own interval.
+type collector struct {
+	name  string
+	every time.Duration
+	local bool // needs no connection
+	read  func(ctx context.Context, b *batch) error
+	due   time.Time
+	fails int
+}
+
+// New makes a sampler. It connects when it runs.
+func New(o Options) (*Sampler, error) {
+	if o.Store == nil {
+		return nil, errors.New("sampler needs a store")
+	}
+	if _, err := conninfo.Parse(o.DSN); err != nil {
+		return nil, err
+	}
+	if o.Interval <= 0 {
+		o.Interval = 10 * time.Second
+	}
+	if o.TopStatements <= 0 {
+		o.TopStatements = 80
+	}
+	if o.MaxObjects <= 0 {
+		o.MaxObjects = 2000
+	}
+	if o.DiskPath == "" {
+		o.DiskPath = "/"
+	}
+	if o.Proc == "" {
+		o.Proc = "/proc"
+	}
+	if o.Clock == nil {
+		o.Clock = time.Now
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	s := &Sampler{
+		o: o, database: &database{}, locks: locks{seen: map[string]bool{}}, found: map[string]lookUp{},
+		host:       &host{proc: o.Proc, disk: o.DiskPath},
+		statements: &statements{top: o.TopStatements, log: o.Log, texts: map[int64]string{}, score: map[int64]score{}},
+		activity:   &activity{top: o.TopStatements, users: map[string]float64{}, applications: map[string]float64{}},
+		searched:   make(chan struct{}),
+	}
+	s.endSearch = sync.OnceFunc(func() { close(s.searched) })
+	s.collectors = []*collector{
+		{name: "database", every: o.Interval, read: s.readDatabase},
+		{name: "host", every: o.Interval, local: true, read: s.readHost},
+		{name: "disks", every: perRound * o.Interval, read: s.readDisks},
+		{name: "activity", every: o.Interval, read: s.readActivity},
+		{name: "statements", every: o.Interval, read: s.readStatements},
+		{name: "locks", every: o.Interval, read: s.readLocks},
+		{name: "tables", every: perRound * o.Interval, read: s.readTables},
+		{name: "bloat", every: max(bloatEvery, o.Interval), read: s.readBloat},
+		{name: "keys", every: perRound * o.Interval, read: s.readKeys},
+		{name: "bounds", every: perRound * o.Interval, read: s.readBounds},
+		{name: "references", every: perRound * o.Interval, read: s.readReferences},
+	}
+	s.sampled = make(chan struct{})
+	return s, nil
+}
+
+// Run samples until ctx ends. It logs failed readings and retries them.
+func (s *Sampler) Run(ctx context.Context) error {
+	defer s.disconnect()
+	defer time.AfterFunc(searchFor, s.endSearch).Stop()
+	tick := time.NewTicker(s.o.Interval)
+	defer tick.Stop()
+	for {
+		if err := s.Sample(ctx); err != nil && ctx.Err() == nil {
+			s.o.Log.Warn("could not store samples", "error", err)
+		}
+		select {
+		case <-s.sampled:
+		default:
+			close(s.sampled)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+	}
+}
+
+// Sample takes and stores every reading that is due. It must not be called concurrently.
+func (s *Sampler) Sample(ctx context.Context) error {
+	b := &batch{at: s.o.Clock()}
+	for _, c := range s.collectors {
+		if b.at.Before(c.due) || !c.local && !s.connect(ctx) {
+			continue
+		}
+		if !c.local && s.conn != s.counted {
+			s.counted = s.conn
+			s.statements.before, s.database.before = nil, nil
+			s.locate(ctx)
+		}
+		s.collect(ctx, c, b)
+	}
+	if len(b.samples) == 0 {
+		return nil
+	}
+	if err := s.o.Store.AppendSamples(ctx, b.samples); err != nil {
+		return fmt.Errorf("append samples: %w", err)
+	}
+	return nil
+}
+
+// collect takes one reading and schedules the next: later after a failure, and so that readings take at most a
+// twentieth of the time.
+func (s *Sampler) collect(ctx context.Context, c *collector, b *batch) {
+	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
+	defer cancel()
+	part := &batch{at: b.at}
+	start := time.Now()
+	err := c.read(ctx, part)
+	took := time.Since(start)
+	wait := c.every
+	switch {
+	case err != nil:
+		c.fails++
+		wait = backoff(c.every, c.fails)
+		if c.fails == 1 {
+			s.o.Log.Warn("reading failed; retrying later", "reading", c.name, "error", err)
+		}
+		if s.conn != nil && s.conn.IsClosed() {
+			s.disconnect()
+		}
+	default:
+		if c.fails > 0 {
+			s.o.Log.Info("reading works again", "reading", c.name)
+		}
+		c.fails = 0
+	}
+	b.samples = append(b.samples, part.samples...) // each is right by itself, also of a reading that failed later
+	if took > slow {
+		wait = max(wait, min(20*took, maxBackoff))
+	}
+	c.due = b.at.Add(wait - c.every/10) // a tick that comes a little early still counts
+}
+
+// backoff doubles the interval with every failure in a row, up to ten minutes.
+func backoff(every time.Duration, fails int) time.Duration {
+	return min(every<<min(fails, 10), max(maxBackoff, every))
+}
+
+// References returns the foreign keys that were read last.
+func (s *Sampler) References() []forecast.Reference {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.references
+}
+
+// Partitions returns each partition that holds rows with every partitioned table above it.
+func (s *Sampler) Partitions() []forecast.Reference {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.partitions
+}
+
+// Ranges returns the ranges of partitions that were read last.
+func (s *Sampler) Ranges() []forecast.PartitionRange {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ranges
+}
+
+// Sampled is closed when Run has ended its first round of readings, whether they succeeded or not.
+func (s *Sampler) Sampled() <-chan struct{} { return s.sampled }

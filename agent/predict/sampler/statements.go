@@ -1,0 +1,300 @@
+package sampler
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/forecast"
+	"foreshadow/forecast/series"
+)
+
+//go:embed sql/statements.sql
+var statementsSQL string
+
+//go:embed sql/texts.sql
+var textsSQL string
+
+const extensionSQL = `
+SELECT quote_ident(n.nspname), string_to_array(extversion, '.')::int[] >= '{1,8}',
+       string_to_array(extversion, '.')::int[] >= '{1,9}'
+  FROM pg_extension e JOIN pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = 'pg_stat_statements'`
+
+// counters are a statement's counts since its entry was made. The counts of a call include the statements within the
+// called function, of which only the calls are counted, separately.
+type counters struct{ calls, timeMs, rows, blocks, wal, inner float64 }
+
+// minus is the growth since an earlier reading. A count that fell was reset, or its entry was replaced, so all of it
+// is new.
+func (c counters) minus(before counters) counters {
+	if c.calls < before.calls || c.timeMs < before.timeMs {
+		return c
+	}
+	return counters{calls: c.calls - before.calls, timeMs: c.timeMs - before.timeMs, rows: max(c.rows-before.rows, 0),
+		blocks: max(c.blocks-before.blocks, 0), wal: max(c.wal-before.wal, 0)}
+}
+
+func (c counters) plus(d counters) counters {
+	return counters{c.calls + d.calls, c.timeMs + d.timeMs, c.rows + d.rows, c.blocks + d.blocks, c.wal + d.wal,
+		c.inner + d.inner}
+}
+
+// entry is the key of pg_stat_statements in one database. Top is false for statements within a function.
+type entry struct {
+	user  uint32
+	query int64 // 0 where the role may not know it
+	top   bool
+}
+
+// statements turns counters into rates. Every round reads all entries, so an entry that is missing before is new.
+type statements struct {
+	top     int
+	log     *slog.Logger
+	missing bool // the missing extension was logged
+	before  map[entry]counters
+	at      time.Time
+	score   map[int64]score
+	texts   map[int64]string // empty where the server does not tell it
+	textsAt time.Time        // texts are not read before
+}
+
+// Texts in a larger file, which take about as long as slow, are not read. After a slow reading none are for textsRest.
+const (
+	maxTexts  = 16 << 20
+	textsRest = 24 * time.Hour
+)
+
+// score is a statement's execution time and calls, halved every six minutes and every week.
+type score struct{ recent, lasting float64 }
+
+func (s score) after(seconds, more float64) score {
+	return score{s.recent*math.Exp2(-seconds/360) + more, s.lasting*math.Exp2(-seconds/604800) + more}
+}
+
+// readStatements reads pg_stat_statements. Without the extension it warns once and keeps checking for it.
+func (s *Sampler) readStatements(ctx context.Context, b *batch) error {
+	st := s.statements
+	var schema string
+	var modern, levels bool
+	err := s.conn.QueryRow(ctx, extensionSQL).Scan(&schema, &modern, &levels)
+	if errors.Is(err, pgx.ErrNoRows) {
+		if !st.missing {
+			st.missing = true
+			s.o.Log.Warn("pg_stat_statements is not installed in the source database; statements have no load series",
+				"remedy", "CREATE EXTENSION pg_stat_statements, with shared_preload_libraries = 'pg_stat_statements'")
+		}
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("look up pg_stat_statements: %w", err)
+	}
+	column, wal, level := "total_exec_time", "s.wal_bytes", "s.toplevel"
+	if !modern {
+		column, wal = "total_time", "0"
+	}
+	if !levels {
+		level = "true"
+	}
+	now, usage, err := readCounters(ctx, s.conn, fmt.Sprintf(statementsSQL, schema, column, wal, level))
+	if err != nil {
+		return fmt.Errorf("read pg_stat_statements: %w", err)
+	}
+	s.mu.Lock()
+	s.usage = usage
+	s.mu.Unlock()
+	growth, elapsed := st.advance(now, b.at)
+	if elapsed <= 0 {
+		return nil
+	}
+	top := st.rank(growth, elapsed)
+	if err := st.learnTexts(ctx, s.conn, schema, top, b.at); err != nil {
+		s.o.Log.Warn("could not read the texts of statements; their load is measured without them", "error", err)
+	}
+	st.emit(b, growth, top, elapsed)
+	return nil
+}
+
+func readCounters(ctx context.Context, conn *pgx.Conn, query string) (map[entry]counters, []forecast.RoleUsage, error) {
+	rows, err := conn.Query(ctx, query)
+	if err != nil {
+		return nil, nil, err
+	}
+	out := map[entry]counters{}
+	var usage []forecast.RoleUsage
+	var e entry
+	var c counters
+	var role string
+	fields := []any{&e.user, &role, &e.query, &e.top, &c.calls, &c.timeMs, &c.rows, &c.blocks, &c.wal}
+	_, err = pgx.ForEachRow(rows, fields, func() error {
+		if out[e] = c; e.top {
+			usage = append(usage, forecast.RoleUsage{Role: role, Fingerprint: strconv.FormatInt(e.query, 10),
+				Calls: c.calls, Ms: c.timeMs, Rows: c.rows})
+		}
+		return nil
+	})
+	return out, usage, err
+}
+
+// Usage returns which roles have sent each statement, as of the last reading of pg_stat_statements.
+func (s *Sampler) Usage() []forecast.RoleUsage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.usage
+}
+
+// advance stores a reading and returns each statement's growth since the previous one. elapsed is 0 for the first.
+func (st *statements) advance(now map[entry]counters, at time.Time) (map[int64]counters, float64) {
+	before, since := st.before, at.Sub(st.at).Seconds()
+	st.before, st.at = now, at
+	if before == nil || since <= 0 {
+		return nil, 0
+	}
+	growth := make(map[int64]counters, len(now))
+	for e, c := range now {
+		grown := c.minus(before[e])
+		if e.query == 0 && c.calls < before[e].calls {
+			grown = counters{} // one of several entries was dropped
+		}
+		if !e.top {
+			grown = counters{inner: grown.calls}
+		}
+		growth[e.query] = growth[e.query].plus(grown)
+	}
+	return growth, since
+}
+
+// rank chooses the statements with their own series: one half are the busiest of the last weeks, so that a nightly job
+// is measured as idle during the day, the others those of the last minutes. Statement 0 stands for unknown ones and is
+// never chosen.
+func (st *statements) rank(growth map[int64]counters, seconds float64) map[int64]bool {
+	for id := range st.score {
+		if _, there := growth[id]; !there {
+			delete(st.score, id)
+			delete(st.texts, id)
+		}
+	}
+	ids := make([]int64, 0, len(growth))
+	for id, g := range growth {
+		st.score[id] = st.score[id].after(seconds, g.timeMs+0.1*(g.calls+g.inner))
+		if id != 0 && st.score[id].lasting > 0 {
+			ids = append(ids, id)
+		}
+	}
+	top := map[int64]bool{}
+	choose := func(most int, by func(score) float64) {
+		slices.SortFunc(ids, func(a, b int64) int {
+			return cmp.Or(cmp.Compare(by(st.score[b]), by(st.score[a])), cmp.Compare(a, b))
+		})
+		for _, id := range ids {
+			if len(top) == most {
+				return
+			}
+			top[id] = true
+		}
+	}
+	choose(st.top/2, func(s score) float64 { return s.lasting })
+	choose(st.top, func(s score) float64 { return s.recent })
+	return top
+}
+
+// learnTexts reads the texts of new top statements. For one text PostgreSQL copies all of them, and until that is done,
+// which no timeout interrupts, statements that it does not know yet wait. So many texts are never read, nor again soon
+// after it took long or failed.
+func (st *statements) learnTexts(
+	ctx context.Context, conn *pgx.Conn, schema string, top map[int64]bool, at time.Time,
+) (err error) {
+	var unknown []int64
+	for id := range top {
+		if _, known := st.texts[id]; !known {
+			unknown = append(unknown, id)
+		}
+	}
+	if len(unknown) == 0 || at.Before(st.textsAt) {
+		return nil
+	}
+	start := time.Now()
+	defer func() {
+		if err != nil || time.Since(start) > slow {
+			st.textsAt = at.Add(textsRest)
+		}
+	}()
+	size, err := sizeOfTexts(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if size > maxTexts {
+		return fmt.Errorf("pg_stat_statements has %d MB of texts", size>>20)
+	}
+	rows, err := conn.Query(ctx, fmt.Sprintf(textsSQL, schema), unknown)
+	if err != nil {
+		return err
+	}
+	var id int64
+	var text string
+	_, err = pgx.ForEachRow(rows, []any{&id, &text}, func() error {
+		if st.texts[id] = plain(text); strings.Contains(text, conninfo.Own) {
+			st.texts[id] = series.OwnStatement
+		}
+		return nil
+	})
+	for _, id := range unknown {
+		if _, told := st.texts[id]; !told && err == nil {
+			st.texts[id] = ""
+		}
+	}
+	return err
+}
+
+// sizeOfTexts is that of the file of pg_stat_statements, 0 where the role may not know it.
+func sizeOfTexts(ctx context.Context, conn *pgx.Conn) (size int64, err error) {
+	var may bool
+	err = conn.QueryRow(ctx, "SELECT has_function_privilege('pg_stat_file(text, boolean)', 'EXECUTE')").Scan(&may)
+	if err != nil || !may {
+		return 0, err
+	}
+	err = conn.QueryRow(ctx,
+		"SELECT coalesce((pg_stat_file('pg_stat_tmp/pgss_query_texts.stat', true)).size, 0)").Scan(&size)
+	return size, err
+}
+
+// emit writes the rates of the top statements, of the others together, and of all.
+func (st *statements) emit(b *batch, growth map[int64]counters, top map[int64]bool, seconds float64) {
+	var total, other counters
+	nested := map[int64]bool{}
+	for e := range st.before {
+		nested[e.query] = nested[e.query] || !e.top
+	}
+	for id, g := range growth {
+		total = total.plus(g)
+		if !top[id] {
+			other = other.plus(g)
+			continue
+		}
+		addRates(b, strconv.FormatInt(id, 10), g, seconds, st.texts[id])
+		if nested[id] {
+			b.addStatement(series.LoadInnerCalls, strconv.FormatInt(id, 10), st.texts[id], g.inner/seconds)
+		}
+	}
+	addRates(b, series.Others, other, seconds, "all statements without a series of their own")
+	b.add(series.LoadTotalCalls, "", total.calls/seconds)
+	b.add(series.LoadTotalTimeMS, "", total.timeMs/seconds)
+}
+
+func addRates(b *batch, object string, c counters, seconds float64, text string) {
+	b.addStatement(series.LoadCalls, object, text, c.calls/seconds)
+	b.addStatement(series.LoadTimeMS, object, text, c.timeMs/seconds)
+	b.addStatement(series.LoadRows, object, text, c.rows/seconds)
+	b.addStatement(series.LoadBlocks, object, text, c.blocks/seconds)
+	b.addStatement(series.LoadWALBytes, object, text, c.wal/seconds)
+}

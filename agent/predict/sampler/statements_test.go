@@ -1,0 +1,239 @@
+package sampler
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/pgtest"
+)
+
+func newStatements(top int) *statements {
+	return &statements{top: top, texts: map[int64]string{}, score: map[int64]score{}}
+}
+
+func TestCountersOfEachEntry(t *testing.T) {
+	t.Parallel()
+	type now = map[entry]counters
+	const ann, bob = 1, 2
+	for name, c := range map[string]struct {
+		before, now now
+		want        map[int64]counters
+	}{
+		"growth and a new entry": {now{{ann, 1, true}: {calls: 100}, {ann, 2, true}: {calls: 50}},
+			now{{ann, 1, true}: {calls: 130}, {bob, 3, true}: {calls: 7}},
+			map[int64]counters{1: {calls: 30}, 3: {calls: 7}}},
+		"a reset of one entry": {now{{ann, 1, true}: {calls: 100}}, now{{ann, 1, true}: {calls: 4}},
+			map[int64]counters{1: {calls: 4}}},
+		"one user's entry is dropped": {now{{ann, 1, true}: {calls: 1e5}, {bob, 1, true}: {calls: 2e5}},
+			now{{bob, 1, true}: {calls: 2e5 + 1}}, map[int64]counters{1: {calls: 1}}},
+		"a hidden one is dropped": {now{{ann, 0, true}: {calls: 1e5}}, now{{ann, 0, true}: {calls: 9e4}},
+			map[int64]counters{0: {}}},
+		"within a function": {now{{ann, 1, true}: {}, {ann, 2, false}: {}},
+			now{{ann, 1, true}: {calls: 1, timeMs: 10}, {ann, 2, false}: {calls: 5, timeMs: 9, rows: 3}},
+			map[int64]counters{1: {calls: 1, timeMs: 10}, 2: {inner: 5}}},
+	} {
+		st := newStatements(10)
+		at := time.Unix(1000, 0)
+		if growth, elapsed := st.advance(c.before, at); growth != nil || elapsed != 0 {
+			t.Fatal("the first reading must give no growth")
+		}
+		growth, elapsed := st.advance(c.now, at.Add(10*time.Second))
+		if diff := cmp.Diff(c.want, growth, cmp.AllowUnexported(counters{})); diff != "" || elapsed != 10 {
+			t.Errorf("%s: elapsed %v, growth: %s", name, elapsed, diff)
+		}
+	}
+}
+
+// TestLoadOfRealEntries drops one user's entry of a busy statement, and calls a function whose own statement carries
+// comments.
+func TestLoadOfRealEntries(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t, "pg_stat_statements.track=all")
+	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements; CREATE ROLE ann SUPERUSER LOGIN; CREATE ROLE watcher LOGIN; GRANT pg_monitor TO watcher; CREATE TABLE t (a int);
+		CREATE FUNCTION f() RETURNS void LANGUAGE plpgsql AS $$ BEGIN /* shop */ UPDATE t -- all
+			SET a = a; PERFORM pg_sleep(0.02); END $$`)
+	run := func(user, sql string, times int) {
+		t.Helper()
+		conn, err := pgx.Connect(t.Context(), pg.DSN(user, "postgres"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close(t.Context())
+		for range times {
+			if _, err := conn.Exec(t.Context(), sql, pgx.QueryExecModeSimpleProtocol); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	run("ann", "SELECT count(*) FROM t", 50)
+	run("postgres", "SELECT count(*) FROM t", 70)
+	run("postgres", "SELECT f()", 1)
+	s, store, clock, _ := start(t, pg.DSN("watcher", "postgres"))
+	round(t, s, clock, 0)
+	run("postgres", "SELECT pg_stat_statements_reset((SELECT oid FROM pg_roles WHERE rolname = 'ann'))", 1)
+	run("postgres", "SELECT f()", 20)
+	round(t, s, clock, 10*time.Second)
+	value := func(id, words string) float64 {
+		found := store.find(id, words)
+		if found == nil {
+			t.Errorf("%s: no series of %q", id, words)
+			return -1
+		}
+		return found.Value
+	}
+	if got := value("load.total_calls", ""); got != 2.1 {
+		t.Errorf("21 calls in 10 s are %v a second", got)
+	}
+	if calls, inner := value("load.calls:", "UPDATE t SET a = a"),
+		value("load.inner_calls:", "UPDATE t SET a = a"); calls != 0 || inner != 2 {
+		t.Errorf("20 calls within a function: %v and %v a second", calls, inner)
+	}
+	if whole, call := value("load.total_time_ms", ""), value("load.time_ms:", "SELECT f()"); call < 40 ||
+		whole > 1.2*call {
+		t.Errorf("%v ms a second, of which the calls took %v", whole, call)
+	}
+}
+
+// TestManyTexts holds that statements are measured without their texts where those are too many to read.
+func TestManyTexts(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements`)
+	conn := pg.Conn(t, "postgres")
+	s, store, clock, log := start(t, pg.DSN("postgres", "postgres"))
+	round(t, s, clock, 0)
+	for i := range 1 + maxTexts>>20 {
+		if _, err := conn.Exec(t.Context(), fmt.Sprintf("DO $$ BEGIN /* %d%s */ END $$", i,
+			strings.Repeat(" ", 1<<20))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 2 {
+		round(t, s, clock, 10*time.Second)
+	}
+	if n := strings.Count(log.String(), "could not read the texts"); n != 1 {
+		t.Errorf("said %d times: %s", n, log)
+	}
+	if total := store.find("load.total_calls", ""); total == nil || len(s.statements.texts) > 0 {
+		t.Errorf("total calls: %+v, texts: %v", total, s.statements.texts)
+	}
+}
+
+// TestNightlyJobKeepsItsSeries has a job of an hour, a day with more busy statements than have series, and a new one.
+func TestNightlyJobKeepsItsSeries(t *testing.T) {
+	t.Parallel()
+	st := newStatements(4)
+	const job, late = 100, 101
+	for range 360 {
+		st.rank(map[int64]counters{job: {timeMs: 5000}}, 10)
+	}
+	growth := map[int64]counters{job: {}}
+	for id := range int64(10) {
+		growth[1+id] = counters{timeMs: 100 + float64(id)}
+	}
+	for range 23 * 360 {
+		if top := st.rank(growth, 10); !top[job] || len(top) != 4 {
+			t.Fatalf("the statements with a series are %v", top)
+		}
+	}
+	growth[late] = counters{timeMs: 500}
+	for range 30 {
+		st.rank(growth, 10)
+	}
+	if top := st.rank(growth, 10); !top[job] || !top[late] {
+		t.Errorf("after five minutes of a new busy statement those with a series are %v", top)
+	}
+}
+
+func TestTailIsAddedUp(t *testing.T) {
+	t.Parallel()
+	st := newStatements(2)
+	growth := map[int64]counters{0: {calls: 1000, timeMs: 1000}, 1: {calls: 10, timeMs: 90, wal: 500},
+		2: {calls: 5, timeMs: 80}, 3: {calls: 20, timeMs: 1}, 4: {calls: 10}}
+	top := st.rank(growth, 10)
+	if diff := cmp.Diff(map[int64]bool{1: true, 2: true}, top); diff != "" {
+		t.Fatal(diff)
+	}
+	b := &batch{at: time.Unix(0, 0)}
+	st.emit(b, growth, top, 10)
+	got := map[string]float64{}
+	for _, s := range b.samples {
+		got[s.Series.ID] = s.Value
+	}
+	for id, want := range map[string]float64{
+		"load.calls:1": 1, "load.wal_bytes:1": 50, "load.time_ms:2": 8, "load.calls:other": 103,
+		"load.total_calls": 104.5, "load.total_time_ms": 117.1,
+	} {
+		if got[id] != want {
+			t.Errorf("%s = %v, want %v", id, got[id], want)
+		}
+	}
+}
+
+func TestTextsWithoutCommentsAndLiterals(t *testing.T) {
+	t.Parallel()
+	for in, want := range map[string]string{
+		"select *\n\tfrom t where a = $1":                             "select * from t where a = $1",
+		"-- name: Get :one\nSELECT a -- the key\n FROM t":             "SELECT a FROM t",
+		"/* load com.shop.Order */ select o.id from orders o":         "select o.id from orders o",
+		"SELECT 1/*a/*b*/c*/+ 2 /*traceparent='00-1',x='$$'*/":        "SELECT 1 + 2",
+		"select a /* cut of":                                          "select a",
+		"select \"a  -- b\", f$1$x from \"t/*\" where \"q\"\"\" = $2": "select \"a  -- b\", f$1$x from \"t/*\" where \"q\"\"\" = $2",
+		"ALTER ROLE x PASSWORD 'it''s -- secret' VALID":               "ALTER ROLE x PASSWORD '...' VALID",
+		`select E'a\'b /*' || e'' || $q$ x $$ y $q$ || $$ z`:          "select '...' || '...' || '...' || '...'",
+		"CALL charge(4111111111111111, $1)":                           "CALL charge('...', $1)",
+		"CREATE USER y   PASSWORD $$secret$$":                         "CREATE USER y PASSWORD '...'",
+		"COPY t FROM '/etc/passwd' (DELIMITER ',')":                   "COPY t FROM '...' (DELIMITER '...')",
+		"(SELECT 'é') UNION SELECT straße FROM größe":                 "(SELECT '...') UNION SELECT straße FROM größe",
+	} {
+		if got := plain(in); got != want {
+			t.Errorf("plain(%q) = %q, want %q", in, got, want)
+		}
+	}
+}
+
+func TestBackoffGrowsAndEnds(t *testing.T) {
+	t.Parallel()
+	last := time.Duration(0)
+	for fails := range 50 {
+		d := backoff(10*time.Second, fails)
+		if d < last || d > maxBackoff {
+			t.Fatalf("after %d failures: %v", fails, d)
+		}
+		last = d
+	}
+	if last != maxBackoff {
+		t.Fatalf("it ends at %v", last)
+	}
+}
+
+// TestOwnStatements holds that the agent's sessions add nothing to the load, also if the application uses the same
+// superuser, and that the load is known by role.
+func TestOwnStatements(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", `CREATE EXTENSION pg_stat_statements; CREATE ROLE watcher LOGIN; GRANT pg_monitor TO watcher`)
+	application := pg.Conn(t, "postgres")
+	for _, role := range []string{"postgres", "watcher"} {
+		if _, err := application.Exec(t.Context(), "SELECT pg_stat_statements_reset()"); err != nil {
+			t.Fatal(err)
+		}
+		s, store, clock, _ := start(t, pg.DSN(role, "postgres"))
+		round(t, s, clock, 0)
+		if _, err := application.Exec(t.Context(), "SELECT 1"); err != nil {
+			t.Fatal(err)
+		}
+		round(t, s, clock, 10*time.Second)
+		if total := store.find("load.total_calls", ""); total == nil || total.Value != 0.1 {
+			t.Errorf("as %s, one call in 10 s is %+v", role, total)
+		}
+		if u := s.Usage(); len(u) != 2 || u[0].Role != "postgres" || u[0].Calls != 1 {
+			t.Errorf("as %s, the usage is %+v", role, u)
+		}
+	}
+}

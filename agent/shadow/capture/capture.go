@@ -1,0 +1,211 @@
+// Package capture reads a PostgreSQL primary for ingest: its catalog, its rows in one snapshot, and its changes
+// through logical replication. It also checks what the primary lacks for this. It stores no data, never blocks the
+// application's writes, and creates only publications, a slot and event triggers.
+package capture
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/history"
+)
+
+// Options names the primary and the objects that capture creates on it.
+type Options struct {
+	DSN         string
+	Slot        string // default foreshadow
+	Publication string // default foreshadow; tables without a replica identity go to <Publication>_inserts
+	Triggers    bool   // create the event triggers of deploy/sql/publication_trigger.sql if the role may
+	Failover    bool   // make it a failover slot (PostgreSQL 17 and newer)
+	Spool       string // folder for transactions streamed before their commit, not shared; default a temporary one
+	Log         *slog.Logger
+}
+
+func (o *Options) publications() []string { return []string{o.Publication, o.Publication + "_inserts"} }
+
+// Source is one primary: which server it is, what was confirmed to it, and how its next stream must begin. Confirm may
+// be called while Stream runs.
+type Source struct {
+	o            Options
+	sessions     *sessions
+	positions    positions
+	silent       atomic.Int32 // how many streams in a row have ended because the primary sent nothing
+	confirmed    atomic.Uint64
+	identified   atomic.Pointer[System] // by the last call of Identify
+	noStreaming  atomic.Bool            // the next stream gets transactions only after their commit
+	rawText      atomic.Bool            // the next stream gets text in the server's encoding
+	fingerprints atomic.Pointer[[2]fingerprint]
+	publishAgain atomic.Bool // Publish or Unpublish skipped a locked table
+	triggered    atomic.Bool // the event triggers have been there in this version
+}
+
+// New returns a source without connecting to it.
+func New(o Options) (*Source, error) {
+	o.Slot, o.Publication = cmp.Or(o.Slot, "foreshadow"), cmp.Or(o.Publication, "foreshadow")
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	if _, err := conninfo.Parse(o.DSN); err != nil {
+		return nil, err
+	}
+	return &Source{o: o, sessions: newSessions(o.DSN)}, nil
+}
+
+// Close closes the sessions that are kept for reuse.
+func (s *Source) Close(ctx context.Context) { s.sessions.close(ctx) }
+
+func (s *Source) Slot() string { return s.o.Slot }
+
+// positions reads the primary's LSNs. The offset is added to each, and subtracted from every LSN sent to the primary.
+// It keeps positions increasing here after the primary's WAL has gone back, as when a standby was promoted that lacked
+// some of it.
+type positions struct{ offset atomic.Uint64 }
+
+// Shift sets the offset.
+func (s *Source) Shift(by history.LSN) { s.positions.offset.Store(uint64(by)) }
+
+func (p *positions) parse(text string) (history.LSN, error) {
+	l, err := history.ParseLSN(text)
+	return l + history.LSN(p.offset.Load()), err
+}
+
+// parseInsert returns the last byte written before an insert position. A commit record that starts after it is newer.
+func (p *positions) parseInsert(text string) (history.LSN, error) {
+	l, err := p.parse(text)
+	return l - 1, err
+}
+
+// Bounds tell which transactions a snapshot shows: none that commits after LSN. Xmax is 0 for a slot's exported
+// snapshot, which shows all commits up to LSN; otherwise Xmin, Xmax and Xip decide, as in PostgreSQL.
+type Bounds struct {
+	LSN        history.LSN
+	Time       time.Time // by the primary's clock, after all commits that the snapshot shows
+	Xmin, Xmax uint32
+	Xip        []uint32
+}
+
+const boundsSQL = "SELECT pg_current_snapshot()::text, pg_current_wal_insert_lsn()::text, clock_timestamp()"
+
+// bounds reads those of a session's snapshot, which may be that of a slot.
+func (p *positions) bounds(ctx context.Context, c *pgx.Conn, in *SlotSnapshot) (b Bounds, err error) {
+	err = p.scanBounds(c.QueryRow(ctx, boundsSQL), &b)
+	if in != nil {
+		b = Bounds{LSN: in.LSN - 1, Time: b.Time} // the next record may be a commit that the snapshot does not show
+	}
+	return b, err
+}
+
+func (p *positions) scanBounds(row pgx.Row, b *Bounds) error {
+	var snap, pos string
+	if err := row.Scan(&snap, &pos, &b.Time); err != nil {
+		return err
+	}
+	var err error
+	if b.LSN, err = p.parseInsert(pos); err != nil {
+		return err
+	}
+	xid := func(s string) uint32 {
+		n, e := strconv.ParseUint(s, 10, 64)
+		if e != nil {
+			err = fmt.Errorf("read snapshot %q: %w", snap, e)
+		}
+		return uint32(n)
+	}
+	parts := strings.SplitN(snap, ":", 3)
+	b.Xmin, b.Xmax = xid(parts[0]), xid(parts[1])
+	for x := range strings.FieldsFuncSeq(parts[2], func(r rune) bool { return r == ',' }) {
+		b.Xip = append(b.Xip, xid(x))
+	}
+	return err
+}
+
+// The size of WAL pages and of their largest header.
+const (
+	pageSize   = 8192
+	pageHeader = 48
+)
+
+// streamEnd returns where the stream stops if WAL ends at l: before a page header, not after it.
+func streamEnd(l history.LSN) history.LSN {
+	if l%pageSize < pageHeader {
+		l -= l % pageSize
+	}
+	return l
+}
+
+// System identifies the primary.
+type System struct {
+	ID       string
+	Timeline int32
+	Database string
+	LSN      history.LSN // end of its WAL
+}
+
+// Identify reads which server this is. Stream refuses any other one.
+func (s *Source) Identify(ctx context.Context) (sys System, err error) {
+	c, err := s.sessions.replicate(ctx, ownName)
+	if err != nil {
+		return sys, err
+	}
+	defer c.Close(context.WithoutCancel(ctx))
+	if sys, err = s.identify(ctx, c); err == nil {
+		s.identified.Store(&sys)
+	}
+	return sys, err
+}
+
+const minVersion = 14
+
+func unsupported(major int) error {
+	return fmt.Errorf("PostgreSQL %d is not supported: version %d or newer is required", major, minVersion)
+}
+
+func (s *Source) identify(ctx context.Context, c *pgconn.PgConn) (sys System, err error) {
+	if major := serverVersion(c); major < minVersion {
+		return sys, unsupported(major)
+	}
+	r, err := pglogrepl.IdentifySystem(ctx, c)
+	if err != nil {
+		return sys, fmt.Errorf("identify primary: %w", err)
+	}
+	return System{ID: r.SystemID, Timeline: r.Timeline, Database: r.DBName,
+		LSN: history.LSN(uint64(r.XLogPos) + s.positions.offset.Load())}, nil
+}
+
+// TimelineFork returns where timeline now, or an ancestor of it, branched off from timeline old. ok is false if it
+// did not, or if the primary has removed the history file.
+func (s *Source) TimelineFork(ctx context.Context, now, old int32) (at history.LSN, ok bool, err error) {
+	if now < old {
+		return 0, false, nil // a timeline's ID is greater than its ancestors'; the first one has no history file
+	}
+	c, err := s.sessions.replicate(ctx, ownName)
+	if err != nil {
+		return 0, false, err
+	}
+	defer c.Close(context.WithoutCancel(ctx))
+	h, err := pglogrepl.TimelineHistory(ctx, c, now)
+	if hasCode(err, "58P01") { // undefined_file
+		return 0, false, nil
+	}
+	if err != nil {
+		return 0, false, fmt.Errorf("read history of timeline %d: %w", now, err)
+	}
+	for line := range strings.Lines(string(h.Content)) {
+		if f := strings.Fields(line); len(f) > 1 && f[0] == strconv.Itoa(int(old)) {
+			at, err = s.positions.parse(f[1])
+			return at, err == nil, err
+		}
+	}
+	return 0, false, nil
+}
+
+func quote(name string) string { return pgx.Identifier{name}.Sanitize() }

@@ -1,0 +1,242 @@
+package capture
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+)
+
+//go:embed catalog.sql
+var catalogSQL string
+
+// Table is a table, or a materialized view, as the catalog shows it.
+type Table struct {
+	Relation    change.Relation
+	Rows        int64    // the planner's estimate
+	Readable    bool     // the role may SELECT from it
+	Parents     []uint32 // its ancestors: partitioned tables and inheritance parents
+	Logged      bool     // it is neither unlogged nor a materialized view
+	Populated   bool     // false for a materialized view WITH NO DATA
+	view        bool
+	sqlName     string // current name, quoted; Relation may come from an older snapshot
+	rawTypes    []uint32
+	hasIdentity bool // PostgreSQL can publish its updates and deletes
+	partialKey  bool // some of its key columns are generated, and not in the stream
+}
+
+// HasIdentity reports whether the table's updates and deletes can be published. Publishing them would make them fail
+// otherwise.
+func (t *Table) HasIdentity() bool { return t.hasIdentity }
+
+// SQLName returns the table's name, quoted and qualified as needed.
+func (t *Table) SQLName() string { return t.sqlName }
+
+func quotedName(r *change.Relation) string { return pgx.Identifier{r.Schema, r.Name}.Sanitize() }
+
+// Catalog holds the database's permanent tables in one snapshot. All commits that it shows are before LSN.
+// UnchangedLSN and UnchangedTime tell until when the tables were as in the previous catalog; they are zero if
+// unknown.
+type Catalog struct {
+	Bounds
+	Tables        []Table
+	Unlogged      []Table           // materialized views and unlogged tables, whose changes are not in WAL
+	Partitioned   []change.Relation // the numbers and names of partitioned tables
+	Labels        change.Labels
+	UnchangedLSN  history.LSN
+	UnchangedTime time.Time
+	Inherits      map[uint32]string // see Inheritance.Fingerprints
+}
+
+func (s *Source) Catalog(ctx context.Context) (cat Catalog, err error) {
+	err = s.sessions.retry(ctx, "foreshadow catalog", func(ctx context.Context, c *pgx.Conn) error {
+		cat, err = s.readCatalog(ctx, c)
+		return err
+	})
+	return cat, err
+}
+
+// readCatalog sends all queries at once, so that the primary keeps the snapshot no longer than it needs to answer,
+// however slow the agent is.
+func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err error) {
+	var b pgx.Batch
+	b.Queue("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+	b.Queue(boundsSQL).QueryRow(func(row pgx.Row) error { return s.positions.scanBounds(row, &cat.Bounds) })
+	b.Queue(catalogSQL, nil).Query(func(rows pgx.Rows) error {
+		all, err := scanTables(rows)
+		for _, t := range all {
+			if t.Logged {
+				cat.Tables = append(cat.Tables, t)
+			} else {
+				cat.Unlogged = append(cat.Unlogged, t)
+			}
+		}
+		return err
+	})
+	b.Queue("SELECT c.oid::int8, n.nspname::text, c.relname::text FROM pg_class c JOIN pg_namespace n ON n.oid = " +
+		"c.relnamespace WHERE c.relkind = 'p' AND c.relpersistence <> 't'").Query(func(rows pgx.Rows) error {
+		var rel change.Relation
+		_, err := pgx.ForEachRow(rows, []any{&rel.OID, &rel.Schema, &rel.Name}, func() error {
+			cat.Partitioned = append(cat.Partitioned, rel)
+			return nil
+		})
+		return err
+	})
+	b.Queue(fmt.Sprintf(inheritanceSQL, "true")).Query(func(rows pgx.Rows) error {
+		cat.Inherits, err = textByOID(rows, nil)
+		return err
+	})
+	b.Queue(fmt.Sprintf(labelsSQL, Printing)).Query(func(rows pgx.Rows) error { cat.Labels, err = scanLabels(rows); return err })
+	var after Bounds // names of objects are not those of the snapshot, but the latest
+	b.Queue(boundsSQL).QueryRow(func(row pgx.Row) error { return s.positions.scanBounds(row, &after) })
+	b.Queue("COMMIT")
+	if err := c.SendBatch(ctx, &b).Close(); err != nil {
+		return cat, fmt.Errorf("read catalog: %w", err)
+	}
+	cat.LSN, cat.Labels.LSN = streamEnd(cat.LSN), after.LSN
+	return cat, nil
+}
+
+// readTables reads the definitions of some tables, or of all for nil.
+func readTables(ctx context.Context, c *pgx.Conn, oids []uint32) ([]Table, error) {
+	rows, err := c.Query(ctx, catalogSQL, oids)
+	if err != nil {
+		return nil, fmt.Errorf("read catalog: %w", err)
+	}
+	return scanTables(rows)
+}
+
+// readTable returns nil if the table is gone.
+func readTable(ctx context.Context, c *pgx.Conn, oid uint32) (*Table, error) {
+	all, err := readTables(ctx, c, []uint32{oid})
+	if len(all) == 0 || err != nil {
+		return nil, err
+	}
+	return &all[0], nil
+}
+
+// scanTables reads the result of catalogSQL, which has one row for each column.
+func scanTables(rows pgx.Rows) (all []Table, err error) {
+	defer rows.Close()
+	for rows.Next() {
+		var t Table
+		var trace change.Trace
+		var col change.Column
+		var identity string
+		var changed, raw uint32
+		rel := &t.Relation
+		if err := rows.Scan(&rel.OID, &trace.File, &trace.Width, &rel.Schema, &rel.Name, &t.sqlName, &identity,
+			&col.AttNum, &changed, &col.Name, &raw, &col.TypeOID, &col.TypMod, &col.TypeName, &col.Key, &t.partialKey,
+			&t.hasIdentity, &col.Missing, &col.Rewrite, &t.Rows, &t.Readable, &t.Parents, &t.Logged, &t.view,
+			&t.Populated, &rel.Generated); err != nil {
+			return nil, fmt.Errorf("read catalog: %w", err)
+		}
+		if n := len(all); n == 0 || all[n-1].Relation.OID != rel.OID {
+			trace.Changed = map[int16]uint32{}
+			rel.Identity, rel.Trace = change.Identity(identity[0]), &trace
+			all = append(all, t)
+		}
+		if col.AttNum != 0 { // the table has columns
+			last := &all[len(all)-1]
+			last.rawTypes = append(last.rawTypes, raw)
+			last.Relation.Trace.Changed[col.AttNum] = changed
+			last.Relation.Columns = append(last.Relation.Columns, col)
+		}
+	}
+	return all, rows.Err()
+}
+
+//go:embed labels.sql
+var labelsSQL string
+
+func scanLabels(rows pgx.Rows) (change.Labels, error) {
+	l := change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{},
+		Written: map[uint32]uint32{}}
+	var typ, value uint32
+	var text string
+	var parts []uint32
+	var atts []int16
+	_, err := pgx.ForEachRow(rows, []any{&typ, &value, &text, &parts, &atts}, func() error {
+		switch {
+		case typ == 0:
+			l.Made[value] = change.Made{Kind: text[0], Of: parts, Atts: atts}
+			return nil
+		case l.Texts[typ] == nil:
+			l.Texts[typ] = map[uint32]string{}
+		}
+		if l.Texts[typ][value] = text; len(parts) > 0 {
+			l.Written[value] = parts[0]
+		}
+		return nil
+	})
+	return l, err
+}
+
+// Read in a statement of its own before the one that matters, whose snapshot is therefore later than this position.
+const positionSQL = "SELECT pg_catalog.pg_current_wal_insert_lsn()::text"
+
+//go:embed inheritance.sql
+var inheritanceSQL string
+
+// Inheritance tells which partitions and child tables existed when all commits before LSN had happened. Fingerprints
+// has a hash of all descendants for each parent that has any.
+type Inheritance struct {
+	Fingerprints map[uint32]string
+	LSN          history.LSN
+}
+
+func (s *Source) Inheritance(ctx context.Context, oids []uint32) (i Inheritance, err error) {
+	list := make([]string, len(oids))
+	for i, oid := range oids {
+		list[i] = strconv.FormatUint(uint64(oid), 10)
+	}
+	var at string
+	var b pgx.Batch
+	b.Queue(positionSQL).QueryRow(func(row pgx.Row) error { return row.Scan(&at) })
+	b.Queue(fmt.Sprintf(inheritanceSQL, "inhparent IN ("+strings.Join(list, ", ")+")")).Query(func(rows pgx.Rows) error {
+		i.Fingerprints, err = textByOID(rows, nil)
+		return err
+	})
+	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
+		if err := c.SendBatch(ctx, &b).Close(); err != nil {
+			return fmt.Errorf("read pg_inherits: %w", err)
+		}
+		i.LSN, err = s.positions.parseInsert(at)
+		return err
+	})
+	return i, err
+}
+
+//go:embed counters.sql
+var countersSQL string
+
+// Counters returns a text for each table that differs after any update or delete of its rows. It reads statistics,
+// not rows.
+func (s *Source) Counters(ctx context.Context, oids []uint32) (counters map[uint32]string, err error) {
+	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
+		if counters, err = textByOID(c.Query(ctx, countersSQL, oids)); err != nil {
+			return fmt.Errorf("read table statistics: %w", err)
+		}
+		return nil
+	})
+	return counters, err
+}
+
+// textByOID reads a query's rows of an OID and a text.
+func textByOID(rows pgx.Rows, err error) (map[uint32]string, error) {
+	if err != nil {
+		return nil, err
+	}
+	texts := map[uint32]string{}
+	var oid uint32
+	var text string
+	_, err = pgx.ForEachRow(rows, []any{&oid, &text}, func() error { texts[oid] = text; return nil })
+	return texts, err
+}

@@ -1,0 +1,347 @@
+package capture
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/shadow/change"
+)
+
+// Level says how much a finding matters.
+type Level string
+
+// An Error prevents capture. A Warning costs performance, or leaves something out.
+const (
+	Error   Level = "error"
+	Warning Level = "warning"
+)
+
+// Finding is something that the primary lacks, with the SQL that fixes it.
+type Finding struct {
+	Level  Level
+	What   string
+	Remedy string
+}
+
+// Check finds what the primary lacks for this slot and publication. An error means that it could not check.
+func (s *Source) Check(ctx context.Context) (found []Finding, err error) {
+	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
+		i := inspection{s: s, c: c}
+		err := i.run(ctx, i.replicas, i.server, i.slot, i.role, i.publications, i.triggers, i.tables)
+		found = i.found
+		return err
+	})
+	return found, err
+}
+
+// Explain finds what prevents capture in the server's settings, the role's privileges or the publications. It names no
+// table.
+func (s *Source) Explain(ctx context.Context) (found []Finding, err error) {
+	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
+		i := inspection{s: s, c: c}
+		if err := i.run(ctx, i.server, i.slot); err != nil {
+			return err
+		}
+		i.found = slices.DeleteFunc(i.found, func(f Finding) bool { return f.Level != Error })
+		err := i.run(ctx, i.role, i.publications)
+		found = i.found
+		return err
+	})
+	return found, err
+}
+
+// inspection collects what one primary lacks.
+type inspection struct {
+	s        *Source
+	c        *pgx.Conn
+	place    *place // nil for a server of one's own
+	database string
+	standbys []standbySlot
+	found    []Finding
+}
+
+func (i *inspection) run(ctx context.Context, checks ...func(context.Context) error) error {
+	for _, check := range checks {
+		if err := check(ctx); err != nil {
+			return fmt.Errorf("check source: %w", err)
+		}
+	}
+	return nil
+}
+
+func (i *inspection) add(lacks bool, l Level, what, remedy string) {
+	if lacks {
+		i.found = append(i.found, Finding{l, what, remedy})
+	}
+}
+
+//go:embed check.sql
+var checkSQL string
+
+// copyConnections is how many connections the agent takes while it first copies a database, with four copies at a time.
+const copyConnections = 10
+
+func (i *inspection) server(ctx context.Context) error {
+	var version, slots, usedSlots, senders, usedSenders, connections, free int64
+	var senderTimeout, slotTimeout int64 // in milliseconds; 0 is no limit
+	var standby, hasStandby, hasStatStatements bool
+	var level, keep, syncSlots, plugins, place string
+	var at time.Time
+	asked := time.Now()
+	if err := i.c.QueryRow(ctx, checkSQL, i.s.o.Slot).Scan(&version, &standby, &level, &slots, &usedSlots, &senders,
+		&usedSenders, &connections, &free, &keep, &senderTimeout, &slotTimeout, &hasStandby, &syncSlots, &hasStatStatements,
+		&i.database, &plugins, &at, &place); err != nil {
+		return err
+	}
+	answered := time.Now()
+	i.place = places[place]
+	set := i.place.set
+	i.add(version < minVersion*10000, Error, unsupported(int(version/10000)).Error(), "-- upgrade the server")
+	i.add(keepsStaleCatalog(version), Warning, "this minor release can leave changes of a newly captured table out of the "+
+		"stream, where a transaction had written to it before", "-- upgrade to the latest minor release")
+	i.add(standby, Error, "this server is a standby; capture requires the primary",
+		"-- connect to the primary, or list all servers: host=a,b target_session_attrs=read-write")
+	i.add(level != "logical", Error, "wal_level is "+level+", but must be logical",
+		set("wal_level", "'logical'", true))
+	trusted := listed(plugins)
+	i.add(!slices.Contains(trusted, "pgoutput"), Error, "output_plugin_libraries lacks pgoutput, which reads the log for "+
+		"the agent", set("output_plugin_libraries", "'"+strings.Join(append(trusted, "pgoutput"), "', '")+"'", false))
+	i.add(usedSlots >= slots, Error, fmt.Sprintf("all %d replication slots are in use", slots),
+		set("max_replication_slots", strconv.FormatInt(slots+4, 10), true))
+	i.add(usedSenders >= senders, Error, fmt.Sprintf("all %d WAL senders are in use", senders),
+		set("max_wal_senders", strconv.FormatInt(senders+4, 10), true))
+	i.add(free < copyConnections, Warning, fmt.Sprintf("%d connections are free, and the agent takes up to %d while it "+
+		"first copies the tables, so that clients could be refused", max(free, 0), copyConnections),
+		set("max_connections", strconv.FormatInt(connections+copyConnections, 10), true))
+	i.add(keep == "-1", Warning, "max_slot_wal_keep_size is unlimited: WAL retained for a stopped agent could "+
+		"fill the disk", set("max_slot_wal_keep_size", "'20GB'", false))
+	i.add(senderTimeout > 0 && senderTimeout < 10_000, Warning,
+		fmt.Sprintf("wal_sender_timeout is %d ms, so short that a brief stall of the network or the agent ends "+
+			"replication", senderTimeout), set("wal_sender_timeout", "'60s'", false))
+	i.add(slotTimeout > 0, Warning, "idle_replication_slot_timeout is set: an agent that is stopped for longer "+
+		"loses its slot and must copy every table again",
+		set("idle_replication_slot_timeout", "0", false))
+	skew := max(asked.Sub(at), at.Sub(answered))
+	i.add(skew > maxSkew, Warning, fmt.Sprintf("the primary's clock differs by %s from that of this host; the agent's times "+
+		"are by the primary's clock", skew.Round(time.Second)), "-- synchronize both clocks, as chrony does")
+	i.failover(hasStandby, syncSlots != "")
+	i.add(!hasStatStatements, Warning, "extension pg_stat_statements is not installed, so query load cannot be forecast",
+		i.place.statStatements())
+	if i.place != nil && i.place.roots != "" && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
+		i.add(true, Warning, "the certificate of "+i.place.name+" is not verified, so another server could take its place",
+			"-- add sslmode=verify-full sslrootcert=FILE to the connection string; for the file see "+i.place.roots)
+	}
+	return nil
+}
+
+// maxSkew is how much the clocks may differ: a query of the present waits for as long where the agent's is ahead.
+const maxSkew = 2 * time.Second
+
+// listed gives the names in a setting that is a list.
+func listed(setting string) (names []string) {
+	for name := range strings.SplitSeq(setting, ",") {
+		if name = strings.Trim(name, "\" "); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// keepsStaleCatalog says whether a release lacks the fix of May 2025 by which a decoded transaction hears of changes of
+// the catalog while it ran, such as a table that was published. An old label of an enum then even stays for later ones.
+func keepsStaleCatalog(version int64) bool {
+	fixed, known := map[int64]int64{14: 18, 15: 13, 16: 9, 17: 5}[version/10000]
+	return known && version%10000 < fixed
+}
+
+// replicas reads the slot on the standbys. The other checks report why it cannot be read on the primary.
+func (i *inspection) replicas(ctx context.Context) error {
+	if slot, err := i.s.slotState(ctx, i.c); err == nil {
+		i.standbys = i.s.standbySlots(ctx, slot)
+		i.staleSlots(i.standbys)
+	}
+	return nil
+}
+
+func (i *inspection) slot(ctx context.Context) error {
+	name := i.s.o.Slot
+	slot, err := i.s.slotState(ctx, i.c)
+	if foreign := (*ForeignSlot)(nil); errors.As(err, &foreign) {
+		i.add(true, Error, foreign.Error(), "SELECT pg_drop_replication_slot("+literal(name)+"); -- only if it is not needed")
+		return nil
+	}
+	if errors.Is(err, errStandby) { // server reports it
+		return nil
+	}
+	i.synchronous(slot)
+	i.add(slot.Lost != "", Warning, fmt.Sprintf("replication slot %q has lost its WAL (%s): every table will be "+
+		"copied again", name, slot.Lost), "-- nothing to do; the agent creates the slot again")
+	i.add(slot.Left >= 0 && slot.Retained > slot.Left, Warning, fmt.Sprintf("replication slot %q retains %d MB of WAL "+
+		"and is invalidated after another %d MB", name, slot.Retained>>20, slot.Left>>20),
+		i.place.set("max_slot_wal_keep_size", fmt.Sprintf("'%dMB'", 4*(slot.Retained+slot.Left)>>20), false)+
+			i.place.comment("or start the agent"))
+	return err
+}
+
+// synchronous finds commits that wait for the agent. To make a slot, PostgreSQL waits for their end, and they for the
+// stream that follows.
+func (i *inspection) synchronous(slot SlotState) {
+	remedy := i.place.set("synchronous_standby_names", "'...'", false) + i.place.comment("name your standbys")
+	makes := !slot.Exists || slot.Lost != ""
+	i.add(slot.Needed && makes, Error, "synchronous_standby_names has commits wait for the agent alone, and its slot "+
+		"cannot be made while one waits: all commits could stop for ever", remedy)
+	i.add(slot.Needed && !makes, Warning, "synchronous_standby_names has commits wait for the agent alone: they stop "+
+		"while it is stopped or copies tables, and for ever if it needs a new slot", remedy)
+	i.add(slot.Awaited && !slot.Needed, Warning, "synchronous_standby_names matches the agent: commits can wait until it "+
+		"has sealed them, for shadow.seal", remedy)
+}
+
+func (i *inspection) role(ctx context.Context) error {
+	var role, db string
+	var replication, create bool
+	if err := i.c.QueryRow(ctx, "SELECT current_user::text, current_database()::text, rolreplication OR rolsuper "+
+		"OR coalesce(pg_has_role(to_regrole('rds_replication'), 'USAGE'), false), "+
+		"has_database_privilege(current_database(), 'CREATE') "+
+		"FROM pg_roles WHERE rolname = current_user").Scan(&role, &db, &replication, &create); err != nil {
+		return err
+	}
+	i.add(!replication, Error, fmt.Sprintf("role %s lacks the REPLICATION attribute", quote(role)),
+		i.place.replicate(quote(role)))
+	i.add(!create, Warning, fmt.Sprintf("role %s lacks the privilege to create publications in database %s", quote(role),
+		db), fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s;", quote(db), quote(role)))
+	return nil
+}
+
+func (i *inspection) publications(ctx context.Context) error {
+	rows, err := i.c.Query(ctx, "SELECT pubname::text, puballtables, pg_has_role(pubowner, 'USAGE') FROM "+
+		"pg_publication WHERE pubname = ANY ($1) ORDER BY 1", i.s.o.publications())
+	if err != nil {
+		return err
+	}
+	var name string
+	var all, owned bool
+	_, err = pgx.ForEachRow(rows, []any{&name, &all, &owned}, func() error {
+		i.add(all, Error, fmt.Sprintf("publication %q is FOR ALL TABLES, which makes UPDATE and DELETE fail on tables "+
+			"without a replica identity", name),
+			"DROP PUBLICATION "+quote(name)+"; -- the agent creates it again, table by table")
+		i.add(!owned, Warning, fmt.Sprintf("publication %q belongs to another role, so the agent cannot add tables to it",
+			name), "ALTER PUBLICATION "+quote(name)+" OWNER TO "+quote(i.c.Config().User)+"; -- as "+
+			i.place.administrator())
+		return nil
+	})
+	return err
+}
+
+// script returns the psql command that runs a file of deploy/sql, followed by the start of a comment. Without the
+// separator psql would read the comment as further arguments.
+func script(name string) string {
+	dir := "deploy/sql"
+	if program, err := os.Executable(); err == nil {
+		installed := filepath.Join(filepath.Dir(program), "../share/foreshadow/sql")
+		if _, err := os.Stat(installed); err == nil {
+			dir = installed
+		}
+	}
+	return `\i ` + dir + "/" + name + ` \\ -- `
+}
+
+//go:embed identities.sql
+var identitiesSQL string
+
+//go:embed holders.sql
+var holdersSQL string
+
+// triggers finds schema changes that would fail because tables are published.
+func (i *inspection) triggers(ctx context.Context) error {
+	exists, _, allowed, err := readTriggers(ctx, i.c)
+	if err != nil {
+		return err
+	}
+	i.add(!exists && !(allowed && i.s.o.Triggers), Warning, "without event triggers ALTER TABLE SET UNLOGGED fails, and "+
+		"so do UPDATE and DELETE right after a table loses its primary key",
+		script("publication_trigger.sql")+"in psql, as "+i.place.administrator())
+	var identities string
+	if err := i.c.QueryRow(ctx, identitiesSQL).Scan(&identities); err != nil {
+		return err
+	}
+	i.add(identities != "", Warning, "these indexes are replica identities; while DROP INDEX CONCURRENTLY of one waits, "+
+		"UPDATE and DELETE on its table fail: "+identities,
+		"ALTER TABLE ... REPLICA IDENTITY FULL; -- or another index, before you drop one of these")
+	rows, err := i.c.Query(ctx, holdersSQL, i.s.o.publications())
+	if err != nil {
+		return err
+	}
+	var pid, seconds int64
+	_, err = pgx.ForEachRow(rows, []any{&pid, &seconds}, func() error {
+		i.add(true, Warning, fmt.Sprintf("process %d has dropped a table from the agent's publication and not committed "+
+			"for %d s; until then ALTER TABLE SET UNLOGGED fails on other tables", pid, seconds),
+			fmt.Sprintf("SELECT pg_terminate_backend(%d); -- if it was forgotten", pid))
+		return nil
+	})
+	return err
+}
+
+//go:embed tables.sql
+var tablesSQL string
+
+//go:embed unique.sql
+var uniqueSQL string
+
+func (i *inspection) tables(ctx context.Context) error {
+	known, err := readTables(ctx, i.c, nil)
+	if err != nil {
+		return err
+	}
+	unique, err := textByOID(i.c.Query(ctx, uniqueSQL)) // by table, an index that could be its replica identity
+	if err != nil {
+		return err
+	}
+	role := quote(i.c.Config().User)
+	for _, t := range known {
+		name := quotedName(&t.Relation)
+		i.add(!t.Readable, Error, "no SELECT privilege on "+name, "GRANT SELECT ON "+name+" TO "+role+"; -- as its owner")
+		lacks := t.Logged && !t.HasIdentity()
+		generated := t.partialKey || t.Relation.Identity == change.IdentityFull
+		i.add(lacks && generated, Warning, name+" has generated columns in its replica identity, so only its inserts are "+
+			"published: the agent reads it again when it changes", "ALTER TABLE "+name+" REPLICA IDENTITY USING INDEX ...; "+
+			"-- a unique index on NOT NULL columns that are not generated")
+		remedy := "ADD PRIMARY KEY (...); -- or: ALTER TABLE " + name + " REPLICA IDENTITY FULL;"
+		if index := unique[t.Relation.OID]; index != "" {
+			remedy = "REPLICA IDENTITY USING INDEX " + quote(index) + ";"
+		}
+		i.add(lacks && !generated, Warning, name+" has no replica identity, so only its inserts are published: the agent "+
+			"reads it again when it changes", "ALTER TABLE "+name+" "+remedy)
+	}
+	rows, err := i.c.Query(ctx, tablesSQL, i.s.o.publications())
+	if err != nil {
+		return err
+	}
+	var schema, table, kind, owner string
+	var rls, owned, bypass bool
+	_, err = pgx.ForEachRow(rows, []any{&schema, &table, &kind, &rls, &owned, &bypass, &owner}, func() error {
+		name := pgx.Identifier{schema, table}.Sanitize()
+		i.add(kind == "f", Warning, name+" is a foreign table and is not captured, because its rows are not on the primary",
+			"-- nothing to do")
+		i.add(kind == "m", Warning, name+" is a materialized view, whose changes are not in WAL: the agent reads it again "+
+			"after a refresh", "-- nothing to do")
+		i.add(kind == "u", Warning, name+" is unlogged, so its changes are not in WAL: the agent reads it again when it "+
+			"changes", "ALTER TABLE "+name+" SET LOGGED;")
+		i.add(kind == "r" && rls && !bypass, Error, name+" has row-level security, which hides rows from the agent",
+			"ALTER ROLE "+role+" BYPASSRLS; -- as "+i.place.administrator()+"; or: GRANT "+owner+" TO "+role+";")
+		i.add(kind == "r" && !owned, Warning, name+" belongs to another role, so the agent cannot add it to a publication",
+			script("publication.sql")+"in psql, as the table's owner or "+i.place.administrator()+"; or grant the "+
+				"owner's role to the agent's")
+		return nil
+	})
+	return err
+}

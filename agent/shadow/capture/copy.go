@@ -1,0 +1,402 @@
+package capture
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/yield"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+)
+
+// Copied describes the snapshot in which a table is copied.
+type Copied struct {
+	Relation change.Relation
+	Rows     int64         // an estimate; 0 if there is none
+	Whole    change.Extent // the whole file
+	Pages    uint32        // of the file
+	PageSize int64         // bytes per page, including its TOAST data
+	Bounds
+}
+
+var ErrDropped = errors.New("table no longer exists")
+
+// TableReader reads a table in one snapshot, in several sessions. Until Close it holds an ACCESS SHARE lock, which
+// blocks DDL but not writes.
+type TableReader struct {
+	Copied
+	s        *Source
+	name     string // application_name of its sessions
+	cause    func(error) error
+	bound    func(context.Context) (within context.Context, stop func()) // ends a read that is not guarded any more
+	release  func()
+	leader   *pgx.Conn   // session that holds the lock and the snapshot
+	busy     sync.Mutex  // held while leader runs a COPY
+	rest     func()      // ends keepAwake
+	snapshot string      // exported for the other sessions
+	rawText  atomic.Bool // read text in the server's encoding
+}
+
+// ErrRetry asks for the same pages to be read again. They contain text that the primary cannot convert to UTF-8; the
+// next read gets it in the server's encoding.
+var ErrRetry = errors.New("primary cannot convert the table's text to UTF-8")
+
+// Unreadable is an error of the primary that is caused by the table's data, so that reading it again would not help.
+type Unreadable struct{ Reason string }
+
+func (u *Unreadable) Error() string { return "the primary cannot read it: " + u.Reason }
+
+// Open starts reading a table, in a slot's exported snapshot or, if that is nil or lost, in a new one. All reads fail
+// with yield.ErrWaitedFor once they have blocked the application for longer than maxWait.
+func (s *Source) Open(ctx context.Context, oid uint32, in *SlotSnapshot, maxWait time.Duration) (*TableReader, error) {
+	if in != nil && in.lost() {
+		in = nil
+	}
+	within, name, release := s.sessions.guard.Hold(ctx, "foreshadow copy", maxWait)
+	r := &TableReader{s: s, name: name, release: release, cause: func(err error) error { return causeOf(within, err) }}
+	r.bound = func(ctx context.Context) (context.Context, func()) {
+		ctx, cancel := context.WithCancel(ctx)
+		ended := context.AfterFunc(within, cancel)
+		return ctx, func() { ended(); cancel() }
+	}
+	var err error
+	if r.leader, err = s.sessions.acquire(within, name); err == nil {
+		err = r.prepare(within, oid, in)
+	}
+	if err == nil {
+		r.rest = r.keepAwake(leaderIdle / 4)
+		return r, nil
+	}
+	err = r.cause(err)
+	r.Close()
+	if in != nil && in.lost() {
+		return s.Open(ctx, oid, nil, maxWait)
+	}
+	return nil, err
+}
+
+// Close releases the lock and the snapshot.
+func (r *TableReader) Close() {
+	r.release()
+	if r.rest != nil {
+		r.rest()
+		r.rest = nil
+	}
+	if r.leader != nil {
+		r.s.sessions.release(r.leader)
+		r.leader = nil
+	}
+}
+
+// leaderIdle is how long the primary keeps the leading session, with its lock and snapshot, for a frozen agent.
+const leaderIdle = time.Minute
+
+// keepAwake uses the leading session now and then while others read, until rest is called.
+func (r *TableReader) keepAwake(every time.Duration) (rest func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var pinging sync.WaitGroup
+	pinging.Go(func() {
+		for sleep(ctx, every) == nil {
+			if r.busy.TryLock() {
+				_ = r.leader.Ping(ctx) // the next read reports a lost session
+				r.busy.Unlock()
+			}
+		}
+	})
+	return func() { cancel(); pinging.Wait() }
+}
+
+// Reach is the stream position by which all changes that the snapshot shows have arrived.
+func (r *TableReader) Reach() history.LSN { return streamEnd(r.LSN) }
+
+// prepare locks the table before it takes the snapshot, so that no DDL comes between the two.
+func (r *TableReader) prepare(ctx context.Context, oid uint32, in *SlotSnapshot) error {
+	t, err := readTable(ctx, r.leader, oid)
+	if err != nil {
+		return err
+	}
+	if t == nil {
+		return ErrDropped
+	}
+	name := t.sqlName
+	same := false
+	if err = beginRead(ctx, r.leader, in); err == nil {
+		same, err = r.lock(ctx, oid, name, in)
+	}
+	if err != nil {
+		return fmt.Errorf("prepare copy of %s: %w", name, err)
+	}
+	if same {
+		return nil
+	}
+	if _, err := r.leader.Exec(ctx, "ROLLBACK"); err != nil {
+		return err
+	}
+	return r.prepare(ctx, oid, nil)
+}
+
+// lock locks the table and reads its definition in the snapshot. same is false if this snapshot cannot be used: the
+// table was created or rewritten since, and would look empty, or it or its columns were renamed.
+func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *SlotSnapshot) (same bool, err error) {
+	sql := fmt.Sprintf("SET LOCAL lock_timeout = %d; SET LOCAL idle_in_transaction_session_timeout = %d; "+
+		"LOCK TABLE ONLY %s IN ACCESS SHARE MODE", autovacuumYields.Milliseconds(), leaderIdle.Milliseconds(), name)
+	if _, err := r.leader.PgConn().Exec(ctx, sql).ReadAll(); err != nil {
+		switch {
+		case isUndefined(err):
+			return false, nil
+		case isLockError(err):
+			return false, yield.ErrWaitedFor
+		}
+		return false, err
+	}
+	if same, err = r.takeSnapshot(ctx, oid, in); !same || err != nil {
+		return false, err
+	}
+	t, err := readTable(ctx, r.leader, oid)
+	if t == nil || err != nil {
+		return false, err
+	}
+	r.Relation = t.Relation
+	if same, err = readsColumns(ctx, r.leader, name, &r.Relation); err != nil {
+		return false, r.classify(err, true)
+	}
+	return same, nil
+}
+
+// beginRead starts a transaction in an exported snapshot or, if that is nil, in its own, which its first query takes.
+func beginRead(ctx context.Context, c *pgx.Conn, in *SlotSnapshot) error {
+	if _, err := c.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"); err != nil || in == nil {
+		return err
+	}
+	_, err := c.Exec(ctx, "SET TRANSACTION SNAPSHOT '"+in.Name+"'")
+	return err
+}
+
+//go:embed file.sql
+var fileSQL string
+
+// takeSnapshot sets the snapshot's bounds and the file that it reads; same is false if the table has been rewritten
+// since.
+func (r *TableReader) takeSnapshot(ctx context.Context, oid uint32, in *SlotSnapshot) (same bool, err error) {
+	if r.Bounds, err = r.s.positions.bounds(ctx, r.leader, in); err != nil {
+		return false, err
+	}
+	var file, pages int64
+	err = r.leader.QueryRow(ctx, fileSQL, oid).Scan(&same, &file, &pages, &r.PageSize, &r.Rows)
+	if errors.Is(err, pgx.ErrNoRows) && in != nil {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	r.Whole, r.Pages = change.Extent{File: uint32(file)}, uint32(pages)
+	return same, r.leader.QueryRow(ctx, "SELECT pg_export_snapshot()").Scan(&r.snapshot)
+}
+
+// Rows says which columns to send in binary format, and calls Each for every row. A row's values are valid until the
+// next call.
+type Rows struct {
+	Binary  []bool
+	Each    func([]change.Value) error
+	rawText bool // text comes in the server's encoding
+}
+
+// Read reads the rows of some pages. Concurrent calls use a session each.
+func (r *TableReader) Read(ctx context.Context, at change.Extent, rows Rows) error {
+	where := " WHERE " + Printing
+	if at != r.Whole {
+		where += " AND " + pageCondition(at)
+	}
+	return r.copyRows(ctx, where, rows)
+}
+
+// ReadKeys reads the rows with these keys that lie in these pages. Of each key, a row of the table, only the key
+// columns count.
+func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []change.Extent, rows Rows) error {
+	var names, arrays, casts, match, places []string
+	for i, c := range r.Relation.Columns {
+		if !c.Key {
+			continue
+		}
+		n := len(match)
+		names = append(names, fmt.Sprintf("k%d", n))
+		arrays = append(arrays, arrayLiteral(keys, i))
+		value, typ := "t."+quote(c.Name), c.TypeName
+		if c.TypeOID >= firstObject { // whose = may be a user's
+			value, typ = "concat("+value+")", "text"
+		}
+		casts = append(casts, fmt.Sprintf("x.k%d::%s AS k%d", n, typ, n))
+		match = append(match, fmt.Sprintf("%s = w.k%d", value, n))
+	}
+	for _, at := range in {
+		places = append(places, pageCondition(at))
+	}
+	return r.copyRows(ctx, fmt.Sprintf(" JOIN (SELECT DISTINCT %s FROM unnest(%s) x (%s)) w ON %s WHERE "+Printing+" AND (%s)",
+		strings.Join(casts, ", "), strings.Join(arrays, ", "), strings.Join(names, ", "),
+		strings.Join(match, " AND "), strings.Join(places, " OR ")), rows)
+}
+
+// arrayLiteral returns column n of these rows as a text array that is safe with any standard_conforming_strings.
+func arrayLiteral(keys [][]change.Value, n int) string {
+	texts := make([]string, len(keys))
+	element := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+	for i, k := range keys {
+		texts[i] = `"` + element.Replace(string(k[n].Text)) + `"`
+	}
+	return "E'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace("{"+strings.Join(texts, ",")+"}") + "'::text[]"
+}
+
+func pageCondition(at change.Extent) string {
+	if at.To == 0 {
+		return fmt.Sprintf("t.ctid >= '(%d,0)'", at.From)
+	}
+	return fmt.Sprintf("t.ctid >= '(%d,0)' AND t.ctid < '(%d,0)'", at.From, at.To)
+}
+
+// textInBinary lists the types whose binary format is their text.
+var textInBinary = map[uint32]bool{pgtype.TextOID: true, pgtype.VarcharOID: true, pgtype.BPCharOID: true,
+	pgtype.NameOID: true, pgtype.JSONOID: true}
+
+// selectList returns the columns for a binary COPY. concat calls a type's output function, where a cast to text may
+// not. Text in the server's encoding is sent as bytea, whose input function only interprets backslashes.
+func (r *TableReader) selectList(rows *Rows) string {
+	cols := columnList(&r.Relation)
+	for i, c := range r.Relation.Columns {
+		switch {
+		case rows.Binary[i]:
+		case rows.rawText:
+			cols[i] = fmt.Sprintf(`CASE WHEN %[1]s IS DISTINCT FROM NULL `+
+				`THEN replace(concat(%[1]s), E'\\', E'\\\\')::bytea END`, cols[i])
+		case !textInBinary[c.TypeOID]:
+			cols[i] = fmt.Sprintf("CASE WHEN %[1]s IS DISTINCT FROM NULL THEN concat(%[1]s) END", cols[i])
+		}
+	}
+	return strings.Join(cols, ", ")
+}
+
+// copyRows copies the rows of table t that the clauses after FROM select, and converts text that comes in the
+// server's encoding.
+func (r *TableReader) copyRows(ctx context.Context, from string, rows Rows) error {
+	if len(r.Relation.Columns) == 0 {
+		return nil
+	}
+	ctx, stop := r.bound(ctx)
+	defer stop()
+	if rows.rawText = r.rawText.Load(); !rows.rawText {
+		return r.cause(r.copyOnSession(ctx, from, rows))
+	}
+	return r.cause(r.s.sessions.with(ctx, func(c *pgx.Conn) error {
+		t, err := newTranslator(ctx, c)
+		if err != nil {
+			return err
+		}
+		take := rows.Each
+		rows.Each = func(row []change.Value) error {
+			for i := range row {
+				if row[i].State == change.Set {
+					if row[i].Text, err = t.text(ctx, row[i].Text); err != nil {
+						return err
+					}
+				}
+			}
+			return take(row)
+		}
+		return r.copyOnSession(ctx, from, rows)
+	}))
+}
+
+// copyOnSession uses the leading session if it is free, and otherwise another one with the same snapshot.
+func (r *TableReader) copyOnSession(ctx context.Context, from string, rows Rows) error {
+	if r.busy.TryLock() {
+		defer r.busy.Unlock()
+		return r.copyOn(ctx, r.leader, from, rows)
+	}
+	c, err := r.s.sessions.acquire(ctx, r.name)
+	if err != nil {
+		return err
+	}
+	defer r.s.sessions.release(c)
+	if err := beginRead(ctx, c, &SlotSnapshot{Name: r.snapshot}); err != nil {
+		return fmt.Errorf("read %s in the same snapshot: %w", quotedName(&r.Relation), err)
+	}
+	return r.copyOn(ctx, c, from, rows)
+}
+
+// copyOn checks the table's current name before and after the COPY. If it changed, the rows may be another table's.
+func (r *TableReader) copyOn(ctx context.Context, c *pgx.Conn, from string, rows Rows) error {
+	w := &tuples{messages: messagesOf(c.PgConn()), row: rows.Each, values: make([]change.Value, len(rows.Binary)),
+		states: make([]change.State, len(rows.Binary))}
+	for i, b := range rows.Binary {
+		if w.states[i] = change.Set; b {
+			w.states[i] = change.Binary
+		}
+	}
+	name, err := currentName(ctx, c, r.Relation.OID)
+	if err != nil {
+		return err
+	}
+	query := "SELECT " + r.selectList(&rows) + " FROM ONLY " + name + " t" + from
+	err = inSavepoint(ctx, c, func() error {
+		if _, err := c.PgConn().CopyTo(ctx, w, "COPY ("+query+" "+conninfo.Own+") TO STDOUT (FORMAT binary)"); err != nil {
+			return err
+		}
+		_, err := c.Exec(ctx, printingEnds)
+		return err
+	})
+	if now, e := currentName(ctx, c, r.Relation.OID); e == nil && now != name {
+		return errRenamed
+	}
+	if err != nil {
+		return fmt.Errorf("copy %s: %w", name, r.classify(err, rows.rawText))
+	}
+	return nil
+}
+
+// inSavepoint lets the transaction keep its locks and its snapshot after an error.
+func inSavepoint(ctx context.Context, c *pgx.Conn, f func() error) error {
+	if _, err := c.Exec(ctx, "SAVEPOINT part"); err != nil {
+		return err
+	}
+	if err := f(); err != nil {
+		if !c.IsClosed() {
+			_, _ = c.Exec(ctx, "ROLLBACK TO part")
+		}
+		return err
+	}
+	_, err := c.Exec(ctx, "RELEASE part")
+	return err
+}
+
+// transientClasses are the SQLSTATE classes of errors caused by the server or by other sessions, not by the data
+// read.
+var transientClasses = []string{"08", "25", "40", "53", "55", "57", "58", "72"}
+
+// isPermanent reports whether reading the same data would fail again.
+func isPermanent(err *pgconn.PgError) bool {
+	const undefinedFile = "58P01"
+	return err.Code == undefinedFile || !slices.Contains(transientClasses, err.Code[:2])
+}
+
+func (r *TableReader) classify(err error, kept bool) error {
+	var pg *pgconn.PgError
+	switch {
+	case isEncodingError(err) && !kept:
+		r.rawText.Store(true)
+		return ErrRetry
+	case errors.As(err, &pg) && isPermanent(pg):
+		return &Unreadable{Reason: pg.Message}
+	}
+	return err
+}

@@ -1,0 +1,403 @@
+package capture
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+)
+
+// A transaction is delivered in parts of at most this size.
+const (
+	partChanges = 10_000
+	partBytes   = 16 << 20
+)
+
+// decoder turns pgoutput messages into transactions.
+type decoder struct {
+	shift         history.LSN // offset added to the primary's LSNs
+	lookup        func(context.Context, uint32) (*Table, error)
+	relations     map[uint32]*change.Relation
+	emit          func(change.Tx) error
+	idle          func(history.LSN) error     // called for a transaction without changes
+	translate     *translator                 // nil if text comes as UTF-8
+	timeBefore    func(history.LSN) time.Time // a time at which WAL had not reached an LSN
+	lastLocal     time.Time                   // commit time of the last transaction that originated on the primary
+	sent          time.Time                   // of the current message
+	at            history.LSN                 // of the current message, if that is a change
+	stale         bool                        // see keepsStaleCatalog
+	tx            change.Tx
+	inTransaction bool
+	seq           int64
+	bytes         int
+	arena         []byte
+	files         string          // the folder for the files of large values
+	values        []change.Value  // allocated for rows to come
+	changes       []change.Change // empty, with room for changes to come
+}
+
+// message decodes one pgoutput message. The caller may reuse b.
+func (d *decoder) message(ctx context.Context, b []byte) error {
+	if len(b) == 0 {
+		return errTruncated
+	}
+	r := &reader{b: b[1:]}
+	switch b[0] {
+	case 'I', 'U', 'D':
+		return d.change(ctx, b[0], r)
+	case 'B':
+		if tx := (change.Tx{CommitLSN: r.lsn(), CommitTime: r.time(), XID: r.uint32()}); !r.short {
+			d.begin(tx)
+		}
+	case 'C':
+		r.take(9) // flags and the commit's LSN
+		if end := r.lsn(); !r.short {
+			return d.commit(end)
+		}
+	case 'R':
+		if m := r.relation(); !r.short {
+			return d.relation(ctx, &m)
+		}
+	case 'T':
+		return d.truncate(r)
+	case 'M':
+		return d.logicalMessage(r)
+	case 'O':
+		d.adjustTime()
+	case 'Y': // types
+	default:
+		return fmt.Errorf("unknown replication message type %q", b[0])
+	}
+	return r.err()
+}
+
+func (d *decoder) truncate(r *reader) error {
+	n := r.uint32()
+	r.byte() // options
+	for ; n > 0 && !r.short; n-- {
+		if rel := d.relations[r.uint32()]; rel != nil && !r.short {
+			if err := d.add(change.Change{Op: change.Truncate, Relation: rel}); err != nil {
+				return err
+			}
+		}
+	}
+	return r.err()
+}
+
+// logicalMessage takes a message of pg_logical_emit_message. A non-transactional one comes between transactions and
+// tells where its record ends. As the next transaction's commit may begin there, its own position is one byte less.
+func (d *decoder) logicalMessage(r *reader) error {
+	r.byte() // flags
+	end, prefix := r.lsn()+d.shift, r.string()
+	content := r.take(int(r.uint32()))
+	if r.short {
+		return errTruncated
+	}
+	c := change.Change{Op: change.Message, After: []change.Value{{State: change.Set, Text: []byte(prefix)},
+		{State: change.Set, Text: d.copyValue(content)}}}
+	if prefix == change.DDLPrefix {
+		c.Op = change.DDL
+	}
+	if d.inTransaction {
+		d.bytes += len(content)
+		return d.add(c)
+	}
+	return d.emit(change.Tx{CommitLSN: end - 1, EndLSN: end, Changes: []change.Change{c}, Last: true})
+}
+
+func (d *decoder) begin(tx change.Tx) {
+	tx.CommitLSN += d.shift
+	tx.Changes, tx.Stale = d.changes, d.stale
+	d.tx, d.inTransaction, d.seq, d.bytes = tx, true, 0, 0
+}
+
+// adjustTime corrects the time of a transaction that was first committed on another server: it has that server's
+// commit time, perhaps of days ago. AS OF needs times in commit order.
+func (d *decoder) adjustTime() {
+	d.tx.Replicated = true
+	for _, at := range []time.Time{d.lastLocal.Add(time.Microsecond), d.timeBefore(d.tx.CommitLSN)} {
+		if d.tx.CommitTime.Before(at) {
+			d.tx.CommitTime = at
+		}
+	}
+	if d.tx.CommitTime.After(d.sent) {
+		d.tx.CommitTime = d.sent
+	}
+}
+
+// commit ends the transaction. One without published changes must not count as a transaction, because the primary may
+// leave it out the next time: it sends an empty one only if it streamed its beginning, which depends on memory use.
+func (d *decoder) commit(end history.LSN) error {
+	d.tx.EndLSN, d.tx.Last, d.inTransaction = end+d.shift, true, false
+	if !d.tx.Replicated {
+		d.lastLocal = d.tx.CommitTime
+	}
+	if d.seq == 0 {
+		return d.idle(d.tx.EndLSN)
+	}
+	return d.emit(d.part())
+}
+
+// part takes out what has come of the transaction.
+func (d *decoder) part() change.Tx {
+	part, n := d.tx, len(d.tx.Changes)
+	part.Changes, d.changes = part.Changes[:n:n], part.Changes[n:]
+	d.tx.Changes, d.bytes = d.changes, 0
+	return part
+}
+
+// relation takes a table's new definition. Attribute numbers, defaults of added columns and domains' base types come
+// from the catalog if that still shows the same columns; otherwise they are marked as unknown.
+func (d *decoder) relation(ctx context.Context, m *relationMessage) error {
+	if err := d.translate.names(ctx, m); err != nil {
+		return err
+	}
+	t, err := d.lookup(ctx, m.oid)
+	if err != nil {
+		return err
+	}
+	if t != nil && t.partialKey { // the columns that are sent do not identify a row
+		for i := range m.columns {
+			m.columns[i].key = false
+		}
+	}
+	full := change.Identity(m.identity) == change.IdentityFull // every column is flagged as key then
+	if t != nil && slices.EqualFunc(m.columns, t.rawTypes,
+		func(c relationColumn, raw uint32) bool { return c.typ == raw }) {
+		same := t.Relation.Schema == m.schema && t.Relation.Name == m.name && byte(t.Relation.Identity) == m.identity
+		for i, c := range m.columns {
+			o := &t.Relation.Columns[i]
+			same = same && c.name == o.Name && (c.mod == o.TypMod || c.typ != o.TypeOID) && (full || c.key == o.Key)
+		}
+		if same {
+			d.relations[m.oid] = &t.Relation
+			return nil
+		}
+	}
+	rel := &change.Relation{OID: m.oid, Schema: m.schema, Name: m.name, Identity: change.Identity(m.identity)}
+	for _, c := range m.columns {
+		col := change.Column{Name: c.name, TypeOID: c.typ, TypMod: c.mod, Key: c.key && !full, Rewrite: true}
+		if t != nil {
+			if j := slices.IndexFunc(t.Relation.Columns,
+				func(o change.Column) bool { return o.Name == c.name }); j >= 0 && t.rawTypes[j] == c.typ {
+				o := &t.Relation.Columns[j]
+				col.TypeOID, col.TypMod, col.TypeName = o.TypeOID, o.TypMod, o.TypeName
+				col.Key = col.Key || full && o.Key
+			}
+		}
+		rel.Columns = append(rel.Columns, col)
+	}
+	if t != nil {
+		for _, c := range t.Relation.Columns {
+			rel.Later = append(rel.Later, c.AttNum)
+		}
+	}
+	d.relations[m.oid] = rel
+	return nil
+}
+
+func (d *decoder) change(ctx context.Context, kind byte, r *reader) error {
+	d.bytes += len(r.b)
+	oid := r.uint32()
+	if len(r.b) == 0 {
+		return errTruncated
+	}
+	c := change.Change{Relation: d.relations[oid], Op: change.Delete}
+	if c.Relation == nil {
+		return fmt.Errorf("change for relation %d, which was not described", oid)
+	}
+	switch kind {
+	case 'I':
+		c.Op = change.Insert
+	case 'U':
+		c.Op = change.Update
+	}
+	for len(r.b) > 0 {
+		part := r.byte()
+		row, err := d.tuple(ctx, r, part == 'K', c.Relation)
+		if err != nil {
+			return err
+		}
+		if part == 'N' {
+			c.After = row
+		} else {
+			c.Before = row
+		}
+	}
+	return d.add(c)
+}
+
+// add appends a change, and emits the transaction's current part when that is full.
+func (d *decoder) add(c change.Change) error {
+	d.tx.FirstLSN = cmp.Or(d.tx.FirstLSN, d.at)
+	c.Seq = d.seq
+	d.seq++
+	if n := len(d.tx.Changes); n == cap(d.tx.Changes) {
+		const block = 256 // that transactions share
+		d.tx.Changes = append(make([]change.Change, 0, max(block, 2*n)), d.tx.Changes...)
+	}
+	d.tx.Changes = append(d.tx.Changes, c)
+	if d.bytes < partBytes && len(d.tx.Changes) < partChanges {
+		return nil
+	}
+	return d.emit(d.part())
+}
+
+// tuple decodes one row. In a key tuple, NULL in a column outside the key means that the value was not sent.
+func (d *decoder) tuple(ctx context.Context, r *reader, key bool, rel *change.Relation) ([]change.Value, error) {
+	if n := r.uint16(); n != len(rel.Columns) && !r.short {
+		return nil, fmt.Errorf("row of %q has %d columns, expected %d", rel.Name, n, len(rel.Columns))
+	}
+	row := d.row(len(rel.Columns))
+	for i := range row {
+		switch kind := r.byte(); {
+		case r.short:
+		case kind == 'n':
+			if key && !rel.Columns[i].Key {
+				row[i].State = change.NotSent
+			}
+		case kind == 'u':
+			row[i].State = change.Unchanged
+		case kind == 't':
+			text, err := d.translate.text(ctx, r.take(int(r.uint32())))
+			if err == nil {
+				row[i], err = d.value(&rel.Columns[i], text)
+			}
+			if err != nil {
+				return nil, err
+			}
+		default:
+			return nil, fmt.Errorf("row of %q has a value of unknown kind %q", rel.Name, kind)
+		}
+	}
+	return row, r.err()
+}
+
+// value keeps a value beyond its message: a large one in a file, so that none has to fit into memory until it is stored.
+// Others are copied into memory.
+func (d *decoder) value(c *change.Column, text []byte) (v change.Value, err error) {
+	if len(text) < largeMessage || d.files == "" || c.TypeOID >= firstObject || !utf8.Valid(text) {
+		return change.Value{State: change.Set, Text: d.copyValue(text)}, nil
+	}
+	f, err := os.CreateTemp(d.files, "value-")
+	if err == nil {
+		_, err = f.Write(text)
+		err = errors.Join(err, f.Close())
+		v = change.Value{State: change.InFile, Text: []byte(f.Name()), Size: uint32(len(text))}
+	}
+	if err != nil {
+		return v, fmt.Errorf("keep a large value until it is stored: %w", err)
+	}
+	d.bytes -= len(text) - v.Weight()
+	return v, nil
+}
+
+// firstObject is the number of the first object that is not PostgreSQL's own.
+const firstObject = 16384
+
+// row allocates a row from a block that many rows share.
+func (d *decoder) row(n int) []change.Value {
+	const block = 1024
+	if n > block/4 {
+		return make([]change.Value, n)
+	}
+	if n > len(d.values) {
+		d.values = make([]change.Value, block)
+	}
+	row := d.values[:n:n]
+	d.values = d.values[n:]
+	return row
+}
+
+// copyValue copies a value from the receive buffer into a block that many values share.
+func (d *decoder) copyValue(b []byte) []byte {
+	if len(b) > cap(d.arena)-len(d.arena) {
+		if len(b) > 16<<10 {
+			return slices.Clone(b)
+		}
+		d.arena = make([]byte, 0, 128<<10)
+	}
+	at := len(d.arena)
+	d.arena = append(d.arena, b...)
+	return d.arena[at:len(d.arena):len(d.arena)]
+}
+
+// reader parses a replication message. Beyond the end it returns zeros and sets short.
+type reader struct {
+	b     []byte
+	short bool
+}
+
+var errTruncated = errors.New("truncated replication message")
+
+func (r *reader) err() error {
+	if r.short {
+		return errTruncated
+	}
+	return nil
+}
+
+func (r *reader) take(n int) []byte {
+	if n > len(r.b) {
+		r.b, r.short = nil, true
+		return make([]byte, 8)
+	}
+	out := r.b[:n]
+	r.b = r.b[n:]
+	return out
+}
+
+func (r *reader) byte() byte       { return r.take(1)[0] }
+func (r *reader) uint16() int      { return int(binary.BigEndian.Uint16(r.take(2))) }
+func (r *reader) uint32() uint32   { return binary.BigEndian.Uint32(r.take(4)) }
+func (r *reader) lsn() history.LSN { return history.LSN(binary.BigEndian.Uint64(r.take(8))) }
+func (r *reader) time() time.Time {
+	return postgresEpoch.Add(time.Duration(r.lsn()) * time.Microsecond)
+}
+func (r *reader) string() (s string) {
+	end := bytes.IndexByte(r.b, 0)
+	if end < 0 {
+		r.b, r.short = nil, true
+		return ""
+	}
+	return string(r.take(end + 1)[:end])
+}
+
+// postgresEpoch is the zero of PostgreSQL's timestamps.
+var postgresEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// relationMessage is a table's definition as the stream sends it.
+type relationMessage struct {
+	oid          uint32
+	schema, name string
+	identity     byte
+	columns      []relationColumn
+}
+
+type relationColumn struct {
+	key  bool
+	name string
+	typ  uint32
+	mod  int32
+}
+
+func (r *reader) relation() (d relationMessage) {
+	d = relationMessage{oid: r.uint32(), schema: r.string(), name: r.string(), identity: r.byte()}
+	for range r.uint16() {
+		if r.short {
+			break
+		}
+		d.columns = append(d.columns, relationColumn{key: r.byte()&1 == 1, name: r.string(), typ: r.uint32(),
+			mod: int32(r.uint32())})
+	}
+	return d
+}

@@ -1,0 +1,35 @@
+package capture
+
+import (
+	"testing"
+	"time"
+
+	"foreshadow/agent/postgres/pgtest"
+)
+
+// TestFrozenAgent holds that a copy's lock would end with an agent that does nothing any more, but not while others read.
+func TestFrozenAgent(t *testing.T) {
+	t.Parallel()
+	pg := pgtest.Start(t)
+	pg.Exec(t, "postgres", "CREATE TABLE t (id int PRIMARY KEY)")
+	s := source(t, pg.DSN("postgres", "postgres"))
+	r, err := s.Open(t.Context(), first(t, s), nil, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	var limit string
+	if err := r.leader.QueryRow(t.Context(), "SHOW idle_in_transaction_session_timeout").Scan(&limit); err != nil || limit != "1min" {
+		t.Errorf("the session may be idle for %s: %v", limit, err)
+	}
+	used := func() string {
+		return pg.Query(t, "postgres", "SELECT max(state_change)::text FROM pg_stat_activity WHERE application_name LIKE 'foreshadow copy %'")[0][0]
+	}
+	before := used()
+	defer r.keepAwake(time.Millisecond)()
+	for began := time.Now(); used() == before; {
+		if time.Since(began) > time.Minute {
+			t.Fatal("nothing uses the session")
+		}
+	}
+}

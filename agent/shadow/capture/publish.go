@@ -1,0 +1,440 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	_ "embed"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/yield"
+	deployed "foreshadow/deploy/sql"
+)
+
+// Published is the result of Publish.
+type Published struct {
+	Refused map[uint32]string // reasons, by table
+	Members map[uint32]Member // of every table given to Publish; one without a key is refused
+}
+
+// Member is a table's membership in a publication. Key changes whenever the table may have been out of the
+// publication for a while; it is empty while the table is out.
+type Member struct {
+	Key  string
+	From string // its key in the other publication, if the agent has moved it from there without missing a change
+	Left bool   // the publication had left changes out, which was corrected
+}
+
+// Publish adds each table to the right publication: to the one with all changes if its updates can be published,
+// otherwise to the one with inserts only, because UPDATE and DELETE would fail. Locked tables are left out; Watch
+// then reports the catalog again soon.
+func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err error) {
+	r := placement{names: s.o.publications(), all: all, moved: map[uint32]string{}, locked: map[uint32]bool{},
+		corrected: map[string]bool{},
+		Published: Published{Refused: map[uint32]string{}, Members: make(map[uint32]Member, len(all))}}
+	err = s.sessions.retry(ctx, "foreshadow publish", func(ctx context.Context, c *pgx.Conn) error {
+		if err := s.createTriggers(ctx, c); err != nil {
+			return err
+		}
+		return r.run(ctx, c)
+	})
+	interrupted := false
+	if err == nil && len(r.locked) > 0 {
+		r.waitUntil = time.Now().Add(autovacuumYields)
+		err = s.sessions.guarded(ctx, "foreshadow publish", FirstWait, r.run)
+		if interrupted = errors.Is(err, yield.ErrWaitedFor); interrupted {
+			err = nil
+		}
+	}
+	s.publishAgain.Store(len(r.locked) > 0 || interrupted)
+	for oid, m := range r.Members {
+		// one without a key may also have been taken out by a migration, and left there by an interruption
+		if captured, locked := r.locked[oid]; locked && !captured || m.Key == "" {
+			r.Members[oid] = Member{}
+			r.Refused[oid] = cmp.Or(r.Refused[oid], "another session has locked it; publishing is retried every few seconds")
+		}
+	}
+	return r.Published, err
+}
+
+// autovacuumYields is a little more than deadlock_timeout, after which PostgreSQL cancels an autovacuum that blocks a
+// lock.
+const autovacuumYields = 1200 * time.Millisecond
+
+// placement brings tables into their publications, over one or more sessions.
+type placement struct {
+	Published
+	names     []string // the publication with all changes, and the one with inserts only
+	all       []*Table
+	moved     map[uint32]string // see Member.From
+	locked    map[uint32]bool   // whether the table is captured all the same
+	waitUntil time.Time         // until when to wait for locked tables
+	corrected map[string]bool   // publications that had other options than they should
+}
+
+// run repeats until only locked tables are left. It starts at a random table, so that each locked one is waited for at
+// times.
+func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
+	for placed := true; placed; {
+		full, wrong, err := setUpPublication(ctx, c, r.names[0], "insert, update, delete, truncate")
+		if err != nil {
+			return err
+		}
+		inserts, also, err := setUpPublication(ctx, c, r.names[1], "insert, truncate")
+		if err != nil {
+			return err
+		}
+		r.corrected[r.names[0]] = r.corrected[r.names[0]] || wrong
+		r.corrected[r.names[1]] = r.corrected[r.names[1]] || also
+		var moves []move
+		first := rand.IntN(len(r.all) + 1)
+		for i := range r.all {
+			t := r.all[(first+i)%len(r.all)]
+			oid := t.Relation.OID
+			m := move{t, r.names[0], r.names[1], full[oid], inserts[oid]}
+			if !t.HasIdentity() {
+				m.in, m.out, m.has, m.had = m.out, m.in, m.had, m.has
+			}
+			r.Members[oid] = Member{Key: m.has.key, From: r.moved[oid],
+				Left: r.corrected[m.in] || r.moved[oid] != "" && r.corrected[m.out]}
+			if m.has.complete && m.had.key == "" || r.Refused[oid] != "" {
+				delete(r.locked, oid)
+				continue
+			}
+			moves = append(moves, m)
+		}
+		placed = false
+		for group := range slices.Chunk(moves, movesAtOnce) {
+			some, err := r.place(ctx, c, group)
+			if err != nil {
+				return err
+			}
+			placed = placed || some
+		}
+	}
+	return nil
+}
+
+// movesAtOnce is how many tables a transaction moves. For each transaction that changes the catalog, every logical slot
+// of the server stores a snapshot for all open transactions, with a list of the earlier ones.
+const movesAtOnce = 50
+
+// place moves tables together or, if that fails, one by one. It reports whether some have to be looked at again.
+func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (placed bool, err error) {
+	wait := time.Millisecond
+	if time.Now().Before(r.waitUntil) {
+		wait = autovacuumYields
+	}
+	together := wait == time.Millisecond && len(group) > 1 && moveTables(ctx, c, group, wait) == nil
+	for _, m := range group {
+		var err error
+		if !together {
+			err = m.run(ctx, c, wait)
+		}
+		oid := m.t.Relation.OID
+		switch {
+		case errors.Is(err, errLocked):
+			r.Members[oid] = Member{Key: cmp.Or(m.has.key, m.had.key)}
+			// without an identity its updates fail, so none is missed
+			r.locked[oid] = m.had.key != "" && !m.t.HasIdentity()
+		case errors.Is(err, errAltered): // it needs the other publication now
+			placed = true
+		case ctx.Err() != nil || c.IsClosed(): // it says nothing about the table
+			return placed, err
+		case err != nil:
+			r.Refused[oid] = err.Error()
+		default:
+			placed, r.moved[oid] = true, ""
+			if m.had.complete && m.has.key == "" && !m.t.HasIdentity() {
+				r.moved[oid] = m.had.key
+			}
+		}
+	}
+	return placed, nil
+}
+
+// changePublication returns the SQL that adds a table to a publication or drops it.
+func changePublication(name, verb string, t *Table) string {
+	return fmt.Sprintf("ALTER PUBLICATION %s %s TABLE ONLY %s; ", quote(name), verb, quotedName(&t.Relation))
+}
+
+// move adds a table to one publication and drops it from the other in one transaction, so that no change is missed.
+type move struct {
+	t        *Table
+	in, out  string
+	has, had membership // in these
+}
+
+func (m *move) sql() (sql string) {
+	if m.had.key != "" {
+		sql += changePublication(m.out, "DROP", m.t)
+	}
+	if m.has.key != "" && !m.has.complete && m.has.direct {
+		sql += changePublication(m.in, "DROP", m.t)
+	}
+	if !m.has.complete {
+		sql += changePublication(m.in, "ADD", m.t)
+	}
+	return sql
+}
+
+// run moves one table. If it cannot be added it is still dropped, because the application's UPDATE could be failing.
+func (m *move) run(ctx context.Context, c *pgx.Conn, wait time.Duration) error {
+	err := alterPublications(ctx, c, m.t, m.sql(), wait)
+	if err != nil && !errors.Is(err, errLocked) && !errors.Is(err, errAltered) && m.had.key != "" && !m.has.complete {
+		_ = alterPublications(ctx, c, m.t, changePublication(m.out, "DROP", m.t), wait)
+	}
+	var pg *pgconn.PgError
+	if errors.As(err, &pg) {
+		return errors.New(pg.Message)
+	}
+	return err
+}
+
+// moveTables moves all of the tables or none.
+func moveTables(ctx context.Context, c *pgx.Conn, group []move, wait time.Duration) error {
+	var locks, changes strings.Builder
+	for _, m := range group {
+		locks.WriteString(lockSQL(m.t))
+		changes.WriteString(m.sql())
+	}
+	err := transact(ctx, c, wait, locks.String(), changes.String())
+	if err != nil {
+		_, _ = c.Exec(ctx, "ROLLBACK")
+	}
+	return err
+}
+
+// Unpublish drops a table from the agent's publications. A locked one stays; Watch then reports the catalog again
+// soon.
+func (s *Source) Unpublish(ctx context.Context, t *Table) error {
+	return s.sessions.retry(ctx, "foreshadow publish", func(ctx context.Context, c *pgx.Conn) error {
+		rows, err := c.Query(ctx, "SELECT pubname::text FROM pg_publication_rel JOIN pg_publication p ON p.oid = "+
+			"prpubid WHERE prrelid = $1 AND pubname = ANY ($2)", int64(t.Relation.OID), s.o.publications())
+		if err != nil {
+			return err
+		}
+		in, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		if err != nil {
+			return fmt.Errorf("find publications of %s: %w", quotedName(&t.Relation), err)
+		}
+		for _, p := range in {
+			sql := changePublication(p, "DROP", t)
+			err := alterPublications(ctx, c, t, sql, autovacuumYields)
+			if errors.Is(err, errAltered) {
+				err = alterPublications(ctx, c, t, sql, autovacuumYields)
+			}
+			if errors.Is(err, errLocked) {
+				s.publishAgain.Store(true)
+				return nil
+			}
+			if err != nil && !isUndefined(err) && !errors.Is(err, ErrDropped) {
+				return fmt.Errorf("drop %s from publication %q: %w", quotedName(&t.Relation), p, err)
+			}
+		}
+		return nil
+	})
+}
+
+// errLocked means that another session has locked the table or a publication; errAltered, that the table got or lost
+// a usable replica identity since it was read from the catalog.
+var (
+	errLocked  = errors.New("table or publication is locked by another session")
+	errAltered = errors.New("table was altered concurrently")
+)
+
+// identitySQL checks one table by the same query as catalog.sql.
+var identitySQL = func() string {
+	_, rule, _ := strings.Cut(catalogSQL, "identity AS (")
+	rule, _, _ = strings.Cut(rule, "\n)\n")
+	return "SELECT usable FROM (" + rule + ") i WHERE oid = "
+}()
+
+func identityOf(t *Table) string { return identitySQL + strconv.FormatUint(uint64(t.Relation.OID), 10) }
+
+// lockSQL locks a table, and fails if it got or lost a usable replica identity.
+func lockSQL(t *Table) string {
+	return fmt.Sprintf("LOCK TABLE ONLY %s IN SHARE UPDATE EXCLUSIVE MODE; SELECT 1 / coalesce((%s) = %t, false)::int; ",
+		quotedName(&t.Relation), identityOf(t), t.hasIdentity)
+}
+
+// transact runs a transaction that locks tables first and publications afterwards, in the same order as a schema
+// change. All statements are sent at once, so that a slow agent does not prolong the locks, for which a CREATE INDEX
+// CONCURRENTLY waits.
+func transact(ctx context.Context, c *pgx.Conn, wait time.Duration, locks, changes string) error {
+	_, err := c.PgConn().Exec(ctx, fmt.Sprintf("BEGIN; SET LOCAL lock_timeout = %d; %sSET LOCAL lock_timeout = '50ms'; "+
+		"%sCOMMIT", wait.Milliseconds(), locks, changes)).ReadAll()
+	return err
+}
+
+// alterPublications changes publications for one table. If the table now belongs in another publication it returns
+// errAltered and updates t.
+func alterPublications(ctx context.Context, c *pgx.Conn, t *Table, sql string, wait time.Duration) error {
+	err := transact(ctx, c, wait, lockSQL(t), sql)
+	if hasCode(err, "42501") { // a role that does not own the table can still drop it from the publication
+		if _, err = c.Exec(ctx, "ROLLBACK"); err == nil {
+			err = transact(ctx, c, wait, "", sql)
+		}
+	}
+	if err == nil {
+		return nil
+	}
+	if _, err := c.Exec(ctx, "ROLLBACK"); err != nil {
+		return err
+	}
+	switch {
+	case isLockError(err):
+		return errLocked
+	case !hasCode(err, "22012"): // division_by_zero: the condition in the SELECT was false
+		return err
+	}
+	switch err := c.QueryRow(ctx, identityOf(t)).Scan(&t.hasIdentity); {
+	case errors.Is(err, pgx.ErrNoRows):
+		return ErrDropped
+	case err != nil:
+		return err
+	}
+	return errAltered
+}
+
+// isLockError reports a lock timeout or a deadlock.
+func isLockError(err error) bool { return hasCode(err, "55P03", "40P01") }
+
+type membership struct {
+	key      string
+	complete bool // no column list or row filter
+	direct   bool // listed itself, not through a partitioned table
+}
+
+//go:embed publish.sql
+var publishSQL string
+
+//go:embed publication.sql
+var publicationSQL string
+
+// setUpPublication creates or corrects a publication, and returns its tables.
+func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (in map[uint32]membership, corrected bool,
+	err error) {
+	var all, right bool
+	var schemas []string
+	var comment string
+	read := func() error {
+		return c.QueryRow(ctx, publicationSQL, name, publish).Scan(&all, &right, &schemas, &comment)
+	}
+	correct := func(sql string) error {
+		if _, err := c.Exec(ctx, sql); err != nil {
+			return fmt.Errorf("set up publication %q: %w", name, err)
+		}
+		return nil
+	}
+	err = read()
+	if errors.Is(err, pgx.ErrNoRows) {
+		if err := correct(fmt.Sprintf("CREATE PUBLICATION %s WITH (publish = '%s')", quote(name), publish)); err != nil {
+			return nil, false, err
+		}
+		err = read()
+	}
+	switch {
+	case err != nil:
+		return nil, false, fmt.Errorf("read publication %q: %w", name, err)
+	case all:
+		return nil, false, fmt.Errorf("publication %q is FOR ALL TABLES, which makes UPDATE and DELETE fail on tables "+
+			"without a replica identity; drop it, and the agent creates it table by table", name)
+	}
+	if comment != "" { // best effort: a migration may have locked the publication
+		_, _ = c.PgConn().Exec(ctx, "SET LOCAL lock_timeout = '50ms'; COMMENT ON PUBLICATION "+quote(name)+" IS "+
+			comment).ReadAll()
+	}
+	if !right {
+		options := "publish = '" + publish + "', publish_via_partition_root = false"
+		if serverVersion(c.PgConn()) >= 18 {
+			options += ", publish_generated_columns = none" // the catalog leaves them out, too
+		}
+		if err := correct("ALTER PUBLICATION " + quote(name) + " SET (" + options + ")"); err != nil {
+			return nil, false, err
+		}
+	}
+	for _, schema := range schemas { // they include tables without a replica identity, whose UPDATE and DELETE then fail
+		if err := correct("ALTER PUBLICATION " + quote(name) + " DROP TABLES IN SCHEMA " + quote(schema)); err != nil {
+			return nil, false, err
+		}
+	}
+	rows, err := c.Query(ctx, publishSQL, name)
+	if err != nil {
+		return nil, false, fmt.Errorf("read publication %q: %w", name, err)
+	}
+	in = map[uint32]membership{}
+	var oid uint32
+	var m membership
+	_, err = pgx.ForEachRow(rows, []any{&oid, &m.key, &m.complete, &m.direct}, func() error { in[oid] = m; return nil })
+	return in, !right, err
+}
+
+//go:embed trigger.sql
+var triggerSQL string
+
+// triggersVersion tells the event triggers of one release from those of another, by their text.
+var triggersVersion = fmt.Sprintf("%x", sha256.Sum256([]byte(deployed.PublicationTrigger)))
+
+// createTriggersSQL creates or replaces the event triggers.
+var createTriggersSQL = deployed.PublicationTrigger + "COMMENT ON EVENT TRIGGER foreshadow_after_drop IS '" +
+	triggersVersion + "'"
+
+// readTriggers says whether the event triggers exist, and in this version, and whether the role may create them.
+func readTriggers(ctx context.Context, c *pgx.Conn) (exist, current, allowed bool, err error) {
+	var version string
+	if err = c.QueryRow(ctx, triggerSQL).Scan(&exist, &allowed, &version); err != nil {
+		err = fmt.Errorf("read event triggers: %w", err)
+	}
+	return exist, exist && version == triggersVersion, allowed, err
+}
+
+// createTriggers installs the event triggers that keep the application's schema changes from failing, if the role may.
+// It replaces those of another version, but not again after it has seen its own: an agent of another release has started
+// since, and the two would go on replacing each other's.
+func (s *Source) createTriggers(ctx context.Context, c *pgx.Conn) error {
+	exist, current, allowed, err := readTriggers(ctx, c)
+	if err != nil || !s.o.Triggers || !allowed {
+		return err
+	}
+	if !current && (!exist || !s.triggered.Load()) {
+		if _, err := c.PgConn().Exec(ctx, createTriggersSQL).ReadAll(); err != nil { // runs in one transaction
+			s.o.Log.Warn("event triggers could not be created; some schema changes of published tables may fail", "error", err)
+			return nil
+		}
+	}
+	s.triggered.Store(true)
+	return nil
+}
+
+//go:embed writers.sql
+var writersSQL string
+
+// Writers returns, by table, the running transactions that may have written to it. The stream lacks what they wrote
+// before the table was published, so the table must be copied after they end.
+func (s *Source) Writers(ctx context.Context, oids []uint32) (by map[uint32][]string, err error) {
+	by = map[uint32][]string{}
+	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
+		rows, err := c.Query(ctx, writersSQL, oids)
+		if err != nil {
+			return fmt.Errorf("read locks on tables: %w", err)
+		}
+		var oid uint32
+		var who string
+		_, err = pgx.ForEachRow(rows, []any{&oid, &who}, func() error {
+			by[oid] = append(by[oid], who)
+			return nil
+		})
+		return err
+	})
+	return by, err
+}

@@ -1,0 +1,217 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/yield"
+)
+
+// sessions opens connections to the primary. It keeps ordinary ones for reuse, because opening one costs the primary
+// more than most queries, and ends those that block the application.
+type sessions struct {
+	dsn   string
+	idle  chan *pgx.Conn
+	guard *yield.Guard
+}
+
+const (
+	idleSessions = 2
+	ownName      = "foreshadow" // the application_name of sessions without a guard
+)
+
+// FirstWait is how long a session of capture may block the application at first. Work that gets nowhere is given more,
+// up to 16 times as long.
+const FirstWait = 25 * time.Millisecond
+
+// pinned holds the settings that determine how values are printed.
+var pinned = conninfo.Settings{
+	"datestyle": "ISO, YMD", "intervalstyle": "postgres", "timezone": "UTC", "lc_monetary": "C",
+	"bytea_output": "hex", "xmlbinary": "base64", "extra_float_digits": "3", "client_encoding": "UTF8",
+	"row_security": "off",
+}
+
+// printingPath is the search_path with which names of objects are printed, as values of type regclass are.
+const printingPath = "pg_catalog, public"
+
+// Printing is a condition that sets it. It is evaluated once, before the first row, when the functions and operators of the
+// query have been found in pg_catalog alone: those that a user has made in public must not run as the agent. It lasts
+// until printingEnds or the end of the transaction.
+const (
+	Printing     = "(SELECT pg_catalog.set_config('search_path', '" + printingPath + "', true)) IS NOT NULL"
+	printingEnds = "SET LOCAL search_path = pg_catalog, pg_temp"
+)
+
+func newSessions(dsn string) *sessions {
+	s := &sessions{dsn: dsn, idle: make(chan *pgx.Conn, idleSessions)}
+	s.guard = yield.New(func(ctx context.Context) (*pgx.Conn, error) { return s.connect(ctx, ownName) })
+	return s
+}
+
+func (s *sessions) config(name string) (*pgx.ConnConfig, error) {
+	settings := maps.Clone(pinned)
+	settings["application_name"] = name
+	settings["synchronous_commit"] = "local" // changes of publications must not wait for a standby that is the agent itself
+	return conninfo.Session(s.dsn, settings)
+}
+
+func (s *sessions) connect(ctx context.Context, name string) (*pgx.Conn, error) {
+	cfg, err := s.config(name)
+	if err != nil {
+		return nil, err
+	}
+	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec
+	opened := readLarge(&cfg.Config)
+	c, err := pgx.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return nil, fmt.Errorf("connect to source: %w", err)
+	}
+	opened(c.PgConn())
+	return c, useServerEncoding(ctx, c.PgConn())
+}
+
+// replicate opens a replication session. It pins the same settings, so that those of the database or role do not
+// change the stream's text.
+func (s *sessions) replicate(ctx context.Context, name string) (*pgconn.PgConn, error) {
+	all, err := s.config(name)
+	if err != nil {
+		return nil, err
+	}
+	cfg := &all.Config
+	cfg.RuntimeParams["replication"] = "database"
+	set := cfg.AfterConnect
+	cfg.AfterConnect = func(ctx context.Context, c *pgconn.PgConn) error {
+		if err := set(ctx, c); err != nil {
+			return err
+		}
+		_, err := c.Exec(ctx, "SET search_path = "+printingPath).ReadAll() // the last statement that is not of replication
+		return err
+	}
+	dial := cfg.DialFunc
+	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return newSocket(c)
+	}
+	opened := readLarge(cfg)
+	c, err := pgconn.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return nil, fmt.Errorf("connect to source for replication: %w", err)
+	}
+	opened(c)
+	return c, useServerEncoding(ctx, c)
+}
+
+// acquire returns an idle or a new session with this application_name. Call release afterwards.
+func (s *sessions) acquire(ctx context.Context, name string) (*pgx.Conn, error) {
+	select {
+	case c := <-s.idle:
+		within, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if _, err := c.Exec(within, "SELECT pg_catalog.set_config('application_name', $1, false)", name); err == nil {
+			return c, nil
+		}
+		_ = c.Close(ctx) // the server has closed it or is unreachable
+	default:
+	}
+	return s.connect(ctx, name)
+}
+
+// release rolls back the session's transaction. It closes the session if that takes long.
+func (s *sessions) release(c *pgx.Conn) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if !c.IsClosed() && c.PgConn().TxStatus() != 'I' {
+		_, _ = c.Exec(ctx, "ROLLBACK")
+	}
+	if !c.IsClosed() && c.PgConn().TxStatus() == 'I' {
+		select {
+		case s.idle <- c:
+			return
+		default:
+		}
+	}
+	_ = c.Close(ctx)
+}
+
+func (s *sessions) with(ctx context.Context, f func(*pgx.Conn) error) error {
+	c, err := s.acquire(ctx, ownName)
+	if err != nil {
+		return err
+	}
+	defer s.release(c)
+	return f(c)
+}
+
+// guarded runs f on a session that ends with yield.ErrWaitedFor once it has blocked the application for longer than
+// maxWait.
+func (s *sessions) guarded(ctx context.Context, kind string, maxWait time.Duration,
+	f func(context.Context, *pgx.Conn) error) error {
+	ctx, name, release := s.guard.Hold(ctx, kind, maxWait)
+	defer release()
+	c, err := s.acquire(ctx, name)
+	if err == nil {
+		defer s.release(c)
+		err = f(ctx, c)
+	}
+	return causeOf(ctx, err)
+}
+
+// retry repeats guarded until f completes. Each try may block the application a little longer.
+func (s *sessions) retry(ctx context.Context, kind string, f func(context.Context, *pgx.Conn) error) error {
+	for failures := 0; ; failures++ {
+		if err := s.guarded(ctx, kind, FirstWait<<min(failures, 4), f); !errors.Is(err, yield.ErrWaitedFor) {
+			return err
+		}
+		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *sessions) close(ctx context.Context) {
+	s.guard.Close(ctx)
+	for {
+		select {
+		case c := <-s.idle:
+			_ = c.Close(ctx)
+		default:
+			return
+		}
+	}
+}
+
+// Disconnected says that a session was ended, or could not begin, because of the server or the network.
+func Disconnected(err error) bool {
+	network, refused := net.Error(nil), (*pgconn.ConnectError)(nil)
+	return hasCode(err, "57P01", "57P02", "57P03") || errors.As(err, &network) || errors.As(err, &refused) ||
+		errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// causeOf replaces an error that followed from the end of ctx by the cause of that end.
+func causeOf(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

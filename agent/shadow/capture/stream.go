@@ -1,0 +1,351 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+)
+
+// Event is a transaction or a part of one (Tx), or a position up to which there are no more transactions (Idle).
+// ReplyRequested means that the primary waits for its WAL to be confirmed, as it does during a shutdown.
+type Event struct {
+	Tx             *change.Tx
+	Idle           history.LSN
+	ReplyRequested bool
+}
+
+// statusEvery is the longest interval between status updates; new progress is reported up to four times as often. The
+// primary disconnects after wal_sender_timeout, 60 seconds by default.
+const statusEvery = time.Second
+
+// Stored is what the shadow has durably: the last transaction and, perhaps further on, the position up to which there
+// are no others.
+type Stored struct {
+	Commit history.LSN
+	Time   time.Time // commit time
+	End    history.LSN
+	Sealed history.LSN // may be confirmed to the primary
+}
+
+// Broken means that the stream cannot continue from the stored position: changes were, or would be, missed.
+type Broken struct {
+	Reason string
+	Back   bool // the primary was put back to an earlier state
+}
+
+func (b *Broken) Error() string { return "replication cannot continue: " + b.Reason }
+
+// Unsendable is an error of the primary that is caused by the change it decodes, so that it would come again.
+type Unsendable struct{ *pgconn.PgError }
+
+func (u *Unsendable) Unwrap() error { return u.PgError }
+
+// Stream calls out for every event in commit order, beginning at the stored position, until ctx ends or something
+// fails. The last stored transaction may come again. The primary learns of progress only through Confirm.
+func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) error {
+	query, err := s.sessions.acquire(ctx, ownName)
+	if err != nil {
+		return err
+	}
+	release := sync.OnceFunc(func() { s.sessions.release(query) })
+	defer release()
+	c, err := s.sessions.replicate(ctx, ownName)
+	if err != nil {
+		return err
+	}
+	defer c.Close(context.WithoutCancel(ctx))
+	spool, err := newSpool(s.o.Spool)
+	if err != nil {
+		return err
+	}
+	defer spool.close()
+	plain := s.noStreaming.Swap(false)
+	var translate *translator
+	if s.rawText.Swap(false) {
+		if translate, err = newTranslator(ctx, query); err == nil {
+			err = requestRawText(ctx, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	slot, err := s.start(ctx, c, query, at, plain)
+	if err != nil {
+		return err
+	}
+	if translate == nil { // it goes on asking
+		release()
+	}
+	stop := context.AfterFunc(ctx, func() { _ = c.Conn().SetDeadline(time.Now()) })
+	defer stop()
+	st := &stream{s: s, c: c, out: out}
+	if slot.Confirmed <= at.Commit {
+		st.out = checkFirst(at, out)
+	}
+	st.d = &decoder{shift: history.LSN(s.positions.offset.Load()), relations: map[uint32]*change.Relation{},
+		emit:      func(tx change.Tx) error { return st.out(Event{Tx: &tx}) },
+		idle:      func(at history.LSN) error { return st.out(Event{Idle: at}) },
+		translate: translate, files: spool.dir, timeBefore: s.timeBefore, lastLocal: at.Time, lookup: s.lookUp,
+		stale: keepsStaleCatalog(serverRelease(c))}
+	st.streamed = &streamed{d: st.d, spool: spool}
+	err = st.run(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if !plain && hasCode(err, internalError) {
+		s.noStreaming.Store(true)
+	}
+	s.rawText.Store(isEncodingError(err))
+	return err
+}
+
+// lookUp reads a table from the catalog; nil if it is gone.
+func (s *Source) lookUp(ctx context.Context, oid uint32) (t *Table, err error) {
+	err = s.sessions.with(ctx, func(c *pgx.Conn) error { t, err = readTable(ctx, c, oid); return err })
+	return t, err
+}
+
+// start begins replication, with large transactions before their commit unless plain is set. It reads the slot's
+// position again afterwards: only then can no other process move it.
+func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, at Stored, plain bool) (slot SlotState,
+	err error) {
+	now, err := s.identify(ctx, c)
+	if err != nil {
+		return slot, err
+	}
+	// a connection string may list several servers
+	if met := s.identified.Load(); met != nil && (met.ID != now.ID || met.Timeline != now.Timeline) {
+		return slot, errors.New("connected to another server than before")
+	}
+	if slot, err = s.slotState(ctx, query); err != nil {
+		return slot, err
+	}
+	if err := s.setFailover(ctx, c, slot); err != nil {
+		return slot, err
+	}
+	args := []string{"messages 'true'", fmt.Sprintf("publication_names '%s,%s'", quote(s.o.publications()[0]),
+		quote(s.o.publications()[1]))}
+	if plain {
+		args = append(args, "proto_version '1'")
+	} else {
+		args = append(args, "proto_version '2'", "streaming 'on'")
+	}
+	from := pglogrepl.LSN(uint64(at.Commit) - s.positions.offset.Load())
+	if err := pglogrepl.StartReplication(ctx, c, quote(s.o.Slot), from,
+		pglogrepl.StartReplicationOptions{PluginArgs: args}); err != nil {
+		return slot, fmt.Errorf("start replication from slot %q: %w", s.o.Slot, explainInUse(err))
+	}
+	if slot, err = s.slotState(ctx, query); err != nil {
+		return slot, err
+	}
+	if slot.Confirmed > at.End {
+		return slot, &Broken{Reason: fmt.Sprintf("the replication slot is at %s, ahead of the stored position %s: another "+
+			"process has read from it", slot.Confirmed, at.End)}
+	}
+	// never zero, or pglogrepl would confirm what was only received
+	s.confirmed.Store(uint64(max(at.Sealed, slot.Confirmed)))
+	return slot, nil
+}
+
+// checkFirst requires that the first transaction is the last stored one, which must come again if the slot has not
+// passed it. Otherwise this is other WAL with the same LSNs, as after a restore of the primary to an earlier state.
+func checkFirst(at Stored, out func(Event) error) func(Event) error {
+	seen := false
+	return func(e Event) error {
+		if !seen {
+			if e.Tx == nil && e.Idle <= at.Commit {
+				return nil
+			}
+			if e.Tx == nil || e.Tx.CommitLSN != at.Commit || !e.Tx.Replicated && !e.Tx.CommitTime.Equal(at.Time) {
+				return &Broken{Reason: fmt.Sprintf("the primary's WAL no longer has the transaction of %s at %s that was "+
+					"captured", at.Time.UTC().Format(time.RFC3339Nano), at.Commit), Back: true}
+			}
+			seen = true
+		}
+		return out(e)
+	}
+}
+
+// internalError (XX000) is what the primary reports when it streams a transaction that changed a table's definition
+// after rolling such a change back: it does not find the table. The next stream asks for whole transactions, which
+// works.
+const internalError = "XX000"
+
+// Confirm reports a position to the primary with the next status update. Everything before it must be durable.
+func (s *Source) Confirm(lsn history.LSN) {
+	for {
+		old := s.confirmed.Load()
+		if uint64(lsn) <= old {
+			return
+		}
+		if s.confirmed.CompareAndSwap(old, uint64(lsn)) {
+			s.silent.Store(0)
+			return
+		}
+	}
+}
+
+type stream struct {
+	s        *Source
+	c        *pgconn.PgConn
+	d        *decoder
+	streamed *streamed
+	out      func(Event) error
+	received atomic.Uint64
+	phase    atomic.Uint64 // even while waiting for a message, odd while handling one
+
+	mu           sync.Mutex // guards the fields below, and writes to c
+	lastRequest  time.Time  // of the last status update with a reply request
+	lastReported uint64
+}
+
+// run reports progress in another goroutine, so that a store that is busy for long does not cause a
+// wal_sender_timeout.
+func (st *stream) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var reporter sync.WaitGroup
+	defer func() { cancel(nil); reporter.Wait() }()
+	reporter.Go(func() { st.reportProgress(ctx, cancel) })
+	for {
+		m, err := st.c.Frontend().Receive()
+		if cause := context.Cause(ctx); cause != nil {
+			return cause
+		}
+		if err != nil {
+			return fmt.Errorf("receive changes: %w", err)
+		}
+		st.phase.Add(1)
+		if err := st.handle(ctx, m); err != nil {
+			return err
+		}
+		st.phase.Add(1)
+	}
+}
+
+// maxSilence is how long the primary may send nothing, although it is asked for a reply every second, before the
+// connection counts as dead. A busy one can take longer to prepare a large value, so each further attempt gives it twice
+// as long, until something new was captured or a stream has lasted longer than that.
+const maxSilence = 30 * time.Second
+
+// reportProgress sends due status updates. It ends the stream if that fails or if the primary no longer replies.
+func (st *stream) reportProgress(ctx context.Context, end context.CancelCauseFunc) {
+	tick := time.NewTicker(statusEvery / 4)
+	defer tick.Stop()
+	began := time.Now()
+	phase, bytes, since := uint64(0), int64(0), began
+	silence := maxSilence << st.s.silent.Load()
+	for {
+		err := st.report(false)
+		if now, got := st.phase.Load(), messagesOf(st.c).bytes.Load(); now != phase || now%2 == 1 || got != bytes {
+			phase, bytes, since = now, got, time.Now()
+			if since.Sub(began) > silence {
+				st.s.silent.Store(0)
+			}
+		}
+		if err == nil && time.Since(since) > silence {
+			err = fmt.Errorf("the primary has not replied for %s", silence)
+			st.s.silent.Store(min(st.s.silent.Load()+1, 5))
+		}
+		if err != nil {
+			end(err)
+			_ = st.c.Conn().SetDeadline(time.Now()) // interrupts Receive
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+func (st *stream) handle(ctx context.Context, m pgproto3.BackendMessage) error {
+	switch m := m.(type) {
+	case *pgproto3.ErrorResponse:
+		err := pgconn.ErrorResponseToPgError(m)
+		if isUndefined(err) {
+			return &Broken{Reason: "the publication did not exist when changes were made: " + err.Message}
+		}
+		if isPermanent(err) {
+			return fmt.Errorf("receive changes: %w", &Unsendable{err})
+		}
+		return fmt.Errorf("receive changes: %w", err)
+	case *pgproto3.NoticeResponse:
+		if m.Routine == "LoadPublications" { // PostgreSQL 18 continues with a warning
+			return &Broken{Reason: "the publication did not exist when changes were made: " + m.Message}
+		}
+	case *pgproto3.CopyData:
+		return st.copyData(ctx, messagesOf(st.c).whole(m.Data))
+	case *pgproto3.CopyDone:
+		return errors.New("the primary ended the replication stream")
+	}
+	return nil
+}
+
+func (st *stream) copyData(ctx context.Context, b []byte) error {
+	if len(b) == 0 {
+		return errTruncated
+	}
+	switch b[0] {
+	case pglogrepl.XLogDataByteID:
+		if len(b) < 25 {
+			return errTruncated
+		}
+		st.d.at, st.d.sent = (&reader{b: b[1:9]}).lsn()+st.d.shift, (&reader{b: b[17:25]}).time()
+		if taken, err := st.streamed.message(ctx, b[25:]); taken || err != nil {
+			return err
+		}
+		return st.d.message(ctx, b[25:])
+	case pglogrepl.PrimaryKeepaliveMessageByteID:
+		k, err := pglogrepl.ParsePrimaryKeepaliveMessage(b[1:])
+		if err != nil {
+			return err
+		}
+		if at := history.LSN(k.ServerWALEnd) + st.d.shift; !st.d.inTransaction && uint64(at) >= st.received.Load() {
+			st.received.Store(uint64(at))
+			if err := st.out(Event{Idle: at, ReplyRequested: k.ReplyRequested}); err != nil {
+				return err
+			}
+		}
+		if k.ReplyRequested {
+			return st.report(true)
+		}
+	}
+	return nil
+}
+
+// report tells the primary what is durable, if that is asked for, has grown or was last said a second ago. Every second
+// it also requests a reply. That reveals a dead connection, and on an idle database the reply moves the position on, so
+// that no WAL is retained.
+func (st *stream) report(asked bool) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	lsn, request := st.s.confirmed.Load(), time.Since(st.lastRequest) >= statusEvery
+	if !asked && !request && lsn <= st.lastReported {
+		return nil
+	}
+	if request {
+		st.lastRequest = time.Now()
+	}
+	st.lastReported = lsn
+	shift := uint64(st.d.shift)
+	p, received := pglogrepl.LSN(max(lsn, shift)-shift), pglogrepl.LSN(max(lsn, shift, st.received.Load())-shift)
+	err := pglogrepl.SendStandbyStatusUpdate(context.Background(), st.c,
+		pglogrepl.StandbyStatusUpdate{WALWritePosition: received, WALFlushPosition: p, WALApplyPosition: p,
+			ReplyRequested: request})
+	if err != nil {
+		return fmt.Errorf("report progress: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,214 @@
+package capture
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+)
+
+// TableSnapshot is one snapshot of some tables.
+type TableSnapshot struct {
+	Bounds
+	// stream position by which all changes that the snapshot shows have arrived, also on an idle primary
+	Reach    history.LSN
+	Tables   []Table  // as the snapshot shows them; locked against DDL
+	Locked   []uint32 // tables that are left out because another session locks or alters them
+	Version  int      // major version of the server
+	Encoding string   // of the database
+	conn     *pgx.Conn
+}
+
+// InSnapshot calls f with a new snapshot of some tables. It ends with context.DeadlineExceeded after the time in
+// hold, and with yield.ErrWaitedFor if it blocks the application. It takes only ACCESS SHARE locks, never waits for
+// one, and uses a single process of the primary.
+func (s *Source) InSnapshot(ctx context.Context, oids []uint32, hold time.Duration,
+	f func(context.Context, *TableSnapshot) error) error {
+	return s.InSlotSnapshot(ctx, nil, oids, hold, f)
+}
+
+// InSlotSnapshot is InSnapshot with a slot's exported snapshot or, if that is nil or lost, a new one.
+func (s *Source) InSlotSnapshot(ctx context.Context, in *SlotSnapshot, oids []uint32, hold time.Duration,
+	f func(context.Context, *TableSnapshot) error) error {
+	if in != nil && in.lost() {
+		in = nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, hold)
+	defer cancel()
+	return s.sessions.guarded(ctx, "foreshadow look", FirstWait, func(ctx context.Context, c *pgx.Conn) error {
+		l := &TableSnapshot{conn: c}
+		if err := s.openSnapshot(ctx, l, in, oids, hold); err != nil {
+			return err
+		}
+		return f(ctx, l)
+	})
+}
+
+// openSnapshot sets timeouts by which the server ends the transaction if the agent does not.
+func (s *Source) openSnapshot(ctx context.Context, l *TableSnapshot, in *SlotSnapshot, oids []uint32,
+	hold time.Duration) error {
+	tables, err := readTables(ctx, l.conn, oids)
+	if err != nil {
+		return err
+	}
+	if tables, err = l.lock(ctx, in, tables, hold+time.Second); err != nil {
+		return err
+	}
+	if l.Bounds, err = s.positions.bounds(ctx, l.conn, in); err != nil {
+		return err
+	}
+	l.Reach = streamEnd(l.LSN)
+	l.Version = serverVersion(l.conn.PgConn())
+	l.Encoding = l.conn.PgConn().ParameterStatus("server_encoding")
+	names := make(map[uint32]string, len(tables))
+	for i := range tables {
+		names[tables[i].Relation.OID] = tables[i].sqlName
+	}
+	if tables, err = readTables(ctx, l.conn, oids); err != nil {
+		return err
+	}
+	for _, t := range tables {
+		if t.sqlName != names[t.Relation.OID] { // the lock may be on another table of that name
+			l.Locked = append(l.Locked, t.Relation.OID)
+		} else {
+			l.Tables = append(l.Tables, t)
+		}
+	}
+	return nil
+}
+
+// lock starts the transaction and locks the tables before the snapshot is taken. It returns those that it could lock.
+func (l *TableSnapshot) lock(ctx context.Context, in *SlotSnapshot, tables []Table, limit time.Duration) ([]Table,
+	error) {
+	begin := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; "
+	if in != nil {
+		begin += "SET TRANSACTION SNAPSHOT '" + in.Name + "'; "
+	}
+	begin += fmt.Sprintf("SET LOCAL lock_timeout = 100; SET LOCAL statement_timeout = %d; SET LOCAL "+
+		"idle_in_transaction_session_timeout = %[1]d", limit.Milliseconds())
+	for {
+		if _, err := l.conn.PgConn().Exec(ctx, begin).ReadAll(); err != nil {
+			return nil, fmt.Errorf("begin snapshot: %w", err)
+		}
+		n, err := l.lockAll(ctx, tables)
+		if err == nil {
+			return tables, nil
+		}
+		if n == len(tables) || !isUndefined(err) && !hasCode(err, "55P03") {
+			return nil, fmt.Errorf("lock tables: %w", err)
+		}
+		tables = slices.Delete(tables, n, n+1)
+		if _, err := l.conn.Exec(ctx, "ROLLBACK"); err != nil { // the error aborted the transaction, so start again
+			return nil, err
+		}
+	}
+}
+
+// lockAll returns how many tables it has locked. An error other than of the connection is that of the next one, which
+// another session locks or which no longer exists.
+func (l *TableSnapshot) lockAll(ctx context.Context, tables []Table) (n int, err error) {
+	var locks strings.Builder
+	for i := range tables {
+		if tables[i].view { // LOCK TABLE does not accept materialized views
+			fmt.Fprintf(&locks, "SELECT FROM ONLY %s WHERE false; ", tables[i].sqlName)
+		} else {
+			fmt.Fprintf(&locks, "LOCK TABLE ONLY %s IN ACCESS SHARE MODE NOWAIT; ", tables[i].sqlName)
+		}
+	}
+	all := l.conn.PgConn().Exec(ctx, locks.String())
+	for all.NextResult() {
+		if _, err := all.ResultReader().Close(); err == nil {
+			n++
+		}
+	}
+	return n, all.Close()
+}
+
+//go:embed small.sql
+var smallSQL string
+
+// Small returns which of the tables take at most so many bytes. It leaves out those that have been rewritten since the
+// snapshot, in which they would look empty.
+func (l *TableSnapshot) Small(ctx context.Context, bytes int64) (map[uint32]bool, error) {
+	oids := make([]uint32, len(l.Tables))
+	for i := range l.Tables {
+		oids[i] = l.Tables[i].Relation.OID
+	}
+	rows, err := l.conn.Query(ctx, smallSQL, oids, bytes)
+	if err != nil {
+		return nil, err
+	}
+	small := map[uint32]bool{}
+	var oid uint32
+	_, err = pgx.ForEachRow(rows, []any{&oid}, func() error { small[oid] = true; return nil })
+	return small, err
+}
+
+// Rows runs a query in the snapshot, which may have Printing among its conditions, and passes on each row in text format. Its values are valid until the next call.
+func (l *TableSnapshot) Rows(ctx context.Context, sql string, row func([][]byte) error) error {
+	rows, err := l.conn.Query(ctx, sql+" "+conninfo.Own, pgx.QueryResultFormats{pgx.TextFormatCode})
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := row(rows.RawValues()); err != nil {
+			return err
+		}
+	}
+	if err := rows.Err(); err != nil {
+		return err
+	}
+	if _, err := l.conn.Exec(ctx, printingEnds); err != nil {
+		return err
+	}
+	return l.checkNames(ctx)
+}
+
+// checkNames fails if a table has been renamed: a query with the old name may have read another table.
+func (l *TableSnapshot) checkNames(ctx context.Context) error {
+	oids, names := make([]uint32, len(l.Tables)), make([]string, len(l.Tables))
+	for i, t := range l.Tables {
+		oids[i], names[i] = t.Relation.OID, t.sqlName
+	}
+	var same bool
+	err := l.conn.QueryRow(ctx, "SELECT ARRAY(SELECT o::oid::regclass::text FROM unnest($1::int8[]) o) = $2::text[]",
+		oids, names).Scan(&same)
+	if err == nil && !same {
+		err = errRenamed
+	}
+	return err
+}
+
+// ReadTable passes on every row of a table as text. A row's values are valid until the next call.
+func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]change.Value) error) error {
+	switch same, err := readsColumns(ctx, l.conn, t.sqlName, &t.Relation); {
+	case err != nil:
+		return err
+	case !same:
+		return errRenamed
+	}
+	out := make([]change.Value, len(t.Relation.Columns))
+	sql := "SELECT " + strings.Join(columnList(&t.Relation), ", ") + " FROM ONLY " + t.sqlName + " t WHERE "
+	if t.Populated {
+		sql += Printing
+	} else {
+		sql += "false" // reading it would be an error
+	}
+	return l.Rows(ctx, sql, func(values [][]byte) error {
+		for i, v := range values {
+			if out[i] = (change.Value{Text: v, State: change.Set}); v == nil {
+				out[i] = change.Value{}
+			}
+		}
+		return row(out)
+	})
+}

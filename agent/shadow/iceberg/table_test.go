@@ -1,0 +1,216 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/apache/iceberg-go"
+
+	"foreshadow/agent/shadow/objectstore"
+	"foreshadow/agent/shadow/objectstore/storetest"
+)
+
+// failing is a storage whose n-th call fails, before or after it did what was asked.
+type failing struct {
+	*objectstore.Store
+	calls, at int
+	after     bool
+}
+
+var errFailed = errors.New("failed")
+
+func (f *failing) call(do func() error) error {
+	f.calls++
+	if f.calls != f.at {
+		return do()
+	}
+	if f.after {
+		_ = do()
+	}
+	return errFailed
+}
+
+func (f *failing) Put(ctx context.Context, name, file string) error {
+	return f.call(func() error { return f.Store.Put(ctx, name, file) })
+}
+
+func (f *failing) Swap(ctx context.Context, name string, b []byte, tag string) (now string, ok bool, err error) {
+	err = f.call(func() (err error) { now, ok, err = f.Store.Swap(ctx, name, b, tag); return err })
+	return now, ok, err
+}
+
+func (f *failing) Delete(ctx context.Context, name string) error {
+	return f.call(func() error { return f.Store.Delete(ctx, name) })
+}
+
+// changes gives one transaction at a time, up to end.
+func changes(end *int) func(context.Context, Changes, string) (Changes, error) {
+	return func(_ context.Context, from Changes, file string) (c Changes, err error) {
+		if int(from.Last) >= *end {
+			return c, nil
+		}
+		next := from.Last + 1
+		c = Changes{Rows: 1, First: next, Last: next, At: time.Unix(int64(next), 1000), Stream: "1"}
+		return c, os.WriteFile(file, fmt.Appendf(nil, "%d ", next), 0o600)
+	}
+}
+
+func open(t *testing.T, s Store, end *int) *Table {
+	return New(Options{Store: s, Dir: t.TempDir(), System: func() string { return "1" }, Changes: changes(end),
+		Has: func(context.Context, Changes) (bool, error) { return false, nil }, Log: slog.New(slog.DiscardHandler)})
+}
+
+// content reads all files of the table's last state, as a new reader finds them.
+func content(t *testing.T, s *objectstore.Store) string {
+	t.Helper()
+	reader := open(t, s, new(int))
+	if err := reader.look(t.Context(), "1"); err != nil {
+		t.Fatal(err)
+	}
+	all, err := reader.manifests(t.Context(), reader.state.current())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var parts []string
+	for _, m := range all {
+		b, err := reader.read(t.Context(), reader.object(m.FilePath()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries, err := iceberg.ReadManifest(m, strings.NewReader(string(b)), true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range entries {
+			r, _, err := s.Read(t.Context(), reader.object(e.DataFile().FilePath()))
+			if err != nil {
+				t.Fatal(err)
+			}
+			b, err := io.ReadAll(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			parts = append(parts, string(b))
+		}
+	}
+	return strings.Join(parts, "")
+}
+
+func storage(t *testing.T) (*storetest.Server, *objectstore.Store) {
+	t.Helper()
+	server, key := storetest.Start(t)
+	s, err := objectstore.New(objectstore.Options{URL: "s3://" + storetest.Bucket + "/lake", Endpoint: server.URL,
+		Region: "x", CredentialsFile: key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return server, s
+}
+
+// TestOnce ends the writer at each of its writes, before and after it took effect: the next one neither repeats a change
+// nor leaves one out.
+func TestOnce(t *testing.T) {
+	t.Parallel()
+	for _, after := range []bool{false, true} {
+		for at := 1; ; at++ {
+			_, s := storage(t)
+			end, f := 3, &failing{Store: s, at: at, after: after}
+			failed := open(t, f, &end).Append(t.Context())
+			end = 4
+			if err := open(t, s, &end).Append(t.Context()); err != nil {
+				t.Fatalf("after write %d failed: %v", at, err)
+			}
+			if got := content(t, s); got != "1 2 3 4 " {
+				t.Errorf("after write %d failed (having an effect: %v) the table has %q", at, after, got)
+			}
+			if failed == nil {
+				if at < 10 {
+					t.Errorf("only %d writes", at-1)
+				}
+				break
+			}
+		}
+	}
+}
+
+// TestExpire has few files besides those with changes, however often something is appended.
+func TestExpire(t *testing.T) {
+	t.Parallel()
+	server, s := storage(t)
+	end := keptSnapshots + 10
+	if err := open(t, s, &end).Append(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if n := strings.Count(content(t, s), " "); n != end {
+		t.Errorf("%d of %d changes", n, end)
+	}
+	server.Objects(func(all map[string][]byte) {
+		var names []string
+		for name := range all {
+			if strings.Contains(name, "/metadata/") {
+				names = append(names, name)
+			}
+		}
+		slices.Sort(names)
+		if len(names) != 3*keptSnapshots+1 { // a state, a list and a manifest for each, and the hint
+			t.Errorf("%d files: %q", len(names), names)
+		}
+	})
+}
+
+// TestOtherPrimary leaves a table alone that has the changes of another primary, but not that of one which was upgraded.
+func TestOtherPrimary(t *testing.T) {
+	t.Parallel()
+	_, s := storage(t)
+	end := 1
+	if err := open(t, s, &end).Append(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	other := open(t, s, &end)
+	other.System = func() string { return "2" }
+	if err := other.Append(t.Context()); err == nil || !strings.Contains(err.Error(), "another primary") {
+		t.Errorf("appended to it: %v", err)
+	}
+	end = 2
+	other.Has = func(_ context.Context, last Changes) (bool, error) { return last.Last == 1 && last.At.Unix() == 1, nil }
+	if err := other.Append(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := other.state.Properties[systemProperty]; got != "2" || other.version != 2 {
+		t.Errorf("version %d is of primary %s", other.version, got)
+	}
+}
+
+// TestMissing has the table tell where changes had left the log before they were appended.
+func TestMissing(t *testing.T) {
+	t.Parallel()
+	_, s := storage(t)
+	end := 2
+	if err := open(t, s, &end).Append(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	end = 3
+	table := open(t, s, &end)
+	table.Changes = func(ctx context.Context, from Changes, file string) (Changes, error) {
+		if !from.At.Equal(time.Unix(int64(from.Last), 1000)) || from.Stream != "1" {
+			t.Errorf("the table ends with %+v", from)
+		}
+		c, err := changes(&end)(ctx, from, file)
+		c.Broken = true
+		return c, err
+	}
+	if err := table.Append(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := table.state.current().Summary[brokenSummary]; got != "0/2" {
+		t.Errorf("changes are missing after %q", got)
+	}
+}

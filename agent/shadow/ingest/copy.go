@@ -1,0 +1,437 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"foreshadow/agent/postgres/yield"
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
+)
+
+// copyTables copies the tables that have no rows yet. whole is false if some had to be left for later. Parts that are
+// durable survive an interruption.
+func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capture.SlotSnapshot) (whole bool,
+	err error) {
+	st, err := g.o.Store.State(ctx)
+	if err != nil {
+		return false, err
+	}
+	if snap == nil {
+		if err := g.tables.checkWriters(ctx, g.o.Source); err != nil {
+			return false, err
+		}
+	}
+	var todo []*capture.Table
+	later := false // some must wait for transactions that began before they were published
+	skip := g.tables.skipped()
+	for i := range cat.Tables {
+		t := &cat.Tables[i]
+		oid := t.Relation.OID
+		if skip[oid] || st.Tables[oid].Synced && !st.Tables[oid].Dropped {
+			continue
+		}
+		if !g.tables.writersEnded(oid) {
+			later = true
+			g.progress.updateCopy(t, func(o *Operation) {
+				o.Phase, o.Started, o.Message = "waiting", time.Now(), "waits for a transaction that wrote to the "+
+					"table before it was published"
+			})
+			continue
+		}
+		todo = append(todo, t)
+	}
+	if err := g.matchTables(ctx, &cat, st, max(st.End, st.Commit, cat.LSN), snap != nil); err != nil {
+		return false, err
+	}
+	g.deferred = false
+	if len(todo) == 0 {
+		return !later, nil
+	}
+	g.progress.update(func(s *Status) { s.State, s.Message = "copying", "" })
+	for _, t := range todo {
+		g.progress.updateCopy(t, func(o *Operation) {
+			o.Phase, o.Total, o.Done, o.Kept, o.Started, o.Message = "waiting", t.Rows, 0, 0, time.Now(), ""
+		})
+	}
+	left, err := g.copyAll(ctx, todo, snap)
+	for _, t := range left {
+		g.progress.updateCopy(t, func(o *Operation) {
+			o.Message = "waits until the primary retains less WAL than half of source.wal-budget"
+		})
+	}
+	g.deferred = len(left) > 0
+	if err == nil && slices.ContainsFunc(todo, func(t *capture.Table) bool {
+		return g.tables.failure(t.Relation.OID) != ""
+	}) {
+		err = g.publish(ctx, cat) // without the tables that the primary could not read; notes all that were left out
+	}
+	return !g.deferred && !later, err
+}
+
+// A copy that blocks the application ends and is retried, without progress only so many times in a row. Then it waits
+// for this pause, while the stream goes on.
+const (
+	maxFutile  = 8
+	yieldPause = 5 * time.Second
+)
+
+// copyAll copies tables and returns those that the budget leaves for later. A copy that blocks the application ends,
+// and resumes when all others are done. After an attempt without progress the next one may block the application a
+// little longer, and copies smaller parts.
+func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
+	snap *capture.SlotSnapshot) (left []*capture.Table, err error) {
+	for futile := 0; len(todo) > 0; {
+		c := &copier{o: &g.o, progress: g.progress, tables: g.tables, limits: g.limits, snap: snap,
+			maxWait: capture.FirstWait << min(futile, 4), bytes: max(1, g.o.Part>>futile), unseen: map[uint32]time.Time{}}
+		c.cond.L = &c.mu
+		err = c.run(ctx, todo)
+		left = slices.Concat(append(c.small, left, c.todo)...)
+		if todo = c.yielded; err != nil || len(todo) == 0 {
+			break
+		}
+		if !c.advanced || c.discarded {
+			futile++
+		}
+		if futile == maxFutile {
+			for _, t := range todo {
+				g.tables.fail(t.Relation.OID, fault{reason: "copying it keeps blocking the application; it is retried soon"},
+					yieldPause)
+			}
+			break
+		}
+		_ = sleep(ctx, capture.FirstWait<<futile)
+	}
+	return left, err
+}
+
+// copier distributes parts of tables among workers. A new table is begun when all parts of those begun before are
+// taken.
+type copier struct {
+	o        *Options
+	progress *progress
+	tables   *tables
+	limits   *limits
+	snap     *capture.SlotSnapshot
+	maxWait  time.Duration // how long a copy may block the application
+	bytes    int64         // size of a part when a copy is resumed
+
+	mu        sync.Mutex
+	cond      sync.Cond          // signals changes of the fields below
+	small     [][]*capture.Table // groups of tables that are copied together, before todo
+	todo      []*capture.Table
+	jobs      []*job
+	busy      int                  // active workers
+	yielded   []*capture.Table     // their copies ended because they blocked the application
+	advanced  bool                 // a part has become durable
+	discarded bool                 // durable parts were thrown away
+	unseen    map[uint32]time.Time // since when tables wait for a transaction to be seen
+}
+
+// job is the running copy of a table.
+type job struct {
+	t    *capture.Table
+	r    *capture.TableReader
+	load *shadow.Load
+	left []change.Extent // parts that no worker has taken
+	busy int             // parts being read
+	err  error           // set when the copy has failed
+}
+
+func (c *copier) run(ctx context.Context, todo []*capture.Table) error {
+	defer func() {
+		for _, j := range c.jobs {
+			j.r.Close()
+		}
+	}()
+	if err := c.resumeInterrupted(ctx, todo); err != nil {
+		return err
+	}
+	c.todo = c.divide(c.todo)
+	group, ctx := errgroup.WithContext(ctx)
+	defer context.AfterFunc(ctx, func() { c.update(func() {}) })()
+	for range c.o.Copies {
+		group.Go(func() error { return c.work(ctx) })
+	}
+	return group.Wait()
+}
+
+// inTurn waits for a place among the copies of all sources.
+func (c *copier) inTurn(ctx context.Context, f func(context.Context) error) error {
+	select {
+	case c.o.Copying <- struct{}{}:
+		defer func() { <-c.o.Copying }()
+		return f(ctx)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// update changes what mu guards and tells the workers.
+func (c *copier) update(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+	c.cond.Broadcast()
+}
+
+// work ends when nothing is left, or when the budget allows no further table to begin.
+func (c *copier) work(ctx context.Context) error {
+	for {
+		do := c.next(ctx)
+		if do == nil {
+			return ctx.Err()
+		}
+		err := c.inTurn(ctx, do)
+		c.update(func() { c.busy-- })
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// next takes a part of a table that was begun, or else a table to begin. It waits while other workers may still produce
+// one.
+func (c *copier) next(ctx context.Context) func(context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for ctx.Err() == nil {
+		for _, j := range c.jobs {
+			if len(j.left) > 0 {
+				at := j.left[0]
+				j.left = j.left[1:]
+				j.busy++
+				c.busy++
+				return func(ctx context.Context) error { return c.copyPart(ctx, j, at) }
+			}
+		}
+		if n := len(c.small); n > 0 && c.limits.hasBudget() {
+			group := c.small[n-1]
+			c.small = c.small[:n-1]
+			c.busy++
+			return func(ctx context.Context) error { return c.copySmall(ctx, group) }
+		}
+		if len(c.todo) > 0 && c.limits.hasBudget() {
+			t := c.todo[0]
+			c.todo = c.todo[1:]
+			c.busy++
+			return func(ctx context.Context) error { return c.openTable(ctx, t) }
+		}
+		if c.busy == 0 {
+			break
+		}
+		c.cond.Wait()
+	}
+	return nil
+}
+
+func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
+	r, err := c.o.Source.Open(ctx, t.Relation.OID, c.snap, c.maxWait)
+	if errors.Is(err, capture.ErrDropped) {
+		c.progress.updateCopy(t, func(o *Operation) { o.Phase = "done" })
+		slot, err := c.o.Source.SlotState(ctx) // for the primary's clock
+		if err != nil {
+			return err
+		}
+		return c.o.Store.Drop(ctx, t.Relation.OID, table.Mark{LSN: snapshotLSN(c.snap), Time: slot.Time})
+	}
+	if err != nil {
+		return c.handleError(t, err)
+	}
+	load, err := c.o.Store.Load(ctx, &r.Relation, r.LSN, r.Time, filter(r.Bounds))
+	if errors.Is(err, shadow.ErrUnseen) {
+		r.Close()
+		if c.seenTooLate(t.Relation.OID) { // the commit may itself wait for the stream, as for a synchronous standby
+			const why = "a transaction that changed it waits for a standby"
+			c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "failed", why })
+			c.tables.fail(t.Relation.OID, fault{reason: why}, yieldPause)
+			return nil
+		}
+		c.update(func() { c.todo = append(c.todo, t) })
+		_ = sleep(ctx, 100*time.Millisecond)
+		return nil
+	}
+	if err != nil {
+		r.Close()
+		return c.handleError(t, err)
+	}
+	c.add(&job{t: t, r: r, load: load, left: splitPages(&r.Copied, nil, evenPart(&r.Copied, c.o.Part, c.o.Copies))})
+	return nil
+}
+
+// seenTooLate says that a table's copy has waited for long for a transaction that is in the log already.
+func (c *copier) seenTooLate(oid uint32) (late bool) {
+	c.update(func() {
+		if c.unseen[oid].IsZero() {
+			c.unseen[oid] = time.Now()
+		}
+		late = time.Since(c.unseen[oid]) > yieldPause
+	})
+	return late
+}
+
+func (c *copier) add(j *job) {
+	c.progress.updateCopy(j.t, func(o *Operation) {
+		o.Phase, o.Total, o.Done, o.Kept, o.Started = "copying", j.r.Rows, j.load.Rows, j.load.Rows, time.Now()
+	})
+	c.update(func() { c.jobs = append(c.jobs, j) })
+}
+
+// evenPart returns a size of at most part for which every worker gets as many parts of a table, so that none is left
+// with the last one while the others have nothing to do. A table of less than a quarter of part is not divided.
+func evenPart(r *capture.Copied, part int64, workers int) int64 {
+	pages := int64(r.Pages)
+	if pages*r.PageSize <= part/4 {
+		return part
+	}
+	each := int64(workers) * max(1, part/r.PageSize) // pages that all workers take at a time
+	parts := int64(workers) * ((pages + each - 1) / each)
+	return (pages + parts - 1) / parts * r.PageSize
+}
+
+// splitPages divides the pages that are not in done, which is sorted, into parts of about this size. The last part
+// has no upper bound, because the table may grow.
+func splitPages(r *capture.Copied, done []change.Extent, bytes int64) (left []change.Extent) {
+	step := uint32(max(1, bytes/max(1, r.PageSize)))
+	from := uint32(0)
+	cut := func(to uint32) {
+		for ; from < to; from = min(from+step, to) {
+			left = append(left, change.Extent{File: r.Whole.File, From: from, To: min(from+step, to)})
+		}
+	}
+	for _, d := range done {
+		cut(d.From)
+		if from = d.To; from == 0 {
+			return left
+		}
+	}
+	if r.Pages > from {
+		cut(from + (r.Pages-from-1)/step*step)
+	}
+	return append(left, change.Extent{File: r.Whole.File, From: from})
+}
+
+// copyPart copies one part. The worker that copies a table's last part finishes the table.
+func (c *copier) copyPart(ctx context.Context, j *job, at change.Extent) error {
+	err := c.readPart(ctx, j, at)
+	if errors.Is(err, capture.ErrRetry) {
+		err = c.readPart(ctx, j, at)
+	}
+	last := false
+	c.update(func() {
+		j.busy--
+		if err != nil && j.err == nil {
+			j.err, j.left = err, nil
+		}
+		last = j.busy == 0 && len(j.left) == 0
+	})
+	if !last {
+		return nil
+	}
+	return c.finish(ctx, j)
+}
+
+func (c *copier) readPart(ctx context.Context, j *job, at change.Extent) error {
+	p, err := j.load.Part()
+	if err != nil {
+		return err
+	}
+	defer p.Abort()
+	const step = 10_000
+	n := 0
+	err = j.r.Read(ctx, at, capture.Rows{Binary: j.load.Binary(), Each: func(row []change.Value) error {
+		if n++; n%step == 0 {
+			c.progress.updateCopy(j.t, func(o *Operation) { o.Done += step })
+			var failed error // another part of the table has
+			if c.update(func() { failed = j.err }); failed != nil {
+				return failed
+			}
+		}
+		return p.Row(row)
+	}})
+	if err != nil {
+		return err
+	}
+	if err := p.Commit(at); err != nil {
+		return err
+	}
+	c.update(func() { c.advanced = true })
+	c.o.Log.Debug("copied a part of a table", "table", j.t.Relation.Name, "first_page", at.From, "rows", n)
+	c.progress.updateCopy(j.t, func(o *Operation) {
+		o.Done += int64(n % step)
+		if j.r.Rows == 0 && at.To > at.From { // without a planner's estimate, extrapolate from this part
+			o.Total = max(o.Total, int64(n)*int64(j.r.Pages)/int64(at.To-at.From))
+		}
+	})
+	return nil
+}
+
+// finish commits the copied parts as the table's rows. If a part has shown that a column must be stored as text, the
+// copy begins again.
+func (c *copier) finish(ctx context.Context, j *job) error {
+	c.update(func() { c.jobs = slices.DeleteFunc(c.jobs, func(o *job) bool { return o == j }) })
+	j.r.Close()
+	if errors.Is(j.err, shadow.ErrAsText) {
+		c.update(func() { c.todo = append(c.todo, j.t) })
+		return nil
+	}
+	if j.err != nil {
+		return c.handleError(j.t, j.err)
+	}
+	if err := j.load.Commit(); err != nil {
+		return c.handleError(j.t, err)
+	}
+	c.progress.updateCopy(j.t, func(o *Operation) { o.Phase, o.Total = "done", o.Done })
+	c.tables.succeed(j.t.Relation.OID)
+	if !j.t.HasIdentity() {
+		return c.o.Store.Note(ctx, j.t.Relation.OID, insertsOnly)
+	}
+	return nil
+}
+
+// handleError ends a copy. A table that the primary cannot read, or the shadow not hold, is left out for a while, and the
+// others go on.
+func (c *copier) handleError(t *capture.Table, err error) error {
+	if errors.Is(err, yield.ErrWaitedFor) {
+		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "waiting", "interrupted: "+err.Error() })
+		c.update(func() { c.yielded = append(c.yielded, t) })
+		return nil
+	}
+	c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "failed", err.Error() })
+	var u *capture.Unreadable
+	var wide *shadow.TooWideError
+	var f fault
+	switch {
+	case errors.As(err, &u):
+		f = fault{reason: u.Error(), broken: true}
+	case errors.As(err, &wide):
+		f = fault{reason: wide.Error()}
+	default:
+		return err
+	}
+	c.tables.fail(t.Relation.OID, f, time.Minute)
+	return nil
+}
+
+// filter converts a snapshot's bounds; nil if the LSN alone describes it.
+func filter(b capture.Bounds) *table.Filter {
+	if b.Xmax == 0 {
+		return nil
+	}
+	return &table.Filter{LSN: b.LSN, Xmin: b.Xmin, Xmax: b.Xmax, Xip: b.Xip}
+}
+
+func snapshotLSN(snap *capture.SlotSnapshot) history.LSN {
+	if snap == nil {
+		return 0
+	}
+	return snap.LSN
+}

@@ -1,0 +1,211 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/history"
+)
+
+// restartReason returns why the stream cannot continue from the shadow's position; empty if it can. fork is where the
+// primary left the timeline that the shadow followed; zero if it is still on it or never was. handed means that nothing
+// was committed between that position and the slot's.
+func restartReason(sys capture.System, slot capture.SlotState, st shadow.State, fork history.LSN, handed bool) string {
+	id := st.Identity
+	switch {
+	case id.SystemID == "":
+		return "first start"
+	case sys.ID != id.SystemID:
+		return "the primary has a different system identifier"
+	case sys.Database != id.Database:
+		return "the source is a different database"
+	case sys.Timeline != id.Timeline && fork == 0:
+		return fmt.Sprintf("the primary is on timeline %d, which does not come from timeline %d", sys.Timeline,
+			id.Timeline)
+	case sys.Timeline != id.Timeline && fork <= st.Commit: // CommitLSN is where the record begins
+		return fmt.Sprintf("the promoted primary lacks the last transactions that were captured, up to %s", st.Commit)
+	case sys.LSN <= st.Commit:
+		return fmt.Sprintf("the primary's WAL ends at %s, before the last captured transaction at %s", sys.LSN,
+			st.Commit)
+	case !slot.Exists:
+		return "the replication slot is gone"
+	case slot.Lost != "":
+		return "the replication slot was invalidated: " + slot.Lost
+	case slot.Confirmed > st.End && !handed:
+		return fmt.Sprintf("the replication slot is at %s, ahead of the stored position %s", slot.Confirmed, st.End)
+	}
+	return ""
+}
+
+// wentBack says that the primary lacks some of what was captured: it was restored from a backup, or promoted too early.
+func wentBack(sys capture.System, st shadow.State, fork history.LSN) bool {
+	return sys.LSN <= st.Commit || sys.Timeline != st.Identity.Timeline && fork <= st.Commit
+}
+
+// identify reads the primary's identity and checks whether the stream can continue; why is empty if it can.
+func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.State, why string, err error) {
+	if st, err = g.o.Store.State(ctx); err != nil {
+		return sys, st, "", err
+	}
+	g.o.Source.Shift(st.Identity.Shift)
+	slot, err := g.o.Source.SlotState(ctx) // before Identify: it refuses a standby, which could be promoted in between
+	foreign := (*capture.ForeignSlot)(nil)
+	if err != nil && !errors.As(err, &foreign) {
+		return sys, st, "", err
+	}
+	if sys, err = g.o.Source.Identify(ctx); err != nil {
+		return sys, st, "", err
+	}
+	if foreign != nil && !ownSlot(slot, sys, st) {
+		return sys, st, "", foreign
+	}
+	var fork history.LSN
+	id := st.Identity
+	promoted := id.SystemID == sys.ID && sys.Timeline != id.Timeline
+	if promoted {
+		if fork, _, err = g.o.Source.TimelineFork(ctx, sys.Timeline, id.Timeline); err != nil {
+			return sys, st, "", err
+		}
+	}
+	handed := false
+	if promoted || slot.Confirmed > st.End {
+		if handed, err = g.handedOver(ctx, sys, st, &slot); err != nil {
+			return sys, st, "", err
+		}
+	}
+	why = restartReason(sys, slot, st, fork, handed)
+	if foreign != nil {
+		why = fmt.Sprintf("another database has this name now; the one that was captured is called %q", slot.Database)
+	}
+	if why != "" && promoted && fork > 0 {
+		why += fmt.Sprintf("; the primary was promoted to timeline %d at %s", sys.Timeline, fork)
+	}
+	if st.Identity.SystemID != "" && g.broken != "" {
+		why = g.broken
+	}
+	g.back = why != "" && (g.putBack || wentBack(sys, st, fork))
+	g.shared, g.exact = g.sharedPosition(sys, slot, st, fork)
+	if why == "" && promoted {
+		g.o.Log.Warn("the primary was promoted and has all captured changes; capture continues", "timeline",
+			sys.Timeline)
+		id.Timeline = sys.Timeline
+		if err = g.o.Store.Promoted(ctx, id, fork); err == nil {
+			g.progress.update(func(s *Status) { s.Received, s.Confirmed = min(s.Received, fork), min(s.Confirmed, fork) })
+		}
+	}
+	if why == "" && handed && err == nil {
+		err = g.o.Store.Advance(ctx, slot.Confirmed)
+	}
+	return sys, st, why, err
+}
+
+// handedOver says whether a planned switch has proven that the slot, which it made on the new primary, goes on where the
+// shadow stands. It waits for the end of a switch and reads the slot again, as there may have been none before.
+func (g *Ingest) handedOver(ctx context.Context, sys capture.System, st shadow.State, slot *capture.SlotState) (bool,
+	error) {
+	h, ok := g.o.Handover(ctx, g.o.Source.Slot())
+	if !ok {
+		return false, ctx.Err()
+	}
+	now, err := g.o.Source.SlotState(ctx)
+	if err != nil {
+		return false, err
+	}
+	*slot = now
+	from, to := h.From+st.Identity.Shift, h.To+st.Identity.Shift
+	return h.SystemID == sys.ID && h.Timeline == sys.Timeline && now.Exists && now.Confirmed <= to &&
+		(st.Commit >= from || st.End > from), nil
+}
+
+// replaceSlot starts over with a new slot. History stays, and the gap is recorded. If the primary's WAL has gone
+// back, LSNs are shifted so that they still increase.
+func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys capture.System, st shadow.State,
+	why string) (*capture.SlotSnapshot, error) {
+	// before all else: the new slot waits for open transactions, and whoever follows it does not know that the primary was put back
+	if err := g.recognize(ctx, &cat, g.back); err != nil {
+		return nil, err
+	}
+	gap, err := g.describeGap(ctx, sys, st, why)
+	if err != nil {
+		return nil, err
+	}
+	snap, err := g.createSlot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	id := shadow.Identity{SystemID: sys.ID, Timeline: sys.Timeline, Database: sys.Database, Slot: g.o.Source.Slot(),
+		Shift: g.o.Source.Raise(snap, st.Reach)}
+	if id.Shift != st.Identity.Shift {
+		gap.Reason += fmt.Sprintf("; its WAL had gone back, so the agent's positions are raised by %s from now on", id.Shift)
+	}
+	gap.To, gap.At = snap.LSN, cat.Time
+	gap.Fork = g.fork(sys, st, gap, id.Shift)
+	if st.Identity.SystemID == "" { // the first start
+		gap = nil
+	}
+	if err := g.o.Store.Follow(ctx, id, snap.LSN, gap); err != nil {
+		snap.Close()
+		return nil, err
+	}
+	if gap != nil {
+		g.o.Log.Error("replication cannot continue; copying every table again and recording the gap", "reason", gap.Reason)
+		g.o.Gap(*gap)
+	}
+	g.broken, g.putBack = "", false
+	g.progress.update(func(s *Status) { s.Retained = 0 })
+	return snap, nil
+}
+
+// recognize has relations that have the number of an earlier table begin a history of their own.
+func (g *Ingest) recognize(ctx context.Context, cat *capture.Catalog, back bool) error {
+	var copied, others []*change.Relation
+	for i := range cat.Tables {
+		copied = append(copied, &cat.Tables[i].Relation)
+	}
+	for i := range cat.Unlogged {
+		others = append(others, &cat.Unlogged[i].Relation)
+	}
+	for i := range cat.Partitioned {
+		others = append(others, &cat.Partitioned[i])
+	}
+	return g.o.Store.Recognize(ctx, copied, others, back)
+}
+
+// createSlot shows in the status what the new slot waits for.
+func (g *Ingest) createSlot(ctx context.Context) (*capture.SlotSnapshot, error) {
+	within, created := context.WithCancel(ctx)
+	var watch sync.WaitGroup
+	watch.Go(func() {
+		for sleep(within, time.Second) == nil {
+			if what, err := g.o.Source.SlotWaits(within); err == nil && what != "" {
+				g.progress.update(func(s *Status) { s.Message = "the new replication slot waits for " + what })
+			}
+		}
+	})
+	defer watch.Wait()
+	defer created()
+	return g.o.Source.CreateSlot(ctx)
+}
+
+// checkSameTables refuses another primary that uses a known table's OID for a different table: their histories must
+// not mix.
+func checkSameTables(cat capture.Catalog, sys capture.System, st shadow.State) error {
+	if id := st.Identity; id.SystemID == "" || id.SystemID == sys.ID && id.Database == sys.Database {
+		return nil
+	}
+	for i := range cat.Tables {
+		rel := &cat.Tables[i].Relation
+		if old, ok := st.Tables[rel.OID]; ok && old.Relation.Name != "" && !old.Dropped &&
+			(old.Relation.Name != rel.Name || old.Relation.Schema != rel.Schema) {
+			return fmt.Errorf("table %s has the OID of the captured table %s: the source is a different database; use "+
+				"a new data folder for it", fullName(rel), fullName(&old.Relation))
+		}
+	}
+	return nil
+}

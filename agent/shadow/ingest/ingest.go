@@ -1,0 +1,411 @@
+// Package ingest copies the primary's tables into the shadow and then applies the stream of changes, through restarts
+// of both sides. The agent runs one Ingest for each source. It decides when to copy, to retry and to start over;
+// capture reads the primary, and shadow stores.
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
+)
+
+// Options configures one source and its shadow.
+type Options struct {
+	Name   string // of the source, as shown to users
+	Source *capture.Source
+	Store  *shadow.DB
+	Watch  time.Duration // interval of catalog checks; default one second
+	Budget int64         // limit of the WAL that the slot retains, in bytes; 0 is unlimited
+	// LogFree measures the free space where the primary keeps its log; known is false if it cannot be seen from here. It
+	// may wait until that is found out, or ctx ends. nil never knows.
+	LogFree func(ctx context.Context) (bytes int64, known bool)
+	// MinFree is how many bytes of the shadow's disk must stay free; capture pauses below it.
+	MinFree int64
+	Copies  int   // parallel copy sessions; default one for each CPU, at most 4
+	Part    int64 // bytes of a table that are copied at a time; default 64 MB
+	// Copying bounds the sessions that copy at the same time for all sources that share it; nil is no further bound.
+	Copying chan struct{}
+	// Renew is the interval at which tables are checked whose updates are not in the stream; 0 is never.
+	Renew time.Duration
+	// Changed is called when the primary's catalog may have changed. It must not block, and may be nil.
+	Changed func()
+	// Gap is called when a gap in the capture of all tables has been recorded. It may be nil.
+	Gap func(shadow.Gap)
+	// Handover returns what a planned switch to another primary has proven about a slot, and waits while one is under way.
+	// nil knows of no switch.
+	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
+	Log      *slog.Logger
+}
+
+// Ingest captures one source: it decides whether to copy, to stream or to start over. Run may be called again after it
+// has ended.
+type Ingest struct {
+	o         Options
+	ready     chan struct{}
+	markReady func()
+
+	progress   *progress
+	tables     *tables
+	partitions *partitions
+	unstreamed *unstreamed
+	limits     *limits
+
+	catalog atomic.Pointer[capture.Catalog] // the latest catalog, until it is applied
+	current atomic.Int64                    // how often the applied catalog was found to be current
+
+	// used by Run only
+	broken       string      // why the stream cannot continue, until the gap is recorded
+	putBack      bool        // because the primary was put back
+	back         bool        // the primary was put back to an earlier state, and this session begins anew
+	shared       history.LSN // see sharedPosition
+	exact        bool
+	unsynced     []uint32 // tables that are to be copied
+	deferred     bool     // the budget left tables for later
+	sendFailures int      // consecutive failures to send the next change
+}
+
+// DefaultCopies is one copy session for each CPU, at most 4.
+func DefaultCopies() int { return min(runtime.GOMAXPROCS(0), 4) }
+
+// New returns an Ingest. If the shadow is complete already, Ready is closed at once.
+func New(o Options) (*Ingest, error) {
+	if o.Source == nil || o.Store == nil {
+		return nil, errors.New("ingest requires a source and a store")
+	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler)).With("source", o.Name)
+	if o.Changed == nil {
+		o.Changed = func() {}
+	}
+	if o.Gap == nil {
+		o.Gap = func(shadow.Gap) {}
+	}
+	if o.LogFree == nil {
+		o.LogFree = func(context.Context) (int64, bool) { return 0, false }
+	}
+	if o.Handover == nil {
+		o.Handover = func(context.Context, string) (capture.Handover, bool) { return capture.Handover{}, false }
+	}
+	o.Watch = cmp.Or(o.Watch, time.Second)
+	o.Copies = cmp.Or(o.Copies, DefaultCopies())
+	o.Copying = cmp.Or(o.Copying, make(chan struct{}, o.Copies))
+	o.Part = cmp.Or(o.Part, 64<<20)
+	st, err := o.Store.State(context.Background())
+	if err != nil {
+		return nil, fmt.Errorf("read shadow state: %w", err)
+	}
+	sealed, _ := o.Store.Sealed()
+	g := &Ingest{o: o, ready: make(chan struct{}), tables: newTables()}
+	g.markReady = sync.OnceFunc(func() { close(g.ready) })
+	g.progress = &progress{copies: map[uint32]*Operation{}, status: Status{Source: o.Name, State: "starting",
+		Slot: o.Source.Slot(), Received: st.End, Confirmed: sealed, LastCommit: st.CommitTime, Changes: st.Changes,
+		Transactions: st.Transactions}}
+	g.partitions = &partitions{o: &g.o, progress: g.progress,
+		stored: inheritance{knownUntil: map[uint32]history.LSN{}}}
+	g.unstreamed = &unstreamed{o: &g.o, progress: g.progress, reading: make(chan struct{}, 1)}
+	g.limits = &limits{o: &g.o, progress: g.progress, soon: make(chan struct{}, 1)}
+	if st.Whole && len(o.Store.Unsynced()) == 0 {
+		g.markReady()
+	}
+	return g, nil
+}
+
+// Ready is closed when every table has been copied.
+func (g *Ingest) Ready() <-chan struct{} { return g.ready }
+
+func (g *Ingest) isReady() bool {
+	select {
+	case <-g.ready:
+		return true
+	default:
+		return false
+	}
+}
+
+// errRestart ends a session so that the next one copies a table.
+var errRestart = errors.New("a table has to be copied")
+
+// Run captures until ctx ends. It retries after every failure, at intervals of up to ten seconds.
+func (g *Ingest) Run(ctx context.Context) error {
+	wait := &backoff.ExponentialBackOff{InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.3,
+		Multiplier: 2, MaxInterval: 10 * time.Second}
+	wait.Reset()
+	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = "starting", "", "", 0 })
+	defer g.progress.update(func(s *Status) { s.State = stopped })
+	defer g.o.Source.Close(context.WithoutCancel(ctx))
+	for {
+		began := g.Status()
+		broken, err := g.limits.run(ctx, g.session)
+		g.broken = cmp.Or(broken, g.broken)
+		g.o.Store.Abort()
+		if ctx.Err() != nil {
+			return nil
+		}
+		if errors.Is(err, errRestart) || errors.Is(err, errDiskFull) {
+			continue
+		}
+		if broken := (*capture.Broken)(nil); errors.As(err, &broken) {
+			g.broken, g.putBack = broken.Reason, broken.Back
+		}
+		now := g.Status()
+		g.countFailure(err, now.Received > began.Received)
+		if errors.Is(err, errCopyOverBudget) {
+			g.limits.pause(ctx)
+			continue
+		}
+		progress := now.Received > began.Received || now.Changes > began.Changes
+		if progress {
+			wait.Reset()
+		}
+		why := g.explain(ctx)
+		g.progress.update(func(s *Status) {
+			s.State, s.Message, s.Trouble, s.Failures = "retrying", err.Error(), why, s.Failures+1
+			if progress {
+				s.Failures = 0
+			}
+		})
+		g.o.Log.Warn("capture failed; retrying", "error", err)
+		if sleep(ctx, wait.NextBackOff()) != nil {
+			return nil
+		}
+	}
+}
+
+// maxSendFailures is how often the primary may fail to send the same change. capture asks for it in other ways from
+// the second time on.
+const maxSendFailures = 4
+
+// countFailure gives up a stream that always ends at the same change: every table is copied again except the one that
+// the primary cannot read.
+func (g *Ingest) countFailure(err error, received bool) {
+	var u *capture.Unsendable
+	if !errors.As(err, &u) || received {
+		g.sendFailures = 0
+		return
+	}
+	if g.sendFailures++; g.sendFailures == maxSendFailures {
+		g.sendFailures, g.broken = 0, "the primary cannot send a change: "+u.Message
+	}
+}
+
+// session makes sure that there is a valid slot and that every table is copied, then streams.
+func (g *Ingest) session(ctx context.Context) error {
+	g.catalog.Store(nil) // outdated by the copies to come
+	g.unsynced = nil
+	g.tables.forgetWriters()
+	sys, st, why, err := g.identify(ctx)
+	if err != nil {
+		return err
+	}
+	cat, err := g.o.Source.Catalog(ctx)
+	if err != nil {
+		return err
+	}
+	if err := checkSameTables(cat, sys, st); err != nil {
+		return err
+	}
+	published, err := g.fillPublications(ctx, cat)
+	if err != nil {
+		return err
+	}
+	var snap *capture.SlotSnapshot
+	if why != "" {
+		if snap, err = g.replaceSlot(ctx, cat, sys, st, why); err != nil {
+			return err
+		}
+		defer snap.Close()
+	}
+	if err := g.notePublished(ctx, cat, published); err != nil {
+		return err
+	}
+	if snap != nil {
+		g.tables.skipWriters()
+	}
+	if err := g.recognize(ctx, &cat, false); err != nil {
+		return err
+	}
+	if err := g.o.Store.NoteLabels(ctx, cat.Labels); err != nil {
+		return err
+	}
+	whole, err := g.copyTables(ctx, cat, snap)
+	if err != nil {
+		return err
+	}
+	if snap != nil {
+		snap.Close()
+	}
+	if g.unsynced, err = g.partitions.store(ctx, cat, g.tables.skipped()); err != nil {
+		return err
+	}
+	if whole {
+		g.markReady()
+		g.limits.overruns = 0
+	}
+	return g.stream(ctx)
+}
+
+// insertsOnly is the note on a table without a replica identity.
+const insertsOnly = "no replica identity: only inserts are captured; updates and deletes appear when the table is " +
+	"read again"
+
+// publish adds the tables to the publications and notes which are not captured.
+func (g *Ingest) publish(ctx context.Context, cat capture.Catalog) error {
+	p, err := g.fillPublications(ctx, cat)
+	if err != nil {
+		return err
+	}
+	return g.notePublished(ctx, cat, p)
+}
+
+// fillPublications adds the tables to the publications, except those that the primary recently failed to read.
+func (g *Ingest) fillPublications(ctx context.Context, cat capture.Catalog) (p capture.Published, err error) {
+	var wanted, failed []*capture.Table
+	for i := range cat.Tables {
+		t := &cat.Tables[i]
+		switch {
+		case !t.Readable:
+		case g.tables.mayPublish(t.Relation.OID):
+			wanted = append(wanted, t)
+		default:
+			failed = append(failed, t)
+		}
+	}
+	if p, err = g.o.Source.Publish(ctx, wanted); err != nil {
+		return p, err
+	}
+	for _, t := range failed { // the stream would fail at their changes
+		if err := g.o.Source.Unpublish(ctx, t); err != nil {
+			return p, err
+		}
+	}
+	return p, nil
+}
+
+// notePublished notes which tables are not captured, and which have to be copied again because changes passed the stream
+// by. With a new slot that is all of them, so it has to be in force before.
+func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p capture.Published) error {
+	members, keys := make(map[uint32]shadow.Member, len(p.Members)), make(map[uint32]string, len(p.Members))
+	for oid, m := range p.Members {
+		members[oid], keys[oid] = shadow.Member(m), m.Key
+	}
+	unreadable := map[uint32]bool{}
+	for _, t := range cat.Tables {
+		if !t.Readable {
+			unreadable[t.Relation.OID], members[t.Relation.OID] = true, shadow.Member{}
+		}
+	}
+	lapsed, err := g.o.Store.Published(ctx, members)
+	if err != nil {
+		return err
+	}
+	for _, t := range cat.Tables {
+		if t.Readable && slices.Contains(lapsed, t.Relation.OID) {
+			g.o.Log.Warn("changes were missed because a table's publication was altered; copying the table again",
+				"table", fullName(&t.Relation))
+		}
+	}
+	skip, err := g.leaveOut(ctx, cat, p.Refused)
+	if err != nil {
+		return err
+	}
+	g.tables.publish(keys, skip, unreadable)
+	g.unstreamed.list(cat, skip)
+	return nil
+}
+
+// leaveOut notes in the status and on the tables which are not captured, or only their inserts. It returns the former.
+func (g *Ingest) leaveOut(ctx context.Context, cat capture.Catalog, refused map[uint32]string) (skip map[uint32]bool,
+	err error) {
+	before := g.tables.skipped()
+	skip = make(map[uint32]bool, len(cat.Tables))
+	var left []string
+	for _, t := range cat.Tables {
+		var note string
+		oid, name := t.Relation.OID, fullName(&t.Relation)
+		reason := cmp.Or(refused[oid], g.tables.failure(oid))
+		switch {
+		case !t.Readable:
+			reason = "no SELECT privilege"
+		case len(t.Relation.Columns) == 0:
+			reason = "it has no columns"
+		}
+		switch {
+		case reason != "":
+			skip[oid], note = true, "not captured: "+reason
+			left = append(left, name+" ("+reason+")")
+			if !before[oid] {
+				g.o.Log.Warn("table is not captured", "table", name, "reason", reason)
+			}
+		case !t.HasIdentity():
+			note = insertsOnly
+		}
+		if err := g.o.Store.Note(ctx, oid, note); err != nil {
+			return nil, err
+		}
+	}
+	text := ""
+	if n := len(left); n > 0 {
+		const named = 5
+		text = "not captured: " + strings.Join(left[:min(n, named)], ", ")
+		if n > named {
+			text += fmt.Sprintf(" and %d more", n-named)
+		}
+	}
+	g.progress.update(func(s *Status) { s.LeftOut = text })
+	return skip, nil
+}
+
+func fullName(r *change.Relation) string { return r.Schema + "." + r.Name }
+
+// matchTables ends the tables that a catalog lacks, and tells the shadow of SET LOGGED and SET UNLOGGED. While the
+// stream has not passed the catalog, it may still bring changes of those that have their rows.
+func (g *Ingest) matchTables(ctx context.Context, cat *capture.Catalog, st shadow.State, at history.LSN,
+	passed bool) error {
+	logged := make(map[uint32]bool, len(cat.Tables)+len(cat.Unlogged))
+	for _, all := range [][]capture.Table{cat.Tables, cat.Unlogged} {
+		for i := range all {
+			logged[all[i].Relation.OID] = all[i].Logged
+		}
+	}
+	g.progress.forget(func(oid uint32) bool { return !logged[oid] })
+	for oid, t := range st.Tables {
+		if t.Dropped || t.Synced && !passed || t.Renewed > at { // the last was there after the catalog
+			continue
+		}
+		var err error
+		if now, there := logged[oid]; !there {
+			err = g.o.Store.Drop(ctx, oid, table.Mark{LSN: at, Time: cat.Time})
+		} else if now == t.Unlogged {
+			err = g.o.Store.SetLogged(ctx, oid, now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sleep returns early, with an error, if ctx ends.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

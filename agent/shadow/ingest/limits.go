@@ -1,0 +1,302 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/sql/history"
+)
+
+// limits ends sessions before they fill a disk: the primary's with WAL, or that of the data folder.
+type limits struct {
+	o        *Options
+	progress *progress
+	overruns int           // consecutive copies that exceeded the budget
+	seen     time.Time     // when the slot was last looked at
+	allowed  int64         // what it may retain while it is above the budget
+	ahead    logEnd        // not yet reached
+	soon     chan struct{} // has the slot looked at
+}
+
+// logEnd is where the primary's log ended at a time.
+type logEnd struct {
+	lsn history.LSN
+	at  time.Time
+}
+
+const (
+	budgetInterval  = 2 * time.Second // how often the WAL that the slot retains is measured
+	awayAfter       = time.Minute     // without a measurement the agent was away
+	standbyInterval = time.Minute     // how often the slot is read on the standbys
+	diskInterval    = 500 * time.Millisecond
+)
+
+var (
+	// errOverBudget ends a session whose slot retains too much WAL; errCopyOverBudget does so during a copy.
+	errOverBudget     = errors.New("the primary retains more WAL for capture than source.wal-budget allows")
+	errCopyOverBudget = fmt.Errorf("copy tables: %w", errOverBudget)
+	// errDiskFull ends a session; the next one waits for space.
+	errDiskFull = errors.New("disk of the data folder is nearly full")
+)
+
+// run runs a session that ends when the WAL budget is exceeded or the disk is full. broken says why the stream cannot
+// continue if the budget was exceeded.
+func (l *limits) run(ctx context.Context, session func(context.Context) error) (broken string, err error) {
+	within, end := context.WithCancelCause(ctx)
+	watch, stop := context.WithCancel(ctx)
+	var guard sync.WaitGroup
+	guard.Go(func() {
+		if broken = l.watchBudget(watch); broken != "" {
+			end(errOverBudget)
+		}
+	})
+	guard.Go(func() { l.watchStandbys(watch) })
+	if err = l.waitForDisk(within); err == nil {
+		guard.Go(func() { l.watchDisk(watch, end) })
+		err = session(within)
+	}
+	cause := context.Cause(within)
+	end(nil)
+	stop()
+	guard.Wait()
+	switch {
+	case errors.Is(cause, errDiskFull):
+		return broken, errDiskFull
+	case !errors.Is(cause, errOverBudget):
+		return broken, err
+	}
+	l.dropSlot(ctx)
+	if l.progress.now().State == "copying" {
+		return broken, errCopyOverBudget
+	}
+	return broken, errOverBudget
+}
+
+// watchBudget returns once the slot retains too much WAL, so that capture cannot fill the primary's disk. The session
+// then drops the slot, and the next one copies every table again and records the gap.
+func (l *limits) watchBudget(ctx context.Context) (exceeded string) {
+	for { // check at once: a session that fails soon would never be measured
+		if slot, err := l.o.Source.SlotState(ctx); err == nil {
+			l.measure(slot)
+			l.warn(slot)
+			l.warnOfCommits(slot)
+			if l.exceeds(ctx, slot, time.Now()) {
+				return fmt.Sprintf("the primary retained %d MB of WAL for capture, more than the budget of %d MB; the slot "+
+					"was dropped", slot.Retained>>20, l.o.Budget>>20)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return ""
+		case <-l.soon:
+		case <-time.After(min(budgetInterval, 2*l.o.Watch)):
+		}
+	}
+}
+
+// exceeds says whether the slot retains too much: more than source.wal-budget, with two exceptions while the primary's
+// disk is not known to be short of space. An agent that was away finds more than that, and catches up as long as it
+// becomes less. And where the disk is known to have space, a transaction may stay open: the slot retains everything
+// since its beginning, though the agent has read it.
+func (l *limits) exceeds(ctx context.Context, slot capture.SlotState, now time.Time) bool {
+	away := now.Sub(l.seen) > awayAfter
+	l.seen = now
+	if l.o.Budget <= 0 || slot.Retained <= l.o.Budget {
+		l.allowed = 0
+		return false
+	}
+	most := slot.Retained + l.o.Budget/8 + 64<<20 // the primary writes on before it can let go of the first log
+	if away && l.allowed == 0 {
+		l.allowed = most
+	}
+	l.allowed = min(l.allowed, most)
+	free, known := l.o.LogFree(ctx)
+	switch {
+	case ctx.Err() != nil: // the session ended before that was found out
+		return false
+	case known && free < l.o.Budget/2:
+		return true
+	case known && heldByTransaction(slot):
+		return false
+	case !known && slot.Retained > 2*l.o.Budget: // an agent that fails at each start would have it grow for ever
+		return true
+	}
+	return slot.Retained > l.allowed
+}
+
+// heldByTransaction says that the agent has confirmed most of what the slot retains.
+func heldByTransaction(slot capture.SlotState) bool { return slot.Behind < slot.Retained/2 }
+
+// measureSoon has the slot looked at without waiting for the interval.
+func (l *limits) measureSoon() {
+	select {
+	case l.soon <- struct{}{}:
+	default:
+	}
+}
+
+// measure finds out by when everything is here that the primary had committed. An idle primary has no commits to tell
+// that by, so it is the time, by its clock, at which the end of its log was seen that has been reached since.
+func (l *limits) measure(slot capture.SlotState) {
+	if !slot.Exists || slot.Confirmed == 0 {
+		return
+	}
+	now := logEnd{slot.Confirmed + history.LSN(slot.Behind), slot.Time}
+	l.progress.update(func(s *Status) {
+		s.Behind = slot.Behind
+		switch {
+		case s.Received >= now.lsn:
+			s.Reached, l.ahead = now.at, logEnd{}
+		case l.ahead.at.IsZero():
+			l.ahead = now
+		case s.Received >= l.ahead.lsn:
+			s.Reached, l.ahead = l.ahead.at, now
+		}
+	})
+}
+
+// warn warns from half of the budget on, and when half of max_slot_wal_keep_size is used up.
+func (l *limits) warn(slot capture.SlotState) {
+	warning := ""
+	switch {
+	case l.o.Budget > 0 && slot.Retained > l.o.Budget/2:
+		why, limit := "", "above"
+		if heldByTransaction(slot) {
+			why = ", most of it because a transaction is open for long"
+		}
+		if slot.Retained > l.o.Budget {
+			limit = "if it grows further above"
+		}
+		warning = fmt.Sprintf("the primary retains %d MB of WAL for capture%s; %s source.wal-budget (%d MB) the "+
+			"slot is dropped and every table is copied again", slot.Retained>>20, why, limit, l.o.Budget>>20)
+	case slot.Left >= 0 && slot.Retained > slot.Left:
+		warning = fmt.Sprintf("the primary retains %d MB of WAL for capture; after another %d MB it invalidates "+
+			"the slot (max_slot_wal_keep_size) and every table is copied again", slot.Retained>>20, slot.Left>>20)
+	}
+	if warning != "" && l.progress.now().Warning == "" {
+		l.o.Log.Warn("the primary retains much WAL for capture", "retained_bytes", slot.Retained, "budget_bytes",
+			l.o.Budget, "left_bytes", slot.Left)
+	}
+	l.progress.update(func(s *Status) { s.Retained, s.Warning = slot.Retained, warning })
+}
+
+// warnOfCommits says that commits on the primary wait for the agent, which confirms them only while it streams.
+func (l *limits) warnOfCommits(slot capture.SlotState) {
+	before, text := l.progress.now(), ""
+	if slot.Needed && before.State != "streaming" {
+		text = "commits on the primary wait for the agent, which has to copy tables or to make its slot first: take it out of " +
+			"synchronous_standby_names"
+	}
+	if text != "" && before.Standby == "" {
+		l.o.Log.Error("commits on the primary wait for the agent, which does not stream; change synchronous_standby_names")
+	}
+	l.progress.update(func(s *Status) { s.Standby = text })
+}
+
+// watchStandbys warns of former primaries that retain WAL for the slot. It waits before the first query, because a
+// session begins right after a promotion, when synchronized copies of the slot have not advanced yet.
+func (l *limits) watchStandbys(ctx context.Context) {
+	for sleep(ctx, standbyInterval) == nil {
+		slot, err := l.o.Source.SlotState(ctx)
+		if err != nil {
+			continue
+		}
+		var warnings []string
+		for _, f := range l.o.Source.StaleSlots(ctx, slot) {
+			warnings = append(warnings, f.What+": "+f.Remedy)
+		}
+		text := strings.Join(warnings, "; ")
+		if text != "" && l.progress.now().StaleSlots == "" {
+			l.o.Log.Error("a former primary retains WAL for the replication slot", "remedy", text)
+		}
+		l.progress.update(func(s *Status) { s.StaleSlots = text })
+	}
+}
+
+// hasBudget reports whether to copy more tables. The stream rests during copies, and WAL accumulates. Above half of
+// the budget running copies finish, and the stream catches up before others begin.
+func (l *limits) hasBudget() bool {
+	return l.o.Budget <= 0 || l.progress.now().Retained <= l.o.Budget/2
+}
+
+// pause waits after a copy that exceeded the budget: a minute at first, an hour at most. There is no slot meanwhile, so
+// the primary retains nothing.
+func (l *limits) pause(ctx context.Context) {
+	pause := min(time.Minute<<min(l.overruns, 10), time.Hour)
+	l.overruns++
+	text := "initial copy exceeded source.wal-budget; raise the budget, or do not capture the table; the next attempt " +
+		"is at " + time.Now().Add(pause).UTC().Format(time.RFC3339)
+	l.progress.update(func(s *Status) { s.State, s.Message = "paused", text })
+	l.o.Log.Error("initial copy exceeded the WAL budget; capture pauses, then copies every table again",
+		"budget_bytes", l.o.Budget, "pause", pause)
+	_ = sleep(ctx, pause)
+}
+
+// dropSlot retries until the session that used the slot has disconnected.
+func (l *limits) dropSlot(ctx context.Context) {
+	for pause := 100 * time.Millisecond; ctx.Err() == nil; pause = min(2*pause, 10*time.Second) {
+		slot, err := l.o.Source.SlotState(ctx)
+		if err == nil && slot.Exists {
+			err = l.o.Source.DropSlot(ctx)
+		}
+		if err == nil {
+			l.progress.update(func(s *Status) { s.Retained, s.Warning = 0, "" })
+			return
+		}
+		l.o.Log.Warn("replication slot could not be dropped; retrying", "error", err)
+		_ = sleep(ctx, pause)
+	}
+}
+
+// diskFull reports whether less than MinFree is free. To resume it takes a little more, so that capture does not
+// alternate.
+func (l *limits) diskFull(paused bool) (bool, int64, error) {
+	free, err := l.o.Store.Free()
+	bound := l.o.MinFree
+	if paused {
+		bound += bound / 8
+	}
+	return free < bound, free, err
+}
+
+// waitForDisk pauses capture until there is space. The slot retains new WAL meanwhile, within its budget.
+func (l *limits) waitForDisk(ctx context.Context) error {
+	for paused := false; ; paused = true {
+		full, free, err := l.diskFull(paused)
+		if err != nil {
+			return err
+		}
+		if !full {
+			if paused {
+				l.o.Log.Info("disk has space again; capture continues", "free_bytes", free)
+			}
+			return nil
+		}
+		if !paused {
+			l.o.Log.Error("disk of the data folder is nearly full; capture pauses until there is space", "free_bytes",
+				free, "bound_bytes", l.o.MinFree)
+		}
+		l.progress.update(func(s *Status) {
+			s.State, s.Message = "paused", fmt.Sprintf("the disk of the data folder has %d MB left, less than the "+
+				"required %d MB; capture continues when there is space", free>>20, l.o.MinFree>>20)
+		})
+		if err := sleep(ctx, diskInterval); err != nil {
+			return err
+		}
+	}
+}
+
+// watchDisk ends a session when the disk gets full, whatever fills it.
+func (l *limits) watchDisk(ctx context.Context, end context.CancelCauseFunc) {
+	for sleep(ctx, diskInterval) == nil {
+		if full, _, err := l.diskFull(false); err == nil && full {
+			end(errDiskFull)
+			return
+		}
+	}
+}

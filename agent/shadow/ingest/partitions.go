@@ -1,0 +1,194 @@
+package ingest
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// partitions tells readers whether the shadow has all partitions and child tables of the primary.
+type partitions struct {
+	o        *Options
+	progress *progress
+
+	mu     sync.Mutex
+	stored inheritance
+}
+
+// inheritance is what the shadow has stored. Only knownUntil changes later.
+type inheritance struct {
+	fingerprints map[uint32]string       // from the stored catalog
+	knownUntil   map[uint32]history.LSN  // up to which a table's are known to be the same on the primary
+	missing      map[uint32]missingTable // by ancestor, one that is missing
+}
+
+// missingTable is a partition or child whose rows the shadow does not have, or not yet.
+type missingTable struct {
+	name    string
+	copying bool
+}
+
+// store stores which tables are partitions or children of which. It returns the tables that are to be copied.
+func (p *partitions) store(ctx context.Context, cat capture.Catalog, skip map[uint32]bool) (unsynced []uint32,
+	err error) {
+	st, err := p.o.Store.State(ctx)
+	if err != nil {
+		return nil, err
+	}
+	parents := make(map[uint32][]uint32, len(cat.Tables))
+	missing := map[uint32]missingTable{}
+	for i := range cat.Tables {
+		t := &cat.Tables[i]
+		captured := !skip[t.Relation.OID]
+		if captured {
+			parents[t.Relation.OID] = t.Parents
+			if st.Tables[t.Relation.OID].Synced {
+				continue
+			}
+			unsynced = append(unsynced, t.Relation.OID)
+		}
+		for _, parent := range t.Parents {
+			missing[parent] = missingTable{name: fullName(&t.Relation), copying: captured}
+		}
+	}
+	for i := range cat.Unlogged {
+		if t := &cat.Unlogged[i]; st.Tables[t.Relation.OID].Unlogged {
+			parents[t.Relation.OID] = t.Parents
+		}
+	}
+	now, same := table.Mark{LSN: cat.LSN, Time: cat.Time}, table.Mark{LSN: cat.UnchangedLSN, Time: cat.UnchangedTime}
+	if err := p.o.Store.Partitioned(ctx, cat.Partitioned, now, same); err != nil {
+		return nil, err
+	}
+	if err := p.o.Store.Place(ctx, parents, now, same); err != nil {
+		return nil, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stored = inheritance{fingerprints: cat.Inherits, knownUntil: map[uint32]history.LSN{}, missing: missing}
+	return unsynced, nil
+}
+
+// Limits of how long a reader waits for a new partition.
+const (
+	partitionWait    = 15 * time.Second
+	partitionPoll    = 50 * time.Millisecond
+	partitionTimeout = 2 * time.Second // for the primary's answer
+)
+
+// Whole waits until the shadow has every partition and child of these tables that the primary had at the last visible
+// commit. waited means that what was read before the call must be read again.
+func (g *Ingest) Whole(ctx context.Context, tables []uint32) (waited bool, err error) {
+	for deadline := time.Now().Add(partitionWait); ; waited = true {
+		known, gone := g.partitions.lacks(ctx, tables)
+		switch {
+		case known && gone == missingTable{}:
+			return waited, nil
+		case known && !gone.copying:
+			return waited, sqlerr.New(sqlerr.FeatureNotSupported, "partition or child table %s is not captured",
+				gone.name).
+				WithHint("foreshadow.capture_status says why. Query the other partitions by name.")
+		case time.Now().Before(deadline):
+		case known:
+			return waited, sqlerr.New(sqlerr.ObjectNotInState,
+				"partition or child table %s is being copied from the primary", gone.name).
+				WithHint("Try again when foreshadow.operations shows the copy as done, or query the other " +
+					"partitions by name.")
+		default:
+			return waited, sqlerr.New(sqlerr.ObjectNotInState,
+				"partitions or child tables were changed on the primary and are not captured yet").
+				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
+		}
+		if sleep(ctx, partitionPoll) != nil {
+			return waited, ctx.Err()
+		}
+	}
+}
+
+// lacks checks the tables' partitions and children as of the last visible commit. known is false if they have changed
+// on the primary since the shadow stored them. gone is one that the shadow lacks.
+func (p *partitions) lacks(ctx context.Context, tables []uint32) (known bool, gone missingTable) {
+	shown := p.o.Store.Shown()
+	p.mu.Lock()
+	f := p.stored
+	var asked []uint32
+	for _, oid := range tables {
+		if shown > f.knownUntil[oid] {
+			asked = append(asked, oid)
+		}
+	}
+	p.mu.Unlock()
+	if len(asked) > 0 && !p.unchanged(ctx, &f, asked, shown) {
+		return false, gone
+	}
+	for _, oid := range tables {
+		if a, missing := f.missing[oid]; missing {
+			return true, a
+		}
+	}
+	return true, gone
+}
+
+// unchanged asks the primary whether these tables still have the partitions and children that the shadow knows. If it
+// does not answer, the shadow's are taken as current, unless new commits arrived meanwhile: then the primary is only
+// slow, or has no session left.
+func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uint32, shown history.LSN) bool {
+	before := p.progress.now()
+	within, cancel := context.WithTimeout(ctx, partitionTimeout)
+	defer cancel()
+	now, err := p.o.Source.Inheritance(within, tables)
+	if err != nil {
+		if before.State != stopped {
+			<-within.Done()
+		}
+		if p.progress.now().Received != before.Received {
+			return false
+		}
+		now = capture.Inheritance{Fingerprints: f.fingerprints, LSN: shown}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, oid := range tables {
+		if now.Fingerprints[oid] != f.fingerprints[oid] {
+			return false
+		}
+		if p.stored.fingerprints[oid] == now.Fingerprints[oid] {
+			p.stored.knownUntil[oid] = max(p.stored.knownUntil[oid], now.LSN)
+		}
+	}
+	return true
+}
+
+// Arrived waits until a table that is new on the primary has been copied, for as long as a reader waits for a new
+// partition. It returns false at once if the table was dropped or is not captured, and during the initial copy; and
+// soon if the table is not in the catalog.
+func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
+	if !g.isReady() {
+		return false
+	}
+	looked := g.lookAgain()
+	for asked := time.Now(); time.Since(asked) < partitionWait; {
+		skip, current := g.tables.skipped()[oid], looked()
+		st, err := g.o.Store.State(ctx)
+		t := st.Tables[oid]
+		switch {
+		case err != nil || skip || t.Dropped:
+			return false
+		case t.Synced:
+			return true
+		case g.Status().State == stopped:
+			return false
+		case current: // a copy would have begun
+			return false
+		}
+		if sleep(ctx, partitionPoll) != nil {
+			return false
+		}
+	}
+	return false
+}

@@ -1,0 +1,132 @@
+package ingest
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/sql/history"
+)
+
+// Status is the state of capture.
+type Status struct {
+	Source, State, Slot   string      // State: starting, copying, streaming, paused, retrying, stopped
+	Received, Confirmed   history.LSN // Confirmed is what the primary was told is durable
+	LastCommit            time.Time
+	LagMs                 float64 // last measured time from a commit on the primary until it was durable here
+	Changes, Transactions int64
+	Retained              int64     // bytes of WAL that the slot retains
+	Behind                int64     // bytes of WAL that the primary had written and that were not durable here
+	Reached               time.Time // everything that the primary had committed by then is here
+	Message, Warning      string
+	Standby               string // why commits on the primary wait for the agent
+	StaleSlots            string // former primaries that retain WAL for the slot
+	LeftOut               string // tables that are not captured, with reasons
+	Trouble               string // why the whole database is not captured; it names no table
+	Failures              int    // sessions that have failed since the last progress
+}
+
+const stopped = "stopped" // the state while Run does not run
+
+// Operation is the initial copy of one table, or of all together.
+type Operation struct {
+	Name, Object, Phase string // Phase: waiting, copying, done, failed
+	Done, Total         int64  // Total is an estimate; 0 is unknown
+	Kept                int64  // part of Done: rows that were durable before the copy was resumed
+	Unit                string
+	Started, Updated    time.Time
+	Message             string
+}
+
+// ETA is how long the copy will take at its rate so far; ok is false if that is unknown.
+func (o *Operation) ETA() (left time.Duration, ok bool) {
+	read := o.Done - o.Kept
+	if o.Phase != "copying" || read <= 0 || o.Total < o.Done {
+		return 0, false
+	}
+	return time.Duration(float64(o.Updated.Sub(o.Started)) * float64(o.Total-o.Done) / float64(read)), true
+}
+
+// progress is what users see of capture.
+type progress struct {
+	mu     sync.Mutex
+	status Status
+	copies map[uint32]*Operation
+}
+
+func (p *progress) update(f func(*Status)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f(&p.status)
+}
+
+func (p *progress) now() (s Status) {
+	p.update(func(now *Status) { s = *now })
+	return s
+}
+
+func (p *progress) updateCopy(t *capture.Table, f func(*Operation)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o := p.copies[t.Relation.OID]
+	if o == nil {
+		o = &Operation{Name: "initial copy", Object: fullName(&t.Relation), Unit: "rows"}
+		p.copies[t.Relation.OID] = o
+	}
+	f(o)
+	o.Updated = time.Now()
+}
+
+// forget leaves out the copies of tables that are gone.
+func (p *progress) forget(gone func(oid uint32) bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.copies, func(oid uint32, _ *Operation) bool { return gone(oid) })
+}
+
+func (g *Ingest) Status() Status { return g.progress.now() }
+
+// Operations returns the table copies since the start, oldest first. If there are several, their sum comes first.
+func (g *Ingest) Operations() []Operation {
+	g.progress.mu.Lock()
+	defer g.progress.mu.Unlock()
+	out := make([]Operation, 0, len(g.progress.copies)+1)
+	for _, o := range g.progress.copies {
+		out = append(out, *o)
+	}
+	slices.SortFunc(out, func(a, b Operation) int {
+		return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.Object, b.Object))
+	})
+	if len(out) > 1 {
+		out = slices.Insert(out, 0, summarize(out))
+	}
+	return out
+}
+
+// AllTables is the object of the operation that sums up all copies.
+const AllTables = "all tables"
+
+func summarize(ops []Operation) Operation {
+	all := Operation{Name: ops[0].Name, Object: AllTables, Phase: "done", Unit: ops[0].Unit, Started: ops[0].Started}
+	known := true
+	for _, o := range ops {
+		switch {
+		case o.Phase == "failed":
+			all.Phase = "failed"
+		case o.Phase != "done" && all.Phase != "failed":
+			all.Phase = "copying"
+		}
+		known = known && (o.Phase == "done" || o.Total > 0)
+		all.Done, all.Total, all.Kept = all.Done+o.Done, all.Total+max(o.Total, o.Done), all.Kept+o.Kept
+		if o.Updated.After(all.Updated) {
+			all.Updated = o.Updated
+		}
+	}
+	if !known {
+		all.Total = 0
+	}
+	return all
+}

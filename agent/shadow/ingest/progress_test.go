@@ -1,0 +1,25 @@
+package ingest
+
+import (
+	"testing"
+
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+)
+
+// TestDroppedWhileWaiting holds that the copy of a table which is dropped before its turn is not waited for.
+func TestDroppedWhileWaiting(t *testing.T) {
+	t.Parallel()
+	g := &Ingest{progress: &progress{copies: map[uint32]*Operation{}}}
+	tables := []capture.Table{{Logged: true, Relation: change.Relation{OID: 1, Name: "kept"}}, {Logged: true, Relation: change.Relation{OID: 2, Name: "dropped"}}}
+	for i, phase := range []string{"done", "waiting"} {
+		g.progress.updateCopy(&tables[i], func(o *Operation) { o.Phase = phase })
+	}
+	if err := g.matchTables(t.Context(), &capture.Catalog{Tables: tables[:1]}, shadow.State{}, 0, true); err != nil {
+		t.Fatal(err)
+	}
+	if ops := g.Operations(); len(ops) != 1 || ops[0].Phase != "done" {
+		t.Errorf("%+v", ops)
+	}
+}

@@ -1,0 +1,313 @@
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"foreshadow/agent/postgres/yield"
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
+)
+
+// unstreamed reads tables again whose changes are not, or not all, in the stream: those without a replica identity,
+// unlogged ones and materialized views. It does so when the primary's counters change and, if that is quick, when a
+// table is queried.
+type unstreamed struct {
+	o        *Options
+	progress *progress
+	reading  chan struct{} // held while one of them is read again
+	rest     time.Time     // until when none is read but for a query; used by run only
+	unasked  time.Time     // until when none is read whose counters are the same; likewise
+	waited   atomic.Int64  // for the stream, by all reads together, as a time.Duration
+
+	mu     sync.Mutex
+	tables map[uint32]*unstreamedTable
+}
+
+type unstreamedTable struct {
+	capture.Table
+	tried    time.Time     // when it was last begun to be read
+	read     time.Time     // when its rows were last read; zero if not since the start
+	took     time.Duration // how long that took
+	cost     time.Duration // and comparing them
+	counters string        // from before that read
+	changed  bool          // the counters have changed since
+	tooLarge time.Time     // when it was last seen to take longer than renewHold
+}
+
+// tooLargeFor is for how long a table is not tried again that takes too long.
+const tooLargeFor = 24 * time.Hour
+
+const (
+	renewShare    = 20                     // tables are being read at most 1/20 of the time
+	renewQuick    = 500 * time.Millisecond // limit for reading a table again during a query
+	renewPatience = 2 * time.Second        // how long a query waits for it
+	renewHold     = time.Minute            // how long a snapshot may last on the primary
+)
+
+// Counters can miss changes: for good without track_counts, and for as long as a session stays in the transaction that it
+// began right after them. So a table is overdue after so many looks at them, and such tables are read for such a share of the time.
+const (
+	overdueLooks = 30
+	overdueShare = 500
+)
+
+func (u *unstreamed) list(cat capture.Catalog, skip map[uint32]bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	now := map[uint32]*unstreamedTable{}
+	for _, t := range slices.Concat(cat.Tables, cat.Unlogged) {
+		oid := t.Relation.OID
+		if t.HasIdentity() || skip[oid] || !t.Readable {
+			continue
+		}
+		if now[oid] = u.tables[oid]; now[oid] == nil {
+			now[oid] = &unstreamedTable{}
+		}
+		now[oid].Table = t
+	}
+	u.tables = now
+}
+
+func (u *unstreamed) oids() []uint32 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Sorted(maps.Keys(u.tables))
+}
+
+func (u *unstreamed) run(ctx context.Context) error {
+	if u.o.Renew <= 0 {
+		return nil
+	}
+	for {
+		began := time.Now()
+		if err := u.renewChanged(ctx); err != nil && ctx.Err() == nil {
+			u.o.Log.Warn("tables whose changes are not in the stream could not be read again; retrying", "error", err)
+		}
+		if sleep(ctx, u.o.Renew-time.Since(began)) != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+func (u *unstreamed) renewChanged(ctx context.Context) error {
+	oids := u.oids()
+	if len(oids) == 0 {
+		return nil
+	}
+	counters, err := u.o.Source.Counters(ctx, oids)
+	if err != nil {
+		return err
+	}
+	for _, oid := range u.o.Store.Unread() {
+		delete(counters, oid) // as if they had changed
+	}
+	missing, changed := u.changed(counters, u.o.Store.Unlogged())
+	for _, oid := range missing {
+		err = errors.Join(err, u.renew(ctx, oid, true))
+	}
+	return errors.Join(err, u.inTurn(ctx, changed, func(oid uint32) error { return u.renew(ctx, oid, true) }))
+}
+
+// changed compares the counters with the last ones. It returns new tables whose rows are in no stream, which are copied
+// at once, and the changed ones, beginning with the one that was not read for longest. One that is overdue counts as changed.
+func (u *unstreamed) changed(counters map[uint32]string, stored []uint32) (missing, changed []uint32) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	var overdue []uint32
+	for oid, t := range u.tables {
+		t.changed = t.read.IsZero() || t.counters != counters[oid]
+		switch {
+		case !t.Logged && t.tried.IsZero() && !slices.Contains(stored, oid):
+			missing = append(missing, oid)
+		case time.Since(t.tooLarge) <= tooLargeFor:
+		case t.changed:
+			changed = append(changed, oid)
+		case time.Since(t.tried) > overdueLooks*u.o.Renew:
+			overdue = append(overdue, oid)
+		}
+	}
+	longest := func(a, b uint32) int { return u.tables[a].tried.Compare(u.tables[b].tried) }
+	slices.SortFunc(changed, longest)
+	if len(overdue) > 0 && time.Now().After(u.unasked) && time.Until(u.rest) < u.o.Renew {
+		oid := slices.MinFunc(overdue, longest)
+		u.unasked = time.Now().Add(overdueShare * u.tables[oid].cost)
+		changed = slices.Insert(changed, 0, oid)
+	}
+	return missing, changed
+}
+
+// inTurn reads tables one after the other. It rests after each, and returns once it is time to look at the counters
+// again.
+func (u *unstreamed) inTurn(ctx context.Context, oids []uint32, read func(uint32) error) (err error) {
+	end := time.Now().Add(u.o.Renew)
+	for _, oid := range oids {
+		if u.rest.After(end) {
+			break
+		}
+		if sleep(ctx, time.Until(u.rest)) != nil {
+			return ctx.Err()
+		}
+		began, before := time.Now(), u.waited.Load()
+		err = errors.Join(err, read(oid))
+		// A wait for the stream is no work for the primary: it only holds a snapshot there.
+		waited := time.Duration(u.waited.Load() - before)
+		u.rest = time.Now().Add((renewShare-1)*(time.Since(began)-waited) + waited)
+	}
+	return err
+}
+
+// renew reads a table again, one at a time; unless always is set, only if its counters have changed.
+func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
+	asked := time.Now()
+	select {
+	case u.reading <- struct{}{}:
+		defer func() { <-u.reading }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	began := time.Now()
+	counters, err := u.o.Source.Counters(ctx, []uint32{oid})
+	if err != nil {
+		return err
+	}
+	u.mu.Lock()
+	t := u.tables[oid]
+	if t == nil || t.read.After(asked) || !always && t.counters == counters[oid] {
+		u.mu.Unlock()
+		return nil
+	}
+	t.tried = began
+	logged := t.Logged
+	u.mu.Unlock()
+	took, renewed, waited := time.Duration(0), false, u.waited.Load()
+	err = u.o.Source.InSnapshot(ctx, []uint32{oid}, renewHold,
+		func(ctx context.Context, l *capture.TableSnapshot) error {
+			if len(l.Tables) == 0 || l.Tables[0].Logged != logged {
+				return nil // dropped or locked, or the next catalog shows it otherwise
+			}
+			for {
+				r, err := u.o.Store.Renew(&l.Tables[0].Relation, logged, l.Tables[0].Populated)
+				if err != nil {
+					return err
+				}
+				took, err = u.readAgain(ctx, l, r)
+				r.Close()
+				renewed = err == nil
+				if logged || !errors.Is(err, shadow.ErrAsText) { // each retry stores one more column as text
+					return err
+				}
+			}
+		})
+	if errors.Is(err, table.ErrMoved) || errors.Is(err, shadow.ErrAsText) || errors.Is(err, yield.ErrWaitedFor) {
+		return nil // the change of columns or the full copy that is due will bring its rows
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	switch t := u.tables[oid]; {
+	case t == nil:
+	case renewed:
+		t.read, t.took, t.counters, t.changed = began, took, counters[oid], false
+		t.cost = time.Since(began) - time.Duration(u.waited.Load()-waited)
+	case errors.Is(err, context.DeadlineExceeded):
+		t.took = cmp.Or(took, time.Since(began)) // it takes at least that long
+		if took == 0 && t.took >= renewHold {
+			t.tooLarge = began
+		}
+	}
+	return err
+}
+
+func (u *unstreamed) readAgain(ctx context.Context, l *capture.TableSnapshot, r *shadow.Renewal) (took time.Duration,
+	err error) {
+	t, began := &l.Tables[0], time.Now()
+	if err := l.ReadTable(ctx, t, r.Row); err != nil {
+		return 0, err
+	}
+	took = time.Since(began)
+	if t.Logged {
+		if err := u.hold(ctx, l.Reach); err != nil {
+			return took, err
+		}
+	}
+	n, err := r.Commit(ctx, *filter(l.Bounds), l.Time)
+	u.o.Log.Debug("read a table again whose changes are not all in the stream", "table", fullName(&t.Relation),
+		"rows_changed", n)
+	return took, err
+}
+
+// hold is waitForStream for a read.
+func (u *unstreamed) hold(ctx context.Context, lsn history.LSN) error {
+	defer func(began time.Time) { u.waited.Add(int64(time.Since(began))) }(time.Now())
+	return u.waitForStream(ctx, lsn)
+}
+
+func (u *unstreamed) waitForStream(ctx context.Context, lsn history.LSN) error {
+	for u.progress.now().Received < lsn {
+		if sleep(ctx, 5*time.Millisecond) != nil {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// Outdated is a table whose rows are, or may be, older than those of other tables.
+type Outdated struct {
+	Relation change.Relation
+	Logged   bool      // its inserts are current all the same
+	Read     time.Time // when its rows were read; zero if unknown
+}
+
+// Renew updates a table that is queried, or the partitions of one, if their changes are not all in the stream and
+// reading them is quick. It returns those that stay outdated.
+func (g *Ingest) Renew(ctx context.Context, oid uint32) []Outdated {
+	ctx, cancel := context.WithTimeout(ctx, renewPatience)
+	defer cancel()
+	return g.unstreamed.forQuery(ctx, oid)
+}
+
+func (u *unstreamed) forQuery(ctx context.Context, oid uint32) (aged []Outdated) {
+	u.mu.Lock()
+	var asked []uint32
+	for o, t := range u.tables {
+		if o == oid || slices.Contains(t.Parents, oid) {
+			asked = append(asked, o)
+		}
+	}
+	u.mu.Unlock()
+	for _, o := range asked {
+		if quick, always := u.isQuick(o); quick {
+			if err := u.renew(ctx, o, always); err != nil {
+				u.o.Log.Debug("table could not be read again for a query", "error", err)
+			}
+		}
+		u.mu.Lock()
+		if t := u.tables[o]; t != nil && (t.changed || t.read.IsZero()) {
+			aged = append(aged, Outdated{Relation: t.Relation, Logged: t.Logged, Read: t.read})
+		}
+		u.mu.Unlock()
+	}
+	return aged
+}
+
+// isQuick reports whether a query may read a table again, and whether reading it is cheap enough to do so without
+// changed counters, as sessions report their statistics late.
+func (u *unstreamed) isQuick(oid uint32) (isQuick, always bool) {
+	streaming := u.progress.now().State == "streaming"
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	t := u.tables[oid]
+	if t == nil || u.o.Renew <= 0 || !streaming || t.took > renewQuick {
+		return false, false
+	}
+	return true, time.Since(t.read) > renewShare*t.took
+}

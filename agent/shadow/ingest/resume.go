@@ -1,0 +1,269 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
+)
+
+// maxChangedKeys is how many changed rows of a table are read again by key when its copy resumes. With more, the copy
+// starts over.
+const maxChangedKeys = 100_000
+
+// interrupted is a table whose copy was interrupted. Its durable parts show one snapshot, and the job's reader a
+// later one. Within the pages of those parts, they differ only in rows whose keys appear in the stream in between: an
+// unchanged row keeps its place.
+type interrupted struct {
+	job
+	keys       map[string][]change.Value
+	keyColumns map[*change.Relation][]int // positions of the key columns in a relation of the stream
+	unusable   string                     // why the durable parts cannot be used
+}
+
+// resumeInterrupted resumes interrupted copies; all other tables go to c.todo. It reads the stream ahead up to the
+// new snapshots, for the changed keys only. The stream comes again after the copies.
+func (c *copier) resumeInterrupted(ctx context.Context, todo []*capture.Table) (err error) {
+	cut := map[uint32]*interrupted{}
+	defer func() {
+		for _, x := range cut {
+			x.r.Close()
+		}
+	}()
+	begun, err := c.o.Store.Begun()
+	if err != nil {
+		return err
+	}
+	for _, t := range todo {
+		if !slices.Contains(begun, t.Relation.OID) {
+			c.todo = append(c.todo, t)
+			continue
+		}
+		switch x, err := c.openInterrupted(ctx, t); {
+		case err != nil:
+			if err := c.handleError(t, err); err != nil {
+				return err
+			}
+		case x == nil:
+			c.todo = append(c.todo, t)
+		default:
+			cut[t.Relation.OID] = x
+		}
+	}
+	if len(cut) == 0 {
+		return nil
+	}
+	if err := c.readChangedKeys(ctx, cut); err != nil {
+		return err
+	}
+	for oid, x := range cut {
+		delete(cut, oid)
+		if err := c.resumeTable(ctx, x); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openInterrupted returns nil if the copy has to start over.
+func (c *copier) openInterrupted(ctx context.Context, t *capture.Table) (*interrupted, error) {
+	load, err := c.o.Store.Unfinished(t.Relation.OID)
+	if err != nil || load == nil || len(load.Done) == 0 {
+		return nil, err
+	}
+	r, err := c.o.Source.Open(ctx, t.Relation.OID, nil, c.maxWait)
+	if errors.Is(err, capture.ErrDropped) {
+		return nil, nil // openTable handles it
+	}
+	if err != nil {
+		return nil, err
+	}
+	x := &interrupted{job: job{t: t, r: r, load: load}, keys: map[string][]change.Value{},
+		keyColumns: map[*change.Relation][]int{}}
+	switch {
+	case load.Lapsed:
+		x.unusable = "it was not published continuously"
+	case load.Relation.Identity == change.IdentityNothing || !t.HasIdentity():
+		x.unusable = "it has no replica identity"
+	case r.Whole.File != load.Done[0].File:
+		x.unusable = "it has been rewritten or truncated"
+	case !table.SameShape(&load.Relation, &r.Relation) || !reflect.DeepEqual(load.Relation.Trace, r.Relation.Trace):
+		x.unusable = "its columns have changed"
+	default:
+		return x, nil
+	}
+	c.discard(x)
+	return nil, nil
+}
+
+func (c *copier) discard(x *interrupted) {
+	c.discarded = true
+	x.r.Close()
+	c.o.Log.Info("the copy of a table starts over", "table", fullName(&x.r.Relation), "reason", x.unusable)
+	c.progress.updateCopy(x.t, func(o *Operation) { o.Message = "started over: " + x.unusable })
+}
+
+var errReached = errors.New("reached the snapshots")
+
+func (c *copier) readChangedKeys(ctx context.Context, cut map[uint32]*interrupted) error {
+	st, err := c.o.Store.State(ctx)
+	if err != nil {
+		return err
+	}
+	until := history.LSN(0)
+	for _, x := range cut {
+		until = max(until, x.r.Reach())
+	}
+	err = c.o.Source.Stream(ctx, stored(c.o.Store, st), func(e capture.Event) error {
+		switch {
+		case e.Tx == nil && e.Idle >= until, e.Tx != nil && e.Tx.CommitLSN >= until:
+			return errReached
+		case e.Tx == nil:
+			return nil
+		}
+		for i := range e.Tx.Changes {
+			ch := &e.Tx.Changes[i]
+			if ch.Relation != nil {
+				if x := cut[ch.Relation.OID]; x != nil && x.unusable == "" && !x.load.Shows(e.Tx.CommitLSN, e.Tx.XID) {
+					x.addChange(ch)
+				}
+			}
+			ch.RemoveFiles() // the stream brings them again
+		}
+		return nil
+	})
+	if errors.Is(err, errReached) {
+		return nil
+	}
+	return err
+}
+
+func (x *interrupted) addChange(ch *change.Change) {
+	if ch.Op == change.Truncate {
+		x.unusable = "it has been truncated"
+		return
+	}
+	places, ok := x.keyColumns[ch.Relation]
+	if !ok {
+		places = x.findKey(ch.Relation)
+		x.keyColumns[ch.Relation] = places
+	}
+	if places == nil {
+		x.unusable = "rows without a key have changed"
+		return
+	}
+	for _, row := range [][]change.Value{ch.Before, ch.After} {
+		if row != nil {
+			x.addKey(row, ch.Before, places)
+		}
+	}
+	if len(x.keys) > maxChangedKeys {
+		x.unusable = fmt.Sprintf("more than %d of its rows have changed", maxChangedKeys)
+	}
+}
+
+// findKey returns the positions of the key columns in a relation of the stream, by name; nil if rows have no key or
+// another one.
+func (x *interrupted) findKey(rel *change.Relation) (places []int) {
+	if rel.Identity == change.IdentityFull || x.load.Relation.Identity == change.IdentityFull {
+		return nil
+	}
+	for _, c := range x.load.Relation.Columns {
+		if !c.Key {
+			continue
+		}
+		i := slices.IndexFunc(rel.Columns, func(o change.Column) bool { return o.Name == c.Name && o.Key })
+		if i < 0 {
+			return nil
+		}
+		places = append(places, i)
+	}
+	return places
+}
+
+// addKey stores a row's key as a row with nothing else in it. An unchanged TOAST value in the key is that of the old
+// row.
+func (x *interrupted) addKey(row, before []change.Value, places []int) {
+	key := make([]change.Value, len(x.load.Relation.Columns))
+	var name []byte
+	n := 0
+	for i, c := range x.load.Relation.Columns {
+		if !c.Key {
+			continue
+		}
+		v := row[places[n]]
+		if v.State != change.Set && before != nil {
+			v = before[places[n]]
+		}
+		if v.State != change.Set {
+			x.unusable = "a change lacks its key"
+			return
+		}
+		key[i] = change.Value{State: change.Set, Text: slices.Clone(v.Text)}
+		name = append(fmt.Appendf(name, "%d ", len(v.Text)), v.Text...)
+		n++
+	}
+	x.keys[string(name)] = key
+}
+
+// resumeTable updates the durable parts to the new snapshot, and lets the rest be copied in it.
+func (c *copier) resumeTable(ctx context.Context, x *interrupted) error {
+	n, err := 0, error(nil)
+	if x.unusable == "" {
+		n, err = c.replaceChanged(ctx, x)
+	}
+	var u *capture.Unreadable
+	switch {
+	case errors.Is(err, shadow.ErrAsText):
+		x.unusable = "a changed key does not fit its column's stored type"
+	case errors.Is(err, capture.ErrRetry), errors.As(err, &u):
+		x.unusable = err.Error()
+	case err != nil:
+		x.r.Close()
+		return c.handleError(x.t, err)
+	}
+	if x.unusable != "" {
+		c.discard(x)
+		c.todo = append(c.todo, x.t)
+		return nil
+	}
+	message := fmt.Sprintf("resumed: %d rows were kept, of which %d had changed and were read again", x.load.Rows, n)
+	c.o.Log.Info("resumed the copy of a table", "table", fullName(&x.r.Relation), "rows_kept", x.load.Rows,
+		"keys_changed", len(x.keys), "rows_read_again", n)
+	x.left = splitPages(&x.r.Copied, x.load.Done, c.bytes)
+	c.add(&x.job)
+	c.progress.updateCopy(x.t, func(o *Operation) { o.Message = message })
+	if len(x.left) == 0 {
+		return c.finish(ctx, &x.job)
+	}
+	return nil
+}
+
+// replaceChanged deletes the changed rows from the durable parts, and reads those again that now lie in the same
+// pages.
+func (c *copier) replaceChanged(ctx context.Context, x *interrupted) (n int, err error) {
+	keys := make([][]change.Value, 0, len(x.keys))
+	for _, k := range x.keys {
+		keys = append(keys, k)
+	}
+	p, err := x.load.Refresh(keys, x.r.LSN, x.r.Time, filter(x.r.Bounds))
+	if err != nil {
+		return 0, err
+	}
+	defer p.Abort()
+	if len(keys) > 0 {
+		err = x.r.ReadKeys(ctx, keys, x.load.Done, capture.Rows{Binary: x.load.Binary(),
+			Each: func(row []change.Value) error { n++; return p.Row(row) }})
+	}
+	if err != nil {
+		return n, err
+	}
+	return n, p.Commit(change.Extent{})
+}

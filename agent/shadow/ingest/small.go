@@ -1,0 +1,107 @@
+package ingest
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+)
+
+// Small tables are copied together: in one snapshot, and stored in one transaction.
+const (
+	smallTables = 64               // at a time
+	smallRows   = 10_000           // by the planner's estimate
+	smallPart   = 512              // the part of Options.Part that they may take on the primary: 128 kB
+	smallHold   = 10 * time.Second // how long one snapshot may take
+)
+
+// divide puts small tables into groups, in which they are copied first. It returns the others.
+func (c *copier) divide(todo []*capture.Table) (others []*capture.Table) {
+	var group []*capture.Table
+	for _, t := range todo {
+		if t.Rows > smallRows {
+			others = append(others, t)
+			continue
+		}
+		if group = append(group, t); len(group) == smallTables {
+			c.small, group = append(c.small, group), nil
+		}
+	}
+	if len(group) > 0 {
+		c.small = append(c.small, group)
+	}
+	return others
+}
+
+// copySmall copies a group of tables. Those that turn out not to be small, or that cannot be read or stored in this
+// way, are left to be copied one by one.
+func (c *copier) copySmall(ctx context.Context, group []*capture.Table) error {
+	var read []*shadow.Small
+	var at capture.Bounds
+	by, oids := make(map[uint32]*capture.Table, len(group)), make([]uint32, len(group))
+	for i, t := range group {
+		oids[i] = t.Relation.OID
+		by[oids[i]] = t
+	}
+	err := c.o.Source.InSlotSnapshot(ctx, c.snap, oids, smallHold,
+		func(ctx context.Context, l *capture.TableSnapshot) (err error) {
+			at = l.Bounds
+			read, err = c.readSmall(ctx, l)
+			return err
+		})
+	if err == nil && len(read) > 0 {
+		err = c.o.Store.LoadSmall(read, at.LSN, at.Time, filter(at))
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		c.o.Log.Debug("small tables are copied one by one", "tables", len(group), "reason", err)
+		read = nil
+	} else {
+		c.o.Log.Debug("copied small tables", "tables", len(read))
+	}
+	for _, s := range read {
+		t := by[s.Relation.OID]
+		delete(by, s.Relation.OID)
+		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Done, o.Total = "done", s.Rows, s.Rows })
+		c.tables.succeed(t.Relation.OID)
+	}
+	c.update(func() {
+		c.advanced = c.advanced || len(read) > 0
+		for _, t := range group {
+			if by[t.Relation.OID] != nil {
+				c.todo = append(c.todo, t)
+			}
+		}
+	})
+	return nil
+}
+
+// readSmall reads the small ones among the tables of a snapshot.
+func (c *copier) readSmall(ctx context.Context, l *capture.TableSnapshot) (read []*shadow.Small, err error) {
+	small, err := l.Small(ctx, c.o.Part/smallPart)
+	if err != nil {
+		return nil, err
+	}
+	for i := range l.Tables {
+		t := &l.Tables[i]
+		if !small[t.Relation.OID] {
+			continue
+		}
+		s := c.o.Store.Small(&t.Relation)
+		if !t.HasIdentity() {
+			s.Note = insertsOnly
+		}
+		switch err := l.ReadTable(ctx, t, s.Row); {
+		case errors.Is(err, shadow.ErrNotSmall):
+		case err != nil:
+			return nil, err
+		default:
+			read = append(read, s)
+		}
+	}
+	return read, nil
+}

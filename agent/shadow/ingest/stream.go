@@ -1,0 +1,389 @@
+package ingest
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sync/errgroup"
+
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/history"
+)
+
+// Limits of a batch, and of what is queued for the store.
+const (
+	batchDelay      = 500 * time.Millisecond
+	askDelay        = 50 * time.Millisecond // between looks for clients
+	readDelay       = 10 * time.Millisecond // while clients are querying
+	readLately      = 2 * time.Second
+	batchChanges    = 10_000
+	queueBytes      = 16 << 20
+	advanceInterval = 5 * time.Second
+)
+
+// queue holds received transactions until they are stored.
+type queue struct {
+	mu             sync.Mutex
+	space          *sync.Cond
+	filled         chan struct{} // holds a token when there is something to take
+	txs            []change.Tx
+	idle           history.LSN
+	replyRequested bool // the primary waits for its WAL to be confirmed
+	changes        int
+	bytes          int
+	closed         bool
+}
+
+func newQueue() *queue {
+	q := &queue{filled: make(chan struct{}, 1)}
+	q.space = sync.NewCond(&q.mu)
+	return q
+}
+
+// put blocks while the queue is full. After close it no longer does.
+func (q *queue) put(e capture.Event) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if e.Tx == nil {
+		q.idle, q.replyRequested = e.Idle, q.replyRequested || e.ReplyRequested
+	} else {
+		for !q.closed && q.bytes > queueBytes {
+			q.space.Wait()
+		}
+		q.txs = append(q.txs, *e.Tx)
+		q.changes += len(e.Tx.Changes)
+		q.bytes += size(e.Tx)
+	}
+	select {
+	case q.filled <- struct{}{}:
+	default:
+	}
+}
+
+func size(tx *change.Tx) int {
+	n := len(tx.Changes) * int(unsafe.Sizeof(change.Change{}))
+	for i := range tx.Changes {
+		for _, v := range tx.Changes[i].After {
+			n += v.Weight() + 32
+		}
+		for _, v := range tx.Changes[i].Before {
+			n += v.Weight() + 32
+		}
+	}
+	return n
+}
+
+func (q *queue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	q.space.Broadcast()
+}
+
+// full says that a batch is large enough to be stored at once.
+func (q *queue) full() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.changes >= batchChanges || q.bytes >= queueBytes/2
+}
+
+// batchReady reports whether there is nothing to gain by waiting: a batch is full, the primary waits for it, or the primary
+// only said that there are no changes.
+func (q *queue) batchReady() bool {
+	if q.full() {
+		return true
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.txs) == 0 || q.replyRequested
+}
+
+// waiting counts the changes.
+func (q *queue) waiting() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.changes
+}
+
+// take empties the queue. idle is after all transactions.
+func (q *queue) take() (txs []change.Tx, idle history.LSN, asked bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	txs, idle, asked = q.txs, q.idle, q.replyRequested
+	q.txs, q.changes, q.bytes, q.replyRequested = make([]change.Tx, 0, len(txs)+len(txs)/4), 0, 0, false
+	q.space.Broadcast()
+	return txs, idle, asked
+}
+
+// stream runs until receiving, storing or watching the catalog fails, or a table has to be copied.
+func (g *Ingest) stream(ctx context.Context) error {
+	st, err := g.o.Store.State(ctx)
+	if err != nil {
+		return err
+	}
+	g.progress.update(func(s *Status) { s.State, s.Message, s.Trouble, s.Failures = "streaming", "", "", 0 })
+	q := newQueue()
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		return g.o.Source.Stream(ctx, stored(g.o.Store, st), func(e capture.Event) error { q.put(e); return ctx.Err() })
+	})
+	group.Go(func() error { return g.confirm(ctx) })
+	group.Go(func() error { return g.unstreamed.run(ctx) })
+	group.Go(func() error {
+		defer q.close()
+		return g.storeBatches(ctx, q)
+	})
+	group.Go(func() error {
+		unchanged := func(lsn history.LSN, at time.Time) { g.catalogUnchanged(ctx, lsn, at) }
+		err := g.o.Source.Watch(ctx, g.o.Watch, unchanged,
+			func(c capture.Catalog) error { return g.catalogChanged(ctx, c) })
+		if capture.Disconnected(err) {
+			_ = sleep(ctx, lastChanges) // ctx ends with the stream
+		}
+		return err
+	})
+	return group.Wait()
+}
+
+// stored returns the position at which a stream must begin.
+func stored(store *shadow.DB, st shadow.State) capture.Stored {
+	sealed, _ := store.Sealed()
+	return capture.Stored{Commit: st.Proof, Time: st.CommitTime, End: st.End, Sealed: min(sealed, st.End)}
+}
+
+// lastChanges is how long the stream may go on without the other sessions. A primary that stops ends those first, and then
+// sends the stream everything that it still lacks.
+const lastChanges = 5 * time.Second
+
+// What is sealed is looked for often, because a primary that stops waits for the confirmation, but less so on a quiet one.
+const (
+	confirmInterval      = 25 * time.Millisecond
+	quietConfirmInterval = 250 * time.Millisecond
+)
+
+// confirm reports to the primary what is sealed, that is durable apart from the DuckDB file, which must never be the
+// only copy.
+func (g *Ingest) confirm(ctx context.Context) error {
+	last, pause := history.LSN(0), confirmInterval
+	for {
+		lsn, _ := g.o.Store.Sealed()
+		g.o.Source.Confirm(lsn)
+		g.progress.update(func(s *Status) { s.Confirmed = max(s.Confirmed, lsn) })
+		if pause = min(2*pause, quietConfirmInterval); lsn != last {
+			last, pause = lsn, confirmInterval
+		}
+		if sleep(ctx, pause) != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
+	advanced := time.Now()
+	open := false    // the last transaction is incomplete
+	backlog := false // the last batch was full
+	stored := history.LSN(0)
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-q.filled:
+		}
+		if err := g.collect(ctx, q, backlog); err != nil {
+			return err
+		}
+		backlog = q.full()
+		txs, idle, asked := q.take()
+		if len(txs) > 0 {
+			stored = max(stored, txs[len(txs)-1].EndLSN)
+			if err := g.appendBatch(ctx, txs); err != nil {
+				return err
+			}
+			open = !txs[len(txs)-1].Last
+		}
+		if open {
+			continue // the shadow accepts nothing else before its last part
+		}
+		if idle > stored {
+			g.o.Store.Passed(idle)
+			g.progress.update(func(s *Status) { s.Received = max(s.Received, idle) })
+			if asked || time.Since(advanced) > advanceInterval || idle-stored > 16<<20 {
+				if err := g.o.Store.Advance(ctx, idle); err != nil {
+					return err
+				}
+				stored, advanced = idle, time.Now()
+			}
+		}
+		if sealed, _ := g.o.Store.Sealed(); asked && sealed < stored {
+			g.o.Store.SealSoon()
+		}
+		if err := g.applyCatalog(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// collect waits for more transactions to share a commit of the store; less while clients are querying, who expect
+// recent data, and not beyond the end of a backlog. Other pauses end nothing: asynchronous commits come five times a second.
+func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
+	read := func() bool { return time.Since(g.o.Store.Asked()) < readLately }
+	for began := time.Now(); !q.batchReady(); {
+		pause, before := askDelay, q.waiting()
+		if read() {
+			pause = readDelay
+		}
+		if sleep(ctx, pause) != nil {
+			return ctx.Err()
+		}
+		if read() || time.Since(began) >= batchDelay || backlog && q.waiting() == before {
+			return nil
+		}
+	}
+	return nil
+}
+
+func (g *Ingest) appendBatch(ctx context.Context, txs []change.Tx) error {
+	g.tables.removeHidden(txs) // the transactions count all the same
+	if err := g.o.Store.Append(ctx, txs); err != nil {
+		return err
+	}
+	var tx *change.Tx // the last whole one
+	n, whole := 0, 0
+	known := g.Status().Received
+	for i := range txs {
+		if txs[i].Last && txs[i].EndLSN <= known { // sent again after a restart
+			continue
+		}
+		n += len(txs[i].Changes)
+		if txs[i].Last {
+			tx = &txs[i]
+			whole++
+		}
+	}
+	if tx == nil {
+		return nil
+	}
+	g.progress.update(func(s *Status) {
+		s.Received = max(s.Received, tx.EndLSN)
+		if !tx.CommitTime.IsZero() {
+			s.LastCommit = tx.CommitTime
+			s.LagMs = max(0, float64(time.Since(tx.CommitTime).Microseconds())/1000)
+		}
+		s.Changes += int64(n)
+		s.Transactions += int64(whole)
+	})
+	return nil
+}
+
+// catalogChanged publishes at once, because a table that has lost its identity must leave the publication before the
+// application's UPDATE fails. Changes of columns are applied when the stream has reached them.
+func (g *Ingest) catalogChanged(ctx context.Context, cat capture.Catalog) error {
+	if err := g.recognize(ctx, &cat, false); err != nil { // before others see who may read these tables
+		return err
+	}
+	g.o.Changed()
+	if err := g.publish(ctx, cat); err != nil {
+		return err
+	}
+	if err := g.tables.checkWriters(ctx, g.o.Source); err != nil {
+		return err
+	}
+	g.o.Log.Debug("the catalog may have changed", "tables", len(cat.Tables), "lsn", cat.LSN)
+	g.catalog.Store(&cat)
+	return nil
+}
+
+// catalogUnchanged tells the shadow until when its catalog was current, unless a newer one has yet to be applied.
+func (g *Ingest) catalogUnchanged(ctx context.Context, lsn history.LSN, at time.Time) {
+	if err := g.tables.checkWriters(ctx, g.o.Source); err != nil && ctx.Err() == nil {
+		g.o.Log.Debug("writers of new tables could not be read; retrying", "error", err)
+	}
+	if g.catalog.Load() == nil {
+		g.current.Add(1)
+		g.o.Store.Looked(table.Mark{LSN: lsn, Time: at})
+	}
+}
+
+// copyDue reports whether a table can be copied now. Those that wait for older transactions, or for the slot to
+// retain less WAL, do not interrupt the stream.
+func (g *Ingest) copyDue() bool {
+	return g.limits.hasBudget() && (g.deferred || g.tables.copyDue(slices.Concat(g.o.Store.Unsynced(), g.unsynced)))
+}
+
+// applyCatalog applies the latest catalog to the shadow once the stream has passed it.
+func (g *Ingest) applyCatalog(ctx context.Context) error {
+	cat := g.catalog.Load()
+	if cat == nil || g.Status().Received < cat.LSN {
+		if g.copyDue() {
+			return g.restart(ctx)
+		}
+		return nil
+	}
+	skip := g.tables.skipped()
+	st, err := g.o.Store.State(ctx)
+	if err != nil {
+		return err
+	}
+	again := false
+	for i := range cat.Tables {
+		rel := &cat.Tables[i].Relation
+		t, known := st.Tables[rel.OID]
+		switch {
+		case skip[rel.OID]:
+		case !known || !t.Synced || t.Dropped:
+			again = again || g.tables.writersEnded(rel.OID)
+		default:
+			if err := g.o.Store.Reshape(ctx, rel, filter(cat.Bounds),
+				table.Mark{LSN: cat.LSN, Time: cat.Time}); err != nil {
+				return err
+			}
+		}
+	}
+	if err := g.matchTables(ctx, cat, st, max(st.Commit, cat.LSN), true); err != nil {
+		return err
+	}
+	if err := g.o.Store.Relabel(ctx, cat.Labels); err != nil {
+		return err
+	}
+	if g.unsynced, err = g.partitions.store(ctx, *cat, g.tables.skipped()); err != nil {
+		return err
+	}
+	g.o.Store.Looked(table.Mark{LSN: cat.LSN, Time: cat.Time})
+	g.catalog.CompareAndSwap(cat, nil) // not earlier: until here nothing later counts as unchanged
+	if again || g.copyDue() {
+		return g.restart(ctx)
+	}
+	if !g.isReady() && len(g.lacking(cat.Tables)) == 0 { // the last one that was missing has been dropped
+		g.markReady()
+	}
+	return nil
+}
+
+// restart ends the stream, so that a table is copied. A copy does not see commits that wait for the agent, as for a
+// synchronous standby, and they would wait for ever without a stream. So those that are stored are confirmed first.
+func (g *Ingest) restart(ctx context.Context) error {
+	st, err := g.o.Store.State(ctx)
+	if err != nil {
+		return err
+	}
+	for deadline := time.Now().Add(yieldPause); time.Now().Before(deadline); {
+		slot, err := g.o.Source.SlotState(ctx)
+		if err != nil {
+			return err
+		}
+		if !slot.Awaited || slot.Confirmed >= st.End {
+			break
+		}
+		g.o.Store.SealSoon()
+		if err := sleep(ctx, confirmInterval); err != nil {
+			return err
+		}
+	}
+	return errRestart
+}

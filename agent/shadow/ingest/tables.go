@@ -1,0 +1,180 @@
+package ingest
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/change"
+)
+
+// tables knows which tables cannot be captured, and which can be copied now without missing a change.
+type tables struct {
+	mu      sync.Mutex
+	skip    map[uint32]bool    // cannot be captured; others read it without the lock, so it is replaced, not changed
+	hidden  map[uint32]bool    // of these, those that the role may not read
+	keys    map[uint32]string  // each table's capture.Member.Key
+	settled map[uint32]string  // the key for which no older writer is left, so that a copy misses nothing
+	writers map[uint32]writers // running transactions that wrote to the other tables
+	faults  map[uint32]fault
+}
+
+// writers are the running transactions that may have changed a table before its publication had this key.
+type writers struct {
+	key  string
+	left []string
+}
+
+// fault is why a table could not be copied, which is then left out until a time.
+type fault struct {
+	reason   string
+	broken   bool // the primary itself cannot read the table, so the stream would fail at its changes
+	times    int
+	until    time.Time
+	retrying bool // a retry has begun
+}
+
+func (f fault) over() bool { return !time.Now().Before(f.until) }
+
+func newTables() *tables {
+	return &tables{settled: map[uint32]string{}, writers: map[uint32]writers{}, faults: map[uint32]fault{}}
+}
+
+// publish notes with which keys tables are published, and which are not captured. One that was out of the stream may have
+// older writers again.
+func (t *tables) publish(keys map[uint32]string, skip, hidden map[uint32]bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.keys, t.skip, t.hidden = keys, skip, hidden
+	maps.DeleteFunc(t.settled, func(oid uint32, key string) bool { return keys[oid] != key })
+}
+
+// removeHidden removes the changes of tables that the role may not read. These stay in the publications, which other agents
+// may share, so the stream can have them.
+func (t *tables) removeHidden(txs []change.Tx) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.hidden) == 0 {
+		return
+	}
+	for i := range txs {
+		txs[i].Changes = slices.DeleteFunc(txs[i].Changes, func(c change.Change) bool {
+			hidden := c.Relation != nil && t.hidden[c.Relation.OID]
+			if hidden {
+				c.RemoveFiles()
+			}
+			return hidden
+		})
+	}
+}
+
+func (t *tables) skipped() map[uint32]bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.skip
+}
+
+// forgetWriters applies to a new session: a restarted primary assigns transaction identifiers anew.
+func (t *tables) forgetWriters() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	clear(t.writers)
+}
+
+// skipWriters applies to a new slot's snapshot: CREATE_REPLICATION_SLOT has waited for all older transactions.
+func (t *tables) skipWriters() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.settled = maps.Clone(t.keys)
+}
+
+// checkWriters updates which tables have no older writers left. The others wait to be copied.
+func (t *tables) checkWriters(ctx context.Context, source *capture.Source) error {
+	t.mu.Lock()
+	var fresh []uint32
+	for oid, key := range t.keys {
+		if key != "" && t.settled[oid] != key {
+			fresh = append(fresh, oid)
+		}
+	}
+	t.mu.Unlock()
+	if len(fresh) == 0 {
+		return nil
+	}
+	now, err := source.Writers(ctx, fresh)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, oid := range fresh {
+		w := writers{key: t.keys[oid], left: now[oid]}
+		if before := t.writers[oid]; before.key == w.key { // transactions that began later are in the stream
+			w.left = slices.DeleteFunc(before.left, func(tx string) bool { return !slices.Contains(now[oid], tx) })
+		}
+		if t.writers[oid] = w; len(w.left) == 0 {
+			t.settled[oid] = w.key
+			delete(t.writers, oid)
+		}
+	}
+	return nil
+}
+
+// writersEnded reports whether a copy of the table would include all changes that the stream lacks.
+func (t *tables) writersEnded(oid uint32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.keys[oid] != "" && t.settled[oid] == t.keys[oid]
+}
+
+// copyDue reports whether one of these tables can be copied now, for the first time or again.
+func (t *tables) copyDue(oids []uint32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(oids, func(oid uint32) bool {
+		f := t.faults[oid]
+		return f.times > 0 && !f.retrying && f.over() ||
+			!t.skip[oid] && t.keys[oid] != "" && t.settled[oid] == t.keys[oid]
+	})
+}
+
+// fail leaves a table out for a time, which doubles with each failure, up to an hour.
+func (t *tables) fail(oid uint32, f fault, after time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	n := t.faults[oid].times
+	f.times, f.until = n+1, time.Now().Add(min(after<<min(n, 10), time.Hour))
+	t.faults[oid] = f
+}
+
+func (t *tables) succeed(oid uint32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.faults, oid)
+}
+
+// failure returns why a table is left out now; empty if it is not.
+func (t *tables) failure(oid uint32) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if f := t.faults[oid]; !f.over() {
+		return f.reason
+	}
+	return ""
+}
+
+// mayPublish reports whether a table may be published. Other agents share the publication, so only one that the primary
+// itself cannot read is taken out, until it is tried again.
+func (t *tables) mayPublish(oid uint32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f, failed := t.faults[oid]
+	if failed && f.over() {
+		f.retrying = true
+		t.faults[oid] = f
+	}
+	return f.over() || !f.broken
+}

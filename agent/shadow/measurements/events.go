@@ -1,0 +1,82 @@
+package measurements
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/forecast"
+)
+
+// AppendSchemaEvents stores changes of the schema that are not stored yet, and gives the number of new ones.
+func (s *Store) AppendSchemaEvents(_ context.Context, events []forecast.SchemaEvent) (n int, err error) {
+	if len(events) == 0 {
+		return 0, nil
+	}
+	err = s.journal.transact(func(c *duckdb.Conn) error {
+		stored, err := schemaEvents(c)
+		if err != nil {
+			return err
+		}
+		have := map[forecast.SchemaEvent]bool{}
+		for _, e := range stored {
+			have[once(e)] = true
+		}
+		var fresh []forecast.SchemaEvent
+		for _, e := range events {
+			if key := once(e); !have[key] {
+				have[key] = true
+				fresh = append(fresh, e)
+			}
+		}
+		if n = len(fresh); n == 0 {
+			return nil
+		}
+		if err := writeSchemaEvents(c, fresh); err != nil {
+			return err
+		}
+		return s.journal.note(c, kindSchemaEvents, fresh)
+	})
+	if err != nil {
+		return 0, fmt.Errorf("store schema events: %w", err)
+	}
+	return n, nil
+}
+
+// once is what makes two events the same, whoever told of them.
+func once(e forecast.SchemaEvent) forecast.SchemaEvent {
+	e.At, e.Source = e.At.UTC().Truncate(time.Microsecond), ""
+	return e
+}
+
+func writeSchemaEvents(c *duckdb.Conn, events []forecast.SchemaEvent) error {
+	rows := make([][]any, len(events))
+	for i, e := range events {
+		rows[i] = []any{e.At, e.Relation, e.Kind, e.Object, e.Source}
+	}
+	return c.Insert("schema_events", []string{"TIMESTAMPTZ", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR"}, rows)
+}
+
+// SchemaEvents gives the stored changes of the schema, oldest first.
+func (s *Store) SchemaEvents(context.Context) ([]forecast.SchemaEvent, error) {
+	c, err := s.journal.connect()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return schemaEvents(c)
+}
+
+func schemaEvents(c *duckdb.Conn) ([]forecast.SchemaEvent, error) {
+	rows, err := c.Rows("SELECT ts, relation, kind, object, source FROM schema_events ORDER BY ts, rowid")
+	if err != nil {
+		return nil, err
+	}
+	out := make([]forecast.SchemaEvent, len(rows))
+	for i, r := range rows {
+		out[i] = forecast.SchemaEvent{At: duckdb.Time(r[0]).UTC(), Relation: r[1].(string), Kind: r[2].(string),
+			Object: r[3].(string), Source: r[4].(string)}
+	}
+	return out, nil
+}

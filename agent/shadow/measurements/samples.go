@@ -1,0 +1,143 @@
+package measurements
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/forecast"
+	"foreshadow/sql/result"
+)
+
+// AppendSamples stores measured values; a series is created when its first sample comes.
+func (s *Store) AppendSamples(_ context.Context, samples []forecast.Sample) error {
+	if len(samples) == 0 {
+		return nil
+	}
+	return s.journal.transact(func(c *duckdb.Conn) error {
+		if err := writeSamples(c, samples); err != nil {
+			return err
+		}
+		return s.journal.note(c, kindSamples, samples)
+	})
+}
+
+func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
+	if err := describe(c, samples); err != nil {
+		return err
+	}
+	w, err := c.Appender("points", []string{"VARCHAR", "TIMESTAMPTZ", "DOUBLE"})
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	for i := range samples {
+		p := &samples[i]
+		w.Varchar(0, []byte(p.Series.ID))
+		duckdb.Set(w, 1, p.At.UnixMicro())
+		duckdb.Set(w, 2, p.Value)
+		if err := w.Next(); err != nil {
+			return err
+		}
+	}
+	return w.Flush()
+}
+
+var seriesTypes = []string{"VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "BIGINT"}
+
+// describe stores what new series are about, and the text of a known one that had none.
+func describe(c *duckdb.Conn, samples []forecast.Sample) error {
+	rows, err := c.Rows("SELECT id, text <> '' FROM series")
+	if err != nil {
+		return err
+	}
+	told := make(map[string]bool, len(rows)) // whether a series has a text
+	for _, r := range rows {
+		told[r[0].(string)] = r[1].(bool)
+	}
+	var fresh [][]any
+	for i := range samples {
+		s := &samples[i].Series
+		text, known := told[s.ID]
+		switch {
+		case !known:
+			fresh = append(fresh, []any{s.ID, s.Kind, s.Object, s.Measure, s.Unit, s.Source, s.Text, s.Step.Microseconds()})
+		case !text && s.Text != "":
+			if err := c.Exec("UPDATE series SET text = $1 WHERE id = $2", s.Text, s.ID); err != nil {
+				return err
+			}
+		default:
+			continue
+		}
+		told[s.ID] = s.Text != ""
+	}
+	return c.Insert("series", seriesTypes, fresh)
+}
+
+// value is that of several samples: the mean of loads and of figures of a host, which is known for the whole time, and
+// the last one of levels.
+const value = "CASE WHEN any_value(s.kind IN ('load', 'host') OR contains(s.unit, '/')) THEN avg(p.value) " +
+	"ELSE arg_max(p.value, p.ts) END"
+
+// seriesSQL gives the values of series by steps.
+const seriesSQL = "SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, " + value + ` FROM points p
+	JOIN series s ON s.id = p.id AND s.step_us > 0
+	WHERE ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
+	GROUP BY p.id, step ORDER BY p.id, step`
+
+// maxPoints bounds one regularised series, so that a stray point of another age cannot fill the memory with missing
+// values.
+const maxPoints = 1_000_000
+
+// Series gives stored series on their own regular step, sorted by ID, NaN where a step has no value.
+func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast.Series, error) {
+	c, err := s.journal.connect()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	if err := c.Begin(); err != nil { // no series may come between the two queries
+		return nil, err
+	}
+	rows, err := c.Rows("SELECT id, kind, object, measure, unit, source, text, step_us FROM series")
+	if err != nil {
+		return nil, err
+	}
+	about := make(map[string]forecast.Series, len(rows))
+	for _, r := range rows {
+		one := describedBy(r)
+		one.Step = time.Duration(r[7].(int64)) * time.Microsecond
+		about[one.ID] = one
+	}
+	var out []forecast.Series
+	err = c.Each(ctx, seriesSQL, []any{f.Kind, f.Object, f.ID}, func(cols []result.Column, i int) error {
+		id, step := cols[0].Bytes[i], cols[1].Ints[i]
+		if n := len(out); n == 0 || out[n-1].ID != string(id) {
+			fresh := about[string(id)]
+			fresh.Start = time.UnixMicro(step * fresh.Step.Microseconds()).UTC()
+			out = append(out, fresh)
+		}
+		one := &out[len(out)-1]
+		at := step - one.Start.UnixMicro()/one.Step.Microseconds()
+		if at >= maxPoints {
+			return nil
+		}
+		for int64(len(one.Values)) < at {
+			one.Values = append(one.Values, math.NaN())
+		}
+		v := math.NaN()
+		if !cols[2].Null(i) {
+			v = cols[2].Floats[i]
+		}
+		one.Values = append(one.Values, v)
+		return nil
+	})
+	return out, err
+}
+
+// describedBy reads what a series is about: its ID, kind, object, measure, unit, source and text.
+func describedBy(r []any) forecast.Series {
+	return forecast.Series{ID: r[0].(string), Kind: r[1].(string), Object: r[2].(string), Measure: r[3].(string),
+		Unit: r[4].(string), Source: r[5].(string), Text: r[6].(string)}
+}

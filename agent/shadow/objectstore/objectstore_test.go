@@ -1,0 +1,210 @@
+package objectstore
+
+import (
+	"errors"
+	"flag"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"foreshadow/agent/shadow/objectstore/storetest"
+)
+
+// A real storage, which make storage starts; the tests make places of their own in it.
+var (
+	realEndpoint    = flag.String("storage", "", "endpoint of a real object storage with a bucket "+storetest.Bucket)
+	realCredentials = flag.String("storage-credentials", "", "file with the key to it")
+)
+
+func open(t *testing.T) *Store {
+	t.Helper()
+	o := Options{URL: "s3://" + storetest.Bucket + "/" + strings.ToLower(t.Name()), Endpoint: *realEndpoint,
+		Region: "us-east-1", CredentialsFile: *realCredentials}
+	if o.Endpoint == "" {
+		var server *storetest.Server
+		server, o.CredentialsFile = storetest.Start(t)
+		o.Endpoint = server.URL
+	}
+	s, err := New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// TestVerbs holds what the shadow relies on: files come back as they were stored, and only one of two writers wins.
+func TestVerbs(t *testing.T) {
+	t.Parallel()
+	s := open(t).Below("agent 1", "a/b ü")
+	ctx := t.Context()
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, []byte(strings.Repeat("content ", 100_000)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Put(ctx, "x-1.parquet", file); err != nil {
+		t.Fatal(err)
+	}
+	if got := read(t, s, "x-1.parquet"); got != strings.Repeat("content ", 100_000) {
+		t.Errorf("%d bytes came back", len(got))
+	}
+	if _, _, err := s.Read(ctx, "nothing"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("reading a missing object: %v", err)
+	}
+	if err := s.Put(ctx, "nothing", file+"-missing"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("storing a missing file: %v", err)
+	}
+
+	first, ok, err := s.Swap(ctx, "manifest", []byte("one"), "")
+	if !ok || err != nil {
+		t.Fatal(ok, err)
+	}
+	if _, ok, err := s.Swap(ctx, "manifest", []byte("another"), ""); ok || err != nil {
+		t.Errorf("an object was replaced as if there were none: %v %v", ok, err)
+	}
+	if _, ok, err = s.Swap(ctx, "manifest", []byte("two"), first); !ok || err != nil {
+		t.Errorf("the present object was not replaced: %v %v", ok, err)
+	}
+	if _, ok, err := s.Swap(ctx, "manifest", []byte("three"), first); ok || err != nil {
+		t.Errorf("a newer object was replaced: %v %v", ok, err)
+	}
+	if got := read(t, s, "manifest"); got != "two" {
+		t.Errorf("the manifest is %q", got)
+	}
+
+	names, err := s.List(ctx)
+	if slices.Sort(names); err != nil || !slices.Equal(names, []string{"manifest", "x-1.parquet"}) {
+		t.Errorf("listed %q, %v", names, err)
+	}
+	for _, name := range append(names, "nothing") {
+		if err := s.Delete(ctx, name); err != nil {
+			t.Error(err)
+		}
+	}
+	if names, err := s.List(ctx); err != nil || len(names) > 0 {
+		t.Errorf("left %q, %v", names, err)
+	}
+}
+
+// TestTry holds that foreshadow check leaves nothing, and passes on what the storage says.
+func TestTry(t *testing.T) {
+	t.Parallel()
+	s := open(t)
+	if exclusive, err := s.Try(t.Context()); !exclusive || err != nil {
+		t.Error(exclusive, err)
+	}
+	if names, err := s.List(t.Context()); err != nil || len(names) > 0 {
+		t.Errorf("left %q, %v", names, err)
+	}
+	s.bucket = "another"
+	if _, err := s.Try(t.Context()); err == nil || !strings.Contains(err.Error(), "NoSuchBucket") {
+		t.Errorf("a missing bucket: %v", err)
+	}
+}
+
+// TestKeys holds where the key comes from: the environment's variables, or the token that Kubernetes gives a pod, which
+// is exchanged for one.
+func TestKeys(t *testing.T) {
+	server, _ := storetest.Start(t)
+	var used atomic.Value
+	server.Fail(func(_ http.ResponseWriter, r *http.Request) bool {
+		used.Store(r.Header.Get("Authorization"))
+		return false
+	})
+	exchange := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("WebIdentityToken") != "token" || r.FormValue("RoleArn") != "role" {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		_, _ = io.WriteString(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">`+
+			`<AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>exchanged</AccessKeyId><SecretAccessKey>s`+
+			`</SecretAccessKey><SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration></Credentials>`+
+			`</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`)
+	}))
+	defer exchange.Close()
+	token := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(token, []byte("token"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		key string
+		env map[string]string
+	}{
+		{"plain", map[string]string{"AWS_ACCESS_KEY_ID": "plain", "AWS_SECRET_ACCESS_KEY": "secret"}},
+		{"exchanged", map[string]string{"AWS_WEB_IDENTITY_TOKEN_FILE": token, "AWS_ROLE_ARN": "role",
+			"AWS_ENDPOINT_URL_STS": exchange.URL}},
+	} {
+		for name, value := range c.env {
+			t.Setenv(name, value)
+		}
+		s, err := New(Options{URL: "s3://" + storetest.Bucket, Endpoint: server.URL, Region: "us-east-1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.List(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := used.Load().(string); !strings.Contains(got, "Credential="+c.key+"/") {
+			t.Errorf("the storage was asked with %q, not with the key %q", got, c.key)
+		}
+	}
+}
+
+// TestKeyFileChanges holds that a new key in the file counts from the next request on.
+func TestKeyFileChanges(t *testing.T) {
+	t.Parallel()
+	server, file := storetest.Start(t)
+	var used atomic.Value
+	server.Fail(func(_ http.ResponseWriter, r *http.Request) bool {
+		used.Store(r.Header.Get("Authorization"))
+		return false
+	})
+	s, err := New(Options{URL: "s3://" + storetest.Bucket, Endpoint: server.URL + "/", Region: "us-east-1",
+		CredentialsFile: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"first", "second"} {
+		if err := os.Rename(storetest.Credentials(t, key, "secret"), file); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.List(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := used.Load().(string); !strings.Contains(got, "Credential="+key+"/") {
+			t.Errorf("the storage was asked with %q, not with the key %q", got, key)
+		}
+	}
+}
+
+func read(t *testing.T, s *Store, name string) string {
+	t.Helper()
+	r, _, err := s.Read(t.Context(), name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	b, err := io.ReadAll(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// TestRefusesOptions holds that a wrong setting is an error before anything is asked of a storage.
+func TestRefusesOptions(t *testing.T) {
+	t.Parallel()
+	for _, o := range []Options{{}, {URL: "https://bucket/x"}, {URL: "s3:///x"}, {URL: "s3://key:secret@bucket"},
+		{URL: "s3://b", Endpoint: "127.0.0.1:1"}, {URL: "s3://b", Endpoint: "http://127.0.0.1:1/path"},
+		{URL: "s3://b", Endpoint: "http://127.0.0.1:1", CAFile: "missing.pem"}} {
+		if _, err := New(o); err == nil {
+			t.Errorf("%+v was taken", o)
+		}
+	}
+}

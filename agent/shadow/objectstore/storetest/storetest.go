@@ -1,0 +1,182 @@
+// Package storetest is an object storage in memory, for tests: the few verbs of S3 that agent/shadow/objectstore uses, over
+// HTTP, and the faults that a real one has at times.
+package storetest
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/md5"
+	"encoding/hex"
+	"encoding/xml"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// Bucket is the only one that there is.
+const Bucket = "history"
+
+// Server is a storage at URL.
+type Server struct {
+	URL string
+
+	fault   atomic.Pointer[Fault]
+	mu      sync.Mutex
+	objects map[string][]byte
+}
+
+// Fault may answer a request in the storage's place, or damage what it has.
+type Fault func(w http.ResponseWriter, r *http.Request) (answered bool)
+
+// Fail lets the storage have a fault from now on; nil ends it.
+func (s *Server) Fail(f Fault) { s.fault.Store(&f) }
+
+// Start runs a storage until the test ends, and gives the file with the key to it.
+func Start(t testing.TB) (s *Server, credentials string) {
+	t.Helper()
+	s = &Server{objects: map[string][]byte{}}
+	server := httptest.NewServer(s)
+	t.Cleanup(server.Close)
+	s.URL = server.URL
+	return s, Credentials(t, "user", "secret")
+}
+
+// Credentials writes a key into a file, as the AWS tools have it.
+func Credentials(t testing.TB, key, secret string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "credentials")
+	text := "[default]\naws_access_key_id = " + key + "\naws_secret_access_key = " + secret + "\n"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// Objects are all that there are, by their keys. They may be changed to damage them.
+func (s *Server) Objects(change func(map[string][]byte)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(s.objects)
+}
+
+// ServeHTTP answers one request.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if f := s.fault.Load(); f != nil && *f != nil && (*f)(w, r) {
+		return
+	}
+	key, ok := strings.CutPrefix(r.URL.Path, "/"+Bucket+"/")
+	if !ok && r.URL.Path != "/"+Bucket {
+		refuse(w, http.StatusNotFound, "NoSuchBucket")
+		return
+	}
+	if key == "" && r.Method == http.MethodGet {
+		s.list(w, r.URL.Query().Get("prefix"))
+		return
+	}
+	var body []byte
+	if r.Method == http.MethodPut {
+		var err error
+		if body, err = content(r); err != nil {
+			refuse(w, http.StatusBadRequest, "IncompleteBody")
+			return
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, exists := s.objects[key]
+	switch r.Method {
+	case http.MethodPut:
+		if r.Header.Get("If-None-Match") == "*" && exists || r.Header.Get("If-Match") != "" && r.Header.Get("If-Match") != tag(now) {
+			refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
+			return
+		}
+		s.objects[key] = body
+		w.Header().Set("ETag", tag(body))
+	case http.MethodDelete:
+		delete(s.objects, key)
+		w.WriteHeader(http.StatusNoContent)
+	default:
+		if !exists {
+			refuse(w, http.StatusNotFound, "NoSuchKey")
+			return
+		}
+		w.Header().Set("ETag", tag(now))
+		w.Header().Set("Last-Modified", "Thu, 01 Jan 2026 00:00:00 GMT")
+		w.Header().Set("Content-Length", strconv.Itoa(len(now)))
+		_, _ = w.Write(now)
+	}
+}
+
+func tag(b []byte) string {
+	sum := md5.Sum(b)
+	return `"` + hex.EncodeToString(sum[:]) + `"`
+}
+
+func refuse(w http.ResponseWriter, status int, code string) {
+	w.Header().Set("Content-Type", "application/xml")
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>"+code+"</Message></Error>")
+}
+
+// Refuse answers a request with an error, for a Fault.
+func Refuse(w http.ResponseWriter, status int, code string) bool {
+	refuse(w, status, code)
+	return true
+}
+
+// content reads a body, which can come in signed chunks: the size and the signature, a line's end, the bytes.
+func content(r *http.Request) ([]byte, error) {
+	if !strings.HasPrefix(r.Header.Get("X-Amz-Content-Sha256"), "STREAMING-") {
+		return io.ReadAll(r.Body)
+	}
+	var whole bytes.Buffer
+	for in := bufio.NewReader(r.Body); ; {
+		line, err := in.ReadString('\n')
+		if err != nil {
+			return nil, err
+		}
+		size, _, _ := strings.Cut(strings.TrimSpace(line), ";")
+		n, err := strconv.ParseInt(size, 16, 64)
+		if err != nil {
+			return nil, err
+		}
+		if n == 0 {
+			return whole.Bytes(), nil
+		}
+		if _, err := io.CopyN(&whole, in, n); err != nil {
+			return nil, err
+		}
+		if _, err := in.Discard(len("\r\n")); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (s *Server) list(w http.ResponseWriter, prefix string) {
+	type object struct {
+		Key  string
+		Size int
+	}
+	answer := struct {
+		XMLName  xml.Name `xml:"ListBucketResult"`
+		Contents []object
+	}{}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, key := range slices.Sorted(maps.Keys(s.objects)) {
+		if strings.HasPrefix(key, prefix) {
+			answer.Contents = append(answer.Contents, object{key, len(s.objects[key])})
+		}
+	}
+	w.Header().Set("Content-Type", "application/xml")
+	_ = xml.NewEncoder(w).Encode(answer)
+}

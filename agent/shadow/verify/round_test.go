@@ -1,0 +1,27 @@
+package verify
+
+import (
+	"testing"
+
+	"foreshadow/agent/postgres/yield"
+)
+
+// TestWaitedFor holds that tables which the application needed while they were compared are compared again, first each by itself, and not for ever.
+func TestWaitedFor(t *testing.T) {
+	t.Parallel()
+	v, jobs := &Verifier{}, []*job{{}, {}}
+	if err := v.handleError(t.Context(), yield.ErrWaitedFor, jobs); err != nil || jobs[0].done || jobs[1].done {
+		t.Errorf("after the first time: %v, %+v", err, jobs)
+	}
+	for n := range maxTries {
+		if jobs[0].done {
+			t.Errorf("done after %d tries", n)
+		}
+		if err := v.handleError(t.Context(), yield.ErrWaitedFor, jobs[:1]); err != nil {
+			t.Error(err)
+		}
+	}
+	if j := jobs[0]; !j.done || j.out.State != NotVerified {
+		t.Errorf("at last: %+v", j)
+	}
+}

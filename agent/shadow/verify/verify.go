@@ -1,0 +1,245 @@
+// Package verify compares the shadow with the primary while both are in use: checksums of both sides as of one
+// snapshot, then the rows that differ. The engine calls it for VERIFY SHADOW, and it also runs on a schedule. It
+// changes nothing.
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// Options configures a Verifier for one primary and its shadow.
+type Options struct {
+	Source   *capture.Source
+	Store    *shadow.DB
+	Reached  func() history.LSN // position up to which the primary's WAL is stored
+	Ready    <-chan struct{}    // closed when every table has been copied; the schedule waits for it
+	Interval time.Duration      // of the schedule; 0 is never
+	Delay    time.Duration      // from Ready to the first run; 0 is five minutes
+	Hold     time.Duration      // how long a snapshot may last on the primary; 0 is two minutes
+	Piece    int64              // rows of a large table that are compared in one snapshot; 0 is two million
+	Log      *slog.Logger
+}
+
+// The states of a comparison. NotVerified says nothing about the table's rows.
+const (
+	Equal       = "equal"
+	Different   = "different"
+	NotVerified = "not verified"
+)
+
+// remedy tells how to have a differing table copied again.
+const remedy = "To have every table copied again, stop the agent, drop its replication slot on the primary with " +
+	"pg_drop_replication_slot " +
+	"(foreshadow.capture_status names it), and start the agent. History is kept; foreshadow.capture_gaps shows " +
+	"the stretch that was not captured."
+
+// Verifier compares the shadow with the primary, in one snapshot at a time.
+type Verifier struct {
+	o    Options
+	turn chan struct{}
+
+	mu     sync.Mutex
+	status Status
+}
+
+// New returns a verifier without connecting to the primary.
+func New(o Options) (*Verifier, error) {
+	if o.Source == nil || o.Store == nil || o.Reached == nil {
+		return nil, errors.New("verify requires a source, a store and the stream's position")
+	}
+	if o.Delay <= 0 {
+		o.Delay = 5 * time.Minute
+	}
+	if o.Hold <= 0 {
+		o.Hold = 2 * time.Minute
+	}
+	if o.Piece <= 0 {
+		o.Piece = 2_000_000
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	return &Verifier{o: o, turn: make(chan struct{}, 1), status: Status{different: map[uint32]history.Comparison{}}}, nil
+}
+
+// Small tables share a snapshot within these limits, because each snapshot has to wait for the stream.
+const (
+	sharedRows   = 1_000_000
+	sharedTables = 50
+)
+
+// A table that cannot be compared right now is retried this often, with this pause.
+const (
+	maxTries = 10
+	pause    = 500 * time.Millisecond
+)
+
+// Verify compares the captured tables with these OIDs, including partitions of the tables named; nil means all. It
+// calls each for every result. After an error of the primary or the stream, nothing is known about tables without a
+// result.
+func (v *Verifier) Verify(ctx context.Context, oids []uint32, each func(history.Comparison) error) error {
+	return v.verify(ctx, oids, false, each)
+}
+
+// verify is Verify. If nobody waits for the result, it rests after each snapshot for as long as that lasted.
+func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, each func(history.Comparison) error) error {
+	began := time.Now()
+	jobs, err := v.jobs(ctx, oids)
+	if err != nil {
+		return explain(ctx, err)
+	}
+	var all []history.Comparison
+	for len(jobs) > 0 {
+		n := countTogether(jobs)
+		took, err := v.inTurn(ctx, jobs[:n])
+		if err != nil {
+			return explain(ctx, err)
+		}
+		rest := time.Duration(0)
+		if unhurried {
+			rest = took
+		}
+		var again []*job
+		for _, j := range jobs[:n] {
+			if !j.done {
+				if again = append(again, j); j.tries > 0 {
+					rest = max(rest, pause)
+				}
+				continue
+			}
+			v.recordTable(j.out)
+			all = append(all, j.out)
+			if err := each(j.out); err != nil {
+				return err
+			}
+		}
+		if jobs = append(jobs[n:], again...); len(jobs) == 0 || rest == 0 {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(rest):
+		}
+	}
+	if oids == nil {
+		v.recordRun(all, time.Since(began))
+	}
+	return nil
+}
+
+// inTurn compares some tables while no other comparison reads the primary, and returns how long that took.
+func (v *Verifier) inTurn(ctx context.Context, jobs []*job) (took time.Duration, err error) {
+	select {
+	case v.turn <- struct{}{}:
+		defer func() { <-v.turn }()
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+	began := time.Now()
+	err = v.compareTogether(ctx, jobs)
+	return time.Since(began), err
+}
+
+type job struct {
+	table      capture.Table
+	out        history.Comparison
+	done       bool
+	alone      bool // compared in a snapshot of its own, in pieces if possible
+	tries      int
+	comparedTo string // the key up to which the table has been compared
+	primary    []sum
+	piece      piece
+	diff       differences
+}
+
+func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {
+	cat, err := v.o.Source.Catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var jobs []*job
+	for _, t := range cat.Tables {
+		asked := func(oid uint32) bool { return slices.Contains(oids, oid) }
+		rel := &t.Relation
+		if oids != nil && !asked(rel.OID) && !slices.ContainsFunc(t.Parents, asked) {
+			continue
+		}
+		j := &job{table: t, alone: t.Rows > sharedRows, out: history.Comparison{OID: rel.OID, Relation: rel.Schema +
+			"." + rel.Name}}
+		switch {
+		case !t.Readable:
+			j.fail("the agent lacks the SELECT privilege")
+		case len(rel.Columns) == 0:
+			j.fail("it has no columns")
+		case !t.HasIdentity():
+			j.fail("it has no replica identity: only its inserts are captured; its updates and deletes appear " +
+				"when it is read again")
+		}
+		jobs = append(jobs, j)
+	}
+	slices.SortStableFunc(jobs, func(a, b *job) int { return priority(a) - priority(b) })
+	return jobs, nil
+}
+
+// priority sorts tables without a comparison first and large ones last.
+func priority(j *job) int {
+	switch {
+	case j.done:
+		return 0
+	case j.alone:
+		return 2
+	}
+	return 1
+}
+
+// countTogether returns how many of the jobs share the next snapshot.
+func countTogether(jobs []*job) int {
+	rows := int64(0)
+	for n, j := range jobs {
+		rows += j.table.Rows
+		if n > 0 && (j.alone || jobs[0].alone || rows > sharedRows || n == sharedTables) {
+			return n
+		}
+	}
+	return len(jobs)
+}
+
+// fail ends a job as NotVerified.
+func (j *job) fail(format string, args ...any) {
+	j.out = history.Comparison{OID: j.out.OID, Relation: j.out.Relation, State: NotVerified,
+		Detail: fmt.Sprintf(format, args...)}
+	j.done = true
+}
+
+// retry fails the job after maxTries.
+func (j *job) retry(reason string) {
+	if j.tries++; j.tries >= maxTries {
+		j.fail("%s", reason)
+	}
+}
+
+// explain turns an error into one for the user.
+func explain(ctx context.Context, err error) error {
+	var e *sqlerr.Error
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.As(err, &e):
+		return err
+	}
+	return sqlerr.New(sqlerr.ConnectionFailure, "could not verify the shadow because the primary cannot be reached").
+		WithDetail("%s", err.Error()).
+		WithHint("Check foreshadow.capture_status, and retry when the primary can be reached.")
+}
