@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// cancelGrace is how long a session's end waits for its busy backend, and a cancel request for the server.
+	// cancelGrace bounds the wait for a busy backend when a session ends, and the wait for a cancel request.
 	cancelGrace = 5 * time.Second
-	// cancelPatience is how long a cancelled statement may go on before its connection is closed. It is long, for a host
-	// with much else to do: the session ends with it.
+	// cancelPatience is how long a canceled statement may run before its connection is closed, which ends the session.
+	// It is long to allow for a busy host.
 	cancelPatience = 30 * time.Second
-	// cancelEach is the time between two requests for the same statement.
+	// cancelEach is the interval between cancel requests for the same statement.
 	cancelEach = 100 * time.Millisecond
 )
 
-// backend is one connection to the private server. It speaks the protocol itself: a client library would add Syncs of
-// its own, and the client's Sync must be the backend's.
+// backend is a connection to the catalog server. It uses the wire protocol directly, because a client library would
+// send extra Sync messages and the backend must see only the client's.
 type backend struct {
 	server *generation
 	conn   net.Conn
@@ -32,7 +32,7 @@ type backend struct {
 	key    []byte
 }
 
-// cancel interrupts the backend and returns when the server has sent it the signal.
+// cancel sends a cancel request and returns after the server has signaled the backend.
 func (b *backend) cancel() {
 	conn, err := net.DialTimeout("unix", b.server.socket(), time.Second)
 	if err != nil {
@@ -60,7 +60,6 @@ func fromWire(m *pgproto3.ErrorResponse) *sqlerr.Error {
 	return fromPostgres(pgconn.ErrorResponseToPgError(m))
 }
 
-// fromPostgres keeps all fields of PostgreSQL's own errors.
 func fromPostgres(e *pgconn.PgError) *sqlerr.Error {
 	return &sqlerr.Error{
 		Severity: cmp.Or(e.SeverityUnlocalized, e.Severity), Code: e.Code, Message: e.Message, Detail: e.Detail,
@@ -69,13 +68,11 @@ func fromPostgres(e *pgconn.PgError) *sqlerr.Error {
 	}
 }
 
-// fatal makes an error one that ends the client's session.
 func fatal(e *sqlerr.Error) *sqlerr.Error {
 	e.Severity = "FATAL"
 	return e
 }
 
-// unavailable is the error of a client when the private server cannot be reached.
 func unavailable(err error) *sqlerr.Error {
 	return fatal(sqlerr.New(sqlerr.CannotConnectNow, "the catalog server is not available: %v", err))
 }

@@ -12,9 +12,9 @@ import (
 	"foreshadow/agent/postgres"
 )
 
-// The base of a generation is a copy of its data directory from before schema foreshadow was created and host access
-// was removed. The next generation and the scratch server begin as copies of it, and it describes the schema once an update
-// has changed what the primary's last dump says. It is used under scratchServer.mu.
+// baseOptions returns the server options of the generation's base. The base is a copy of the data directory, taken
+// before schema foreshadow was created and host access was removed. The next generation and the scratch server start as
+// copies of the base. After an incremental update, dumps are also taken from it. scratchServer.mu guards the base.
 
 func (g *generation) baseOptions(o Options) postgres.Options {
 	so := serverOptions(o, g.dir, true)
@@ -22,7 +22,7 @@ func (g *generation) baseOptions(o Options) postgres.Options {
 	return so
 }
 
-// cloneBase copies a stopped server's data directory, all of it or nothing.
+// cloneBase atomically copies the data directory of a stopped server.
 func cloneBase(from *postgres.Server, to string) error {
 	unfinished := to + ".new"
 	if err := os.RemoveAll(unfinished); err != nil {
@@ -34,8 +34,9 @@ func cloneBase(from *postgres.Server, to string) error {
 	return os.Rename(unfinished, to)
 }
 
-// reopenBase finds a base for a generation of an earlier run, whose server must not be running. One that an older
-// release has made has a scratch server instead. One whose update was not finished serves until the schema is copied again.
+// reopenBase ensures that a generation from an earlier run has a base; its server must be stopped. A generation from an
+// older release has a scratch server instead. A generation whose update was interrupted serves until the next full
+// copy.
 func (g *generation) reopenBase(o Options) error {
 	g.prepareScratch(o)
 	if exists(g.file("base")) || exists(g.scratch.options.Dir) {
@@ -45,7 +46,7 @@ func (g *generation) reopenBase(o Options) error {
 	return cloneBase(g.server, g.file("base"))
 }
 
-// copyAhead copies the base for the next update, which then need not wait for that.
+// copyAhead copies the base in advance, to speed up the next update.
 func (g *generation) copyAhead(o Options) {
 	g.scratch.mu.Lock()
 	defer g.scratch.mu.Unlock()
@@ -57,11 +58,11 @@ func (g *generation) copyAhead(o Options) {
 		err = cloneBase(base, g.file("next"))
 	}
 	if err != nil {
-		o.Log.Warn("could not prepare the next copy of the schema; it will take longer", "error", err)
+		o.Log.Warn("could not prepare the next schema copy in advance; the next update will take longer", "error", err)
 	}
 }
 
-// onBase runs the base's server for a while, in binary-upgrade mode if asked for.
+// onBase runs do while the base's server is running.
 func (g *generation) onBase(ctx context.Context, so postgres.Options, do func(*generation) error) error {
 	base, err := g.startBase(ctx, so)
 	if err != nil {
@@ -70,7 +71,6 @@ func (g *generation) onBase(ctx context.Context, so postgres.Options, do func(*g
 	return base.use(ctx, do)
 }
 
-// startBase starts the base's server, for use.
 func (g *generation) startBase(ctx context.Context, so postgres.Options) (*generation, error) {
 	server, err := postgres.Open(so)
 	if err != nil {
@@ -79,7 +79,7 @@ func (g *generation) startBase(ctx context.Context, so postgres.Options) (*gener
 	return &generation{dir: g.dir, server: server, info: g.info}, server.Start(ctx)
 }
 
-// use stops the base's server after do.
+// use calls do and then stops the base's server.
 func (g *generation) use(ctx context.Context, do func(*generation) error) error {
 	err := do(g)
 	if stopErr := g.server.Stop(ctx, true); err == nil {
@@ -88,8 +88,8 @@ func (g *generation) use(ctx context.Context, do func(*generation) error) error 
 	return err
 }
 
-// dumpBase writes the files of a database that a dump of the primary's would otherwise have given: those for predictive
-// instances, or with upgrade the one for when the primary has dropped it.
+// dumpBase dumps a database from the base instead of the primary. It writes the files for predictive instances or, if
+// upgrade is set, the file that is restored after the primary has dropped the database.
 func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade bool) error {
 	g.scratch.mu.Lock()
 	defer g.scratch.mu.Unlock()
@@ -108,7 +108,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 		if err != nil {
 			return err
 		}
-		err = db.readParts(ctx, conn) // its lock table is small too
+		err = db.readParts(ctx, conn) // the base has a small lock table too
 		if err = errors.Join(err, conn.Close(ctx)); err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	})
 }
 
-// describeLater lets dumpBase write the files of a database.
+// describeLater saves the database's properties for a later dumpBase.
 func (g *generation) describeLater(i int, db database) error {
 	b, err := json.Marshal(db)
 	if err != nil {
@@ -147,10 +147,9 @@ func (g *generation) describeLater(i int, db database) error {
 	return writeFile(g.updatedFile(i), b)
 }
 
-// updatedFile has the properties of a database for dumpBase.
 func (g *generation) updatedFile(i int) string { return g.file(fmt.Sprintf("%d.updated.json", i)) }
 
-// writeFile writes all of a file or nothing.
+// writeFile writes a file atomically.
 func writeFile(path string, b []byte) error {
 	if err := os.WriteFile(path+".new", b, 0o600); err != nil {
 		return err
@@ -158,7 +157,7 @@ func writeFile(path string, b []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-// query returns the first column of a query on a private server.
+// query returns the first column of the query's result.
 func query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...[]byte) (all []string, err error) {
 	r := conn.ExecParams(ctx, sql, args, nil, nil, nil).Read()
 	for _, row := range r.Rows {

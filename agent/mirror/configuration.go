@@ -18,8 +18,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Functions of extensions read their configuration tables, as PostGIS reads spatial_ref_sys. These tables are therefore
-// the only ones that have rows on the private server. They are loaded into the base, and replaced in place when they change.
+// Extension functions read their configuration tables; for example, PostGIS reads spatial_ref_sys. These are therefore
+// the only tables with rows on the catalog server. They are loaded into the base, and replaced in place when they
+// change.
 
 var (
 	//go:embed configuration.sql
@@ -31,10 +32,10 @@ var (
 // maxConfiguration is the size in bytes above which a configuration table stays empty. spatial_ref_sys has 7 MB.
 const maxConfiguration = 32 << 20
 
-// maxRead is the size in bytes at which a result from the primary is abandoned.
+// maxRead is the maximum size in bytes of a result from the primary.
 const maxRead = 64 << 20
 
-// rowSession are the settings of sessions that read rows of the primary as text for the private server.
+// rowSession holds the settings for reading rows from the primary as text.
 var rowSession = conninfo.Settings{
 	"statement_timeout": "60000", "lock_timeout": "5000", "default_transaction_read_only": "on",
 	"datestyle": "ISO, YMD", "intervalstyle": "iso_8601", "extra_float_digits": "3", "row_security": "off",
@@ -45,7 +46,7 @@ func (m *Mirror) ReadPrimary(ctx context.Context, database, sql string, params [
 	return readRows(ctx, m.opts, database, sql, params, oids)
 }
 
-// readRows is ReadPrimary. The query ends, and is repeated later, when the application waits for its locks.
+// readRows implements ReadPrimary. If the application waits for the query's locks, the query is canceled and retried.
 func readRows(ctx context.Context, o Options, database, sql string, params [][]byte, oids []uint32) (
 	rows [][][]byte, err error) {
 	o.Databases = []string{database}
@@ -76,14 +77,13 @@ func readRows(ctx context.Context, o Options, database, sql string, params [][]b
 // configurationTable is a row of configuration.sql.
 type configurationTable struct{ OID, Name, Columns string }
 
-// configured maps the OIDs of the configuration tables that were copied to the versions of their rows.
+// configured maps the OID of each copied configuration table to the version of its rows.
 type configured map[string]string
 
-// errNotConfigured means that a configuration table could not be copied.
 var errNotConfigured = errors.New("a configuration table cannot be copied")
 
-// configure copies the configuration tables of a database whose rows are not those in have, and updates have. With add,
-// it also copies those that have lacks, and skips one that fails.
+// configure copies the configuration tables whose version differs from the one in have, and updates have. If add is
+// set, it also copies tables that are missing from have, and skips tables that fail.
 func configure(ctx context.Context, o Options, g *generation, database string, have configured, add bool) error {
 	i := slices.Index(o.Databases, database)
 	if i < 0 || !g.info.OIDsKept || len(have) == 0 && !add {
@@ -93,7 +93,7 @@ func configure(ctx context.Context, o Options, g *generation, database string, h
 	if err != nil {
 		return err
 	}
-	rows, _ := primary.Query(ctx, configurationSQL, maxConfiguration) // its error is also that of the rows
+	rows, _ := primary.Query(ctx, configurationSQL, maxConfiguration) // CollectRows returns the error
 	tables, err := pgx.CollectRows(rows, pgx.RowToStructByPos[configurationTable])
 	if err != nil {
 		return fmt.Errorf("list the configuration tables of extensions: %w", err)
@@ -117,10 +117,9 @@ func configure(ctx context.Context, o Options, g *generation, database string, h
 	return nil
 }
 
-// lockNotAvailable is the SQLSTATE of lock_timeout.
 const lockNotAvailable = "55P03"
 
-// copy copies the table's rows unless have has their version. A table that is locked keeps the rows that it has.
+// copy copies the table's rows unless have holds their current version. A locked table keeps its old rows.
 func (t configurationTable) copy(
 	ctx context.Context, o Options, g *generation, primary *pgx.Conn, database string, have configured,
 ) error {
@@ -167,12 +166,12 @@ func (g *generation) configureBase(ctx context.Context, o Options, conn *pgconn.
 	return setForDatabase(ctx, conn, database, "configuration_tables", strings.Join(slices.Sorted(maps.Keys(have)), " "))
 }
 
-// setForDatabase stores one of the settings by which the SQL engine learns about the private server.
+// setForDatabase stores a setting that describes the catalog server to the SQL engine.
 func setForDatabase(ctx context.Context, conn *pgconn.PgConn, database, name, value string) error {
 	return restore.Exec(ctx, conn, fmt.Sprintf("ALTER DATABASE %s SET foreshadow.%s = %s", ident(database), name, literal(value)))
 }
 
-// reconfigure brings the configuration tables of a generation that is open up to date.
+// reconfigure refreshes the configuration tables of a running generation.
 func (g *generation) reconfigure(ctx context.Context, o Options) error {
 	if g.configured == nil {
 		g.configured = map[string]configured{}
@@ -188,8 +187,8 @@ func (g *generation) reconfigure(ctx context.Context, o Options) error {
 	return nil
 }
 
-// copyConfiguration calls reconfigure in the share of time that checkShare allows. It reports whether the whole schema
-// has to be copied, which then leaves out the table that can no longer be copied.
+// copyConfiguration calls reconfigure, rate-limited by checkShare. It reports whether a full schema copy is needed
+// because a table can no longer be copied.
 func (w *watcher) copyConfiguration(ctx context.Context, o Options, g *generation) (changed bool, err error) {
 	if w.now == w.configurationSeen || time.Since(w.configurationRead) < checkShare*w.configurationCost {
 		return false, nil

@@ -15,8 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Sessions start with the settings that a new connection to the primary has. These can change there without the schema,
-// so they are read by themselves.
+// Sessions start with the same settings as a new connection to the primary. These settings can change without a schema
+// change, so they are polled separately.
 
 var (
 	//go:embed source_settings.sql
@@ -25,23 +25,24 @@ var (
 	defaultsSQL string
 )
 
-// sessionSettings are those that change what a statement means or returns. Custom settings are copied too.
+// sessionSettings lists the settings that affect a statement's meaning or result. Custom settings are copied too.
 var sessionSettings = strings.Fields(`timezone datestyle intervalstyle search_path default_text_search_config bytea_output
 	extra_float_digits xmlbinary xmloption array_nulls transform_null_equals standard_conforming_strings backslash_quote
 	quote_all_identifiers timezone_abbreviations lc_monetary lc_numeric lc_time`)
 
-// plannerSettings match those that decide about plans and do not depend on the host's memory. Only predictive instances
-// take them.
+// plannerSettings matches the planner settings that do not depend on the host's memory. Only predictive instances use
+// them.
 const plannerSettings = `^(enable_.*|.*_cost|jit|geqo.*|.*_collapse_limit|min_parallel_.*_scan_size|constraint_exclusion|` +
 	`cursor_tuple_fraction|recursive_worktable_factor|plan_cache_mode|default_statistics_target)$`
 
 // defaults are the settings that sessions of one database start with.
 type defaults struct {
-	Stored []restore.Settings     // by ALTER DATABASE SET and ALTER ROLE SET
-	Server restore.ServerSettings // by the primary's files
-	// Triggers let schema changes of published tables succeed. The agent may create them after the schema was copied.
+	Stored []restore.Settings     // from ALTER DATABASE SET and ALTER ROLE SET
+	Server restore.ServerSettings // from the primary's configuration files
+	// Triggers is true if the event triggers that allow schema changes of published tables exist. The agent may create
+	// them after the schema was copied.
 	Triggers bool
-	Absent   []string `json:",omitempty"` // as of restore.Database
+	Absent   []string `json:",omitempty"` // see restore.Database
 }
 
 func (d *defaults) read(ctx context.Context, conn *pgx.Conn) error {
@@ -49,7 +50,7 @@ func (d *defaults) read(ctx context.Context, conn *pgx.Conn) error {
 		Scan(&d.Stored, &d.Server, &d.Triggers, &d.Absent)
 }
 
-// publicationTriggers says whether the primary's database has those event triggers.
+// publicationTriggers returns the current value of defaults.Triggers for a database.
 func (g *generation) publicationTriggers(database string) bool {
 	if now := g.defaults.Load(); now != nil {
 		i := slices.Index(g.info.Databases, database)
@@ -58,8 +59,8 @@ func (g *generation) publicationTriggers(database string) bool {
 	return slices.Contains(g.info.PublicationTriggers, database)
 }
 
-// shareServerSettings merges the server's settings of all databases: each session sees only those not overridden for
-// it.
+// shareServerSettings merges the server settings of all databases, because a session cannot see the server values that
+// are overridden for it.
 func shareServerSettings(all []*defaults) {
 	server := restore.ServerSettings{}
 	for _, d := range all {
@@ -70,8 +71,8 @@ func shareServerSettings(all []*defaults) {
 	}
 }
 
-// hidden are the server's settings that none of our sessions sees, because the agent's own role overrides them. Those
-// set for all roles do not count, as they apply instead.
+// hidden returns the server settings that the agent cannot see because its role overrides them. Settings stored for all
+// roles are not reported, because they replace the server's value anyway.
 func (d *defaults) hidden() []string {
 	names := slices.Collect(maps.Keys(d.Server))
 	for _, s := range d.Stored {
@@ -97,10 +98,10 @@ func applyDefaults(ctx context.Context, conn *pgconn.PgConn, d *defaults) error 
 	return restore.Exec(ctx, conn, server.SQL())
 }
 
-// defaultsEvery is how many checks of the schema pass between two reads of the settings.
+// defaultsEvery is the number of schema checks between reads of the settings.
 const defaultsEvery = 3
 
-// copyDefaults copies changed session settings from the primary, in the share of time that checkShare allows.
+// copyDefaults copies changed session settings from the primary, rate-limited by checkShare.
 func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) error {
 	known := g.defaults.Load()
 	rest := max(defaultsEvery*o.Poll, checkShare*w.defaultsCost)
@@ -123,7 +124,7 @@ func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) er
 			continue
 		}
 		err := g.administer(ctx, o.Databases[i], func(conn *pgconn.PgConn) error { return applyDefaults(ctx, conn, now[i]) })
-		g.changes.Add(1) // some of them may be in force also after an error
+		g.changes.Add(1) // some settings may have been applied despite an error
 		if err != nil {
 			g.defaults.Store(nil)
 			return err
@@ -134,17 +135,17 @@ func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) er
 	return nil
 }
 
-// Tables are empty here, so their files and statistics say nothing of the primary's sizes. pg_class gets what the
-// primary's says, as of the last VACUUM or ANALYZE of each relation, and the size functions compute from that. Reading
-// the catalog locks no table on the primary, which measuring its files would.
+// Tables on the catalog server are empty, so their files and statistics do not reflect the primary's sizes. The sizes
+// in the primary's pg_class, as of each relation's last VACUUM or ANALYZE, are copied instead, and the size functions
+// use them. Unlike measuring the files, reading pg_class locks no table on the primary.
 var (
 	//go:embed sizes.sql
-	sizesSQL string // runs in an empty database: what is restored later must refer to the new functions
+	sizesSQL string // runs before the restore, so that objects refer to the new functions
 	//go:embed source_sizes.sql
 	sourceSizes string
 )
 
-// sizesEvery is how many checks of the schema pass between two reads of the sizes.
+// sizesEvery is the number of schema checks between reads of the sizes.
 const sizesEvery = 60
 
 const applySizesSQL = `UPDATE pg_catalog.pg_class c
@@ -154,7 +155,7 @@ const applySizesSQL = `UPDATE pg_catalog.pg_class c
   WHERE c.oid = n.oid
     AND (c.relpages, c.reltuples, c.relallvisible) IS DISTINCT FROM (n.relpages, n.reltuples, n.relallvisible)`
 
-// copySizes copies relation sizes from the primary, in the share of time that checkShare allows.
+// copySizes copies relation sizes from the primary, rate-limited by checkShare.
 func (w *watcher) copySizes(ctx context.Context, o Options, g *generation) error {
 	if time.Since(w.sizesRead) < max(sizesEvery*o.Poll, checkShare*w.sizesCost) {
 		return nil
@@ -177,7 +178,7 @@ func (w *watcher) copySizes(ctx context.Context, o Options, g *generation) error
 	return nil
 }
 
-// applySizes stores sizes in pg_class. Relations are known by their OIDs, so it does nothing when these differ.
+// applySizes stores sizes in pg_class. It does nothing unless the OIDs match the primary's.
 func (g *generation) applySizes(ctx context.Context, conn *pgconn.PgConn, sizes []byte) error {
 	if !g.info.OIDsKept {
 		return nil

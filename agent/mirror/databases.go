@@ -14,30 +14,30 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// With several databases, those that the primary has at the time are replicated. One that was dropped there stays here
-// with its last schema, so that its history can be read, until another one gets its name.
+// When the agent follows several databases, it mirrors those that currently exist on the primary. A dropped database
+// keeps its last schema, so that its history stays readable, until a new database takes its name.
 
 //go:embed databases.sql
 var databasesSQL string
 
 var errNoDatabase = errors.New("the primary has no database to follow that the agent's role may connect to")
 
-// Found says which of the databases to follow the primary has.
+// Found lists the configured databases that exist on the primary.
 type Found struct {
-	Open   []string          // those that the agent is connected to
-	Closed map[string]string // why it may not connect to others; one that is in neither may be tried again
-	Failed []string          // those that refused a connection
+	Open   []string          // databases that the agent is connected to
+	Closed map[string]string // by database, why the agent is not allowed to connect
+	Failed []string          // databases that refused a connection; retried later
 }
 
-// Has says that the primary has a database, open or closed.
+// Has reports whether the database exists on the primary, open or closed.
 func (f *Found) Has(name string) bool { return f.Closed[name] != "" || f.Follows(name) }
 
-// Follows says that the agent may connect to a database, though that can fail.
+// Follows reports whether the agent is allowed to connect to the database, even if connecting fails.
 func (f *Found) Follows(name string) bool {
 	return slices.Contains(f.Open, name) || slices.Contains(f.Failed, name)
 }
 
-// findDatabases sets the options' databases to those that the primary has, and closes the connections if these changed.
+// findDatabases sets o.Databases to the databases that exist on the primary, and reconnects if the set has changed.
 func (w *watcher) findDatabases(ctx context.Context, o Options) (Options, error) {
 	if o.fixed {
 		return o, nil
@@ -74,15 +74,15 @@ func (w *watcher) findDatabases(ctx context.Context, o Options) (Options, error)
 	return o, nil
 }
 
-// unreachableFor is how long a database that refused a connection is left out. It must not hold up the others.
+// unreachableFor is how long a database that refused a connection is skipped, so that it does not delay the others.
 const unreachableFor = time.Minute
 
-// connectAll opens a connection to each database and returns the names of those that it could connect to.
+// connectAll connects to each database and returns the names for which it succeeded.
 func (w *watcher) connectAll(ctx context.Context, o Options, names []string) (reached []string) {
 	for _, name := range names {
 		conn, err := connect(ctx, o, name)
 		if err != nil {
-			o.Log.Warn("a database is left out, because it refuses the agent", "database", name, "error", err)
+			o.Log.Warn("skipping a database that refuses the agent's connection", "database", name, "error", err)
 			if w.unreachable == nil {
 				w.unreachable = map[string]time.Time{}
 			}
@@ -94,8 +94,8 @@ func (w *watcher) connectAll(ctx context.Context, o Options, names []string) (re
 	return reached
 }
 
-// listDatabases uses an open connection, or else one to any database that exists. closed says why the agent may not
-// connect to some.
+// listDatabases queries the primary through an open connection, or through a new one to any database. closed holds the
+// reason for each database that the agent may not connect to.
 func (w *watcher) listDatabases(ctx context.Context, o Options) (names []string, closed map[string]string, err error) {
 	var conn *pgx.Conn
 	if len(w.conns) > 0 {
@@ -132,23 +132,23 @@ func (w *watcher) listDatabases(ctx context.Context, o Options) (names []string,
 	return names, closed, nil
 }
 
-// savedDatabase is what a database was restored from, for when the primary has dropped it.
+// savedDatabase holds the dump of a database, which is reused after the primary has dropped the database.
 type savedDatabase struct {
 	Database  database
 	Dump      string
-	OtherForm bool `json:",omitempty"` // only one of the dump and its generation has OIDs, so it was not restored
+	OtherForm bool `json:",omitempty"` // not restored: either the dump or its generation lacks OIDs
 }
 
-// droppedDatabase says where the last schema of a dropped database comes from.
+// droppedDatabase locates the last schema of a dropped database.
 type droppedDatabase struct {
 	dump     string
 	oidsKept bool // the dump has the primary's OIDs
 	from     *generation
-	index    int // among its databases
+	index    int // in from.info.Databases
 }
 
-// refuseUnfit refuses sessions on dropped databases that cannot be restored: a server takes either dumps with OIDs or
-// those without. An empty database would look as if it had never had a table.
+// refuseUnfit refuses sessions on dropped databases that cannot be restored, because a server cannot mix dumps with and
+// without OIDs. An empty database would wrongly suggest that it never had tables.
 func (g *generation) refuseUnfit(src *source) {
 	for _, d := range src.databases {
 		if d.dropped != nil && d.dropped.oidsKept != g.info.OIDsKept {
@@ -160,7 +160,7 @@ func (g *generation) refuseUnfit(src *source) {
 
 func (g *generation) databaseFile(i int) string { return g.file(fmt.Sprintf("%d.database.json", i)) }
 
-// instanceFile is pg_dump's pre-data or post-data section of a database: "pre" or "post".
+// instanceFile returns the path of a database's pre-data or post-data dump; section is "pre" or "post".
 func (g *generation) instanceFile(i int, section string) string {
 	return g.file(fmt.Sprintf("%d.%s.sql", i, section))
 }
@@ -187,7 +187,7 @@ func (g *generation) existing() []string {
 	return g.info.Databases[:len(g.info.Databases)-g.info.Dropped]
 }
 
-// droppedDatabases returns the databases of g, which may be nil, that the primary has no longer.
+// droppedDatabases returns the databases of g that no longer exist on the primary. g may be nil.
 func (g *generation) droppedDatabases(ctx context.Context, o Options) (all []database, err error) {
 	if g == nil || o.fixed {
 		return nil, nil
@@ -206,7 +206,7 @@ func (g *generation) droppedDatabases(ctx context.Context, o Options) (all []dat
 		if err == nil {
 			err = json.Unmarshal(b, &saved)
 		}
-		if errors.Is(err, os.ErrNotExist) { // an older release made the generation
+		if errors.Is(err, os.ErrNotExist) { // the generation is from an older release
 			continue
 		}
 		if err != nil {

@@ -19,10 +19,10 @@ import (
 	"foreshadow/agent/postgres/yield"
 )
 
-// maxLockWait is how long the application waits for a dump's locks at most, less than migrations' usual lock_timeout.
+// maxLockWait limits how long the application waits for a dump's locks. It is below the usual lock_timeout of
+// migrations.
 const maxLockWait = time.Second
 
-// readPrimary reads what the new server is made of.
 func (g *generation) readPrimary(
 	ctx context.Context, o Options, old *generation,
 ) (src *source, dumps []string, err error) {
@@ -37,9 +37,9 @@ func (g *generation) readPrimary(
 	return src, dumps, err
 }
 
-// yielding runs read, which gets options for pg_dump. That locks tables, so it is ended when the application waits for
-// one, and read is called again later. Each time the application may wait a little longer, and is left alone for longer
-// before, so that the copy becomes current even on a primary that changes all the time.
+// yielding runs read, which locks tables on the primary. If the application waits for one of these locks, read is
+// canceled and retried with backoff. The allowed wait grows with each attempt, so that the copy succeeds even if the
+// primary's schema changes constantly.
 func yielding(ctx context.Context, o Options, read func(dumping context.Context, dumper Options) error) error {
 	pause := &backoff.ExponentialBackOff{
 		InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 1.7, MaxInterval: 15 * time.Second,
@@ -68,7 +68,7 @@ func yielding(ctx context.Context, o Options, read func(dumping context.Context,
 	}
 }
 
-// describe notes in the generation's info what was read, and what will differ from the primary.
+// describe records the source in g.info, with a warning for each known difference from the primary.
 func (g *generation) describe(o Options, src *source) {
 	g.info = info{Number: g.info.Number, Fingerprint: joinFingerprints(o, src.fingerprints)}
 	for _, r := range src.roles {
@@ -105,8 +105,8 @@ func (g *generation) describe(o Options, src *source) {
 	}
 }
 
-// writeInstanceFiles writes the SQL files for predictive instances: roles, and two sections for each database. Those of a
-// database that the base has as it is on the primary are written when they are asked for.
+// writeInstanceFiles writes the SQL files for predictive instances: the roles, and two sections per database. If the
+// base matches the primary exactly, the sections are written on demand instead.
 func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *generation, src *source) error {
 	if err := os.WriteFile(g.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
 		return err
@@ -144,10 +144,10 @@ func (g *generation) writeSections(i int, all []string) error {
 	return nil
 }
 
-// sections are those of pg_dump that a predictive instance loads: before its rows, and after them.
+// sections are the pg_dump sections that a predictive instance loads before and after its rows.
 var sections = []string{"pre", "post"}
 
-// instanceSections returns what belongs into a database's instanceFile of each section.
+// instanceSections returns the SQL of each section of a database.
 func instanceSections(ctx context.Context, o Options, old *generation, db database) (all []string, err error) {
 	if db.dropped != nil {
 		for _, section := range sections {
@@ -189,8 +189,7 @@ func dumpSections(ctx context.Context, o Options, dump *exec.Cmd) (all []string,
 	return all, nil
 }
 
-// dumpWithLocked reads the parts of a database's dump. What old, which may be nil, knows of locked tables is added to
-// them.
+// dumpWithLocked dumps a database and adds the definitions of locked tables from old, which may be nil.
 func dumpWithLocked(ctx context.Context, o Options, old *generation, db database,
 	read func(dump *exec.Cmd) ([]string, error), args ...string) ([]string, error) {
 	all, err := dumpParts(ctx, o, db, read, args...)
@@ -212,7 +211,7 @@ func dumpWithLocked(ctx context.Context, o Options, old *generation, db database
 	return all, nil
 }
 
-// tool is a command of PostgreSQL's, beside the server or else from PATH.
+// tool returns the command for a PostgreSQL program, from the server's directory or else from PATH.
 func tool(ctx context.Context, o Options, name string, args ...string) (*exec.Cmd, error) {
 	bin := o.BinDir
 	if bin == "" {
@@ -234,7 +233,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// runTool returns a tool's output; its messages go into the error.
+// runTool returns the command's standard output. An error includes its standard error.
 func runTool(cmd *exec.Cmd) (string, error) {
 	var out, messages strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &messages
@@ -244,22 +243,22 @@ func runTool(cmd *exec.Cmd) (string, error) {
 	return out.String(), nil
 }
 
-// dumpSchemas dumps each database in pg_upgrade's form. Every object is preceded by calls that set its OID, and dropped
-// columns are created and dropped again, so that column numbers agree too. Such a dump reads sequences; where the
-// agent's role may not, the dump is an ordinary one, and the OIDs are new in each generation.
+// dumpSchemas dumps each database with --binary-upgrade, which preserves OIDs and column numbers. Such a dump reads
+// sequences. If the agent's role may not read them, dumpSchemas falls back to an ordinary dump, and each generation
+// gets new OIDs.
 func (g *generation) dumpSchemas(ctx context.Context, o Options, old *generation, src *source) ([]string, error) {
 	dump := func() ([]string, error) { return runPgDump(ctx, o, old, src, "--binary-upgrade") }
 	out, err := dump()
-	if err != nil && ctx.Err() == nil && (old == nil || !old.info.OIDsKept) { // or the old one serves until it works again
+	if err != nil && ctx.Err() == nil && (old == nil || !old.info.OIDsKept) { // an old generation with OIDs keeps serving
 		ordinary, failed := runPgDump(ctx, o, old, src)
 		if failed != nil {
 			return nil, failed
 		}
-		if old == nil { // what was in the way may be gone, such as a lack of connections
+		if old == nil { // the failure may have been transient
 			out, err = dump()
 		}
 		if err != nil && ctx.Err() == nil {
-			o.Log.Warn("the schema cannot be copied with the primary's OIDs, so that captured tables cannot be read", "error", err)
+			o.Log.Warn("could not copy the schema with the primary's OIDs; captured tables cannot be read", "error", err)
 			g.warn("OIDs differ from the primary's, so captured tables cannot be read: the agent's role needs the " +
 				"SELECT privilege on all sequences")
 			return ordinary, nil
@@ -269,7 +268,6 @@ func (g *generation) dumpSchemas(ctx context.Context, o Options, old *generation
 	return out, err
 }
 
-// wholeDump reads a dump as one part.
 func wholeDump(dump *exec.Cmd) ([]string, error) {
 	sql, err := runTool(dump)
 	return []string{sql}, err
@@ -302,7 +300,7 @@ func runPgDump(ctx context.Context, o Options, old *generation, src *source, arg
 	return out, nil
 }
 
-// warn notes how the copy differs from the primary. A message about one database begins with its name and a colon.
+// warn records a difference from the primary. A warning about one database begins with its name and a colon.
 func (g *generation) warn(format string, args ...any) {
 	g.info.Warnings = append(g.info.Warnings, fmt.Sprintf(format, args...))
 }

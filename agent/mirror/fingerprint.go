@@ -14,23 +14,22 @@ import (
 //go:embed fingerprint.sql
 var fingerprintSQL string
 
-// fingerprint has a hash for each part of a database's schema: a relation by its OID, a function by its negative OID,
-// and those named here.
+// fingerprint holds a hash for each part of a database's schema. The key is a relation's OID, a function's negated OID,
+// or one of the constants below.
 type fingerprint map[int64]int64
 
 const (
 	otherPart  int64 = 0
 	rolesPart  int64 = 1
-	existsPart int64 = 2 // changes when relations, or parts of them, come or go
+	existsPart int64 = 2 // changes when relations or their parts are added or dropped
 )
 
-// readFingerprint reads it all.
 func readFingerprint(ctx context.Context, conn *pgx.Conn) (fingerprint, error) {
 	return queryFingerprint(ctx, conn, nil)
 }
 
-// readChanges reads what the transaction since and later ones have changed, and takes the rest from the last fingerprint.
-// It returns nil when relations or parts of them have come or gone: then all of it has to be read.
+// readChanges rereads only the parts changed by transaction since or later, and takes the rest from last. It returns
+// nil if relations or their parts were added or dropped; the caller must then read the whole fingerprint.
 func readChanges(ctx context.Context, conn *pgx.Conn, last fingerprint, since string) (fingerprint, error) {
 	now, err := queryFingerprint(ctx, conn, since)
 	if err != nil || now[existsPart] != last[existsPart] {
@@ -45,7 +44,7 @@ func readChanges(ctx context.Context, conn *pgx.Conn, last fingerprint, since st
 }
 
 func queryFingerprint(ctx context.Context, conn *pgx.Conn, since any) (fingerprint, error) {
-	sql := strings.ReplaceAll(fingerprintSQL, ":all", strconv.FormatBool(since == nil)) // each has a plan of its own
+	sql := strings.ReplaceAll(fingerprintSQL, ":all", strconv.FormatBool(since == nil)) // each variant needs a different plan
 	rows, err := conn.Query(ctx, sql, since)
 	if err != nil {
 		return nil, err
@@ -56,7 +55,7 @@ func queryFingerprint(ctx context.Context, conn *pgx.Conn, since any) (fingerpri
 	return f, err
 }
 
-// changed lists the parts that differ. existsPart is none of them, as it never changes alone.
+// changed returns the parts that differ. It omits existsPart, which never changes alone.
 func (f fingerprint) changed(now fingerprint) (parts []int64) {
 	for part, hash := range now {
 		if before, ok := f[part]; !ok || before != hash {
@@ -72,7 +71,7 @@ func (f fingerprint) changed(now fingerprint) (parts []int64) {
 	return slices.DeleteFunc(parts, func(part int64) bool { return part == existsPart })
 }
 
-// joinFingerprints returns one text that changes with any of them.
+// joinFingerprints returns a string that changes whenever any fingerprint does.
 func joinFingerprints(o Options, all []fingerprint) string {
 	var texts []string
 	if !o.fixed {

@@ -16,11 +16,11 @@ import (
 const (
 	// retireAfter is how long an old server waits for the transactions of its sessions.
 	retireAfter = 5 * time.Minute
-	// keepFiles is how long an old generation's schema files stay for a predictive instance being built from them.
+	// keepFiles is how long an old generation's schema files are kept for predictive instances that are being built.
 	keepFiles   = time.Minute
 	stopTimeout = 20 * time.Second
-	// checkShare limits the time that each kind of reading the primary's catalogs takes to 1/checkShare, and lookShare that
-	// of looks for changes after something was written there.
+	// Each kind of catalog read on the primary may take at most 1/checkShare of the time. Checks triggered by writes on
+	// the primary may take at most 1/lookShare.
 	checkShare = 50
 	lookShare  = 25
 )
@@ -106,15 +106,15 @@ func (m *Mirror) check(ctx context.Context, w *watcher) (spent time.Duration, er
 		return spent, err
 	}
 	if now == nil {
-		w.sizesRead = time.Now() // a whole copy brings them
+		w.sizesRead = time.Now() // a full copy includes the sizes
 	}
 	m.building.Lock()
 	defer m.building.Unlock()
 	return spent, m.rebuild(ctx, o, now)
 }
 
-// rebuild replaces the server by one with the primary's current schema. now has the fingerprints that are known to
-// differ from the last ones, if any: then a small change is not copied with all the rest.
+// rebuild replaces the server with one that has the primary's current schema. If now holds the changed fingerprints,
+// rebuild first tries an incremental update.
 func (m *Mirror) rebuild(ctx context.Context, o Options, now []fingerprint) error {
 	began := time.Now()
 	if now != nil {
@@ -136,14 +136,14 @@ func (m *Mirror) rebuild(ctx context.Context, o Options, now []fingerprint) erro
 	return nil
 }
 
-// update is rebuild for a small change. After an error, the whole schema has to be copied.
+// update applies a small schema change incrementally. After an error, a full copy is needed.
 func (m *Mirror) update(ctx context.Context, o Options, now []fingerprint) error {
 	began, old := time.Now(), m.generation()
 	g, u, err := updateGeneration(ctx, o, old, now)
 	if err != nil {
 		return err
 	}
-	g.scratch.mu.Lock() // until it has a base
+	g.scratch.mu.Lock() // until g has a base
 	served := m.serve(g, began)
 	if served == nil {
 		err = g.finishUpdate(ctx, o, old, u)
@@ -157,7 +157,6 @@ func (m *Mirror) update(ctx context.Context, o Options, now []fingerprint) error
 	return err
 }
 
-// serve replaces the current server by g's.
 func (m *Mirror) serve(g *generation, began time.Time) error {
 	if err := m.setCurrentFile(g); err != nil {
 		return err
@@ -175,7 +174,7 @@ func (m *Mirror) serve(g *generation, began time.Time) error {
 	return nil
 }
 
-// switchTo has sessions use a new server. Those on the old one move when they are idle.
+// switchTo makes g the server for new sessions. Existing sessions move when they are idle.
 func (m *Mirror) switchTo(g *generation) {
 	m.mu.Lock()
 	old := m.current
@@ -238,7 +237,6 @@ func (m *Mirror) shutdown() {
 // currentFile holds the name of the current generation's directory, for the next run.
 const currentFile = "current"
 
-// setCurrentFile replaces the file atomically.
 func (m *Mirror) setCurrentFile(g *generation) error {
 	path := filepath.Join(m.opts.Dir, currentFile)
 	if err := os.WriteFile(path+".new", []byte(filepath.Base(g.dir)+"\n"), 0o644); err != nil {
@@ -247,7 +245,7 @@ func (m *Mirror) setCurrentFile(g *generation) error {
 	return os.Rename(path+".new", path)
 }
 
-// reopen starts the generation that the last run left, which needs no primary, and removes all others.
+// reopen starts the last run's generation, which works without the primary, and removes all other generations.
 func (m *Mirror) reopen(ctx context.Context) error {
 	name, err := os.ReadFile(filepath.Join(m.opts.Dir, currentFile))
 	keep := strings.TrimSpace(string(name))
@@ -260,7 +258,7 @@ func (m *Mirror) reopen(ctx context.Context) error {
 	if errors.Is(err, os.ErrNotExist) {
 		err = nil
 	}
-	files, _ := os.ReadDir(m.opts.Dir) // what cannot be read cannot be removed either
+	files, _ := os.ReadDir(m.opts.Dir) // cleanup is best effort
 	for _, f := range files {
 		if strings.HasPrefix(f.Name(), "generation-") && f.Name() != keep {
 			removeGeneration(ctx, m.opts, filepath.Join(m.opts.Dir, f.Name()))

@@ -21,27 +21,27 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// adminRole is the private server's own superuser. No client can connect as it.
+// adminRole is the catalog server's superuser. No client can connect as this role.
 const adminRole = "foreshadow_mirror"
 
-// firstOID is where the OIDs of our own relations begin, far above the primary's, which are kept.
+// firstOID is the first OID of the agent's own relations. It is far above the OIDs preserved from the primary.
 const firstOID = 2_000_000_000
 
-// foreignOID is where the primary's objects begin whose own OIDs are not known.
+// foreignOID is the first OID assigned to the primary's objects when their OIDs cannot be preserved.
 const foreignOID = 1_000_000_000
 
-// generation is one private server with one copy of the primary's schema.
+// generation is one catalog server with one copy of the primary's schema.
 type generation struct {
 	dir    string
 	server *postgres.Server
 	info   info
 
-	connecting int // new sessions; guarded by Mirror.mu
+	connecting int // sessions being opened; guarded by Mirror.mu
 
-	defaults atomic.Pointer[[]*defaults] // of each database that the primary has; nil if not known since the agent's start
-	changes  atomic.Int64                // of the settings that sessions start with
+	defaults atomic.Pointer[[]*defaults] // per existing database; nil until first read
+	changes  atomic.Int64                // counts changes of the default settings
 
-	configured map[string]configured // as info.Configured, but of the running server; used by Mirror.follow alone
+	configured map[string]configured // info.Configured of the running server; only Mirror.follow uses it
 
 	scratch scratchServer
 }
@@ -49,29 +49,29 @@ type generation struct {
 // info is stored beside the data directory.
 type info struct {
 	Number      int
-	Databases   []string // the primary's, then those that it has dropped
-	Dropped     int      `json:",omitempty"` // number of the latter
-	Refused     []string `json:",omitempty"` // those of the latter that could not be restored
+	Databases   []string // existing databases, then dropped ones
+	Dropped     int      `json:",omitempty"` // number of dropped databases
+	Refused     []string `json:",omitempty"` // dropped databases that could not be restored
 	Fingerprint string
 	Roles       []string
-	Superusers  []string `json:",omitempty"` // of the primary
+	Superusers  []string `json:",omitempty"`
 	Signallers  []string `json:",omitempty"` // roles that have the privileges of pg_signal_backend
 	Warnings    []string
 	OIDsKept    bool               // tables and types have the primary's OIDs
-	Exact       bool               // the base has all that was dumped, so the next small change can be made there
+	Exact       bool               // the base matches the dump, so incremental updates are possible
 	Unreadable  [][]string         `json:",omitempty"` // relations of each database that the agent may not SELECT from
 	Catalog     string             // hash of the SQL that created schema foreshadow
 	Boot        string             // the kernel's boot ID when the server was started
 	Properties  []restore.Database // for predictive instances
-	// Locked are the relations of each database that were locked, and so are described as the generation before had them.
+	// Locked lists, per database, the locked relations whose definitions come from the previous generation.
 	Locked [][]string `json:"Taken"`
-	// PublicationTriggers are the databases whose event triggers let schema changes of published tables succeed.
+	// PublicationTriggers lists the databases whose event triggers allow schema changes of published tables.
 	PublicationTriggers []string `json:"Released"`
-	// Configured describes, by database, the rows that the base has in the configuration tables of extensions.
+	// Configured holds, per database, the versions of the extension configuration tables in the base.
 	Configured map[string]configured `json:",omitempty"`
 }
 
-// settings keep the private server small and read-only. It can be rebuilt at any time, so nothing waits for the disk.
+// settings keeps the catalog server small and read-only. The server can be rebuilt at any time, so fsync is off.
 func settings(o Options, build bool) map[string]string {
 	all := map[string]string{
 		"shared_buffers": "16MB", "max_connections": strconv.Itoa(o.MaxSessions + maxSpares + 10), "superuser_reserved_connections": "5",
@@ -94,7 +94,7 @@ func settings(o Options, build bool) map[string]string {
 const sessionMemory = 1536 << 20
 
 func serverOptions(o Options, dir string, build bool) postgres.Options {
-	if o.BinDir == "" { // the newest, also for a generation from before the primary's upgrade, which then is made anew
+	if o.BinDir == "" { // use the newest; a generation from before a major upgrade is then rebuilt
 		o.BinDir, _ = postgres.FindBinDir()
 	}
 	so := postgres.Options{
@@ -107,7 +107,7 @@ func serverOptions(o Options, dir string, build bool) postgres.Options {
 	return so
 }
 
-// newGeneration makes the directory of the generation after old, which may be nil.
+// newGeneration creates the directory of the generation that follows old, which may be nil.
 func newGeneration(ctx context.Context, o Options, old *generation) (*generation, error) {
 	n := 1
 	if old != nil {
@@ -118,7 +118,7 @@ func newGeneration(ctx context.Context, o Options, old *generation) (*generation
 	return g, os.MkdirAll(g.dir, 0o755)
 }
 
-// buildGeneration copies the primary's schema into a new server and starts it. old is the generation before, or nil.
+// buildGeneration copies the primary's schema into a new server and starts it. old is the previous generation, or nil.
 func buildGeneration(ctx context.Context, o Options, old *generation) (*generation, error) {
 	g, err := newGeneration(ctx, o, old)
 	if err != nil {
@@ -131,10 +131,10 @@ func buildGeneration(ctx context.Context, o Options, old *generation) (*generati
 	return g, nil
 }
 
-// binaryUpgrade starts a server in the mode in which objects can be given their OIDs on the primary.
+// binaryUpgrade starts a server in the mode that allows assigning OIDs.
 var binaryUpgrade = []string{"-b"}
 
-// create does the steps of buildGeneration that may leave something behind when they fail.
+// create performs the steps of buildGeneration that need cleanup after a failure.
 func (g *generation) create(ctx context.Context, o Options, old *generation) error {
 	src, dumps, err := g.readPrimary(ctx, o, old)
 	if err != nil {
@@ -151,7 +151,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	if g.server, err = postgres.Create(ctx, so); err != nil {
 		return err
 	}
-	if !g.info.OIDsKept { // the captured rows are found by the primary's OIDs, so none of another table may be the same
+	if !g.info.OIDsKept { // captured rows are keyed by the primary's OIDs, so avoid collisions
 		if err := reserve(ctx, g.server, "-o", foreignOID); err != nil {
 			return err
 		}
@@ -181,7 +181,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	return files.Wait()
 }
 
-// open starts the restored server, with schema foreshadow and without ways to the host.
+// open starts the restored server, adds schema foreshadow and removes access to the host.
 func (g *generation) open(ctx context.Context, o Options, src *source) (err error) {
 	if g.server, err = postgres.Open(serverOptions(o, g.dir, false)); err != nil {
 		return err
@@ -214,7 +214,7 @@ func (g *generation) open(ctx context.Context, o Options, src *source) (err erro
 	return g.save()
 }
 
-// reserve lets a server's next OID (-o) or transaction (-x) have a number. The server must not be running.
+// reserve sets the next OID (-o) or transaction ID (-x) of a stopped server.
 func reserve(ctx context.Context, s *postgres.Server, which string, next int) error {
 	out, err := s.Command(ctx, "pg_resetwal", "-f", which, strconv.Itoa(next), s.Dir()).CombinedOutput()
 	if err != nil {
@@ -231,21 +231,21 @@ func (g *generation) save() error {
 	return os.WriteFile(g.file("info.json"), append(b, '\n'), 0o600)
 }
 
-// hide closes the files to other accounts, as earlier versions did not. The server's own account needs to read its data
-// alone.
+// hide makes the generation's files private, which earlier versions did not do. The server's OS user only needs the
+// data directory.
 func (g *generation) hide() error {
 	files, err := filepath.Glob(g.file("*.*"))
 	for _, file := range files {
 		info, missing := os.Stat(file)
-		if missing == nil && info.Mode().IsRegular() { // or what an interrupted run has left could not be removed
+		if missing == nil && info.Mode().IsRegular() { // a leftover directory must stay removable
 			err = errors.Join(err, os.Chmod(file, 0o600))
 		}
 	}
 	return err
 }
 
-// openGeneration starts a generation of an earlier run. It refuses one made for other databases, and one whose server
-// was running when the host went down: that server does not sync to disk.
+// openGeneration starts a generation from an earlier run. It fails if the generation was built for other databases, or
+// if its server, which runs without fsync, was running when the host went down.
 func openGeneration(ctx context.Context, o Options, dir string) (*generation, error) {
 	g := &generation{dir: dir}
 	b, err := os.ReadFile(g.file("info.json"))
@@ -309,7 +309,7 @@ func (g *generation) updateCatalog(ctx context.Context, o Options) error {
 	return g.save()
 }
 
-// bootID identifies the run of the host's kernel; it is empty on systems without one.
+// bootID returns the kernel's boot ID, or "" on systems without one.
 func bootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(id))
@@ -331,12 +331,11 @@ func removeGeneration(ctx context.Context, o Options, dir string) {
 	}
 }
 
-// stop stops the server; it can be started again from disk.
 func (g *generation) stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	g.scratch.stop(true)
-	_ = g.server.Stop(ctx, true) // kills it at the timeout
+	_ = g.server.Stop(ctx, true) // kills the server at the timeout
 }
 
 func (g *generation) destroy() {

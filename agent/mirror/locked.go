@@ -14,13 +14,14 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// pg_dump waits for every table that it describes. One that stays locked would hold up the rest of the schema, and
-// revoked privileges would still count here. So it is left out of the dump and described as the last generation has it.
+// pg_dump waits for a lock on every table that it dumps. A table that stays locked would delay the whole copy, and
+// privileges revoked on the primary would remain in effect here. Such a table is therefore excluded from the dump, and
+// its definition is taken from the previous generation.
 
 //go:embed locked.sql
 var lockedSQL string
 
-// lockedTable is a relation that nobody can read now. Privileges are statements that set its owner and ACLs.
+// lockedTable is an exclusively locked relation. Privileges holds the statements that set its owner and ACLs.
 type lockedTable struct{ Name, OID, Privileges string }
 
 // lockGrace is longer than most ACCESS EXCLUSIVE locks last.
@@ -53,7 +54,7 @@ func containsTable(all []lockedTable, name string) bool {
 	return slices.ContainsFunc(all, func(t lockedTable) bool { return t.Name == name })
 }
 
-// locksReleased says that a table which this generation describes as the one before did can be read again.
+// locksReleased reports whether a table that was locked when g was built is readable again.
 func (w *watcher) locksReleased(ctx context.Context, g *generation) (bool, error) {
 	for i, names := range g.info.Locked {
 		if len(names) == 0 || i >= len(w.conns) {
@@ -70,7 +71,8 @@ func (w *watcher) locksReleased(ctx context.Context, g *generation) (bool, error
 	return false, nil
 }
 
-// dumpLocked is pg_dump of a database's locked tables from g, which may be nil. It is nil if g has none of them.
+// dumpLocked returns the pg_dump command that dumps a database's locked tables from g. It returns nil if g is nil or
+// has none of these tables.
 func (g *generation) dumpLocked(ctx context.Context, o Options, d database, args ...string) (*exec.Cmd, error) {
 	if g == nil || len(d.Locked) == 0 {
 		return nil, nil
@@ -100,7 +102,7 @@ func (g *generation) dumpLocked(ctx context.Context, o Options, d database, args
 		g.server.DSN(adminRole, d.Name))...)
 }
 
-// addMissing adds the entries of locked tables that a dump lacks. It has some already, such as an unlocked sequence's.
+// addMissing appends the entries of locked tables that dump lacks. dump may have some, such as an unlocked sequence.
 func addMissing(dump, locked string) string {
 	if locked == "" {
 		return dump
@@ -119,7 +121,7 @@ func addMissing(dump, locked string) string {
 func (d database) lockedPrivileges() string {
 	var b strings.Builder
 	for _, t := range d.Locked {
-		name := strings.NewReplacer("\n", " ", "\r", " ").Replace(t.Name) // either ends a comment
+		name := strings.NewReplacer("\n", " ", "\r", " ").Replace(t.Name) // a line break would end the SQL comment
 		fmt.Fprintf(&b, "--\n-- Name: %s; Type: ACL; Schema: -; Owner: -\n--\n\n%s\n", name, t.Privileges)
 	}
 	return b.String()

@@ -1,8 +1,9 @@
-// Package mirror keeps a schema-only replica of the primary: a private PostgreSQL, the catalog server, with the
-// primary's schema, roles and grants, schema foreshadow, and no rows. It does what only PostgreSQL itself can do the
-// same: catalog queries, analysis of statements, transaction states, privileges. The SQL engine opens one Session per
-// client. The package only reads from the primary; it must never write there, store passwords or rows other than the
-// configuration tables of extensions, or let a role reach files or programs of this host. See DESIGN.md.
+// Package mirror maintains the catalog server: a private PostgreSQL server with the primary's schema, roles and grants,
+// schema foreshadow, and no rows. It handles the work that must behave exactly as in PostgreSQL: catalog queries,
+// statement analysis, transaction states and privileges. The SQL engine opens one Session per client.
+//
+// The package must never write to the primary, store passwords or rows (except the configuration tables of extensions),
+// or give a role access to this host's files or programs. See DESIGN.md.
 package mirror
 
 import (
@@ -29,27 +30,27 @@ import (
 
 var errNotReady = errors.New("the primary's schema has not been copied yet")
 
-// Options say which databases to replicate and where. Dir, SourceDSN and CatalogSQL are required.
+// Options configures a Mirror. Dir, SourceDSN and CatalogSQL are required.
 type Options struct {
 	Dir         string        // kept between runs; the server's OS user must be able to enter it
 	SourceDSN   string        // of the primary; its database is used when no others are named
-	Databases   []string      // names; those that the primary does not have are left out
+	Databases   []string      // names that do not exist on the primary are ignored
 	All         bool          // all databases of the primary, also new ones
-	Found       func(Found)   // learns which databases there are, whenever that changes; must not wait
+	Found       func(Found)   // called when the set of databases changes; must not block
 	CatalogSQL  string        // creates schema foreshadow
 	BinDir      string        // "" = the newest PostgreSQL found
-	OSUser      string        // runs the server when we are root
+	OSUser      string        // runs the server if the agent runs as root
 	MaxSessions int           // 0 = 100
-	Poll        time.Duration // between checks of the primary's schema; 0 = a second
+	Poll        time.Duration // interval between schema checks; 0 = one second
 	Log         *slog.Logger
 
-	fixed  bool        // the one database of SourceDSN, whether it exists or not
+	fixed  bool        // only the database of SourceDSN, whether or not it exists
 	own    string      // the database of SourceDSN
-	wanted []string    // Databases as given; findDatabases replaces Databases by those that exist
-	conns  []*pgx.Conn // the watcher's, for session
+	wanted []string    // Databases as configured, before findDatabases filters them
+	conns  []*pgx.Conn // the watcher's connections, used by session
 	large  int         // see largeSchema
 
-	superuser *atomic.Bool // the role of SourceDSN was one at the last connection; may be nil
+	superuser *atomic.Bool // whether the agent's role was a superuser at the last connection; may be nil
 }
 
 // Mirror is the catalog server with its sessions. A schema change builds a new server beside the old one, and idle
@@ -59,10 +60,10 @@ type Mirror struct {
 	building sync.Mutex // one build at a time
 	ready    chan struct{}
 	once     sync.Once
-	retired  sync.WaitGroup // old servers that are being removed, copies for the next one, and what spares do
+	retired  sync.WaitGroup // background work: removing old servers, copying bases, opening spares
 	hint     chan struct{}  // holds a value when the schema has probably changed
-	checked  atomic.Int64   // when the copy last was current, in nanoseconds of Unix time; 0 is never
-	waiters  chan chan bool // each gets, after the next check, whether the copy is current; it must have room for that
+	checked  atomic.Int64   // when the copy was last known to be current, in Unix nanoseconds; 0 = never
+	waiters  chan chan bool // buffered channels that learn after the next check whether the copy is current
 
 	mu       sync.Mutex
 	current  *generation // nil until ready and after Close
@@ -70,7 +71,7 @@ type Mirror struct {
 	spares   []*spare // the oldest first
 }
 
-// New checks the options; Run does the work.
+// New validates the options. Run starts the mirror.
 func New(o Options) (*Mirror, error) {
 	if o.Dir == "" || o.SourceDSN == "" || o.CatalogSQL == "" {
 		return nil, errors.New("mirror: Dir, SourceDSN and CatalogSQL are required")
@@ -92,8 +93,8 @@ func New(o Options) (*Mirror, error) {
 		sessions: map[*Session]struct{}{}}, nil
 }
 
-// Run serves until the context ends. It starts with the last run's copy at once, even when the primary is down, else
-// builds a first one. Then it follows schema changes.
+// Run serves sessions and follows schema changes until ctx ends. It starts with the last run's copy if there is one,
+// even while the primary is down.
 func (m *Mirror) Run(ctx context.Context) error {
 	if err := os.MkdirAll(m.opts.Dir, 0o755); err != nil {
 		return fmt.Errorf("create directory of the catalog server: %w", err)
@@ -108,7 +109,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 // Ready is closed once sessions can be opened.
 func (m *Mirror) Ready() <-chan struct{} { return m.ready }
 
-// Checked is when the copy last was known to have the primary's schema; zero if it has not been since the start.
+// Checked returns when the copy was last known to match the primary's schema, or zero if not since startup.
 func (m *Mirror) Checked() (at time.Time) {
 	if n := m.checked.Load(); n != 0 {
 		at = time.Unix(0, n)
@@ -116,22 +117,22 @@ func (m *Mirror) Checked() (at time.Time) {
 	return at
 }
 
-// Session opens a backend for a role of the primary. startup holds the client's startup parameters; without an entry
-// "database" it is the first database. Errors are FATAL, as PostgreSQL would send them to the client.
+// Session opens a backend for a role of the primary. startup holds the client's startup parameters; "database" defaults
+// to the first database. Errors have severity FATAL, as in PostgreSQL.
 func (m *Mirror) Session(ctx context.Context, role string, startup map[string]string) (*Session, error) {
 	g := m.hold()
 	if g == nil {
 		return nil, unavailable(errNotReady)
 	}
 	defer m.release(g)
-	// without client_encoding it would be the database's
+	// client_encoding would default to the database's encoding
 	params := map[string]string{"client_encoding": "UTF8", "database": g.info.Databases[0]}
 	maps.Copy(params, startup)
 	delete(params, "replication")
 	params["user"] = role
 	database := params["database"]
 	if !slices.Contains(g.info.Databases, database) {
-		if !m.opts.fixed { // it exists, but its schema is not copied yet
+		if !m.opts.fixed { // the database exists, but its schema is not copied yet
 			return nil, unavailable(errNotReady)
 		}
 		return nil, fatal(sqlerr.New(sqlerr.InvalidCatalogName, "database %q does not exist", database))
@@ -158,7 +159,7 @@ func (m *Mirror) Session(ctx context.Context, role string, startup map[string]st
 	return s, nil
 }
 
-// HasRole says whether the primary had this role when its schema was last copied. It fails while there is no copy.
+// HasRole reports whether the role existed on the primary at the last schema copy. It fails before the first copy.
 func (m *Mirror) HasRole(role string) (bool, error) {
 	g := m.generation()
 	if g == nil {
@@ -167,8 +168,8 @@ func (m *Mirror) HasRole(role string) (bool, error) {
 	return slices.Contains(g.info.Roles, role), nil
 }
 
-// MayConnect fails unless the primary has a role and lets it connect to a database. Of a database without a schema here, as
-// the agent does not follow it any more, only the role is known.
+// MayConnect returns an error unless the role exists and may connect to the database. For a database that the agent no
+// longer follows, it only checks that the role exists.
 func (m *Mirror) MayConnect(ctx context.Context, role, database string) error {
 	g := m.generation()
 	if g == nil {
@@ -187,8 +188,8 @@ func (m *Mirror) MayConnect(ctx context.Context, role, database string) error {
 	return nil
 }
 
-// MaySignal says whether the primary lets a role interrupt the sessions of another one, whose privileges it inherits or
-// not: superusers may interrupt all, others those of no superuser.
+// MaySignal reports whether the primary lets role interrupt the sessions of other. inherits tells whether role has the
+// privileges of other. Only a superuser may interrupt a superuser.
 func (m *Mirror) MaySignal(role, other string, inherits bool) bool {
 	g := m.generation()
 	switch {
@@ -221,8 +222,8 @@ type Schema struct {
 	PostData string // indexes, constraints, triggers
 }
 
-// SchemaDump returns the files of one database, as of the last copy. They never change, and stay for at least a minute
-// after the next one.
+// SchemaDump returns a database's schema files as of the last copy. The files never change, and are kept for at least a
+// minute after the next copy.
 func (m *Mirror) SchemaDump(database string) (Schema, error) {
 	g := m.generation()
 	if g == nil {
@@ -239,7 +240,7 @@ func (m *Mirror) SchemaDump(database string) (Schema, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), sourceTimeout)
 		defer cancel()
 		if err := g.dumpBase(ctx, m.opts, i, false); err != nil {
-			if m.generation() != g { // a newer one has taken the base
+			if m.generation() != g { // a newer generation has taken over the base
 				return m.SchemaDump(database)
 			}
 			return Schema{}, err
@@ -248,7 +249,7 @@ func (m *Mirror) SchemaDump(database string) (Schema, error) {
 	return Schema{Roles: g.file("roles.sql"), PreData: g.instanceFile(i, "pre"), PostData: g.instanceFile(i, "post")}, nil
 }
 
-// Properties returns what pg_dump leaves out of a database's schema.
+// Properties returns the database properties that pg_dump omits.
 func (m *Mirror) Properties(name string) restore.Database {
 	g := m.generation()
 	if g == nil {
@@ -256,7 +257,7 @@ func (m *Mirror) Properties(name string) restore.Database {
 	}
 	i := slices.Index(g.info.Databases, cmp.Or(name, g.info.Databases[0]))
 	if i < 0 || i >= len(g.info.Properties) {
-		return restore.Database{} // built by an agent that did not store them
+		return restore.Database{} // built by an older release
 	}
 	p := g.info.Properties[i]
 	if now := g.defaults.Load(); now != nil && i < len(*now) {
@@ -265,14 +266,14 @@ func (m *Mirror) Properties(name string) restore.Database {
 	return p
 }
 
-// generation returns the current one, nil before the first.
+// generation returns the current generation, or nil before the first copy.
 func (m *Mirror) generation() *generation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.current
 }
 
-// hold is generation for a caller who is about to connect: the server runs until release.
+// hold returns the current generation and keeps its server running until release.
 func (m *Mirror) hold() *generation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -294,7 +295,7 @@ func (m *Mirror) forget(s *Session) {
 	m.mu.Unlock()
 }
 
-// sessionsOn lists the sessions on a server, and says whether another one is connecting.
+// sessionsOn returns the sessions on g, and reports whether another session is connecting to g.
 func (m *Mirror) sessionsOn(g *generation) (out []*Session, connecting bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -16,15 +16,15 @@ import (
 //go:embed session_state.sql
 var sessionState string
 
-// moveTimeout bounds a session's way to a new server. It has left the old one by then, so the end of the statement that
-// it moves for, whose time may be over or whose client may have cancelled it, must not end the session too.
+// moveTimeout bounds a session's move to a new server. The move ignores the statement's context: the session has
+// already left the old server, so a statement timeout or cancellation would otherwise end the session.
 const moveTimeout = time.Minute
 
-// setting is one thing to repeat on a new backend: a setting, or a statement such as PREPARE or LISTEN.
+// setting is session state to replay on a new backend: a setting, or a statement such as PREPARE or LISTEN.
 type setting struct{ kind, name, value string }
 
-// ensureBackend gives the session a backend on the current server. An idle session on an old one moves: it takes its
-// settings, SQL-level prepared statements and LISTENs along. Other statements are prepared again when next used.
+// ensureBackend gives the session a backend on the current server. An idle session on an old server moves with its
+// settings, SQL-level prepared statements and LISTENs. Other statements are prepared again on their next use.
 func (s *Session) ensureBackend(ctx context.Context) error {
 	w, g := &s.wire, s.mirror.generation()
 	if w.be != nil && (w.be.server == g || g == nil || !w.idle()) {
@@ -81,8 +81,8 @@ func (s *Session) leaveBackend() error {
 	return nil
 }
 
-// restoreState repeats the saved state on the new backend. What fails, as a PREPARE on a dropped table, is a warning; a
-// role that the session no longer has ends it, as it would go on with the rights of its login.
+// restoreState replays the saved state on the new backend. A failure, such as a PREPARE on a dropped table, becomes a
+// warning. Failing to set the role ends the session, which would otherwise continue with its login's privileges.
 func (s *Session) restoreState() error {
 	for _, item := range s.saved {
 		err := s.reapply(item)
@@ -125,7 +125,7 @@ func (s *Session) moveOff(g *generation) {
 	}
 	defer w.mu.Unlock()
 	if w.be != nil && w.be.server == g && w.idle() {
-		_ = s.leaveBackend() // after an error the session has ended or stays
+		_ = s.leaveBackend() // after an error, the session has ended or stays on g
 	}
 }
 

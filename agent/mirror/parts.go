@@ -12,8 +12,8 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// pg_dump locks all relations that it describes until it ends. On a primary with very many of them that would fill the
-// lock table, and statements of the application would fail. There they are dumped some at a time.
+// pg_dump locks every relation that it dumps until it exits. On a primary with very many relations, this would fill the
+// lock table and make the application's statements fail. Such a database is dumped in parts.
 
 var (
 	//go:embed parts.sql
@@ -22,10 +22,10 @@ var (
 	statisticsSQL string
 )
 
-// namesAtOnce is how many relations a call of pg_dump names: the system limits the length of its arguments.
+// namesAtOnce limits the relations per pg_dump call, because the OS limits the length of the arguments.
 const namesAtOnce = 10_000
 
-// readParts finds out whether the database has to be dumped in parts.
+// readParts determines whether the database must be dumped in parts.
 func (d *database) readParts(ctx context.Context, conn *pgx.Conn) error {
 	rows, err := conn.Query(ctx, partsSQL)
 	if err != nil {
@@ -37,8 +37,8 @@ func (d *database) readParts(ctx context.Context, conn *pgx.Conn) error {
 	return conn.QueryRow(ctx, statisticsSQL).Scan(&d.Statistics)
 }
 
-// dumpParts reads the texts of a database's dump. What is no relation comes first. Entries that need some of a later
-// part fail at first when they are restored, and are tried again.
+// dumpParts dumps a database, starting with the objects that are not relations. During the restore, entries that depend
+// on a later part fail and are retried.
 func dumpParts(ctx context.Context, o Options, db database, read func(dump *exec.Cmd) ([]string, error),
 	args ...string) ([]string, error) {
 	dump := func(more ...string) ([]string, error) {

@@ -13,13 +13,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// lockdownSQL removes the ways by which users could reach this host.
+// lockdownSQL revokes everything that would give users access to this host.
 //
 //go:embed lockdown.sql
 var lockdownSQL string
 
-// connectAdmin opens a superuser's connection to the private server. It may write, finds only pg_catalog without a
-// schema name, and its commits survive a kill of the server.
+// connectAdmin opens a superuser connection to the catalog server. The session is read-write, has only pg_catalog in
+// its search_path, and commits synchronously so that its changes survive a kill of the server.
 func (g *generation) connectAdmin(ctx context.Context, role, db string) (*pgconn.PgConn, error) {
 	cfg, err := pgconn.ParseConfig(g.server.DSN(role, db))
 	if err != nil {
@@ -32,7 +32,7 @@ func (g *generation) connectAdmin(ctx context.Context, role, db string) (*pgconn
 	return pgconn.ConnectConfig(ctx, cfg)
 }
 
-// administer does something as the superuser of a database.
+// administer calls do with a superuser connection to the database.
 func (g *generation) administer(ctx context.Context, database string, do func(*pgconn.PgConn) error) error {
 	conn, err := g.connectAdmin(ctx, adminRole, database)
 	if err != nil {
@@ -42,7 +42,6 @@ func (g *generation) administer(ctx context.Context, database string, do func(*p
 	return do(conn)
 }
 
-// restore creates roles, databases and their schemas on the new server.
 func (g *generation) restore(ctx context.Context, o Options, src *source, dumps []string) error {
 	admin, err := g.connectAdmin(ctx, "postgres", "template1")
 	if err != nil {
@@ -56,7 +55,7 @@ func (g *generation) restore(ctx context.Context, o Options, src *source, dumps 
 	g.restoreRoles(ctx, admin, src)
 	for _, t := range src.tablespaces {
 		if err := g.createTablespace(ctx, admin, t); err != nil {
-			o.Log.Debug("scripts that name a tablespace cannot be tried", "tablespace", t.Name, "error", err)
+			o.Log.Debug("could not create a tablespace; scripts that use it cannot be tested", "tablespace", t.Name, "error", err)
 		}
 	}
 	for i := range src.databases {
@@ -70,7 +69,7 @@ func (g *generation) restore(ctx context.Context, o Options, src *source, dumps 
 	return nil
 }
 
-// restoreRoles runs one statement at a time, so that a role that cannot be created here does not cost the others.
+// restoreRoles runs one statement at a time, so that one failing role does not affect the others.
 func (g *generation) restoreRoles(ctx context.Context, admin *pgconn.PgConn, src *source) {
 	for _, r := range src.roles {
 		g.info.Roles = append(g.info.Roles, r.name)
@@ -83,14 +82,14 @@ func (g *generation) restoreRoles(ctx context.Context, admin *pgconn.PgConn, src
 	}
 }
 
-// createTablespace makes one inside the data directory, with the primary's OID.
+// createTablespace creates an in-place tablespace with the primary's OID.
 func (g *generation) createTablespace(ctx context.Context, admin *pgconn.PgConn, t tablespace) error {
 	statements := []string{"SET allow_in_place_tablespaces = on", "CREATE TABLESPACE " + ident(t.Name) + " LOCATION ''"}
-	if g.info.OIDsKept && g.server.Version() >= 15 { // since when pg_upgrade keeps them
+	if g.info.OIDsKept && g.server.Version() >= 15 { // pg_upgrade preserves these OIDs since version 15
 		statements = slices.Insert(statements, 1,
 			"SELECT pg_catalog.binary_upgrade_set_next_pg_tablespace_oid('"+t.OID+"'::pg_catalog.oid)")
 	}
-	for _, sql := range statements { // each by itself: no transaction may create one
+	for _, sql := range statements { // CREATE TABLESPACE cannot run in a transaction
 		if err := restore.Exec(ctx, admin, sql); err != nil {
 			return err
 		}
@@ -98,16 +97,16 @@ func (g *generation) createTablespace(ctx context.Context, admin *pgconn.PgConn,
 	return nil
 }
 
-// createDatabase creates an empty database with the primary's collation. Where this host lacks that, the database
-// orders by bytes, and foreshadow.missing_collation names the collation, so that the engine refuses to order text.
+// createDatabase creates an empty database with the primary's collation. If this host lacks the collation, the database
+// sorts by bytes and foreshadow.missing_collation is set, which makes the engine refuse to sort text.
 func (g *generation) createDatabase(ctx context.Context, admin *pgconn.PgConn, d database) error {
 	if err := restore.Exec(ctx, admin, "DROP DATABASE IF EXISTS "+ident(d.Name)); err != nil {
 		return err
 	}
 	options := ""
 	if g.server.Version() >= 15 {
-		options = " STRATEGY file_copy" // the log would take longer
-		if len(d.OID) >= 5 {            // OIDs below 16384 are PostgreSQL's own
+		options = " STRATEGY file_copy" // faster than wal_log
+		if len(d.OID) >= 5 {            // OIDs below 16384 are reserved
 			options += " OID " + d.OID
 		}
 	}
@@ -122,10 +121,10 @@ func (g *generation) createDatabase(ctx context.Context, admin *pgconn.PgConn, d
 	return setForDatabase(ctx, admin, d.Name, "missing_collation", collation)
 }
 
-// entriesPerBatch is how many entries of a dump run in one implicit transaction, as long as none of them fails.
+// entriesPerBatch is the number of dump entries per implicit transaction, as long as none fails.
 const entriesPerBatch = 100
 
-// restoreDatabase runs a dump. An entry that fails needs something that this host lacks, and becomes a warning.
+// restoreDatabase restores a dump. An entry that fails depends on something this host lacks, and becomes a warning.
 func (g *generation) restoreDatabase(ctx context.Context, o Options, d database, dump string) error {
 	conn, err := g.connectAdmin(ctx, adminRole, d.Name)
 	if err != nil {
@@ -139,7 +138,7 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 		Type:     func(ctx context.Context, name string) error { return g.createTextDomain(ctx, o, conn, d, name) },
 		Replaced: func(object, what string) { g.warn("%s: %s %s", d.Name, object, what) }}
 	if g.info.OIDsKept && g.server.Version() < 15 {
-		// Files of a rolled-back table stay until a checkpoint there, in the way of the next attempt with the same OID.
+		// The files of a rolled-back table remain until a checkpoint and would block a retry with the same OID.
 		r.Failed = func(ctx context.Context) { _ = restore.Exec(ctx, conn, "CHECKPOINT") }
 	}
 	left, err := r.Do(ctx, restore.Entries(dump))
@@ -155,7 +154,7 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 	if err := g.configureBase(ctx, o, conn, d.Name); err != nil {
 		return err
 	}
-	return g.applySizes(ctx, conn, d.Sizes) // on the base, so that later copies of it need only what has changed
+	return g.applySizes(ctx, conn, d.Sizes) // on the base, so that later copies only update changed sizes
 }
 
 // createTextDomain replaces a missing type by a domain over text with the same OIDs.
@@ -180,8 +179,8 @@ func (g *generation) createTextDomain(
 	return restore.Exec(ctx, conn, sql+fmt.Sprintf("CREATE DOMAIN %s AS pg_catalog.text;", name))
 }
 
-// addCatalog creates schema foreshadow in a database, removes all ways to the host, and copies settings and sizes. The
-// server runs in its ordinary mode.
+// addCatalog creates schema foreshadow in a database, removes access to the host, and copies settings and sizes. The
+// server must not be in binary-upgrade mode.
 func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgConn, d database) error {
 	for _, sql := range d.properties().PrivilegesSQL(d.Name) {
 		if err := restore.Exec(ctx, conn, sql); err != nil {

@@ -16,9 +16,10 @@ var hostRoles = map[string]bool{
 	"pg_checkpoint": true, "pg_signal_autovacuum_worker": true,
 }
 
-// rolesSQL creates the primary's roles, without passwords, as clients have been authenticated before. Superusers become
-// roles that may read everything but change nothing of the server. No role has CREATEROLE: in older versions that is a
-// way to hostRoles. With oids, the server must be in binary-upgrade mode.
+// rolesSQL returns SQL that creates the primary's roles. They have no passwords, because clients are already
+// authenticated. Superusers become roles that can read everything but cannot administer the server. No role gets
+// CREATEROLE, which in older versions allows joining hostRoles. If oids is set, the server must be in binary-upgrade
+// mode.
 func rolesSQL(src *source, oids bool) string {
 	var b strings.Builder
 	for _, r := range src.roles {
@@ -35,7 +36,6 @@ func (r role) options() string {
 		roleOption(r.bypass || r.super, "BYPASSRLS")
 }
 
-// membershipsSQL grants roles to roles.
 func membershipsSQL(src *source) string {
 	var b strings.Builder
 	itself := map[string]bool{}
@@ -49,14 +49,14 @@ func membershipsSQL(src *source) string {
 		if hostRoles[m.group] {
 			continue
 		}
-		m.admin = m.admin && !itself[m.group] // only superusers grant what a superuser is; here it is none
+		m.admin = m.admin && !itself[m.group] // on the primary, only a superuser may grant a superuser role
 		fmt.Fprintf(&b, "GRANT %s TO %s%s;\n", ident(m.group), ident(m.member), m.options(super[m.group]))
 	}
 	return b.String()
 }
 
-// updateRolesSQL makes the roles of a server, by OID, those of the primary. What it returns last drops roles, which
-// other objects may still need.
+// updateRolesSQL returns SQL that makes the roles in have, keyed by OID, match the primary's. The drop statements must
+// run last, because other objects may still depend on the roles.
 func updateRolesSQL(have map[string]string, src *source) (create, drop string, err error) {
 	var b strings.Builder
 	kept := map[string]bool{}
@@ -72,7 +72,7 @@ func updateRolesSQL(have map[string]string, src *source) (create, drop string, e
 			fmt.Fprintf(&b, "ALTER ROLE %s%s;\n", ident(r.name), r.options())
 		}
 	}
-	// PostgreSQL's own memberships stay
+	// keep the built-in memberships
 	b.WriteString("DELETE FROM pg_catalog.pg_auth_members WHERE member >= 16384;\n" + membershipsSQL(src))
 	for _, name := range have {
 		if !kept[name] {
@@ -82,8 +82,8 @@ func updateRolesSQL(have map[string]string, src *source) (create, drop string, e
 	return b.String(), drop, nil
 }
 
-// instanceRolesSQL creates the roles of a predictive instance. Superusers are members of all ordinary roles there, so
-// that they can change tables and refresh materialized views as on the primary without being superusers on this host.
+// instanceRolesSQL returns SQL that creates the roles of a predictive instance. Superusers become members of all
+// ordinary roles, so that they can alter tables and refresh materialized views without being superusers on this host.
 func instanceRolesSQL(src *source) string {
 	var b strings.Builder
 	b.WriteString(rolesSQL(src, false))
@@ -93,7 +93,7 @@ func instanceRolesSQL(src *source) string {
 			continue
 		}
 		fmt.Fprintf(&b, "GRANT pg_write_all_data, pg_monitor TO %s;\n", ident(r.name))
-		for _, owner := range src.roles { // one by one: a role that is a member of the superuser cannot be granted to it
+		for _, owner := range src.roles { // separate grants, because a circular membership fails
 			if !super[owner.name] {
 				fmt.Fprintf(&b, "GRANT %s TO %s;\n", ident(owner.name), ident(r.name))
 			}
@@ -102,8 +102,8 @@ func instanceRolesSQL(src *source) string {
 	return b.String()
 }
 
-// options writes what a membership allows. A superuser's right to read everything is a membership here, which its
-// members inherit. Those that could not SET ROLE to it on the primary must not, and so inherit nothing from it.
+// options returns the WITH clause of a membership. A superuser's read access is an inheritable membership here, so a
+// member that cannot SET ROLE to the superuser on the primary must not inherit from it.
 func (m member) options(super bool) string {
 	admin := m.admin && !strings.HasPrefix(m.group, "pg_")
 	if m.inherit == nil || m.set == nil {
@@ -115,7 +115,7 @@ func (m member) options(super bool) string {
 	return fmt.Sprintf(" WITH ADMIN %t, INHERIT %t, SET %t", admin, *m.inherit && (*m.set || !super), *m.set)
 }
 
-// superusers are the superusers and all roles that inherit from them.
+// superusers returns the superusers and all roles that inherit from them.
 func superusers(src *source) map[string]bool {
 	super := map[string]bool{}
 	for _, r := range src.roles {
@@ -132,7 +132,7 @@ func superusers(src *source) map[string]bool {
 	return super
 }
 
-// roleOID is the primary's, except for its first superuser: that has OID 10 everywhere, which ours has here.
+// roleOID returns the role's OID on the primary, except for the bootstrap superuser, whose OID 10 adminRole has here.
 func roleOID(r role) string {
 	if r.oid == "10" {
 		return fmt.Sprint(firstOID - 10)
@@ -151,7 +151,6 @@ func ident(name string) string { return pgx.Identifier{name}.Sanitize() }
 
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// properties are what predictive instances need too.
 func (d database) properties() restore.Database {
 	return restore.Database{
 		Owner: d.Owner, Comment: d.Comment, Collate: d.Collate, Ctype: d.Ctype,

@@ -14,43 +14,43 @@ import (
 )
 
 const (
-	// fetchRows is how many rows one Execute message asks for. Other statements can run in between, as portals stay open.
+	// fetchRows is the row limit of one Execute message. Other statements can run between fetches.
 	fetchRows = 2048
 	// batchRows and batchBytes bound one batch.
 	batchRows  = 1024
 	batchBytes = 256 << 10
-	// heldBytes bounds what one result keeps in memory because another statement ran before it was read.
+	// heldBytes limits the memory for buffering an unread result while another statement runs.
 	heldBytes = 64 << 20
 )
 
-// rows is a result whose portal is read fetchRows at a time.
+// rows is a result that is read from its portal fetchRows at a time.
 type rows struct {
 	wire      *wire
 	portal    string
 	fields    []result.Field
 	txEpoch   int
 	held      []*result.Batch // received, but not returned by Next yet
-	size      int             // bytes in held
-	lastLen   int             // rows of the last batch
-	lastBytes int             // bytes of its values
+	size      int
+	lastLen   int // rows in the last batch
+	lastBytes int // value bytes in the last batch
 	done      bool
 	closed    bool
 	copying   bool
-	limit     int64 // of rows to return; 0 is none
-	named     bool  // the client named the portal, which outlives these rows
+	limit     int64 // maximum rows to return; 0 = no limit
+	named     bool  // the client named the portal, so it outlives this result
 	count     int64
 	tag       string
 	err       error
-	asked     context.Context // of the last Next; its end also ends what Close waits for
+	asked     context.Context // context of the last Next; also bounds Close
 }
 
-// Fields describes the columns, of COPY too; nil when the statement returns no rows.
+// Fields describes the columns, also for COPY. It returns nil if the statement returns no rows.
 func (r *rows) Fields() []result.Field { return r.fields }
 
-// Tag is the command tag, valid after io.EOF.
+// Tag returns the command tag, which is valid after io.EOF.
 func (r *rows) Tag() string { return r.tag }
 
-// Copy says that the statement was COPY TO STDOUT: each row is one Encoded value, the payload of a CopyData message.
+// Copy reports whether the statement was COPY TO STDOUT. Each row is then one Encoded value: a CopyData payload.
 func (r *rows) Copy() bool { return r.copying }
 
 // Next returns the next batch of Encoded columns.
@@ -78,7 +78,7 @@ func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
 	}
 }
 
-// start runs the portal, and reads the first batch of its rows or to its end.
+// start executes the portal and reads the first batch.
 func (r *rows) start() (result.Rows, error) {
 	err := r.fetch()
 	if err == nil {
@@ -90,7 +90,7 @@ func (r *rows) start() (result.Rows, error) {
 	return r, nil
 }
 
-// readMore reads on in the current fetch, or starts another.
+// readMore continues the current fetch or starts a new one.
 func (r *rows) readMore(ctx context.Context) error {
 	if r.wire.dead != nil {
 		return r.wire.dead
@@ -115,7 +115,7 @@ func (r *rows) readMore(ctx context.Context) error {
 	return r.readBatch()
 }
 
-// fetch asks for more rows, which makes this the active result.
+// fetch requests more rows and makes r the active result.
 func (r *rows) fetch() error {
 	most := int64(fetchRows)
 	if r.limit > 0 {
@@ -126,7 +126,6 @@ func (r *rows) fetch() error {
 	return r.wire.flush()
 }
 
-// readBatch reads one batch, or to the end of the fetch.
 func (r *rows) readBatch() error {
 	b := r.newBatch()
 	for b.rows < batchRows && b.bytes < batchBytes {
@@ -163,7 +162,7 @@ func (r *rows) readBatch() error {
 	return nil
 }
 
-// copied has one entry for each column that a COPY sends: of type bytea in its binary format, else text.
+// copied returns a field for each column of a COPY: bytea in binary format, otherwise text.
 func copied(m *pgproto3.CopyOutResponse) []result.Field {
 	out := make([]result.Field, len(m.ColumnFormatCodes))
 	for i := range out {
@@ -175,7 +174,7 @@ func copied(m *pgproto3.CopyOutResponse) []result.Field {
 	return out
 }
 
-// finish takes the tag. A SELECT's tag counts the last fetch only, so the count is ours.
+// finish records the command tag. The row count is replaced, because the server counts only the last fetch.
 func (r *rows) finish(tag string) error {
 	r.wire.active, r.done, r.tag = nil, true, tag
 	for _, verb := range []string{"SELECT ", "FETCH "} {
@@ -223,7 +222,6 @@ func (r *rows) readAll() error {
 	return r.err
 }
 
-// texts returns the rows in memory as text.
 func (r *rows) texts() [][]*string {
 	var out [][]*string
 	for _, b := range r.held {
@@ -238,7 +236,6 @@ func (r *rows) texts() [][]*string {
 	return out
 }
 
-// asText is a row as text; nil is NULL.
 func asText(row [][]byte) []*string {
 	out := make([]*string, len(row))
 	for i, v := range row {
@@ -250,8 +247,8 @@ func asText(row [][]byte) []*string {
 	return out
 }
 
-// drain reads the rest of the fetch into memory, because another statement needs the connection. A result too large for
-// that fails when it is read on; the other statement does not.
+// drain buffers the rest of the fetch, because another statement needs the connection. If the result is too large, the
+// next read of this result fails, and the other statement proceeds.
 func (r *rows) drain() error {
 	for r.wire.active == r {
 		if err := r.readBatch(); err != nil {
@@ -303,13 +300,13 @@ func (r *rows) Close() error {
 // batch collects rows. It copies the values, as the next message overwrites them.
 type batch struct {
 	columns []result.Column
-	arena   []byte // holds the values
+	arena   []byte
 	rows    int
 	bytes   int // of values and their slice headers
 	guess   int // expected number of rows
 }
 
-// newBatch reserves what the last batch needed: small results stay cheap, and large ones are not copied repeatedly.
+// newBatch preallocates the size of the last batch, which keeps small results cheap and avoids regrowing large ones.
 func (r *rows) newBatch() *batch {
 	return &batch{arena: make([]byte, 0, min(r.lastBytes+r.lastBytes/8+256, 2*batchBytes)), guess: r.lastLen}
 }

@@ -16,27 +16,26 @@ import (
 	deployed "foreshadow/deploy/sql"
 )
 
-// scratchRole runs the scripts. It is no superuser.
+// scratchRole runs the scripts. It is not a superuser.
 const scratchRole = "foreshadow_scratch"
 
-// scratchSQL makes a database a template for copies.
-//
 //go:embed scratch.sql
 var scratchSQL string
 
-// Scratch is a copy of a database that a script may change in any way. Close drops it, whatever still runs there.
+// Scratch is a disposable copy of a database that a script may change freely. Close drops it, even if it is in use.
 type Scratch struct {
 	server      *postgres.Server
 	admin, name string
 	settings    map[string]string
 	conn        *pgconn.PgConn // runs the script; nil before its first statement
 	roles       []string       // created by the script
-	roleLock    *pgconn.PgConn // holds a lock: roles belong to the server, and another script may create the same ones
+	roleLock    *pgconn.PgConn // serializes scripts that create roles, which are server-wide
 	release     func()
 }
 
-// PrepareScratch makes a database a template for copies; nobody else may use it. admin is the server's superuser.
-// triggers says that the primary has the event triggers that let schema changes of published tables succeed.
+// PrepareScratch turns a database into a template for scratch copies; the database must not be in use. admin is the
+// server's superuser. triggers is true if the primary has the event triggers that allow schema changes of published
+// tables.
 func PrepareScratch(ctx context.Context, server *postgres.Server, admin, database string, triggers bool) error {
 	conn, err := pgconn.Connect(ctx, server.DSN(admin, database)+" search_path=pg_catalog,pg_temp")
 	if err != nil {
@@ -49,8 +48,8 @@ func PrepareScratch(ctx context.Context, server *postgres.Server, admin, databas
 	return Publish(ctx, conn, triggers)
 }
 
-// Publish publishes every table of a database as the agent does on the primary: without those event triggers, some
-// schema changes of published tables fail there.
+// Publish publishes every table of a database, as the agent does on the primary. Unless triggers is set, some schema
+// changes of published tables then fail, as they would on the primary.
 func Publish(ctx context.Context, conn *pgconn.PgConn, triggers bool) error {
 	for query := range strings.SplitSeq(strings.TrimSpace(deployed.Publication), `\gexec`) {
 		if query == "" {
@@ -72,7 +71,7 @@ func Publish(ctx context.Context, conn *pgconn.PgConn, triggers bool) error {
 	return nil
 }
 
-// OpenScratch copies a template. settings are those of the session that would run the script.
+// OpenScratch creates a copy of a template. settings are the session settings for the script.
 func OpenScratch(
 	ctx context.Context, server *postgres.Server, admin, template, name string, settings map[string]string,
 ) (*Scratch, error) {
@@ -85,8 +84,9 @@ func OpenScratch(
 	return s, nil
 }
 
-// replicationRole lets scratchRole load rows past triggers and foreign keys, or ends that; only a superuser may decide
-// it. A superuser must not load them itself: constraints, indexes and generated columns may call users' functions.
+// replicationRole returns the statement that sets or resets session_replication_role for scratchRole, so that the role
+// can load rows without triggers and foreign keys. Only a superuser can run it. A superuser must not load the rows
+// directly, because constraints, indexes and generated columns may call user-defined functions.
 func (s *Scratch) replicationRole(command, value string) string {
 	return "ALTER ROLE " + scratchRole + " IN DATABASE " + ident(s.name) + " " + command +
 		" session_replication_role" + value
@@ -97,13 +97,13 @@ func (s *Scratch) connect(ctx context.Context) (*pgconn.PgConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The copy's tables are small. Without this, indexes that the primary would use are not used here.
+	// The copy's tables are small, so the planner would otherwise ignore indexes that the primary uses.
 	cfg.RuntimeParams = map[string]string{"default_transaction_read_only": "off", "enable_seqscan": "off"}
 	maps.Copy(cfg.RuntimeParams, s.settings)
 	return pgconn.ConnectConfig(ctx, cfg)
 }
 
-// Fill runs COPY ... FROM STDIN commands, each with its data, then further statements. It must come before the script.
+// Fill runs each COPY ... FROM STDIN command with its data, then the statements in after. Call it before the script.
 func (s *Scratch) Fill(ctx context.Context, copies [][2]string, after []string) error {
 	conn, err := s.connect(ctx)
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *Scratch) Fill(ctx context.Context, copies [][2]string, after []string) 
 //go:embed scratch_checks.sql
 var scratchChecksSQL string
 
-// load copies rows through conn while constraints that the primary's rows may violate are not enforced.
+// load copies rows through conn, with the constraints disabled that the primary's rows may violate.
 func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]string) error {
 	admin, err := s.connectAdmin(ctx, s.name)
 	if err != nil {
@@ -147,7 +147,6 @@ func (s *Scratch) load(ctx context.Context, conn *pgconn.PgConn, copies [][2]str
 	return enforce("true")
 }
 
-// session returns the session that runs the script.
 func (s *Scratch) session(ctx context.Context) (*pgconn.PgConn, error) {
 	if s.conn != nil {
 		return s.conn, nil
@@ -215,7 +214,7 @@ func (s *Scratch) Copy(ctx context.Context, sql, data string) error {
 	return fromPgError(err)
 }
 
-// Role creates a role without privileges until the copy is dropped. Another script that wants roles waits until then.
+// Role creates an unprivileged role that exists until Close. Other scripts that create roles wait until then.
 func (s *Scratch) Role(ctx context.Context, name string) error {
 	if s.roleLock == nil {
 		conn, err := s.connectAdmin(ctx, "template1")
@@ -235,7 +234,7 @@ func (s *Scratch) Role(ctx context.Context, name string) error {
 	return s.asAdmin(ctx, "GRANT "+ident(name)+" TO "+scratchRole)
 }
 
-// Close drops the copy. What cannot be dropped goes with the server.
+// Close drops the copy. Anything that cannot be dropped is removed with the server.
 func (s *Scratch) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -253,13 +252,12 @@ func (s *Scratch) Close() {
 	s.release()
 }
 
-// fromPgError turns PostgreSQL's own errors into those that users see.
 func fromPgError(err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) {
 		return err
 	}
 	out := fromPostgres(e)
-	out.Where = "" // it may name what only the copy has
+	out.Where = "" // may name objects that exist only in the copy
 	return out
 }

@@ -12,30 +12,29 @@ import (
 )
 
 const (
-	// scratchIdle is how long the scratch server runs without a script.
+	// scratchIdle is how long the scratch server keeps running after the last script.
 	scratchIdle = 5 * time.Minute
-	// maxScratches is how many scripts run at the same time. Further ones wait.
+	// maxScratches limits concurrent scripts; further scripts wait.
 	maxScratches = 2
-	// scratchMemory and scratchFile limit each process of that server and each of its files, in bytes.
+	// scratchMemory and scratchFile limit each process and each file of the scratch server, in bytes.
 	scratchMemory = 1 << 30
 	scratchFile   = 256 << 20
 )
 
-// scratchServer is a second server with a generation's schema, on which schema changes are tried first. The first
-// script copies the generation's base and starts it.
+// scratchServer is a second server with a generation's schema, used to try out schema changes. The first script creates
+// it from the generation's base.
 type scratchServer struct {
 	options, base postgres.Options
-	running       chan struct{} // has an element for each script that runs
+	running       chan struct{} // semaphore for running scripts
 
 	mu        sync.Mutex
-	server    *postgres.Server // nil while it is not needed
-	templates map[string]bool  // databases that PrepareScratch has made templates, and whether with triggers
-	copies    int              // in use
-	serial    int              // of the last copy's name
+	server    *postgres.Server // nil while stopped
+	templates map[string]bool  // prepared databases; true if prepared with triggers
+	copies    int              // copies in use
+	serial    int              // number in the last copy's name
 	idle      *time.Timer
 }
 
-// prepareScratch sets the options of the scratch server.
 func (g *generation) prepareScratch(o Options) {
 	so := serverOptions(o, g.dir, true)
 	so.Dir = g.file("scratch")
@@ -46,7 +45,6 @@ func (g *generation) prepareScratch(o Options) {
 	g.scratch.running = make(chan struct{}, maxScratches)
 }
 
-// create copies the base if this is the first script.
 func (r *scratchServer) create(ctx context.Context) error {
 	if exists(r.options.Dir) {
 		return nil
@@ -105,8 +103,7 @@ func (m *Mirror) Scratch(ctx context.Context, database string, settings map[stri
 	return s, nil
 }
 
-// acquire starts the server and makes the database a template if need be, and returns a name for the copy. triggers is
-// as for PrepareScratch.
+// acquire starts the server and prepares the template if necessary, and returns a name for the copy.
 func (r *scratchServer) acquire(ctx context.Context, database string, triggers bool) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -146,7 +143,7 @@ func (r *scratchServer) release() {
 	}
 }
 
-// stop stops the server if no script uses it, or anyway with force.
+// stop stops the server if no script uses it or force is set.
 func (r *scratchServer) stop(force bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -155,6 +152,6 @@ func (r *scratchServer) stop(force bool) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
-	_ = r.server.Stop(ctx, true) // kills it at the timeout
+	_ = r.server.Stop(ctx, true) // kills the server at the timeout
 	r.server = nil
 }

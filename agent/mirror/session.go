@@ -17,23 +17,25 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// Session is one client's way to the catalog server: it keeps the client's statements, and takes its settings along
-// when a newer server replaces the old one. Prepare and Execute send no Sync, so that the implicit transaction ends
-// exactly where the client's does. After an error a Sync is sent at once, as PostgreSQL ignores all else until then.
-// One goroutine uses a session; only Close, PID and TemporarySize may be called beside it. The wire's lock guards all of it.
+// Session is one client's connection to the catalog server. It keeps the client's statements and settings when a newer
+// server replaces the old one.
+//
+// Prepare and Execute send no Sync, so the implicit transaction ends exactly where the client's does. After an error, a
+// Sync is sent immediately, because PostgreSQL ignores all other messages until then.
+//
+// Only Close, PID and TemporarySize may be called concurrently with other methods. wire.mu guards all fields.
 type Session struct {
 	mirror  *Mirror
-	startup map[string]string // the parameters of each backend
+	startup map[string]string // startup parameters of each backend
 	wire    wire
-	saved   []setting // between two servers
-	serial  int       // of the last statement's or portal's name
+	saved   []setting // state saved while moving between servers
+	serial  int       // number in the last statement or portal name
 	stmts   map[string]*statement
 	own     map[string]string // the engine's own queries: SQL to statement name
 	custom  map[string]bool   // custom settings seen in statements; pg_settings does not list them
-	unnamed bool              // a statement computes the name of a setting, which may be a custom one
+	unnamed bool              // a statement computed a setting's name, so custom may be incomplete
 }
 
-// newSession opens a session. Its errors are FATAL for the client.
 func newSession(ctx context.Context, m *Mirror, g *generation, startup map[string]string) (*Session, error) {
 	s := &Session{mirror: m, startup: startup, wire: wire{tx: 'I', status: map[string]string{}},
 		stmts: map[string]*statement{}, own: map[string]string{}, custom: map[string]bool{asOfSetting: true}}
@@ -43,9 +45,9 @@ func newSession(ctx context.Context, m *Mirror, g *generation, startup map[strin
 	return s, nil
 }
 
-// begin lets a statement be sent: it takes the session and ensures a backend on the current server, with no rows on
-// their way. The statement ends with ctx until end is called; the move to another server does not, as the session's
-// settings would be lost.
+// begin locks the session and ensures that it has a backend on the current server with no rows in flight. Until end is
+// called, canceling ctx cancels the statement. It does not cancel a move to another server, which would lose the
+// session's settings.
 func (s *Session) begin(ctx context.Context) (end func(), err error) {
 	w := &s.wire
 	w.mu.Lock()
@@ -79,15 +81,15 @@ func (s *Session) begin(ctx context.Context) (end func(), err error) {
 var customSetting = regexp.MustCompile(
 	`(?i)(?:\bSET\s+(?:SESSION\s+)?|set_config\s*\(\s*')"?([a-z_][a-z0-9_$]*)"?((?:\.[a-z_][a-z0-9_$]*)+)`)
 
-// namedSetting finds calls of set_config(), with the name if that is a plain literal, and localSetting those that end with
-// the transaction.
+// namedSetting matches set_config() calls and captures the name if it is a plain literal. localSetting matches
+// transaction-local calls.
 var (
 	namedSetting = regexp.MustCompile(`(?i)set_config"?\s*\(\s*('[^']*'\s*,)?`)
 	localSetting = regexp.MustCompile(`(?i)^set_config"?\s*\((?:[^()]|\([^()]*\))*,\s*true\s*\)`)
 )
 
-// Prepare has PostgreSQL parse and analyse one statement. Execute and Deallocate take its name. fields is nil for a
-// statement that returns no rows.
+// Prepare parses and analyzes one statement, and returns the name to pass to Execute and Deallocate. fields is nil for
+// a statement that returns no rows.
 func (s *Session) Prepare(
 	ctx context.Context, sql string, oids []uint32,
 ) (name string, params []uint32, fields []result.Field, err error) {
@@ -112,8 +114,8 @@ func (s *Session) Prepare(
 	return st.name, st.params, st.fields, nil
 }
 
-// Execute runs a prepared statement and reads its first batch of rows, or its end: a statement without rows has taken
-// effect, and an early error is returned here.
+// Execute runs a prepared statement and reads its first batch. When it returns, a statement without rows has taken
+// effect, and early errors have been reported.
 func (s *Session) Execute(
 	ctx context.Context, name string, params [][]byte, formats, resultFormats []int16,
 ) (result.Rows, error) {
@@ -130,7 +132,7 @@ func (s *Session) Execute(
 	return r.start()
 }
 
-// Later names a statement that Check prepares when it first runs it, in the same round trip.
+// Later registers a statement without preparing it. Check prepares it in the round trip of its first execution.
 func (s *Session) Later(sql string, oids []uint32) (name string) {
 	s.wire.mu.Lock()
 	defer s.wire.mu.Unlock()
@@ -139,8 +141,8 @@ func (s *Session) Later(sql string, oids []uint32) (name string) {
 	return st.name
 }
 
-// Check is Execute of name, provided that the role has the privileges for the statement check. That is only started,
-// not run: PostgreSQL checks privileges when a portal is opened. Both take the same parameters, or name takes none.
+// Check executes the statement name if the role has the privileges for the statement check. check is only bound, not
+// run, because PostgreSQL checks privileges when it opens a portal. name takes the same parameters as check, or none.
 func (s *Session) Check(
 	ctx context.Context, check, name string, params [][]byte, formats []int16,
 ) (result.Rows, error) {
@@ -158,7 +160,7 @@ func (s *Session) Check(
 		return nil, err
 	}
 	s.wire.send(&pgproto3.Close{ObjectType: 'P', Name: checked.portal})
-	if st.epoch != s.wire.epoch { // it may be there after an error
+	if st.epoch != s.wire.epoch { // the statement may still exist after an error
 		s.wire.send(&pgproto3.Close{ObjectType: 'S', Name: name},
 			&pgproto3.Parse{Name: name, Query: st.sql, ParameterOIDs: st.oids})
 	}
@@ -218,7 +220,7 @@ func (s *Session) Open(
 	return nil
 }
 
-// Fetch reads on in a named portal or cursor, as the protocol's Execute does: at most limit rows, or all for 0.
+// Fetch reads at most limit rows (0 = all) from a named portal or cursor, like the protocol's Execute message.
 func (s *Session) Fetch(ctx context.Context, portal string, limit int64) (result.Rows, error) {
 	end, err := s.begin(ctx)
 	if err != nil {
@@ -247,7 +249,7 @@ func (s *Session) Sync(ctx context.Context) error {
 		return nil
 	}
 	defer w.watch(ctx)()
-	if err := w.drainActive(nil); err != nil || !w.dirty { // an error of a statement has led to a Sync already
+	if err := w.drainActive(nil); err != nil || !w.dirty { // a statement error has already caused a Sync
 		return err
 	}
 	return w.sync()
@@ -260,7 +262,7 @@ func (s *Session) Fail(ctx context.Context) error {
 	return s.wire.fail(ctx)
 }
 
-// TxStatus is I, T or E, also right after a statement that begins or ends a transaction.
+// TxStatus returns I, T or E. It is accurate even right after a statement that begins or ends a transaction.
 func (s *Session) TxStatus() byte {
 	s.wire.mu.Lock()
 	defer s.wire.mu.Unlock()
@@ -282,7 +284,7 @@ func (s *Session) Notices() (out []*sqlerr.Error) {
 	return out
 }
 
-// Notifications returns those since the last call. They arrive only with the answers to statements.
+// Notifications returns the notifications since the last call. They arrive only with responses to statements.
 func (s *Session) Notifications() (out []session.Notification) {
 	s.wire.mu.Lock()
 	defer s.wire.mu.Unlock()
@@ -296,7 +298,7 @@ func (s *Session) Close() error {
 	if !s.wire.mu.TryLock() {
 		if b := s.wire.running.Load(); b != nil {
 			b.cancel()
-			_ = b.conn.SetReadDeadline(time.Now().Add(cancelGrace)) // the signal may have come before the statement
+			_ = b.conn.SetReadDeadline(time.Now().Add(cancelGrace)) // the cancel request may have arrived before the statement
 		}
 		s.wire.mu.Lock()
 	}
@@ -306,7 +308,7 @@ func (s *Session) Close() error {
 	return nil
 }
 
-// PID is that of the session's backend, or 0 between two servers. It may be called while a statement runs.
+// PID returns the backend's process ID, or 0 while the session is moving. It may be called while a statement runs.
 func (s *Session) PID() uint32 {
 	if b := s.wire.running.Load(); b != nil {
 		return b.pid
@@ -317,8 +319,8 @@ func (s *Session) PID() uint32 {
 // temporaryFile matches the files of temporary tables: t<N of pg_temp_N>_<relfilenode>.
 var temporaryFile = regexp.MustCompile(`^t(\d+)_\d+`)
 
-// TemporarySize returns the size in bytes of the temporary tables in one schema pg_temp_N, and of all on the session's
-// server. It may be called while a statement runs.
+// TemporarySize returns the size in bytes of the temporary tables in one pg_temp_N schema, and of all temporary tables
+// on the session's server. It may be called while a statement runs.
 func (s *Session) TemporarySize(schema string) (own, all int64, err error) {
 	b := s.wire.running.Load()
 	if b == nil {
@@ -332,14 +334,14 @@ func (s *Session) TemporarySize(schema string) (own, all int64, err error) {
 	for _, d := range databases {
 		files, err := os.ReadDir(filepath.Join(base, d.Name()))
 		if err != nil {
-			continue // dropped meanwhile
+			continue // dropped concurrently
 		}
 		for _, f := range files {
 			m := temporaryFile.FindStringSubmatch(f.Name())
 			if m == nil {
 				continue
 			}
-			if info, err := f.Info(); err == nil { // else removed meanwhile
+			if info, err := f.Info(); err == nil { // the file may have been removed
 				all += info.Size()
 				if m[1] == strings.TrimPrefix(schema, "pg_temp_") {
 					own += info.Size()

@@ -28,7 +28,7 @@ var (
 	redefinedSQL string
 )
 
-// source is what a build reads from the primary by SQL; pg_dump reads the rest.
+// source holds the data that a build reads from the primary by SQL; pg_dump reads the rest.
 type source struct {
 	fingerprints []fingerprint
 	roles        []role
@@ -37,43 +37,41 @@ type source struct {
 	databases    []database
 }
 
-// tablespace is one that somebody has made.
 type tablespace struct{ OID, Name string }
 
-// role has neither password nor settings.
+// role is a role of the primary, without password and settings.
 type role struct {
 	oid, name              string
 	super, inherit, bypass bool
 	signals                bool // has the privileges of pg_signal_backend
 }
 
-// member says that one role is a member of another. Before PostgreSQL 16 inherit and set are nil: each role inherits or
-// not for all of its memberships, and every member may SET ROLE.
+// member is a role membership. Before PostgreSQL 16, inherit and set are nil, because inheritance is a property of the
+// role and every member may SET ROLE.
 type member struct {
 	group, member string
 	admin         bool
 	inherit, set  *bool
 }
 
-// database is what pg_dump leaves out. It is stored as JSON, for when the primary has dropped the database.
+// database holds the properties that pg_dump omits. It is stored as JSON for use after the primary drops the database.
 type database struct {
 	Name, OID, Owner, Collate, Ctype string
-	Provider, Locale, Rules          string // of a collation that is not the C library's
+	Provider, Locale, Rules          string // for a collation provider other than libc
 	Encoding                         string
 	HasACL                           bool
 	ACL                              []string      // grantee:privilege, the grantee empty for PUBLIC
 	Unreadable                       []string      // relations without SELECT privilege, which pg_dump could not lock
 	Locked                           []lockedTable `json:"-"`
-	Parts                            [][]string    `json:"-"` // relations that one pg_dump may lock; see dumpParts
+	Parts                            [][]string    `json:"-"` // the relations of each pg_dump call; see dumpParts
 	Statistics                       string        `json:"-"` // for a dump in parts
 	Sizes                            []byte        // for applySizes
 	Redefined                        string        `json:",omitempty"` // see redefined.sql
 	Comment                          string
 	Defaults                         defaults
-	dropped                          *droppedDatabase // nil if the primary has it
+	dropped                          *droppedDatabase // nil if the database exists on the primary
 }
 
-// sourceSession are the settings of our connections to the primary.
 var sourceSession = conninfo.Settings{
 	"application_name": "foreshadow mirror", "statement_timeout": "60000", "default_transaction_read_only": "on",
 }
@@ -99,8 +97,8 @@ func connectWith(ctx context.Context, o Options, db string, settings conninfo.Se
 	return conn, nil
 }
 
-// session returns the watcher's session on a database, for one caller at a time: a new one would have to read the catalogs
-// anew. It is replaced if it was closed, as by the end of a query's context.
+// session returns the watcher's connection to a database, which is reused because its catalog caches are warm. It is
+// not safe for concurrent use. A closed connection, for example after a canceled query, is replaced.
 func (o Options) session(ctx context.Context, i int) (conn *pgx.Conn, err error) {
 	if o.conns[i].IsClosed() {
 		if conn, err = connect(ctx, o, o.Databases[i]); err != nil {
@@ -111,8 +109,8 @@ func (o Options) session(ctx context.Context, i int) (conn *pgx.Conn, err error)
 	return o.conns[i], nil
 }
 
-// readSource reads all that a whole copy needs, or, if the fingerprints are known already, what an update does. They are
-// as of before the rest, so that a change during the dump counts as one after it.
+// readSource reads the data for a full copy or, if known is set, for an incremental update. The fingerprints are read
+// first, so that a change during the dump is detected afterward.
 func readSource(ctx context.Context, o Options, old *generation, known []fingerprint) (*source, error) {
 	src := &source{fingerprints: known}
 	for i, name := range o.Databases {
@@ -148,7 +146,7 @@ func readSource(ctx context.Context, o Options, old *generation, known []fingerp
 	return src, nil
 }
 
-// readShared reads what all databases share: roles and tablespaces.
+// readShared reads the cluster-wide objects: roles and tablespaces.
 func (src *source) readShared(ctx context.Context, conn *pgx.Conn) error {
 	rows, err := conn.Query(ctx, sourceRoles)
 	if err != nil {
@@ -204,9 +202,9 @@ func (src *source) readDatabase(ctx context.Context, conn *pgx.Conn, name string
 	return err
 }
 
-// dumpCommand is pg_dump for one database. It leaves out a schema foreshadow of the primary's, as ours takes its place.
-// The password is passed in the environment, not on the command line. So are settings that spare the primary time; they
-// follow the options of the connection string if it has any.
+// dumpCommand returns the pg_dump command for one database. It excludes any schema foreshadow on the primary, which the
+// agent's own schema replaces. The password is passed in the environment. So are the settings that reduce the load on
+// the primary, unless the connection string has options, to which they are then appended.
 func dumpCommand(ctx context.Context, o Options, db database, args ...string) (*exec.Cmd, error) {
 	cfg, err := conninfo.Parse(o.SourceDSN)
 	if err != nil {
@@ -229,7 +227,7 @@ func dumpCommand(ctx context.Context, o Options, db database, args ...string) (*
 	if err != nil {
 		return nil, err
 	}
-	// of several hosts, one that is gone must not hold up the others
+	// with several hosts, an unreachable one must not block the others
 	cmd.Env = append([]string{"PGCONNECT_TIMEOUT=10"}, cmd.Environ()...)
 	cmd.Env = append(cmd.Env, "PGOPTIONS="+os.Getenv("PGOPTIONS")+options)
 	if cfg.Password != "" {

@@ -12,29 +12,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Starting a backend takes PostgreSQL longer than all else that a client waits for when it connects. So one more is started
-// after each session, and the next session that begins alike gets it. Nobody causes that who has not logged in.
+// Starting a backend is the slowest part of a client's connection setup. After each new session, the mirror therefore
+// opens a spare for the next session with the same startup parameters. Only authenticated clients trigger this.
 
 const (
-	// maxSpares bounds the backends that wait, and spareIdle how long each does.
-	maxSpares = 4
-	spareIdle = time.Minute
-	// spareTimeout bounds the start of one.
+	// maxSpares limits the number of spares, and spareIdle limits how long each is kept.
+	maxSpares    = 4
+	spareIdle    = time.Minute
 	spareTimeout = 10 * time.Second
 )
 
-// spare is a session that nobody has yet.
+// spare is a session opened in advance.
 type spare struct {
 	server  *generation
 	startup map[string]string
-	changes int64         // of the server's settings, before it began
-	begun   chan struct{} // closed when session is there, which is nil after an error
+	changes int64         // generation.changes before the session was opened
+	begun   chan struct{} // closed once session is set; session is nil after an error
 	session *Session
 	expiry  *time.Timer
 }
 
-// takeSpare gives a session that was opened ahead, or nil. It is as one that is opened now: the server's schema and roles
-// never change, and its settings have not since.
+// takeSpare returns a matching spare, or nil. The spare is equivalent to a new session: a server's schema and roles
+// never change, and a spare is discarded if the settings have changed.
 func (m *Mirror) takeSpare(g *generation, startup map[string]string) *Session {
 	m.mu.Lock()
 	i := slices.IndexFunc(m.spares, func(s *spare) bool { return s.server == g && maps.Equal(s.startup, startup) })
@@ -54,7 +53,7 @@ func (m *Mirror) takeSpare(g *generation, startup map[string]string) *Session {
 	return s.session
 }
 
-// addSpare opens a session for the next one that begins like this.
+// addSpare opens a spare for the given startup parameters.
 func (m *Mirror) addSpare(g *generation, startup map[string]string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,13 +80,13 @@ func (m *Mirror) addSpare(g *generation, startup map[string]string) {
 		defer close(s.begun)
 		ctx, cancel := context.WithTimeout(context.Background(), spareTimeout)
 		defer cancel()
-		if opened, err := newSession(ctx, m, g, startup); err == nil { // else the next session has the error
+		if opened, err := newSession(ctx, m, g, startup); err == nil { // otherwise the next session reports the error
 			s.session = opened
 		}
 	})
 }
 
-// dropSpares ends those of a server that is replaced. The caller has the lock.
+// dropSpares closes all spares. The caller holds m.mu.
 func (m *Mirror) dropSpares() {
 	for _, s := range m.spares {
 		m.discard(s)
@@ -95,7 +94,7 @@ func (m *Mirror) dropSpares() {
 	m.spares = nil
 }
 
-// discard ends a spare once it has begun. The caller has the lock.
+// discard closes a spare once it has opened. The caller holds m.mu.
 func (m *Mirror) discard(s *spare) {
 	s.expiry.Stop()
 	m.retired.Go(func() {
@@ -105,8 +104,8 @@ func (m *Mirror) discard(s *spare) {
 	})
 }
 
-// untouched says that a connection is open and that nothing has come on it, as it does when the server reads its settings
-// again or ends.
+// untouched reports whether conn is open and has no pending input. The server sends input when it reloads its settings
+// or shuts down.
 func untouched(conn net.Conn) bool {
 	raw, err := conn.(*net.UnixConn).SyscallConn()
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 // maxOwnStatements bounds how many of the engine's own queries stay prepared.
 const maxOwnStatements = 64
 
-// statement holds what preparing it again takes, after a move to another server.
+// statement holds the data needed to prepare a statement again on another server.
 type statement struct {
 	sql    string
-	name   string // its name in the backend
+	name   string // name in the backend
 	oids   []uint32
 	fields []result.Field
 	params []uint32
 	epoch  int
-	later  bool // Check prepares it
+	later  bool // prepared lazily by Check
 }
 
 func (w *wire) prepare(st *statement) error {
@@ -63,7 +63,7 @@ func fieldsOf(m *pgproto3.RowDescription) []result.Field {
 	return out
 }
 
-// nextName makes names for statements and portals that no client would choose.
+// nextName returns a statement or portal name that no client would choose.
 func (s *Session) nextName(kind string) string {
 	s.serial++
 	return "foreshadow_" + kind + strconv.Itoa(s.serial)
@@ -74,7 +74,7 @@ func unprepared(name string) error {
 		WithRoutine("FetchPreparedStatement")
 }
 
-// prepared returns a statement, prepared in the current backend.
+// prepared returns a statement, preparing it in the current backend if necessary.
 func (s *Session) prepared(name string) (*statement, error) {
 	st := s.stmts[name]
 	if st == nil {
@@ -88,7 +88,7 @@ func (s *Session) prepared(name string) (*statement, error) {
 	return st, nil
 }
 
-// bind makes a portal of a prepared statement. The backend learns of it with the first fetch.
+// bind creates a portal for a prepared statement. The Bind message is sent with the first fetch.
 func (s *Session) bind(name string, params [][]byte, formats, resultFormats []int16) (*rows, error) {
 	st, err := s.prepared(name)
 	if err != nil {
@@ -100,9 +100,9 @@ func (s *Session) bind(name string, params [][]byte, formats, resultFormats []in
 	return r, nil
 }
 
-// Query runs one of the engine's own queries (settings, names, privileges) in the client's transaction and returns its
-// rows as text; nil is NULL. Once prepared, it takes one round trip, and the implicit transaction goes on. In a failed
-// transaction it returns 25P02. A query that fails makes the transaction fail, as any statement does.
+// Query runs an internal query of the engine in the client's transaction and returns its rows as text; nil is NULL.
+// Once prepared, the query takes one round trip and does not end the implicit transaction. In a failed transaction,
+// Query returns 25P02. An error fails the transaction, as with any statement.
 func (s *Session) Query(ctx context.Context, sql string, args ...string) ([][]*string, error) {
 	end, err := s.begin(ctx)
 	if err != nil {
@@ -116,7 +116,7 @@ func (s *Session) Query(ctx context.Context, sql string, args ...string) ([][]*s
 	return s.query(sql, args...)
 }
 
-// query is Query for who has the session.
+// query is Query for callers that hold the session's lock.
 func (s *Session) query(sql string, args ...string) ([][]*string, error) {
 	name, err := s.prepareOwn(sql)
 	if err != nil {
@@ -132,7 +132,6 @@ func (s *Session) query(sql string, args ...string) ([][]*string, error) {
 	return r.texts(), nil
 }
 
-// parameters are texts as the protocol has them.
 func parameters(args []string) [][]byte {
 	params := make([][]byte, len(args))
 	for i, a := range args {
@@ -141,7 +140,6 @@ func parameters(args []string) [][]byte {
 	return params
 }
 
-// prepareOwn prepares one of the engine's own queries, or finds it prepared.
 func (s *Session) prepareOwn(sql string) (string, error) {
 	if name, ok := s.own[sql]; ok {
 		return name, nil
@@ -149,7 +147,7 @@ func (s *Session) prepareOwn(sql string) (string, error) {
 	if len(s.own) >= maxOwnStatements {
 		for text, name := range s.own {
 			delete(s.own, text)
-			delete(s.stmts, name) // the backend keeps it until the session ends; it is small
+			delete(s.stmts, name) // a small leak in the backend until the session ends
 		}
 	}
 	st := &statement{sql: sql, name: s.nextName("q")}

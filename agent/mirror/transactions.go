@@ -8,19 +8,19 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Clients such as DataGrip note a transaction's identifier when they read the catalog, and later ask for the objects
-// that are younger. So what a generation restores must have younger ones than the generation before has given away.
+// Clients such as DataGrip record a transaction ID when they read the catalog, and later ask for newer objects. A new
+// generation must therefore restore its objects with higher transaction IDs than the previous generation has assigned.
 
-// transactionPage is how many transactions a page of pg_xact holds. The server makes the page of the first one itself.
+// transactionPage is the number of transactions per pg_xact page. The server only creates a page for its first ID.
 const transactionPage = 32768
 
-// transactionsAhead is room for the clients that begin transactions until the new generation serves them.
+// transactionsAhead is a margin for transactions that clients begin before the new generation takes over.
 const transactionsAhead = 1000
 
-// oldestTransaction is how far identifiers may go on: soon after it, autovacuum would freeze every new catalog.
+// oldestTransaction is the highest starting transaction ID. Soon above it, autovacuum would freeze every new catalog.
 const oldestTransaction = 150_000_000
 
-// given is the first transaction that a generation has not given away and soon will not.
+// given returns a transaction ID that g has not assigned and will not assign soon.
 func (g *generation) given(ctx context.Context) (next int, err error) {
 	err = g.administer(ctx, "template1", func(conn *pgconn.PgConn) error {
 		rows, err := query(ctx, conn, "SELECT pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot())")
@@ -32,7 +32,7 @@ func (g *generation) given(ctx context.Context) (next int, err error) {
 	return next + transactionsAhead, err
 }
 
-// begin lets the transactions of a new server, which is not running, begin after those of the generation before.
+// begin makes the transaction IDs of a new, stopped server continue after those of old.
 func (g *generation) begin(ctx context.Context, o Options, old *generation) error {
 	next, err := old.given(ctx)
 	if err != nil || next > oldestTransaction {
@@ -42,10 +42,10 @@ func (g *generation) begin(ctx context.Context, o Options, old *generation) erro
 	return reserve(ctx, g.server, "-x", (next/transactionPage+1)*transactionPage)
 }
 
-// transactionsSpent is how many may be used up one by one, which takes about two seconds.
+// transactionsSpent limits how many transaction IDs spend consumes. This many take about two seconds.
 const transactionsSpent = 200_000
 
-// spend is a statement that uses up the transactions before one, and fails where these are too many.
+// spend returns a statement that consumes the transaction IDs below next, and fails if there are too many.
 func spend(next int) string {
 	return fmt.Sprintf(`DO $$BEGIN
 		IF pg_catalog.txid_current() < %d THEN RAISE 'too many transactions to spend'; END IF;

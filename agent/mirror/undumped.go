@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// What pg_dump leaves out, or we have it leave out, but scripts name: invalid indexes and tablespaces.
+// Scripts may refer to invalid indexes and tablespaces, which the dump omits.
 
 var (
 	//go:embed invalid.sql
@@ -18,21 +18,19 @@ var (
 	placedSQL string
 )
 
-// invalidIndex is a row of invalid.sql.
 type invalidIndex struct {
 	Name, Schema, OID, File, Definition string
 	Ready                               bool
 }
 
-// placed is a row of placed.sql.
 type placed struct{ Name, Schema, Tablespace string }
 
-// addUndumped completes pg_dump's text of some tables, nil being all, with entries like its own.
+// addUndumped appends entries for invalid indexes and tablespaces to a dump of the given tables (nil = all).
 func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []string) (string, error) {
 	var invalid []invalidIndex
 	var all []placed
 	if err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, "SET LOCAL search_path = ''"); err != nil { // so that definitions have schemas
+		if _, err := tx.Exec(ctx, "SET LOCAL search_path = ''"); err != nil { // makes definitions schema-qualified
 			return err
 		}
 		rows, err := tx.Query(ctx, invalidSQL, tables)
@@ -64,7 +62,7 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 		fmt.Fprintf(&b, "%s;\nUPDATE pg_catalog.pg_index SET indisvalid = false, indisready = %t\n"+
 			"WHERE indexrelid = %s::pg_catalog.regclass;\n\n", i.Definition, i.Ready, literal(ident(i.Schema)+"."+ident(i.Name)))
 	}
-	for _, p := range all { // an old server could not create the tablespace
+	for _, p := range all { // an old server version may have failed to create the tablespace
 		entry(&b, p.Name, "TABLESPACE", p.Schema)
 		fmt.Fprintf(&b, "DO $do$ BEGIN\n  IF EXISTS (SELECT FROM pg_catalog.pg_tablespace WHERE spcname = %s) THEN\n"+
 			"    ALTER TABLE %s.%s SET TABLESPACE %s;\n  END IF;\nEND $do$;\n\n", literal(p.Tablespace), ident(p.Schema),
@@ -73,7 +71,7 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	return b.String(), nil
 }
 
-// entry writes the head of an entry.
+// entry writes the header of a dump entry.
 func entry(b *strings.Builder, name, kind, schema string) {
 	line := strings.NewReplacer("\n", " ", "\r", " ")
 	fmt.Fprintf(b, "--\n-- Name: %s; Type: %s; Schema: %s; Owner: -\n--\n\n", line.Replace(name), kind, line.Replace(schema))

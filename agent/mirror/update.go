@@ -17,9 +17,9 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// Most schema changes concern few relations, functions and roles. Then only these are dumped, and restored on a copy of
-// the last generation's base. All else is copied as a whole: the change of a type or schema, for example, and whatever
-// fails here.
+// Most schema changes affect only a few relations, functions and roles. An incremental update dumps only those and
+// restores them on a copy of the last generation's base. Other changes, such as of a type or schema, and failed updates
+// cause a full copy.
 
 var (
 	//go:embed foreign_keys.sql
@@ -28,31 +28,30 @@ var (
 	dropSQL string
 )
 
-// errWhole means that the whole schema has to be copied.
 var errWhole = errors.New("the schema has to be copied as a whole")
 
-// update makes a base equal to a newer schema.
+// update holds the changes that bring a base up to a newer schema.
 type update struct {
 	roles, droppedRoles string // SQL
 	databases           []databaseUpdate
-	after               int // transaction
+	after               int // first transaction ID to use
 }
 
 type databaseUpdate struct {
 	name              string
-	relations         []string // OIDs of those that are dropped, perhaps to be restored by the entries
-	dropped, replaced []string // signatures of functions
+	relations         []string // OIDs to drop; the entries may recreate them
+	dropped, replaced []string // function signatures
 	entries           []restore.Entry
 }
 
-// smallest and share limit an update: to so many relations, or to this share of all.
+// An update may affect smallUpdate relations or 1/updateShare of all relations, whichever is more.
 const (
 	smallUpdate = 100
 	updateShare = 10
 )
 
-// largeSchema is from how many relations and functions on a new generation's base is not copied before its server starts:
-// the copy of 10,000 tables takes longer than to make the same changes on the last generation's base later.
+// largeSchema is the number of relations and functions from which an update no longer copies the new base before
+// starting the server. With 10,000 tables, repeating the changes on the old base later is faster than copying.
 const largeSchema = 1000
 
 // updateGeneration is buildGeneration for a small change. The new generation may lack a base until
@@ -144,7 +143,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 	return u, g.reconfigure(ctx, o)
 }
 
-// copyBase gives away the copy that was made ahead, if there is one.
+// copyBase copies the base, or moves the copy made by copyAhead if it exists.
 func (g *generation) copyBase(o Options, to string) error {
 	g.scratch.mu.Lock()
 	defer g.scratch.mu.Unlock()
@@ -158,8 +157,7 @@ func (g *generation) copyBase(o Options, to string) error {
 	return base.Clone(to)
 }
 
-// describeUpdate completes the update and writes the new generation's files. It fails where the whole schema has to be
-// copied.
+// describeUpdate completes u and writes the new generation's files. It fails if a full copy is needed.
 func (g *generation) describeUpdate(ctx context.Context, o Options, old *generation, src *source, u *update,
 	changed [][]int64) error {
 	if slices.ContainsFunc(changed, func(parts []int64) bool { return slices.Contains(parts, rolesPart) }) {
@@ -169,7 +167,7 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 	}
 	g.describe(o, src)
 	if !slices.EqualFunc(g.info.Unreadable, old.info.Unreadable, slices.Equal) {
-		return fmt.Errorf("%w: the agent's role may read other relations than before", errWhole)
+		return fmt.Errorf("%w: the set of relations that the agent's role may read has changed", errWhole)
 	}
 	for _, w := range g.info.Warnings {
 		if !slices.Contains(old.info.Warnings, w) {
@@ -230,7 +228,7 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 	if err := restore.Exec(ctx, conn, drop); err != nil {
 		return err
 	}
-	if version < 15 { // the files of dropped tables stay until then, in the way of new ones with the same OID
+	if version < 15 { // until a checkpoint, files of dropped tables block new tables with the same OID
 		if err := restore.Exec(ctx, conn, "CHECKPOINT"); err != nil {
 			return err
 		}
@@ -255,7 +253,7 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 	return restore.Exec(ctx, conn, restore.Unguard)
 }
 
-// textArray writes an array that may stand in a dollar-quoted string.
+// textArray returns an array literal that is safe inside a dollar-quoted string.
 func textArray(all []string) string {
 	if len(all) == 0 {
 		return "'{}'"
@@ -267,8 +265,8 @@ func textArray(all []string) string {
 	return "ARRAY[" + strings.Join(quoted, ", ") + "]"
 }
 
-// finishUpdate says that g has its base, or makes one of the last generation's. Without one, the next change is copied as
-// a whole.
+// finishUpdate ensures that g has a base, deriving it from old's base if necessary, and marks g as exact. If it fails,
+// the next change causes a full copy.
 func (g *generation) finishUpdate(ctx context.Context, o Options, old *generation, u *update) error {
 	if !exists(g.file("base")) {
 		if err := g.takeBase(ctx, o, old, u); err != nil {
@@ -279,7 +277,7 @@ func (g *generation) finishUpdate(ctx context.Context, o Options, old *generatio
 	return g.save()
 }
 
-// takeBase makes the changes on the base of the generation before.
+// takeBase takes over the previous generation's base and applies the update to it.
 func (g *generation) takeBase(ctx context.Context, o Options, old *generation, u *update) error {
 	old.scratch.mu.Lock()
 	err := os.Rename(old.file("base"), g.file("base.new"))

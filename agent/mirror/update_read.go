@@ -23,14 +23,14 @@ var (
 	functionsSQL string
 )
 
-// readUpdate asks the last generation, g, what else is affected, and has pg_dump describe that.
+// readUpdate finds all affected objects in g, the last generation, and dumps them from the primary.
 func (g *generation) readUpdate(ctx context.Context, o Options, changed [][]int64) (*update, error) {
 	after, err := g.given(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if after > oldestTransaction {
-		return nil, fmt.Errorf("%w: its transactions begin anew", errWhole)
+		return nil, fmt.Errorf("%w: transaction IDs must be reset", errWhole)
 	}
 	u := &update{after: after}
 	for i, name := range o.Databases {
@@ -50,11 +50,11 @@ func (g *generation) readUpdate(ctx context.Context, o Options, changed [][]int6
 	return u, nil
 }
 
-// readSizes gives the new generation the sizes that the last one, g, shows. The next copySizes brings newer ones.
+// readSizes copies the relation sizes of g, the last generation, into src. The next copySizes refreshes them.
 func (g *generation) readSizes(ctx context.Context, src *source) error {
 	for i := range src.databases {
 		d := &src.databases[i]
-		d.Locked = nil // their last definition is what the base has
+		d.Locked = nil // the base already has their last definitions
 		if err := g.administer(ctx, d.Name, func(conn *pgconn.PgConn) error {
 			sizes, err := query(ctx, conn, sourceSizes)
 			if err == nil {
@@ -129,7 +129,7 @@ func (g *generation) readDatabaseUpdate(ctx context.Context, o Options, conn *pg
 	return u, err
 }
 
-// dumpRelations dumps those of the relations that exist.
+// dumpRelations dumps the given relations, skipping those that no longer exist.
 func dumpRelations(ctx context.Context, o Options, conn *pgx.Conn, database string, oids []string) (
 	[]restore.Entry, error) {
 	const names = `SELECT pg_catalog.format('%I.%I', nspname, relname) FROM pg_catalog.pg_class c
@@ -174,8 +174,8 @@ func dumpPart(ctx context.Context, o Options, name string, args []string) (strin
 	return sql, nil
 }
 
-// attachLater moves partitions' ATTACH behind their indexes. The partitioned table may have its indexes already, and
-// would create new ones in the partition.
+// attachLater moves each ATTACH PARTITION after the partition's indexes. Otherwise a partitioned table that already has
+// indexes would create new ones on the partition.
 func attachLater(entries []restore.Entry) []restore.Entry {
 	var attach []restore.Entry
 	entries = slices.DeleteFunc(entries, func(e restore.Entry) bool {
@@ -191,7 +191,6 @@ func attachLater(entries []restore.Entry) []restore.Entry {
 	return slices.Insert(entries, at, attach...)
 }
 
-// function is a row of functions.sql.
 type function struct {
 	Part                          int64
 	Signature, Kind, Name, Schema string
@@ -203,7 +202,7 @@ func (f function) owns(e restore.Entry) bool {
 		strings.HasPrefix(head, f.Kind+" "+f.Name+"; Type: ") && strings.HasSuffix(head, "; Schema: "+f.Schema)
 }
 
-// readFunctions finds out which functions have been dropped, and dumps those that are new or changed.
+// readFunctions records dropped functions in u, and dumps new and changed ones.
 func (g *generation) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, database string,
 	changed []int64, u *databaseUpdate) error {
 	var all []function

@@ -10,36 +10,36 @@ import (
 )
 
 const (
-	// lookInterval is how often the fingerprint is read though the counters stand still: PostgreSQL writes them late.
+	// lookInterval is how often the fingerprint is read while the counters are unchanged. PostgreSQL updates them late.
 	lookInterval = 5 * time.Second
-	// quickTimeout bounds queries that read no table. Statements wait for them, so a primary that is gone must show soon.
+	// quickTimeout bounds queries that read no table. Statements wait for these, so an outage must be detected quickly.
 	quickTimeout = 5 * time.Second
-	// unpromptedFactor makes looks without a reason rarer, which leaves their share of time to those with one.
+	// unpromptedFactor makes periodic fingerprint reads rarer, which leaves time for reads triggered by a change.
 	unpromptedFactor = 5
 )
 
-// watcher finds schema changes over connections that stay open until something fails. It reads counters each time, and
-// the fingerprint, which costs more, when they have moved.
+// watcher detects schema changes over long-lived connections. Each check reads the activity counters, and reads the
+// more expensive fingerprint if they have changed.
 type watcher struct {
-	databases   []string             // the primary's, unless Options.fixed
-	unreachable map[string]time.Time // until when databases are left out that refused a connection
-	found       *Found               // as last told to Options.Found
+	databases   []string             // the primary's databases, unless Options.fixed
+	unreachable map[string]time.Time // when to retry each database that refused a connection
+	found       *Found               // last value passed to Options.Found
 	conns       []*pgx.Conn
-	now         string // see readSnapshot, as of this check
+	now         string // result of readSnapshot in this check
 	counters    []int64
 	failing     bool // the last check failed
 
-	// The last look at the catalogs.
+	// The last fingerprint read.
 	checked      time.Time
-	checkCost    time.Duration // without reading all of them, after which the schema is copied anyway
-	snapshot     string        // read just before it
-	prompted     bool          // it had a reason
+	checkCost    time.Duration // excludes full reads, which are followed by a schema copy anyway
+	snapshot     string        // taken just before the read
+	prompted     bool          // triggered by a hint or by changed counters
 	fingerprints []fingerprint
 
 	hinted  bool        // the schema has probably changed
-	waiters []chan bool // callers who wait for the next check
+	waiters []chan bool // callers waiting for the next check
 
-	defaultsSeen string // the snapshot before they were last read
+	defaultsSeen string // the snapshot before the defaults were last read
 	defaultsRead time.Time
 	defaultsCost time.Duration
 	sizesRead    time.Time
@@ -50,8 +50,7 @@ type watcher struct {
 	configurationCost time.Duration
 }
 
-// lookDue says whether to read the fingerprint. The first look with a reason comes at once, later ones in their share of
-// the time.
+// lookDue reports whether to read the fingerprint. The first triggered read is immediate; later ones are rate-limited.
 func (w *watcher) lookDue(prompted bool) bool {
 	rest := lookShare * w.checkCost
 	if !prompted {
@@ -90,9 +89,9 @@ func (w *watcher) schemaChanged(ctx context.Context, o Options, known string) (b
 	return joinFingerprints(o, w.fingerprints) != known, spent, nil
 }
 
-// look brings the fingerprints up to date.
+// look refreshes the fingerprints.
 func (w *watcher) look(ctx context.Context) (err error) {
-	since, _, _ := strings.Cut(w.snapshot, ":") // the oldest transaction that the last look may not have seen
+	since, _, _ := strings.Cut(w.snapshot, ":") // the oldest transaction that the last read may have missed
 	last := w.fingerprints
 	w.snapshot, w.fingerprints, w.checkCost = w.now, make([]fingerprint, len(w.conns)), 0
 	for i, conn := range w.conns {
@@ -112,7 +111,7 @@ func (w *watcher) look(ctx context.Context) (err error) {
 	return nil
 }
 
-// connect connects to those databases that it is not connected to, and returns the options with all connections.
+// connect opens any missing connections and returns the options with all connections set.
 func (w *watcher) connect(ctx context.Context, o Options) (Options, error) {
 	for len(w.conns) < len(o.Databases) {
 		conn, err := connect(ctx, o, o.Databases[len(w.conns)])
@@ -125,7 +124,6 @@ func (w *watcher) connect(ctx context.Context, o Options) (Options, error) {
 	return o, nil
 }
 
-// readCounters reads the counters of all databases.
 func (w *watcher) readCounters(ctx context.Context) ([]int64, error) {
 	out := make([]int64, len(w.conns))
 	for i, conn := range w.conns {
@@ -136,8 +134,8 @@ func (w *watcher) readCounters(ctx context.Context) ([]int64, error) {
 	return out, nil
 }
 
-// readSnapshot reads which transactions have ended, and when the server last read its files: as long as it stays the same,
-// so do the catalog and the settings.
+// readSnapshot returns the primary's transaction snapshot and configuration load time. While the result is unchanged,
+// so are the catalog and the settings.
 func (w *watcher) readSnapshot(ctx context.Context) (s string, err error) {
 	const sql = "SELECT pg_catalog.concat(pg_catalog.pg_current_snapshot(), ' ', pg_catalog.pg_conf_load_time())"
 	err = queryQuickly(ctx, w.conns[0], sql, &s)
@@ -159,14 +157,14 @@ func (w *watcher) close() {
 	w.conns, w.databases, w.fingerprints, w.snapshot = nil, nil, nil, ""
 }
 
-// Prompted checks of the primary's schema may take 1/hintedCheckShare of the time. A caller who would wait longer than
-// maxCheckDelay for the next one is told at once that the copy may be outdated.
+// Hinted checks of the primary's schema may take 1/hintedCheckShare of the time. If the next check is more than
+// maxCheckDelay away, a waiting caller is told immediately that the copy may be outdated.
 const (
 	hintedCheckShare = 5
 	maxCheckDelay    = 2 * time.Second
 )
 
-// Changed has the primary's schema checked soon, because it has probably changed. It does not wait.
+// Changed schedules an early check because the primary's schema has probably changed. It does not block.
 func (m *Mirror) Changed() {
 	select {
 	case m.hint <- struct{}{}:
@@ -174,7 +172,8 @@ func (m *Mirror) Changed() {
 	}
 }
 
-// WaitCurrent waits until the copy has the primary's schema of now. It returns false when that cannot be known in time.
+// WaitCurrent waits until the copy matches the primary's current schema. It returns false if it cannot confirm this in
+// time.
 func (m *Mirror) WaitCurrent(ctx context.Context) bool {
 	current := make(chan bool, 1)
 	select {
@@ -190,7 +189,7 @@ func (m *Mirror) WaitCurrent(ctx context.Context) bool {
 	}
 }
 
-// Schema numbers the copy of the primary's schema that the session uses, the newest one outside a transaction.
+// Schema returns the number of the schema copy that the session uses. Outside a transaction, this is the newest copy.
 func (s *Session) Schema(ctx context.Context) int {
 	s.wire.mu.Lock()
 	defer s.wire.mu.Unlock()
@@ -200,7 +199,7 @@ func (s *Session) Schema(ctx context.Context) int {
 	return s.wire.generation
 }
 
-// Newer waits until the copy is current, as far as the primary answers, and says whether it is newer than a given one.
+// Newer reports whether a newer copy than schema exists. If not yet, it first waits for the copy to become current.
 func (s *Session) Newer(ctx context.Context, schema int) bool {
 	if m := s.mirror; m.schemaNumber() == schema {
 		m.WaitCurrent(ctx)
@@ -208,7 +207,7 @@ func (s *Session) Newer(ctx context.Context, schema int) bool {
 	return s.mirror.schemaNumber() > schema
 }
 
-// Current waits until the copy is current and returns its number, or 0 when that cannot be known in time.
+// Current waits until the copy is current and returns its number, or 0 if it cannot confirm this in time.
 func (s *Session) Current(ctx context.Context) int {
 	if !s.mirror.WaitCurrent(ctx) {
 		return 0
@@ -223,7 +222,7 @@ func (m *Mirror) schemaNumber() int {
 	return 0
 }
 
-// checkSoon returns the time of the next check, now that there is a reason for one.
+// checkSoon records a hint and returns the time of the next check.
 func (w *watcher) checkSoon(next time.Time) time.Time {
 	w.hinted = true
 	if w.failing {
@@ -232,7 +231,7 @@ func (w *watcher) checkSoon(next time.Time) time.Time {
 	return w.checked.Add(hintedCheckShare * w.checkCost)
 }
 
-// addWaiter is checkSoon for a caller who waits for the result. If nothing was committed since, none is needed.
+// addWaiter is checkSoon for a caller that waits for the result. No check is needed if nothing has committed.
 func (w *watcher) addWaiter(ctx context.Context, next time.Time, current chan bool) time.Time {
 	switch {
 	case w.unchanged(ctx):
@@ -246,7 +245,7 @@ func (w *watcher) addWaiter(ctx context.Context, next time.Time, current chan bo
 	return next
 }
 
-// unchanged says that no transaction has ended since the last full check.
+// unchanged reports whether no transaction has ended since the last full check.
 func (w *watcher) unchanged(ctx context.Context) bool {
 	if len(w.conns) == 0 || w.snapshot == "" {
 		return false

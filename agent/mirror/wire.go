@@ -14,29 +14,29 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// wire is a session's conversation with the catalog server: it sends, receives and knows in which state the backend is.
-// The backend changes when the session moves to another server; what was said beside the rows stays.
+// wire exchanges a session's protocol messages with the catalog server and tracks the backend's state. Parameter
+// status, notices and notifications are kept when the session moves to another backend.
 type wire struct {
-	mu            sync.Mutex // held by whoever sends or receives
-	be            *backend   // nil between two servers, until the next statement
-	generation    int        // that the last backend belongs to
-	tx            byte       // of the last ReadyForQuery
+	mu            sync.Mutex // held while sending or receiving
+	be            *backend   // nil after leaving a server, until the next statement
+	generation    int        // generation number of the last backend
+	tx            byte       // status in the last ReadyForQuery
 	dirty         bool       // something was sent since the last Sync
-	ran           bool       // a statement that is no question of the engine's own has, since then
-	listens       bool       // notifications may come with the end of a transaction
-	owed          bool       // the answer to a Sync has not been read
-	epoch         int        // grows when the backend's prepared statements are lost
-	txEpoch       int        // grows when the backend's portals are lost
-	active        *rows      // the result whose rows are on their way
+	ran           bool       // a client statement, not only internal queries, ran since the last Sync
+	listens       bool       // notifications may arrive at the end of a transaction
+	owed          bool       // the response to a Sync is still unread
+	epoch         int        // incremented when prepared statements are lost
+	txEpoch       int        // incremented when portals are lost
+	active        *rows      // the result with rows in flight
 	status        map[string]string
 	notices       []*sqlerr.Error
 	notifications []session.Notification
 	dead          *sqlerr.Error // why the session has ended
 
-	running atomic.Pointer[backend] // be while it lives, which is read without mu to cancel it
+	running atomic.Pointer[backend] // be, for cancel requests that do not hold mu
 }
 
-// connect opens a backend. The server refuses bad startup parameters as the primary would refuse the client's.
+// connect opens a backend. The server rejects invalid startup parameters as the primary would.
 func (w *wire) connect(ctx context.Context, g *generation, startup map[string]string) error {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "unix", g.socket())
@@ -84,7 +84,6 @@ func (w *wire) start(b *backend) error {
 	}
 }
 
-// leave closes the backend, if there is one.
 func (w *wire) leave() {
 	if w.be != nil {
 		w.be.close()
@@ -93,15 +92,14 @@ func (w *wire) leave() {
 	}
 }
 
-// open says that there is a backend to send to.
 func (w *wire) open() bool { return w.be != nil && w.dead == nil }
 
-// idle says that the session can leave its backend without losing anything.
+// idle reports whether the session can leave its backend without losing anything.
 func (w *wire) idle() bool { return w.tx == 'I' && !w.dirty && w.active == nil && w.dead == nil }
 
-// watch cancels what the backend runs when the context ends, and closes the connection only if that gets no answer for
-// long, as the session's settings are lost with it. A request that comes before the statement has no effect, so it is
-// repeated. The returned function ends the watch; after it, no cancel request of this call can arrive.
+// watch cancels the running statement when ctx ends. It closes the connection, which loses the session's settings, only
+// after cancelPatience. The cancel request is repeated, because one that arrives before the statement has no effect.
+// After the returned function has ended the watch, no further cancel request can arrive.
 func (w *wire) watch(ctx context.Context) func() {
 	if ctx.Done() == nil {
 		return func() {}
@@ -137,8 +135,8 @@ func (w *wire) watch(ctx context.Context) func() {
 	}
 }
 
-// interrupted looks for a cancelled context before something is sent, as PostgreSQL looks for a cancel request: it is
-// an error like any other, which the transaction sees.
+// interrupted checks for a canceled context before anything is sent. As in PostgreSQL, a cancellation is an ordinary
+// error that fails the transaction.
 func (w *wire) interrupted(ctx context.Context) error {
 	cancelled := ctx.Err()
 	if cancelled == nil {
@@ -150,7 +148,7 @@ func (w *wire) interrupted(ctx context.Context) error {
 	return sqlerr.From(cancelled)
 }
 
-// fail makes the open transaction fail. The end of ctx cannot keep it from that, only shorten it.
+// fail aborts the open transaction, even if ctx has ended.
 func (w *wire) fail(ctx context.Context) error {
 	if !w.open() || w.tx == 'E' || (w.tx == 'I' && !w.dirty) {
 		return nil
@@ -170,7 +168,6 @@ func (w *wire) fail(ctx context.Context) error {
 	return nil
 }
 
-// send buffers messages until flush.
 func (w *wire) send(msgs ...pgproto3.FrontendMessage) {
 	w.dirty = true
 	for _, m := range msgs {
@@ -178,7 +175,7 @@ func (w *wire) send(msgs ...pgproto3.FrontendMessage) {
 	}
 }
 
-// flush sends what is buffered. A backend that has ended by itself, such as after idle_session_timeout, has said why.
+// flush sends the buffered messages. If the backend has exited, as after idle_session_timeout, flush returns its error.
 func (w *wire) flush() error {
 	err := w.be.fe.Flush()
 	if err == nil {
@@ -224,14 +221,14 @@ func (w *wire) receive() (pgproto3.BackendMessage, error) {
 	}
 }
 
-// late says that an error comes before the end of a transaction for which nobody has waited: a cancel request has met
-// that instead of the question before it, which was answered.
+// late reports whether an error precedes the response to a Sync that was not awaited. It comes from a cancel request
+// that missed its query, which had already completed.
 func (w *wire) late(e *sqlerr.Error) bool { return w.owed && e.Severity == "ERROR" }
 
-// maxNotices bounds what a statement that raises notices in a loop makes us keep.
+// maxNotices limits the notices buffered for a statement that raises them in a loop.
 const maxNotices = 1000
 
-// keepAsync stores a message that the server may send at any time, and says whether it was one.
+// keepAsync stores msg if it is an asynchronous message, and reports whether it was.
 func (w *wire) keepAsync(msg pgproto3.BackendMessage) bool {
 	switch m := msg.(type) {
 	case *pgproto3.NoticeResponse:
@@ -263,8 +260,8 @@ func (w *wire) failed(e *sqlerr.Error) error {
 	return e
 }
 
-// sync sends a Sync and reads up to ReadyForQuery. No rows may be on their way. The implicit transaction of questions
-// of the engine's own has nothing to commit that could fail, so nobody waits for its end: the next answer comes behind.
+// sync sends a Sync and reads up to ReadyForQuery. No rows may be in flight. If the implicit transaction ran only
+// internal queries, its commit cannot fail, so the response is left to be read before the next one.
 func (w *wire) sync() error {
 	w.be.fe.Send(&pgproto3.Sync{})
 	if err := w.flush(); err != nil {
@@ -307,7 +304,7 @@ func (w *wire) sync() error {
 	}
 }
 
-// lost ends the session. Reconnecting would silently lose the client's settings, above all foreshadow.as_of.
+// lost ends the session. Reconnecting would silently lose the client's settings, such as foreshadow.as_of.
 func (w *wire) lost(err error) error {
 	if w.dead != nil {
 		return w.dead
@@ -328,7 +325,7 @@ func (w *wire) unexpected(msg pgproto3.BackendMessage) error {
 	return w.lost(fmt.Errorf("unexpected message %T", msg))
 }
 
-// drainActive reads the rows that are on their way for another result than keep into that result's memory.
+// drainActive buffers the in-flight rows of the active result, unless that result is keep.
 func (w *wire) drainActive(keep *rows) error {
 	if w.active == nil || w.active == keep {
 		return nil
@@ -343,7 +340,7 @@ func (w *wire) commandComplete(tag string) error {
 	case "DISCARD ALL", "DEALLOCATE ALL":
 		w.epoch++
 	case "BEGIN", "START TRANSACTION", "COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE", "PREPARE TRANSACTION":
-		// PostgreSQL itself ends the command here as it does at a Sync, so a Sync only tells us the transaction status.
+		// PostgreSQL has already ended the command here, so the Sync only fetches the transaction status.
 		return w.sync()
 	}
 	return nil

@@ -10,16 +10,16 @@ import (
 	"syscall"
 )
 
-// account is the OS user that runs the server: ours, or another one if we are root, as which PostgreSQL does not run.
+// account is the OS user that runs the server. It differs from the agent's user only for root, which PostgreSQL
+// rejects.
 type account struct {
 	name      string
 	uid, gid  int
 	groups    []uint32
 	home      string
-	otherUser bool // not ours: child processes switch to it, and own the files
+	otherUser bool // child processes switch to this user, which owns the files
 }
 
-// lookupAccount finds the OS user for the server.
 func lookupAccount(name string) (*account, error) {
 	if os.Geteuid() != 0 {
 		return &account{uid: os.Geteuid(), gid: os.Getegid()}, nil
@@ -38,7 +38,7 @@ func lookupAccount(name string) (*account, error) {
 		return nil, fmt.Errorf("OS user %q cannot run PostgreSQL", name)
 	}
 	a := &account{name: name, uid: uid, gid: gid, home: u.HomeDir, otherUser: true}
-	ids, _ := u.GroupIds() // only group-readable keys need them
+	ids, _ := u.GroupIds() // needed only for group-readable keys
 	for _, id := range ids {
 		if n, err := strconv.ParseUint(id, 10, 32); err == nil {
 			a.groups = append(a.groups, uint32(n))
@@ -47,7 +47,6 @@ func lookupAccount(name string) (*account, error) {
 	return a, nil
 }
 
-// attributes run a child process as the account.
 func (a *account) attributes() *syscall.SysProcAttr {
 	if !a.otherUser {
 		return &syscall.SysProcAttr{}
@@ -55,7 +54,7 @@ func (a *account) attributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(a.uid), Gid: uint32(a.gid), Groups: a.groups}}
 }
 
-// environ is our environment without libpq's variables, which would lead tools to another server.
+// environ returns the environment without libpq's variables, which could point tools at another server.
 func (a *account) environ() []string {
 	var env []string
 	for _, kv := range os.Environ() {
@@ -73,7 +72,6 @@ func (a *account) environ() []string {
 	return env
 }
 
-// chown gives a file tree to the account.
 func (a *account) chown(root string) error {
 	if !a.otherUser {
 		return nil
@@ -86,7 +84,7 @@ func (a *account) chown(root string) error {
 	})
 }
 
-// checkAccess returns an error that names the directory which the account cannot enter on the way to dir.
+// checkAccess returns an error if the account cannot enter dir or one of its ancestors.
 func (a *account) checkAccess(dir string) error {
 	if !a.otherUser {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// StartAgain starts a server that does not run. log gets what it writes to its standard error.
+// StartAgain starts a stopped server with its last options. The server's standard error goes to the file log.
 func (c *Control) StartAgain(ctx context.Context, log string) error {
 	if err := closeFilesOnExec(); err != nil {
 		return err
@@ -16,19 +16,19 @@ func (c *Control) StartAgain(ctx context.Context, log string) error {
 	return c.ctl(ctx, "start", "--log="+log, "--options="+c.options())
 }
 
-// options are those of the server's last start, quoted as pg_ctl takes them. They may name settings outside the data
-// directory, as Debian's do. `pg_ctl restart` repeats them too, but would first stop whatever process has by now the
-// number that a crash left in postmaster.pid.
+// options returns the options of the server's last start, quoted for pg_ctl. They may name a configuration file outside
+// the data directory, as on Debian. `pg_ctl restart` would reuse them too, but would first stop any process that has
+// reused the PID in a stale postmaster.pid.
 func (c *Control) options() string {
-	text, _ := c.ReadFile("postmaster.opts") // there is none before the first start
+	text, _ := c.ReadFile("postmaster.opts") // missing before the first start
 	_, options, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
 	return dataDirOption.ReplaceAllString(options, "")
 }
 
-// dataDirOption may be that of the folder from which this one was copied.
+// dataDirOption matches -D, which may still name the directory that this one was copied from.
 var dataDirOption = regexp.MustCompile(`"-D" "[^"]*"`)
 
-// Status is what a running server says of itself: starting, ready, standby or stopping; "" when it does not run.
+// Status returns the server's status (starting, ready, standby or stopping), or "" if it is not running.
 func (c *Control) Status() string {
 	if !c.Running() {
 		return ""

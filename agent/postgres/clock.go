@@ -28,7 +28,7 @@ func FindClockLibrary() string {
 	return ""
 }
 
-// environ returns the variables that give a process this clock. datefudge subtracts its number from the real time.
+// environ returns the variables that apply this clock to a process. datefudge subtracts its value from the real time.
 func (c Clock) environ() []string {
 	if c.Library == "" {
 		return nil

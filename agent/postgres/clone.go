@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Clone copies the data directory while the server is stopped; Open takes the copy.
+// Clone copies the data directory of a stopped server. Use Open on the copy.
 func (s *Server) Clone(dir string) error {
 	if s.Running() {
 		return fmt.Errorf("copy data directory %q: its server is running", s.opts.Dir)
@@ -23,15 +23,15 @@ func (s *Server) Clone(dir string) error {
 
 func everything(string) bool { return true }
 
-// CloneFiles copies the data directory of a running server, all but its write-ahead log. It has to stand between
-// pg_backup_start and pg_backup_stop; CloneLog makes the copy complete.
+// CloneFiles copies the data directory of a running server, except for its WAL. Call it between pg_backup_start and
+// pg_backup_stop, then complete the copy with CloneLog.
 func (s *Server) CloneFiles(dir string) error {
 	return s.copyFiles(dir, func(path string) bool {
 		return path != "postmaster.pid" && path != "postmaster.opts" && !strings.HasPrefix(path, "pg_wal/")
 	})
 }
 
-// CloneLog adds the write-ahead log and the label that pg_backup_stop gave.
+// CloneLog adds the WAL and the backup label from pg_backup_stop to a copy.
 func (s *Server) CloneLog(dir, label string) error {
 	if err := os.WriteFile(filepath.Join(dir, "backup_label"), []byte(label), 0o600); err != nil {
 		return err
@@ -39,10 +39,9 @@ func (s *Server) CloneLog(dir, label string) error {
 	return s.copyFiles(dir, func(path string) bool { return path == "pg_wal" || strings.HasPrefix(path, "pg_wal/") })
 }
 
-// copiers is how many files are copied at the same time.
+// copiers is the number of files copied concurrently.
 const copiers = 2
 
-// copyFiles copies the files of the data directory that are wanted.
 func (s *Server) copyFiles(dir string, wanted func(path string) bool) error {
 	if err := copyTree(s.opts.Dir, dir, wanted); err != nil {
 		return fmt.Errorf("copy data directory %q: %w", s.opts.Dir, err)
@@ -50,7 +49,7 @@ func (s *Server) copyFiles(dir string, wanted func(path string) bool) error {
 	return s.account.chown(dir)
 }
 
-// copyTree copies the files below from that are wanted, all of them or none. Some may vanish meanwhile.
+// copyTree copies the selected files below from, and removes the copy on failure. It ignores files that vanish.
 func copyTree(from, to string, wanted func(path string) bool) error {
 	root := os.DirFS(from)
 	var copies errgroup.Group
@@ -78,8 +77,8 @@ func copyTree(from, to string, wanted func(path string) bool) error {
 	return err
 }
 
-// copyFile copies a file without filling its holes, of which samples have many. Where the file system can, both files
-// share their blocks: Linux does that by itself when a file is copied to another.
+// copyFile copies a file and preserves its holes; sampled instances have many. Linux shares the blocks of both files if
+// the file system supports it.
 func copyFile(from, to string) error {
 	if done, err := copySmall(from, to); done || err != nil {
 		return err
@@ -99,8 +98,8 @@ func copyFile(from, to string) error {
 	return errors.Join(copyData(out, in), out.Close())
 }
 
-// copySmall copies a file that fits into a buffer, with its holes filled; done is false for any other. A schema of 10,000
-// tables has 40,000 of them, for which an os.File does three times as many system calls.
+// copySmall copies a file that fits into one buffer, filling its holes; done is false for larger files. A schema of
+// 10,000 tables has 40,000 small files, and os.File would make three times as many system calls.
 func copySmall(from, to string) (done bool, err error) {
 	in, err := unix.Open(from, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -128,7 +127,7 @@ func copySmall(from, to string) (done bool, err error) {
 	return true, errors.Join(err, unix.Close(out))
 }
 
-// copyData copies one part with data after another. A file system that knows no holes tells of one part.
+// copyData copies each data extent of a file. A file system without holes reports one extent.
 func copyData(out, in *os.File) error {
 	for end := int64(0); ; {
 		start, err := in.Seek(end, unix.SEEK_DATA)
@@ -148,7 +147,7 @@ func copyData(out, in *os.File) error {
 		if err == nil {
 			_, err = io.CopyN(out, in, end-start)
 		}
-		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, unix.ENXIO) { // a running server may cut the file
+		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, unix.ENXIO) { // a running server may truncate the file
 			return err
 		}
 	}

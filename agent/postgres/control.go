@@ -16,14 +16,14 @@ import (
 	"time"
 )
 
-// Control starts and stops a server that does not end with us, such as a primary or what becomes one. It keeps no
-// state: another process may start or stop the server too. Unlike a Server, it never writes settings.
+// Control starts and stops a server that outlives the agent, such as a primary or its successor. It keeps no state, so
+// other processes may start or stop the server too. Unlike Server, it never writes settings.
 type Control struct {
-	binDir, dir string // binDir is "" unless it was named
+	binDir, dir string // binDir is "" unless configured
 	account     *account
 }
 
-// NewControl takes a data directory, which may not exist yet. binDir and osUser are as in Options.
+// NewControl returns a Control for a data directory, which need not exist yet. binDir and osUser are as in Options.
 func NewControl(binDir, dir, osUser string) (*Control, error) {
 	dir, err := filepath.Abs(dir)
 	if err == nil && binDir == "" {
@@ -38,27 +38,27 @@ func NewControl(binDir, dir, osUser string) (*Control, error) {
 
 func (c *Control) Dir() string { return c.dir }
 
-// BinDir has the programs that suit the data directory, which may have been filled since, unless others were named.
+// BinDir returns the configured program directory, or else the one for the data directory's current version.
 func (c *Control) BinDir() string {
 	if c.binDir != "" {
 		return c.binDir
 	}
-	dir, _ := binDirOf(c.dir) // else they are looked up in PATH
+	dir, _ := binDirOf(c.dir) // on failure, programs are looked up in PATH
 	return dir
 }
 
-// PID is the postmaster's, 0 when the server does not run.
+// PID returns the postmaster's process ID, or 0 if the server is not running.
 func (c *Control) PID() int {
 	pid, _ := readLockFile(c.dir)
 	if pid == 0 {
 		return 0
 	}
-	// The number in a file that a crash left may be another process's by now.
+	// After a crash, the PID in the lock file may have been reused.
 	cwd, err := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
 	if err != nil {
 		return 0
 	}
-	if dir, err := os.Stat(c.dir); err != nil || !os.SameFile(cwd, dir) { // a link may lead there
+	if dir, err := os.Stat(c.dir); err != nil || !os.SameFile(cwd, dir) { // c.dir may be a symbolic link
 		return 0
 	}
 	return pid
@@ -66,15 +66,14 @@ func (c *Control) PID() int {
 
 func (c *Control) Running() bool { return c.PID() != 0 }
 
-// Start starts the server with the options of its last start. It returns when it accepts connections, or as a standby has
-// begun to follow. An error has the last lines of its logs. A server that has still to recover when ctx ends goes on with
-// that.
+// Start starts the server with the options of its last start, and returns when it accepts connections or runs as a
+// standby. An error includes the last lines of its logs. If ctx ends during recovery, the server keeps recovering.
 func (c *Control) Start(ctx context.Context) error {
 	if c.Running() {
 		return nil
 	}
 	said := filepath.Join(c.dir, logFile)
-	if err := c.write(said, nil); err != nil { // of this start alone
+	if err := c.write(said, nil); err != nil { // keep only this start's output
 		return err
 	}
 	err := c.StartAgain(ctx, said)
@@ -84,7 +83,7 @@ func (c *Control) Start(ctx context.Context) error {
 	return fmt.Errorf("%w: %s | %s", err, tail(said, 0, 5), c.LogTail(5))
 }
 
-// Stop disconnects clients and stops the server cleanly. When ctx ends first, the server may go on or stop later.
+// Stop performs a fast shutdown. If ctx ends first, the server may keep running or stop later.
 func (c *Control) Stop(ctx context.Context) error {
 	if !c.Running() {
 		return nil
@@ -95,7 +94,7 @@ func (c *Control) Stop(ctx context.Context) error {
 // Promote makes a standby a primary, and returns when it accepts writes.
 func (c *Control) Promote(ctx context.Context) error { return c.ctl(ctx, "promote") }
 
-// Reload makes the server read its settings again.
+// Reload makes the server reload its configuration.
 func (c *Control) Reload() error {
 	pid := c.PID()
 	if pid == 0 {
@@ -116,7 +115,7 @@ func (c *Control) LogTail(lines int) string {
 	return tail(newest, 0, lines)
 }
 
-// Quit ends the server at once and saves nothing, but lets go of its shared memory, as Server's does.
+// Quit performs an immediate shutdown, which frees the server's shared memory. It falls back to Kill.
 func (c *Control) Quit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -140,7 +139,7 @@ func (c *Control) Kill() error {
 	defer cancel()
 	for _, p := range all {
 		if !waitGone(ctx, p) {
-			return fmt.Errorf("process %d of the server in %q does not end", p, c.dir)
+			return fmt.Errorf("process %d of the server in %q does not exit", p, c.dir)
 		}
 	}
 	return nil
@@ -164,13 +163,13 @@ func (c *Control) ctl(ctx context.Context, action string, args ...string) error 
 	return nil
 }
 
-// Command runs a PostgreSQL tool as the server's OS user, with an environment that leads it nowhere by itself.
+// Command returns a command that runs a PostgreSQL tool as the server's OS user, without libpq's environment variables.
 func (c *Control) Command(ctx context.Context, tool string, args ...string) *exec.Cmd {
 	return command(ctx, c.BinDir(), c.account, tool, args)
 }
 
-// Run runs a tool that ends with ctx and with us, with its own child processes, and gives its last words when it fails.
-// Its working directory is dir, so that EndInside finds what a crash of ours left.
+// Run runs a tool, which is killed with its children when ctx ends, and also when the agent dies. An error includes the
+// end of its output. The working directory is dir, so that EndInside finds leftover processes after a crash.
 func (c *Control) Run(ctx context.Context, dir, tool string, env []string, args ...string) error {
 	cmd := command(context.Background(), c.BinDir(), c.account, tool, args)
 	cmd.Dir, cmd.Env = dir, append(cmd.Env, env...)
@@ -194,7 +193,7 @@ func (c *Control) Run(ctx context.Context, dir, tool string, env []string, args 
 	return nil
 }
 
-// MakeDir makes a directory that only the server's OS user and we can enter.
+// MakeDir creates a directory that only the server's OS user and the agent can enter.
 func (c *Control) MakeDir(dir string) error {
 	if err := c.account.checkAccess(filepath.Dir(dir)); err != nil {
 		return err
@@ -202,10 +201,10 @@ func (c *Control) MakeDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return os.Lchown(dir, c.account.uid, c.account.gid) // never what a link leads to, which the server's account may have put there
+	return os.Lchown(dir, c.account.uid, c.account.gid) // never follow a link that the server's user could have planted
 }
 
-// WriteFile replaces a file as a whole, for the server alone. Relative names are in the data directory.
+// WriteFile atomically replaces a file that only the server may read. Relative names are in the data directory.
 func (c *Control) WriteFile(name string, content []byte) error {
 	path := c.path(name)
 	if err := c.write(path+".new", content); err != nil {
@@ -214,8 +213,8 @@ func (c *Control) WriteFile(name string, content []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-// ReadFile reads a file, by a name as for WriteFile. It follows no link, which the server's OS user could have made to
-// a file that only we may read.
+// ReadFile reads a file, named as for WriteFile. It does not follow a symbolic link, which the server's OS user could
+// point at a file that only the agent may read.
 func (c *Control) ReadFile(name string) ([]byte, error) {
 	f, err := os.OpenFile(c.path(name), os.O_RDONLY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -232,7 +231,7 @@ func (c *Control) path(name string) string {
 	return filepath.Join(c.dir, name)
 }
 
-// write makes a file anew: its folder belongs to the server's OS user, whose link could lead root elsewhere.
+// write removes and recreates a file, because the server's OS user owns the directory and could plant a link for root.
 func (c *Control) write(path string, content []byte) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -245,7 +244,7 @@ func (c *Control) write(path string, content []byte) error {
 	return errors.Join(err, f.Chown(c.account.uid, c.account.gid), f.Sync(), f.Close())
 }
 
-// MayRead says whether the server could read a file of this host.
+// MayRead reports whether the server's OS user can read a file.
 func (c *Control) MayRead(ctx context.Context, path string) bool {
 	return c.Command(ctx, "test", "-r", path).Run() == nil
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// expendable is added to the agent's own oom_score_adj: three tenths of the memory.
+// expendable is added to the agent's oom_score_adj. It corresponds to 30% of the memory.
 const expendable = 300
 
-// expend has the kernel prefer the server to the agent when memory runs out. Its processes inherit that. Everybody may
-// raise the value, so it only fails where there is no such file.
+// expend makes the OOM killer choose the server and its children before the agent. Raising the score needs no
+// privileges, so this only fails on systems without the file.
 func (p *process) expend() {
 	text, _ := os.ReadFile("/proc/self/oom_score_adj")
 	own, _ := strconv.Atoi(strings.TrimSpace(string(text)))

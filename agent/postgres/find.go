@@ -20,18 +20,18 @@ const EnvBin = "FORESHADOW_PG_BIN"
 var errNoBinaries = errors.New("no PostgreSQL server binaries found: " +
 	"install them (Debian: apt-get install postgresql) or set " + EnvBin + " to the directory of initdb and postgres")
 
-// FindBinDir looks in EnvBin, then for the newest version in the distributions' directories, then in PATH.
+// FindBinDir returns the directory of PostgreSQL's binaries: EnvBin, else the newest installed version, else from PATH.
 func FindBinDir() (string, error) { return FindMajor(0) }
 
-// binDirOf finds the programs for a data directory: those of its own version, once there is one.
+// binDirOf returns the binaries for a data directory's version, or the newest if the directory is not initialized.
 func binDirOf(dir string) (string, error) {
 	text, _ := os.ReadFile(filepath.Join(dir, "PG_VERSION"))
 	major, _ := strconv.Atoi(strings.TrimSpace(string(text)))
 	return FindMajor(major)
 }
 
-// FindMajor is FindBinDir, but prefers a major version where the host has several; 0 is none. Callers that can do with
-// no other one compare it with Major.
+// FindMajor is like FindBinDir, but prefers the given major version (0 = no preference). Callers that require this
+// version must check the result with Major.
 func FindMajor(major int) (string, error) {
 	if dir := os.Getenv(EnvBin); dir != "" {
 		if !hasBinaries(dir) {
@@ -50,7 +50,7 @@ func FindMajor(major int) (string, error) {
 	return "", errNoBinaries
 }
 
-// installed is the directory of a major version among those that match the patterns, or of the newest; "" if there is none.
+// installed returns the directory of the major version that matches a pattern, else the newest, else "".
 func installed(major int, patterns ...string) (best string) {
 	bestMajor := 0
 	for _, pattern := range patterns {
@@ -80,16 +80,15 @@ func hasBinaries(dir string) bool {
 // versionPattern matches "postgres (PostgreSQL) 15.18 (Debian ...)", also of betas.
 var versionPattern = regexp.MustCompile(`\(PostgreSQL\) (\d+)`)
 
-// release is what a binary says of itself.
 type release struct {
 	major int
 	full  string
 }
 
-// releases are those of binaries by path, size and time: each start of one costs more than most queries.
+// releases caches versions by the binary's path, size and modification time, because running the binary is slow.
 var releases sync.Map
 
-// version asks the binary itself, as its directory may have any name.
+// version runs the binary, because its directory may have any name.
 func version(binDir string) (major int, full string, err error) {
 	path := filepath.Join(binDir, "postgres")
 	st, err := os.Stat(path)
@@ -116,14 +115,14 @@ func version(binDir string) (major int, full string, err error) {
 	return major, full, err
 }
 
-// Major is the major version of the server binaries in a directory.
+// Major returns the major version of the server binaries in a directory.
 func Major(binDir string) (int, error) {
 	major, _, err := version(binDir)
 	return major, err
 }
 
-// Command runs a PostgreSQL tool (psql, pg_dump, ...) as the server's OS user, with an environment that leads it to
-// this server. Its working directory is the root. A tool that is not beside the server is looked up in PATH.
+// Command returns a command that runs a PostgreSQL tool (psql, pg_dump, ...) against this server, as the server's OS
+// user and in the root directory. A tool that is not in BinDir is looked up in PATH.
 func (s *Server) Command(ctx context.Context, tool string, args ...string) *exec.Cmd {
 	cmd := command(ctx, s.opts.BinDir, s.account, tool, args)
 	cmd.Env = append(cmd.Env,

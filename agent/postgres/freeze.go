@@ -2,9 +2,9 @@ package postgres
 
 import "syscall"
 
-// Freeze suspends all processes of a running server but one, so that this one can tell a state that nothing changes any
-// more. It may have to wait for a lock that a suspended process holds: give it little time, then thaw and try again.
-// Kill ends a frozen server.
+// Freeze suspends all processes of a running server except the one with PID but, which can then report a state that no
+// longer changes. That process may block on a lock held by a suspended one, so use a short timeout, then thaw and
+// retry. Kill also works on a frozen server.
 func (s *Server) Freeze(but int) (thaw func()) {
 	postmaster := s.PID()
 	if postmaster == 0 {

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// closeFilesOnExec keeps the next child process from inheriting our open files. DuckDB opens the files it reads without
-// O_CLOEXEC, so a server would keep deleted segments of the history on disk for as long as it runs. A file that is
-// opened between this call and the start is still inherited.
+// closeFilesOnExec keeps the next child process from inheriting the agent's open files. DuckDB opens files without
+// O_CLOEXEC, so a server would keep deleted history segments on disk while it runs. A file that is opened between this
+// call and the start is still inherited.
 func closeFilesOnExec() error {
 	open, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
@@ -24,8 +24,8 @@ func closeFilesOnExec() error {
 	return nil
 }
 
-// usualTimers gives the processes that the calling thread starts timers as precise as usual. Ours may be less so, for the
-// whole process (see agent/shadow/capture), which they would inherit. The thread gets its own setting back from restore.
+// usualTimers sets the default timer slack for processes started by the calling thread, which would otherwise inherit
+// the agent's larger slack (see agent/shadow/capture). restore resets the thread's slack.
 func usualTimers() (restore func()) {
 	const slack = 50_000 // nanoseconds
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, slack, 0, 0, 0)

@@ -11,11 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// giveWay lowers the priority of a server's processes, also of those to come, until the server ends. Where the host
-// does not let it, they run as others do.
+// giveWay lowers the priority of a server's current and future processes until the server exits. Failures are ignored.
 //
-// A nice value that they inherit is not enough: with sched_autogroup Linux weighs sessions, not processes, and each
-// child of a postmaster begins one of its own. The postmaster itself is in the agent's session, which keeps its weight.
+// An inherited nice value is not enough: with sched_autogroup, Linux weighs sessions instead of processes, and each
+// child of a postmaster starts a new session. The postmaster stays in the agent's session, which keeps its weight.
 func (p *process) giveWay(nice int) {
 	postmaster := p.cmd.Process.Pid
 	lowerProcess(postmaster, nice)
@@ -37,8 +36,8 @@ func (p *process) giveWay(nice int) {
 	}
 }
 
-// lowerSession lowers a child with its session. It returns false if it has to be called again: a new child is still in
-// the agent's session, and Linux takes only some changes a second from unprivileged users.
+// lowerSession lowers the priority of a child and its session. It returns false if it must be retried: a new child is
+// still in the agent's session, and Linux rate-limits these changes for unprivileged users.
 func lowerSession(child string, nice int) bool {
 	pid, _ := strconv.Atoi(child)
 	if session, err := unix.Getsid(pid); err != nil || session != pid {
@@ -49,7 +48,7 @@ func lowerSession(child string, nice int) bool {
 	return !errors.Is(err, unix.EAGAIN)
 }
 
-// lowerProcess also makes it a batch job, which interrupts nobody when it wakes up.
+// lowerProcess sets the nice value and SCHED_BATCH, so that the process does not preempt others on wakeup.
 func lowerProcess(pid, nice int) {
 	_ = unix.SchedSetAttr(pid, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_BATCH, Nice: int32(nice)}, 0)
 }

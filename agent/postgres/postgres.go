@@ -1,6 +1,5 @@
-// Package postgres runs one local PostgreSQL server: the catalog server, local predictive instances, throw-away
-// primaries and the tests' servers. It knows processes, directories and settings but no SQL, and speaks the protocol
-// only to see whether a server accepts connections.
+// Package postgres runs a local PostgreSQL server: the catalog server, local predictive instances, temporary primaries
+// and test servers. It manages processes, directories and settings, and runs no SQL.
 package postgres
 
 import (
@@ -18,24 +17,24 @@ import (
 // Superuser is the only role of a new server.
 const Superuser = "postgres"
 
-// socketPort names the socket file of a server without TCP.
+// socketPort is the port number in the socket file name of a server without TCP.
 const socketPort = 5432
 
-// Options say where a server is and how it runs. Only Dir is required.
+// Options configures a Server. Only Dir is required.
 type Options struct {
-	BinDir    string            // "" = those of the data directory's version, or the newest for a new one
+	BinDir    string            // "" = the data directory's version, or the newest for a new directory
 	Dir       string            // the data directory
 	SocketDir string            // "" = beside the data directory, or a temporary one if that path is too long
 	Port      int               // 0: socket only, no TCP
-	Settings  map[string]string // for a file that postgresql.conf includes last
+	Settings  map[string]string // written to a file that postgresql.conf includes last
 	Args      []string          // further arguments of the postgres command
 	Limits    *Limits           // nil = none
-	Nice      int               // from 0 to 19: how far it gives way to others on the host, once it has started
-	// Expendable servers are ended by the kernel before the agent, when memory runs out.
+	Nice      int               // nice value from 0 to 19, applied after startup
+	// Expendable makes the OOM killer choose the server before the agent.
 	Expendable bool
 	HBA        string // pg_hba.conf; "" = trust on the socket only
-	OSUser     string // runs the server when we are root; "" = postgres
-	Family     string // servers of two families never have the same system identifier; those of one do
+	OSUser     string // runs the server if the agent runs as root; "" = postgres
+	Family     string // servers share a system identifier only within a family
 	Clock      Clock
 	Log        *slog.Logger
 }
@@ -72,7 +71,7 @@ func Create(ctx context.Context, o Options) (*Server, error) {
 	return s, nil
 }
 
-// Open takes an existing data directory, which must have the major version of the binaries.
+// Open opens an existing data directory, which must have the major version of the binaries.
 func Open(o Options) (*Server, error) {
 	s, err := newServer(o)
 	if err != nil {
@@ -89,7 +88,6 @@ func Open(o Options) (*Server, error) {
 	return s, nil
 }
 
-// newServer checks the options and sets their defaults.
 func newServer(o Options) (*Server, error) {
 	if o.Dir == "" {
 		return nil, errors.New("no data directory specified")
@@ -126,17 +124,17 @@ func newServer(o Options) (*Server, error) {
 	return s, err
 }
 
-// Version is the major version of the binaries.
+// Version returns the major version of the binaries.
 func (s *Server) Version() int { return s.major }
 
 func (s *Server) Dir() string { return s.opts.Dir }
 
 func (s *Server) BinDir() string { return s.opts.BinDir }
 
-// SocketDir is the host to connect to.
+// SocketDir returns the host to connect to.
 func (s *Server) SocketDir() string { return s.opts.SocketDir }
 
-// Port is the TCP port, or the number in the socket file's name when there is no TCP.
+// Port returns the TCP port, or the number in the socket file's name if TCP is off.
 func (s *Server) Port() int {
 	if s.opts.Port == 0 {
 		return socketPort
@@ -144,7 +142,7 @@ func (s *Server) Port() int {
 	return s.opts.Port
 }
 
-// DSN is the connection string of a role and database over the unix socket.
+// DSN returns the connection string for a role and database over the Unix socket.
 func (s *Server) DSN(user, db string) string {
 	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s", quote(s.opts.SocketDir), s.Port(), quote(user), quote(db))
 }
@@ -165,7 +163,6 @@ func (s *Server) socketFile() string {
 	return filepath.Join(s.opts.SocketDir, fmt.Sprintf(".s.PGSQL.%d", s.Port()))
 }
 
-// quote writes a value of a connection string.
 func quote(v string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(v) + "'"
 }

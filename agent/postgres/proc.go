@@ -12,14 +12,13 @@ import (
 	"time"
 )
 
-// readLockFile reads which process runs, or ran, a server on a data directory, and what it says of itself: starting, ready,
-// standby or stopping. The number is 0 if there is none.
+// readLockFile returns the PID (0 if none) and the status in postmaster.pid: starting, ready, standby or stopping.
 func readLockFile(dir string) (pid int, status string) {
 	pid, _, status = readLock(dir)
 	return pid, status
 }
 
-// readLock also tells when the server started, in whole seconds.
+// readLock is like readLockFile, but also returns the server's start time in whole seconds.
 func readLock(dir string) (pid int, started time.Time, status string) {
 	b, err := os.ReadFile(filepath.Join(dir, "postmaster.pid"))
 	if err != nil {
@@ -41,11 +40,11 @@ func readLock(dir string) (pid int, started time.Time, status string) {
 	return pid, started, status
 }
 
-// EndStray stops a server that an earlier run left on the data directory, as a second one could not start there.
+// EndStray stops a server that an earlier run left running in the data directory.
 func (s *Server) EndStray(ctx context.Context) error {
 	pid, _ := readLockFile(s.opts.Dir)
 	if pid == 0 {
-		return nil // none was left
+		return nil
 	}
 	if cwd, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); err != nil || cwd != s.opts.Dir {
 		return nil // a stale file, which PostgreSQL handles itself
@@ -93,7 +92,7 @@ func childrenOf(parent int) []int {
 	return out
 }
 
-// readStat reads /proc/N/stat, in which the command name may contain spaces and parentheses.
+// readStat parses /proc/N/stat, whose command name may contain spaces and parentheses.
 func readStat(path string) (pid, ppid int, state byte) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -117,7 +116,6 @@ func waitGone(ctx context.Context, pid int) bool {
 	})
 }
 
-// poll waits for a condition, and returns false when the context ends first.
 func poll(ctx context.Context, done func() bool) bool {
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()

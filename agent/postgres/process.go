@@ -14,22 +14,20 @@ import (
 	"time"
 )
 
-// logFile is the server's log, in the data directory.
 const logFile = "server.log"
 
 // maxLog is the size beyond which a start truncates the log.
 const maxLog = 8 << 20
 
-// process is one running postmaster.
 type process struct {
 	started time.Time
 	cmd     *exec.Cmd
-	done    chan struct{} // closed when it has ended
-	err     error         // how it ended; valid once done is closed
+	done    chan struct{} // closed when the process has exited
+	err     error         // valid once done is closed
 }
 
-// Start starts the server and waits until it accepts connections. An error has the last lines that the server has logged
-// since: those before may hold rows.
+// Start starts the server and waits until it accepts connections. An error includes only log lines from this start,
+// because earlier lines may contain row data.
 func (s *Server) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,7 +59,7 @@ func (s *Server) Start(ctx context.Context) error {
 	cmd.Env = append(s.account.environ(), s.opts.Clock.environ()...)
 	cmd.Stdout, cmd.Stderr = logged, logged
 	cmd.SysProcAttr = s.account.attributes()
-	// When we die, SIGQUIT makes PostgreSQL end its children and free its shared memory.
+	// If the agent dies, SIGQUIT makes PostgreSQL end its children and free its shared memory.
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGQUIT
 	p, err := launch(cmd)
 	if err != nil {
@@ -82,8 +80,8 @@ func (s *Server) Start(ctx context.Context) error {
 	return nil
 }
 
-// narrow takes back rights to a data directory with which PostgreSQL would refuse it: Kubernetes gives them to the group of
-// a volume at each start of a pod. Where that fails, PostgreSQL says so.
+// narrow removes the permissions that would make PostgreSQL reject a data directory. Kubernetes grants them to the
+// volume's group at each pod start. If chmod fails, PostgreSQL reports the problem.
 func narrow(dir string) {
 	if st, err := os.Stat(dir); err == nil && st.Mode()&0o027 != 0 {
 		_ = os.Chmod(dir, st.Mode()&^0o027)
@@ -102,8 +100,8 @@ func (b *Limits) command(path string, args []string) *exec.Cmd {
 	return exec.Command("/bin/sh", append([]string{"-c", set, path}, args...)...)
 }
 
-// launch starts the command on a thread that lives as long as the command: the kernel sends the parent-death signal
-// when the thread that forked ends, not only when our process does.
+// launch starts the command on a thread that lives as long as the command, because the kernel sends the parent-death
+// signal when the forking thread exits.
 func launch(cmd *exec.Cmd) (*process, error) {
 	p := &process{cmd: cmd, started: time.Now(), done: make(chan struct{})}
 	started := make(chan error, 1)
@@ -134,9 +132,9 @@ func (p *process) running() bool {
 	}
 }
 
-// waitReady waits until the server accepts connections or ends. It opens none, for which the server would start a process.
+// waitReady polls the lock file until the server is ready or exits. Connecting would make the server fork a process.
 func (s *Server) waitReady(ctx context.Context, p *process) error {
-	// An earlier server may have had the same PID, as in a container. The lock file has the time of the server's clock.
+	// An earlier server may have had the same PID, as in a container. The lock file uses the server's shifted clock.
 	since := p.started.Add(s.opts.Clock.Offset - 2*time.Second)
 	tick := time.NewTicker(15 * time.Millisecond)
 	defer tick.Stop()
@@ -161,7 +159,7 @@ func (s *Server) Running() bool {
 	return s.proc != nil && s.proc.running()
 }
 
-// Done is closed when the server ends for any reason, or is not running.
+// Done returns a channel that is closed when the server is not running.
 func (s *Server) Done() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,7 +171,7 @@ func (s *Server) Done() <-chan struct{} {
 	return s.proc.done
 }
 
-// PID is the postmaster's, 0 when the server is not running.
+// PID returns the postmaster's process ID, or 0 if the server is not running.
 func (s *Server) PID() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,8 +181,7 @@ func (s *Server) PID() int {
 	return s.proc.cmd.Process.Pid
 }
 
-// Stop stops a running server: with fast it disconnects clients, otherwise it waits for them. When the context ends
-// first, it kills the server and returns the context's error.
+// Stop performs a fast or smart shutdown. If ctx ends first, it kills the server and returns the context's error.
 func (s *Server) Stop(ctx context.Context, fast bool) error {
 	if fast {
 		return s.end(ctx, syscall.SIGINT)
@@ -192,8 +189,8 @@ func (s *Server) Stop(ctx context.Context, fast bool) error {
 	return s.end(ctx, syscall.SIGTERM)
 }
 
-// Quit ends the server at once and saves nothing. Unlike after Kill, the system does not keep its shared memory, of which
-// a host has so many pieces only: without one, no server starts.
+// Quit performs an immediate shutdown. Unlike Kill, it frees the server's shared memory segment. A host has a limited
+// number of segments, and no server can start without one.
 func (s *Server) Quit(ctx context.Context) error { return s.end(ctx, syscall.SIGQUIT) }
 
 func (s *Server) end(ctx context.Context, sig syscall.Signal) error {
@@ -203,7 +200,7 @@ func (s *Server) end(ctx context.Context, sig syscall.Signal) error {
 	if p == nil {
 		return nil
 	}
-	_ = p.cmd.Process.Signal(sig) // it may have ended already
+	_ = p.cmd.Process.Signal(sig) // the process may have exited already
 	var err error
 	select {
 	case <-p.done:
@@ -228,7 +225,7 @@ func (s *Server) Kill() error {
 	return nil
 }
 
-// killTree kills the postmaster and its children, which would otherwise run on until they notice.
+// killTree kills the postmaster and its children, which would otherwise keep running for a while.
 func (s *Server) killTree(p *process) {
 	children := stopAndListChildren(p.cmd.Process.Pid)
 	_ = p.cmd.Process.Kill()
@@ -241,7 +238,7 @@ func (s *Server) killTree(p *process) {
 	}
 }
 
-// openLog opens the server's log, which belongs to its OS user: a base backup reads every file of the data directory.
+// openLog opens the server log. The server's OS user must own it, because a base backup reads the whole data directory.
 func (s *Server) openLog() (*os.File, error) {
 	path := filepath.Join(s.opts.Dir, logFile)
 	flags := os.O_CREATE | os.O_APPEND | os.O_WRONLY
@@ -258,9 +255,9 @@ func (s *Server) openLog() (*os.File, error) {
 // LogTail returns the last lines of the server's log, joined by " | ".
 func (s *Server) LogTail(lines int) string { return tail(filepath.Join(s.opts.Dir, logFile), 0, lines) }
 
-// tail returns the last lines of a file from a position on.
+// tail returns the last lines of a file after the offset from.
 func tail(path string, from int64, lines int) string {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW, 0) // as Control.ReadFile does
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW, 0) // see Control.ReadFile
 	if err != nil {
 		return ""
 	}

@@ -15,13 +15,13 @@ import (
 	"syscall"
 )
 
-// ErrRestore is a restore command that failed, or left no data directory.
+// ErrRestore means that a restore command failed or produced no usable data directory.
 var ErrRestore = errors.New("restore command failed")
 
-// Restore runs a command of the shell that fills an empty data directory from a backup, and opens it. In the command,
-// %d is the directory and %% a percent sign. It runs as the server's OS user and ends with ctx. What the backup has of
-// the original's configuration is replaced, so that the server reaches neither the original nor its archive, but reads
-// the log that the backup needs.
+// Restore runs a shell command that fills an empty data directory from a backup, and opens the result. In the command,
+// %d is the directory and %% a percent sign. The command runs as the server's OS user until ctx ends. The backup's
+// configuration is replaced, so that the server can fetch the WAL for recovery but cannot otherwise reach the original
+// server or its archive.
 func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 	s, err := newServer(o)
 	if err != nil {
@@ -46,7 +46,7 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 		<-p.done
 		return nil, ctx.Err()
 	}
-	if p.err != nil { // what the command says may hold secrets: it is for the log alone
+	if p.err != nil { // the output may contain secrets, so it is only logged
 		s.opts.Log.Warn("a restore command failed", "error", p.err, "output", lastLines(strings.ToValidUTF8(out.String(), "?"), 20))
 		return nil, fmt.Errorf("%w: %w", ErrRestore, p.err)
 	}
@@ -59,7 +59,7 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 	return Open(o)
 }
 
-// EndInside kills what an earlier process left at work in a data directory, such as a restore command.
+// EndInside kills leftover processes, such as a restore command, whose working directory is dir.
 func EndInside(dir string) {
 	links, _ := filepath.Glob("/proc/[0-9]*/cwd")
 	for _, link := range links {
@@ -73,7 +73,7 @@ func EndInside(dir string) {
 	}
 }
 
-// kept are the settings of a backup that its recovery needs.
+// kept matches the settings of a backup that recovery needs.
 var kept = regexp.MustCompile(`(?mi)^\s*(restore_command|recovery_target(_name|_time|_xid|_lsn|_inclusive|_timeline)?)\s*=.*$`)
 
 // isolate replaces the configuration of a restored data directory.
@@ -87,7 +87,7 @@ func (s *Server) isolate() error {
 	}
 	settings := strings.Join(kept.FindAllString(string(auto), -1), "\n") + "\n"
 	archived := false
-	for _, name := range []string{"standby.signal", "recovery.signal", "postmaster.pid"} { // the original may have that number
+	for _, name := range []string{"standby.signal", "recovery.signal", "postmaster.pid"} { // the PID may be the original server's
 		err := os.Remove(filepath.Join(s.opts.Dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -95,7 +95,7 @@ func (s *Server) isolate() error {
 		archived = archived || err == nil && name != "postmaster.pid" && strings.Contains(settings, "restore_command")
 	}
 	files := map[string]string{"postgresql.conf": "", "postgresql.auto.conf": settings, "pg_ident.conf": ""}
-	if archived { // recovery ends with the archive, where a standby would wait for more
+	if archived { // unlike a standby, recovery stops at the end of the archive
 		files["recovery.signal"] = ""
 	}
 	for name, text := range files {
@@ -106,7 +106,7 @@ func (s *Server) isolate() error {
 	return nil
 }
 
-// checkLinks refuses a backup whose log or tablespaces lie elsewhere: they could be the original's.
+// checkLinks rejects a backup whose WAL or tablespaces are outside the data directory; they could be the original's.
 func (s *Server) checkLinks() error {
 	var places []string
 	for _, dir := range []string{s.opts.Dir, filepath.Join(s.opts.Dir, "pg_tblspc")} {
@@ -127,7 +127,7 @@ func (s *Server) checkLinks() error {
 	}
 	for _, to := range places {
 		if !strings.HasPrefix(to, s.opts.Dir+"/") {
-			return fmt.Errorf("%w: it put a tablespace or the log outside %%d", ErrRestore)
+			return fmt.Errorf("%w: it put a tablespace or the WAL outside %%d", ErrRestore)
 		}
 	}
 	return nil

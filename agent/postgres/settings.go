@@ -14,7 +14,7 @@ import (
 	"syscall"
 )
 
-// settingsFile is included by postgresql.conf, so that changes by hand stay there.
+// settingsFile is included by postgresql.conf, so that manual changes to postgresql.conf survive.
 const settingsFile = "foreshadow.conf"
 
 var settingName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_$]*(\.[A-Za-z_][A-Za-z0-9_$]*)*$`)
@@ -50,7 +50,7 @@ func (s *Server) writeSettings() error {
 
 var quoted = strings.NewReplacer(`'`, `''`, `\`, `\\`, "\n", `\n`, "\r", `\r`)
 
-// FormatSettings writes settings as a file of PostgreSQL's, sorted by name.
+// FormatSettings formats settings as a PostgreSQL configuration file, sorted by name.
 func FormatSettings(settings map[string]string) (string, error) {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -62,7 +62,7 @@ func FormatSettings(settings map[string]string) (string, error) {
 	return b.String(), nil
 }
 
-// Reload gives a running server other settings, of which those count that need no restart.
+// Reload applies new settings to a running server, except for those that need a restart.
 func (s *Server) Reload(settings map[string]string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,7 +76,6 @@ func (s *Server) Reload(settings map[string]string) error {
 	return s.proc.cmd.Process.Signal(syscall.SIGHUP)
 }
 
-// includeSettings makes postgresql.conf read settingsFile last.
 func (s *Server) includeSettings() error {
 	path := filepath.Join(s.opts.Dir, "postgresql.conf")
 	b, err := os.ReadFile(path)
@@ -90,7 +89,6 @@ func (s *Server) includeSettings() error {
 	return s.writeFile("postgresql.conf", string(b)+"\n"+line+"\n")
 }
 
-// writeFile replaces a file in the data directory.
 func (s *Server) writeFile(name, content string) error {
 	path := filepath.Join(s.opts.Dir, name)
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
@@ -102,7 +100,6 @@ func (s *Server) writeFile(name, content string) error {
 	return nil
 }
 
-// randomName makes a directory's name unique and hard to guess.
 func randomName() string {
 	var b [6]byte
 	rand.Read(b[:])

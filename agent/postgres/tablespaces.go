@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 )
 
-// AllowTablespaces says whether a server may link tablespaces into its data directory. A standby on the primary's host
-// must not: the log names the folders of tablespaces, so both servers would write to the same files. One that may not
-// stops where it finds a new tablespace in the log.
+// AllowTablespaces sets whether a server may create tablespace links. A standby on the primary's host must not: WAL
+// records contain tablespace paths, so both servers would write to the same files. Such a standby stops when it replays
+// CREATE TABLESPACE.
 func (c *Control) AllowTablespaces(may bool) error {
 	dir := filepath.Join(c.dir, "pg_tblspc")
 	st, err := os.Stat(dir)

@@ -12,7 +12,6 @@ import (
 	"syscall"
 )
 
-// copyTemplate creates the data directory from the cached template.
 func (s *Server) copyTemplate(ctx context.Context) error {
 	if err := os.MkdirAll(filepath.Dir(s.opts.Dir), 0o755); err != nil {
 		return err
@@ -30,8 +29,8 @@ func (s *Server) copyTemplate(ctx context.Context) error {
 	return s.account.chown(s.opts.Dir)
 }
 
-// template returns the path of an initialised data directory of this version, which it creates if need be. One rename
-// puts it into the cache, so that parallel processes see all of it or nothing; the loser of a race removes its own.
+// template returns the path of a cached, initialized data directory of this version, and creates it if necessary. It
+// enters the cache by an atomic rename; a process that loses the race removes its copy.
 func (s *Server) template(ctx context.Context) (string, error) {
 	root, err := cacheDir()
 	if err != nil {
@@ -73,7 +72,7 @@ func (s *Server) template(ctx context.Context) (string, error) {
 	return "", fmt.Errorf("cache template: %w", err)
 }
 
-// emptyLog replaces the zeros at the end of the log, most of a new data directory, by holes that no copy writes.
+// emptyLog replaces the trailing zeros of the WAL, which are most of a new data directory, with holes that copies skip.
 func emptyLog(dir string) error {
 	segments, err := filepath.Glob(filepath.Join(dir, strings.Repeat("[0-9A-F]", 24)))
 	for _, path := range segments {
@@ -104,7 +103,7 @@ func (s *Server) initdb(ctx context.Context, dir string) error {
 	return nil
 }
 
-// cacheDir is in the user's cache directory, or else in the temporary one.
+// cacheDir returns a directory in the user's cache directory, or else in the temporary directory.
 func cacheDir() (string, error) {
 	var candidates []string
 	if dir, err := os.UserCacheDir(); err == nil {
@@ -133,8 +132,8 @@ func cacheDir() (string, error) {
 // LongestSocketDir leaves room for the socket's file name within the system's limit on paths.
 const LongestSocketDir = 80
 
-// socketDir puts the socket beside the data directory, so that both go together whatever becomes of the agent, or in a
-// temporary directory if that path is too long.
+// socketDir places the socket next to the data directory, so that both are removed together even after a crash of the
+// agent. If that path is too long, it uses a temporary directory.
 func socketDir(data string) string {
 	if beside := data + ".socket"; len(beside) <= LongestSocketDir {
 		return beside

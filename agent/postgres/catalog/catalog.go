@@ -5,7 +5,7 @@ package catalog
 
 import (
 	"context"
-	_ "embed" // the query
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -20,9 +20,9 @@ type Table struct {
 	OID          uint32
 	Schema, Name string
 	Kind         string   // pg_class.relkind
-	Root         uint32   // the partitioned table at the top, or the table itself if it is not a partition
+	Root         uint32   // the topmost partitioned table, or the table itself
 	Parents      []string // of a partition or an inheriting table, as schema.table
-	Bound        string   // of a partition, as PostgreSQL writes it
+	Bound        string   // partition bound, as PostgreSQL prints it
 	PartitionKey string
 	RowSecurity  bool
 	Options      []string // storage parameters, as name=value
@@ -31,7 +31,7 @@ type Table struct {
 	ForeignKeys  []ForeignKey
 	Checks       []Check
 
-	Configuration bool // it is a configuration table of an extension
+	Configuration bool // a configuration table of an extension
 }
 
 // Column is a column. The Base fields describe its type after all domains have been resolved.
@@ -91,7 +91,7 @@ type Query func(ctx context.Context, sql string) ([]string, error)
 // On returns a Query that runs on a connection.
 func On(conn *pgx.Conn) Query {
 	return func(ctx context.Context, sql string) ([]string, error) {
-		rows, _ := conn.Query(ctx, sql) // CollectRows returns its error
+		rows, _ := conn.Query(ctx, sql) // CollectRows returns the error
 		return pgx.CollectRows(rows, pgx.RowTo[string])
 	}
 }
