@@ -7,18 +7,17 @@ import (
 	"foreshadow/sql/history"
 )
 
-// noteCopy keeps state.copied up to date.
 func (d *state) noteCopy(t *table.Table) {
 	if t.Filter != nil {
 		d.copied.Store(max(d.copied.Load(), uint64(t.Filter.LSN)))
 	}
 }
 
-// Copied is a position that no table's copy is ahead of.
+// Copied returns an upper bound of the snapshot LSNs of all table copies.
 func (d reader) Copied() history.LSN { return history.LSN(d.copied.Load()) }
 
-// Ahead looks among tables and their parts for the one whose copy may have the latest commits after a position of the stream,
-// and says up to which. The name is empty if there is none, or all of them were copied in one snapshot.
+// Ahead finds, among the tables and their partitions, the one whose copy is furthest ahead of the stream LSN of. It
+// returns the table's name and the copy's LSN. The name is empty if no copy is ahead or all share one snapshot.
 func (d reader) Ahead(oids []uint32, of history.LSN) (name string, until history.LSN) {
 	if d.Copied() <= of {
 		return "", 0

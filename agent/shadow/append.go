@@ -11,23 +11,23 @@ import (
 	"foreshadow/sql/history"
 )
 
-// stream stores what comes from the primary, in its order: transactions, and what the catalog showed beside them.
+// stream stores the primary's transactions and catalog observations in commit order.
 type stream struct{ *state }
 
-// known is what Append needs to know of a relation message, worked out once.
+// known caches the data that Append derives from a relation message.
 type known struct {
-	message *change.Relation // as the stream described it
+	message *change.Relation
 	t       *table.Table
 	version int32
 	form    *form
-	risky   []int // columns whose values must be looked at
-	labeled []int // columns in which a text can come that the catalog has changed
+	risky   []int // columns whose values may not fit their DuckDB type
+	labeled []int // columns that may contain an outdated label
 }
 
-// Append stores transactions in commit order: log and position in one DuckDB transaction. What is stored
-// already is skipped. A part without Last opens a transaction that the part with Last commits; Abort gives it up.
-// When Append returns after a part with Last, everything up to that commit is durable. After an error nothing of the
-// call's uncommitted changes remains. Append takes the changes over: large values leave them.
+// Append stores transactions in commit order, and updates the change log and the position atomically. Transactions that
+// are already stored are skipped. A part without Last opens a transaction, which the part with Last commits or Abort
+// discards. When Append returns after a part with Last, everything up to that commit is durable. An error discards all
+// uncommitted changes. Append takes ownership of the changes and replaces their large values.
 func (d stream) Append(ctx context.Context, txs []change.Tx) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -58,7 +58,7 @@ func (d stream) Append(ctx context.Context, txs []change.Tx) error {
 	return d.finish()
 }
 
-// skip passes a transaction that is stored already: its large values are removed, and its tables have had its shapes.
+// skip discards the large values of an already stored transaction, and marks its relation messages as adopted.
 func (d stream) skip(tx *change.Tx) {
 	for i := range tx.Changes {
 		if rel := tx.Changes[i].Relation; rel != nil {
@@ -87,12 +87,12 @@ func (d stream) finish() error {
 		}
 	}
 	if d.pendingCount >= 400_000 {
-		return d.mergeAll() // the background is behind: whoever writes waits
+		return d.mergeAll() // backpressure: the background merge is behind
 	}
 	return nil
 }
 
-// Abort gives up a transaction whose last part has not come.
+// Abort discards a transaction whose last part has not arrived.
 func (d stream) Abort() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -102,15 +102,15 @@ func (d stream) Abort() {
 	}
 }
 
-// Passed is Advance that is not stored, and costs nothing: the position may be asked for.
+// Passed is like Advance, but only in memory. It allows queries as of that LSN at no cost.
 func (d stream) Passed(to history.LSN) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.passed = max(d.passed, to)
 }
 
-// Advance stores that everything up to a position was received, with nothing to store. It may be confirmed to the
-// primary once it is sealed, see Sealed.
+// Advance records that the stream has reached an LSN without new changes. The LSN may be confirmed to the primary once
+// it is sealed; see Sealed.
 func (d stream) Advance(_ context.Context, to history.LSN) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -130,7 +130,7 @@ func (d stream) Advance(_ context.Context, to history.LSN) error {
 	return nil
 }
 
-// appendTx appends the first of some transactions; the others are looked at only to fetch together what they will need.
+// appendTx appends txs[0]. The other transactions are only used to prefetch the values that they will need.
 func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 	tx := &txs[0]
 	if !tx.Last && !d.open {
@@ -149,7 +149,7 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if d.pendingBytes >= mostPending { // rows can be far larger than they came: see table.Writer.Complete
+		if d.pendingBytes >= mostPending { // rows can grow far beyond their streamed size; see table.Writer.Complete
 			if err := d.mergePending(d.pos.Commit, nil); err != nil {
 				return err
 			}
@@ -158,8 +158,8 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 			return err
 		}
 	}
-	// No transaction is committed half merged, as a large one or a change of columns in its midst would leave it: who asked
-	// for a table before would see a part of it.
+	// A large transaction or a column change can leave a transaction partly merged. Merge the rest before the commit,
+	// or readers that already resolved a table would see part of the transaction.
 	if d.open && d.full() || tx.Last && (d.open || d.pos.mergedN != merged) {
 		if err := d.mergePending(tx.CommitLSN, nil); err != nil {
 			return err
@@ -168,7 +168,7 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 	if tx.Last {
 		d.open = false
 		d.pos.Commit, d.pos.End = tx.CommitLSN, tx.EndLSN
-		if !tx.CommitTime.IsZero() { // a message outside a transaction has no time, and may not come again
+		if !tx.CommitTime.IsZero() { // a non-transactional message has no time and may not be resent
 			d.pos.Proof, d.pos.Time, d.heard = tx.CommitLSN, tx.CommitTime, time.Now()
 		}
 		d.pos.Transactions++
@@ -176,7 +176,7 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 	return nil
 }
 
-// split commits and merges what came before a large transaction, so that readers need no merge while it is open.
+// split merges and commits everything before a large transaction, so that readers need no merge while it is open.
 func (d stream) split() error {
 	if err := d.mergePending(d.pos.Commit, nil); err != nil {
 		return err
@@ -194,10 +194,9 @@ func (d stream) split() error {
 	return nil
 }
 
-// errNoStorage says that a table has no storage yet: its rows must be loaded first.
 var errNoStorage = errors.New("table has not been loaded")
 
-// appendMessage appends what belongs to no table.
+// appendMessage appends a logical decoding message.
 func (d stream) appendMessage(tx *change.Tx, c *change.Change) error {
 	if _, kept := table.ReferenceIn(c.After[1].Text); !kept || !d.replaying {
 		c.Op = messageOp(c)
@@ -230,7 +229,7 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 		if after, _, err = k.t.Writer(d.w).Complete(d.pendingOf(k.t), txs, i); err != nil {
 			return err
 		}
-		if err := d.keepApart(k, c.Relation, after, false); err != nil { // releases before format 4 kept them in the rows
+		if err := d.keepApart(k, c.Relation, after, false); err != nil { // releases before format 4 stored large values inline
 			return err
 		}
 	}
@@ -251,10 +250,10 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 	return err
 }
 
-// applies says whether a change with this new row goes into its table: not if the table's copy holds it already, or is still
-// to come. One has to come if the change's values are not sure.
+// applies reports whether a change must be applied to its table. It is not applied if the table's copy already includes
+// it or is still pending. If the change's values are not sure, the table must be copied again.
 func (d stream) applies(k *known, tx *change.Tx, after []change.Value, sure bool) (bool, error) {
-	if !k.t.Synced || k.t.Unlogged || k.t.Dropped != 0 { // the last two are back in the log
+	if !k.t.Synced || k.t.Unlogged || k.t.Dropped != 0 { // an unlogged or dropped table has reappeared in the stream
 		k.t.AwaitTx(tx)
 		k.t.Changed = true
 		return false, nil

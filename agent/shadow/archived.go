@@ -22,35 +22,35 @@ import (
 //go:embed seal.sql
 var sealSQL string
 
-// plainTables are the shadow's own tables, all but the log and the journal.
+// plainTables lists the shadow's internal tables, except for the change log and the journal.
 var plainTables = append([]string{"meta", "tables", "shapes", "gaps", "pins", "renewals"}, measurements.Tables...)
 
-// Sealed is the position up to which everything is in the archive too, which alone may be confirmed to the primary,
-// and since when.
+// Sealed returns the LSN up to which everything is archived, and when it was sealed. No later LSN may be confirmed to
+// the primary.
 func (d *DB) Sealed() (history.LSN, time.Time) { return d.archive.Sealed() }
 
-// SealSoon asks for a seal now, for someone who waits for it.
+// SealSoon requests a seal without waiting for it.
 func (d *DB) SealSoon() { d.archive.SealSoon() }
 
-// Seal brings the archive up to what is stored.
+// Seal writes all stored changes to the archive.
 func (d *DB) Seal() error { return d.archive.Seal() }
 
-// Unsealed says why the last seal failed, nil if it did not.
+// Unsealed returns the error of the last seal, if any.
 func (d *DB) Unsealed() error { return d.archive.Unsealed() }
 
-// Checkpoint writes everything that the shadow holds into the archive, as of one point in time.
+// Checkpoint writes a consistent snapshot of the whole shadow to the archive.
 func (d *DB) Checkpoint(ctx context.Context) error { return d.archive.Checkpoint(ctx) }
 
-// Checkpointed says why the last checkpoint of the archive failed, nil if it did not.
+// Checkpointed returns the error of the last archive checkpoint, if any.
 func (d *DB) Checkpointed() error { return d.archive.Problem() }
 
-// archived is the shadow as its archive sees it.
+// archived implements archive.Source.
 type archived struct{ d *state }
 
 // Connect opens a connection.
 func (a archived) Connect() (*duckdb.Conn, error) { return a.d.connect() }
 
-// Place reads where the shadow stands in the connection's transaction.
+// Place reads the shadow's position in the connection's transaction.
 func (a archived) Place(c *duckdb.Conn, aside int64) (p archive.Place, err error) {
 	rows, err := c.Rows("SELECT n, commit_lsn, end_lsn, commit_time, changes, transactions, looked_lsn, looked_time, "+
 		"proof_lsn, coalesce((SELECT max(n) FROM aside), $1), coalesce((SELECT value::BIGINT FROM meta WHERE key = "+
@@ -65,22 +65,22 @@ func (a archived) Place(c *duckdb.Conn, aside int64) (p archive.Place, err error
 		Aside: max(aside, r[9].(int64)), Expired: r[10].(int64)}, nil
 }
 
-// Records is the SELECT of what was stored after a place: changes and the journal's records.
+// Records returns a SELECT of the changes and journal records stored after a place.
 func (a archived) Records(after archive.Place) string {
 	return fmt.Sprintf(sealSQL, after.N, after.Aside)
 }
 
-// Named gives the files that the journal names after a number: those of loads, and those of large values.
+// Named returns the copy files and large-value files that the journal references after a record number.
 func (a archived) Named(c *duckdb.Conn, after int64) (copies, values []archive.File, err error) {
 	type named struct {
 		Load   struct{ File archive.File }
 		Values []archive.File
 	}
-	events := map[int64]named{} // ORDER BY would have them in memory whole
+	events := map[int64]named{} // sorted here, because ORDER BY would hold whole events in memory
 	err = c.Each(context.Background(), "SELECT n, row_after FROM journal WHERE kind = $1 AND n > $2",
 		[]any{int32(journalEvent), after}, func(cols []result.Column, i int) error {
 			if bytes.HasPrefix(cols[1].Bytes[i], []byte(`{"Renew"`)) {
-				return nil // most of the bytes, and no file
+				return nil // large, and references no file
 			}
 			var e named
 			err := json.Unmarshal(cols[1].Bytes[i], &e)
@@ -99,11 +99,10 @@ func (a archived) Named(c *duckdb.Conn, after int64) (copies, values []archive.F
 	return copies, values, nil
 }
 
-// logTables have the change log: as it is stored, and as releases before format 3 did.
+// logTables hold the change log, in the current form and in that of releases before format 3.
 var logTables = []string{"changes", "older_log"}
 
-// Log lists the parts of the change log after a place, up to another one. A message outside a transaction may stand at
-// a commit's position.
+// Log lists the exports of the change log between two places. A non-transactional message may share a commit's LSN.
 func (a archived) Log(after, upTo archive.Place) (parts []table.Export) {
 	for _, name := range logTables {
 		sql := fmt.Sprintf("SELECT * FROM %s WHERE lsn <= %d", name, uint64(upTo.Commit))
@@ -115,7 +114,7 @@ func (a archived) Log(after, upTo archive.Place) (parts []table.Export) {
 	return parts
 }
 
-// logTable is the table that a file of the log belongs to, by its name. That of an older release begins with log.
+// logTable returns the table of a change log file. Files from older releases have the prefix "log".
 func logTable(f archive.File) string {
 	if name, _, _ := strings.Cut(f.Name, "-"); name != "log" {
 		return name
@@ -123,7 +122,7 @@ func logTable(f archive.File) string {
 	return "older_log"
 }
 
-// Snapshot begins a transaction in which everything is merged, and tells what it holds besides the log.
+// Snapshot merges all pending changes, begins a transaction on c, and lists its contents except for the change log.
 func (a archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
 	d := a.d
 	d.mu.Lock()
@@ -137,7 +136,7 @@ func (a archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
 	if err := c.Begin(); err != nil {
 		return nil, err
 	}
-	if _, err := c.Rows("FROM position"); err != nil { // DuckDB's snapshot is that of the first statement
+	if _, err := c.Rows("FROM position"); err != nil { // DuckDB takes the snapshot at the first statement
 		return nil, err
 	}
 	all := &archive.Snapshot{Values: d.archive.Values().List()}
@@ -152,7 +151,7 @@ func (a archived) Snapshot(c *duckdb.Conn) (*archive.Snapshot, error) {
 	return all, err
 }
 
-// Forget takes out of the journal what is sealed and merged.
+// Forget deletes the journal records that are both sealed and merged.
 func (a archived) Forget(p archive.Place) error {
 	d := a.d
 	if err := d.measured.Forget(p.Aside); err != nil {
@@ -162,7 +161,7 @@ func (a archived) Forget(p archive.Place) error {
 	defer d.mu.Unlock()
 	upTo := min(p.N, d.pos.mergedN)
 	if d.open || upTo <= d.forgot || d.events <= d.forgot {
-		return nil // the next seal does it
+		return nil // left for the next seal
 	}
 	if err := d.transact(func() error { return d.w.Exec("DELETE FROM journal WHERE n <= $1", upTo) }); err != nil {
 		return err

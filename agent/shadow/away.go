@@ -13,23 +13,22 @@ import (
 	"foreshadow/sql/history"
 )
 
-// left is that the older part of a table's past went to the object storage.
+// left records that the older part of a table's history was offloaded to object storage.
 type left struct {
 	OID   uint32
 	UpTo  history.LSN
 	Files []table.Away
 }
 
-// awayShare makes files of the past neither many nor small: a table's past leaves when it is older than it may be by
-// this part of that age.
+// awayShare delays offloading by 1/awayShare of the local retention period, which avoids many small files.
 const awayShare = 10
 
 func awayFile(a *table.Away) archive.File {
 	return archive.File{Name: a.File, Rows: a.Rows, Bytes: a.Bytes, SHA256: a.SHA256}
 }
 
-// Away lists the files of all tables that are in the object storage only. What it leaves out is deleted there, so it
-// must not answer from a state that could not be read.
+// Away lists the table files that exist only in object storage. Files missing from the list are deleted there, so Away
+// fails if the state could not be read.
 func (a archived) Away() (files []archive.File, err error) {
 	a.d.mu.Lock()
 	defer a.d.mu.Unlock()
@@ -44,16 +43,16 @@ func (a archived) Away() (files []archive.File, err error) {
 	return files, nil
 }
 
-// MoveAway moves what of every table's past had ended long enough before a time to the object storage. It is removed
-// here once it is there. A storage that fails leaves everything as it is.
+// MoveAway offloads row versions that ended before the local retention period to object storage, and then deletes them
+// locally. If the upload fails, nothing changes.
 func (d retention) MoveAway(ctx context.Context, now time.Time) error {
 	local := d.options.Local
 	if d.options.Offsite == nil || local <= 0 {
 		return nil
 	}
-	d.moving.Lock() // two would export the same versions, and readers would see them twice
+	d.moving.Lock() // concurrent runs would export duplicate versions
 	defer d.moving.Unlock()
-	return d.archive.WithRoom(ctx, d.options.MinFree/2, func(ctx context.Context) error { // it makes room in the end
+	return d.archive.WithRoom(ctx, d.options.MinFree/2, func(ctx context.Context) error { // half the reserve, because offloading frees space
 		return d.moveAway(ctx, local, d.cutoffs(now))
 	})
 }
@@ -66,7 +65,7 @@ func (d retention) moveAway(ctx context.Context, local time.Duration, all cutoff
 	d.mu.Lock()
 	due, kept, limits := map[uint32]history.LSN{}, map[uint32]time.Duration{}, d.keeping()
 	for oid, t := range d.tables {
-		if t.Synced && t.Left < late.LSN && len(t.Large) == 0 { // large values are needed here as long as a version has them
+		if t.Synced && t.Left < late.LSN && len(t.Large) == 0 { // large values must stay local while a version references them
 			due[oid], kept[oid] = t.Left, limits.of(t).Age
 		}
 	}
@@ -79,15 +78,15 @@ func (d retention) moveAway(ctx context.Context, local time.Duration, all cutoff
 				err = d.moveTable(ctx, oid, left)
 			}
 			if err != nil {
-				return fmt.Errorf("move the past of table %d to the object storage: %w", oid, err)
+				return fmt.Errorf("move the history of table %d to object storage: %w", oid, err)
 			}
 		}
 	}
 	return nil
 }
 
-// awayAges are those up to which a past leaves one after the other, the greatest first. A file goes when all of it has
-// expired, so a long past is divided.
+// awayAges returns the age cutoffs at which to offload, oldest first. A long history is split, because a file is
+// deleted only when all of it has expired.
 func awayAges(local, keep time.Duration) (ages []time.Duration) {
 	for age := local; age == local || age < keep; age += max(keep/awayShare, 1) {
 		ages = append(ages, age)
@@ -96,7 +95,7 @@ func awayAges(local, keep time.Duration) (ages []time.Duration) {
 	return ages
 }
 
-// moveTable moves what had ended up to a commit. While a large transaction is open it is left for later.
+// moveTable offloads the versions that ended at or before upTo. It does nothing while a large transaction is open.
 func (d retention) moveTable(ctx context.Context, oid uint32, upTo history.LSN) error {
 	c, gens, relabels, err := d.leaving(oid, upTo)
 	if err != nil || c == nil {
@@ -127,8 +126,8 @@ func (d retention) moveTable(ctx context.Context, oid uint32, upTo history.LSN) 
 	})
 }
 
-// errChanged says that a table's past must be exported again.
-var errChanged = errors.New("the table has changed meanwhile")
+// errChanged means that a table's history must be exported again.
+var errChanged = errors.New("the table changed during the export")
 
 func awayFiles(all []table.Away) (files []archive.File) {
 	for i := range all {
@@ -137,8 +136,8 @@ func awayFiles(all []table.Away) (files []archive.File) {
 	return files
 }
 
-// leaving brings everything that had ended up to a commit into a table's past, and opens a snapshot of it. The connection
-// is nil where there is nothing to do now.
+// leaving moves all versions that ended by upTo into the table's history, and opens a snapshot. c is nil if there is
+// nothing to do.
 func (d retention) leaving(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *table.Table, relabels int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -154,7 +153,7 @@ func (d retention) leaving(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *tab
 	}
 	err = c.Begin()
 	if err == nil {
-		_, err = c.Rows("FROM position") // DuckDB's snapshot is that of the first statement
+		_, err = c.Rows("FROM position") // DuckDB takes the snapshot at the first statement
 	}
 	if err != nil {
 		c.Close()
@@ -165,7 +164,7 @@ func (d retention) leaving(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *tab
 	return c, &seen, d.relabels, nil
 }
 
-// exportPast writes a generation's part, in several files if it is large: a statement fetches only those that it needs.
+// exportPast exports a generation's history. A large one is split, so that statements fetch only the files they need.
 func (d retention) exportPast(ctx context.Context, c *duckdb.Conn, t *table.Table, g *table.Generation,
 	upTo history.LSN) ([]table.Away, error) {
 	defer c.Within(ctx)()
@@ -192,7 +191,7 @@ func (d retention) exportPast(ctx context.Context, c *duckdb.Conn, t *table.Tabl
 		if err != nil {
 			return files, err
 		}
-		if a != nil { // one commit can end the versions of several pieces
+		if a != nil { // one commit can span several pieces
 			files = append(files, *a)
 		}
 		after = lsn(end[0])
@@ -200,7 +199,7 @@ func (d retention) exportPast(ctx context.Context, c *duckdb.Conn, t *table.Tabl
 	return files, nil
 }
 
-// exportFile writes versions of a generation to a file; nil if there are none.
+// exportFile writes row versions to a file. It returns nil if there are none.
 func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, sql string) (*table.Away, error) {
 	rows, err := c.Rows("SELECT count(*), min(lo), max(hi) FROM (" + sql + ")")
 	if err != nil || rows[0][0].(int64) == 0 {
@@ -214,7 +213,7 @@ func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, 
 		SHA256: f.SHA256}, nil
 }
 
-// leave removes a part of a table's past here, which is in files elsewhere.
+// leave deletes the local history that has been offloaded to files.
 func (d *state) leave(t *table.Table, files []table.Away, upTo history.LSN) error {
 	return d.transactMerged(func() error {
 		if err := t.Writer(d.w).Leave(files, upTo); err != nil {

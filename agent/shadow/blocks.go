@@ -11,34 +11,32 @@ import (
 	"foreshadow/agent/shadow/duckdb"
 )
 
-// While DuckDB adds rows to a table, it holds two blocks of the file for each column in memory: with its own of 256 kB
-// 800 MB for 1,600 columns. So a file with such a table has small ones. Others keep DuckDB's own, in which floating-point
-// numbers are compressed better.
+// smallBlock is the block size of a file with very wide tables. While inserting, DuckDB holds two blocks per column in
+// memory: 800 MB for 1,600 columns at the default 256 kB. Other files keep the default, which compresses floats better.
 const smallBlock = 64 << 10
 
-// errBlocks says that a table has too many columns for the blocks of the file.
 var errBlocks = errors.New("a table has too many columns for the blocks of the shadow's file")
 
-// adding is how many bytes of memory DuckDB takes to add rows to a table.
+// adding returns the memory in bytes that DuckDB needs to insert into a table.
 func adding(columns int, block int64) float64 { return 2 * float64(columns) * float64(block) }
 
-// tooWide says that a table needs smaller blocks than the file has.
 func (d *state) tooWide(columns int) bool {
 	return d.block > smallBlock && adding(columns, d.block) > d.memory/4
 }
 
-// TooWideError refuses a table to which DuckDB could not add rows within its memory.
+// TooWideError means that DuckDB cannot insert into a table within its memory limit.
 type TooWideError struct {
 	Table   string
 	Columns int
-	Do      string // what helps
+	Do      string // the remedy
 }
 
 func (e *TooWideError) Error() string {
 	return fmt.Sprintf("table %s has too many columns (%d) for the shadow: %s", e.Table, e.Columns, e.Do)
 }
 
-// holds refuses a table for which even small blocks take too much memory, or which has no room for a file with them.
+// holds returns an error if a table needs too much memory even with small blocks, or if there is no disk space to
+// rewrite the file with them.
 func (d *state) holds(rel *change.Relation) error {
 	e := &TooWideError{Table: rel.Schema + "." + rel.Name, Columns: len(rel.Columns)}
 	if need := 2 * adding(e.Columns, smallBlock); need > d.memory {
@@ -46,14 +44,13 @@ func (d *state) holds(rel *change.Relation) error {
 		return e
 	}
 	if d.tooWide(e.Columns) && !d.hasRoom() {
-		e.Do = "free disk space and restart the agent, since the database file must be written anew for it"
+		e.Do = "free disk space and restart the agent, since the database file must be rewritten for this table"
 		return e
 	}
 	return nil
 }
 
-// hasRoom says that there is disk space for another file like the shadow's, with some to spare, and that writing one has
-// not failed.
+// hasRoom reports whether there is disk space to rewrite the file, and no earlier rewrite has failed.
 func (d *state) hasRoom() bool {
 	if d.options.stays {
 		return false
@@ -63,7 +60,7 @@ func (d *state) hasRoom() bool {
 	return err == nil && missing == nil && free > 2*file.Size()
 }
 
-// suit has the file written anew if a table needs smaller blocks. Until then nothing can be stored.
+// suit triggers a rewrite of the file if a table needs smaller blocks. Nothing can be stored until then.
 func (d *state) suit(rel *change.Relation) error {
 	if !d.tooWide(len(rel.Columns)) {
 		return nil
@@ -79,7 +76,7 @@ func (d *state) suit(rel *change.Relation) error {
 	return duckdb.ErrInvalid
 }
 
-// suitAll fails where the file is to be written anew before anything is added to it.
+// suitAll fails if the file must be rewritten before anything is added to it.
 func (d *state) suitAll() error {
 	needs := d.options.small && d.block > smallBlock
 	for _, t := range d.tables {
@@ -91,10 +88,10 @@ func (d *state) suitAll() error {
 	return nil
 }
 
-// shrinkBlocks writes the shadow's file, which must not be open, anew in small blocks.
+// shrinkBlocks rewrites the shadow's file with small blocks. The file must not be open.
 func shrinkBlocks(o Options) error {
 	file, anew := filepath.Join(o.Dir, fileName), filepath.Join(o.Dir, rebuildName)
-	o.Log.Info("the shadow's file is written anew in smaller blocks, for a table of many columns", "file", file)
+	o.Log.Info("rewriting the shadow's file with smaller blocks for a table with many columns", "file", file)
 	if err := removeFile(o.Dir, rebuildName); err != nil {
 		return err
 	}
@@ -107,10 +104,10 @@ func shrinkBlocks(o Options) error {
 	return archive.SyncDir(o.Dir)
 }
 
-// copyFile copies all that a DuckDB file has into a new one with small blocks, and leaves no log beside either.
+// copyFile copies a DuckDB file into a new one with small blocks, and leaves no WAL for either.
 func copyFile(o Options, from, to string) error {
 	settings := o.settings()
-	settings["threads"] = "1" // each would hold blocks of its own, and some tables are read in the order of their rows
+	settings["threads"] = "1" // each thread holds extra blocks, and some tables rely on row order
 	db, err := duckdb.Open(from, settings)
 	if err != nil {
 		return err

@@ -2,7 +2,7 @@ package shadow
 
 import (
 	"context"
-	_ "embed" // the changes' columns
+	_ "embed"
 	"fmt"
 	"time"
 
@@ -11,30 +11,30 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Changes is a stretch of the change log in a Parquet file.
+// Changes describes a range of the change log in a Parquet file.
 type Changes struct {
 	Rows        int64
-	First, Last history.LSN // of the commits
-	From, To    time.Time   // the earliest and the latest commit
+	First, Last history.LSN // commit LSNs
+	From, To    time.Time   // earliest and latest commit time
 	At          time.Time   // when Last was committed
-	Stream      string      // the primary's timeline, and by what its positions are raised: others cannot be compared
+	Stream      string      // timeline and LSN offset; LSNs of different streams are not comparable
 	Broken      bool        // some changes before First may be missing
 }
 
-// changesRows is about how many changes go into one file: more only where a single transaction has more.
+// changesRows is the approximate number of changes per file. Transactions are never split.
 const changesRows = 500_000
 
 //go:embed changes.sql
 var changesSQL string
 
-// changesForm is read by all that reads Parquet, which the encodings of its version 2 are not.
+// changesForm uses Parquet version 1, because some readers lack the encodings of version 2.
 const changesForm = "PARQUET_VERSION v1, COMPRESSION zstd, ROW_GROUP_SIZE_BYTES 33554432, " +
 	"FIELD_IDS {commit_time: 1, lsn: 2, seq: 3, xid: 4, relation: 5, transaction_type: 6, primary_key: 7, before: 8, " +
 	"after: 9, unknown_columns: 10, schema_version: 11}"
 
-// Changes writes whole transactions that follow a commit to a file in the segments' folder, the next ones first.
-// Without any there is no file. The commit is told by Last, At and Stream of earlier changes, perhaps another agent's.
-// At is zero where only the position is known.
+// Changes writes the next complete transactions after a commit to a file in the segment directory, or no file if there
+// are none. from.Last, from.At and from.Stream identify the commit, and may come from another agent. from.At is zero if
+// only the LSN is known.
 func (d reader) Changes(ctx context.Context, from Changes, file string) (p Changes, err error) {
 	c, err := d.connect()
 	if err != nil {
@@ -52,7 +52,7 @@ func (d reader) Changes(ctx context.Context, from Changes, file string) (p Chang
 			return p, err
 		}
 	}
-	// A transaction is in the log whole or not at all, and later ones only follow: all queries see the same rows up to last.
+	// Transactions are appended atomically and in order, so all queries see the same rows up to last.
 	last, ok, err := duckdb.One[int64](c, fmt.Sprintf("SELECT max(lsn) FROM (SELECT lsn FROM log WHERE lsn > %d "+
 		"ORDER BY lsn LIMIT %d)", uint64(after), changesRows))
 	if err != nil || !ok {
@@ -74,8 +74,8 @@ func (d reader) Changes(ctx context.Context, from Changes, file string) (p Chang
 	return p, err
 }
 
-// otherStream finds where the log goes on from a commit of another stream: after it, if it is in the log, and otherwise
-// with what was committed later.
+// otherStream finds where to resume after a commit from another stream: at its LSN if the change log has the commit,
+// and otherwise at its time.
 func otherStream(c *duckdb.Conn, from Changes) (after history.LSN, broken bool, err error) {
 	known, err := has(c, from.Last, from.At)
 	if err != nil || known {
@@ -85,7 +85,7 @@ func otherStream(c *duckdb.Conn, from Changes) (after history.LSN, broken bool, 
 	return last.LSN, true, err
 }
 
-// Has says whether the log has a commit.
+// Has reports whether the change log contains a commit.
 func (d reader) Has(ctx context.Context, at history.LSN, when time.Time) (bool, error) {
 	c, err := d.connect()
 	if err != nil {

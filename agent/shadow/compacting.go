@@ -8,22 +8,21 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// stepTime is about how long the commit of a compaction's step may hold the lock, and quietStep while nobody reads: each step
-// has a cost of its own.
+// stepTime is the target time for which a compaction step holds the lock to commit. The longer quietStep applies while
+// there are no readers, because each step has a fixed overhead.
 const (
 	stepTime  = 25 * time.Millisecond
 	quietStep = 150 * time.Millisecond
 )
 
-// How many rows a step takes: at least, as the first one of a stage, and at most.
+// The minimum, initial and maximum number of rows per step.
 const (
 	fewestRows = 100
 	firstRows  = 2_000
 	mostRows   = 500_000
 )
 
-// rowMemory is how many bytes of DuckDB's memory there must be for each row that waits for one compaction. It takes a part of
-// them: the rest is for sealing and for readers.
+// rowMemory is the DuckDB memory in bytes required per row of a compaction. It includes room for sealing and readers.
 const rowMemory = 100
 
 // compacting compacts large tables in the background, one at a time.
@@ -38,16 +37,16 @@ func (d *state) compacting(ctx context.Context) {
 		}
 		err := d.compactDue(ctx)
 		if errors.Is(err, table.ErrRenumbered) {
-			d.log.Debug("compacting a table begins again", "reason", err)
+			d.log.Debug("restarting the compaction of a table", "reason", err)
 		} else if err != nil && ctx.Err() == nil {
-			d.log.Warn("compacting a table failed; it is tried again", "error", err)
+			d.log.Warn("could not compact a table; retrying", "error", err)
 		}
 	}
 }
 
-// due is the table that has most to compact, now and then: soon where that is cheap and somebody reads the table, and at the
-// latest when many changes wait, as is also the case while capture is behind. The past can only be moved away, or expire, of
-// what is compacted.
+// due returns the table to compact next, preferring the largest backlog. A table is due if many changes are waiting.
+// While compaction is cheap, it is also due if it is being read, or if its history must expire or be offloaded, which
+// requires compaction.
 func (d *state) due() (*table.Table, error) {
 	cheap := !d.full() && (d.compactTook == 0 || time.Since(d.compactedAt) >= 2*time.Second+20*d.compactTook)
 	stays := d.options.Offsite == nil && d.options.Keep == (Limit{}) && len(d.options.KeepTables) == 0
@@ -67,7 +66,7 @@ func (d *state) due() (*table.Table, error) {
 	return due, nil
 }
 
-// compactDue compacts a table, if one is due, in steps that need the lock only for their commits.
+// compactDue compacts a table if one is due. Each step holds the lock only to commit.
 func (d *state) compactDue(ctx context.Context) error {
 	m, err := d.beginCompaction(ctx)
 	if m == nil {
@@ -83,7 +82,7 @@ func (d *state) compactDue(ctx context.Context) error {
 		took += time.Since(began)
 		took += d.inTurn(func() {
 			if rows, err = d.endStep(m, rows, err); rows == 0 {
-				m.Close() // a step that is left open is undone before others have the lock
+				m.Close() // roll back an open step before releasing the lock
 			}
 		})
 	}
@@ -96,7 +95,6 @@ func (d *state) compactDue(ctx context.Context) error {
 	return nil
 }
 
-// beginCompaction chooses what to compact; nil is nothing.
 func (d *state) beginCompaction(ctx context.Context) (*table.Compaction, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -114,8 +112,8 @@ func (d *state) beginCompaction(ctx context.Context) (*table.Compaction, error) 
 	return t.Compaction(ctx, c, int64(d.memory/rowMemory)), nil
 }
 
-// endStep commits a step of so many rows, unless it failed, and says how many the next one should take: 0 if there is none.
-// A large transaction ends the compaction: until its commit, every row that is deleted would cost memory.
+// endStep commits a step unless it failed, and returns the size of the next step, or 0 if there is none. A large
+// transaction ends the compaction, because every deleted row would use memory until that transaction commits.
 func (d *state) endStep(m *table.Compaction, rows int64, failed error) (next int64, err error) {
 	began, t := time.Now(), d.tables[m.OID]
 	if d.open || t.Compacting() != m {

@@ -13,16 +13,15 @@ import (
 	"foreshadow/sql/history"
 )
 
-// oldTexts is what a transaction can bring that began before the catalog changed a text: a change has the texts of the
-// moment at which it was made. The catalog is only looked at now and then, so of some it is not known what they meant.
+// oldTexts translates the values of transactions that began before a label or name changed in the catalog. A change
+// carries the text from when it was made. The catalog is only polled, so some texts are ambiguous.
 type oldTexts struct {
 	table.Relabeling
-	Until    history.LSN                       // the last look that showed a change
-	Doubtful map[uint32]map[string]history.LSN // by type: texts that may have meant another value, until a look
+	Until    history.LSN                       // LSN of the last poll that showed a change
+	Doubtful map[uint32]map[string]history.LSN // by type and ambiguous text, the LSN until which it is ambiguous
 }
 
-// rewrites lists, by enum, the labels that were written since the last look. For those that were there before, it has the
-// text of then.
+// rewrites lists, by enum, the labels written since the last catalog poll, with their old texts if they existed.
 type rewrites map[uint32]struct {
 	old map[string]string
 	now []string
@@ -49,9 +48,9 @@ func rewrittenLabels(was map[uint32]map[uint32]string, writers map[uint32]uint32
 	return out
 }
 
-// expectOld remembers what a look has shown, and gives the texts that have become doubtful by it, as keys: all that were
-// written where several labels of an enum were, in whatever order, and those that went to another value, with the text that
-// their first value has now. So is a composite that has changed in several ways.
+// expectOld records the result of a catalog poll, and returns the texts that it made ambiguous, as map keys. These are
+// all written labels of an enum in which several were written, texts that moved to another value along with the first
+// value's new text, and composites with more than one change.
 func (d labels) expectOld(e *table.Relabeling, labels rewrites, was map[uint32]map[uint32]string,
 	now change.Labels) (map[uint32]map[string]string, error) {
 	o, doubtful, changed := &d.old, map[uint32]map[string]string{}, len(e.Texts)+len(e.Was) > 0
@@ -64,7 +63,7 @@ func (d labels) expectOld(e *table.Relabeling, labels rewrites, was map[uint32]m
 	}
 	renamed := maps.Clone(e.Texts)
 	for typ, w := range labels {
-		if len(w.old) > 0 { // also with the text that it had: it may have had another one in between
+		if len(w.old) > 0 { // even if the text is unchanged: it may have been renamed and back
 			renamed[typ], changed = w.old, true
 		}
 		if len(w.old) > 0 && len(w.now) > 1 {
@@ -109,9 +108,9 @@ func (d labels) expectOld(e *table.Relabeling, labels rewrites, was map[uint32]m
 // anyText stands for all values of a composite whose attributes have changed.
 const anyText = ""
 
-// oneStep says that one attribute was added or dropped, so that a value's text tells whether it is of before.
+// oneStep reports whether exactly one attribute was added or dropped, so that a value's text reveals its version.
 func oneStep(was, now []int16) bool {
-	if n := len(was); n > 0 && len(now) == n+1 { // a number that is left out may have come and gone
+	if n := len(was); n > 0 && len(now) == n+1 { // a skipped number may have been added and dropped
 		return slices.Equal(was, now[:n]) && now[n] == was[n-1]+1
 	}
 	return len(was) == len(now)+1 && !slices.ContainsFunc(now, func(n int16) bool { return !slices.Contains(was, n) })
@@ -124,7 +123,7 @@ func putText[K string | uint32, V any](byType map[uint32]map[K]V, typ uint32, ke
 	byType[typ][key] = v
 }
 
-// readOld reads what expectOld remembered, with the texts that stand for a value now.
+// readOld loads the state saved by expectOld, and the current labels.
 func (d *state) readOld() error {
 	clear(d.known)
 	d.old = oldTexts{Doubtful: map[uint32]map[string]history.LSN{},
@@ -132,7 +131,7 @@ func (d *state) readOld() error {
 	if stored, err := d.readMeta("renamed", &d.old); err != nil || stored == "" {
 		return err
 	}
-	d.old.Until = cmp.Or(d.old.Until, max(d.pos.End, d.looked.LSN)) // earlier releases have not noted it
+	d.old.Until = cmp.Or(d.old.Until, max(d.pos.End, d.looked.LSN)) // earlier releases did not store Until
 	var now map[uint32]map[uint32]string
 	_, err := d.readMeta("labels", &now)
 	for typ := range d.old.Texts {
@@ -143,7 +142,7 @@ func (d *state) readOld() error {
 	return err
 }
 
-// labeled lists the columns of a shape in which an old text can still come.
+// labeled returns the columns that may still receive an outdated text.
 func (d *state) labeled(rel *change.Relation) (cols []int) {
 	for i, c := range rel.Columns {
 		if !d.replaying && d.old.Affects(c.TypeOID) {
@@ -153,7 +152,7 @@ func (d *state) labeled(rel *change.Relation) (cols []int) {
 	return cols
 }
 
-// translate gives the rows of a change the texts of now. sure is false if it is not known what one of them meant.
+// translate updates the texts in a change's rows to their current form. sure is false if a text is ambiguous.
 func (o *oldTexts) translate(k *known, tx *change.Tx, rows pair) (_ pair, sure bool) {
 	older := tx.FirstLSN < o.Until
 	if k.labeled == nil || !older && !tx.Stale {
@@ -178,17 +177,16 @@ func (o *oldTexts) translate(k *known, tx *change.Tx, rows pair) (_ pair, sure b
 	return rows, sure
 }
 
-// structural says that a text stands for no value in an array, a composite or a range.
+// structural reports whether a text is syntax of an array, composite or range, and not a value.
 func structural(text string) bool { return text == "" || text == "NULL" || text == "empty" }
 
-// visibleWithin is how long the log can have a commit, as one that waits for a standby, before a look at the catalog
-// shows it.
+// visibleWithin is how long a streamed commit may stay invisible to catalog polls, as when it waits for a standby.
 const visibleWithin = time.Minute
 
-// loseDoubtful has those tables copied again whose rows cannot be known after a look:
-//   - a changed text tells rows apart, and they may have been changed under the new one before it was noticed;
-//   - they have a doubtful text, and may have come with it since the last look;
-//   - they have a label that the catalog does not know, as it was renamed twice between two looks, or before the first.
+// loseDoubtful schedules a new copy of each table whose rows are uncertain after a catalog poll:
+//   - a changed text is part of the row identity, and rows may have been changed under the new text unnoticed;
+//   - the table has an ambiguous text that may have arrived since the last poll;
+//   - the table has an unknown label, renamed twice between two polls or before the first.
 func (d labels) loseDoubtful(e *table.Relabeling, labels rewrites, doubtful map[uint32]map[string]string,
 	now change.Labels) error {
 	doubted := &table.Relabeling{Texts: doubtful, Made: e.Made}
@@ -222,7 +220,8 @@ func (d labels) loseDoubtful(e *table.Relabeling, labels rewrites, doubtful map[
 	return nil
 }
 
-// cameSince says that since the last look a table may have got a doubted text, or changes by a key whose text has changed.
+// cameSince reports whether, since the last poll, a table may have received an ambiguous text or changes whose key has
+// a changed text.
 func (d labels) cameSince(t *table.Table, doubted *table.Relabeling, changed ...*table.Relabeling) (bool, error) {
 	rel, affected, telling := t.Shape(), false, false
 	for _, c := range rel.Columns {
@@ -252,9 +251,8 @@ func (d labels) cameSince(t *table.Table, doubted *table.Relabeling, changed ...
 	})
 }
 
-// happenDoubted is happenLost for a text.
 func (d *state) happenDoubted(t *table.Table) error {
-	d.log.Warn("a table is copied again, because it was changed while a label or name in its values was renamed", "table",
+	d.log.Warn("copying a table again because it changed while a label or name in its values was renamed", "table",
 		table.QualifiedName(t.Shape()))
 	return d.happenLost(t)
 }

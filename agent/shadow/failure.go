@@ -12,7 +12,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// queryError words what ended a user's statement as PostgreSQL would.
+// queryError converts the error of a user's statement to the one that PostgreSQL would return.
 func queryError(ctx context.Context, err error) error {
 	var e *duckdb.Error
 	switch {
@@ -32,24 +32,21 @@ func queryError(ctx context.Context, err error) error {
 	return worded(e)
 }
 
-// raised is how a statement raises an error of PostgreSQL's: FS, the SQLSTATE and the message.
+// raised matches a PostgreSQL error raised by translated SQL: FS, the SQLSTATE and the message.
 var raised = regexp.MustCompile(`(?s)^FS([0-9A-Z]{5}):(.*)`)
 
-// quoted is everything from the first to the last quotation mark of a message, where DuckDB shows values.
+// quoted matches from the first to the last quotation mark of a message, where DuckDB shows values.
 var quoted = regexp.MustCompile(`(?s)'.*'|".*"`)
 
-// lacks is how DuckDB says that a table has not the columns that the statement was made for, or that its new storage
-// is not committed yet.
+// lacks matches DuckDB's errors for a table whose columns have changed or whose new storage is not committed yet.
 var lacks = regexp.MustCompile(`^Values list "s" does not have a column named|^Table with name [bhnev]\d+_\d+ does not exist`)
 
-// integers finds the types of a number that does not fit: the one that it had, if that is shown, and the one that it
-// was to have.
+// integers matches the type names in an overflow error. The last one is the target type.
 var integers = regexp.MustCompile(`INT(16|32|64)\b`)
 
 const hintMemory = "Sort, group or aggregate fewer rows or smaller values at a time, or raise shadow.memory."
 
-// worded gives an error of DuckDB's PostgreSQL's words. Its type decides; within a type DuckDB's message does,
-// without the values that it shows.
+// worded maps a DuckDB error to a PostgreSQL error, by its type and then by its message with values removed.
 func worded(e *duckdb.Error) error {
 	own := e.Message
 	if i := strings.LastIndex(own, "\n\nLINE "); i >= 0 {
@@ -84,7 +81,7 @@ func worded(e *duckdb.Error) error {
 		WithHint("PostgreSQL accepts this, the shadow's engine does not.").WithDetail("%s", line)
 }
 
-// wordedValue is worded for errors about a value, nil for others. own is the message without values.
+// wordedValue maps errors about a value, and returns nil for others. own is the message with values removed.
 func wordedValue(typ duckdb.ErrorType, own string) error {
 	if all := integers.FindAllStringSubmatch(own, -1); all != nil {
 		name := map[string]string{"16": "smallint", "32": "integer", "64": "bigint"}[all[len(all)-1][1]]

@@ -9,14 +9,14 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Figures is what monitoring wants to know of a shadow.
+// Figures holds a shadow's monitoring data.
 type Figures struct {
-	File, Segments int64 // bytes of the database file, and of those that it could be made from again
-	Free           int64 // bytes that are left on their disk
+	File, Segments int64 // bytes in the database file and in the archive
+	Free           int64 // free bytes on their disk
 	Gaps
 }
 
-// Gaps sums up the stretches of the log that are not known.
+// Gaps summarizes the gaps in capture.
 type Gaps struct {
 	Count int64
 	Last  time.Time // when the last one was noticed
@@ -33,7 +33,7 @@ func (g Gaps) LastLoss() (at time.Time) {
 	return at
 }
 
-// Figures waits for no statement and no merge.
+// Figures returns the monitoring data without waiting for statements or merges.
 func (d *DB) Figures() (f Figures) {
 	for _, name := range []string{fileName, fileName + ".wal"} {
 		if s, err := os.Stat(filepath.Join(d.options.Dir, name)); err == nil {
@@ -43,14 +43,13 @@ func (d *DB) Figures() (f Figures) {
 	for _, s := range d.archive.Manifest().Files() {
 		f.Segments += s.Bytes
 	}
-	f.Free, _ = d.Free() // 0 makes somebody look, too
+	f.Free, _ = d.Free() // on error, 0 triggers an alert too
 	if g := d.gaps.Load(); g != nil {
 		f.Gaps = *g
 	}
 	return f
 }
 
-// countGaps reads them anew.
 func (d *state) countGaps() error {
 	rows, err := d.w.Rows("SELECT count(*), max(noticed_at) FROM gaps")
 	if err != nil {

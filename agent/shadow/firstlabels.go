@@ -8,12 +8,11 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// firstLabels are the texts with which rows were read before Relabel had seen them. A copy runs ahead of the stream, which
-// may pass no look at the catalog for long, and texts can change meanwhile.
+// firstLabels holds the labels with which rows were copied before Relabel had seen them. A copy runs ahead of the
+// stream, which may not reach a catalog poll for a long time, and labels can change in between.
 type firstLabels change.Labels
 
-// NoteLabels remembers the texts that tables are about to be read with, as far as they are new. The next Relabel must have
-// a later catalog.
+// NoteLabels records any new labels with which tables are about to be read. The next Relabel must use a later catalog.
 func (d labels) NoteLabels(_ context.Context, now change.Labels) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -34,7 +33,7 @@ func (d labels) NoteLabels(_ context.Context, now change.Labels) error {
 	return d.transact(func() error { return d.setMeta(map[string]string{"first": string(b)}) })
 }
 
-// add takes what is neither known nor noted already, and says whether there was any.
+// add records the labels that are neither known nor recorded yet, and reports whether there were any.
 func (f *firstLabels) add(known, now change.Labels) (added bool) {
 	for typ, texts := range now.Texts {
 		for n, text := range texts {
@@ -53,8 +52,8 @@ func (f *firstLabels) add(known, now change.Labels) (added bool) {
 	return added
 }
 
-// complete adds to what the last look showed those texts that have changed since they were noted. The others count as new,
-// so that rows are still checked for labels that no look has shown.
+// complete adds to was the recorded labels that have since changed. The others count as new, so that rows are still
+// checked for labels that no poll has shown.
 func (f *firstLabels) complete(was, now change.Labels) {
 	for typ, texts := range f.Texts {
 		for n, text := range texts {

@@ -18,43 +18,43 @@ type Identity struct {
 	Timeline int32
 	Database string
 	Slot     string
-	Shift    history.LSN // what the primary's positions were raised by, because its log had gone back
+	Shift    history.LSN // offset added to the primary's LSNs after its WAL was rewound
 }
 
-// TableState is what ingest must know of a table.
+// TableState is the state of a table that ingest needs.
 type TableState struct {
 	Relation change.Relation
-	Synced   bool // its rows are there, and the log tells their changes
+	Synced   bool // its rows are loaded and its changes are streamed
 	Dropped  bool
 	Unlogged bool
-	Renewed  history.LSN // when rows that the log does not tell were last read
+	Renewed  history.LSN // when rows with unstreamed changes were last reread
 }
 
-// State is where the shadow stands: whom it follows, up to where, and with which tables.
+// State describes the shadow's source, position and tables.
 type State struct {
 	Identity              Identity
 	Commit, End           history.LSN
-	Reach                 history.LSN // the last position that anything stored has
+	Reach                 history.LSN // the highest LSN of anything stored
 	CommitTime            time.Time
-	Proof                 history.LSN // the last commit of a transaction; Commit may be a message after it
+	Proof                 history.LSN // the last transaction's commit; Commit may be a later message
 	Changes, Transactions int64
-	Whole                 bool // there was a time when every table that can be captured had its rows
+	Whole                 bool // at some point, every capturable table was loaded
 	Tables                map[uint32]TableState
 }
 
-// Shown is the position of the last transaction that readers may see.
+// Shown returns the LSN of the last transaction visible to readers.
 func (d stream) Shown() history.LSN {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	return d.stored.Last()
 }
 
-// Stored is a time, on the primary's clock, by which everything that had committed is stored: that of the last commit, or
-// of a later look at the catalog.
+// Stored returns a time on the primary's clock up to which all commits are stored: the time of the last commit or of a
+// later catalog poll.
 func (d reader) Stored() time.Time {
 	d.mu.Read()
 	defer d.mu.Unlock()
-	// a look at the catalog has the position of the one before it, which is seldom a minute older
+	// A poll carries the LSN of the previous poll, which is rarely more than a minute older.
 	if at := d.looked.Time.Add(-time.Minute); d.looked.LSN <= d.stored.End && at.After(d.stored.Time) {
 		return at
 	}
@@ -99,8 +99,7 @@ func (d stream) State(context.Context) (State, error) {
 	return s, nil
 }
 
-// Gap is a stretch of the log that could not be captured or, with a relation, a stretch in which its rows are not
-// known.
+// Gap is a range of WAL that could not be captured or, if Relation is set, in which that table's rows are unknown.
 type Gap struct {
 	Source, Relation string
 	From, To         history.LSN
@@ -111,8 +110,8 @@ type Gap struct {
 	Fork *history.Fork `json:"-"` // the branch of WAL that the primary abandoned; usually nil
 }
 
-// Follow starts to follow a primary through a new slot, from its consistent point on. Every table must be loaded
-// again; history stays. gap tells what was missed, if anything was.
+// Follow starts following a primary through a new slot, from its consistent point. Every table must be loaded again;
+// history is kept. gap describes any missed changes.
 func (d stream) Follow(_ context.Context, id Identity, from history.LSN, gap *Gap) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -120,7 +119,7 @@ func (d stream) Follow(_ context.Context, id Identity, from history.LSN, gap *Ga
 		d.rollback()
 	}
 	if from <= d.pos.Last() {
-		return fmt.Errorf("follow a primary from %s on: the shadow stands at %s already", from, d.pos.Commit)
+		return fmt.Errorf("follow a primary from %s: the shadow is already at %s", from, d.pos.Commit)
 	}
 	return d.transactMerged(func() error {
 		was, _, err := duckdb.One[string](d.w, "SELECT value FROM meta WHERE key = 'system_id'")
@@ -151,21 +150,21 @@ func (d stream) Follow(_ context.Context, id Identity, from history.LSN, gap *Ga
 	})
 }
 
-// restart takes a new slot's first position; every table's rows are unknown from now on.
+// restart moves to a new slot's first LSN and marks the rows of every table as unknown.
 func (d stream) restart(from history.LSN) {
 	for _, t := range d.tables {
 		if t.Dropped != 0 || t.Unlogged {
-			continue // its past stays as it is
+			continue // its history is unaffected
 		}
 		d.lose(t)
 		t.Await, t.Filter = nil, nil
 	}
-	// the first commit may stand exactly at the position
+	// The first commit may be exactly at from.
 	d.pos.Commit, d.pos.Proof, d.pos.End, d.pos.merged, d.passed = from-1, from-1, from, from, 0
 }
 
-// Promoted notes that the primary is on another timeline, which left the one that was followed at a position and has
-// everything that is stored. What was only heard of the old one after that position is forgotten.
+// Promoted records that the primary has switched to a new timeline that contains all stored changes and diverges at
+// left. Any position beyond left that was reached without changes is lowered to left.
 func (d stream) Promoted(_ context.Context, id Identity, left history.LSN) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -173,7 +172,7 @@ func (d stream) Promoted(_ context.Context, id Identity, left history.LSN) error
 		d.rollback()
 	}
 	if left <= d.pos.Last() {
-		return fmt.Errorf("follow a promoted primary from %s on: the shadow stands at %s already", left, d.pos.Commit)
+		return fmt.Errorf("follow a promoted primary from %s: the shadow is already at %s", left, d.pos.Commit)
 	}
 	d.archive.Lower(left, false)
 	err := d.transact(func() error {
@@ -207,7 +206,7 @@ func (d *state) setMeta(words map[string]string) error {
 }
 
 func (d *state) addGap(g *Gap) error {
-	if g == nil || d.replaying { // the journal has it as it was
+	if g == nil || d.replaying { // the journal has a separate record of the gap
 		return nil
 	}
 	if err := d.happen(event{Gap: g}); err != nil {
@@ -224,7 +223,7 @@ func (d *state) insertGap(g *Gap) error {
 	return d.countGaps()
 }
 
-// Drop ends a table that the primary no longer has, and when that was seen. Its history can still be read.
+// Drop records that a table was dropped on the primary. Its history stays readable.
 func (d stream) Drop(_ context.Context, oid uint32, at table.Mark) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -248,8 +247,8 @@ func (d stream) drop(t *table.Table, at table.Mark) error {
 	})
 }
 
-// SetLogged takes in that the log has a table's changes from now on, or has them no more. Its rows are not known until
-// they are read again; its past stays.
+// SetLogged records that a table became logged or unlogged. Its rows are unknown until they are read again; its history
+// is kept.
 func (d stream) SetLogged(_ context.Context, oid uint32, logged bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -267,12 +266,12 @@ func (d stream) SetLogged(_ context.Context, oid uint32, logged bool) error {
 	})
 }
 
-// Recognize compares relations of the primary's catalog with the tables that had their numbers. PostgreSQL gives a number
-// again once it has used all, and after it was put back to an earlier state, which lacks the tables that were made since.
-// Whoever may read the new relation may not know what the earlier one had, so it begins a history of its own; a table that
-// is back under a name that it had goes on. copied are the tables that are captured by the log. back says that the primary
-// was put back, so that another name is no new name. Where there is such a relation it waits for the end of a large
-// transaction.
+// Recognize detects relations that reuse the OID of an earlier table, which happens after OID wraparound or after the
+// primary was restored to an earlier state. Readers of the new relation must not see the earlier table's data, so the
+// relation starts a new history. A table that returns under one of its former names continues its history.
+//
+// copied lists the tables captured from WAL. back is true if the primary was restored, so that a different name is not
+// a rename. If an OID was reused, Recognize waits for any large transaction to end.
 func (d stream) Recognize(ctx context.Context, copied, others []*change.Relation, back bool) error {
 	all := slices.Concat(copied, others)
 	var found []int
@@ -301,13 +300,13 @@ func (d stream) Recognize(ctx context.Context, copied, others []*change.Relation
 		if err := d.transact(func() error { t.Succeed(i < len(copied)); return nil }); err != nil {
 			return err
 		}
-		d.log.Warn("a table has the number of an earlier one, and begins a history of its own", "table",
+		d.log.Warn("a table reuses the OID of an earlier table and starts a new history", "table",
 			table.QualifiedName(all[i]))
 	}
 	return nil
 }
 
-// taken says that a relation has the number of a table that it is not.
+// taken reports whether rel has the OID of a different, earlier table.
 func (d *state) taken(rel *change.Relation, copied, back bool) bool {
 	t := d.tables[rel.OID]
 	switch {
@@ -319,7 +318,7 @@ func (d *state) taken(rel *change.Relation, copied, back bool) bool {
 	return copied || !t.Succeeded()
 }
 
-// Note says something about a table that users should see in foreshadow.tables.
+// Note sets the note that foreshadow.tables shows for a table.
 func (d stream) Note(_ context.Context, oid uint32, note string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -334,14 +333,14 @@ func (d stream) Note(_ context.Context, oid uint32, note string) error {
 	})
 }
 
-// Relations gives the current shape of every captured table.
+// Relations returns the current definition of every captured table.
 func (d reader) Relations(context.Context) ([]change.Relation, error) {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	return d.committed().Relations(false), nil
 }
 
-// Readable gives also the shapes of unlogged tables and materialized views.
+// Readable is like Relations, but includes unlogged tables and materialized views.
 func (d reader) Readable() []change.Relation {
 	d.mu.Read()
 	defer d.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // Forks returns the points at which the primary abandoned WAL that the shadow had read.
 func (d reader) Forks() history.Forks { return d.gaps.Load().Forks }
 
-// CommitsFrom counts the stored commits at or after a position, and returns the position of the first one.
+// CommitsFrom counts the stored commits at or after an LSN, and returns the LSN of the first one.
 func (d reader) CommitsFrom(ctx context.Context, from history.LSN) (count int64, first history.LSN, err error) {
 	c, err := d.connect()
 	if err != nil {
@@ -55,7 +55,7 @@ func (d *state) readForks() (forks history.Forks, err error) {
 	return history.Forks{{End: history.LSN(end), After: offset}}, err
 }
 
-// primaryLSN is Forks.Primary as an SQL expression of the log's column l.lsn.
+// primaryLSN returns Forks.Primary as an SQL expression over the change log's column l.lsn.
 func primaryLSN(forks history.Forks) string {
 	sql := "l.lsn"
 	for _, f := range forks {

@@ -16,7 +16,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// form is how the changes of one version of a table look in the log.
+// form renders the changes of one table version for the change log.
 type form struct {
 	oid     uint32
 	version int32
@@ -24,13 +24,12 @@ type form struct {
 	primary []int
 	names   []string
 	types   []uint32
-	octal   bool // a name is no UTF-8
+	octal   bool // a column name is not valid UTF-8
 }
 
-// noTable is the number under which the log has what belongs to no table.
+// noTable is the OID of logical messages in the change log.
 const noTable = 0
 
-// messages is the form of logical messages.
 var messages = &form{oid: noTable}
 
 func newForm(rel *change.Relation, version int32) *form {
@@ -42,7 +41,7 @@ func newForm(rel *change.Relation, version int32) *form {
 	return f
 }
 
-// row writes a row as the log shows it: as JSON.
+// row appends a row as JSON.
 func (f *form) row(b []byte, op change.Op, row []change.Value) []byte {
 	if f.oid == noTable {
 		return appendMessage(b, op, row)
@@ -50,7 +49,7 @@ func (f *form) row(b []byte, op change.Op, row []change.Value) []byte {
 	return table.AppendJSON(b, f.cols, row, nil)
 }
 
-// size is how many bytes a row has as the log shows it, its large values too. valid says that it is UTF-8.
+// size returns the length of a row's JSON, including its large values, and whether it is valid UTF-8.
 func (f *form) size(op change.Op, row []change.Value) (bytes int64, valid bool) {
 	if f.oid == noTable {
 		b := appendMessage(nil, op, row)
@@ -60,7 +59,7 @@ func (f *form) size(op change.Op, row []change.Value) (bytes int64, valid bool) 
 	return int64(n) + f.beyond(row), valid && !f.octal
 }
 
-// unknown writes the names of the columns whose values were neither sent nor found, nil if there are none.
+// unknown appends the names of the columns whose values were neither sent nor found. It returns nil if there are none.
 func (f *form) unknown(b []byte, row []change.Value) []byte {
 	for i := range row {
 		if row[i].State != change.Unchanged {
@@ -77,7 +76,7 @@ func (f *form) unknown(b []byte, row []change.Value) []byte {
 	return b
 }
 
-// forms are those of all shapes. Statements read them while the writer adds some.
+// forms holds the form of every table version. Statements read it while the writer adds to it.
 type forms struct {
 	mu  sync.RWMutex
 	all map[shapeKey]*form
@@ -92,14 +91,14 @@ func (f *forms) of(key shapeKey) *form {
 	return f.all[key]
 }
 
-// add takes a shape's next version. After a rollback it replaces one that was never committed.
+// add registers a table version. After a rollback, it replaces the version that was never committed.
 func (f *forms) add(rel *change.Relation, version int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.all[shapeKey{rel.OID, version}] = newForm(rel, version)
 }
 
-// define gives the connection's file the functions of its view log.
+// define registers the functions that the view log uses.
 func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 	one := func(whole bool, show func(f *form, b []byte, op change.Op, row []change.Value) []byte) duckdb.Function {
 		return func(args []result.Column, i int, b []byte) ([]byte, error) {
@@ -109,7 +108,7 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 			form := f.of(shapeKey{uint32(args[0].Ints[i]), int32(args[1].Ints[i])})
 			row, err := table.Unpack(nil, args[3].Bytes[i])
 			if err == nil && (form == nil || form.oid != noTable && len(row) != len(form.cols) || form.oid == noTable && len(row) != 2) {
-				err = errors.New("a row of the log does not fit its table")
+				err = errors.New("a row in the change log does not match its table")
 			}
 			if err != nil {
 				return nil, fmt.Errorf("read the log: %w", err)
@@ -141,8 +140,7 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 		c.Define("change_references", types, one(false, (*form).references)))
 }
 
-// messageOp is the kind with which a logical message stands in the log. Anyone may send one with the event trigger's
-// prefix, so it may be something else.
+// messageOp classifies a logical message. Any user can send the event trigger's prefix, so the content is validated.
 func messageOp(c *change.Change) change.Op {
 	if content := c.After[1].Text; c.Op == change.DDL && bytes.HasPrefix(content, []byte("{")) && utf8.Valid(content) &&
 		json.Valid(content) {
@@ -151,8 +149,8 @@ func messageOp(c *change.Change) change.Op {
 	return change.Message
 }
 
-// appendMessage writes a message as the log shows it: the event trigger's as it stands, any other one with its prefix
-// and its content, which is in bytea's form, under another name, where it is no text.
+// appendMessage appends a message as JSON. The event trigger's messages are copied unchanged. Others become an object
+// with "prefix" and either "content" or, for binary data, "bytes" in bytea format.
 func appendMessage(b []byte, op change.Op, row []change.Value) []byte {
 	prefix, content := row[0].Text, row[1].Text
 	if op == change.DDL {

@@ -12,22 +12,22 @@ import (
 	"foreshadow/sql/history"
 )
 
-// The kinds of a journal's record; segments hold the numbers, which are never used for anything else. Those above are
-// of package measurements.
+// The kinds of journal records. Segments store these numbers, so never reuse one. Package measurements uses higher
+// ones.
 const (
-	journalLogged  uint8 = iota // a change that only the log holds
-	journalApplied              // a change that the tables hold too
-	journalEvent                // anything else that changes the shadow, as the JSON of an event
+	journalLogged  uint8 = iota // a change stored only in the change log
+	journalApplied              // a change also applied to its table
+	journalEvent                // any other state change, as the JSON of an event
 	journalState                // a table's state when the segment was sealed
 )
 
-// event is what the journal tells beside changes. One field is set.
+// event is a journal record other than a row change. Exactly one field is set.
 type event struct {
-	Shape   *change.Relation  `json:",omitempty"` // a new shape of a table
+	Shape   *change.Relation  `json:",omitempty"` // a new table definition
 	Meta    map[string]string `json:",omitempty"`
 	Gap     *Gap              `json:",omitempty"`
-	Follow  *history.LSN      `json:",omitempty"` // a new slot's first position
-	Lose    *uint32           `json:",omitempty"` // a table whose rows are not known any more
+	Follow  *history.LSN      `json:",omitempty"` // a new slot's first LSN
+	Lose    *uint32           `json:",omitempty"` // a table whose rows became unknown
 	Reshape *reshaped         `json:",omitempty"`
 	Drop    *dropped          `json:",omitempty"`
 	Load    *loaded           `json:",omitempty"`
@@ -36,24 +36,23 @@ type event struct {
 	Pin     *Pin              `json:",omitempty"`
 	Renew   *renewed          `json:",omitempty"`
 	Relabel *table.Relabeling `json:",omitempty"`
-	Values  []archive.File    `json:",omitempty"` // of large values
+	Values  []archive.File    `json:",omitempty"` // files of large values
 }
 
-// reshaped is a table's change to another shape, after which its rows may not be known.
+// reshaped records that a table's definition changed, after which its rows may be unknown.
 type reshaped struct {
 	OID     uint32
 	Version int32
 	Lost    bool       `json:",omitempty"`
-	In      table.Mark // since when it surely has that shape
+	In      table.Mark // when the new definition was first certain
 }
 
-// dropped is the end of a table.
 type dropped struct {
 	OID uint32
 	At  history.LSN
 }
 
-// loaded is a table's finished copy. Its rows are in a file of their own or, of a small table, here.
+// loaded records a finished table copy. Its rows are in File or, for a small table, in Rows.
 type loaded struct {
 	OID     uint32
 	Version int32
@@ -64,11 +63,10 @@ type loaded struct {
 	AsText  []string      `json:",omitempty"`
 	Large   []string      `json:",omitempty"`
 	File    archive.File
-	Rows    []byte `json:",omitempty"` // packed, one after the other; without a File
+	Rows    []byte `json:",omitempty"` // concatenated packed rows
 }
 
-// expired is the end of a part of a table's past, of the last rows that were known of it too or, if the table is gone, of all
-// that there was.
+// expired records that history up to UpTo expired. Lost includes the last known rows, and Gone the whole table.
 type expired struct {
 	OID  uint32
 	UpTo table.Mark
@@ -76,7 +74,7 @@ type expired struct {
 	Lost bool `json:",omitempty"`
 }
 
-// happen notes an event in the journal, in which it stands once the transaction ends.
+// happen queues an event, which is written to the journal when the transaction ends.
 func (d *state) happen(e event) error {
 	d.pos.N++
 	if d.replaying {
@@ -92,13 +90,12 @@ func (d *state) happen(e event) error {
 	return nil
 }
 
-// record is an event with its number.
 type record struct {
 	n    int64
 	text []byte
 }
 
-// writeEvents puts what has happened into the journal, in one statement.
+// writeEvents inserts the queued events into the journal in one statement.
 func (d *state) writeEvents() error {
 	if len(d.happened) == 0 {
 		return nil

@@ -11,15 +11,14 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// Limit bounds what is kept of a table's past: closed versions and rows of the log. Zero is without bound.
+// Limit bounds a table's history: its old row versions and change log entries. Zero means no limit.
 type Limit struct {
 	Age time.Duration
-	// of the log's JSON, which stands for both: a change's row in the log and the version it closed are about as
-	// large
+	// Bytes counts the change log's JSON. The row version that a change ends is about the same size.
 	Bytes int64
 }
 
-// wider keeps what either limit keeps.
+// wider returns a limit that keeps everything that l or o keeps.
 func (l Limit) wider(o Limit) Limit {
 	if l.Age > 0 {
 		l.Age = max(l.Age, o.Age)
@@ -36,10 +35,10 @@ func (l Limit) wider(o Limit) Limit {
 	return l
 }
 
-// keeping says what is kept of each table.
+// keeping resolves the retention limit of each table.
 type keeping struct {
 	Options
-	named map[string][]uint32 // by the names in KeepTables, the tables that have or had them, partitioned ones too
+	named map[string][]uint32 // for each name in KeepTables, the tables that ever had it
 }
 
 func (d *state) keeping() keeping {
@@ -56,7 +55,7 @@ func (d *state) keeping() keeping {
 	return k
 }
 
-// unknown are the names that no table has or had.
+// unknown returns the configured names that no table ever had.
 func (k *keeping) unknown() (names []string) {
 	for name, oids := range k.named {
 		if len(oids) == 0 {
@@ -67,8 +66,8 @@ func (k *keeping) unknown() (names []string) {
 	return names
 }
 
-// of is a table's limit: that of its name, else the widest of those of its earlier names, of the tables that it is or was
-// a partition of, and of those that it inherits from.
+// of returns a table's limit: the one for its name, or else the widest for its former names and its current or former
+// parents.
 func (k *keeping) of(t *table.Table) Limit {
 	if rel := t.Latest(); rel != nil {
 		if l, ok := k.KeepTables[rel.Schema+"."+rel.Name]; ok {
@@ -89,13 +88,13 @@ func (k *keeping) of(t *table.Table) Limit {
 	return widest
 }
 
-// Partitioned notes the names of the partitioned tables, as the catalog showed them at now; same is a time up to which it
-// showed what was there before, zero if there is none. It comes before Place.
+// Partitioned records the names of the partitioned tables as of now. same is the last time at which the catalog showed
+// the previous state, or zero. Call it before Place.
 func (d stream) Partitioned(_ context.Context, all []change.Relation, now, same table.Mark) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.open {
-		return nil // a later look at the catalog brings them again
+		return nil // the next catalog poll retries
 	}
 	if d.placed.LSN > same.LSN {
 		same = d.placed
@@ -104,7 +103,7 @@ func (d stream) Partitioned(_ context.Context, all []change.Relation, now, same 
 	if !news {
 		return nil
 	}
-	gone := map[uint32]bool{} // of which nothing is left either
+	gone := map[uint32]bool{} // dropped tables with no remaining partitions
 	for _, p := range parents {
 		gone[p.OID] = p.Name == "" && len(d.tables.PartsOf(p.OID)) == 0
 	}

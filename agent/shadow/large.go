@@ -21,9 +21,9 @@ import (
 	"foreshadow/sql/types"
 )
 
-// apart writes large values of a row to w and puts references in their place. cols are their columns; octal says that
-// some text there is no UTF-8. rel is nil for a message. Values that are not sent, but found in the shadow, may be
-// references already.
+// apart writes the large values of a row to w, replaces them with references, and returns their columns. octal is true
+// if a text was not valid UTF-8. rel is nil for a message. Unless sent is set, the values came from the shadow and may
+// be references already.
 func (d *state) apart(w *archive.ValueWriter, rel *change.Relation, row []change.Value, sent bool) (cols []int, octal bool,
 	err error) {
 	for i := range row {
@@ -53,7 +53,6 @@ func (d *state) apart(w *archive.ValueWriter, rel *change.Relation, row []change
 	return cols, octal, nil
 }
 
-// refer writes a value to w and puts a reference in its place.
 func refer(w *archive.ValueWriter, v *change.Value, bytea bool) error {
 	var value io.Reader = bytes.NewReader(v.Text)
 	if v.State == change.InFile {
@@ -74,7 +73,7 @@ func refer(w *archive.ValueWriter, v *change.Value, bytea bool) error {
 	return err
 }
 
-// digits reads the bytes of a bytea out of its text.
+// digits decodes the hex format of a bytea.
 type digits struct {
 	r     io.Reader
 	begun bool
@@ -96,19 +95,18 @@ func (d *digits) Read(p []byte) (int, error) {
 	return n, cmp.Or(failed, err)
 }
 
-// named are the types of arrays of names that stand for objects, as regclass does.
+// named lists the array types of regclass and similar object identifier types.
 var named = []uint32{1008, 2207, 2208, 2209, 2210, 2211, 3735, 3770, 4090, 4097, 4192}
 
-// relabeled says that the catalog may give a value another text, see Relabel. Such values stay in their rows: enums and
-// what is made of them.
+// relabeled reports whether a catalog change can alter a value's text (see Relabel). Such values are stored inline.
 func relabeled(c *change.Column, text []byte) bool {
 	return c.TypeOID >= firstObject && len(text) > 0 && strings.IndexByte("{([", text[0]) >= 0 || slices.Contains(named, c.TypeOID)
 }
 
-// keepApart keeps the large values of a change of a table apart from its rows.
+// keepApart moves the large values of a changed row out of line.
 func (d stream) keepApart(k *known, rel *change.Relation, row []change.Value, sent bool) error {
 	var cols []int
-	if d.replaying { // the segments have them as they are
+	if d.replaying { // segments already contain references
 		for i := range row {
 			if _, ok := table.ReferenceText(row[i].Text, rel.Columns[i].TypeOID == types.Bytea); ok {
 				cols = append(cols, i)
@@ -127,15 +125,14 @@ func (d stream) keepApart(k *known, rel *change.Relation, row []change.Value, se
 	if k.t.Refers(rel, cols) {
 		return nil
 	}
-	// releases before format 4 may have left such values in the pending changes, and only in the tables are they compared
-	// with references
+	// Releases before format 4 may have left large values inline in the pending changes. Merge first, because only the
+	// tables compare inline values with references.
 	if err := d.mergePending(d.pos.Commit, nil); err != nil {
 		return err
 	}
 	return k.t.Writer(d.w).Refer(rel, cols)
 }
 
-// valueWriter has the large values of the open transaction.
 func (d *state) valueWriter() *archive.ValueWriter {
 	if d.values == nil {
 		d.values = d.archive.Values().Writer()
@@ -143,7 +140,7 @@ func (d *state) valueWriter() *archive.ValueWriter {
 	return d.values
 }
 
-// keepValues makes the values that were written durable, and has the journal name their file, in the open transaction.
+// keepValues syncs the written values and records their file in the journal, in the open transaction.
 func (d *state) keepValues(w *archive.ValueWriter) error {
 	files, err := w.Finish()
 	if err != nil || files == nil {
@@ -152,7 +149,7 @@ func (d *state) keepValues(w *archive.ValueWriter) error {
 	return d.happen(event{Values: files})
 }
 
-// defineValues gives the connection's file the functions by which tables show large values.
+// defineValues registers the functions that resolve references to large values.
 func (d *state) defineValues(c *duckdb.Conn) error {
 	for typ, name := range table.ValueFunctions {
 		whole := func(v []byte) (value []byte, lent bool, err error) {
@@ -174,11 +171,11 @@ func (d *state) defineValues(c *duckdb.Conn) error {
 	return nil
 }
 
-// receiptOf begins the names of the functions that give receipts.
+// receiptOf is the name prefix of the functions that return receipts.
 const receiptOf = "receipt_of_"
 
-// withReceipts has a query of tables with large values return receipts for those that it leaves as they are: DuckDB would
-// copy the values of all rows that it returns together.
+// withReceipts wraps a query so that it returns receipts for unmodified large values. DuckDB would otherwise copy the
+// values of a whole batch of rows.
 func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bool) {
 	shown := d.showing.Load()
 	if shown == nil || !slices.ContainsFunc(*shown, func(name string) bool { return strings.Contains(sql, name) }) {
@@ -186,7 +183,7 @@ func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bo
 	}
 	names, types, err := c.Columns(sql, args)
 	if err != nil {
-		return sql, false // it is told when the query begins
+		return sql, false // running the query reports the error
 	}
 	columns, aliases := make([]string, len(names)), make([]string, len(names))
 	for i, name := range names {
@@ -200,7 +197,7 @@ func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bo
 	return "SELECT " + strings.Join(columns, ", ") + " FROM (" + sql + "\n) AS r(" + strings.Join(aliases, ", ") + ")", true
 }
 
-// listShowing notes by which names queries read large values: those of functions, and of views that use them.
+// listShowing records the names of the functions and views through which queries read large values.
 func (d *state) listShowing() {
 	names := slices.Collect(maps.Values(table.ValueFunctions))
 	for _, t := range d.tables {
@@ -211,7 +208,7 @@ func (d *state) listShowing() {
 	d.showing.Store(&names)
 }
 
-// redeem puts large values in the place of their receipts.
+// redeem replaces receipts with their large values.
 func redeem(values *archive.Values, b *result.Batch) {
 	for k := range b.Columns {
 		c := &b.Columns[k]
@@ -226,7 +223,7 @@ func redeem(values *archive.Values, b *result.Batch) {
 	}
 }
 
-// full puts the large values of a row of the log in the place of their references.
+// full replaces the references in a change log row with their large values.
 func (f *form) full(values *archive.Values, row []change.Value) ([]change.Value, error) {
 	for i := range row {
 		r, ok := table.ReferenceText(row[i].Text, f.bytea(i))
@@ -245,7 +242,7 @@ func (f *form) full(values *archive.Values, row []change.Value) ([]change.Value,
 	return row, nil
 }
 
-// beyond is how many bytes of a row of the log are not in the row itself.
+// beyond returns the total size of a row's out-of-line values.
 func (f *form) beyond(row []change.Value) (bytes int64) {
 	for i := range row {
 		if len(row[i].Text) < table.LeastApart {
@@ -260,7 +257,7 @@ func (f *form) beyond(row []change.Value) (bytes int64) {
 
 func (f *form) bytea(i int) bool { return f.oid != noTable && f.types[i] == types.Bytea }
 
-// references writes those of a row of the log one after the other, nil if there are none.
+// references appends the concatenated references of a row. It returns nil if there are none.
 func (f *form) references(b []byte, _ change.Op, row []change.Value) []byte {
 	for i := range row {
 		if r, ok := table.ReferenceText(row[i].Text, f.bytea(i)); ok {
@@ -273,8 +270,7 @@ func (f *form) references(b []byte, _ change.Op, row []change.Value) []byte {
 	return b
 }
 
-// references lists the SELECTs of all references to large values, of the tables and of the log; none where a copy is
-// under way.
+// references returns SELECTs of all large-value references in the tables and the change log, or nil during a copy.
 func (d *state) references() (all []string, err error) {
 	copying, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM copies")
 	if err != nil || copying {

@@ -17,39 +17,37 @@ import (
 	"foreshadow/sql/history"
 )
 
-// loads stores rows that are read from the primary's tables: first copies, and renewals where the log does not tell
-// all changes.
+// loads stores rows read from the primary's tables: initial copies, and renewals of tables that are not fully streamed.
 type loads struct{ *state }
 
-// ErrUnseen says that a copy's snapshot does not see a transaction that is stored already: take another one.
+// ErrUnseen means that a copy's snapshot misses an already stored transaction. Retry with a new snapshot.
 var ErrUnseen = errors.New("the snapshot does not yet see a transaction that was captured")
 
-// ErrAsText says that a column must be kept as text: load the table again, it will be.
+// ErrAsText means that a column must be stored as text. Loading the table again does so.
 var ErrAsText = errors.New("a value does not fit its column's type")
 
-// Load is a table's copy under way: what it shows, and what of it is durable already. Readers and the log are not
-// held up by it. It lives as long as nothing is appended to the log: a change of the table would be lost to it.
+// Load is a table copy in progress. It blocks neither readers nor the stream. It is valid only while nothing is
+// appended to the change log, because it would miss changes of the table.
 type Load struct {
 	Relation change.Relation
 	LSN      history.LSN
 	At       time.Time
 	Filter   *table.Filter
-	Done     []change.Extent `json:"-"` // the parts that were durable when it was taken up
-	Rows     int64           `json:"-"` // and their rows
-	Lapsed   bool            `json:"-"` // the table was not published all the time since it began
-	Member   string          // its place in a publication
+	Done     []change.Extent `json:"-"` // the parts that were durable when the copy was resumed
+	Rows     int64           `json:"-"` // rows in Done
+	Lapsed   bool            `json:"-"` // the table was not continuously published since the copy began
+	Member   string          // its publication membership
 	Gen      table.Generation
-	Stood    Stood // where the log stood when it began
+	Stood    Stood // the stream's position when the copy began
 	d        loads
 	own      *Part
 }
 
-// Stood is a place in the log: its last commit, and up to where there was nothing more.
+// Stood is a stream position: the last commit, and the LSN up to which no other commit follows.
 type Stood struct{ Commit, End history.LSN }
 
-// Load starts to load all rows of a table as they were at a position; one that was under way is given up. filter
-// tells which transactions the rows include where the position alone does not; nil means every commit up to it and
-// none after.
+// Load starts copying a table as of an LSN, and discards any copy in progress. filter identifies the transactions that
+// the copy includes; nil means exactly the commits up to lsn.
 func (d loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at time.Time,
 	filter *table.Filter) (*Load, error) {
 	d.mu.Lock()
@@ -86,7 +84,7 @@ func (d loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at
 	return l, nil
 }
 
-// Begun lists the tables with a copy that was cut off.
+// Begun lists the tables that have an interrupted copy.
 func (d loads) Begun() (oids []uint32, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,7 +95,7 @@ func (d loads) Begun() (oids []uint32, err error) {
 	return oids, err
 }
 
-// Unfinished gives a table's copy that was cut off; nil when there is none, or when the log has moved since it began.
+// Unfinished returns a table's interrupted copy, or nil if there is none or the stream has advanced since it began.
 func (d loads) Unfinished(oid uint32) (*Load, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -125,7 +123,7 @@ func (d loads) Unfinished(oid uint32) (*Load, error) {
 	return l, err
 }
 
-// forgetCopies removes what is noted of tables' copies, in the transaction of a connection.
+// forgetCopies deletes the saved progress of the tables' copies, in c's transaction.
 func forgetCopies(c *duckdb.Conn, oids ...uint32) error {
 	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(oids), "[]"), " ", ", ")
 	return c.Exec(fmt.Sprintf("DELETE FROM copies WHERE oid IN (%s); DELETE FROM copied WHERE oid IN (%[1]s)", list))
@@ -141,12 +139,12 @@ func (l *Load) note(c *duckdb.Conn) error {
 
 func (l *Load) base() string { return l.Gen.Stored(l.Relation.OID).Base }
 
-// unseen says that the copy's snapshot lacks a transaction whose changes of the table went into the log only.
+// unseen reports whether the copy's snapshot misses a transaction that was logged but not applied to the table.
 func (l *Load) unseen(t *table.Table) bool {
 	return slices.ContainsFunc(t.Await, func(x table.Xact) bool { return !l.Shows(x.LSN, x.XID) })
 }
 
-// Shows says whether a transaction's changes are in the copy.
+// Shows reports whether the copy includes a transaction's changes.
 func (l *Load) Shows(lsn history.LSN, xid uint32) bool {
 	if l.Filter == nil {
 		return lsn <= l.LSN
@@ -154,7 +152,7 @@ func (l *Load) Shows(lsn history.LSN, xid uint32) bool {
 	return l.Filter.Holds(lsn, xid)
 }
 
-// Binary says which columns a copy takes in PostgreSQL's binary form.
+// Binary reports for each column whether the copy accepts PostgreSQL's binary format.
 func (l *Load) Binary() []bool {
 	out := make([]bool, len(l.Gen.Types))
 	for i, typ := range l.Gen.Types {
@@ -163,18 +161,17 @@ func (l *Load) Binary() []bool {
 	return out
 }
 
-// Part is a part of a table's rows on its way. It is used by one goroutine; several parts may be filled at the same
-// time.
+// Part loads a part of a table's rows. One goroutine uses a Part, but several parts may be filled concurrently.
 type Part struct {
 	l     *Load
-	next  *Load // the later snapshot that the copy comes to with this part
+	next  *Load // the copy after this part refreshes its snapshot
 	c     *duckdb.Conn
 	w     *duckdb.Appender
 	risky []int
-	// large values, and the columns in which they are
+	// The large values and their columns.
 	values *archive.ValueWriter
 	large  []int
-	octal  bool // some of them are no UTF-8
+	octal  bool // some large values are not valid UTF-8
 }
 
 // Part begins a part.
@@ -183,7 +180,8 @@ func (l *Load) Part() (p *Part, err error) {
 	if p.c, err = l.d.connect(); err != nil {
 		return nil, err
 	}
-	// DuckDB would keep five row groups, and compress them all while other transactions wait for this one's commit
+	// By default, DuckDB buffers five row groups and compresses them during the commit, which blocks other
+	// transactions.
 	if err = errors.Join(p.c.ExecAlone("SET SESSION write_buffer_row_group_count = 1"), p.c.Begin()); err == nil {
 		p.w, err = p.c.Appender(l.base(), append(slices.Clone(l.Gen.Types), "UBIGINT"))
 	}
@@ -194,9 +192,9 @@ func (l *Load) Part() (p *Part, err error) {
 	return p, nil
 }
 
-// Refresh takes the copy to a later snapshot: what is durable loses the rows with these keys, which the part is to
-// bring back as they are in that snapshot. It happens all at once, when the part is committed. Of the keys' rows only
-// the key columns count.
+// Refresh advances the copy to a later snapshot. It deletes the rows with these keys, and the caller adds their new
+// versions to the returned part. Committing the part applies all of this atomically. Only the key columns of keys are
+// read.
 func (l *Load) Refresh(keys [][]change.Value, lsn history.LSN, at time.Time, filter *table.Filter) (*Part, error) {
 	next := *l
 	next.LSN, next.At, next.Filter = lsn, at, filter
@@ -218,10 +216,9 @@ func (l *Load) Refresh(keys [][]change.Value, lsn history.LSN, at time.Time, fil
 	return p, nil
 }
 
-// remove takes the rows of some keys out of what is durable.
 func (p *Part) remove(rows [][]change.Value) error {
 	if len(rows) == 0 {
-		return nil // as always where rows have no key
+		return nil // always the case for a table without a key
 	}
 	key := table.Keys(&p.l.Relation)
 	for _, row := range rows {
@@ -240,7 +237,7 @@ func (p *Part) remove(rows [][]change.Value) error {
 	return nil
 }
 
-// asText remembers that a column must be kept as text, in the copy that is to follow.
+// asText marks a column to be stored as text in the next copy.
 func (p *Part) asText(col int) error {
 	d, oid := p.l.d, p.l.Relation.OID
 	d.mu.Lock()
@@ -252,7 +249,6 @@ func (p *Part) asText(col int) error {
 	return ErrAsText
 }
 
-// apart keeps the large values of a row apart from it.
 func (p *Part) apart(row []change.Value) error {
 	cols, octal, err := p.l.d.apart(p.values, &p.l.Relation, row, true)
 	for _, i := range cols {
@@ -303,8 +299,7 @@ func (p *Part) Row(row []change.Value) error {
 	return p.w.Next()
 }
 
-// Commit makes the part durable, together with the note of which pages it holds or, of a refreshed copy, of its
-// snapshot.
+// Commit makes the part durable, together with its page range or, for a refresh, the new snapshot.
 func (p *Part) Commit(at change.Extent) error {
 	defer p.Abort()
 	err := errors.Join(p.w.Flush(), p.values.Sync())
@@ -337,7 +332,7 @@ func (p *Part) Commit(at change.Extent) error {
 	return nil
 }
 
-// Abort ends a part without effect; after Commit it does nothing more.
+// Abort discards the part. After Commit, it does nothing.
 func (p *Part) Abort() {
 	p.values.Abort()
 	if p.w != nil {
@@ -355,7 +350,7 @@ func (l *Load) failed(err error) error {
 	return fmt.Errorf("load %s.%s: %w", l.Relation.Schema, l.Relation.Name, err)
 }
 
-// Row adds one row of a table that is loaded in one go.
+// Row adds a row to a table that is loaded in a single part.
 func (l *Load) Row(row []change.Value) (err error) {
 	if l.own == nil {
 		if l.own, err = l.Part(); err != nil {
@@ -365,7 +360,7 @@ func (l *Load) Row(row []change.Value) (err error) {
 	return l.own.Row(row)
 }
 
-// Abort gives up rows that are not durable yet; after Commit it does nothing more.
+// Abort discards the rows that are not durable yet. After Commit, it does nothing.
 func (l *Load) Abort() {
 	if l.own != nil {
 		l.own.Abort()
@@ -373,7 +368,7 @@ func (l *Load) Abort() {
 	}
 }
 
-// Commit makes the rows the table's current ones; those it had before go to its history.
+// Commit makes the copied rows the table's current rows, and moves the previous rows to its history.
 func (l *Load) Commit() error {
 	if l.own != nil {
 		defer l.Abort()
@@ -392,11 +387,11 @@ func (l *Load) Commit() error {
 		d.archive.Discard(file)
 		return ErrUnseen
 	}
-	// after an error the file may be needed all the same; a start removes it if it is not
+	// Even after an error the file may be needed. If not, the next startup removes it.
 	return l.adopt(d.tables[oid], file)
 }
 
-// adopt puts the copy in the place of what the table had. file has its rows in the segments' folder.
+// adopt replaces the table's rows with the copy. file is the export of the copy in the segment directory.
 func (l *Load) adopt(t *table.Table, file *archive.File) error {
 	d := l.d
 	return d.transactMerged(func() error {
@@ -408,7 +403,7 @@ func (l *Load) adopt(t *table.Table, file *archive.File) error {
 	})
 }
 
-// install is adopt within the transaction. rows says where the journal has them.
+// install performs adopt in the open transaction. rows tells the journal where the rows are.
 func (l *Load) install(t *table.Table, rows loaded) error {
 	d, at := l.d, table.Mark{LSN: l.LSN, Time: l.At}
 	reason := "the table was copied again; its changes are in the log"
@@ -427,7 +422,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 		return err
 	}
 	t.Trace, t.Member = l.Relation.Trace, d.members[t.OID]
-	if l.Relation.Generated != nil { // an interrupted copy does not keep them: the next look at the catalog tells
+	if l.Relation.Generated != nil { // nil for a resumed copy; the next catalog poll supplies it
 		t.Compute(l.Relation.Generated, at)
 	}
 	if g != nil {
@@ -449,7 +444,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 	return d.happen(event{Load: &rows})
 }
 
-// export writes the rows of a finished copy, before anything changes them.
+// export writes the rows of a finished copy to a file before any change is applied to them.
 func (l *Load) export() (*archive.File, error) {
 	c, err := l.d.connect()
 	if err != nil {

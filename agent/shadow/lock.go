@@ -2,26 +2,25 @@ package shadow
 
 import "sync"
 
-// lock guards the state. While a checkpoint of DuckDB's file is made the state rests: it can be read, so that readers do
-// not wait for the checkpoint, but nothing changes.
+// lock guards the state. During a DuckDB checkpoint the state is read-only: readers proceed and writers wait.
 type lock struct {
 	mu      sync.Mutex
-	resting chan struct{} // closed at the end of the rest; nil while there is none
+	resting chan struct{} // closed when the read-only period ends; nil outside one
 }
 
-// Lock takes the lock of a state that can be changed.
+// Lock acquires the lock and waits until the state is writable.
 func (l *lock) Lock() {
 	l.mu.Lock()
 	l.wake()
 }
 
-// Read takes the lock of a state that may rest, and must not be changed before wake.
+// Read acquires the lock for reading. Call wake before changing the state.
 func (l *lock) Read() { l.mu.Lock() }
 
-// Unlock gives the lock back.
+// Unlock releases the lock.
 func (l *lock) Unlock() { l.mu.Unlock() }
 
-// wake waits until the state can be changed, and says whether others may have changed it meanwhile.
+// wake waits until the state is writable, and reports whether it released the lock to wait.
 func (l *lock) wake() (waited bool) {
 	for ; l.resting != nil; waited = true {
 		ended := l.resting
@@ -32,7 +31,7 @@ func (l *lock) wake() (waited bool) {
 	return waited
 }
 
-// rest leaves the lock to those who read while f runs, which does not change what they see.
+// rest releases the lock to readers only while f runs. f must not change anything that they see.
 func (l *lock) rest(f func()) {
 	ended := make(chan struct{})
 	l.resting = ended

@@ -1,5 +1,5 @@
-// Package conninfo reads connection strings and URIs as libpq does, so that one for psql, pg_dump or backup tools works
-// here too. Everything that connects to a primary or an agent uses it. It opens no connection itself.
+// Package conninfo parses connection strings and URIs as libpq does, so that a string for psql or pg_dump works here
+// too. All connections to a primary or an agent use it. It opens no connections itself.
 package conninfo
 
 import (
@@ -16,8 +16,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// libpqParameters are those that pgx would send to the server as settings, each with its environment variable. Some
-// have no effect here: GSSAPI encryption and compression are never used, the encoding is always UTF-8.
+// libpqParameters maps the libpq parameters that pgx would mistake for server settings to their environment variables.
+// Some have no effect: GSSAPI encryption and compression are never used, and the encoding is always UTF-8.
 var libpqParameters = map[string]string{
 	"hostaddr": "PGHOSTADDR", "load_balance_hosts": "PGLOADBALANCEHOSTS", "fallback_application_name": "",
 	"keepalives": "", "keepalives_idle": "", "keepalives_interval": "", "keepalives_count": "", "tcp_user_timeout": "",
@@ -30,15 +30,15 @@ var libpqParameters = map[string]string{
 	"oauth_client_secret": "", "oauth_scope": "", PasswordFile: "",
 }
 
-// PasswordFile is a parameter that libpq does not have: a file that holds the password, and nothing else. It is read at
-// each connection, since some passwords are good for minutes only.
+// PasswordFile is an extension to libpq's parameters that names a file containing only the password. The file is read
+// for each connection, because some passwords expire within minutes.
 const PasswordFile = "password_file"
 
-// unsupported are parameters that would weaken the security asked for if they were ignored.
+// unsupported lists parameters that cannot be ignored without weakening the requested security.
 var unsupported = []string{"requirepeer", "sslcrl", "sslcrldir", "scram_client_key", "scram_server_key"}
 
-// Parse reads a connection string or URI, with what the environment, the service file and the password file add to it.
-// Its errors never contain a password.
+// Parse parses a connection string or URI, and applies the environment, the service file and the password file. Its
+// errors never contain a password.
 func Parse(dsn string) (*pgx.ConnConfig, error) {
 	cfg, err := parse(dsn)
 	if err != nil {
@@ -98,8 +98,8 @@ func invalidValue(given map[string]string, name, allowed string) error {
 	return fmt.Errorf("invalid value of connection parameter %s=%s: it must be %s", name, given[name], allowed)
 }
 
-// parse calls pgx, whose errors quote the string. It returns only their cause, and not even that if the string has a
-// password, which might be part of it.
+// parse wraps pgx.ParseConfig, whose errors quote the string. It returns only the cause, or a generic error if the
+// string contains a password.
 func parse(dsn string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(dsn)
 	if err == nil {
@@ -122,7 +122,7 @@ func parse(dsn string) (*pgx.ConnConfig, error) {
 // addresses if there are none.
 func useHostAddr(cfg *pgx.ConnConfig, dsn, addresses string) (*pgx.ConnConfig, error) {
 	list := strings.Split(addresses, ",")
-	if strings.HasPrefix(cfg.Host, "/") { // none was given
+	if strings.HasPrefix(cfg.Host, "/") { // no host was given
 		var err error
 		if cfg, err = parse(With(dsn, "host", addresses)); err != nil {
 			return nil, err
@@ -157,7 +157,6 @@ func useHostAddr(cfg *pgx.ConnConfig, dsn, addresses string) (*pgx.ConnConfig, e
 	return cfg, nil
 }
 
-// tlsVersions has libpq's names.
 var tlsVersions = map[string]uint16{
 	"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.VersionTLS11, "TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13,
 }
@@ -188,7 +187,7 @@ func limitTLS(cfg *pgx.ConnConfig, given map[string]string) error {
 	return nil
 }
 
-// shuffle changes the order of the hosts, but not of the ways to connect to each.
+// shuffle randomizes the order of the hosts, but keeps the order of each host's TLS fallbacks.
 func shuffle(cfg *pgconn.Config) {
 	var hosts [][]*pgconn.FallbackConfig
 	first := &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}

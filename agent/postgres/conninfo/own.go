@@ -1,5 +1,4 @@
 package conninfo
 
-// Own marks the agent's own statements on tables of the primary, so that pg_stat_statements does not show them as
-// clients'.
+// Own marks the agent's statements on the primary's tables, to tell them apart from clients' in pg_stat_statements.
 const Own = "/* foreshadow */"

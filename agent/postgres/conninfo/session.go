@@ -13,31 +13,30 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Settings are run-time parameters of a session by name. Timeouts that are not among them are off.
+// Settings holds the run-time parameters of a session. Timeouts that are not listed are disabled.
 type Settings map[string]string
 
-// connectTimeout is for a server that accepts a connection and does not answer.
 const connectTimeout = 10 * time.Second
 
-// timeouts can end a session or its statements. Older servers lack some of them.
+// timeouts lists the settings that can end a session or statement. Older servers lack some of them.
 var timeouts = []string{
 	"statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout", "idle_session_timeout",
 	"transaction_timeout",
 }
 
-// considerate are settings with which a session spares the primary. Compiling takes longer than reading the catalog of
-// 10,000 tables, which the planner's estimates of cost would have compiled. When the agent's host is gone, or the agent
-// reads nothing for two minutes, the session ends: its locks and snapshots would last for hours otherwise.
+// considerate holds settings that reduce a session's impact on the primary. JIT compilation would take longer than
+// reading the catalog of 10,000 tables. The TCP settings end the session if the agent's host is gone or the agent reads
+// nothing for two minutes; its locks and snapshots would otherwise last for hours.
 var considerate = Settings{
 	"jit": "off", "max_parallel_workers_per_gather": "0",
 	"tcp_keepalives_idle": "10", "tcp_keepalives_interval": "5", "tcp_keepalives_count": "4", "tcp_user_timeout": "2min",
 }
 
-// track is set to none in the sessions of a superuser, the only role that may set it. The application may use the same
-// superuser, and pg_stat_statements could not tell its load from the agent's. Other roles are left out by the sampler.
+// track is set to none in superuser sessions, because the application may use the same role and pg_stat_statements
+// could not separate the two workloads. Only a superuser may set it; the sampler filters out other agent roles.
 const track = "pg_stat_statements.track"
 
-// Options are the same settings for PostgreSQL's own programs, at the end of PGOPTIONS.
+// Options returns the agent's session settings for PostgreSQL's programs, in a form to append to PGOPTIONS.
 func Options(superuser bool) (text string) {
 	if superuser {
 		text = " -c " + track + "=none"
@@ -48,16 +47,15 @@ func Options(superuser bool) (text string) {
 	return text
 }
 
-// Session reads a connection string for the agent's own sessions on a primary. They get the settings whatever the
-// string, the role and the database say. These are set after connecting, not in the startup message, so that an older
-// server can ignore those that it lacks.
+// Session parses a connection string for the agent's sessions on a primary. settings override the string, the role and
+// the database. They are applied after connecting, so that an older server can skip those that it lacks.
 func Session(dsn string, settings Settings) (*pgx.ConnConfig, error) {
 	cfg, err := Parse(dsn)
 	if err != nil {
 		return nil, err
 	}
 	if name, ok := settings["application_name"]; ok {
-		cfg.RuntimeParams["application_name"] = name // shown in the primary's log of connections
+		cfg.RuntimeParams["application_name"] = name // shown in the primary's connection log
 	}
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, connectTimeout)
 	cfg.AfterConnect = func(ctx context.Context, c *pgconn.PgConn) error {
@@ -69,13 +67,13 @@ func Session(dsn string, settings Settings) (*pgx.ConnConfig, error) {
 	return cfg, nil
 }
 
-// sql is one statement: before PostgreSQL 15 a replication session takes no more at a time. Such a session has
-// wal_sender_timeout, and may leave changes unread for longer.
+// sql returns a single statement, because a replication session accepts only one before PostgreSQL 15. Such a session
+// has wal_sender_timeout instead of tcp_user_timeout, since it may leave changes unread for longer.
 func (s Settings) sql(replication bool) string {
 	all := Settings{
 		"client_encoding": "UTF8",                // the default is the database's
-		"search_path":     "pg_catalog, pg_temp", // functions and operators that users make must not run as the agent
-		"row_security":    "off",                 // nor those of their policies: such tables are refused
+		"search_path":     "pg_catalog, pg_temp", // user-defined functions and operators must not run as the agent
+		"row_security":    "off",                 // policies must not either, so reading such tables fails
 		track:             "none",
 	}
 	for _, name := range timeouts {

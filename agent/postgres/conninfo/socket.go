@@ -15,7 +15,7 @@ import (
 // tcpUserTimeout is TCP_USER_TIMEOUT on Linux.
 const tcpUserTimeout = 18
 
-// configureSockets applies the keepalive parameters and tcp_user_timeout. The system decides what they leave open.
+// configureSockets applies the keepalive parameters and tcp_user_timeout. Unset ones keep the system's defaults.
 func configureSockets(cfg *pgx.ConnConfig, given map[string]string) error {
 	numbers := map[string]int{"keepalives": 1}
 	found := false

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// splitURI returns ok = false for a string of keywords.
+// splitURI returns ok = false for a keyword/value string.
 func splitURI(dsn string) (scheme, rest string, ok bool) {
 	for _, scheme := range []string{"postgres://", "postgresql://"} {
 		if rest, ok := strings.CutPrefix(dsn, scheme); ok {
@@ -29,12 +29,12 @@ func With(dsn, name, value string) string {
 	return dsn + separator + name + "=" + strings.ReplaceAll(url.QueryEscape(value), "+", "%20")
 }
 
-// Default adds a parameter to a connection string, unless that says it already.
+// Default adds a parameter to a connection string unless the string already sets it.
 func Default(dsn, name, value string) string {
 	_, rest, ok := splitURI(dsn)
 	if !ok {
 		if service.MatchString(dsn) {
-			return dsn // what the service says would count less
+			return dsn // the parameter would override the service file
 		}
 		return strings.TrimSpace(name + "=" + Quote(value) + " " + dsn)
 	}
@@ -58,7 +58,7 @@ var (
 	plain   = regexp.MustCompile(`^[^\s'\\]+$`)
 )
 
-// Quote writes a value for a string of keywords, in quotes where it needs them.
+// Quote quotes a value for a keyword/value string if necessary.
 func Quote(value string) string {
 	if plain.MatchString(value) {
 		return value
@@ -66,7 +66,7 @@ func Quote(value string) string {
 	return "'" + escapes.Replace(value) + "'"
 }
 
-// The password, or its file, as a keyword or a parameter of a URI, and the password after the user name of a URI.
+// These match password and password_file as a keyword or URI parameter, and the password in a URI's user part.
 var (
 	keyword   = regexp.MustCompile(`(?i)(^|\s)password(?:_file)?\s*=\s*(?:'(?:[^'\\]|\\.)*'|(?:[^\s'\\]|\\.)(?:[^\s\\]|\\.)*|(?:\s|$))`)
 	parameter = regexp.MustCompile(`([?&])password(?:_file)?=[^&]*&?`)
@@ -83,7 +83,7 @@ func WithoutPassword(dsn string) string {
 	return scheme + strings.TrimRight(parameter.ReplaceAllString(rest, "$1"), "?&")
 }
 
-// HasPassword says whether a connection string contains a password.
+// HasPassword reports whether a connection string contains a password.
 func HasPassword(dsn string) bool {
 	_, rest, ok := splitURI(dsn)
 	if !ok {
@@ -92,7 +92,7 @@ func HasPassword(dsn string) bool {
 	return userinfo.MatchString(rest) || parameter.MatchString(rest)
 }
 
-// Where names the host, port, user and database of a connection string, and nothing else of it.
+// Where returns only the host, port, user and database of a connection string.
 func Where(dsn string) string {
 	c, err := Parse(dsn)
 	if err != nil {
@@ -101,15 +101,15 @@ func Where(dsn string) string {
 	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s", c.Host, c.Port, c.User, c.Database)
 }
 
-// As gives the connection string of another role on the same primary, without a password. What the environment says of
-// the server stands in it, so that it also works elsewhere.
+// As returns a connection string without a password for another role on the same primary. Server parameters from the
+// environment are made explicit, so that the string also works elsewhere.
 func As(dsn, user string) (string, error) {
 	c, err := Parse(dsn)
 	if err != nil {
 		return "", err
 	}
 	dsn = WithoutPassword(dsn)
-	if c.Database == "" { // the server takes the name of the role, which is another one now
+	if c.Database == "" { // the database defaults to the role's name, which changes
 		c.Database = c.User
 		dsn = With(dsn, "dbname", c.Database)
 	}

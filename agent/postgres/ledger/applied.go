@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// Queries read the ledgers of tools whose migrations are SQL files, by the name of the table. Each returns the columns of
-// Entry.
+// Queries maps the ledger table of each SQL-file migration tool to a query that returns the fields of Entry.
 var Queries = map[string]string{
 	// golang-migrate keeps one row with the latest version, and has the column dirty; dbmate keeps a row for each.
 	"schema_migrations": `SELECT version::text, to_jsonb(l) -> 'dirty' IS NOT NULL FROM schema_migrations l`,

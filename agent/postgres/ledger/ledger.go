@@ -1,5 +1,5 @@
-// Package ledger knows the tables in which migration tools record the migrations that they have applied. Strict masking
-// spares them, and foreshadow test reads them. It opens no connection.
+// Package ledger describes the tables in which migration tools record applied migrations. Strict masking leaves them
+// unmasked, and foreshadow test reads them. The package opens no connections.
 package ledger
 
 import (
@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// tables has the text columns that describe migrations, by the lower-case name of the table. Columns that name who ran a
-// migration, or that hold its output, are not listed.
+// tables maps the lower-case name of a ledger table to its text columns that describe migrations. Columns with user
+// names or migration output are not listed.
 var tables = map[string]string{
 	"schema_migrations":           "version filename", // Rails, golang-migrate, dbmate, Ecto, Sequel
 	"data_migrations":             "version",
 	"ar_internal_metadata":        "key value",
 	"flyway_schema_history":       "version description type script",
-	"schema_version":              "version description type script", // Flyway before 5, and many applications' own
+	"schema_version":              "version description type script", // Flyway before 5, and many custom schemes
 	"databasechangelog":           "id author filename exectype md5sum description tag liquibase contexts labels deployment_id",
 	"django_migrations":           "app name",
 	"alembic_version":             "version_num",
@@ -39,8 +39,8 @@ var tables = map[string]string{
 	"migrations":                  "id migration name hash", // Laravel, TypeORM, gormigrate
 }
 
-// Describes reports whether a column describes migrations. texts are all text columns of its table: a table that is
-// just called "migrations" and has others is taken for an application's data.
+// Describes reports whether a column describes migrations. texts lists all text columns of the table. A table named
+// "migrations" that has other text columns is treated as application data.
 func Describes(table, column string, texts []string) bool {
 	table = strings.ToLower(table)
 	known := strings.Fields(tables[table])

@@ -1,5 +1,5 @@
-// Package machine says how much memory this process may use: that of its container or service, or else of the host.
-// All that sizes itself by the machine asks here. Processors are runtime.GOMAXPROCS(0), which knows such limits too.
+// Package machine reports how much memory this process may use: the limit of its container or service, or else the
+// host's memory. For CPUs, use runtime.GOMAXPROCS(0), which also respects such limits.
 package machine
 
 import (
@@ -12,14 +12,14 @@ import (
 	"strings"
 )
 
-// Usage is an amount of memory in bytes, and how much of it is in use. Memory that the kernel can free at once is not.
+// Usage is total and used memory in bytes. Memory that the kernel can reclaim immediately does not count as used.
 type Usage struct{ Total, Used int64 }
 
-// Available is what can still be used.
+// Available returns the unused memory in bytes.
 func (u Usage) Available() int64 { return max(u.Total-u.Used, 0) }
 
-// Memory is what this process may use, and whether a control group limits it to less than the host has. The root is that
-// of the system whose files are read: /.
+// Memory returns the memory that this process may use, and whether a cgroup limits it to less than the host has. root
+// is the root of the file system, normally /.
 func Memory(root string) (u Usage, limited bool, err error) {
 	if u, err = Host(filepath.Join(root, "proc")); err != nil {
 		return u, false, err
@@ -35,7 +35,7 @@ func Memory(root string) (u Usage, limited bool, err error) {
 	return u, limited, nil
 }
 
-// Host reads meminfo in a folder like /proc, which a container shares with its host.
+// Host reads meminfo from a directory like /proc, which a container shares with its host.
 func Host(proc string) (u Usage, err error) {
 	f, err := os.Open(filepath.Join(proc, "meminfo"))
 	if err != nil {
@@ -59,11 +59,11 @@ func Host(proc string) (u Usage, err error) {
 	return Usage{Total: found["MemTotal"], Used: found["MemTotal"] - found["MemAvailable"]}, nil
 }
 
-// group is a folder of a control group with the names of its files.
+// group is a cgroup's directory and the names of its files.
 type group struct{ dir, limit, used, freeable string }
 
-// groups are those of this process that could limit its memory, from the outermost to its own. In a container the files
-// of its own group often stand where those of the host's first one would, and the path does not exist.
+// groups returns the cgroups that could limit this process's memory, outermost first. In a container, the files of the
+// process's cgroup are often at the root, and the listed path does not exist.
 func groups(root string) (all []group) {
 	text, _ := os.ReadFile(filepath.Join(root, "proc", "self", "cgroup"))
 	for line := range strings.Lines(string(text)) {
@@ -93,7 +93,7 @@ func groups(root string) (all []group) {
 	return all
 }
 
-// number reads a file of the group. One that is missing or says max has none.
+// number reads an integer from a cgroup file. It returns false if the file is missing or contains "max".
 func (g group) number(name string) (int64, bool) {
 	text, err := os.ReadFile(filepath.Join(g.dir, name))
 	if err != nil {
@@ -103,7 +103,7 @@ func (g group) number(name string) (int64, bool) {
 	return n, err == nil
 }
 
-// reclaimable is the cache of files that nobody has used lately.
+// reclaimable returns the size of the inactive file cache.
 func (g group) reclaimable() int64 {
 	text, _ := os.ReadFile(filepath.Join(g.dir, "memory.stat"))
 	for line := range strings.Lines(string(text)) {

@@ -13,21 +13,21 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Detached is a server that pg_ctl runs, as it runs a user's primary: it does not end with the process that started it,
-// and its settings are in its own files.
+// Detached is a server that pg_ctl runs, like a user's primary. It outlives the process that started it and reads its
+// settings from its own files.
 type Detached struct {
 	*postgres.Control
-	Host string // the folder of its socket
+	Host string // the socket directory
 	Port int
-	Slot string // through which a standby follows its primary
+	Slot string // the replication slot of a standby
 }
 
-// DSN is the superuser's connection string.
+// DSN returns the superuser's connection string.
 func (d *Detached) DSN(db string) string {
 	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s", d.Host, d.Port, postgres.Superuser, db)
 }
 
-// Asked is the same server for those who only ask it.
+// Asked returns the same server as a Server that can only be queried.
 func (d *Detached) Asked(t testing.TB) *Server {
 	t.Helper()
 	s, err := postgres.Open(postgres.Options{Dir: d.Dir(), SocketDir: d.Host, Port: d.Port})
@@ -37,7 +37,7 @@ func (d *Detached) Asked(t testing.TB) *Server {
 	return &Server{Server: s, idle: map[string]*pgx.Conn{}}
 }
 
-// StartDetached runs a new server until the test's end, set as by Start.
+// StartDetached runs a new server with the settings of Start until the test ends.
 func StartDetached(t testing.TB, port int, settings ...string) *Detached {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -49,8 +49,7 @@ func StartDetached(t testing.TB, port int, settings ...string) *Detached {
 	return detach(t, dir, port, "", defaults(t, settings))
 }
 
-// Follow runs a standby of a detached server, which is stopped while its files are copied: not all distributions of
-// PostgreSQL have pg_basebackup.
+// Follow starts a standby of d. It stops d to copy its files, because some distributions lack pg_basebackup.
 func (d *Detached) Follow(t testing.TB, port int, slot string, settings ...string) *Detached {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -89,7 +88,7 @@ func detach(t testing.TB, dir string, port int, slot string, settings map[string
 	maps.Copy(settings, map[string]string{"port": fmt.Sprint(port), "listen_addresses": "", "unix_socket_directories": d.Host})
 	text, err := postgres.FormatSettings(settings)
 	if err == nil {
-		err = c.MakeDir(d.Host) // the server makes its socket there
+		err = c.MakeDir(d.Host) // the server creates its socket there
 	}
 	if err == nil {
 		err = c.WriteFile("postgresql.auto.conf", []byte(text))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// HasICU says whether the server was built with ICU, as not every build before PostgreSQL 16 is.
+// HasICU reports whether the server was built with ICU, which some builds before PostgreSQL 16 were not.
 func (s *Server) HasICU(t testing.TB) bool {
 	t.Helper()
 	return s.Query(t, "postgres", "SELECT count(*) > 0 FROM pg_collation WHERE collprovider = 'i'")[0][0] == "t"
@@ -14,7 +14,7 @@ func (s *Server) HasICU(t testing.TB) bool {
 
 var icuCollation = regexp.MustCompile(`(?i)\(provider = icu, [^)]*\)`)
 
-// Collations gives SQL the C library's collations in the place of ICU's, if the server lacks these.
+// Collations replaces the ICU collations in sql with libc collations if the server lacks ICU.
 func (s *Server) Collations(t testing.TB, sql string) string {
 	t.Helper()
 	without := strings.ReplaceAll(icuCollation.ReplaceAllString(sql, "(locale = 'C.utf8')"), `"en-x-icu"`, `"C.utf8"`)

@@ -1,5 +1,5 @@
-// Package pgtest starts real PostgreSQL servers for tests. Any test may import it; nothing else may. Each call gives a
-// server of its own, so that tests run in parallel. A machine without PostgreSQL fails the test, it never skips it.
+// Package pgtest starts real PostgreSQL servers for tests; only tests may import it. Each call starts a separate
+// server, so that tests can run in parallel. If PostgreSQL is not installed, the test fails instead of being skipped.
 package pgtest
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// patience bounds every step; a loaded machine is slow, a hanging test is worse.
+// patience bounds every step. It is long to allow for a loaded machine.
 const patience = 5 * time.Minute
 
 // Null is how Query shows NULL.
@@ -31,14 +31,14 @@ type Server struct {
 	idle map[string]*pgx.Conn // by database
 }
 
-// Start runs a new server. It survives a kill but not a power cut, logical decoding works and pg_stat_statements is
-// loaded; settings of the form name=value override that.
+// Start runs a new server with fsync off, logical decoding on and pg_stat_statements loaded. settings of the form
+// name=value override these defaults.
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	return StartWith(t, postgres.Options{Settings: defaults(t, settings)})
 }
 
-// Open runs a server, set as by Start, in a data directory that is there already.
+// Open runs a server with the settings of Start in an existing data directory.
 func Open(t testing.TB, dir string, settings ...string) *Server {
 	t.Helper()
 	s, err := postgres.Open(postgres.Options{Dir: dir, Settings: defaults(t, settings)})
@@ -66,7 +66,7 @@ func defaults(t testing.TB, settings []string) map[string]string {
 	return all
 }
 
-// Major is the major version of the servers that Start runs.
+// Major returns the major version of the servers that Start runs.
 func Major(t testing.TB) int {
 	t.Helper()
 	dir, err := postgres.FindBinDir()
@@ -80,7 +80,7 @@ func Major(t testing.TB) int {
 	return major
 }
 
-// StartWith runs a new server with these options as they are; an empty Dir is made.
+// StartWith runs a new server with exactly these options. If Dir is empty, a temporary directory is used.
 func StartWith(t testing.TB, o postgres.Options) *Server {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -95,7 +95,6 @@ func StartWith(t testing.TB, o postgres.Options) *Server {
 	return start(t, s)
 }
 
-// start runs a server until the test's end.
 func start(t testing.TB, s *postgres.Server) *Server {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -116,7 +115,7 @@ func start(t testing.TB, s *postgres.Server) *Server {
 	return &Server{Server: s, idle: map[string]*pgx.Conn{}}
 }
 
-// Dir is a temporary directory that PostgreSQL's OS user may enter, unlike t.TempDir when root runs the test.
+// Dir returns a temporary directory that PostgreSQL's OS user can enter, unlike t.TempDir when root runs the test.
 func Dir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "fstest-")
@@ -147,7 +146,7 @@ func (s *Server) Restart(t testing.TB) {
 	}
 }
 
-// Conn is a superuser's connection, closed at the test's end.
+// Conn returns a superuser connection that is closed when the test ends.
 func (s *Server) Conn(t testing.TB, db string) *pgx.Conn {
 	t.Helper()
 	conn := s.connect(t, db)
@@ -155,7 +154,6 @@ func (s *Server) Conn(t testing.TB, db string) *pgx.Conn {
 	return conn
 }
 
-// connect opens a connection as the superuser.
 func (s *Server) connect(t testing.TB, db string) *pgx.Conn {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -167,12 +165,12 @@ func (s *Server) connect(t testing.TB, db string) *pgx.Conn {
 	return conn
 }
 
-// CreateDatabase makes an empty database.
+// CreateDatabase creates an empty database.
 func (s *Server) CreateDatabase(t testing.TB, name string) {
 	t.Helper()
 	sql := "CREATE DATABASE " + pgx.Identifier{name}.Sanitize()
 	if s.Version() >= 15 {
-		sql += " STRATEGY file_copy" // half the work
+		sql += " STRATEGY file_copy" // faster than wal_log
 	}
 	s.Exec(t, "postgres", sql)
 }
@@ -183,9 +181,8 @@ func (s *Server) Exec(t testing.TB, db, sql string, args ...any) {
 	s.Query(t, db, sql, args...)
 }
 
-// Query gives all rows in PostgreSQL's text form, of the last statement when there are several. Tests ask much while
-// they wait, and a new session costs a server more than most answers, so it is one that was used before: nothing is
-// left there of what it was set to.
+// Query returns the rows of the last statement in text format. It reuses a reset session, because tests poll often and
+// a new session costs more than most queries.
 func (s *Server) Query(t testing.TB, db, sql string, args ...any) [][]string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -202,7 +199,6 @@ func (s *Server) Query(t testing.TB, db, sql string, args ...any) [][]string {
 	return out
 }
 
-// take gives an idle session, or a new one.
 func (s *Server) take(ctx context.Context, t testing.TB, db string) *pgx.Conn {
 	t.Helper()
 	s.mu.Lock()
@@ -213,15 +209,14 @@ func (s *Server) take(ctx context.Context, t testing.TB, db string) *pgx.Conn {
 		if conn.Ping(ctx) == nil {
 			return conn
 		}
-		_ = conn.Close(ctx) // the server was started again
+		_ = conn.Close(ctx) // the server was restarted
 	}
 	return s.connect(t, db)
 }
 
-// lasting finds what only new sessions follow, or what other sessions are in the way of.
+// lasting matches statements that affect only new sessions or that other sessions would block.
 var lasting = regexp.MustCompile(`(?i)\b(DATABASE|SYSTEM|ROLE|EXTENSION|pg_reload_conf|pg_replication_origin\w*)\b`)
 
-// give keeps a session for the next time, if there is none yet.
 func (s *Server) give(conn *pgx.Conn, db string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,7 +227,6 @@ func (s *Server) give(conn *pgx.Conn, db string) bool {
 	return true
 }
 
-// leave ends the idle sessions.
 func (s *Server) leave(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -242,8 +236,8 @@ func (s *Server) leave(ctx context.Context) {
 	}
 }
 
-// clean takes back what a session was set to. What it has written is told to the statistics at its end, or when it is
-// asked to, for which 14 has no function.
+// clean resets a session and reports whether it can be reused. A session flushes its statistics when it ends or on
+// request, and PostgreSQL 14 cannot request it.
 func clean(ctx context.Context, conn *pgx.Conn, sql string) bool {
 	if conn.PgConn().TxStatus() != 'I' {
 		return false
@@ -287,7 +281,6 @@ func query(ctx context.Context, t testing.TB, conn *pgx.Conn, sql string, args [
 	return out
 }
 
-// texts copies one row.
 func texts(row [][]byte) []string {
 	out := make([]string, len(row))
 	for i, v := range row {
@@ -299,8 +292,8 @@ func texts(row [][]byte) []string {
 	return out
 }
 
-// Traps is SQL that makes functions and operators that fail when the agent runs them: it must run nobody's but PostgreSQL's
-// own.
+// Traps is SQL that creates functions and operators that fail if the agent runs them. The agent must run only
+// PostgreSQL's built-in ones.
 //
 //go:embed traps.sql
 var Traps string

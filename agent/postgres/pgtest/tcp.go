@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Certificate makes one of a server, with its key, as PEM.
+// Certificate returns a server certificate and its key in PEM format.
 func Certificate(t testing.TB) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -31,8 +31,8 @@ func Certificate(t testing.TB) (cert, key string) {
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}))
 }
 
-// FreePort is a port of the loopback interface that stays free for the test. It lies below those that Linux gives to whoever
-// asks for any, and tests of all processes claim theirs by the name of a socket.
+// FreePort returns a loopback port that stays free for the test. The port is below Linux's ephemeral range, and is
+// reserved across test processes by an abstract socket name.
 func FreePort(t testing.TB) int {
 	t.Helper()
 	const first, last = 20_000, 32_767
@@ -50,7 +50,7 @@ func FreePort(t testing.TB) int {
 	return 0
 }
 
-// FreeAddress is the loopback interface's address with a FreePort.
+// FreeAddress returns the loopback address with a FreePort.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	return fmt.Sprintf("127.0.0.1:%d", FreePort(t))

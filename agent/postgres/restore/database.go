@@ -3,7 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
-	_ "embed" // the settings' statement
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -13,31 +13,31 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Database holds what a dump of a database's schema leaves out.
+// Database holds the database properties that a schema dump omits.
 type Database struct {
 	Owner          string         `json:"owner,omitempty"`
 	Comment        string         `json:"comment,omitempty"`
-	Collate        string         `json:"collate,omitempty"` // empty: the server's own
+	Collate        string         `json:"collate,omitempty"` // empty: the server's default
 	Ctype          string         `json:"ctype,omitempty"`
 	Encoding       string         `json:"-"`                  // empty: UTF8
-	Provider       string         `json:"provider,omitempty"` // of the collation, as in pg_database
+	Provider       string         `json:"provider,omitempty"` // collation provider, as in pg_database
 	Locale         string         `json:"locale,omitempty"`
 	Rules          string         `json:"rules,omitempty"`
 	HasPrivileges  bool           `json:"has_privileges,omitempty"` // false: PostgreSQL's defaults
 	Privileges     []string       `json:"privileges,omitempty"`     // grantee:privilege; PUBLIC has an empty grantee
 	StoredSettings []Settings     `json:"settings,omitempty"`
 	ServerSettings ServerSettings `json:"server_settings,omitempty"`
-	Absent         []string       `json:"absent,omitempty"` // publications and event triggers, which are on the primary only
+	Absent         []string       `json:"absent,omitempty"` // publications and event triggers, which exist only on the primary
 }
 
-// Settings were stored by one ALTER DATABASE SET or ALTER ROLE SET.
+// Settings holds the values stored by ALTER DATABASE SET or ALTER ROLE SET for one role and database.
 type Settings struct {
 	Role   string   `json:"role"`   // empty: for all roles
 	Global bool     `json:"global"` // for all databases
-	Values []string `json:"values"` // name=value, as pg_db_role_setting has them
+	Values []string `json:"values"` // name=value, as in pg_db_role_setting
 }
 
-// ServerSettings apply to every session of the primary, by its files and defaults.
+// ServerSettings holds the values from the primary's configuration files and built-in defaults.
 type ServerSettings map[string]string
 
 // Collation returns the options of CREATE DATABASE.
@@ -58,8 +58,8 @@ func (d Database) Collation() string {
 	return sql
 }
 
-// Create creates an empty database. Where this host lacks the collation, the database orders by bytes, and missing is
-// PostgreSQL's error. options are further ones of CREATE DATABASE.
+// Create creates an empty database; options is appended to CREATE DATABASE. If this host lacks the collation, the
+// database sorts by bytes and missing is PostgreSQL's error.
 func (d Database) Create(ctx context.Context, conn *pgconn.PgConn, name, options string) (missing, err error) {
 	encoding, ctype := cmp.Or(d.Encoding, "UTF8"), "C"
 	if encoding == "UTF8" {
@@ -95,7 +95,7 @@ func (d Database) PrivilegesSQL(name string) []string {
 	return out
 }
 
-// hostSettings name libraries or directories of the primary's host. Sessions here could fail without these.
+// hostSettings name libraries or directories on the primary's host, so copying them could make sessions fail.
 var hostSettings = []string{
 	"session_preload_libraries", "local_preload_libraries", "default_tablespace", "temp_tablespaces",
 	"dynamic_library_path",
@@ -108,7 +108,7 @@ var (
 	serverSettingsSQL string
 )
 
-// SettingsSQL stores the primary's settings for the database that it runs in, and those of the server.
+// SettingsSQL returns SQL that stores the primary's settings for the current database and for the server.
 func (d Database) SettingsSQL() string {
 	kept := []Settings{}
 	for _, s := range d.StoredSettings {
@@ -123,7 +123,7 @@ func (d Database) SettingsSQL() string {
 	return strings.Replace(settingsSQL, ":settings", JSON(kept), 1) + ";\n" + d.ServerSettings.SQL()
 }
 
-// SQL stores the settings in the server's configuration.
+// SQL returns SQL that stores the settings in the server's configuration.
 func (s ServerSettings) SQL() string {
 	if s == nil {
 		return ""
@@ -131,16 +131,16 @@ func (s ServerSettings) SQL() string {
 	return strings.Replace(serverSettingsSQL, ":settings", JSON(s), 1)
 }
 
-// JSON writes a value as an SQL literal that may also stand in a dollar-quoted string.
+// JSON returns a value as an SQL literal that is safe inside a dollar-quoted string.
 func JSON(v any) string {
 	text, err := json.Marshal(v)
-	if err != nil { // not for strings, booleans, and lists and maps of them
+	if err != nil { // impossible for strings, booleans, and lists and maps of them
 		panic(err)
 	}
 	return literal(strings.ReplaceAll(string(text), "$", `\u0024`))
 }
 
-// SearchPath is the search_path of the database's sessions, as PostgreSQL writes it; "" if none is stored.
+// SearchPath returns the database's default search_path as PostgreSQL prints it, or "" if none is stored.
 func (d Database) SearchPath() string {
 	found := ""
 	for _, s := range d.StoredSettings {

@@ -1,6 +1,6 @@
-// Package restore runs the dump of a schema entry by entry on a private server, so that an object that this host cannot
-// have costs no others. It also sets the database properties that pg_dump leaves out. agent/mirror and predictive
-// instances use it. It must not reach the primary.
+// Package restore restores a schema dump entry by entry on a private server, so that an object that this host cannot
+// create does not affect the others. It also sets the database properties that pg_dump omits. agent/mirror and
+// predictive instances use it. It must not connect to the primary.
 package restore
 
 import (
@@ -14,14 +14,14 @@ import (
 // Entry is one object of a dump. The statements before the first object are an entry without a Kind.
 type Entry struct{ Name, Kind, SQL string }
 
-// These match what stands before a statement.
+// These match the text before a statement.
 var (
 	entryHeader  = regexp.MustCompile(`(?m)^--\n-- Name: (.*); Type: (.*); Schema: .*; Owner: .*\n--\n`)
 	restrictLine = regexp.MustCompile(`(?m)^\\(?:un)?restrict .*\n`)
 )
 
-// leftOut matches statements that would do harm here: those that set relfrozenxid to the primary's, which would make
-// VACUUM fail, and those that give an object to a superuser, which none of the restored roles is.
+// leftOut matches statements that must be skipped. The primary's relfrozenxid would make VACUUM fail, and a foreign
+// data wrapper needs a superuser as its owner, which no restored role is.
 var leftOut = regexp.MustCompile(`(?s)^(?:UPDATE pg_catalog\.pg_class\s+SET relfrozenxid = |` +
 	`ALTER FOREIGN DATA WRAPPER .* OWNER TO )`)
 
@@ -31,8 +31,8 @@ var excludedKinds = map[string]bool{
 	"SUBSCRIPTION": true, "SUBSCRIPTION TABLE": true, "USER MAPPING": true,
 }
 
-// Entries splits a dump into its entries, without excludedKinds. Headers and statements count only where PostgreSQL
-// would read them: users can write the same into a function's body, a comment or a name.
+// Entries splits a dump into its entries, without excludedKinds. It uses the lexer, so text that resembles a header
+// inside a function body, a comment or a name is ignored.
 func Entries(dump string) []Entry {
 	out := []Entry{{}}
 	for before, sql := range lexer.Statements(dump) {
@@ -65,15 +65,15 @@ func Text(entries []Entry) string {
 	return b.String()
 }
 
-// Head is the entry's name, type and schema, as in the dump: "t_pkey; Type: INDEX; Schema: public".
+// Head returns the entry's name, type and schema as in the dump: "t_pkey; Type: INDEX; Schema: public".
 func (e Entry) Head() string {
 	_, head, _ := strings.Cut(e.SQL, "-- Name: ")
 	head, _, _ = strings.Cut(head, "; Owner: ")
 	return head
 }
 
-// Closed replaces a policy of row security by one that lets no row through, for where the original would show people rows
-// that the primary hides from them. ok is false for all else.
+// Closed returns a version of a row security policy that admits no rows. It is used where the original policy would
+// reveal rows that the primary hides. ok is false for other kinds of entries.
 func (e Entry) Closed() (closed Entry, ok bool) {
 	if e.Kind != "POLICY" {
 		return e, false

@@ -2,21 +2,20 @@ package restore
 
 import "regexp"
 
-// privateRoles are the roles that private servers use themselves. The primary's roles of the same names get other names
-// here: what they own, such as SECURITY DEFINER functions, must not run as one of these.
+// privateRoles matches the roles that private servers use internally. Roles of the primary with these names are
+// renamed, so that their objects, such as SECURITY DEFINER functions, do not run as an internal role.
 const privateRoles = `(foreshadow_mirror|foreshadow_scratch|foreshadow_instance_owner|foreshadow_filler|foreshadow_approver)`
 
 var (
 	privateRole = regexp.MustCompile(`^` + privateRoles + `$`)
-	// privateOwner matches statements that give an object to such a role, up to the name's end.
+	// privateOwner matches statements that make such a role the owner of an object.
 	privateOwner = regexp.MustCompile(`(?s)^ALTER .* OWNER TO ` + privateRoles + `;$|` +
 		`^UPDATE pg_catalog\.pg_class SET relowner = '` + privateRoles + `'`)
 )
 
-// Role is the name that a role of the primary gets here.
+// Role returns the name that a role of the primary has on a private server.
 func Role(name string) string { return privateRole.ReplaceAllString(name, "${1}_of_primary") }
 
-// renameOwner changes such a statement accordingly.
 func renameOwner(sql string) string {
 	m := privateOwner.FindStringSubmatchIndex(sql)
 	if m == nil {

@@ -11,15 +11,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// quotation is what an error quotes, in any language. A value may have quotes itself.
+// quotation matches the quoted part of an error message in any language. The value may itself contain quotes.
 var quotation = regexp.MustCompile(`(?s)["„«»].*["“«»]`)
 
-// raised are the functions of PostgreSQL by which code in other languages raises errors, with words of its own.
+// raised lists the PostgreSQL routines through which procedural languages raise errors with user-defined messages.
 var raised = []string{"exec_stmt_raise", "exec_stmt_assert", "croak_cstr", "plperl_call_perl_func", "PLy_elog_impl",
 	"PLy_output", "throw_tcl_error"}
 
-// Reason is the message of an error that everybody may read. Details are left out, as they hold values of rows, and so
-// does the message of an error about a value, and of one that the code of users words.
+// Reason returns an error message that is safe to show to any user. It omits details, quoted values in data exceptions,
+// and messages written by user code, because all of these can contain row data.
 func Reason(e *pgconn.PgError) string {
 	ours := strings.HasPrefix(e.Where, "PL/pgSQL function foreshadow_seed.")
 	if !ours && (slices.Contains(raised, e.Routine) || strings.HasPrefix(e.Code, "P0") || strings.HasPrefix(e.Code, "38")) {
@@ -31,7 +31,7 @@ func Reason(e *pgconn.PgError) string {
 	return e.Message
 }
 
-// Explain turns an error that comes from PostgreSQL into one that everybody may read.
+// Explain converts a PostgreSQL error into one that is safe to show to any user.
 func Explain(err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) {

@@ -3,7 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
-	_ "embed" // the search path's statement
+	_ "embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,13 +22,13 @@ type Failure struct {
 	Err error
 }
 
-// Note says how an object differs from the primary's.
+// Note describes how an object differs from the primary's.
 type Note struct{ Object, Text string }
 
 // Note describes the failure.
 func (f Failure) Note() Note { return Note{Object: f.Title(), Text: "not restored: " + f.Reason()} }
 
-// Reason is PostgreSQL's message.
+// Reason returns the error message without row data.
 func (f Failure) Reason() string {
 	if e := f.postgres(); e != nil {
 		return Reason(e)
@@ -36,7 +36,7 @@ func (f Failure) Reason() string {
 	return f.Err.Error()
 }
 
-// Table is the table that the error names, if any.
+// Table returns the table that the error names, if any.
 func (f Failure) Table() (schema, name string) {
 	if e := f.postgres(); e != nil {
 		return e.SchemaName, e.TableName
@@ -44,7 +44,7 @@ func (f Failure) Table() (schema, name string) {
 	return "", ""
 }
 
-// Constraint is the violated constraint, if any.
+// Constraint returns the violated constraint, if any.
 func (f Failure) Constraint() string {
 	if e := f.postgres(); e != nil {
 		return e.ConstraintName
@@ -52,7 +52,7 @@ func (f Failure) Constraint() string {
 	return ""
 }
 
-// Violation says that existing rows violate the constraint that the entry creates.
+// Violation reports whether existing rows violate the constraint that the entry creates.
 func (f Failure) Violation() bool {
 	e := f.postgres()
 	return e != nil && strings.HasPrefix(e.Code, "23")
@@ -65,25 +65,25 @@ func (f Failure) postgres() *pgconn.PgError {
 }
 
 type Run struct {
-	Conn *pgconn.PgConn // a superuser's
-	// Ordinary is a session of a role that is a member of all owners but no superuser. It runs what evaluates expressions
-	// of the schema once Guard has ended. Without it, Conn does.
+	Conn *pgconn.PgConn // a superuser connection
+	// Ordinary is a non-superuser connection whose role is a member of all owners. It runs the entries that evaluate
+	// schema expressions after Guard has ended. If it is nil, Conn runs them.
 	Ordinary *pgconn.PgConn
-	// SearchPath is the database's own. A dump qualifies all names, but functions that run while it is restored may not.
+	// SearchPath is the database's search_path. A dump qualifies all names, but functions called by it may not.
 	SearchPath string
-	// BatchSize is how many entries run in one implicit transaction, as long as none of them fails; 0 is one.
+	// BatchSize is the number of entries per implicit transaction, as long as none fails; 0 means 1.
 	BatchSize int
-	// Type creates a replacement for a type that this host lacks, by its quoted name; nil creates a domain over text.
+	// Type creates a replacement for a missing type, given its quoted name. If nil, a domain over text is created.
 	Type func(ctx context.Context, name string) error
-	// Replaced is told what replaces a missing object.
+	// Replaced is called when a missing object is replaced.
 	Replaced func(object, what string)
 	// Each is called before each batch, with its first entry.
 	Each   func(Entry)
 	Failed func(context.Context)
 }
 
-// Do runs the entries, and those that fail again as long as that makes more of them work. It returns the rest, which
-// need something that this host lacks or are violated by rows. An error means that the connection is lost.
+// Do runs the entries and retries failed ones while this makes progress. It returns the entries that need something
+// this host lacks or that existing rows violate. An error means that the connection was lost.
 func (r *Run) Do(ctx context.Context, entries []Entry) ([]Failure, error) {
 	left := r.attempt(ctx, entries)
 	if len(left) > 0 && !r.closed() {
@@ -101,7 +101,7 @@ func (r *Run) Do(ctx context.Context, entries []Entry) ([]Failure, error) {
 			return nil, errors.Join(ctx.Err(), left[0].Err)
 		}
 		var again []Entry
-		var violated []Failure // trying again would not help
+		var violated []Failure // retrying would not help
 		for _, f := range left {
 			if f.Violation() {
 				violated = append(violated, f)
@@ -123,10 +123,10 @@ func (r *Run) Do(ctx context.Context, entries []Entry) ([]Failure, error) {
 
 func (r *Run) closed() bool { return r.Conn.IsClosed() || r.Ordinary != nil && r.Ordinary.IsClosed() }
 
-// evaluating matches statements that make constraints and triggers, or attach an index.
+// evaluating matches statements that create constraints or triggers, or attach an index.
 var evaluating = regexp.MustCompile(`^(?:ALTER (?:TABLE|INDEX|DOMAIN)|CREATE (?:CONSTRAINT )?TRIGGER) `)
 
-// session returns the connection that an entry runs on. The header does not decide it, since it holds users' names.
+// session returns the connection for an entry. It ignores the header, which contains user-chosen names.
 func (r *Run) session(e Entry) *pgconn.PgConn {
 	for _, sql := range lexer.Statements(e.SQL) {
 		if r.Ordinary != nil && evaluating.MatchString(sql) {
@@ -136,7 +136,6 @@ func (r *Run) session(e Entry) *pgconn.PgConn {
 	return r.Conn
 }
 
-// nextBatch returns how many of the next entries run together.
 func (r *Run) nextBatch(entries []Entry) int {
 	n := 1
 	for n < min(r.BatchSize, len(entries)) && r.session(entries[n]) == r.session(entries[0]) {
@@ -170,7 +169,7 @@ func (r *Run) attempt(ctx context.Context, entries []Entry) (left []Failure) {
 	return left
 }
 
-// exec reads a text as the dump wrote it, whatever a function has set that ran before.
+// exec resets standard_conforming_strings, which an earlier function may have changed, and runs sql.
 func (r *Run) exec(ctx context.Context, conn *pgconn.PgConn, sql string) error {
 	err := Exec(ctx, conn, "SET standard_conforming_strings = on")
 	if err == nil {
@@ -188,7 +187,7 @@ var (
 	missingCollation = regexp.MustCompile(`^collation "([^".]+)\.([^"]+)" for encoding`)
 )
 
-// replaceMissing replaces missing types and collations, and says whether it replaced any.
+// replaceMissing replaces missing types and collations, and reports whether it replaced any.
 func (r *Run) replaceMissing(ctx context.Context, left []Failure) bool {
 	done := map[string]bool{}
 	for _, f := range left {
@@ -217,7 +216,7 @@ func (r *Run) replaceMissing(ctx context.Context, left []Failure) bool {
 	return slices.Contains(slices.Collect(maps.Values(done)), true)
 }
 
-// withoutModifier removes what a type's name is followed by in parentheses, as in public.geometry(Point,4326).
+// withoutModifier removes the modifier from each use of a type, as in public.geometry(Point,4326).
 func withoutModifier(sql, schema, name string) string {
 	var out strings.Builder
 	end, within := 0, false
@@ -235,7 +234,6 @@ func withoutModifier(sql, schema, name string) string {
 	return out.String() + sql[end:]
 }
 
-// createTextType replaces a type, whose name is quoted.
 func (r *Run) createTextType(ctx context.Context, name string) error {
 	if r.Type != nil {
 		return r.Type(ctx, name)
@@ -246,8 +244,7 @@ func (r *Run) createTextType(ctx context.Context, name string) error {
 // language matches the language and country in the name of a locale.
 var language = regexp.MustCompile(`^([a-z]{2,3})[_-]([A-Z]{2})\b`)
 
-// replaceCollation creates a missing collation with ICU's rules for its language, or, if the server lacks these, one
-// that orders by bytes.
+// replaceCollation creates a missing collation with ICU's rules for its language, or with byte order without ICU.
 func (r *Run) replaceCollation(ctx context.Context, schema, name string) bool {
 	locale := "und"
 	if m := language.FindStringSubmatch(name); m != nil {
@@ -277,7 +274,7 @@ var (
 	// Guard keeps functions from running as superuser while their schema is restored, until Unguard.
 	//go:embed guard.sql
 	Guard string
-	// GuardExisting does the same, after Guard, for the functions that a database has already.
+	// GuardExisting runs after Guard and extends it to the functions that already exist in a database.
 	//go:embed reguard.sql
 	GuardExisting string
 	//go:embed unguard.sql

@@ -1,6 +1,5 @@
-// Package yield ends sessions of the agent that block the application: those that hold a lock or a snapshot that
-// somebody else waits for. capture guards its copies with it, and mirror its dumps. It knows sessions by their
-// application_name only.
+// Package yield terminates agent sessions that block the application by holding a lock or a snapshot. capture uses it
+// for table copies, and mirror for dumps. Sessions are identified by their application_name.
 package yield
 
 import (
@@ -17,20 +16,20 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ErrWaitedFor means that a read ended, or did not begin, because it blocked another session. It can be retried.
+// ErrWaitedFor means that a read was canceled or not started because it blocked another session. It can be retried.
 var ErrWaitedFor = errors.New("the agent blocked another session on the primary")
 
 // checkInterval is far shorter than deadlock_timeout and the usual lock_timeout of applications.
 const checkInterval = 25 * time.Millisecond
 
-// A session to a server that is gone answers nothing, perhaps for ever. A busy server is given more time for a check.
+// A connection to a dead server may hang forever. Checks get more time than pings, to allow for a busy server.
 const (
 	pingTimeout  = time.Second
 	checkTimeout = 5 * time.Second
 	retryPause   = time.Second
 )
 
-// Guard watches all reads on one primary. Its own session stays open for later ones.
+// Guard watches all reads on one primary. Its monitoring session stays open between reads.
 type Guard struct {
 	connect func(context.Context) (*pgx.Conn, error)
 
@@ -45,19 +44,19 @@ type Guard struct {
 // reading is a group of sessions that read together.
 type reading struct {
 	maxWait     time.Duration
-	waitedSince time.Time // since when it blocks another session; zero if it does not
+	waitedSince time.Time // when it began to block another session; zero if it does not
 	end         context.CancelCauseFunc
 }
 
-// New returns a guard. connect opens its session, as the role that reads.
+// New returns a Guard. connect must open a session with the same role as the reads.
 func New(connect func(context.Context) (*pgx.Conn, error)) *Guard {
 	return &Guard{connect: connect, readings: map[string]*reading{}}
 }
 
-// Hold guards all sessions that use the returned application_name, until release is called. They may block others for
-// as long as maxWait, but not at all while they wait for a lock themselves: that is how a deadlock begins, and
-// PostgreSQL would end either side. Then they are terminated, and the context ends with ErrWaitedFor as its cause. If
-// the check itself fails, the context ends with that error.
+// Hold guards all sessions that use the returned application_name until release is called. They may block other
+// sessions for at most maxWait, and not at all while they wait for a lock, because PostgreSQL could resolve the
+// resulting deadlock against the application. Otherwise they are terminated and the context ends with cause
+// ErrWaitedFor. If the check fails, the context ends with that error.
 func (g *Guard) Hold(ctx context.Context, kind string, maxWait time.Duration) (within context.Context, name string,
 	release func()) {
 	within, end := context.WithCancelCause(ctx)
@@ -85,7 +84,7 @@ func (g *Guard) update(f func()) int {
 	return len(g.readings)
 }
 
-// start runs the watcher until stop is called, which waits for its end.
+// start runs the watcher. stop ends it and waits for it to exit.
 func (g *Guard) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -93,10 +92,10 @@ func (g *Guard) start(ctx context.Context) (stop func()) {
 		defer close(done)
 		for ctx.Err() == nil {
 			err := g.watch(ctx)
-			for _, r := range g.active() { // none if it was stopped
+			for _, r := range g.active() { // empty after stop
 				r.end(err)
 			}
-			if errors.As(err, new(refused)) { // a primary that is full must not be asked all the time
+			if errors.As(err, new(refused)) { // do not hammer a primary that is out of connections
 				select {
 				case <-ctx.Done():
 				case <-time.After(retryPause):
@@ -113,12 +112,12 @@ func (g *Guard) active() map[string]*reading {
 	return maps.Clone(g.readings)
 }
 
-// refused is an error of a session that did not come about.
+// refused wraps a connection error.
 type refused struct{ error }
 
 func (r refused) Unwrap() error { return r.error }
 
-// watch opens no session for reads that end before the first check.
+// watch polls for blocked sessions. Reads that end before the first check need no connection.
 func (g *Guard) watch(ctx context.Context) error {
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
@@ -138,7 +137,7 @@ func (g *Guard) watch(ctx context.Context) error {
 	}
 }
 
-// ensureSession tests an older session first, which the primary may have closed.
+// ensureSession connects if necessary. Unless known is set, it pings the old session, which may have been closed.
 func (g *Guard) ensureSession(ctx context.Context, known bool) error {
 	if g.conn != nil && !known && g.ping(ctx) != nil {
 		_ = g.conn.Close(ctx)
@@ -150,8 +149,7 @@ func (g *Guard) ensureSession(ctx context.Context, known bool) error {
 	if err != nil {
 		return refused{err}
 	}
-	// a role that was set for the login may lack the right to terminate its sessions; planning takes far longer than
-	// the check itself
+	// The login's default role may lack the right to terminate its sessions. Planning takes far longer than the check.
 	_, err = c.PgConn().Exec(ctx, "SET ROLE NONE; SET plan_cache_mode = force_generic_plan").ReadAll()
 	if err == nil {
 		_, err = c.Prepare(ctx, waiting, waitingSQL)
@@ -185,7 +183,6 @@ var waitingSQL string
 
 const waiting = "waiting" // the prepared statement
 
-// endBlockers ends the reads that block other sessions.
 func (g *Guard) endBlockers(ctx context.Context, c *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -194,7 +191,7 @@ func (g *Guard) endBlockers(ctx context.Context, c *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
-	blocking := map[string]bool{} // whether the blocking read waits itself
+	blocking := map[string]bool{} // true if the blocking read is itself waiting
 	var name string
 	var waits bool
 	if _, err := pgx.ForEachRow(rows, []any{&name, &waits},
@@ -220,7 +217,7 @@ func (g *Guard) endBlockers(ctx context.Context, c *pgx.Conn) error {
 	return nil
 }
 
-// terminate also ends sessions whose client is gone: a server does not notice that while it waits for a lock.
+// terminate also ends sessions whose client is gone, which a backend does not notice while it waits for a lock.
 func terminate(ctx context.Context, c *pgx.Conn, name string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
