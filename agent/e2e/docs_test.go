@@ -145,7 +145,7 @@ func checkParameters(t *testing.T, d *dev) {
 	}
 	known := strings.Split(strings.TrimRight(strings.TrimSpace(list), "."), ", ")
 	named = nil
-	for _, row := range section(t, "../../docs/instances.md", "## Build one") {
+	for _, row := range section(t, "../../docs/instances.md", "## Creating an instance") {
 		named = append(named, strings.Split(strings.Trim(row[1], "`"), "`, `")...)
 	}
 	slices.Sort(known)
