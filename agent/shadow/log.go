@@ -6,10 +6,10 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// writer appends changes to the log, in the writer's transaction. It is made again after a rollback.
+// writer appends to the change log in the writer's transaction. It is recreated after a rollback.
 type writer struct {
 	*duckdb.Appender
-	rows [2][]byte // for pack
+	rows [2][]byte // buffers for pack
 }
 
 var changeTypes = []string{"BIGINT", "UTINYINT", "UBIGINT", "BIGINT", "TIMESTAMPTZ", "BIGINT", "UINTEGER", "INTEGER",
@@ -23,7 +23,6 @@ func openWriter(c *duckdb.Conn) (*writer, error) {
 	return &writer{Appender: a}, nil
 }
 
-// close may be called of nil.
 func (w *writer) close() {
 	if w != nil {
 		w.Close()
@@ -35,7 +34,7 @@ func (w *writer) flush() error {
 		return nil
 	}
 	if cap(w.rows[0])+cap(w.rows[1]) > 1<<20 {
-		w.rows = [2][]byte{} // a single large value must not stay in memory
+		w.rows = [2][]byte{} // do not retain a large buffer
 	}
 	return w.Flush()
 }
@@ -43,14 +42,14 @@ func (w *writer) flush() error {
 // pair is the old and the new row of a change. Either may be nil.
 type pair [2][]change.Value
 
-// pack packs both rows. They are valid until the next call.
+// pack packs both rows. The result is valid until the next call.
 func (w *writer) pack(rows pair) (packed [2]table.Packed) {
 	for i, row := range rows {
 		if row == nil {
 			continue
 		}
 		if w.rows[i] == nil {
-			w.rows[i] = make([]byte, 0, 256) // a row without columns is not nil
+			w.rows[i] = make([]byte, 0, 256) // a row without columns must not be nil
 		}
 		w.rows[i] = table.PackRow(w.rows[i][:0], row)
 		packed[i] = w.rows[i]
@@ -58,7 +57,6 @@ func (w *writer) pack(rows pair) (packed [2]table.Packed) {
 	return packed
 }
 
-// set sets two columns to the old and the new row.
 func (w *writer) set(col int, rows [2]table.Packed) {
 	for i, row := range rows {
 		if row == nil {
@@ -69,21 +67,21 @@ func (w *writer) set(col int, rows [2]table.Packed) {
 	}
 }
 
-// record appends a change to the log under the next number. octal says that some text in its rows is no UTF-8.
+// record appends a change to the change log under the next record number. octal is true if it contains invalid UTF-8.
 func (d *state) record(f *form, tx *change.Tx, c *change.Change, kind uint8, packed [2]table.Packed, rows pair) (octal bool,
 	err error) {
 	d.pos.N++
 	d.pos.Changes++
 	n := d.pos.N
 	if d.replaying {
-		n = 0 // the segments have it
+		n = 0 // already sealed
 	}
 	w := d.out
 	duckdb.Set(w.Appender, 0, n)
 	duckdb.Set(w.Appender, 1, kind)
 	duckdb.Set(w.Appender, 2, uint64(tx.CommitLSN))
 	duckdb.Set(w.Appender, 3, c.Seq)
-	if tx.CommitTime.IsZero() { // a message outside a transaction has neither a time nor a transaction's number
+	if tx.CommitTime.IsZero() { // a non-transactional message has no time or XID
 		w.Null(4)
 		w.Null(5)
 	} else {

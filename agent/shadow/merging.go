@@ -9,8 +9,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// mergeAll brings every current table up to the log, in one transaction, so that all of them show the same point in
-// time.
+// mergeAll merges all pending changes in one transaction, so that all tables show the same point in time.
 func (d *state) mergeAll() error {
 	if d.pendingCount == 0 {
 		d.mergedAt = time.Now()
@@ -24,18 +23,17 @@ func (d *state) mergeAll() error {
 	return err
 }
 
-// turnChanges is how many changes the background merges at once, of one table or of as many as have so many together:
-// whoever wants the lock meanwhile waits for them. While nobody reads, it is quietChanges: a merge has a cost of its own.
+// turnChanges is the number of changes that the background merges per turn, while others wait for the lock. The larger
+// quietChanges applies while there are no readers, because each merge has a fixed overhead.
 const (
 	turnChanges  = 5_000
 	quietChanges = 20_000
 )
 
-// spares is how many lists of merged changes are used again.
+// spares is the number of entry slices kept for reuse.
 const spares = 4
 
-// mergeDue says that the background should merge. It waits longer when merging is dear, and when few changes wait and
-// nobody reads.
+// mergeDue reports whether the background should merge. Slow merges and idle periods lengthen the interval.
 func (d *state) mergeDue() bool {
 	pause := 2*time.Second + 20*d.mergeTook
 	if d.unread() && d.pendingCount < quietChanges {
@@ -44,9 +42,9 @@ func (d *state) mergeDue() bool {
 	return !d.open && d.pendingCount > 0 && (d.full() || time.Since(d.mergedAt) > pause)
 }
 
-// inTurn does a piece of the background's work under the lock, and says how long that took. Only one piece at a time waits for
-// the lock, and while somebody reads, others have it for as long afterwards, up to stepTime: a change and the query that
-// wants to see it do not both wait behind everything that could have waited for them.
+// inTurn runs a piece of background work under the lock and returns its duration. Only one piece waits for the lock at
+// a time. While there are readers, inTurn then pauses for the same duration, up to stepTime, so that appends and
+// queries do not queue behind all background work.
 func (d *state) inTurn(f func()) (took time.Duration) {
 	d.turn.Lock()
 	defer d.turn.Unlock()
@@ -54,7 +52,7 @@ func (d *state) inTurn(f func()) (took time.Duration) {
 	began := time.Now()
 	f()
 	took = time.Since(began)
-	pause := time.Millisecond // or who waits would not be woken in time
+	pause := time.Millisecond // lets a waiter acquire the lock
 	if !d.unread() && !d.full() {
 		pause = min(took, stepTime)
 	}
@@ -63,8 +61,8 @@ func (d *state) inTurn(f func()) (took time.Duration) {
 	return took
 }
 
-// mergeInTurn is mergeAll for the background. It leaves the lock to others between portions, each of which holds whole
-// transactions. Tables that statements asked for lately always show the same point in time.
+// mergeInTurn is the background version of mergeAll. It releases the lock between portions of whole transactions.
+// Recently read tables always show the same point in time.
 func (d *state) mergeInTurn() (err error) {
 	d.mu.Read()
 	upTo := d.pos.N
@@ -89,7 +87,7 @@ func (d *state) mergeInTurn() (err error) {
 	return nil
 }
 
-// mergePortion merges some of the changes up to a number of the journal, and says whether there were any.
+// mergePortion merges some of the changes up to a record number, and reports whether there were any.
 func (d *state) mergePortion(upTo int64) (bool, error) {
 	if d.open || d.db.Load().Invalid() {
 		return false, nil
@@ -103,7 +101,7 @@ func (d *state) mergePortion(upTo int64) (bool, error) {
 	})
 }
 
-// nextTurn chooses tables to merge that have changes up to a number of the journal, and up to which commit.
+// nextTurn chooses tables with changes up to a record number, and the commit up to which to merge each.
 func (d *state) nextTurn(upTo int64) map[uint32]history.LSN {
 	now, n, together, due, most := time.Now(), 0, everything, false, turnChanges
 	if d.unread() {
@@ -132,14 +130,13 @@ func (d *state) nextTurn(upTo int64) map[uint32]history.LSN {
 	return asked
 }
 
-// everything is a position after every commit.
 const everything = ^history.LSN(0)
 
-// remembered is for how long a table that a statement asked for is merged along with others. It is longer than any
-// statement takes from asking for its tables to seeing them.
+// remembered is how long a table is merged together with the others after a statement resolved it. It exceeds the time
+// that any statement takes from resolving its tables to taking its snapshot.
 const remembered = time.Hour
 
-// ask notes that a statement will read a table, or the parts of a partitioned one.
+// ask records that a statement will read a table or its partitions.
 func (d *state) ask(oid uint32) {
 	now := time.Now()
 	d.lastAsked.Store(now.UnixNano())
@@ -152,15 +149,14 @@ func (d *state) ask(oid uint32) {
 	}
 }
 
-// Asked tells when a statement last asked for a table.
+// Asked returns when a statement last resolved a table.
 func (d *state) Asked() time.Time { return time.Unix(0, d.lastAsked.Load()) }
 
-// unread says that no statement has asked for a table for some seconds.
 func (d *state) unread() bool { return time.Since(d.Asked()) > 5*time.Second }
 
-// mergeFor brings a table up to the log, and in the same transaction those that statements asked for lately. So the
-// tables of one statement, which asks for them one by one, show one point in time, and it waits for no others. While a
-// large transaction is open, there is nothing before it to merge.
+// mergeFor merges a table's pending changes in one transaction with those of all recently read tables. A statement
+// resolves its tables one by one, yet sees them at one point in time and waits for no other table. While a large
+// transaction is open, everything before it is already merged.
 func (d *state) mergeFor(oid uint32) error {
 	if d.open {
 		return nil
@@ -183,10 +179,10 @@ func (d *state) mergeFor(oid uint32) error {
 	return nil
 }
 
-// mergePending applies the pending changes of all tables, the last of them that of the commit upTo, to what they are
-// now, within the open transaction. Where which is not nil, it gives the commit up to which a table's are applied, or 0.
+// mergePending applies the pending changes, whose last commit is upTo, in the open transaction. If which is not nil, it
+// returns the commit up to which to merge a table, or 0 to skip the table.
 func (d *state) mergePending(upTo history.LSN, which func(oid uint32) history.LSN) error {
-	if !d.open { // or DuckDB would keep a number for each row that does not come in a whole chunk
+	if !d.open { // DuckDB uses memory for each row flushed in a partial chunk
 		if err := d.out.flush(); err != nil {
 			return err
 		}
@@ -212,7 +208,7 @@ func (d *state) mergePending(upTo history.LSN, which func(oid uint32) history.LS
 		d.pendingCount -= len(tl.Entries)
 		d.pendingBytes -= tl.Bytes
 		merged := d.pos.N
-		clear(tl.Entries) // what comes next lies in their memory
+		clear(tl.Entries) // the slice is reused
 		if rest == nil {
 			delete(d.pending, oid)
 			if len(d.spare) < spares && cap(tl.Entries) <= quietChanges {
@@ -227,13 +223,13 @@ func (d *state) mergePending(upTo history.LSN, which func(oid uint32) history.LS
 		}
 	}
 	if d.pendingCount == 0 {
-		d.pending = map[uint32]*table.Pending{} // also what was read for tables without changes
+		d.pending = map[uint32]*table.Pending{} // also drops cached rows of tables without changes
 		d.pos.merged = upTo
 	}
 	return nil
 }
 
-// readPending rebuilds the pending changes in memory from what was stored since the last merge.
+// readPending rebuilds the pending changes from the records stored since the last merge.
 func (d *state) readPending() error {
 	rows, err := d.w.Rows("SELECT lsn, oid, op, row_before, row_after, n FROM (FROM journal UNION ALL BY NAME "+
 		"FROM changes) WHERE kind = $1 AND n > $2 ORDER BY n", int32(journalApplied), d.pos.mergedN)
@@ -252,7 +248,6 @@ func (d *state) readPending() error {
 	return nil
 }
 
-// pendingOf gives a table's changes that are not in it yet.
 func (d *state) pendingOf(t *table.Table) *table.Pending {
 	tl := d.pending[t.OID]
 	if tl == nil {
@@ -265,7 +260,6 @@ func (d *state) pendingOf(t *table.Table) *table.Pending {
 	return tl
 }
 
-// keep adds a change to those that are not in its table yet.
 func (d *state) keep(t *table.Table, e table.Entry) {
 	d.pendingCount++
 	d.pendingBytes += d.pendingOf(t).Add(e)

@@ -18,9 +18,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Query starts a SELECT on a connection that nobody else uses and streams its batches. Cancelling ctx interrupts it at any time.
-// A column that is kept as text, because it holds values DuckDB's type cannot, comes with kind Text whatever Fields
-// says.
+// Query runs a SELECT on a dedicated connection and streams its batches. Canceling ctx interrupts it at any time. A
+// column stored as text, because DuckDB's type cannot hold its values, has kind Text regardless of Fields.
 func (d reader) Query(ctx context.Context, q history.Query) (result.Rows, error) {
 	c, err := d.db.Load().Borrow()
 	if err != nil {
@@ -37,13 +36,13 @@ func (d reader) Query(ctx context.Context, q history.Query) (result.Rows, error)
 	return r, nil
 }
 
-// readingOf keeps what a query reads beside the database until done is called.
+// readingOf retains the fetched files and large values that a query reads until done is called.
 func (d reader) readingOf(sql string) (done func()) {
 	fetched, values := d.options.away.Reading(sql), d.archive.Values().Reading()
 	return func() { fetched(); values() }
 }
 
-// Together runs queries that all see the same point in time. Each one's rows must be closed before the next is asked.
+// Together runs queries in one snapshot. Each query's rows must be closed before the next query starts.
 func (d reader) Together(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error {
 	c, err := d.connect()
 	if err != nil {
@@ -69,12 +68,12 @@ func (d reader) Together(ctx context.Context, do func(query func(history.Query) 
 	})
 }
 
-// Rows streams a whole table, all columns in the order of its shape, as it was at a position; 0 is now.
+// Rows streams all rows and columns of a table as of an LSN; 0 means now.
 func (d reader) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
 	return d.some(ctx, oid, asOf, "true", nil)
 }
 
-// some streams the rows t of a table that fulfil a condition.
+// some streams the rows, aliased t, that satisfy a condition.
 func (d reader) some(
 	ctx context.Context, oid uint32, asOf history.LSN, where string, params []*string,
 ) (result.Rows, error) {
@@ -89,7 +88,7 @@ func (d reader) some(
 	return rows, nil
 }
 
-// queryOf runs a query in whose midst a table stands as it was at a position; 0 is now.
+// queryOf runs the query before + table + after, with the table as of an LSN; 0 means now.
 func (d reader) queryOf(
 	ctx context.Context, oid uint32, asOf history.LSN, before, after string, q history.Query,
 ) (result.Rows, error) {
@@ -111,7 +110,7 @@ func (d reader) fields(oid uint32) []result.Field {
 	defer d.mu.Unlock()
 	t := d.committed()[oid]
 	if t == nil || t.Version == 0 {
-		return nil // a partitioned table: its fields come from its rows
+		return nil // partitioned table: the fields come from the result
 	}
 	rel := t.Shape()
 	out := make([]result.Field, len(rel.Columns))
@@ -123,7 +122,6 @@ func (d reader) fields(oid uint32) []result.Field {
 	return out
 }
 
-// startQuery runs a SELECT after it has loaded its tables.
 func (d reader) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query) (*rows, error) {
 	if err := c.SetTimeZone(cmp.Or(q.TimeZone, "UTC")); err != nil {
 		return nil, queryError(ctx, err)
@@ -149,16 +147,16 @@ func (d reader) startQuery(ctx context.Context, c *duckdb.Conn, q history.Query)
 	return out, nil
 }
 
-// rows are those of a user's statement, so that its errors are worded as PostgreSQL would.
+// rows is the result of a user's statement. It converts errors to PostgreSQL's.
 type rows struct {
 	*duckdb.Rows
-	own   *duckdb.Conn    // ends with the rows; nil if it is shared
-	clean bool            // it has no tables of the query's
-	done  func()          // called at the end of the rows
-	large *archive.Values // of its receipts; nil if there are none
+	own   *duckdb.Conn // closed with the rows; nil if the connection is shared
+	clean bool         // the connection has no temporary tables
+	done  func()
+	large *archive.Values // resolves receipts; nil if there are none
 }
 
-// Next gives the next batch, or io.EOF.
+// Next returns the next batch, or io.EOF.
 func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
 	b, err := r.Rows.Next(ctx)
 	if err == nil && r.large != nil {
@@ -183,7 +181,7 @@ func (r *rows) Close() error {
 	return err
 }
 
-// read runs a small query on a connection of its own.
+// read runs a small query on a separate connection.
 func (d *state) read(sql string, args ...any) ([][]any, error) {
 	c, err := d.connect()
 	if err != nil {
@@ -194,7 +192,7 @@ func (d *state) read(sql string, args ...any) ([][]any, error) {
 	return c.Rows(sql, args...)
 }
 
-// columns finds a table for its statistics, after merging what is pending of it.
+// columns merges a table's pending changes and describes the table for package statistics.
 func (d reader) columns(oid uint32) (c statistics.Columns, err error) {
 	d.mu.Read()
 	defer d.mu.Unlock()
@@ -208,7 +206,7 @@ func (d reader) columns(oid uint32) (c statistics.Columns, err error) {
 	return statistics.Columns{View: t.Stored().View, Relation: *t.Shape(), Types: t.Current().Types}, nil
 }
 
-// Count counts the rows of a table at a position; 0 is now.
+// Count counts the rows of a table as of an LSN; 0 means now.
 func (d reader) Count(ctx context.Context, oid uint32, asOf history.LSN) (int64, error) {
 	rows, err := d.queryOf(ctx, oid, asOf, "SELECT count(*) FROM (", ")", history.Query{})
 	if err != nil {
@@ -236,8 +234,8 @@ func (d reader) Subset(ctx context.Context, oid uint32, asOf history.LSN, p hist
 	return d.some(ctx, oid, asOf, condition(p, held), params)
 }
 
-// heldAs gives the DuckDB type of each of a table's columns, and for those that are held as text although PostgreSQL
-// takes different texts for equal the name of their type there.
+// heldAs returns the DuckDB type of each column. For a column stored as text whose equal values can have different
+// texts, it returns the PostgreSQL type instead.
 func (d reader) heldAs(ctx context.Context, oid uint32, asOf history.LSN) (map[string]string, error) {
 	rows, err := d.queryOf(ctx, oid, asOf, "SELECT column_name, column_type FROM (DESCRIBE ", ")", history.Query{})
 	if err != nil {
@@ -265,7 +263,7 @@ func (d reader) heldAs(ctx context.Context, oid uint32, asOf history.LSN) (map[s
 	return held, nil
 }
 
-// condition chooses the rows t of a subset. DuckDB hashes a row as a whole if no columns are named.
+// condition returns the filter for a subset's rows t. If no columns are named, the whole row is hashed.
 func condition(p history.Subset, held map[string]string) string {
 	columns := make([]string, len(p.Columns))
 	values, wanted := make([]string, len(p.Columns)), make([]string, len(p.Columns))
@@ -293,8 +291,8 @@ func condition(p history.Subset, held map[string]string) string {
 	return out
 }
 
-// comparable makes a column and PostgreSQL's text of a value equal where PostgreSQL takes the values for equal: the text
-// may come from another type, as that of a reference to the column.
+// comparable returns expressions for a column and a text value that are equal when PostgreSQL considers the values
+// equal. The text may come from another type, such as that of a referencing column.
 func comparable(column, text, held string) (value, wanted string) {
 	plain := "%s"
 	switch held {

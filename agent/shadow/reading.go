@@ -8,36 +8,35 @@ import (
 	"foreshadow/sql/history"
 )
 
-// readings are what somebody is about to read; it must not expire.
+// readings tracks the history that statements are about to read, which must not expire.
 type readings struct {
 	lock sync.Mutex
 	all  map[*reading]bool
 }
 
-// reading is what somebody reads: as of the position, and after it, nothing expires meanwhile.
+// reading protects the history from an LSN onward.
 type reading struct {
 	from    history.LSN
-	sources []present // those that its queries are made of
+	sources []present // the sources of its queries
 }
 
-// present is the SELECT of rows as they are now. It names their storage, which a change of columns or a copy leaves behind.
+// present is a SELECT of current rows. It names their storage, which a column change or a new copy replaces.
 type present struct {
 	ref   history.Ref
 	sql   string
-	turns int64 // state.turns when it was written
+	turns int64 // state.turns when sql was generated
 }
 
-// readingKey finds a reading in a context.
 type readingKey struct{}
 
-// Reading keeps the times for which Source and Diff are asked under its context from expiring until done is called:
-// the rows are there when the query begins. Once it has begun, it sees them in its own snapshot. A query under the context
-// ends with history.ErrStale if the current rows of its sources have gone elsewhere meanwhile.
+// Reading returns a context in which the history requested from Source and Diff cannot expire until done is called.
+// After a query has begun, its snapshot protects the rows. A query in this context fails with history.ErrStale if the
+// storage of its current rows has been replaced.
 func (s *readings) Reading(ctx context.Context) (within context.Context, done func()) {
 	return s.ReadingFrom(ctx, math.MaxUint64)
 }
 
-// ReadingFrom is Reading that keeps everything as of a position from the beginning.
+// ReadingFrom is like Reading, but immediately protects all history from an LSN onward.
 func (s *readings) ReadingFrom(ctx context.Context, from history.LSN) (within context.Context, done func()) {
 	r := &reading{from: from}
 	s.lock.Lock()
@@ -50,8 +49,7 @@ func (s *readings) ReadingFrom(ctx context.Context, from history.LSN) (within co
 	}
 }
 
-// hold tells the context's reading of times that are about to be asked for; times have their positions by then, or none
-// where no commit in the log is as old.
+// hold adds points in time to the context's reading. Each has its LSN resolved, which is 0 if it precedes all commits.
 func (s *readings) hold(ctx context.Context, times ...history.AsOf) {
 	r, ok := ctx.Value(readingKey{}).(*reading)
 	if !ok {
@@ -66,7 +64,7 @@ func (s *readings) hold(ctx context.Context, times ...history.AsOf) {
 	}
 }
 
-// held says that somebody reads what was current before a position.
+// held reports whether a reading needs history from before an LSN.
 func (s *readings) held(before history.LSN) bool {
 	s.lock.Lock()
 	defer s.lock.Unlock()
@@ -78,7 +76,7 @@ func (s *readings) held(before history.LSN) bool {
 	return false
 }
 
-// note tells the context's reading of a SELECT of current rows.
+// note adds a SELECT of current rows to the context's reading.
 func (s *readings) note(ctx context.Context, p present) {
 	if r, ok := ctx.Value(readingKey{}).(*reading); ok {
 		s.lock.Lock()
@@ -87,7 +85,7 @@ func (s *readings) note(ctx context.Context, p present) {
 	}
 }
 
-// fresh gives history.ErrStale unless the sources of a query show what its snapshot has: they would still be written the same.
+// fresh returns history.ErrStale if a query's sources would now be generated differently, and so may miss its snapshot.
 func (d reader) fresh(ctx context.Context) error {
 	r, ok := ctx.Value(readingKey{}).(*reading)
 	if !ok {
@@ -105,7 +103,7 @@ func (d reader) fresh(ctx context.Context) error {
 		if sql, err := d.committed().Rows(d.history(), s.ref); err != nil || sql != s.sql {
 			d.readings.lock.Lock()
 			defer d.readings.lock.Unlock()
-			r.sources = nil // they are asked for again
+			r.sources = nil // the retry requests them again
 			return history.ErrStale
 		}
 	}

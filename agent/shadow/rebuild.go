@@ -17,21 +17,19 @@ import (
 	"foreshadow/sql/history"
 )
 
-// rebuildName is the file in which a rebuild works.
 const rebuildName = "rebuild.duckdb"
 
 var (
-	// errStale says that the DuckDB file lacks what is sealed, so that it cannot be the one that wrote the segments
-	// last.
+	// errStale means that the DuckDB file lacks sealed changes.
 	errStale = errors.New("the DuckDB file is older than its segments")
-	// errForeign says that files of two shadows have been mixed: which of them is meant is for the operator to say.
-	errForeign = errors.New("the segments are another shadow's")
+	// errForeign means that files of two shadows were mixed. Only the operator can decide which to keep.
+	errForeign = errors.New("the segments belong to another shadow")
 )
 
-// headers is the size of the three blocks that DuckDB begins a file with: a smaller one has nothing in it.
+// headers is the size of DuckDB's three header blocks. A smaller file has no data.
 const headers = 3 * 4096
 
-// openSound opens the shadow's file, after a rebuild where that is needed and the segments allow it.
+// openSound opens the shadow's file, and rebuilds it first if that is necessary and possible.
 func openSound(ctx context.Context, o Options) (*DB, error) {
 	m, err := archive.Read(filepath.Join(o.Dir, "segments"))
 	if err != nil {
@@ -44,7 +42,7 @@ func openSound(ctx context.Context, o Options) (*DB, error) {
 	}
 	var why string
 	there, err := os.Stat(filepath.Join(o.Dir, fileName))
-	if m == nil && err == nil && there.Size() < headers { // it was being made when the agent was killed
+	if m == nil && err == nil && there.Size() < headers { // the agent was killed while creating the file
 		if err := os.Remove(filepath.Join(o.Dir, fileName)); err != nil {
 			return nil, err
 		}
@@ -55,7 +53,7 @@ func openSound(ctx context.Context, o Options) (*DB, error) {
 		d, err := openAt(o, fileName)
 		if errors.Is(err, errBlocks) {
 			if err = shrinkBlocks(o); err != nil {
-				o.Log.Warn("the shadow's file stays as it is", "error", err)
+				o.Log.Warn("could not rewrite the shadow's file; keeping its block size", "error", err)
 				o.stays = true
 			}
 			d, err = openAt(o, fileName)
@@ -71,7 +69,7 @@ func openSound(ctx context.Context, o Options) (*DB, error) {
 		}
 		why = err.Error()
 	}
-	o.Log.Error("the DuckDB file cannot be used and is rebuilt from its segments", "file",
+	o.Log.Error("the DuckDB file cannot be used; rebuilding it from its segments", "file",
 		filepath.Join(o.Dir, fileName), "reason", why)
 	tell := func(p Progress) {
 		o.Log.Info("the DuckDB file is being rebuilt", "step", p.Step, "percent", p.Percent())
@@ -90,14 +88,14 @@ func openSound(ctx context.Context, o Options) (*DB, error) {
 	return d, nil
 }
 
-// transient says that a file could not be opened for a reason that is not its own: a rebuild would not help.
+// transient reports whether an open error is not the file's fault, so that a rebuild would not help.
 func transient(err error) bool {
 	others := []error{errForeign, syscall.ENOSPC, syscall.EACCES, syscall.EMFILE, syscall.EAGAIN}
 	return duckdb.Is(err, duckdb.OutOfMemory) ||
 		slices.ContainsFunc(others, func(other error) bool { return errors.Is(err, other) })
 }
 
-// match holds the file against the manifest of its segments, which may be nil, and removes what belongs to neither.
+// match validates the file against the manifest, which may be nil, and removes files that neither references.
 func (d *DB) match(m *archive.Manifest) error {
 	id, known, err := duckdb.One[string](d.w, "SELECT value FROM meta WHERE key = 'shadow'")
 	if err != nil {
@@ -119,7 +117,7 @@ func (d *DB) match(m *archive.Manifest) error {
 	if p.N < m.Place.N || p.Commit < m.Place.Commit {
 		return errStale
 	}
-	if p.End < m.Place.End { // the primary was promoted, and the process ended before the next seal
+	if p.End < m.Place.End { // the process exited between a promotion and the next seal
 		d.archive.Lower(p.End, true)
 	}
 	if !known {
@@ -136,17 +134,17 @@ func (d *DB) match(m *archive.Manifest) error {
 	return d.archive.Sweep()
 }
 
-// Progress tells how far a rebuild is.
+// Progress describes the progress of a rebuild.
 type Progress struct {
 	Step        string
 	Done, Total int64 // bytes
 }
 
-// Percent is how much of the step is done.
+// Percent returns the completed percentage of the step.
 func (p Progress) Percent() int64 { return 100 * p.Done / max(p.Total, 1) }
 
-// Rebuild makes the DuckDB file anew from the checkpoint and the segments, none of which may be open, and gives the
-// position up to which it reaches. The old file is kept under another name. After an error everything is as it was.
+// Rebuild recreates the DuckDB file from the checkpoint and the segments, and returns the LSN that it reaches. The
+// shadow must not be open. The old file is kept under another name. On error, nothing changes.
 func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.LSN, error) {
 	o = o.filled()
 	dir := filepath.Join(o.Dir, "segments")
@@ -165,7 +163,7 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 	tell := reporter(m, progress)
 	for _, f := range m.Files() {
 		err := ctx.Err()
-		if err == nil && !f.Large() { // a large value is compared with its checksum when it is read
+		if err == nil && !f.Large() { // large values are verified when they are read
 			err = f.Verify(dir)
 		}
 		if err != nil {
@@ -192,7 +190,7 @@ func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.L
 	return m.Place.End, replace(o.Dir)
 }
 
-// reporter adds up the bytes of each of the two steps, and tells of its beginning and of each tenth.
+// reporter sums the bytes of each step, and reports progress at the start of a step and after each tenth.
 func reporter(m *archive.Manifest, progress func(Progress)) func(step string, n int64) {
 	p := Progress{}
 	for _, f := range m.Files() {
@@ -255,7 +253,7 @@ func (d *DB) restore(ctx context.Context, c *archive.Checkpoint, tell func(strin
 	}
 	for _, name := range plainTables {
 		if name == "renewals" && c.Tables[name].Name == "" {
-			continue // of an earlier release
+			continue // checkpoint of an earlier release
 		}
 		if err := fill(name, "*", c.Tables[name]); err != nil {
 			return err
@@ -280,14 +278,14 @@ func (d *DB) restore(ctx context.Context, c *archive.Checkpoint, tell func(strin
 		if err != nil {
 			return err
 		}
-		if err := d.expireLog(t.OID, t.Expired); err != nil { // files of the log can be older than what has expired
+		if err := d.expireLog(t.OID, t.Expired); err != nil { // change log files may still contain expired rows
 			return err
 		}
 	}
 	return nil
 }
 
-// setPlace stores where the shadow stands, with everything merged.
+// setPlace merges all changes and stores the position.
 func (d *DB) setPlace(p archive.Place) error {
 	return d.transactMerged(func() error {
 		d.looked = p.Looked
@@ -296,10 +294,10 @@ func (d *DB) setPlace(p archive.Place) error {
 	})
 }
 
-// replace puts the rebuilt file in the old one's place, which is kept.
+// replace swaps in the rebuilt file and keeps the old one.
 func replace(dir string) error {
 	now := time.Now().UTC().Format("20060102T150405")
-	// the log first: without it the old file counts as missing or is opened as it was
+	// Move the WAL first. After a crash, the old file is then either missing or opened without it.
 	for _, suffix := range []string{".wal", ""} {
 		old := filepath.Join(dir, fileName+suffix)
 		if err := os.Rename(old, filepath.Join(dir, fileName+".damaged-"+now+suffix)); err != nil &&

@@ -12,12 +12,12 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// labels keeps the texts of values that the primary's catalog can change.
+// labels maintains stored values whose text depends on the primary's catalog.
 type labels struct{ *state }
 
-// Relabel brings stored values, past ones too, to the texts that the catalog gives them now: a renamed label of an
-// enum, a renamed table in a regclass, the attributes of a composite. Everything up to the time at which the catalog
-// showed them must be stored. The log keeps the texts that it has.
+// Relabel updates stored values, including history, to their current text: renamed enum labels, renamed tables in a
+// regclass, and changed attributes of composites. All changes up to the catalog poll must be stored. The change log
+// keeps its original texts.
 func (d labels) Relabel(_ context.Context, now change.Labels) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -51,7 +51,7 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 	e := &table.Relabeling{Texts: renames(was, now.Texts), Made: now.Made, Was: had}
 	return d.transactMerged(func() error {
 		if len(e.Texts)+len(e.Was) > 0 {
-			d.log.Info("the catalog gives other texts to some values, which are changed in the tables", "types",
+			d.log.Info("updating stored values whose labels or names changed in the catalog", "types",
 				len(e.Texts)+len(e.Was))
 			if err := d.happen(event{Relabel: e}); err != nil {
 				return err
@@ -62,7 +62,7 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 			if err := d.relabel(e); err != nil {
 				return err
 			}
-			// what is read already of a table that is being copied has the old texts
+			// Rows of unfinished copies have the old texts.
 			if err := d.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
 				return err
 			}
@@ -83,13 +83,13 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 	})
 }
 
-// Former gives values the texts that they had before the catalog changed them. N is its place in the journal.
+// Former reverses one relabeling. N is its journal record number.
 type Former struct {
 	N int64
 	*table.Relabeling
 }
 
-// keepFormer notes how a change of texts is taken back, as long as somebody holds the past as it was.
+// keepFormer stores how to reverse a relabeling if any pin exists.
 func (d labels) keepFormer(e *table.Relabeling) error {
 	held, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM pins")
 	all := []Former{}
@@ -107,8 +107,8 @@ func (d labels) keepFormer(e *table.Relabeling) error {
 	return d.setMeta(map[string]string{"former": string(b)})
 }
 
-// Former gives what takes back the changes of texts after a place in the journal, the last one first. Those before the
-// oldest pin may be missing.
+// Former returns the reversals of the relabelings after a record number, newest first. Those before the oldest pin may
+// be missing.
 func (d labels) Former(_ context.Context, since int64) (all []Former, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,8 +118,7 @@ func (d labels) Former(_ context.Context, since int64) (all []Former, err error)
 	return all, err
 }
 
-// remember reads into was what was stored under a key, and gives the text that is to be stored for what is there now.
-// same says that nothing has changed.
+// remember reads the value stored under key into was, and returns the JSON of now and whether it is unchanged.
 func remember[T any](d labels, key string, was *T, now T) (text string, same bool, err error) {
 	b, err := json.Marshal(now)
 	if err != nil {
@@ -129,10 +128,10 @@ func remember[T any](d labels, key string, was *T, now T) (text string, same boo
 	return string(b), known == string(b), err
 }
 
-// firstObject is the number of the first object that is not PostgreSQL's own.
+// firstObject is the first OID of user-defined objects.
 const firstObject = 16384
 
-// renames lists the values that have another text now. A name of an object that is gone is its number.
+// renames lists the values whose text has changed. A dropped object is shown as its OID.
 func renames(was, now map[uint32]map[uint32]string) map[uint32]map[string]string {
 	out := map[uint32]map[string]string{}
 	for typ, values := range was {
@@ -153,7 +152,6 @@ func renames(was, now map[uint32]map[uint32]string) map[uint32]map[string]string
 	return out
 }
 
-// relabel changes the texts in every generation of every table.
 func (d labels) relabel(e *table.Relabeling) error {
 	d.relabels++
 	if err := d.relabelShapes(e); err != nil {
@@ -167,7 +165,7 @@ func (d labels) relabel(e *table.Relabeling) error {
 	return nil
 }
 
-// relabelShapes changes what the shapes say that older rows hold in added columns.
+// relabelShapes relabels the values that older rows have in added columns.
 func (d labels) relabelShapes(r *table.Relabeling) error {
 	for oid, all := range d.shapes {
 		shapes := *all

@@ -13,37 +13,34 @@ import (
 	"foreshadow/sql/result"
 )
 
-// Renewal is what the rows of a table are now, read from the primary again because the log does not tell all of their
-// changes. Only what differs is stored, as versions that begin and end with the renewal: when the rows changed before
-// it is not known.
+// Renewal rereads a table whose changes are not all in the WAL. Only the differences are stored, as versions that begin
+// and end at the renewal, because the real time of the changes is unknown.
 type Renewal struct {
 	p              *Part
 	begins, filled bool
 	relabels       int
 }
 
-// renewed is some of a renewal's differences: rows as text, and how often each was added (above zero) or is there no
-// more (below).
+// renewed is a batch of a renewal's differences: rows as text, and how often each was added (> 0) or removed (< 0).
 type renewed struct {
 	OID uint32
 	At  table.Mark
-	// of a relation that the log does not know: a new generation begins, with this shape
+	// Version, if set, starts a new generation of an unlogged relation with this definition.
 	Version  int32 `json:",omitempty"`
 	Unfilled bool  `json:",omitempty"`
 	Rows     [][]*string
 	Times    []int64
-	bytes    int // of Rows
+	bytes    int // size of Rows
 }
 
-// How many differing rows are stored at once, what share of DuckDB's memory they may have, and how many bytes an event holds:
-// DuckDB takes 2,048 records of the journal into memory together.
+// A batch of differences is limited to renewBatch rows and 1/renewShare of DuckDB's memory. An event is limited to
+// eventBytes, because DuckDB loads 2,048 journal records at a time.
 const (
 	renewBatch = 100_000
 	renewShare = 64
 	eventBytes = 16 << 10
 )
 
-// textBytes is about how large a row is in an event.
 func textBytes(row []*string) (n int) {
 	for _, s := range row {
 		if n += 4; s != nil {
@@ -53,13 +50,13 @@ func textBytes(row []*string) (n int) {
 	return n
 }
 
-// add takes another row, and says whether there are enough to store them.
+// add appends a row and reports whether the batch is full.
 func (e *renewed) add(row []*string, times int64, memory float64) (full bool) {
 	e.Rows, e.Times, e.bytes = append(e.Rows, row), append(e.Times, times), e.bytes+textBytes(row)
 	return len(e.Rows) >= renewBatch || e.bytes >= int(memory/renewShare)
 }
 
-// happenRenewed notes differences in the journal, as several events.
+// happenRenewed journals differences, split into several events.
 func (d loads) happenRenewed(e renewed) error {
 	for rows, times := e.Rows, e.Times; ; e.Version = 0 {
 		n := 0
@@ -76,9 +73,9 @@ func (d loads) happenRenewed(e renewed) error {
 	}
 }
 
-// Renew begins to read a table again. One of whose inserts the log tells must have the columns that it has in the
-// shadow; otherwise the error is ErrMoved. Of others, materialized views and unlogged tables, nothing need be known
-// before; filled is false of a view that has no data yet.
+// Renew begins to reread a table. If logged is set, the table's inserts are streamed, and it must have the same columns
+// as in the shadow or Renew returns ErrMoved. Materialized views and unlogged tables may be new to the shadow. filled
+// is false for an unpopulated materialized view.
 func (d loads) Renew(rel *change.Relation, logged, filled bool) (*Renewal, error) {
 	d.mu.Lock()
 	l, begins, err := d.renewal(rel, logged)
@@ -103,7 +100,7 @@ func (d loads) Renew(rel *change.Relation, logged, filled bool) (*Renewal, error
 	return r, nil
 }
 
-// renewal says what a table's rows are compared with: its current generation, or a new one that begins. mu is held.
+// renewal returns the generation to compare with: the current one, or a new one if begins is set. The caller holds mu.
 func (d loads) renewal(rel *change.Relation, logged bool) (l *Load, begins bool, err error) {
 	t := d.tables[rel.OID]
 	if t == nil && !logged {
@@ -111,7 +108,7 @@ func (d loads) renewal(rel *change.Relation, logged bool) (l *Load, begins bool,
 		t.Unlogged, t.Changed = true, true
 		d.tables[rel.OID] = t
 	}
-	if t == nil || t.Dropped == 0 && t.Unlogged == logged { // the shadow has yet to be told of a SET LOGGED or UNLOGGED
+	if t == nil || t.Dropped == 0 && t.Unlogged == logged { // the shadow has not yet seen SET LOGGED or UNLOGGED
 		return nil, false, table.ErrMoved
 	}
 	same := t.Synced && t.Dropped == 0 && table.SameShape(t.Shape(), rel)
@@ -127,8 +124,7 @@ func (d loads) renewal(rel *change.Relation, logged bool) (l *Load, begins bool,
 	return l, false, nil
 }
 
-// Row adds one row, all of whose values are PostgreSQL's text. After ErrAsText a table whose inserts the log tells is
-// among the Unsynced; of others another renewal will do.
+// Row adds a row in text format. After ErrAsText, a logged table is listed by Unsynced; others need another renewal.
 func (r *Renewal) Row(row []change.Value) error {
 	err := r.p.Row(row)
 	if !errors.Is(err, ErrAsText) {
@@ -149,8 +145,8 @@ func (r *Renewal) Row(row []change.Value) error {
 // Close ends a renewal, which has no effect unless it was committed.
 func (r *Renewal) Close() { r.p.Abort() }
 
-// Commit makes the rows the table's current ones. f is the snapshot in which they were read; all that the log tells
-// up to its position must be stored. It says how many rows were different.
+// Commit makes the rows the table's current rows and returns how many differed. f is the snapshot in which they were
+// read. All streamed changes up to its LSN must be stored.
 func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n int64, err error) {
 	c, d, g, oid := r.p.c, r.p.l.d, &r.p.l.Gen, r.p.l.Relation.OID
 	if err := errors.Join(r.p.w.Flush(), r.p.values.Sync()); err != nil {
@@ -224,7 +220,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 			}
 			return flush()
 		}
-		for _, sign := range []string{"<", ">"} { // ending rows takes a pass over the table for each batch
+		for _, sign := range []string{"<", ">"} { // deletions first: each batch with any scans the table
 			if err := c.Each(ctx, "FROM differing WHERE n "+sign+" 0", nil, take); err != nil {
 				return err
 			}
@@ -235,10 +231,10 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 	})
 }
 
-// Unlogged lists the materialized views and unlogged tables that the primary had when they were last read.
+// Unlogged lists the known materialized views and unlogged tables.
 func (d loads) Unlogged() []uint32 { return d.unlogged(func(*table.Table) bool { return true }) }
 
-// Unread lists those of them whose rows are not known until they are read again.
+// Unread lists the materialized views and unlogged tables that must be read again.
 func (d loads) Unread() []uint32 { return d.unlogged(func(t *table.Table) bool { return !t.Synced }) }
 
 func (d loads) unlogged(wanted func(*table.Table) bool) (oids []uint32) {

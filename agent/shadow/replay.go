@@ -19,15 +19,15 @@ import (
 //go:embed replay.sql
 var replaySQL string
 
-// replay stores again what segments tell, the way it was stored first.
+// replay applies the records of segments through the same code that first stored them.
 type replay struct {
 	d         *DB
 	relations map[shapeKey]*change.Relation
-	txs       []change.Tx             // the last one may go on
-	changes   int                     // of txs
-	bytes     int                     // of their rows
-	renewed   *renewed                // the differences of the last events, which are stored together
-	states    map[uint32]*table.Table // as they were at the segment's end
+	txs       []change.Tx             // the last one may be incomplete
+	changes   int                     // number of changes in txs
+	bytes     int                     // size of their rows
+	renewed   *renewed                // accumulated differences of the last events
+	states    map[uint32]*table.Table // table states at the segment's end
 }
 
 type shapeKey struct {
@@ -35,14 +35,12 @@ type shapeKey struct {
 	version int32
 }
 
-// replayBatch is how many changes are appended at once, and replayBytes how large their rows are together, about, and
-// those of the records that are sorted at once.
+// replayBatch and replayBytes limit the changes appended at once. replayBytes also limits the records sorted at once.
 const (
 	replayBatch = 10_000
 	replayBytes = 16 << 20
 )
 
-// segment replays what a segment has after a place.
 func (r *replay) segment(ctx context.Context, s *archive.Segment, after archive.Place) error {
 	c, err := r.d.connect()
 	if err != nil {
@@ -69,17 +67,15 @@ func (r *replay) segment(ctx context.Context, s *archive.Segment, after archive.
 		return err
 	}
 	if s.Place.N <= after.N {
-		return nil // it has nothing but what went aside
+		return nil // the segment has only measurements
 	}
 	return r.d.setPlace(s.Place)
 }
 
-// stretch is some records of a segment that follow each other. The classes come one after the other: changes and
-// events, states, what went aside.
+// stretch is a range of a segment's records. Classes are replayed in order: changes and events, states, measurements.
 type stretch struct{ class, from, to int64 }
 
-// stretches divides a segment's records into parts that fit into memory: rows that are small in it may be large
-// outside, and to sort them takes them whole.
+// stretches splits a segment's records into ranges that can be sorted in memory once they are decompressed.
 func stretches(ctx context.Context, c *duckdb.Conn, records string) (all []stretch, err error) {
 	bytes := int64(0)
 	sizes := "SELECT class, n, coalesce(octet_length(row_before), 0) + coalesce(octet_length(row_after), 0) " +
@@ -114,7 +110,7 @@ func (r *replay) record(ctx context.Context, cols []result.Column, i int) error 
 	case journalState:
 		t := &table.Table{}
 		err := json.Unmarshal(cols[10].Bytes[i], t)
-		r.states[t.OID] = t // a merged segment has older ones too, which come first
+		r.states[t.OID] = t // overwrites older states in a merged segment
 		return err
 	default:
 		return r.d.measured.Restore(kind, cols[10].Bytes[i])
@@ -124,7 +120,7 @@ func (r *replay) record(ctx context.Context, cols []result.Column, i int) error 
 func (r *replay) change(ctx context.Context, cols []result.Column, i int) (err error) {
 	at := history.LSN(cols[2].Ints[i])
 	switch n := len(r.txs); {
-	// in older segments a message can stand where the next commit begins
+	// In older segments, a message can have the LSN of the next commit.
 	case n == 0 || r.txs[n-1].CommitLSN != at || r.txs[n-1].XID != uint32(cols[5].Ints[i]):
 		if n > 0 {
 			r.txs[n-1].Last = true
@@ -134,7 +130,7 @@ func (r *replay) change(ctx context.Context, cols []result.Column, i int) (err e
 		}
 		r.txs = append(r.txs, change.Tx{XID: uint32(cols[5].Ints[i]), CommitLSN: at, EndLSN: at,
 			CommitTime: duckdb.Time(duckdb.Value(&cols[4], i))})
-	case len(r.txs[n-1].Changes) >= replayBatch || r.bytes >= 2*replayBytes: // a large transaction goes in parts
+	case len(r.txs[n-1].Changes) >= replayBatch || r.bytes >= 2*replayBytes: // split a large transaction
 		err = r.part(ctx)
 	}
 	if err != nil {
@@ -157,7 +153,7 @@ func (r *replay) change(ctx context.Context, cols []result.Column, i int) (err e
 	return nil
 }
 
-// relation gives one pointer for each shape, as a stream does.
+// relation returns the same pointer for each use of a table version, as the stream does.
 func (r *replay) relation(key shapeKey) (*change.Relation, error) {
 	if key.oid == noTable {
 		return nil, nil // a message
@@ -181,7 +177,7 @@ func (r *replay) flush(ctx context.Context) error {
 	return r.d.Append(ctx, txs)
 }
 
-// part appends what was gathered and leaves the last transaction open, since it may go on.
+// part appends the buffered changes and leaves the last transaction open.
 func (r *replay) part(ctx context.Context) error {
 	n := len(r.txs)
 	if n == 0 {
@@ -194,7 +190,7 @@ func (r *replay) part(ctx context.Context) error {
 	return err
 }
 
-// end closes the last transaction and appends it.
+// end appends the buffered changes and commits the last transaction.
 func (r *replay) end(ctx context.Context) error {
 	if n := len(r.txs); n > 0 {
 		r.txs[n-1].Last = true
@@ -202,11 +198,10 @@ func (r *replay) end(ctx context.Context) error {
 	return r.flush(ctx)
 }
 
-// event does again what the journal tells beside changes.
 func (r *replay) event(ctx context.Context, e *event) (err error) {
 	d := r.d
 	if e.Values != nil {
-		return nil // the manifest names them too
+		return nil // the manifest lists these files too
 	}
 	if e.Renew != nil {
 		return r.gather(ctx, e.Renew)
@@ -214,7 +209,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	if err := r.renew(); err != nil {
 		return err
 	}
-	switch { // these can come in the midst of a transaction
+	switch { // these events can occur inside a transaction
 	case e.Shape != nil:
 	case e.Reshape != nil, e.Lose != nil:
 		err = r.part(ctx)
@@ -228,14 +223,14 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	case e.Load != nil:
 		return d.loadAgain(e.Load)
 	case e.Drop != nil:
-		// one that was dropped before its first copy ended has left nothing else
+		// A table dropped before its first copy finished has no state.
 		if t := d.tables[e.Drop.OID]; t != nil {
-			return d.drop(t, table.Mark{LSN: e.Drop.At}) // conclude knows the time
+			return d.drop(t, table.Mark{LSN: e.Drop.At}) // conclude restores the time
 		}
 		return nil
 	case e.Expire != nil:
 		if e.Expire.Gone {
-			clear(r.relations) // a table that has its number later begins with the first shape
+			clear(r.relations) // a table that reuses the OID restarts at version 1
 		}
 		return d.expire(d.tableOf(e.Expire.OID), *e.Expire)
 	case e.Left != nil:
@@ -247,7 +242,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 			return err
 		}
 	}
-	return d.transact(func() error { // within the transaction that is open, if one is
+	return d.transact(func() error { // joins the open transaction, if any
 		switch {
 		case e.Shape != nil:
 			_, err := d.version(e.Shape)
@@ -268,11 +263,11 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 			t := d.tables[e.Reshape.OID]
 			return d.carryOver(t, e.Reshape.Version, e.Reshape.Lost, e.Reshape.In)
 		}
-		return errors.New("an event is of a kind that this version does not know")
+		return errors.New("the journal contains an event that this version does not support")
 	})
 }
 
-// gather takes some differences of a table that was read again. To store any takes a pass over the table.
+// gather accumulates the differences of a renewal, because storing each batch scans the table.
 func (r *replay) gather(ctx context.Context, e *renewed) error {
 	if last := r.renewed; last == nil || last.OID != e.OID || last.At.LSN != e.At.LSN {
 		if err := errors.Join(r.renew(), r.end(ctx)); err != nil {
@@ -290,7 +285,6 @@ func (r *replay) gather(ctx context.Context, e *renewed) error {
 	return r.renew()
 }
 
-// renew stores the differences that were gathered, if any.
 func (r *replay) renew() error {
 	e := r.renewed
 	if e == nil {
@@ -300,7 +294,7 @@ func (r *replay) renew() error {
 	return r.d.transactMerged(func() error { return r.d.renew(e) })
 }
 
-// loadAgain makes a copy's rows the table's current ones, as its load did.
+// loadAgain replays a finished table copy.
 func (d loads) loadAgain(e *loaded) error {
 	t := d.tableOf(e.OID)
 	t.AsText, t.Large = e.AsText, e.Large
@@ -319,7 +313,7 @@ func (d loads) loadAgain(e *loaded) error {
 	return l.adopt(t, &e.File)
 }
 
-// conclude compares the tables with what the segment says they were, and takes over what only the first run could know.
+// conclude validates the tables against the segment's states, and adopts the state that a replay cannot derive.
 func (r *replay) conclude() error {
 	d := r.d
 	if err := d.mergeAll(); err != nil {
@@ -328,12 +322,12 @@ func (r *replay) conclude() error {
 	for _, t := range r.states {
 		now := d.tables[t.OID]
 		if now == nil {
-			now = &table.Table{} // nothing but the beginning of a copy is known of it
+			now = &table.Table{} // its first copy had only begun
 		}
 		if len(now.Gens)+len(t.Gens) > 0 && !reflect.DeepEqual(now.Gens, t.Gens) {
-			return fmt.Errorf("the storage of table %d is not as it was: the segments do not fit together", t.OID)
+			return fmt.Errorf("the replayed storage of table %d differs from the recorded state: the segments are inconsistent", t.OID)
 		}
-		// when tables are merged and compacted is no part of their history
+		// Merge and compaction progress is not part of the history.
 		t.Delta, t.Merges, t.MergedN = now.Delta, now.Merges, now.MergedN
 		t.Shapes, t.Changed = d.shapesOf(t.OID), true
 		d.tables[t.OID] = t

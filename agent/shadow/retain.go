@@ -13,13 +13,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// retention lets the past expire, but for what is pinned or being read.
+// retention expires history, except what is pinned or being read.
 type retention struct {
 	*state
 	*readings
 }
 
-// lockWhole locks the shadow between two transactions: a large one is stored in parts.
+// lockWhole acquires the lock at a time when no large transaction is open.
 func (d *state) lockWhole(ctx context.Context) error {
 	for {
 		if d.mu.Lock(); !d.open {
@@ -34,22 +34,22 @@ func (d *state) lockWhole(ctx context.Context) error {
 	}
 }
 
-// Pin keeps everything as of a position, and after it, from expiring.
+// Pin keeps all history from an LSN onward from expiring.
 type Pin struct {
 	Name string
 	LSN  history.LSN
 	At   time.Time // when it was set
-	Off  bool      `json:",omitempty"` // in the journal: it was taken away
+	Off  bool      `json:",omitempty"` // in the journal: the pin was removed
 }
 
-// expireEvery is how often the past is looked through for what has expired. What is younger than youngest stays in
-// any case: a snapshot of the primary may not show it yet, and then VERIFY asks the log for it.
+// expireEvery is the interval between expiry runs. Changes newer than youngest never expire, because a snapshot of the
+// primary may not show them yet and VERIFY then needs them from the change log.
 const (
 	expireEvery = time.Minute
 	youngest    = 10 * time.Second
 )
 
-// Expire removes what has grown too old at a time, or too large, from every table's past. What a pin keeps stays.
+// Expire removes the history that exceeds its age or size limit at now, except for pinned history.
 func (d retention) Expire(ctx context.Context, now time.Time) error {
 	d.mu.Lock()
 	limits, kept := map[uint32]Limit{}, d.keeping()
@@ -90,19 +90,19 @@ func (d retention) Expire(ctx context.Context, now time.Time) error {
 			err = d.expireUpTo(oid, upTo)
 		}
 		if err != nil {
-			return fmt.Errorf("expire the past of table %d: %w", oid, err)
+			return fmt.Errorf("expire the history of table %d: %w", oid, err)
 		}
 	}
 	return d.expireExpectations(now)
 }
 
-// logged is what the log has of a table.
+// logged summarizes a table's rows in the change log.
 type logged struct {
 	first       history.LSN
 	rows, bytes int64
 }
 
-// logged looks at as much of the log as some limits need: all for a size, else only what is beyond an age.
+// logged scans as much of the change log as the limits require: all of it for a size limit, else only the old part.
 func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
 	upTo := history.LSN(0)
 	for _, l := range limits {
@@ -125,7 +125,7 @@ func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
 	return all, err
 }
 
-// ended says whether a table has something besides the log that ended up to a commit.
+// ended reports whether a table has history outside the change log that ended by upTo.
 func (d retention) ended(oid uint32, upTo history.LSN) (bool, error) {
 	d.mu.Read()
 	defer d.mu.Unlock()
@@ -136,8 +136,8 @@ func (d retention) ended(oid uint32, upTo history.LSN) (bool, error) {
 	return t.Writer(d.w).Expires(upTo)
 }
 
-// expireExpectations removes what was expected of the minutes before the log begins: it only tells how surprising
-// changes were. What the log has in the object storage alone counts by its age.
+// expireExpectations removes forecast expectations from before the change log begins, since they only serve to score
+// changes. For history that is only in object storage, the age limit applies.
 func (d retention) expireExpectations(now time.Time) error {
 	keep := d.options.Keep
 	if keep == (Limit{}) || keep.Age == 0 && d.options.Local > 0 {
@@ -154,7 +154,7 @@ func (d retention) expireExpectations(now time.Time) error {
 	return d.measured.ForgetExpectations(first)
 }
 
-// pinned is the last commit of the past that no pin keeps, nil without pins.
+// pinned returns the last commit up to which history is unpinned, or nil if there are no pins.
 func (d retention) pinned() (*table.Mark, error) {
 	rows, err := d.read("SELECT min(p.lsn), coalesce((SELECT max(commit_time) FROM log WHERE lsn <= (SELECT min(lsn) " +
 		"FROM pins)), min(p.moment)) FROM pins p")
@@ -164,7 +164,7 @@ func (d retention) pinned() (*table.Mark, error) {
 	return &table.Mark{LSN: lsn(rows[0][0]), Time: duckdb.Time(rows[0][1])}, nil
 }
 
-// cutoffs finds up to where pasts are beyond their limits. Most tables have the same.
+// cutoffs computes and caches the commits up to which history exceeds its limits.
 type cutoffs struct {
 	retention
 	now  time.Time
@@ -175,7 +175,7 @@ func (d retention) cutoffs(now time.Time) cutoffs {
 	return cutoffs{d, now, map[time.Duration]table.Mark{}}
 }
 
-// aged is the last commit that has an age, zero if there is none.
+// aged returns the last commit that is at least age old, or zero.
 func (c cutoffs) aged(age time.Duration) (table.Mark, error) {
 	age = max(age, youngest)
 	if m, ok := c.ages[age]; ok {
@@ -196,7 +196,7 @@ func (c cutoffs) aged(age time.Duration) (table.Mark, error) {
 	return m, err
 }
 
-// beyond is the last commit of a table's past that is beyond a limit, zero if there is none. The log has some bytes of it.
+// beyond returns the last commit at which a table's history exceeds a limit, or zero. bytes is its change log size.
 func (c cutoffs) beyond(oid uint32, l Limit, bytes int64) (m table.Mark, err error) {
 	if l.Age > 0 {
 		if m, err = c.aged(l.Age); err != nil {
@@ -215,10 +215,10 @@ func (c cutoffs) beyond(oid uint32, l Limit, bytes int64) (m table.Mark, err err
 	return m, err
 }
 
-// expireUpTo ends a table's past, or that of messages, at a commit. While a large transaction is open, somebody reads
-// what would go, or some of it is not sealed yet, it is left for later.
+// expireUpTo expires the history of a table, or of messages, up to a commit. It does nothing while a large transaction
+// is open, or while that history is being read or is not sealed.
 func (d retention) expireUpTo(oid uint32, upTo table.Mark) error {
-	if upTo.LSN > d.archive.Manifest().Place.Commit { // the segments must have what goes
+	if upTo.LSN > d.archive.Manifest().Place.Commit { // changes must be sealed before they expire
 		if err := d.archive.Seal(); err != nil {
 			return err
 		}
@@ -230,7 +230,7 @@ func (d retention) expireUpTo(oid uint32, upTo table.Mark) error {
 		return nil
 	}
 	pins, err := d.w.Rows("SELECT 1 FROM pins WHERE lsn < $1 LIMIT 1", uint64(upTo.LSN))
-	if err != nil || len(pins) > 0 { // set since the cutoff was found: the next time knows of it
+	if err != nil || len(pins) > 0 { // pinned since the cutoff was computed
 		return err
 	}
 	last, _, err := duckdb.One[int64](d.w, "SELECT max(n) FROM changes WHERE oid = $1 AND lsn <= $2", oid, uint64(upTo.LSN))
@@ -238,14 +238,14 @@ func (d retention) expireUpTo(oid uint32, upTo table.Mark) error {
 		return err
 	}
 	gone := false
-	if t != nil && t.Dropped != 0 && t.Dropped <= upTo.LSN { // what came later is of another table, with the same number
+	if t != nil && t.Dropped != 0 && t.Dropped <= upTo.LSN { // later changes belong to a table that reused the OID
 		later, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND lsn > $2", oid, uint64(upTo.LSN))
 		if err != nil {
 			return err
 		}
 		gone = !later
 	}
-	if oid == noTable || len(t.Gens) == 0 && !gone { // the journal need not tell: after a rebuild they expire again
+	if oid == noTable || len(t.Gens) == 0 && !gone { // not journaled: these rows expire again after a rebuild
 		return d.transact(func() error { return errors.Join(d.expireLog(oid, upTo.LSN), d.noteExpired()) })
 	}
 	return d.expire(t, expired{OID: oid, UpTo: upTo, Gone: gone, Lost: t.LostBefore(upTo.LSN)})
@@ -266,9 +266,9 @@ func (d retention) expire(t *table.Table, e expired) error {
 	})
 }
 
-// noteExpired tells the archive that files from before this transaction have something that has expired.
+// noteExpired records that archive files from before this transaction contain expired data.
 func (d retention) noteExpired() error {
-	if d.replaying { // the journal tells this too
+	if d.replaying { // the journal has a separate record
 		return nil
 	}
 	return d.setMeta(map[string]string{"expired": fmt.Sprint(d.pos.N + 1)})
@@ -292,13 +292,12 @@ func (d retention) expireLog(oid uint32, upTo history.LSN) error {
 	return nil
 }
 
-// Pin keeps everything as of a position from expiring until Unpin, through restarts too. A position that has expired
-// already is refused.
+// Pin keeps all history from an LSN onward until Unpin, also across restarts. It fails if the LSN has expired.
 func (d retention) Pin(ctx context.Context, name string, at history.LSN) error {
 	return d.PinFor(ctx, name, at, nil)
 }
 
-// PinFor is Pin for who reads only some tables; nil is all. What others have lost does not matter to him.
+// PinFor is like Pin, but only fails if the history of one of the given tables has expired; nil means all tables.
 func (d retention) PinFor(ctx context.Context, name string, at history.LSN, tables []uint32) error {
 	if err := d.lockWhole(ctx); err != nil {
 		return err
@@ -312,7 +311,7 @@ func (d retention) PinFor(ctx context.Context, name string, at history.LSN, tabl
 	return d.setPin(Pin{Name: name, LSN: at, At: time.Now().UTC()})
 }
 
-// Unpin lets go of what a pin kept.
+// Unpin removes a pin.
 func (d retention) Unpin(ctx context.Context, name string) error {
 	if err := d.lockWhole(ctx); err != nil {
 		return err
@@ -333,7 +332,7 @@ func (d retention) setPin(p Pin) error {
 	})
 }
 
-// Pins lists the pins by their names.
+// Pins lists the pins, sorted by name.
 func (d retention) Pins(context.Context) ([]Pin, error) {
 	rows, err := d.read("SELECT name, lsn, moment FROM pins ORDER BY name")
 	if err != nil {
@@ -346,8 +345,8 @@ func (d retention) Pins(context.Context) ([]Pin, error) {
 	return pins, nil
 }
 
-// confirmed is now, as far as the primary confirms it, by its commits and the looks at its catalog: a clock that is ahead
-// must not let everything expire. After the last commit it goes on as the agent runs.
+// confirmed returns the current time, bounded by the primary's clock, so that a fast local clock cannot expire
+// everything. The bound is the last catalog poll, or the last commit plus the time elapsed since it arrived.
 func (d retention) confirmed() time.Time {
 	d.mu.Read()
 	defer d.mu.Unlock()
@@ -373,19 +372,19 @@ func (d retention) expiring(ctx context.Context) {
 		case <-tick.C:
 		}
 		if err := d.boundSpill(); err != nil {
-			d.log.Debug("what statements write to the disk could not be bounded anew", "error", err)
+			d.log.Debug("could not update the limit on temporary files", "error", err)
 		}
 		told = told || d.tellUnknown()
 		if err := d.Expire(ctx, d.confirmed()); err != nil && ctx.Err() == nil {
-			d.log.Warn("removing what has expired failed; it is tried again", "error", err)
+			d.log.Warn("could not remove expired history; retrying", "error", err)
 		}
 		if err := d.MoveAway(ctx, time.Now()); err != nil && ctx.Err() == nil {
-			d.log.Warn("the older history could not be moved to the object storage; it stays, and is tried again", "error", err)
+			d.log.Warn("could not move older history to object storage; keeping it locally and retrying", "error", err)
 		}
 	}
 }
 
-// tellUnknown logs for which names of KeepTables there is no table, once all tables are known, and says whether they are.
+// tellUnknown logs the names in KeepTables that match no table. It returns false while some tables are still unknown.
 func (d retention) tellUnknown() bool {
 	d.mu.Read()
 	defer d.mu.Unlock()
@@ -394,7 +393,7 @@ func (d retention) tellUnknown() bool {
 	}
 	kept := d.keeping()
 	for _, name := range kept.unknown() {
-		d.log.Info("shadow.keep-table names a table that this database has not", "table", name, "folder", d.options.Dir)
+		d.log.Info("shadow.keep-table names a table that does not exist in this database", "table", name, "folder", d.options.Dir)
 	}
 	return true
 }

@@ -18,16 +18,14 @@ var hiddenSQL string
 // Seen is a table as a snapshot of the primary shows it.
 type Seen struct {
 	Relation change.Relation
-	// a SELECT of columns c0, c1, ... in the relation's order, and last times: how often the row counts, which can be
-	// less than zero
+	// SQL selects the columns c0, c1, ... in the relation's order, then times: the row's count, which can be negative.
 	SQL     string
 	Unknown int64 // values that were not sent and could not be found
 }
 
-// Seen gives the rows of a table that a snapshot of the primary shows. Everything up to the filter's position must be
-// stored. A snapshot need not show the commits in the order of the log: one that is written there already may not be
-// visible yet while a later one is. So a version counts by the commits that made and ended it, each for itself. That
-// holds also where rows have no key and a deletion ended whichever of the equal rows: the sum is the same.
+// Seen returns the rows of a table that a snapshot of the primary shows. Everything up to f.LSN must be stored. Commits
+// need not become visible in WAL order, so the commits that created and ended a version are tested separately. This
+// also works without a key, where a deletion ends any one of several equal rows, because the sum is the same.
 func (d reader) Seen(_ context.Context, oid uint32, f table.Filter) (Seen, error) {
 	hidden, err := d.invisible(oid, f)
 	if err != nil {
@@ -49,9 +47,8 @@ func (d reader) Seen(_ context.Context, oid uint32, f table.Filter) (Seen, error
 	return Seen{Relation: *t.Shape(), SQL: sql, Unknown: t.Unknown}, nil
 }
 
-// invisible finds the commits of a table that are in the log up to the filter's position and that the snapshot does
-// not show. A commit waits to become visible for moments, seldom for a standby; within an hour no transaction's
-// number is used twice.
+// invisible returns a table's commits up to f.LSN that the snapshot does not show. It searches the last hour, in which
+// XIDs do not repeat. A commit normally becomes visible within moments, unless it waits for a standby.
 func (d *state) invisible(oid uint32, f table.Filter) ([]history.LSN, error) {
 	running := make([]string, len(f.Xip))
 	for i, x := range f.Xip {

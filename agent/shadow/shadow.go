@@ -1,7 +1,6 @@
-// Package shadow keeps the temporal shadow of the primary in DuckDB: the change log, the current rows of every table,
-// the versions they replaced, measured series and forecasts. ingest writes to it, the SQL engine, the predictor and
-// the orchestrator read it. It talks to no PostgreSQL and knows no protocol; a change reaches it only as words of
-// package change.
+// Package shadow stores the primary's data in DuckDB: the change log, the current rows of every table, their history,
+// measurements and forecasts. ingest writes to it; the SQL engine, the predictor and the orchestrator read it. It never
+// connects to PostgreSQL, and receives changes only as the types of package change.
 package shadow
 
 import (
@@ -29,33 +28,33 @@ import (
 //go:embed schema.sql
 var schemaSQL string
 
-// Options says where the shadow lives and what it may use.
+// Options configures the shadow.
 type Options struct {
-	Dir         string // created when it is missing
-	MemoryLimit string // DuckDB's words, such as 2GB; empty takes half of what DuckDB would
+	Dir         string // created if missing
+	MemoryLimit string // in DuckDB's syntax, such as 2GB; empty = half of DuckDB's default
 	Threads     int    // 0 lets DuckDB choose
-	// tables of more rows are changed beside what is stored, and compacted later; 0 is 100,000, below 0 is every
-	// table
+	// Direct is the row count above which changes go to delta tables and are compacted later; 0 = 100,000, < 0 =
+	// always.
 	Direct     int64
-	Large      int              // bytes from which a value is kept apart from its row; 0 is 64 kB
-	Seal       time.Duration    // how often the history is sealed in segments; 0 is every ten seconds
-	Checkpoint int64            // bytes of segments that are worth a checkpoint, at least; 0 is 256 MB
-	MinFree    int64            // bytes of the disk that capture needs: what can wait leaves more
-	Keep       Limit            // what is kept of every table's past
-	KeepTables map[string]Limit // instead, for tables by their schema and name, see keeping
-	Offsite    *offsite.Copy    // copies what is sealed to an object storage; nil does not
-	Local      time.Duration    // what ended longer ago is only there; 0 keeps everything here too
-	Cache      int64            // bytes that statements may fetch from there; 0 is 10 GB
-	Piece      int64            // about the most bytes of a file that is only there; 0 is a fortieth of Cache
+	Large      int              // size in bytes from which values are stored out of line; 0 = 64 kB
+	Seal       time.Duration    // interval between seals; 0 = ten seconds
+	Checkpoint int64            // minimum segment bytes that trigger a checkpoint; 0 = 256 MB
+	MinFree    int64            // free disk bytes that capture needs; background work leaves more
+	Keep       Limit            // default retention of each table
+	KeepTables map[string]Limit // retention by schema.table; see keeping
+	Offsite    *offsite.Copy    // copies the archive to object storage; may be nil
+	Local      time.Duration    // older history is only in object storage; 0 = keep all locally
+	Cache      int64            // cache size in bytes for offloaded history; 0 = 10 GB
+	Piece      int64            // target size in bytes of an offloaded file; 0 = Cache/40
 	Log        *slog.Logger
 
-	away  *offsite.Cache // nil without an object storage
-	small bool           // the file is to have small blocks
-	stays bool           // it keeps its blocks, since it could not be written anew
+	away  *offsite.Cache // nil without object storage
+	small bool           // use small blocks
+	stays bool           // keep the block size, because rewriting the file failed
 }
 
-// DB is the open shadow: it opens and closes the file, and looks after it in the background. Each of its parts has
-// one job; they share the state and its lock.
+// DB is an open shadow. It opens and closes the file and runs background maintenance. Its embedded parts share the
+// state and its lock.
 type DB struct {
 	*state
 	*readings
@@ -71,21 +70,20 @@ type DB struct {
 	parts sync.WaitGroup
 }
 
-// position says what is stored. Changes up to Commit are in the log. What is before End was received;
-// it may be confirmed to the primary once it is sealed, see Sealed.
+// position describes what is stored. The change log has all changes up to Commit, and all WAL before End was received.
 type position struct {
 	archive.Place
-	merged  history.LSN // up to where every table has its changes
-	mergedN int64       // the same as a number of the journal
+	merged  history.LSN // all tables are merged up to this commit
+	mergedN int64       // the same as a journal record number
 }
 
 const (
 	fileName    = "shadow.duckdb"
-	fetchedName = "fetched" // the folder of what statements read from the object storage
+	fetchedName = "fetched" // cache directory for offloaded history
 )
 
-// Open opens the shadow in a folder, or creates it, and brings its tables up to its log. A DuckDB file that is
-// missing or damaged is rebuilt from the segments, if there are any; only that ends with ctx.
+// Open opens or creates the shadow in a directory and merges its pending changes. A missing or damaged DuckDB file is
+// rebuilt from the segments, if there are any. ctx only cancels this rebuild.
 func Open(ctx context.Context, o Options) (*DB, error) {
 	o = o.filled()
 	if o.Offsite != nil {
@@ -134,7 +132,7 @@ func (o Options) filled() Options {
 	return o
 }
 
-// openAt opens or creates one DuckDB file of the shadow's folder. Nothing runs in the background yet.
+// openAt opens or creates a DuckDB file in the shadow's directory, without starting background work.
 func openAt(o Options, name string) (*DB, error) {
 	segments := filepath.Join(o.Dir, "segments")
 	st, reading := newState(o), &readings{all: map[*reading]bool{}}
@@ -144,7 +142,7 @@ func openAt(o Options, name string) (*DB, error) {
 		Log: o.Log}, archived{st})
 	for _, dir := range []string{filepath.Join(o.Dir, "tmp"), segments} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return nil, fmt.Errorf("create shadow folder: %w", err)
+			return nil, fmt.Errorf("create shadow directory: %w", err)
 		}
 	}
 	d.Store, d.measured = measurements.New(d.connect)
@@ -159,7 +157,7 @@ func openAt(o Options, name string) (*DB, error) {
 	return d, nil
 }
 
-// shut closes the file as it is; a second call does nothing.
+// shut closes the file without merging or sealing. It is idempotent.
 func (d *DB) shut() {
 	d.out.close()
 	d.out = nil
@@ -167,10 +165,8 @@ func (d *DB) shut() {
 	d.db.Load().Close()
 }
 
-// connect opens a connection for one reader, or for a transaction beside the writer's.
 func (d *state) connect() (*duckdb.Conn, error) { return d.db.Load().Connect() }
 
-// settings are DuckDB's for the shadow's file.
 func (o *Options) settings() map[string]string {
 	settings := map[string]string{
 		"temp_directory": filepath.Join(o.Dir, "tmp"), "checkpoint_threshold": "512MB",
@@ -183,13 +179,12 @@ func (o *Options) settings() map[string]string {
 	if o.Threads > 0 {
 		settings["threads"] = strconv.Itoa(o.Threads)
 	}
-	if o.small { // a file that exists keeps its own
+	if o.small { // only affects a new file
 		settings["default_block_size"] = strconv.Itoa(smallBlock)
 	}
 	return settings
 }
 
-// openFile opens one DuckDB file of the shadow's folder, and the writer's connection to it.
 func (d *DB) openFile(o Options, name string) (err error) {
 	db, err := duckdb.Open(filepath.Join(o.Dir, name), o.settings())
 	if err != nil {
@@ -203,9 +198,9 @@ func (d *DB) openFile(o Options, name string) (err error) {
 	return nil
 }
 
-// prepare makes the tables, reads the state and merges what an earlier process left unmerged.
+// prepare creates the schema, loads the state and merges the changes that an earlier process left pending.
 func (d *DB) prepare() (err error) {
-	// nothing can be read or written through DuckDB but its own file, the segments and what was fetched
+	// Restrict DuckDB's file access to its database, the segments and the fetched files.
 	if err := d.w.ExecAlone("SET allowed_directories = [" + duckdb.Quote(d.archive.Dir) + ", " +
 		duckdb.Quote(filepath.Join(d.options.Dir, fetchedName)) + "]; SET enable_external_access = false"); err != nil {
 		return err
@@ -248,7 +243,7 @@ func (d *DB) prepare() (err error) {
 	return d.mergeAll()
 }
 
-// keepOlder makes way for the view log where a release before format 3 had its table, which the view goes on to show.
+// keepOlder renames the table log of releases before format 3. The view log replaces it and still shows its rows.
 func (d *DB) keepOlder() error {
 	older, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM duckdb_tables() WHERE table_name = 'log'")
 	if err != nil || !older {
@@ -257,7 +252,7 @@ func (d *DB) keepOlder() error {
 	return d.w.ExecAlone("ALTER TABLE log RENAME TO older_log; CHECKPOINT")
 }
 
-// Close merges and seals what is left, as far as it can, and closes the file. Open Rows must be closed before.
+// Close merges and seals the remaining changes if it can, and closes the file. All Rows must be closed first.
 func (d *DB) Close() error {
 	d.stop()
 	d.parts.Wait()
@@ -282,7 +277,7 @@ func (d *DB) Close() error {
 	return err
 }
 
-// leaveOffsite copies the last of the history to the object storage, if that goes quickly: the next start goes on.
+// leaveOffsite briefly tries to upload the remaining history to object storage. The next start uploads the rest.
 func (d *DB) leaveOffsite() {
 	c := d.options.Offsite
 	if c == nil {
@@ -291,11 +286,11 @@ func (d *DB) leaveOffsite() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	if err := c.Leave(ctx, d.archive); err != nil {
-		d.log.Warn("the last of the history is not in the object storage yet; the next start copies it", "error", err)
+		d.log.Warn("the latest history is not in object storage yet; it will be copied at the next start", "error", err)
 	}
 }
 
-// Position gives the last stored transaction's commit: its place and its time on the primary's clock.
+// Position returns the LSN of the last stored commit and its time on the primary's clock.
 func (d reader) Position(context.Context) (history.LSN, time.Time, error) {
 	d.mu.Read()
 	defer d.mu.Unlock()
@@ -303,7 +298,7 @@ func (d reader) Position(context.Context) (history.LSN, time.Time, error) {
 	return m.LSN, m.Time, nil
 }
 
-// background merges the pending changes now and then, so that a read has little left to merge.
+// background merges pending changes periodically, so that reads have little left to merge.
 func (d *DB) background(ctx context.Context) {
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
@@ -326,17 +321,16 @@ func (d *DB) background(ctx context.Context) {
 			continue
 		}
 		if err := d.mergeInTurn(); err != nil {
-			d.log.Warn("merging pending changes failed; it is tried again", "error", err)
+			d.log.Warn("could not merge pending changes; retrying", "error", err)
 		}
 	}
 }
 
-// longLog is how many bytes of DuckDB's log are worth a checkpoint. At twice as many it makes one by itself, for which
-// readers would wait.
+// longLog is the size in bytes of DuckDB's WAL that triggers a checkpoint. At twice this size, DuckDB runs an automatic
+// checkpoint, which blocks readers.
 const longLog = 256e6
 
-// relieve makes a checkpoint when rows that are not in the file yet take a quarter of DuckDB's memory, which
-// statements need, or when its log is long.
+// relieve runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds longLog.
 func (d *state) relieve() {
 	if d.relieved == d.stored.N {
 		return
@@ -347,22 +341,21 @@ func (d *state) relieve() {
 		err = d.besideReaders((*duckdb.Conn).Checkpoint)
 	}
 	if err != nil {
-		d.log.Debug("a checkpoint was put off", "error", err) // somebody else writes
+		d.log.Debug("a checkpoint was postponed", "error", err) // another transaction is writing
 		return
 	}
 	d.relieved = d.stored.N
 }
 
-// logged is how many bytes DuckDB's log has.
 func (d *state) logged() int64 {
 	info, err := os.Stat(filepath.Join(d.options.Dir, fileName+".wal"))
 	if err != nil {
-		return 0 // there is none
+		return 0
 	}
 	return info.Size()
 }
 
-// besideReaders lets others read while f runs, which does not change what they see. What they ask for is merged before.
+// besideReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.
 func (d *state) besideReaders(f func(*duckdb.Conn) error) error {
 	if err := d.mergeFor(noTable); err != nil {
 		return err
@@ -376,7 +369,7 @@ func (d *state) besideReaders(f func(*duckdb.Conn) error) error {
 	return err
 }
 
-// memoryLimit is how many bytes DuckDB may use; it shows them as 953.6 MiB.
+// memoryLimit returns DuckDB's memory limit in bytes, parsed from a text such as "953.6 MiB".
 func memoryLimit(c *duckdb.Conn) (bytes float64, err error) {
 	text, _, err := duckdb.One[string](c, "SELECT current_setting('memory_limit')")
 	if err != nil {
@@ -394,12 +387,11 @@ func memoryLimit(c *duckdb.Conn) (bytes float64, err error) {
 	return 0, fmt.Errorf("read memory_limit %q: the unit is not known", text)
 }
 
-// mostPending is how many bytes of changes may be pending.
 const mostPending = 128 << 20
 
-// full says that the pending changes in memory have reached their bound: few changes, since whoever comes waits for
-// their merge, but more where a merge has a large cost of its own, as with thousands of tables or a large one without
-// a key, and in a large transaction, which keeps nobody waiting.
+// full reports whether the pending changes have reached their limit. The limit is low because readers wait for the
+// merge. It is higher if merges are expensive, as with thousands of tables or a large table without a key, and during a
+// large transaction, which blocks no reader.
 func (d *state) full() bool {
 	bound := 40_000
 	if d.open || d.mergeEach > 20*time.Microsecond {
@@ -408,11 +400,10 @@ func (d *state) full() bool {
 	return d.pendingCount >= bound || d.pendingBytes >= mostPending/2
 }
 
-// Free is how many bytes of the shadow's disk are left.
+// Free returns the free bytes on the shadow's disk.
 func (d *state) Free() (int64, error) { return archive.Free(d.archive.Dir) }
 
-// boundSpill bounds what DuckDB writes to the disk of statements that do not fit into memory. By itself it would take 90 %
-// of what was free at the start.
+// boundSpill limits DuckDB's temporary files. By default, they may use 90% of the space that was free at startup.
 func (d *state) boundSpill() error {
 	free, err := d.Free()
 	if err != nil || d.options.MinFree == 0 {
@@ -430,22 +421,22 @@ func (d *state) boundSpill() error {
 	return c.ExecAlone(fmt.Sprintf("SET max_temp_directory_size = '%d bytes'", spilled+max(free-d.archive.Reserve(), 0)))
 }
 
-// reopenFree is how many bytes of disk an attempt to open the file again needs.
+// reopenFree is the free disk space in bytes needed to reopen the file.
 const reopenFree = 8 << 20
 
-// tryReopen opens the file again, and logs how it went. mu is held.
+// tryReopen reopens the file and logs the result. The caller holds mu.
 func (d *DB) tryReopen() {
 	if free, err := d.Free(); err == nil && free < reopenFree {
-		return // it would be for nothing, and opening a file is dear
+		return // the attempt would be expensive and would fail
 	}
 	if err := d.reopen(); err != nil {
-		d.log.Warn("the shadow's file cannot be opened again yet; it is tried again", "error", err)
+		d.log.Warn("could not reopen the shadow's file; retrying", "error", err)
 		return
 	}
 	d.log.Info("the shadow's file is open again", "position", d.stored.Commit.String())
 }
 
-// reopen opens the file again once every other connection to it is closed; until then their statements are interrupted.
+// reopen reopens the file. If other connections are still open, it interrupts their statements and fails.
 func (d *DB) reopen() error {
 	if n := d.db.Load().Interrupt(d.w); n > 0 {
 		return fmt.Errorf("%d statements must end first", n)
@@ -458,7 +449,7 @@ func (d *DB) reopen() error {
 	if err != nil {
 		return err
 	}
-	// what was read is newer than what is remembered; whether the last commit happened is decided by it
+	// The file, not the state in memory, determines whether the last commit happened.
 	d.w, d.pos, d.stored, d.events, d.forgot = n.w, n.pos, n.stored, n.events, 0
 	d.forms, d.memory, d.block = n.forms, n.memory, n.block
 	d.tables, d.shapes, d.known, d.placed, d.parents = n.tables, n.shapes, n.known, n.placed, n.parents
@@ -471,7 +462,7 @@ func (d *DB) reopen() error {
 	return nil
 }
 
-// SetMemory changes how much memory DuckDB may use, in its words, such as 2GB.
+// SetMemory sets DuckDB's memory limit, given in DuckDB's syntax, such as 2GB.
 func (d *DB) SetMemory(limit string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

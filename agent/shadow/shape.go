@@ -15,17 +15,17 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// resolve finds the table and the shape that a change has, and brings the table to that shape when it is new.
+// resolve finds a change's table and version, and alters the table if the definition is new.
 func (d stream) resolve(message *change.Relation, tx *change.Tx) (*known, error) {
 	if k := d.known[message.OID]; k != nil && k.message == message {
 		return k, nil
 	}
 	rel := message
 	t := d.tables[rel.OID]
-	if t != nil && t.Version > 0 && !d.replaying { // the segments tell the version itself
+	if t != nil && t.Version > 0 && !d.replaying { // segments record the version
 		rel = table.Numbered(rel, t.Shape())
 		if now := t.Shape(); d.adopted[message.OID] == message && table.SchemaRenamed(rel, now) {
-			renamed := *now // its schema was renamed since, which the stream does not tell
+			renamed := *now // the stream does not report schema renames
 			renamed.Trace, rel = rel.Trace, &renamed
 		}
 	}
@@ -44,7 +44,7 @@ func (d stream) resolve(message *change.Relation, tx *change.Tx) (*known, error)
 	}
 	k := &known{message: message, t: t, version: v, form: d.forms.of(shapeKey{rel.OID, v}), labeled: d.labeled(rel)}
 	if t.Filter.Holds(tx.CommitLSN, tx.XID) {
-		return k, nil // an older shape than the copy's; only the log needs it
+		return k, nil // older than the copy's definition; only the change log needs it
 	}
 	if t.Synced && t.Dropped == 0 && !t.Unlogged {
 		if err := d.adapt(t, rel, v, tx); err != nil {
@@ -58,8 +58,7 @@ func (d stream) resolve(message *change.Relation, tx *change.Tx) (*known, error)
 	return k, nil
 }
 
-// adapt brings a table to the shape that a change has. A replay has no sessions, and the journal tells it of every
-// change of shape.
+// adapt alters a table to match a change's definition. During a replay, journal events do this instead.
 func (d stream) adapt(t *table.Table, rel *change.Relation, v int32, tx *change.Tx) error {
 	if d.replaying {
 		return nil
@@ -78,9 +77,8 @@ func (d stream) adapt(t *table.Table, rel *change.Relation, v int32, tx *change.
 	return nil
 }
 
-// Reshape brings a table to a shape that the catalog showed, for a change of columns that no row has followed yet.
-// seen tells which transactions the catalog showed, at its time: where it is older than the shape that the stream
-// brought, it is left alone.
+// Reshape alters a table to a definition from the catalog, for a column change that no row change has followed yet.
+// seen is the snapshot of the catalog poll. Reshape does nothing if the stream has delivered a newer definition.
 func (d stream) Reshape(_ context.Context, rel *change.Relation, seen *table.Filter, at table.Mark) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -100,8 +98,8 @@ func (d stream) Reshape(_ context.Context, rel *change.Relation, seen *table.Fil
 			return err
 		}
 		if t.Version != v || !table.RowsKept(t.Trace, rel.Trace, nil, rel) {
-			// The stream's rows may be of the new columns already: at a commit the catalog shows a change a moment
-			// later than the log does.
+			// Streamed rows may already have the new columns, because a commit reaches the WAL before it becomes
+			// visible.
 			err = d.reshape(t, v, rel.Trace, !table.Twins(t.Shape(), rel), at)
 		}
 		t.Trace, t.Changed = rel.Trace, true
@@ -110,9 +108,9 @@ func (d stream) Reshape(_ context.Context, rel *change.Relation, seen *table.Fil
 	})
 }
 
-// reshape merges everything and gives a table the storage of another shape, with its rows. Where the rows of the new
-// shape cannot be known from the old ones, the table is marked for a new copy instead; not sure says that it is not
-// known which of the changes came before.
+// reshape merges all changes and moves a table's rows to storage for a new definition. It marks the table for a new
+// copy instead if the new rows cannot be derived from the old ones, or if sure is false because it is unknown which
+// changes preceded the new definition.
 func (d stream) reshape(t *table.Table, v int32, trace *change.Trace, sure bool, in table.Mark) error {
 	lost := !sure || !t.Carries(v, trace)
 	if err := d.happen(event{Reshape: &reshaped{OID: t.OID, Version: v, Lost: lost, In: in}}); err != nil {
@@ -121,8 +119,7 @@ func (d stream) reshape(t *table.Table, v int32, trace *change.Trace, sure bool,
 	return d.carryOver(t, v, lost, in)
 }
 
-// fit makes room for values that a column's DuckDB type cannot hold: from then on the column is kept as PostgreSQL's
-// text, and that is said.
+// fit switches a column to text storage if its DuckDB type cannot hold a value of the row.
 func (d stream) fit(k *known, tx *change.Tx, row []change.Value) error {
 	for _, i := range k.risky {
 		if i < len(row) && row[i].State == change.Set && !duckdb.Fits(k.t.Current().Types[i], row[i].Text) {
@@ -134,8 +131,7 @@ func (d stream) fit(k *known, tx *change.Tx, row []change.Value) error {
 	return nil
 }
 
-// AsText names the columns of a table, today's and earlier ones, that are or were kept as text although DuckDB has a
-// type for them.
+// AsText lists a table's current and former columns that are or were stored as text instead of their DuckDB type.
 func (d reader) AsText(oid uint32) []string {
 	d.mu.Read()
 	defer d.mu.Unlock()
@@ -159,7 +155,7 @@ func (d stream) widen(t *table.Table, col int, in table.Mark) error {
 	return t.Writer(d.w).Widen(col, d.last(), in)
 }
 
-// carryOver is reshape, when it is known whether the rows are lost.
+// carryOver performs reshape once it is known whether the rows are lost.
 func (d stream) carryOver(t *table.Table, v int32, lost bool, in table.Mark) error {
 	if err := d.mergePending(d.pos.Commit, nil); err != nil {
 		return err
@@ -168,9 +164,8 @@ func (d stream) carryOver(t *table.Table, v int32, lost bool, in table.Mark) err
 	return t.Writer(d.w).Reshape(v, lost, d.last(), d.looked, in)
 }
 
-// Place tells which partitioned tables each table is a part of, as the catalog showed at now; same is a time up to
-// which it showed what was placed before, zero if there is none. Tables that are not loaded yet are placed by a later
-// call.
+// Place records the parents of each table as of now. same is the last time at which the catalog showed the previous
+// parents, or zero. Tables that are not loaded yet are left to a later call.
 func (d stream) Place(_ context.Context, parents map[uint32][]uint32, now, same table.Mark) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -184,7 +179,7 @@ func (d stream) Place(_ context.Context, parents map[uint32][]uint32, now, same 
 		}
 		for oid, of := range parents {
 			t := d.tables[oid]
-			if t != nil && t.Unlogged { // it leaves what it was a part of, and becomes a part of others once it is logged
+			if t != nil && t.Unlogged { // an unlogged table can leave parents but not join any
 				of = slices.DeleteFunc(slices.Clone(of), func(parent uint32) bool { return !t.PartOf(parent) })
 			}
 			if t == nil || !t.Synced && !t.Unlogged {
@@ -208,17 +203,17 @@ func (d stream) Place(_ context.Context, parents map[uint32][]uint32, now, same 
 	})
 }
 
-// Member is how a table's changes reach the stream. Its key is another one whenever changes may have passed it by,
-// or the table has moved; an empty key means that none arrive.
+// Member describes a table's publication membership. Key changes whenever the stream may have missed changes or the
+// table moved to another publication. An empty Key means that the table is not published.
 type Member struct {
 	Key  string
-	From string // the key that it had until it moved, if it has
-	Left bool   // the publication had left changes out
+	From string // the key before a move, if any
+	Left bool   // the publication omitted changes
 }
 
-// sameWay says whether a table has been in a publication all the time between two looks at its key, which has the numbers
-// of the publication, its last change, the table's place in it, the publication's owner, and the partition's attachments.
-// A new owner is a change, too. Earlier releases left the last two out.
+// sameWay reports whether a table stayed published between two observations of its key. The key consists of the
+// publication, its last change, the table's membership, the publication's owner and the partition's attachments.
+// Changing the owner also counts as a change of the publication. Keys from earlier releases lack the last two parts.
 func sameWay(was, now string) bool {
 	a, b := strings.Split(was, "/"), strings.Split(now, "/")
 	if len(a) < 3 || len(b) < 5 {
@@ -228,9 +223,8 @@ func sameWay(was, now string) bool {
 	return a[0] == b[0] && (a[1] == b[1] || owned) && a[2] == b[2] && (len(a) < 5 || a[4] == b[4])
 }
 
-// Published compares tables' ways into the stream with those that were known before. Where changes may have passed
-// by, the table's rows are not known from the last look at the catalog on, until it is copied again; these tables are
-// returned.
+// Published compares the tables' publication memberships with the known ones, and returns the tables whose changes may
+// have been missed. Their rows are unknown from the last catalog poll until they are copied again.
 func (d stream) Published(_ context.Context, members map[uint32]Member) (lapsed []uint32, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -238,7 +232,7 @@ func (d stream) Published(_ context.Context, members map[uint32]Member) (lapsed 
 		for oid, m := range members {
 			t := d.tables[oid]
 			if t == nil {
-				continue // it is to be loaded first
+				continue // not loaded yet
 			}
 			was := t.Member
 			if was == "" {

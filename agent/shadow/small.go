@@ -12,29 +12,28 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Small is a small table whose rows are loaded together with those of others. Until then they wait in memory.
+// Small buffers the rows of a small table in memory, to be loaded together with other small tables.
 type Small struct {
 	Relation change.Relation
-	Note     string // on the table, see DB.Note
-	Rows     int64  // how many it has
+	Note     string // see DB.Note
+	Rows     int64
 	rows     []byte // packed
-	large    int    // bytes from which a value is kept apart from its row
+	large    int    // see Options.Large
 	asText   []string
 	octal    bool
 }
 
-// maxSmall is how many bytes of rows a small table has.
 const maxSmall = 256 << 10
 
-// ErrNotSmall says that a table must be loaded by itself, for its size or that of a value.
-var ErrNotSmall = errors.New("the table is not a small one")
+// ErrNotSmall means that a table must be loaded separately, because it or one of its values is too large.
+var ErrNotSmall = errors.New("the table is not small")
 
-// Small begins to gather a table's rows.
+// Small returns an empty buffer for a table's rows.
 func (d loads) Small(rel *change.Relation) *Small {
 	return &Small{Relation: *rel, large: d.options.Large}
 }
 
-// Row adds one row, all of whose values are PostgreSQL's text.
+// Row adds a row in text format.
 func (s *Small) Row(row []change.Value) error {
 	for i := range row {
 		if v := row[i].Text; len(v) >= s.large || table.Marked(v, false) || table.Marked(v, true) {
@@ -48,7 +47,7 @@ func (s *Small) Row(row []change.Value) error {
 	return nil
 }
 
-// LoadSmall makes the rows of small tables their current ones, all at once. They show what Load describes.
+// LoadSmall atomically replaces the current rows of several small tables. lsn, at and filter are as for Load.
 func (d loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *table.Filter) error {
 	copies := make([]*Load, len(all))
 	for i, s := range all {
@@ -81,7 +80,7 @@ func (d loads) LoadSmall(all []*Small, lsn history.LSN, at time.Time, filter *ta
 	})
 }
 
-// tableOf gives what is known of a table, which may be nothing yet.
+// tableOf returns the known table, or a new unregistered one.
 func (d *state) tableOf(oid uint32) *table.Table {
 	if t := d.tables[oid]; t != nil {
 		return t
@@ -109,7 +108,7 @@ func (d loads) shapeSmall(all []*Small, copies []*Load) error {
 	return nil
 }
 
-// fit chooses the types in which a table is stored: a column with a value that does not fit its own is text.
+// fit chooses the storage types of a table, using text for any column with a value that does not fit.
 func (l *Load) fit(t *table.Table, rows []byte) error {
 	l.Gen = t.NextGen(&l.Relation)
 	risky := table.Risky(&l.Gen)
@@ -131,7 +130,7 @@ func (l *Load) fit(t *table.Table, rows []byte) error {
 	return nil
 }
 
-// storeSmall stores the rows. They do not count before they are installed.
+// storeSmall stores the rows, which stay invisible until they are installed.
 func (d loads) storeSmall(all []*Small, copies []*Load) error {
 	c, err := d.connect()
 	if err != nil {
@@ -148,13 +147,13 @@ func (d loads) storeSmall(all []*Small, copies []*Load) error {
 		}
 		oids[i] = l.Relation.OID
 	}
-	if err := forgetCopies(c, oids...); err != nil { // their tables have other rows
+	if err := forgetCopies(c, oids...); err != nil { // fill overwrote any interrupted copies
 		return err
 	}
 	return c.Commit()
 }
 
-// fill makes the copy's tables with packed rows. octal says that some text is no UTF-8.
+// fill creates the copy's tables from packed rows. octal is true if they contain invalid UTF-8.
 func (l *Load) fill(c *duckdb.Conn, rows []byte) (octal bool, err error) {
 	values, err := table.Unpack(nil, rows)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// PositionAt gives the last position that anything stored up to a time has, and when that was: of a commit or, as
-// Position does, of the reading of a table after it. It is 0 before the history.
+// PositionAt returns the LSN and time of the last commit, copy or renewal at or before a time. The LSN is 0 if the time
+// precedes all history.
 func (d reader) PositionAt(_ context.Context, at time.Time) (history.LSN, time.Time, error) {
 	d.lockFor(true)
 	defer d.mu.Unlock()
@@ -42,14 +42,14 @@ func (d reader) PositionAt(_ context.Context, at time.Time) (history.LSN, time.T
 	return last.LSN, last.Time, nil
 }
 
-// ReadableAt gives the tables that a copy of the database at a position needs; 0 is now.
+// ReadableAt returns the tables that a copy of the database as of an LSN needs; 0 means now.
 func (d reader) ReadableAt(at history.LSN) []change.Relation {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	return d.committed().RelationsAt(at)
 }
 
-// Knows refuses a time, given with its position, at which the rows of one of them are not known.
+// Knows returns an error if the rows of one of those tables are unknown at a point in time, whose LSN must be resolved.
 func (d reader) Knows(a history.AsOf) error {
 	d.lockFor(true)
 	defer d.mu.Unlock()
@@ -63,15 +63,15 @@ func (d reader) Lineages() []change.Lineage {
 	return d.committed().Lineages()
 }
 
-// ChangedSince names the tables that got other columns or a new copy after a position, and those that were dropped.
+// ChangedSince lists the tables that were altered or copied again after an LSN, and those that were dropped.
 func (d reader) ChangedSince(at history.LSN) (altered, dropped []string) {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	return d.committed().ChangedSince(at)
 }
 
-// Write writes the rows of a SELECT to a new Parquet file and gives their number. DuckDB can only write beside the
-// segments, so the file is moved, to a folder of the same file system.
+// Write writes the result of a SELECT to a new Parquet file and returns the row count. DuckDB can only write to the
+// segment directory, so the file is moved from there and must be on the same file system.
 func (d reader) Write(ctx context.Context, sql, file string) (int64, error) {
 	c, err := d.connect()
 	if err != nil {

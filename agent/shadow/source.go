@@ -18,15 +18,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// reader answers what was stored at a time: which tables there were, and with which rows.
+// reader reads the tables and their rows as of a point in time.
 type reader struct {
 	*state
 	*readings
 }
 
-// Source gives the DuckDB SELECT that yields a relation under its own column names. It merges first what is not
-// merged yet of it, so that the answer holds everything captured up to now; all relations show the same point in
-// time. It must be asked for, and its query begun, within a Reading.
+// Source returns the DuckDB SELECT for a relation, with the relation's column names. It first merges pending changes,
+// so that all relations show the same, latest point in time. Call it and start its query within a Reading.
 func (d reader) Source(ctx context.Context, ref history.Ref) (sql string, err error) {
 	return d.fetched(ctx, ofThePast(ref), func(log table.Log) (string, error) { return d.source(ctx, ref, log) })
 }
@@ -54,10 +53,9 @@ func (d reader) source(ctx context.Context, ref history.Ref, log table.Log) (str
 	return sql, err
 }
 
-// Diff gives the SELECT of what differs in a table between two points in time: one row for each key, or for each row
-// too many where there is no key. Its columns are change, primary_key, before, after (jsonb) and changed_columns
-// (text[]), in PostgreSQL's text forms. The columns that both of them have are compared, by their numbers in the
-// catalog.
+// Diff returns a SELECT of a table's differences between two points in time: one row per key or, without a key, per
+// surplus row. Its columns are change, primary_key, before, after (jsonb) and changed_columns (text[]), in text format.
+// Only columns that exist at both times are compared, matched by attribute number.
 func (d reader) Diff(ctx context.Context, oid uint32, before, after history.AsOf) (string, error) {
 	return d.fetched(ctx, true, func(log table.Log) (string, error) { return d.diff(ctx, oid, before, after, log) })
 }
@@ -71,28 +69,27 @@ func (d reader) diff(ctx context.Context, oid uint32, before, after history.AsOf
 	t := d.committed()[oid]
 	if t == nil || len(t.Epochs) == 0 {
 		return "", sqlerr.New(sqlerr.FeatureNotSupported, "only captured tables can be compared").
-			WithHint("Of a partitioned table, compare the partitions.")
+			WithHint("For a partitioned table, compare its partitions.")
 	}
 	return t.History(log).Diff(before, after)
 }
 
-// ofThePast says that other rows are wanted than the current ones.
 func ofThePast(ref history.Ref) bool { return ref.Versions || ref.AsOf != (history.AsOf{}) }
 
-// lockFor takes the lock for a reader. One of the past waits for the end of a checkpoint without it, since its queries of the
-// log would wait with it, and hold up all others.
+// lockFor acquires the lock for a reader. A reader of history first waits for a running checkpoint, because its change
+// log queries would otherwise wait while holding the lock.
 func (d reader) lockFor(past bool) {
 	if d.mu.Read(); past {
 		d.mu.wake()
 	}
 }
 
-// fetched makes a SELECT under the lock, and then fetches what it reads from the object storage.
+// fetched generates a SELECT under the lock, then fetches the files that it reads from object storage.
 func (d reader) fetched(ctx context.Context, past bool, write func(table.Log) (string, error)) (string, error) {
 	var files []archive.File
 	sql, err := func() (string, error) {
 		d.lockFor(past)
-		defer d.mu.Unlock() // a statement that panics ends alone
+		defer d.mu.Unlock() // a panic must not leave the lock held
 		log := d.history()
 		log.Fetch = func(a *table.Away) string {
 			f := awayFile(a)
@@ -109,8 +106,8 @@ func (d reader) fetched(ctx context.Context, past bool, write func(table.Log) (s
 	return sql, d.options.away.Fetch(ctx, files)
 }
 
-// Moment gives a time its position: that of the last commit at or before it, so that all tables of a statement show
-// the same one. An LSN is one that a user gave, and becomes the agent's position for it.
+// Moment resolves a time to the LSN of the last commit at or before it, so that all tables of a statement agree. An LSN
+// given by a user is converted to the agent's LSN.
 func (d reader) Moment(_ context.Context, a history.AsOf) (_ history.AsOf, err error) {
 	if a.Time.IsZero() {
 		a.LSN, err = d.Forks().Resolve(a.LSN)
@@ -126,14 +123,14 @@ func (d reader) Moment(_ context.Context, a history.AsOf) (_ history.AsOf, err e
 	return a, err
 }
 
-// At tells which table had a name at a time, and with which columns; nil when none that was captured had it.
+// At returns the table that had a name at a point in time, with its columns, or nil if no captured table had the name.
 func (d reader) At(_ context.Context, n history.Named, a history.AsOf) (*history.Shape, error) {
 	d.lockFor(a != history.AsOf{})
 	defer d.mu.Unlock()
 	return d.committed().At(d.history(), d.parents, n, a)
 }
 
-// LSNAt gives the position of the last transaction that had committed at a time, by the primary's clock.
+// LSNAt returns the LSN of the last commit at or before a time on the primary's clock.
 func (d reader) LSNAt(_ context.Context, at time.Time) (history.LSN, error) {
 	d.lockFor(true)
 	defer d.mu.Unlock()
@@ -145,9 +142,8 @@ func (d reader) LSNAt(_ context.Context, at time.Time) (history.LSN, error) {
 	return lsn, err
 }
 
-// ShapeChanges gives the changes of the schema that showed in the tables' own shapes since capture began, oldest
-// first, each under the name that its table had after it. From is when capture began: what tables were like before it
-// is not known. Indexes, constraints and defaults do not show in shapes.
+// ShapeChanges returns the changes of table definitions since capture began at from, oldest first. Each uses the
+// table's name after the change. Indexes, constraints and defaults are not tracked.
 func (d reader) ShapeChanges(context.Context) (from time.Time, events []forecast.SchemaEvent, err error) {
 	d.mu.Read()
 	defer d.mu.Unlock()
@@ -158,21 +154,20 @@ func (d reader) ShapeChanges(context.Context) (from time.Time, events []forecast
 //go:embed views/*.sql
 var viewFiles embed.FS
 
-// readableMark stands in a view's text for the tables whose changes may be shown.
+// readableMark is the placeholder in a view for the tables whose changes may be shown.
 const readableMark = "/*readable*/"
 
-// shownMark stands in a view's text for whether a change is of such a table. A caller's condition may be computed for
-// rows that the view leaves out, and its error would show their values, so these are NULL there.
+// shownMark is the placeholder for whether a change may be shown. Hidden values must be NULL, because a user's
+// condition may be evaluated on filtered rows and reveal their values in an error.
 const shownMark = "/*shown*/"
 
-// keysMark stands in a view's text for the tables whose keys may be shown: how far a sequence has come is data, as it
-// is in pg_sequences.
+// keysMark is the placeholder for the tables whose keys may be shown. As in pg_sequences, a sequence's value is data.
 const keysMark = "/*keys*/"
 
-// withinMark stands in a view's text, after a time, for the condition that it may lie in a minute that is to be counted.
+// withinMark is the placeholder for a range condition on the time expression that precedes it.
 const withinMark = "/*within*/"
 
-// within is what withinMark stands for: all of every minute of which a row is wanted.
+// within returns the condition for withinMark. It covers each requested minute completely.
 func within(ref history.Ref, view string) string {
 	if view == "change_log" && slices.Contains(ref.Unread, "forecast_run") && slices.Contains(ref.Unread, "surprise") {
 		return "IS NULL AND false"
@@ -182,13 +177,13 @@ func within(ref history.Ref, view string) string {
 		cmp.Or(ref.Within.Until, "NULL"))
 }
 
-// primaryMark stands in a view's text for the LSN that a change had on the primary.
+// primaryMark is the placeholder for a change's LSN on the primary.
 const primaryMark = "/*primary*/"
 
-// includedViews maps the marks that stand for another view's text to its file.
+// includedViews maps placeholders to the view files that replace them.
 var includedViews = map[string]string{"/*errors*/": "views/forecast_errors.sql", "/*limits*/": "views/limits_forecast.sql"}
 
-// view gives the SELECT of one of the relations of schema foreshadow that the shadow itself answers.
+// view returns the SELECT for a relation of schema foreshadow that the shadow provides.
 func (d reader) view(ref history.Ref) (string, error) {
 	name := strings.TrimPrefix(ref.Name, "foreshadow.")
 	if name == "tables" && !ref.Omissions {
@@ -216,7 +211,7 @@ func (d reader) view(ref history.Ref) (string, error) {
 		b = bytes.Replace(b, []byte(mark), included, 1)
 	}
 	b = []byte(d.requestMarks(ref, name).Replace(string(b)))
-	// whoever may read all tables sees messages too
+	// A user who may read all tables also sees messages.
 	list, shown, keys := fmt.Sprintf("SELECT DISTINCT oid FROM shapes UNION ALL SELECT %d", noTable), "true", "['*']"
 	if ref.Readable != nil {
 		list, keys = "NULL", "['']"
@@ -241,7 +236,7 @@ func (d reader) view(ref history.Ref) (string, error) {
 		within(ref, name), primaryMark, primaryLSN(d.Forks())).Replace(string(b))), nil
 }
 
-// requestMarks replaces the marks by which views, omissions.sql above all, learn what is asked and by whom.
+// requestMarks replaces the placeholders that describe the request and the user, mainly in omissions.sql.
 func (d reader) requestMarks(ref history.Ref, name string) *strings.Replacer {
 	expired := int64(0) // the time before which changes have expired, in microseconds
 	for _, t := range d.committed() {
@@ -258,7 +253,7 @@ func (d reader) requestMarks(ref history.Ref, name string) *strings.Replacer {
 		"/*expired*/", fmt.Sprint(expired), "/*since*/", cmp.Or(ref.Within.Since, "NULL"))
 }
 
-// tablesView lists the captured tables with their counts as they are now.
+// tablesView returns a SELECT of the captured tables with their current counts.
 func (d reader) tablesView(ref history.Ref) string {
 	parts := []string{"SELECT NULL::VARCHAR AS relation, NULL::UINTEGER AS oid, NULL::INTEGER AS schema_version, " +
 		"NULL::VARCHAR AS replica_identity, " +

@@ -19,67 +19,66 @@ import (
 	"foreshadow/sql/history"
 )
 
-// state is what is stored, and how one transaction after the other changes it: the log, the tables with their pending
-// changes, and where all of that stands. Whoever uses it holds mu; statements read through connections of their own
-// and see committed states only.
+// state is the writer's view of the change log, the tables, their pending changes and the position. mu guards it.
+// Statements read through separate connections and see only committed data.
 type state struct {
 	log      *slog.Logger
 	options  Options
-	db       atomic.Pointer[duckdb.DB] // another one once the file had to be opened again
+	db       atomic.Pointer[duckdb.DB] // replaced when the file is reopened
 	archive  *archive.Archive
 	measured *measurements.Journal
-	memory   float64 // bytes that DuckDB may use
-	block    int64   // bytes of a block of the file
+	memory   float64 // DuckDB's memory limit in bytes
+	block    int64   // the file's block size in bytes
 
-	moving    sync.Mutex // held while the past is moved away; taken before mu
+	moving    sync.Mutex // held while offloading history; taken before mu
 	turn      sync.Mutex // see inTurn; taken before mu
 	mu        lock
 	w         *duckdb.Conn
-	out       *writer              // made again after a rollback
+	out       *writer              // recreated after a rollback
 	values    *archive.ValueWriter // large values of the open transaction
-	open      bool                 // a transaction's first parts are appended and its commit is still to come
-	cut       bool                 // these parts were lost; nothing is appended until the transaction is given up
-	replaying bool                 // what is stored comes from the segments
+	open      bool                 // a large transaction is partly appended
+	cut       bool                 // its parts were lost; Append fails until Abort
+	replaying bool                 // rebuilding from the segments
 	pos       position
 	stored    position    // as committed
 	passed    history.LSN // see Passed
-	heard     time.Time   // when the last transaction came, or the process began
-	events    int64       // the last number in the journal
+	heard     time.Time   // when the last transaction arrived, or the process started
+	events    int64       // record number of the last event
 	happened  []record    // events of the open transaction
-	shaped    [][]any     // rows of the table shapes that it adds
-	forgot    int64       // up to where the journal was emptied
+	shaped    [][]any     // rows that the open transaction adds to table shapes
+	forgot    int64       // journal records up to this number are deleted
 	tables    table.Set
 	before    table.Set // the tables as committed, while a large transaction is open
 	shapes    map[uint32]*table.Shapes
 	forms     *forms
 	known     map[uint32]*known
-	adopted   map[uint32]*change.Relation // the stream's shape that each table was brought to last
+	adopted   map[uint32]*change.Relation // the last relation message applied to each table
 	old       oldTexts
-	relabels  int               // how often stored texts have changed since the start
-	placed    table.Mark        // when the tables' places in partitioned ones were last known
+	relabels  int               // number of relabelings since startup
+	placed    table.Mark        // when the parents of all tables were last known
 	looked    table.Mark        // when the catalog was last seen unchanged
 	parents   table.Parents     // the partitioned tables
-	members   map[uint32]string // every table's place in a publication, as this process saw it last
+	members   map[uint32]string // each table's last observed Member.Key
 
 	pending      map[uint32]*table.Pending
 	pendingCount int
 	pendingBytes int
-	spare        [][]table.Entry      // empty lists for the next pending changes
-	asked        map[uint32]time.Time // when a statement last asked for a table
+	spare        [][]table.Entry      // empty slices for reuse
+	asked        map[uint32]time.Time // when a statement last resolved each table
 	mergeTook    time.Duration
-	mergeEach    time.Duration // for each change
+	mergeEach    time.Duration // per change
 	mergedAt     time.Time
 	compactTook  time.Duration
 	compactedAt  time.Time
-	relieved     int64 // what was stored when relieve last found enough memory
+	relieved     int64 // stored.N at the last successful relieve
 
 	gaps      atomic.Pointer[Gaps]
-	octal     atomic.Pointer[[]string] // the tables that have text that is no UTF-8
+	octal     atomic.Pointer[[]string] // tables that contain invalid UTF-8
 	showing   atomic.Pointer[[]string] // see listShowing
-	copied    atomic.Uint64            // no table's copy is of a later position, see Ahead
-	turns     atomic.Int64             // how often a table has got another SELECT, see reader.fresh
-	lastAsked atomic.Int64             // nanoseconds of Unix time
-	kick      chan struct{}            // wakes the background, which merges
+	copied    atomic.Uint64            // see Copied
+	turns     atomic.Int64             // counts changes of any table's SELECT; see reader.fresh
+	lastAsked atomic.Int64             // Unix nanoseconds
+	kick      chan struct{}            // wakes the background merge
 }
 
 func newState(o Options) *state {
@@ -89,7 +88,7 @@ func newState(o Options) *state {
 		kick:    make(chan struct{}, 1)}
 }
 
-// Looked tells a time at which the catalog surely was still as it was seen before.
+// Looked records a time at which the catalog was certainly still unchanged.
 func (d stream) Looked(m table.Mark) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -98,7 +97,6 @@ func (d stream) Looked(m table.Mark) {
 	}
 }
 
-// committed are the tables as everybody may see them.
 func (d *state) committed() table.Set {
 	if d.open {
 		return d.before
@@ -108,24 +106,24 @@ func (d *state) committed() table.Set {
 
 func (d *state) last() table.Mark { return table.Mark{LSN: d.pos.Commit, Time: d.pos.Time} }
 
-// lose says that a table's rows are not known from now on, until they are copied again.
+// lose marks a table's rows as unknown until they are copied again.
 func (d *state) lose(t *table.Table) { t.Lose(d.last(), d.looked) }
 
-// happenLost is lose that the journal tells of.
+// happenLost is lose with a journal event.
 func (d *state) happenLost(t *table.Table) error {
 	d.lose(t)
 	return d.happen(event{Lose: &t.OID})
 }
 
-// reach is the last commit, or the last copy or reading of a table after it.
+// reach returns the last commit, or a later copy or renewal.
 func (d *state) reach() table.Mark {
 	return d.committed().Reach(table.Mark{LSN: d.stored.Commit, Time: d.stored.Time}, max(d.stored.End, d.passed))
 }
 
-// history is what tables ask of the log.
+// history returns the change log access that package table needs.
 func (d *state) history() table.Log {
 	read := d.w.Rows
-	if d.open { // the writer sees its first parts
+	if d.open { // the writer's connection sees uncommitted parts
 		read = d.read
 	}
 	return table.Log{Read: read, Commit: d.pos.Commit, End: func() history.LSN {
@@ -133,7 +131,7 @@ func (d *state) history() table.Log {
 	}}
 }
 
-// shapesOf gives the shapes that a table ever had, also of one that is still to be made.
+// shapesOf returns all definitions of a table, which need not exist yet.
 func (d *state) shapesOf(oid uint32) *table.Shapes {
 	s := d.shapes[oid]
 	if s == nil {
@@ -145,7 +143,7 @@ func (d *state) shapesOf(oid uint32) *table.Shapes {
 
 func (d *state) newTable(oid uint32) *table.Table { return table.NewTable(oid, d.shapesOf(oid)) }
 
-// reload reads the committed state; it is used at the start and after a rollback.
+// reload reads the committed state, at startup and after a rollback.
 func (d *state) reload() error {
 	for _, t := range d.tables {
 		t.EndCompaction()
@@ -217,7 +215,7 @@ func (d *state) reload() error {
 	return d.readPending()
 }
 
-// readMeta reads the JSON that is stored under a key into to, and gives its text: none where there is nothing.
+// readMeta decodes the JSON stored under key into to, and returns its text, or "" if the key is missing.
 func (d *state) readMeta(key string, to any) (text string, err error) {
 	text, ok, err := duckdb.One[string](d.w, "SELECT value FROM meta WHERE key = $1", key)
 	if err == nil && ok {
@@ -231,7 +229,7 @@ func (d *state) readMeta(key string, to any) (text string, err error) {
 
 func lsn(v any) history.LSN { n, _ := v.(int64); return history.LSN(n) }
 
-// save writes the state of the tables that changed and the position into the open transaction.
+// save writes the position and the states of changed tables in the open transaction.
 func (d *state) save() error {
 	if err := d.keepValues(d.values); err != nil {
 		return err
@@ -257,7 +255,7 @@ func (d *state) save() error {
 		list, states = append(list, fmt.Sprint(oid)), append(states, []any{oid, string(b), d.pos.N + 1})
 	}
 	if len(list) > 0 {
-		d.pos.N++ // the states are newer than what the journal has so far
+		d.pos.N++ // the states follow all journal records so far
 		if err := d.w.Exec("DELETE FROM tables WHERE oid IN (" + strings.Join(list, ", ") + ")"); err != nil {
 			return err
 		}
@@ -272,8 +270,8 @@ func (d *state) save() error {
 		d.looked.Time, p.N, p.mergedN, uint64(p.Proof))
 }
 
-// transact runs f in a transaction of the writer, or within the one that is open. After an error everything since the
-// last commit is undone, in memory too.
+// transact runs f in a new writer transaction, or in the open one. An error rolls back a new transaction, including the
+// state in memory.
 func (d *state) transact(f func() error) error {
 	if d.open {
 		return f()
@@ -292,7 +290,7 @@ func (d *state) transact(f func() error) error {
 	return d.commit()
 }
 
-// compute notes the generated columns that the catalog showed at a time, where nothing else has changed.
+// compute records a table's generated columns from the catalog when nothing else has changed.
 func (d *state) compute(t *table.Table, all []change.Generated, at table.Mark) error {
 	if !t.Compute(all, at) {
 		return nil
@@ -300,7 +298,6 @@ func (d *state) compute(t *table.Table, all []change.Generated, at table.Mark) e
 	return d.transact(func() error { return nil })
 }
 
-// transactMerged is transact once every change is merged.
 func (d *state) transactMerged(f func() error) error {
 	if err := d.mergeAll(); err != nil {
 		return err
@@ -308,12 +305,11 @@ func (d *state) transactMerged(f func() error) error {
 	return d.transact(f)
 }
 
-// commit ends the writer's transaction. An error can come after the commit became durable, which only the file can
-// tell, opened again.
+// commit commits the writer's transaction. After an error, only reopening the file reveals whether it is durable.
 func (d *state) commit() error {
 	for _, t := range d.tables {
 		if t.Changed && t.Turned() {
-			d.turns.Add(1) // before anybody can see it
+			d.turns.Add(1) // before the commit becomes visible
 			d.noteCopy(t)
 		}
 	}
@@ -350,11 +346,11 @@ func (d *state) rollback() {
 	}
 	if err := d.reload(); err != nil {
 		d.db.Load().Invalidate()
-		d.log.Error("reading the shadow's state after a rollback failed", "error", err)
+		d.log.Error("could not read the shadow's state after a rollback", "error", err)
 	}
 }
 
-// version finds the number of a shape, and records it when it is new.
+// version returns the version number of a table definition, and records the definition if it is new.
 func (d *state) version(rel *change.Relation) (int32, error) {
 	all := d.shapesOf(rel.OID)
 	for i := len(*all) - 1; i >= 0; i-- {
@@ -378,14 +374,13 @@ func (d *state) version(rel *change.Relation) (int32, error) {
 	return r.Version, d.happen(event{Shape: &r})
 }
 
-// noteOctal remembers that a table has text that is no UTF-8, which is said to users.
 func noteOctal(t *table.Table) {
 	if !t.Octal {
 		t.Octal, t.Changed = true, true
 	}
 }
 
-// Octal names the tables that have text that is no UTF-8. Its bytes are kept, and shown in octal digits.
+// Octal lists the tables that contain invalid UTF-8. Such bytes are preserved and shown as octal escapes.
 func (d *state) Octal() []string {
 	if names := d.octal.Load(); names != nil {
 		return *names
@@ -393,7 +388,7 @@ func (d *state) Octal() []string {
 	return nil
 }
 
-// LostValues names the files of large values some of which cannot be read.
+// LostValues lists the large-value files that are partly or wholly unreadable.
 func (d *state) LostValues() (names []string) {
 	for _, f := range d.archive.Values().Lost() {
 		names = append(names, f.Name)
@@ -401,8 +396,8 @@ func (d *state) LostValues() (names []string) {
 	return names
 }
 
-// valid shows bytes of a JSON text's strings that are no UTF-8, which a "char" before PostgreSQL 16 and a database
-// without an encoding can have, as the tables do.
+// valid escapes invalid UTF-8 in JSON strings, as the tables do. Such bytes can come from a "char" before PostgreSQL 16
+// or from an SQL_ASCII database.
 func valid(b []byte) []byte {
 	if utf8.Valid(b) {
 		return b
@@ -410,7 +405,6 @@ func valid(b []byte) []byte {
 	return duckdb.Octal(b, `\\`)
 }
 
-// listOctal brings the list of such tables up to date.
 func (d *state) listOctal() {
 	names := d.tables.Names(func(t *table.Table) bool { return t.Octal && t.Dropped == 0 })
 	d.octal.Store(&names)

@@ -1,6 +1,6 @@
-// Package archive keeps the shadow a second time, in checksummed Parquet files apart from DuckDB's own: a checkpoint
-// of everything, and segments with what came since. It writes and deletes these files and says what is durable in
-// them. What the records mean is the affair of agent/shadow, which rebuilds its DuckDB file from them.
+// Package archive keeps a second copy of the shadow in checksummed Parquet files: a full checkpoint, and segments with
+// the later records. Sealing writes new records to a segment. The package manages these files and tracks what is
+// durable. agent/shadow interprets the records and can rebuild its DuckDB file from them.
 package archive
 
 import (
@@ -19,85 +19,81 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Bounds of sealing.
 const (
-	sealBytes     = 64 << 20  // of the journal, before its time
-	MergeSegments = 32        // of one level become one of the next
-	mergeBytes    = 256 << 20 // above which segments stay as they are
+	sealBytes     = 64 << 20  // journal growth that triggers an early seal
+	MergeSegments = 32        // segments of one level that are merged into one
+	mergeBytes    = 256 << 20 // larger sets of segments are not merged
 )
 
-// Source is the database that is archived. Its methods may be called by several goroutines at once.
+// Source is the database to archive. Its methods may be called concurrently.
 type Source interface {
 	Connect() (*duckdb.Conn, error)
-	// Place is where the database stands in the connection's transaction; aside is the least number of the journal's
-	// other part.
+	// Place returns the position in c's transaction. aside is a lower bound for the measurement journal's number.
 	Place(c *duckdb.Conn, aside int64) (Place, error)
-	// Records is the SELECT of the changes and the journal's records after a place.
+	// Records returns a SELECT of the changes and journal records after a place.
 	Records(after Place) string
-	// Named gives the files that the journal names after a number: those of copies, and those of large values.
+	// Named returns the copy files and large-value files that the journal references after a record number.
 	Named(c *duckdb.Conn, after int64) (copies, values []File, err error)
-	// Log lists the parts of the change log after a place, the beginning if it is zero, up to another one.
+	// Log lists the exports of the change log between two places. A zero after means the beginning.
 	Log(after, upTo Place) []table.Export
-	// Snapshot begins a transaction, and tells what it holds besides the log; it is nil while a large transaction is
-	// open.
+	// Snapshot begins a transaction on c and lists its contents. It returns nil while a large transaction is open.
 	Snapshot(c *duckdb.Conn) (*Snapshot, error)
-	// Away lists the files that are only in an object storage.
+	// Away lists the files that exist only in object storage.
 	Away() ([]File, error)
-	// Forget removes the journal's records up to a place, which are sealed.
+	// Forget deletes the sealed journal records up to a place.
 	Forget(upTo Place) error
 }
 
-// Snapshot is what the database holds at one moment, besides the log.
+// Snapshot lists the contents of the database at one point in time, except for the change log.
 type Snapshot struct {
 	Tables []table.Export
-	Values []File // of large values
-	// the SELECTs of all references to them, of which a value may have several; none where a copy is under way, whose
-	// rows have references too
+	Values []File // files of large values
+	// References holds SELECTs of all references to large values. It is nil during a copy, which has references too.
 	References []string
 }
 
-// Options says when files are written.
+// Options configures an Archive.
 type Options struct {
 	Dir        string
-	Seal       time.Duration // how often
-	Checkpoint int64         // bytes of segments that are worth a checkpoint, at least
-	MinFree    int64         // bytes of the disk that capture needs; checkpoints and merges leave a quarter more
+	Seal       time.Duration // interval between seals
+	Checkpoint int64         // minimum segment bytes that trigger a checkpoint
+	MinFree    int64         // free disk bytes that capture needs; see Reserve
 	Log        *slog.Logger
-	OnStep     func(string) // tests stop the process here; nil does nothing
+	OnStep     func(string) // crash point for tests; may be nil
 }
 
-// Archive writes the files. Its methods may be called by several goroutines at once.
+// Archive manages the archive's files. Its methods may be called concurrently.
 type Archive struct {
 	Options
 	source Source
 	values atomic.Pointer[Values]
 
-	mu       sync.Mutex               // held by whoever replaces the manifest
-	manifest atomic.Pointer[Manifest] // what is durable
+	mu       sync.Mutex               // held while replacing the manifest
+	manifest atomic.Pointer[Manifest] // the durable manifest
 
-	// there are no segments that the shadow could be rebuilt from, until the next checkpoint
+	// bare is true if the shadow cannot be rebuilt from the archive until the next checkpoint.
 	bare          atomic.Bool
 	lowered       atomic.Pointer[lowered]
-	grown         atomic.Int64 // about how many bytes the journal took since the last seal
+	grown         atomic.Int64 // approximate journal bytes since the last seal
 	checkpointing atomic.Bool
-	unsealed      atomic.Pointer[error]   // of the last seal
-	failed        atomic.Pointer[failure] // the last checkpoint, if it did
+	unsealed      atomic.Pointer[error]   // error of the last seal
+	failed        atomic.Pointer[failure] // failure of the last checkpoint, or nil
 	exporting     sync.Mutex              // held while a checkpoint is written
 	hurry         chan struct{}
 	parts         sync.WaitGroup
 
 	holding sync.Mutex
-	holders int      // who reads files that the manifest named
-	dropped []string // files to remove once nobody does
+	holders int      // active calls of Hold
+	dropped []string // files to remove after the last release
 }
 
-// lowered is a position beyond which nothing that was sealed counts.
+// lowered caps the sealed LSN; see Lower.
 type lowered struct {
 	to     history.LSN
 	stored bool
 }
 
-// Open gives the archive of a folder, which does nothing before Start.
+// Open returns the archive of a directory. It does nothing before Start.
 func Open(o Options, source Source) *Archive {
 	if o.OnStep == nil {
 		o.OnStep = func(string) {}
@@ -107,28 +103,27 @@ func Open(o Options, source Source) *Archive {
 	return a
 }
 
-// Start goes on from a manifest, which fits the database. bare says that the shadow could not be rebuilt from it.
+// Start continues from a manifest that matches the database. bare is true if the manifest is not enough for a rebuild.
 func (a *Archive) Start(m *Manifest, bare bool) {
 	a.bare.Store(bare)
 	a.manifest.Store(m)
 }
 
-// Follow takes over the state of another archive of the same folder.
+// Follow takes over the state of another Archive for the same directory.
 func (a *Archive) Follow(o *Archive) {
 	a.manifest.Store(o.manifest.Load())
 	a.bare.Store(o.bare.Load())
 	a.values.Swap(o.Values()).leave()
 }
 
-// Values gives the large values.
+// Values returns the store of large values.
 func (a *Archive) Values() *Values { return a.values.Load() }
 
-// Manifest says what is sealed. It must not be changed.
+// Manifest returns the current manifest, which must not be modified.
 func (a *Archive) Manifest() *Manifest { return a.manifest.Load() }
 
-// Share notes, before this history is copied to an object storage, what the copy is surely to have in common with it:
-// the place that is stored there, and when what comes next was sealed. Another agent may go on from that, while this
-// folder gets further by itself.
+// Share records, before an upload to object storage, the place already stored there and the seal time of the state
+// being uploaded. This detects divergence if another agent continues from the upload while this directory advances too.
 func (a *Archive) Share(common *Place, next time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -140,16 +135,15 @@ func (a *Archive) Share(common *Place, next time.Time) error {
 	return a.switchTo(m)
 }
 
-// Lower says that nothing beyond a position counts as sealed, until the next seal. Say it before the shadow's own position
-// goes back, and again once that is stored: a seal that began in between may have read the old one.
+// Lower caps the sealed LSN until the next seal. Call it before the shadow's position moves back, and again once the
+// new position is stored, because a seal in between may have read the old position.
 func (a *Archive) Lower(to history.LSN, stored bool) { a.lowered.Store(&lowered{to, stored}) }
 
-// Grow says about how many bytes the journal has taken.
+// Grow adds to the estimate of the journal's unsealed size.
 func (a *Archive) Grow(bytes int) { a.grown.Add(int64(bytes)) }
 
-// Sealed is the position up to which everything is in segments too, which alone may be confirmed to the primary, and
-// when it was sealed. It is zero while nothing can be said, because a first checkpoint of an older shadow is still to
-// come.
+// Sealed returns the LSN up to which everything is archived, and when it was sealed. No later LSN may be confirmed to
+// the primary. It returns zero while an older shadow is waiting for its first checkpoint.
 func (a *Archive) Sealed() (history.LSN, time.Time) {
 	m := a.manifest.Load()
 	if a.bare.Load() {
@@ -162,7 +156,7 @@ func (a *Archive) Sealed() (history.LSN, time.Time) {
 	return end, m.SealedAt
 }
 
-// SealSoon asks for a seal now, for someone who waits for it.
+// SealSoon requests a seal without waiting for it.
 func (a *Archive) SealSoon() {
 	select {
 	case a.hurry <- struct{}{}:
@@ -170,7 +164,7 @@ func (a *Archive) SealSoon() {
 	}
 }
 
-// Run seals now and then, and makes a checkpoint where that has become worth it, until ctx ends.
+// Run seals periodically and writes checkpoints when they are due, until ctx ends.
 func (a *Archive) Run(ctx context.Context) {
 	defer a.parts.Wait()
 	tick := time.NewTicker(min(a.Options.Seal, 250*time.Millisecond))
@@ -195,12 +189,12 @@ func (a *Archive) Run(ctx context.Context) {
 		if err == nil {
 			a.CheckpointIfDue(ctx)
 		} else if ctx.Err() == nil {
-			a.Log.Warn("sealing the history failed; it is tried again, and until then the primary keeps its log", "error", err)
+			a.Log.Warn("could not seal the history; the primary retains its WAL until a retry succeeds", "error", err)
 		}
 	}
 }
 
-// Unsealed says why the last seal that was due failed, nil if it did not.
+// Unsealed returns the error of the last periodic seal, if any.
 func (a *Archive) Unsealed() error {
 	if err := a.unsealed.Load(); err != nil {
 		return *err
@@ -208,12 +202,12 @@ func (a *Archive) Unsealed() error {
 	return nil
 }
 
-// Seal puts what the journal has into a segment. When it returns, that is durable apart from the DuckDB file.
+// Seal writes the new journal records to a segment. When it returns, they are durable outside the DuckDB file.
 func (a *Archive) Seal() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.bare.Load() {
-		return nil // segments need a checkpoint to begin from
+		return nil // segments need a preceding checkpoint
 	}
 	if err := a.sealOnce(); err != nil {
 		return fmt.Errorf("seal the journal: %w", err)
@@ -272,12 +266,10 @@ func (a *Archive) sealOnce() error {
 	return nil
 }
 
-// name is a segment's file, by the numbers after and up to which it has the journal's two parts.
 func (s *Segment) name() string {
 	return fmt.Sprintf("%d.%d-%d.%d.parquet", s.From, s.FromAside, s.Place.N, s.Place.Aside)
 }
 
-// switchTo makes a manifest the one that counts.
 func (a *Archive) switchTo(m *Manifest) error {
 	if err := m.Write(a.Dir); err != nil {
 		return err
@@ -286,9 +278,8 @@ func (a *Archive) switchTo(m *Manifest) error {
 	return nil
 }
 
-// merge makes one segment of the last ones, when there are many of one level. A segment is written again once for
-// each level, so rarely. It waits for a checkpoint that is under way, which could not drop older segments together with
-// newer ones.
+// merge combines the last segments if there are many of one level, so each record is rewritten once per level. It does
+// nothing during a checkpoint, which could not drop a segment that mixes old and new records.
 func (a *Archive) merge() error {
 	if !a.exporting.TryLock() {
 		return nil
@@ -333,11 +324,10 @@ func (a *Archive) merge() error {
 	return nil
 }
 
-// Away lists the files that are only in an object storage.
+// Away lists the files that exist only in object storage.
 func (a *Archive) Away() ([]File, error) { return a.source.Away() }
 
-// Sweep removes files that neither the manifest nor the journal names: what a crash left. It must come before
-// anything is written.
+// Sweep removes crash leftovers: files that neither the manifest nor the journal references. Call it before any write.
 func (a *Archive) Sweep() error {
 	m := a.manifest.Load()
 	c, err := a.source.Connect()

@@ -15,17 +15,16 @@ import (
 	"foreshadow/sql/result"
 )
 
-// failure is a checkpoint that could not be made.
 type failure struct {
 	err   error
-	pause time.Duration // until the next one: it writes all of the history, perhaps for nothing again
+	pause time.Duration // backoff, because each attempt writes the whole history
 	next  time.Time
 }
 
 const longestPause = time.Hour
 
-// CheckpointIfDue begins a checkpoint when the segments since the last one weigh enough, or when files have had for long what
-// has expired and the disk has room for both. After one that failed it waits for a minute, and twice as long each time.
+// CheckpointIfDue starts a checkpoint if the segments have grown enough, or if expired data is due to be purged and the
+// disk has room for two checkpoints. After a failure, it backs off exponentially from one minute.
 func (a *Archive) CheckpointIfDue(ctx context.Context) {
 	m := a.manifest.Load()
 	segments, worth := m.worth()
@@ -47,12 +46,12 @@ func (a *Archive) CheckpointIfDue(ctx context.Context) {
 			pause = min(2*last.pause, longestPause)
 		}
 		a.failed.Store(&failure{err, pause, time.Now().Add(pause)})
-		a.Log.Warn("a checkpoint of the shadow failed; it is tried again, and until then its segments are kept",
+		a.Log.Warn("could not write a checkpoint of the shadow; its segments are kept until a retry succeeds",
 			"error", err, "pause", pause)
 	})
 }
 
-// Problem says why the last checkpoint failed, nil if it did not.
+// Problem returns the error of the last checkpoint, if any.
 func (a *Archive) Problem() error {
 	if last := a.failed.Load(); last != nil {
 		return last.err
@@ -60,16 +59,15 @@ func (a *Archive) Problem() error {
 	return nil
 }
 
-// Checkpoint exports everything that the shadow holds, as of one point in time, and drops the segments that it makes
-// needless. Neither readers nor the writer wait for it.
+// Checkpoint exports a consistent snapshot of the shadow and drops the segments that it covers. It blocks neither
+// readers nor the writer.
 func (a *Archive) Checkpoint(ctx context.Context) error {
 	return a.checkpoint(ctx, false)
 }
 
-// CheckpointAnew is Checkpoint where the files of the last one are lost.
+// CheckpointAnew is like Checkpoint, but reuses no files of the last checkpoint.
 func (a *Archive) CheckpointAnew(ctx context.Context) error { return a.checkpoint(ctx, true) }
 
-// checkpoint goes on from the log's files of the last one, unless all is to be written anew.
 func (a *Archive) checkpoint(ctx context.Context, anew bool) error {
 	a.exporting.Lock()
 	defer a.exporting.Unlock()
@@ -99,16 +97,16 @@ func (a *Archive) export(ctx context.Context, anew bool) error {
 	if anew {
 		old = nil
 	} else if old != nil && old.Place.N == next.Place.N && old.Place.Aside == next.Place.Aside {
-		return nil // it has all, and its files must stay what the manifest says
+		return nil // nothing changed; do not overwrite the manifest's files
 	}
 	if purge {
 		next.PurgedAt = time.Now().UTC()
-		if len(all.Values) == 0 || all.References != nil { // while a copy is under way, all large values stay
+		if len(all.Values) == 0 || all.References != nil { // large values are not purged during a copy
 			next.Purged = next.Place.N
 		}
 	}
 	if err := a.exportAll(ctx, c, old, next, all.Tables, purge); err != nil {
-		a.discardBut(now, next) // or each attempt would leave more on a disk that is full
+		a.discardBut(now, next) // failed attempts must not accumulate files
 		return err
 	}
 	values, err := a.needed(ctx, c, all)
@@ -120,7 +118,7 @@ func (a *Archive) export(ctx context.Context, anew bool) error {
 	return a.adopt(next, all.Values, values)
 }
 
-// needed gives the files of the large values that a snapshot refers to, some of them new.
+// needed returns the files of the large values that a snapshot references. It may write new files.
 func (a *Archive) needed(ctx context.Context, c *duckdb.Conn, all *Snapshot) ([]File, error) {
 	if len(all.Values) == 0 || all.References == nil {
 		return all.Values, nil
@@ -140,7 +138,7 @@ func (a *Archive) needed(ctx context.Context, c *duckdb.Conn, all *Snapshot) ([]
 	return a.Values().collect(ctx, all.Values, live)
 }
 
-// exportAll writes the files of a checkpoint, which has those that are written also after an error.
+// exportAll writes the files of a checkpoint. Even after an error, next lists the files written.
 func (a *Archive) exportAll(ctx context.Context, c *duckdb.Conn, old, next *Checkpoint, tables []table.Export,
 	purge bool) (err error) {
 	if next.Log, err = a.exportLog(c, old, next, purge); err != nil {
@@ -159,7 +157,7 @@ func (a *Archive) exportAll(ctx context.Context, c *duckdb.Conn, old, next *Chec
 	return nil
 }
 
-// discardBut removes those of some files that a manifest does not name.
+// discardBut removes the files of all that m does not list.
 func (a *Archive) discardBut(m *Manifest, all interface{ Files() []File }) {
 	kept := map[string]bool{}
 	for _, f := range m.Files() {
@@ -172,8 +170,8 @@ func (a *Archive) discardBut(m *Manifest, all interface{ Files() []File }) {
 	}
 }
 
-// exportLog writes the change log: all of it or, where most of what an older checkpoint has of it is still there, or all if
-// purge is set, what came since.
+// exportLog exports the change log. It reuses the old checkpoint's files and exports only newer rows if at least half
+// of their rows are unexpired, or all of them when purge is set.
 func (a *Archive) exportLog(c *duckdb.Conn, old, next *Checkpoint, purge bool) (files []File, err error) {
 	var from Place
 	if old != nil {
@@ -191,7 +189,7 @@ func (a *Archive) exportLog(c *duckdb.Conn, old, next *Checkpoint, purge bool) (
 		}
 		if left == rows || 2*left >= rows && !purge {
 			files, from = slices.Clone(old.Log), old.Place
-			if from.N == next.Place.N { // a part without changes would have the last one's name
+			if from.N == next.Place.N { // an empty export would reuse the last file's name
 				return files, nil
 			}
 		}
@@ -210,13 +208,11 @@ func (a *Archive) exportLog(c *duckdb.Conn, old, next *Checkpoint, purge bool) (
 	return files, nil
 }
 
-// name is the file of a table in a checkpoint.
 func (c *Checkpoint) name(table string) string {
 	return fmt.Sprintf("%s-%d.%d.parquet", table, c.Place.N, c.Place.Aside)
 }
 
-// adopt puts a checkpoint into the manifest in place of what it covers, and the large values that it needs in place of
-// all that there were.
+// adopt replaces the covered segments in the manifest with a checkpoint, and the value files were with values.
 func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -227,7 +223,7 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 		next.Values += f.Bytes
 	}
 	for _, f := range now.Values {
-		if !slices.Contains(were, f) { // it came since
+		if !slices.Contains(were, f) { // added after the snapshot
 			m.Values = append(m.Values, f)
 		}
 	}
@@ -253,15 +249,14 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 	return nil
 }
 
-// parquetForm is how history is written: version 2's encodings leave little for zstd to do, so its cheapest level
-// gives the smaller file too, and columns with more than some thousand different values are not looked through for a
-// dictionary. A row group is held in memory until it is written, so its bytes are few: the next one takes the same
-// memory, which costs less processor time than new memory.
+// parquetForm holds the Parquet options for the archive. Version 2 encodings leave little for zstd to do, so its
+// fastest level suffices. Columns with more than a few thousand distinct values skip the dictionary. Row groups are
+// small because they are buffered in memory, and reusing that memory costs less CPU than allocating more.
 const parquetForm = "PARQUET_VERSION v2, COMPRESSION zstd, COMPRESSION_LEVEL 1, " +
 	"DICTIONARY_SIZE_LIMIT 4096, ROW_GROUP_SIZE_BYTES 8388608, USE_TMP_FILE false"
 
-// Export writes the rows of a SELECT to a Parquet file in the segments' folder and makes it durable. It counts only
-// when a manifest or the journal names it.
+// Export durably writes the result of a SELECT to a Parquet file in the segment directory. The file is not part of the
+// archive until the manifest or the journal references it.
 func (a *Archive) Export(c *duckdb.Conn, name, sql string) (*File, error) {
 	f := &File{Name: name}
 	rows, err := c.WriteParquet(sql, filepath.Join(a.Dir, name+".new"), parquetForm)
@@ -278,7 +273,7 @@ func (a *Archive) Export(c *duckdb.Conn, name, sql string) (*File, error) {
 	return f, nil
 }
 
-// Discard removes a file that nothing names, once nobody holds it.
+// Discard removes an unreferenced file, after any Hold has been released.
 func (a *Archive) Discard(f *File) {
 	a.holding.Lock()
 	defer a.holding.Unlock()
@@ -297,7 +292,7 @@ func (a *Archive) remove(name string) {
 	}
 }
 
-// Hold gives the manifest, whose files stay until release is called.
+// Hold returns the manifest and keeps its files until release is called.
 func (a *Archive) Hold() (m *Manifest, release func()) {
 	a.holding.Lock()
 	defer a.holding.Unlock()
@@ -315,7 +310,7 @@ func (a *Archive) Hold() (m *Manifest, release func()) {
 	}
 }
 
-// Parquet is the table function that reads a file of the segments' folder.
+// Parquet returns the table function call that reads a file in the segment directory.
 func (a *Archive) Parquet(f File) string {
 	return duckdb.ReadParquet(filepath.Join(a.Dir, f.Name))
 }

@@ -18,45 +18,43 @@ import (
 	"foreshadow/sql/history"
 )
 
-// format is what the shadow's folder has once this release uses it; docs/formats.md lists the others. All up to it are
-// read, a later one is refused.
+// format is the directory format that this release writes; see docs/formats.md. Later formats are rejected.
 const format = 6
 
 const ManifestName = "manifest.json"
 
-// Manifest says what is sealed: a checkpoint, if there is one yet, and the segments that follow it, in order. A file
-// counts only once it stands here.
+// Manifest lists the sealed files: a checkpoint, if any, and the segments that follow it, in order.
 type Manifest struct {
 	Format     int
-	Shadow     string // names the shadow, so that its segments are not mixed with another one's
+	Shadow     string // identifies the shadow, so that segments are not mixed up
 	Checkpoint *Checkpoint
 	Segments   []Segment
-	Values     []File `json:",omitempty"` // the large values of what is sealed
-	Place      Place  // up to where everything is sealed
+	Values     []File `json:",omitempty"` // sealed files of large values
+	Place      Place  // everything up to this place is sealed
 	SealedAt   time.Time
-	// the last state that this history surely has in common with its copy in an object storage, and when the state was
-	// sealed that was copied last: whether it got there is not known
+	// Common is the last place known to be shared with the copy in object storage. Copied is the seal time of the last
+	// state whose upload began; the upload may have failed.
 	Common *Place    `json:",omitempty"`
 	Copied time.Time `json:",omitzero"`
 }
 
-// Has says whether a folder's history has all of a copy's.
+// Has reports whether the local history contains all of a stored copy's history.
 func (m *Manifest) Has(stored *Manifest) bool {
 	return !stored.Place.Beyond(m.Common) || stored.SealedAt.Equal(m.Copied)
 }
 
-// Place is a state of the shadow: its position, and the last numbers of the journal's two parts.
+// Place is a position of the shadow. N and Aside are the last record numbers of the main and measurement journals.
 type Place struct {
 	N, Aside              int64
 	Commit, Proof, End    history.LSN
 	Time                  time.Time
 	Looked                table.Mark
 	Changes, Transactions int64
-	Expired               int64 `json:",omitempty"` // the number in the journal at which something expired last
+	Expired               int64 `json:",omitempty"` // record number of the last expiry
 }
 
-// Last is the position of the last transaction or message that is stored. An older folder can have a message's end
-// there, a multiple of eight, where the next commit may begin.
+// Last returns the LSN of the last stored transaction or message. Older directories may store a message's end LSN, a
+// multiple of eight, at which the next commit may begin.
 func (p *Place) Last() history.LSN {
 	if p.Commit > p.Proof && p.Commit%8 == 0 {
 		return p.Commit - 1
@@ -64,10 +62,10 @@ func (p *Place) Last() history.LSN {
 	return p.Commit
 }
 
-// Beyond says that a place has something that another one lacks.
+// Beyond reports whether p includes records that o lacks.
 func (p *Place) Beyond(o *Place) bool { return p.N > o.N || p.Aside > o.Aside }
 
-// File is a file beside the manifest.
+// File describes a file in the segment directory.
 type File struct {
 	Name   string
 	Rows   int64
@@ -75,42 +73,39 @@ type File struct {
 	SHA256 string
 }
 
-// Segment is a stretch of the journal: the numbers after From, and those of its other part after FromAside, up to
-// Place.
+// Segment holds the journal records after From and the measurement records after FromAside, up to Place.
 type Segment struct {
 	File
 	From, FromAside int64
 	Place           Place
-	Copies          []File `json:",omitempty"` // of the loads in it
-	Level           int    `json:",omitempty"` // how often it was merged
+	Copies          []File `json:",omitempty"` // files of the table copies that it references
+	Level           int    `json:",omitempty"` // number of times it was merged
 }
 
-// Checkpoint is everything that the shadow held at a Place. Log holds the change log up to it, in files that later
-// checkpoints keep.
+// Checkpoint holds the whole shadow at a Place. Log is the change log, in files that later checkpoints may reuse.
 type Checkpoint struct {
 	Place  Place
 	Log    []File
 	Tables map[string]File
-	Values int64 `json:",omitempty"` // bytes of all large values then
-	// the number in the journal at which files were last rid of all that had expired, and when that was done
+	Values int64 `json:",omitempty"` // total bytes of large values
+	// Purged and PurgedAt are the record number and time at which expired data was last purged from the files.
 	Purged   int64     `json:",omitempty"`
 	PurgedAt time.Time `json:",omitzero"`
 }
 
-// purgeAfter is for how long files may have what has expired: a checkpoint without it writes all of the history.
+// purgeAfter is how long files may keep expired data. It is long because a purge rewrites the whole history.
 const purgeAfter = 24 * time.Hour
 
-// purgeDue says that files may have had something that has expired for long enough.
 func (m *Manifest) purgeDue(now time.Time) bool {
 	purged, at := int64(0), time.Time{}
 	if m.Checkpoint != nil {
 		purged, at = m.Checkpoint.Purged, m.Checkpoint.PurgedAt
 	}
-	return m.Place.Expired > purged && now.Sub(at).Abs() >= purgeAfter // the clock can have been ahead
+	return m.Place.Expired > purged && now.Sub(at).Abs() >= purgeAfter // the clock may have been ahead
 }
 
-// worth is how many bytes of segments are worth another checkpoint: half of what one would write anew, so that what
-// is written stays within a small multiple of what came.
+// worth returns the bytes added since the last checkpoint, and the size at which a new one pays off: half of what it
+// would write. This bounds write amplification.
 func (m *Manifest) worth() (segments, base int64) {
 	for i := range m.Segments {
 		segments += m.Segments[i].Bytes
@@ -118,7 +113,7 @@ func (m *Manifest) worth() (segments, base int64) {
 			base += f.Bytes
 		}
 	}
-	for _, f := range m.Values { // those that came since may have taken the place of others
+	for _, f := range m.Values { // new values may have replaced others
 		segments += f.Bytes
 	}
 	if m.Checkpoint != nil {
@@ -130,7 +125,6 @@ func (m *Manifest) worth() (segments, base int64) {
 	return segments, base / 2
 }
 
-// size is how many bytes the files have, 0 without a checkpoint.
 func (c *Checkpoint) size() (bytes int64) {
 	if c == nil {
 		return 0
@@ -141,7 +135,7 @@ func (c *Checkpoint) size() (bytes int64) {
 	return bytes
 }
 
-// Files lists those of a checkpoint.
+// Files lists the checkpoint's files.
 func (c *Checkpoint) Files() []File {
 	out := slices.Clone(c.Log)
 	for _, name := range slices.Sorted(maps.Keys(c.Tables)) {
@@ -162,7 +156,7 @@ func (m *Manifest) Files() []File {
 	return append(out, m.Values...)
 }
 
-// Read reads the manifest of a folder; nil means that there is none.
+// Read reads a directory's manifest. It returns nil if there is none.
 func Read(dir string) (*Manifest, error) {
 	b, err := os.ReadFile(filepath.Join(dir, ManifestName))
 	if errors.Is(err, os.ErrNotExist) {
@@ -174,7 +168,7 @@ func Read(dir string) (*Manifest, error) {
 	return Decode(b, filepath.Join(dir, ManifestName))
 }
 
-// Decode reads what Encode wrote; errors tell where it stood.
+// Decode is the reverse of Encode. where names the source in errors.
 func Decode(b []byte, where string) (*Manifest, error) {
 	var signed signedManifest
 	if err := json.Unmarshal(b, &signed); err != nil {
@@ -193,13 +187,12 @@ func Decode(b []byte, where string) (*Manifest, error) {
 	return m, m.chained()
 }
 
-// signedManifest is the manifest's file.
 type signedManifest struct {
 	SHA256   string
 	Manifest json.RawMessage
 }
 
-// chained sees that nothing is missing between the checkpoint and the end.
+// chained checks that no segment is missing after the checkpoint.
 func (m *Manifest) chained() error {
 	var at Place
 	if m.Checkpoint != nil {
@@ -218,7 +211,7 @@ func (m *Manifest) chained() error {
 	return nil
 }
 
-// Encode gives the manifest's file.
+// Encode returns the contents of the manifest file.
 func (m *Manifest) Encode() ([]byte, error) {
 	inner, err := json.Marshal(m)
 	if err != nil {
@@ -228,7 +221,7 @@ func (m *Manifest) Encode() ([]byte, error) {
 	return json.Marshal(signedManifest{SHA256: hex.EncodeToString(sum[:]), Manifest: inner})
 }
 
-// Upgrade has earlier releases refuse the folder, which must come before anything in it has a form that they do not know.
+// Upgrade sets the current format, so that earlier releases reject the directory. Call it before writing new formats.
 func (m *Manifest) Upgrade(dir string) error {
 	if m.Format == format {
 		return nil
@@ -237,7 +230,7 @@ func (m *Manifest) Upgrade(dir string) error {
 	return m.Write(dir)
 }
 
-// Write replaces the manifest of a folder. When it returns, the new one is durable.
+// Write atomically and durably replaces a directory's manifest.
 func (m *Manifest) Write(dir string) error {
 	b, err := m.Encode()
 	if err != nil {
@@ -253,17 +246,16 @@ func (m *Manifest) Write(dir string) error {
 	return SyncDir(dir)
 }
 
-// copyOf is a manifest that can be changed without changing this one.
 func (m *Manifest) copyOf() *Manifest {
 	c := *m
 	c.Segments, c.Values = slices.Clone(m.Segments), slices.Clone(m.Values)
 	return &c
 }
 
-// New is the manifest of a shadow of which nothing is sealed yet.
+// New returns the manifest of a new shadow.
 func New() *Manifest {
 	var id [16]byte
-	_, _ = rand.Read(id[:]) // it never fails
+	_, _ = rand.Read(id[:]) // never fails
 	return &Manifest{Format: format, Shadow: hex.EncodeToString(id[:])}
 }
 
@@ -279,7 +271,7 @@ func writeDurable(name string, b []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// SyncDir makes renamed files of a folder durable.
+// SyncDir makes renames in a directory durable.
 func SyncDir(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -288,7 +280,7 @@ func SyncDir(dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// finish makes a file that DuckDB wrote durable under its name, and tells its size and checksum.
+// finish syncs and renames a file that DuckDB wrote, and sets its size and checksum.
 func finish(dir string, f *File) error {
 	tmp := filepath.Join(dir, f.Name+".new")
 	h, err := os.OpenFile(tmp, os.O_RDWR, 0)
@@ -314,7 +306,7 @@ func digest(r io.Reader) (int64, string, error) {
 	return n, hex.EncodeToString(h.Sum(nil)), err
 }
 
-// Verify reads a file whole and compares it with what the manifest says.
+// Verify checks the file's size and checksum.
 func (f *File) Verify(dir string) error {
 	name := filepath.Join(dir, f.Name)
 	h, err := os.Open(name)
@@ -328,7 +320,7 @@ func (f *File) Verify(dir string) error {
 	return f.Compare(h, name)
 }
 
-// Compare reads a copy of the file to its end; errors tell where it stood.
+// Compare checks the size and checksum of a copy of the file. where names the copy in errors.
 func (f *File) Compare(r io.Reader, where string) error {
 	n, sum, err := digest(r)
 	if err != nil {

@@ -8,20 +8,19 @@ import (
 	"time"
 )
 
-// Free is how many bytes of a folder's disk are left.
+// Free returns the free bytes on a directory's disk.
 func Free(dir string) (int64, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
-		return 0, fmt.Errorf("look at the disk of %s: %w", dir, err)
+		return 0, fmt.Errorf("read the free disk space of %s: %w", dir, err)
 	}
 	return int64(s.Bavail) * s.Bsize, nil
 }
 
-// Reserve is how many bytes of the disk are not for what can wait. The primary may stand on it, and capture pauses below
-// MinFree.
+// Reserve returns the disk space in bytes that background work must leave free. The primary may share the disk, and
+// capture pauses below MinFree.
 func (a *Archive) Reserve() int64 { return a.MinFree + a.MinFree/4 }
 
-// room is nil while the disk has more free than a reserve.
 func (a *Archive) room(reserve int64) error {
 	free, err := Free(a.Dir)
 	if err == nil && free < reserve {
@@ -30,10 +29,9 @@ func (a *Archive) room(reserve int64) error {
 	return err
 }
 
-// roomEvery is how often the disk is looked at while large files are written.
 const roomEvery = 100 * time.Millisecond
 
-// WithRoom runs f, which writes large files, and ends it when they would take the disk's reserve.
+// WithRoom runs f and cancels it if the free disk space falls below reserve.
 func (a *Archive) WithRoom(ctx context.Context, reserve int64, f func(context.Context) error) error {
 	return within(ctx, func() error { return a.room(reserve) }, f)
 }

@@ -23,51 +23,50 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Values are the large values of all rows, in files of the segments' folder. Rows have references to them. A file has
-// the values one after the other, then for each its SHA-256, its place and its size, and at last the SHA-256 of these.
+// Values stores the large values that rows reference, in files in the segment directory. A file holds the values, then
+// an index with each value's SHA-256, offset and size, then the SHA-256 of the index.
 //
-// Files are mapped into memory, so a value is read where it lies and takes no memory that the system could not take
-// back. Before that it is read once as a file is, and compared with its checksum: a disk's error in a mapped page would
-// end the process. A file that is lost or damaged fails who reads its values, and nothing else.
+// Files are memory-mapped, so values use only reclaimable memory. Each value is first verified with an ordinary read,
+// because a disk error in a mapped page would kill the process. A lost or damaged file fails only reads of its values.
 type Values struct {
 	o *Options
 
 	mu      sync.Mutex
 	files   map[string]*valueFile
 	came    int
-	at      map[[sha256.Size]byte][]*span // several files can have a value
+	at      map[[sha256.Size]byte][]*span // several files can contain the same value
 	readers map[*reader]bool
 	mapped  map[int]*valueFile // by n
-	secret  string             // begins every receipt
-	left    bool               // nobody begins to read any more
+	secret  string             // prefix of every receipt
+	left    bool               // no new readers will start
 }
 
-// valueFile is one file. Its mapping stays until nobody reads it who may have found a value there.
+// valueFile is a file of large values. It stays mapped until all readers that may use it have finished.
 type valueFile struct {
 	File
-	n      int // the order in which they came
+	n      int // order of arrival
 	mapped []byte
-	held   int  // by readers that began before it was dropped
+	held   int  // number of active readers that began before it was dropped
 	lost   bool // some of its values cannot be read
 }
 
-// span is where a value lies.
+// span locates a value in a file.
 type span struct {
 	entry
 	in    *valueFile
-	sound atomic.Bool // it was compared with its checksum
+	sound atomic.Bool // the checksum has been verified
 }
 
-// reader is somebody who reads values. left are the files that were dropped meanwhile.
+// reader is an active Reading. left lists the files dropped since it began.
 type reader struct{ left []*valueFile }
 
 const (
 	valuesName  = "values-"
 	indexEntry  = sha256.Size + 8 + 8
-	valuesSmall = 64 << 20 // files below this size are joined when a checkpoint is made
+	valuesSmall = 64 << 20 // a checkpoint combines files below this size
 )
 
-// Large says that a file has large values. The history is whole without it, but for these.
+// Large reports whether a file holds large values. The rest of the history does not depend on such a file.
 func (f *File) Large() bool { return strings.HasPrefix(f.Name, valuesName) }
 
 func newValues(o *Options) *Values {
@@ -75,21 +74,18 @@ func newValues(o *Options) *Values {
 		readers: map[*reader]bool{}, mapped: map[int]*valueFile{}, secret: rand.Text()}
 }
 
-// entry is a value in a file's index.
 type entry struct {
 	sum      [sha256.Size]byte
 	at, size int64
 }
 
-// errDamaged is what a file is that has not what was written.
 var errDamaged = errors.New("it is damaged")
 
-// isLoss says that an error is the file's own, not one of the moment.
+// isLoss reports whether an error means permanent damage to the file.
 func isLoss(err error) bool {
 	return errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) || errors.Is(err, syscall.EIO)
 }
 
-// index reads what a file has.
 func (v *Values) index(f *File) ([]entry, error) {
 	h, err := os.Open(filepath.Join(v.o.Dir, f.Name))
 	if err != nil {
@@ -114,7 +110,6 @@ func (v *Values) index(f *File) ([]entry, error) {
 	return all, nil
 }
 
-// open makes the values of files known.
 func (v *Values) open(files []File) error {
 	for _, f := range files {
 		all, err := v.index(&f)
@@ -129,7 +124,7 @@ func (v *Values) open(files []File) error {
 	return nil
 }
 
-// add makes a file's values known, in the place of what was known of it.
+// add registers a file's values, replacing any earlier registration of the file.
 func (v *Values) add(f File, all []entry) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -145,7 +140,7 @@ func (v *Values) add(f File, all []entry) {
 	}
 }
 
-// lose notes that a file's values cannot all be read. It stays named, since an object storage may have it.
+// lose marks a file as unreadable. It stays in the manifest, because object storage may have a copy.
 func (v *Values) lose(name string, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -156,7 +151,7 @@ func (v *Values) lose(name string, err error) {
 	}
 }
 
-// Lost lists the files some of whose values cannot be read.
+// Lost lists the files that are partly or wholly unreadable.
 func (v *Values) Lost() (files []File) {
 	return slices.DeleteFunc(v.List(), func(f File) bool { return !v.isLost(f.Name) })
 }
@@ -168,7 +163,7 @@ func (v *Values) isLost(name string) bool {
 	return f != nil && f.lost
 }
 
-// Check reads a file whole, and says whether it is lost.
+// Check verifies a file and reports whether it is lost.
 func (v *Values) Check(f *File) (lost bool) {
 	var reading *fs.PathError
 	if err := f.Verify(v.o.Dir); err != nil && (isLoss(err) || !errors.As(err, &reading)) {
@@ -177,17 +172,17 @@ func (v *Values) Check(f *File) (lost bool) {
 	return v.isLost(f.Name)
 }
 
-// Found reads a file again that was lost.
+// Found registers a lost file that has been restored.
 func (v *Values) Found(f File) error {
 	all, err := v.index(&f)
 	if err == nil {
 		v.add(f, all)
-		v.o.Log.Info("large values that were lost are there again", "file", filepath.Join(v.o.Dir, f.Name))
+		v.o.Log.Info("lost large values were restored", "file", filepath.Join(v.o.Dir, f.Name))
 	}
 	return err
 }
 
-// List gives the files of all values that are known, in the order in which they came.
+// List returns all value files in order of arrival.
 func (v *Values) List() (all []File) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -197,7 +192,7 @@ func (v *Values) List() (all []File) {
 	return all
 }
 
-// known leaves out the files that were dropped.
+// known filters out dropped files.
 func (v *Values) known(files []File) (all []File) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -209,7 +204,7 @@ func (v *Values) known(files []File) (all []File) {
 	return all
 }
 
-// Reading keeps what Value gives until done is called.
+// Reading keeps the results of Value valid until done is called.
 func (v *Values) Reading() (done func()) {
 	r := &reader{}
 	v.mu.Lock()
@@ -231,7 +226,7 @@ func (v *Values) Reading() (done func()) {
 	})
 }
 
-// leave gives the mappings back once nobody reads, for another Values has taken the files over.
+// leave unmaps the files after the last reader, because another Values has taken them over.
 func (v *Values) leave() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -239,7 +234,7 @@ func (v *Values) leave() {
 	v.unmap()
 }
 
-// unmap is what leave waits for. mu is held.
+// unmap completes leave if there are no readers. The caller holds mu.
 func (v *Values) unmap() {
 	if !v.left || len(v.readers) > 0 {
 		return
@@ -251,7 +246,7 @@ func (v *Values) unmap() {
 	clear(v.mapped)
 }
 
-// drop removes a file once nobody reads it who may have found a value there.
+// drop removes a file once all current readers have finished.
 func (v *Values) drop(name string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -261,7 +256,7 @@ func (v *Values) drop(name string) {
 	}
 }
 
-// retire is drop for a file that is not known by its name any more. mu is held.
+// retire performs drop for a file that is no longer in v.files. The caller holds mu.
 func (v *Values) retire(f *valueFile) {
 	f.held = len(v.readers)
 	for r := range v.readers {
@@ -272,9 +267,9 @@ func (v *Values) retire(f *valueFile) {
 	}
 }
 
-// remove deletes a file, unless another one has its name. mu is held.
+// remove deletes a file, unless a newer one has its name. The caller holds mu.
 func (v *Values) remove(f *valueFile) {
-	all, _ := v.index(&f.File) // what cannot be read now could not be read later
+	all, _ := v.index(&f.File) // stale entries of an unreadable file are harmless
 	for _, e := range all {
 		left := slices.DeleteFunc(slices.Clone(v.at[e.sum]), func(s *span) bool { return s.in == f })
 		if v.at[e.sum] = left; len(left) == 0 {
@@ -290,7 +285,7 @@ func (v *Values) remove(f *valueFile) {
 	}
 }
 
-// Value gives a large value, which must not be changed. Its error has an SQLSTATE as those of statements have.
+// Value returns a large value, which must not be modified. The error for a lost value embeds an SQLSTATE.
 func (v *Values) Value(r table.Reference) ([]byte, error) {
 	v.mu.Lock()
 	copies := v.at[r.Sum]
@@ -309,7 +304,6 @@ func (v *Values) Value(r table.Reference) ([]byte, error) {
 		r.Size)
 }
 
-// read gives a value out of one of the files that have it.
 func (v *Values) read(s *span) ([]byte, error) {
 	if !s.sound.Load() {
 		if err := v.compare(s); err != nil {
@@ -333,7 +327,6 @@ func (v *Values) read(s *span) ([]byte, error) {
 	return s.in.mapped[s.at : s.at+s.size : s.at+s.size], nil
 }
 
-// compare reads a value and compares it with its checksum.
 func (v *Values) compare(s *span) error {
 	h, err := os.Open(filepath.Join(v.o.Dir, s.in.Name))
 	if err != nil {
@@ -350,15 +343,14 @@ func (v *Values) compare(s *span) error {
 	return nil
 }
 
-// release gives back the memory of what was read. Whoever still reads there has it read again.
+// release frees the mapped pages. A later access reads them from disk again.
 func (v *Values) release() {
 	for _, f := range v.mapped {
 		_ = syscall.Madvise(f.mapped, syscall.MADV_DONTNEED)
 	}
 }
 
-// Receipt gives a short text for a value that lies where Value has found one, nil for any other. Rows carry it in the
-// value's place.
+// Receipt returns a short token that stands in for a value in a mapped file, or nil for any other value.
 func (v *Values) Receipt(value []byte) []byte {
 	if len(value) == 0 {
 		return nil
@@ -374,7 +366,7 @@ func (v *Values) Receipt(value []byte) []byte {
 	return nil
 }
 
-// Redeem gives the value that a receipt stands for, nil for anything else. It is there as long as the reader reads.
+// Redeem returns the value for a receipt, or nil if the input is no receipt. The value is valid during the Reading.
 func (v *Values) Redeem(receipt []byte) []byte {
 	if len(receipt) != len(v.secret)+3*16 || string(receipt[:len(v.secret)]) != v.secret {
 		return nil
