@@ -17,7 +17,7 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// ValueWriter writes large values to a new file, which exists from the first one on. It is used by one goroutine.
+// ValueWriter writes large values to a new file, which it creates on the first Add. It is not safe for concurrent use.
 type ValueWriter struct {
 	v       *Values
 	name    string
@@ -25,14 +25,14 @@ type ValueWriter struct {
 	entries []entry
 	known   map[[sha256.Size]byte]bool
 	size    int64
-	sum     hash.Cloner // of what is in the file
-	durable *File       // the file after Sync
+	sum     hash.Cloner // running checksum of the file
+	durable *File       // set by Sync
 }
 
-// Writer begins a file.
+// Writer returns a writer for a new file.
 func (v *Values) Writer() *ValueWriter { return &ValueWriter{v: v} }
 
-// Add writes a value and gives its reference.
+// Add writes a value and returns its reference.
 func (w *ValueWriter) Add(value io.Reader) (r table.Reference, err error) {
 	if w.f == nil {
 		w.name, w.known = valuesName+rand.Text()[:12], map[[sha256.Size]byte]bool{}
@@ -45,14 +45,14 @@ func (w *ValueWriter) Add(value io.Reader) (r table.Reference, err error) {
 	if err != nil {
 		return r, fmt.Errorf("write a large value: %w", err)
 	}
-	sum, to := hash.Hash(w.sum), io.MultiWriter(w.f, w.sum) // the first value's checksum is the file's so far
+	sum, to := hash.Hash(w.sum), io.MultiWriter(w.f, w.sum) // the first value shares the file's running checksum
 	if w.size > 0 {
 		sum = sha256.New()
 		to = io.MultiWriter(w.f, w.sum, sum)
 	}
 	r.Size, err = io.Copy(to, value)
 	sum.Sum(r.Sum[:0])
-	if err != nil || w.known[r.Sum] { // as where an old row comes along with the new one
+	if err != nil || w.known[r.Sum] { // a duplicate, as when an update has the value in both rows
 		w.sum = before
 		if _, e2 := w.f.Seek(w.size, io.SeekStart); err != nil || e2 != nil {
 			return r, fmt.Errorf("write a large value: %w", errors.Join(err, e2))
@@ -65,7 +65,7 @@ func (w *ValueWriter) Add(value io.Reader) (r table.Reference, err error) {
 	return r, nil
 }
 
-// Sync makes the file durable, if there is one, after which nothing can be added. It is what takes long in Finish.
+// Sync makes the file, if any, durable. Nothing can be added afterward. It is the slow part of Finish.
 func (w *ValueWriter) Sync() error {
 	if w == nil || w.f == nil || w.durable != nil {
 		return nil
@@ -100,8 +100,7 @@ func (w *ValueWriter) Sync() error {
 	return nil
 }
 
-// Finish makes the file's values known once it is durable, if there is one. It counts only when the journal names it,
-// which must be before the next checkpoint begins.
+// Finish syncs the file, if any, and registers its values. The journal must reference it before the next checkpoint.
 func (w *ValueWriter) Finish() (files []File, err error) {
 	if w == nil || w.f == nil {
 		return nil, nil
@@ -117,7 +116,7 @@ func (w *ValueWriter) Finish() (files []File, err error) {
 	return []File{f}, nil
 }
 
-// Abort gives up what is not finished; a nil writer has nothing.
+// Abort discards an unfinished file. w may be nil.
 func (w *ValueWriter) Abort() {
 	if w == nil || w.f == nil {
 		return
@@ -128,15 +127,14 @@ func (w *ValueWriter) Abort() {
 	*w = ValueWriter{v: w.v}
 }
 
-// kept is a file with those of its values that are needed and that no other file has.
+// kept is a file with its live values that no earlier file has.
 type kept struct {
 	file    File
 	entries []entry
 }
 
-// collect decides what becomes of files of values when a checkpoint is made: those without any that is still needed
-// go, and small ones and those that are mostly not needed are written anew together. live has the values that are needed,
-// and is nil where that cannot be told.
+// collect garbage-collects value files for a checkpoint. It drops files without live values, and combines small and
+// mostly dead files into a new one. live holds the referenced values, or is nil if they are unknown.
 func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Size]byte]bool) (left []File, err error) {
 	if live == nil {
 		return files, nil
@@ -188,7 +186,6 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 	return append(left, joined...), err
 }
 
-// ending ends a copy with its context.
 type ending struct {
 	io.Reader
 	ctx context.Context
@@ -201,7 +198,6 @@ func (r ending) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// copyTo writes values of a file to another one.
 func (v *Values) copyTo(ctx context.Context, w *ValueWriter, k *kept) error {
 	h, err := os.Open(filepath.Join(v.o.Dir, k.file.Name))
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package capture reads a PostgreSQL primary for ingest: its catalog, its rows in one snapshot, and its changes
-// through logical replication. It also checks what the primary lacks for this. It stores no data, never blocks the
-// application's writes, and creates only publications, a slot and event triggers.
+// Package capture reads a PostgreSQL primary for ingest: its catalog, its rows in one snapshot, and its changes through
+// logical replication. It also checks the primary's prerequisites. It stores no data, never blocks the application's
+// writes, and creates only publications, a slot and event triggers.
 package capture
 
 import (
@@ -28,26 +28,26 @@ type Options struct {
 	Publication string // default foreshadow; tables without a replica identity go to <Publication>_inserts
 	Triggers    bool   // create the event triggers of deploy/sql/publication_trigger.sql if the role may
 	Failover    bool   // make it a failover slot (PostgreSQL 17 and newer)
-	Spool       string // folder for transactions streamed before their commit, not shared; default a temporary one
+	Spool       string // private directory for uncommitted transactions; default temporary
 	Log         *slog.Logger
 }
 
 func (o *Options) publications() []string { return []string{o.Publication, o.Publication + "_inserts"} }
 
-// Source is one primary: which server it is, what was confirmed to it, and how its next stream must begin. Confirm may
-// be called while Stream runs.
+// Source is a primary. It tracks the server's identity, the confirmed LSN and the options for the next stream. Confirm
+// may be called while Stream runs.
 type Source struct {
 	o            Options
 	sessions     *sessions
 	positions    positions
-	silent       atomic.Int32 // how many streams in a row have ended because the primary sent nothing
+	silent       atomic.Int32 // consecutive streams that timed out waiting for the primary
 	confirmed    atomic.Uint64
-	identified   atomic.Pointer[System] // by the last call of Identify
+	identified   atomic.Pointer[System] // result of the last Identify
 	noStreaming  atomic.Bool            // the next stream gets transactions only after their commit
 	rawText      atomic.Bool            // the next stream gets text in the server's encoding
 	fingerprints atomic.Pointer[[2]fingerprint]
 	publishAgain atomic.Bool // Publish or Unpublish skipped a locked table
-	triggered    atomic.Bool // the event triggers have been there in this version
+	triggered    atomic.Bool // this version's event triggers have been seen
 }
 
 // New returns a source without connecting to it.
@@ -65,9 +65,8 @@ func (s *Source) Close(ctx context.Context) { s.sessions.close(ctx) }
 
 func (s *Source) Slot() string { return s.o.Slot }
 
-// positions reads the primary's LSNs. The offset is added to each, and subtracted from every LSN sent to the primary.
-// It keeps positions increasing here after the primary's WAL has gone back, as when a standby was promoted that lacked
-// some of it.
+// positions converts the primary's LSNs by adding an offset, which is subtracted from LSNs sent back. The offset keeps
+// LSNs increasing after the primary's WAL was rewound, as when a lagging standby was promoted.
 type positions struct{ offset atomic.Uint64 }
 
 // Shift sets the offset.
@@ -84,8 +83,8 @@ func (p *positions) parseInsert(text string) (history.LSN, error) {
 	return l - 1, err
 }
 
-// Bounds tell which transactions a snapshot shows: none that commits after LSN. Xmax is 0 for a slot's exported
-// snapshot, which shows all commits up to LSN; otherwise Xmin, Xmax and Xip decide, as in PostgreSQL.
+// Bounds describes which transactions a snapshot shows. It shows none that commits after LSN. A slot's exported
+// snapshot has Xmax 0 and shows all commits up to LSN. Otherwise Xmin, Xmax and Xip apply as in PostgreSQL.
 type Bounds struct {
 	LSN        history.LSN
 	Time       time.Time // by the primary's clock, after all commits that the snapshot shows
@@ -95,7 +94,7 @@ type Bounds struct {
 
 const boundsSQL = "SELECT pg_current_snapshot()::text, pg_current_wal_insert_lsn()::text, clock_timestamp()"
 
-// bounds reads those of a session's snapshot, which may be that of a slot.
+// bounds reads the bounds of a session's snapshot. in is the slot snapshot that the session uses, or nil.
 func (p *positions) bounds(ctx context.Context, c *pgx.Conn, in *SlotSnapshot) (b Bounds, err error) {
 	err = p.scanBounds(c.QueryRow(ctx, boundsSQL), &b)
 	if in != nil {
@@ -134,7 +133,7 @@ const (
 	pageHeader = 48
 )
 
-// streamEnd returns where the stream stops if WAL ends at l: before a page header, not after it.
+// streamEnd returns where the stream stops if the WAL ends at l: before a page header, not after it.
 func streamEnd(l history.LSN) history.LSN {
 	if l%pageSize < pageHeader {
 		l -= l % pageSize
@@ -150,7 +149,7 @@ type System struct {
 	LSN      history.LSN // end of its WAL
 }
 
-// Identify reads which server this is. Stream refuses any other one.
+// Identify reads the server's identity. Stream then refuses any other server.
 func (s *Source) Identify(ctx context.Context) (sys System, err error) {
 	c, err := s.sessions.replicate(ctx, ownName)
 	if err != nil {

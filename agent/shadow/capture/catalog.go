@@ -17,7 +17,7 @@ import (
 //go:embed catalog.sql
 var catalogSQL string
 
-// Table is a table, or a materialized view, as the catalog shows it.
+// Table is the catalog's description of a table or materialized view.
 type Table struct {
 	Relation    change.Relation
 	Rows        int64    // the planner's estimate
@@ -29,11 +29,10 @@ type Table struct {
 	sqlName     string // current name, quoted; Relation may come from an older snapshot
 	rawTypes    []uint32
 	hasIdentity bool // PostgreSQL can publish its updates and deletes
-	partialKey  bool // some of its key columns are generated, and not in the stream
+	partialKey  bool // some key columns are generated, and so are not streamed
 }
 
-// HasIdentity reports whether the table's updates and deletes can be published. Publishing them would make them fail
-// otherwise.
+// HasIdentity reports whether the table has a usable replica identity. Without one, published updates and deletes fail.
 func (t *Table) HasIdentity() bool { return t.hasIdentity }
 
 // SQLName returns the table's name, quoted and qualified as needed.
@@ -41,14 +40,13 @@ func (t *Table) SQLName() string { return t.sqlName }
 
 func quotedName(r *change.Relation) string { return pgx.Identifier{r.Schema, r.Name}.Sanitize() }
 
-// Catalog holds the database's permanent tables in one snapshot. All commits that it shows are before LSN.
-// UnchangedLSN and UnchangedTime tell until when the tables were as in the previous catalog; they are zero if
-// unknown.
+// Catalog holds the database's permanent tables in one snapshot. All commits that it shows are before LSN. The previous
+// catalog was still current at UnchangedLSN and UnchangedTime, which are zero if unknown.
 type Catalog struct {
 	Bounds
 	Tables        []Table
 	Unlogged      []Table           // materialized views and unlogged tables, whose changes are not in WAL
-	Partitioned   []change.Relation // the numbers and names of partitioned tables
+	Partitioned   []change.Relation // OIDs and names of partitioned tables
 	Labels        change.Labels
 	UnchangedLSN  history.LSN
 	UnchangedTime time.Time
@@ -63,8 +61,7 @@ func (s *Source) Catalog(ctx context.Context) (cat Catalog, err error) {
 	return cat, err
 }
 
-// readCatalog sends all queries at once, so that the primary keeps the snapshot no longer than it needs to answer,
-// however slow the agent is.
+// readCatalog sends all queries in one batch, so that a slow agent does not prolong the snapshot on the primary.
 func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err error) {
 	var b pgx.Batch
 	b.Queue("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
@@ -94,7 +91,7 @@ func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err
 		return err
 	})
 	b.Queue(fmt.Sprintf(labelsSQL, Printing)).Query(func(rows pgx.Rows) error { cat.Labels, err = scanLabels(rows); return err })
-	var after Bounds // names of objects are not those of the snapshot, but the latest
+	var after Bounds // object names resolve in the latest catalog, not in the snapshot
 	b.Queue(boundsSQL).QueryRow(func(row pgx.Row) error { return s.positions.scanBounds(row, &after) })
 	b.Queue("COMMIT")
 	if err := c.SendBatch(ctx, &b).Close(); err != nil {
@@ -104,7 +101,6 @@ func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err
 	return cat, nil
 }
 
-// readTables reads the definitions of some tables, or of all for nil.
 func readTables(ctx context.Context, c *pgx.Conn, oids []uint32) ([]Table, error) {
 	rows, err := c.Query(ctx, catalogSQL, oids)
 	if err != nil {
@@ -113,7 +109,6 @@ func readTables(ctx context.Context, c *pgx.Conn, oids []uint32) ([]Table, error
 	return scanTables(rows)
 }
 
-// readTable returns nil if the table is gone.
 func readTable(ctx context.Context, c *pgx.Conn, oid uint32) (*Table, error) {
 	all, err := readTables(ctx, c, []uint32{oid})
 	if len(all) == 0 || err != nil {
@@ -179,14 +174,14 @@ func scanLabels(rows pgx.Rows) (change.Labels, error) {
 	return l, err
 }
 
-// Read in a statement of its own before the one that matters, whose snapshot is therefore later than this position.
+// positionSQL runs as a separate statement, so that the snapshot of the next statement is later than the LSN.
 const positionSQL = "SELECT pg_catalog.pg_current_wal_insert_lsn()::text"
 
 //go:embed inheritance.sql
 var inheritanceSQL string
 
-// Inheritance tells which partitions and child tables existed when all commits before LSN had happened. Fingerprints
-// has a hash of all descendants for each parent that has any.
+// Inheritance describes the partitions and child tables after all commits before LSN. Fingerprints holds a hash of the
+// descendants of each parent.
 type Inheritance struct {
 	Fingerprints map[uint32]string
 	LSN          history.LSN
@@ -217,8 +212,7 @@ func (s *Source) Inheritance(ctx context.Context, oids []uint32) (i Inheritance,
 //go:embed counters.sql
 var countersSQL string
 
-// Counters returns a text for each table that differs after any update or delete of its rows. It reads statistics,
-// not rows.
+// Counters returns a string per table that changes after any update or delete. It reads statistics, not rows.
 func (s *Source) Counters(ctx context.Context, oids []uint32) (counters map[uint32]string, err error) {
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
 		if counters, err = textByOID(c.Query(ctx, countersSQL, oids)); err != nil {
@@ -229,7 +223,6 @@ func (s *Source) Counters(ctx context.Context, oids []uint32) (counters map[uint
 	return counters, err
 }
 
-// textByOID reads a query's rows of an OID and a text.
 func textByOID(rows pgx.Rows, err error) (map[uint32]string, error) {
 	if err != nil {
 		return nil, err

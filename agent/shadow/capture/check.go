@@ -17,23 +17,23 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// Level says how much a finding matters.
+// Level is the severity of a finding.
 type Level string
 
-// An Error prevents capture. A Warning costs performance, or leaves something out.
+// An Error prevents capture. A Warning means lower performance or incomplete capture.
 const (
 	Error   Level = "error"
 	Warning Level = "warning"
 )
 
-// Finding is something that the primary lacks, with the SQL that fixes it.
+// Finding is a problem with the primary's setup, and the SQL that fixes it.
 type Finding struct {
 	Level  Level
 	What   string
 	Remedy string
 }
 
-// Check finds what the primary lacks for this slot and publication. An error means that it could not check.
+// Check validates the primary's setup for this slot and publication. An error means that the check could not run.
 func (s *Source) Check(ctx context.Context) (found []Finding, err error) {
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
 		i := inspection{s: s, c: c}
@@ -44,8 +44,7 @@ func (s *Source) Check(ctx context.Context) (found []Finding, err error) {
 	return found, err
 }
 
-// Explain finds what prevents capture in the server's settings, the role's privileges or the publications. It names no
-// table.
+// Explain is like Check, but covers only server settings, role privileges and publications. It never names a table.
 func (s *Source) Explain(ctx context.Context) (found []Finding, err error) {
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
 		i := inspection{s: s, c: c}
@@ -60,11 +59,10 @@ func (s *Source) Explain(ctx context.Context) (found []Finding, err error) {
 	return found, err
 }
 
-// inspection collects what one primary lacks.
 type inspection struct {
 	s        *Source
 	c        *pgx.Conn
-	place    *place // nil for a server of one's own
+	place    *place // nil for a self-managed server
 	database string
 	standbys []standbySlot
 	found    []Finding
@@ -88,7 +86,7 @@ func (i *inspection) add(lacks bool, l Level, what, remedy string) {
 //go:embed check.sql
 var checkSQL string
 
-// copyConnections is how many connections the agent takes while it first copies a database, with four copies at a time.
+// copyConnections is the number of connections that the initial copy uses with four workers.
 const copyConnections = 10
 
 func (i *inspection) server(ctx context.Context) error {
@@ -107,14 +105,14 @@ func (i *inspection) server(ctx context.Context) error {
 	i.place = places[place]
 	set := i.place.set
 	i.add(version < minVersion*10000, Error, unsupported(int(version/10000)).Error(), "-- upgrade the server")
-	i.add(keepsStaleCatalog(version), Warning, "this minor release can leave changes of a newly captured table out of the "+
-		"stream, where a transaction had written to it before", "-- upgrade to the latest minor release")
+	i.add(keepsStaleCatalog(version), Warning, "this minor release can omit changes of a newly captured table from the "+
+		"stream if a transaction had already written to the table", "-- upgrade to the latest minor release")
 	i.add(standby, Error, "this server is a standby; capture requires the primary",
 		"-- connect to the primary, or list all servers: host=a,b target_session_attrs=read-write")
 	i.add(level != "logical", Error, "wal_level is "+level+", but must be logical",
 		set("wal_level", "'logical'", true))
 	trusted := listed(plugins)
-	i.add(!slices.Contains(trusted, "pgoutput"), Error, "output_plugin_libraries lacks pgoutput, which reads the log for "+
+	i.add(!slices.Contains(trusted, "pgoutput"), Error, "output_plugin_libraries lacks pgoutput, which decodes the WAL for "+
 		"the agent", set("output_plugin_libraries", "'"+strings.Join(append(trusted, "pgoutput"), "', '")+"'", false))
 	i.add(usedSlots >= slots, Error, fmt.Sprintf("all %d replication slots are in use", slots),
 		set("max_replication_slots", strconv.FormatInt(slots+4, 10), true))
@@ -138,16 +136,15 @@ func (i *inspection) server(ctx context.Context) error {
 	i.add(!hasStatStatements, Warning, "extension pg_stat_statements is not installed, so query load cannot be forecast",
 		i.place.statStatements())
 	if i.place != nil && i.place.roots != "" && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
-		i.add(true, Warning, "the certificate of "+i.place.name+" is not verified, so another server could take its place",
+		i.add(true, Warning, "the certificate of "+i.place.name+" is not verified, so another server could impersonate it",
 			"-- add sslmode=verify-full sslrootcert=FILE to the connection string; for the file see "+i.place.roots)
 	}
 	return nil
 }
 
-// maxSkew is how much the clocks may differ: a query of the present waits for as long where the agent's is ahead.
+// maxSkew is the tolerated clock difference. If the agent's clock is ahead, current-time queries wait that much longer.
 const maxSkew = 2 * time.Second
 
-// listed gives the names in a setting that is a list.
 func listed(setting string) (names []string) {
 	for name := range strings.SplitSeq(setting, ",") {
 		if name = strings.Trim(name, "\" "); name != "" {
@@ -157,14 +154,14 @@ func listed(setting string) (names []string) {
 	return names
 }
 
-// keepsStaleCatalog says whether a release lacks the fix of May 2025 by which a decoded transaction hears of changes of
-// the catalog while it ran, such as a table that was published. An old label of an enum then even stays for later ones.
+// keepsStaleCatalog reports whether a release lacks the May 2025 fix that makes a decoded transaction see concurrent
+// catalog changes, such as a newly published table. Without it, an old enum label persists even in later transactions.
 func keepsStaleCatalog(version int64) bool {
 	fixed, known := map[int64]int64{14: 18, 15: 13, 16: 9, 17: 5}[version/10000]
 	return known && version%10000 < fixed
 }
 
-// replicas reads the slot on the standbys. The other checks report why it cannot be read on the primary.
+// replicas reads the slot on the standbys. Other checks report a failure to read it on the primary.
 func (i *inspection) replicas(ctx context.Context) error {
 	if slot, err := i.s.slotState(ctx, i.c); err == nil {
 		i.standbys = i.s.standbySlots(ctx, slot)
@@ -180,7 +177,7 @@ func (i *inspection) slot(ctx context.Context) error {
 		i.add(true, Error, foreign.Error(), "SELECT pg_drop_replication_slot("+literal(name)+"); -- only if it is not needed")
 		return nil
 	}
-	if errors.Is(err, errStandby) { // server reports it
+	if errors.Is(err, errStandby) { // reported by server
 		return nil
 	}
 	i.synchronous(slot)
@@ -193,17 +190,17 @@ func (i *inspection) slot(ctx context.Context) error {
 	return err
 }
 
-// synchronous finds commits that wait for the agent. To make a slot, PostgreSQL waits for their end, and they for the
-// stream that follows.
+// synchronous detects commits that wait for the agent as a synchronous standby. Creating a slot then deadlocks:
+// PostgreSQL waits for these commits, and they wait for the stream.
 func (i *inspection) synchronous(slot SlotState) {
 	remedy := i.place.set("synchronous_standby_names", "'...'", false) + i.place.comment("name your standbys")
 	makes := !slot.Exists || slot.Lost != ""
-	i.add(slot.Needed && makes, Error, "synchronous_standby_names has commits wait for the agent alone, and its slot "+
-		"cannot be made while one waits: all commits could stop for ever", remedy)
-	i.add(slot.Needed && !makes, Warning, "synchronous_standby_names has commits wait for the agent alone: they stop "+
-		"while it is stopped or copies tables, and for ever if it needs a new slot", remedy)
+	i.add(slot.Needed && makes, Error, "synchronous_standby_names makes commits wait for the agent alone, and its slot "+
+		"cannot be created while a commit waits: all commits could block forever", remedy)
+	i.add(slot.Needed && !makes, Warning, "synchronous_standby_names makes commits wait for the agent alone: they block "+
+		"while the agent is stopped or copying tables, and forever if it needs a new slot", remedy)
 	i.add(slot.Awaited && !slot.Needed, Warning, "synchronous_standby_names matches the agent: commits can wait until it "+
-		"has sealed them, for shadow.seal", remedy)
+		"has sealed them, which takes up to shadow.seal", remedy)
 }
 
 func (i *inspection) role(ctx context.Context) error {
@@ -285,7 +282,7 @@ func (i *inspection) triggers(ctx context.Context) error {
 	_, err = pgx.ForEachRow(rows, []any{&pid, &seconds}, func() error {
 		i.add(true, Warning, fmt.Sprintf("process %d has dropped a table from the agent's publication and not committed "+
 			"for %d s; until then ALTER TABLE SET UNLOGGED fails on other tables", pid, seconds),
-			fmt.Sprintf("SELECT pg_terminate_backend(%d); -- if it was forgotten", pid))
+			fmt.Sprintf("SELECT pg_terminate_backend(%d); -- if the session was abandoned", pid))
 		return nil
 	})
 	return err

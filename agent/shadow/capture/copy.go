@@ -21,12 +21,12 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Copied describes the snapshot in which a table is copied.
+// Copied describes a table in the snapshot in which it is copied.
 type Copied struct {
 	Relation change.Relation
 	Rows     int64         // an estimate; 0 if there is none
 	Whole    change.Extent // the whole file
-	Pages    uint32        // of the file
+	Pages    uint32        // pages in the file
 	PageSize int64         // bytes per page, including its TOAST data
 	Bounds
 }
@@ -40,20 +40,20 @@ type TableReader struct {
 	s        *Source
 	name     string // application_name of its sessions
 	cause    func(error) error
-	bound    func(context.Context) (within context.Context, stop func()) // ends a read that is not guarded any more
+	bound    func(context.Context) (within context.Context, stop func()) // cancels a read when the guard ends it
 	release  func()
 	leader   *pgx.Conn   // session that holds the lock and the snapshot
 	busy     sync.Mutex  // held while leader runs a COPY
-	rest     func()      // ends keepAwake
+	rest     func()      // stops keepAwake
 	snapshot string      // exported for the other sessions
 	rawText  atomic.Bool // read text in the server's encoding
 }
 
-// ErrRetry asks for the same pages to be read again. They contain text that the primary cannot convert to UTF-8; the
-// next read gets it in the server's encoding.
+// ErrRetry means that the same pages must be read again, because the primary cannot convert their text to UTF-8. The
+// next read uses the server's encoding.
 var ErrRetry = errors.New("primary cannot convert the table's text to UTF-8")
 
-// Unreadable is an error of the primary that is caused by the table's data, so that reading it again would not help.
+// Unreadable is an error on the primary caused by the table's data. Retrying would not help.
 type Unreadable struct{ Reason string }
 
 func (u *Unreadable) Error() string { return "the primary cannot read it: " + u.Reason }
@@ -100,10 +100,10 @@ func (r *TableReader) Close() {
 	}
 }
 
-// leaderIdle is how long the primary keeps the leading session, with its lock and snapshot, for a frozen agent.
+// leaderIdle is how long the primary keeps the leader's lock and snapshot if the agent hangs.
 const leaderIdle = time.Minute
 
-// keepAwake uses the leading session now and then while others read, until rest is called.
+// keepAwake pings the leader session periodically until rest is called.
 func (r *TableReader) keepAwake(every time.Duration) (rest func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var pinging sync.WaitGroup
@@ -118,7 +118,7 @@ func (r *TableReader) keepAwake(every time.Duration) (rest func()) {
 	return func() { cancel(); pinging.Wait() }
 }
 
-// Reach is the stream position by which all changes that the snapshot shows have arrived.
+// Reach returns the stream LSN by which all changes that the snapshot shows have arrived.
 func (r *TableReader) Reach() history.LSN { return streamEnd(r.LSN) }
 
 // prepare locks the table before it takes the snapshot, so that no DDL comes between the two.
@@ -147,8 +147,8 @@ func (r *TableReader) prepare(ctx context.Context, oid uint32, in *SlotSnapshot)
 	return r.prepare(ctx, oid, nil)
 }
 
-// lock locks the table and reads its definition in the snapshot. same is false if this snapshot cannot be used: the
-// table was created or rewritten since, and would look empty, or it or its columns were renamed.
+// lock locks the table and reads its definition. same is false if the snapshot is unusable: the table was created or
+// rewritten later and would appear empty, or the table or its columns were renamed.
 func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *SlotSnapshot) (same bool, err error) {
 	sql := fmt.Sprintf("SET LOCAL lock_timeout = %d; SET LOCAL idle_in_transaction_session_timeout = %d; "+
 		"LOCK TABLE ONLY %s IN ACCESS SHARE MODE", autovacuumYields.Milliseconds(), leaderIdle.Milliseconds(), name)
@@ -175,7 +175,7 @@ func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *Slo
 	return same, nil
 }
 
-// beginRead starts a transaction in an exported snapshot or, if that is nil, in its own, which its first query takes.
+// beginRead starts a transaction in an exported snapshot or, if in is nil, in a new one taken by its first query.
 func beginRead(ctx context.Context, c *pgx.Conn, in *SlotSnapshot) error {
 	if _, err := c.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"); err != nil || in == nil {
 		return err
@@ -187,8 +187,7 @@ func beginRead(ctx context.Context, c *pgx.Conn, in *SlotSnapshot) error {
 //go:embed file.sql
 var fileSQL string
 
-// takeSnapshot sets the snapshot's bounds and the file that it reads; same is false if the table has been rewritten
-// since.
+// takeSnapshot records the snapshot's bounds and the table's file. same is false if the table was rewritten since.
 func (r *TableReader) takeSnapshot(ctx context.Context, oid uint32, in *SlotSnapshot) (same bool, err error) {
 	if r.Bounds, err = r.s.positions.bounds(ctx, r.leader, in); err != nil {
 		return false, err
@@ -205,8 +204,8 @@ func (r *TableReader) takeSnapshot(ctx context.Context, oid uint32, in *SlotSnap
 	return same, r.leader.QueryRow(ctx, "SELECT pg_export_snapshot()").Scan(&r.snapshot)
 }
 
-// Rows says which columns to send in binary format, and calls Each for every row. A row's values are valid until the
-// next call.
+// Rows receives copied rows. Binary selects the columns to send in binary format. Each is called for every row, whose
+// values are valid until the next call.
 type Rows struct {
 	Binary  []bool
 	Each    func([]change.Value) error
@@ -222,8 +221,7 @@ func (r *TableReader) Read(ctx context.Context, at change.Extent, rows Rows) err
 	return r.copyRows(ctx, where, rows)
 }
 
-// ReadKeys reads the rows with these keys that lie in these pages. Of each key, a row of the table, only the key
-// columns count.
+// ReadKeys reads the rows with these keys from these pages. Each key is a full row of which only key columns are used.
 func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []change.Extent, rows Rows) error {
 	var names, arrays, casts, match, places []string
 	for i, c := range r.Relation.Columns {
@@ -234,7 +232,7 @@ func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []
 		names = append(names, fmt.Sprintf("k%d", n))
 		arrays = append(arrays, arrayLiteral(keys, i))
 		value, typ := "t."+quote(c.Name), c.TypeName
-		if c.TypeOID >= firstObject { // whose = may be a user's
+		if c.TypeOID >= firstObject { // the type's = operator may be user-defined
 			value, typ = "concat("+value+")", "text"
 		}
 		casts = append(casts, fmt.Sprintf("x.k%d::%s AS k%d", n, typ, n))
@@ -286,8 +284,7 @@ func (r *TableReader) selectList(rows *Rows) string {
 	return strings.Join(cols, ", ")
 }
 
-// copyRows copies the rows of table t that the clauses after FROM select, and converts text that comes in the
-// server's encoding.
+// copyRows copies the rows selected by the clauses in from, and converts server-encoded text to UTF-8.
 func (r *TableReader) copyRows(ctx context.Context, from string, rows Rows) error {
 	if len(r.Relation.Columns) == 0 {
 		return nil
@@ -317,7 +314,7 @@ func (r *TableReader) copyRows(ctx context.Context, from string, rows Rows) erro
 	}))
 }
 
-// copyOnSession uses the leading session if it is free, and otherwise another one with the same snapshot.
+// copyOnSession uses the leader session if it is free, and otherwise another one with the same snapshot.
 func (r *TableReader) copyOnSession(ctx context.Context, from string, rows Rows) error {
 	if r.busy.TryLock() {
 		defer r.busy.Unlock()
@@ -379,11 +376,9 @@ func inSavepoint(ctx context.Context, c *pgx.Conn, f func() error) error {
 	return err
 }
 
-// transientClasses are the SQLSTATE classes of errors caused by the server or by other sessions, not by the data
-// read.
+// transientClasses are the SQLSTATE classes of errors caused by the server or other sessions, not by the data.
 var transientClasses = []string{"08", "25", "40", "53", "55", "57", "58", "72"}
 
-// isPermanent reports whether reading the same data would fail again.
 func isPermanent(err *pgconn.PgError) bool {
 	const undefinedFile = "58P01"
 	return err.Code == undefinedFile || !slices.Contains(transientClasses, err.Code[:2])

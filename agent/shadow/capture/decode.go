@@ -30,19 +30,19 @@ type decoder struct {
 	emit          func(change.Tx) error
 	idle          func(history.LSN) error     // called for a transaction without changes
 	translate     *translator                 // nil if text comes as UTF-8
-	timeBefore    func(history.LSN) time.Time // a time at which WAL had not reached an LSN
+	timeBefore    func(history.LSN) time.Time // returns a time at which the WAL had not reached an LSN
 	lastLocal     time.Time                   // commit time of the last transaction that originated on the primary
-	sent          time.Time                   // of the current message
-	at            history.LSN                 // of the current message, if that is a change
+	sent          time.Time                   // send time of the current message
+	at            history.LSN                 // LSN of the current message, if it is a change
 	stale         bool                        // see keepsStaleCatalog
 	tx            change.Tx
 	inTransaction bool
 	seq           int64
 	bytes         int
 	arena         []byte
-	files         string          // the folder for the files of large values
-	values        []change.Value  // allocated for rows to come
-	changes       []change.Change // empty, with room for changes to come
+	files         string          // directory for large values
+	values        []change.Value  // preallocated for rows
+	changes       []change.Change // spare capacity for changes
 }
 
 // message decodes one pgoutput message. The caller may reuse b.
@@ -93,8 +93,8 @@ func (d *decoder) truncate(r *reader) error {
 	return r.err()
 }
 
-// logicalMessage takes a message of pg_logical_emit_message. A non-transactional one comes between transactions and
-// tells where its record ends. As the next transaction's commit may begin there, its own position is one byte less.
+// logicalMessage decodes a message from pg_logical_emit_message. A non-transactional message carries the end LSN of its
+// record. The next commit may begin there, so the message is stored at that LSN minus one.
 func (d *decoder) logicalMessage(r *reader) error {
 	r.byte() // flags
 	end, prefix := r.lsn()+d.shift, r.string()
@@ -120,8 +120,8 @@ func (d *decoder) begin(tx change.Tx) {
 	d.tx, d.inTransaction, d.seq, d.bytes = tx, true, 0, 0
 }
 
-// adjustTime corrects the time of a transaction that was first committed on another server: it has that server's
-// commit time, perhaps of days ago. AS OF needs times in commit order.
+// adjustTime corrects the time of a transaction replicated from another server. It carries the origin's commit time,
+// which may be days old, but AS OF needs times in commit order.
 func (d *decoder) adjustTime() {
 	d.tx.Replicated = true
 	for _, at := range []time.Time{d.lastLocal.Add(time.Microsecond), d.timeBefore(d.tx.CommitLSN)} {
@@ -134,8 +134,8 @@ func (d *decoder) adjustTime() {
 	}
 }
 
-// commit ends the transaction. One without published changes must not count as a transaction, because the primary may
-// leave it out the next time: it sends an empty one only if it streamed its beginning, which depends on memory use.
+// commit ends the transaction. An empty transaction is not counted, because the primary might not resend it: it is only
+// sent if its beginning was streamed, which depends on memory use.
 func (d *decoder) commit(end history.LSN) error {
 	d.tx.EndLSN, d.tx.Last, d.inTransaction = end+d.shift, true, false
 	if !d.tx.Replicated {
@@ -147,7 +147,7 @@ func (d *decoder) commit(end history.LSN) error {
 	return d.emit(d.part())
 }
 
-// part takes out what has come of the transaction.
+// part removes and returns the buffered changes of the transaction.
 func (d *decoder) part() change.Tx {
 	part, n := d.tx, len(d.tx.Changes)
 	part.Changes, d.changes = part.Changes[:n:n], part.Changes[n:]
@@ -155,8 +155,8 @@ func (d *decoder) part() change.Tx {
 	return part
 }
 
-// relation takes a table's new definition. Attribute numbers, defaults of added columns and domains' base types come
-// from the catalog if that still shows the same columns; otherwise they are marked as unknown.
+// relation handles a table's new definition. Attribute numbers, defaults of added columns and base types of domains
+// come from the catalog if it still shows the same columns. Otherwise they are marked as unknown.
 func (d *decoder) relation(ctx context.Context, m *relationMessage) error {
 	if err := d.translate.names(ctx, m); err != nil {
 		return err
@@ -170,7 +170,7 @@ func (d *decoder) relation(ctx context.Context, m *relationMessage) error {
 			m.columns[i].key = false
 		}
 	}
-	full := change.Identity(m.identity) == change.IdentityFull // every column is flagged as key then
+	full := change.Identity(m.identity) == change.IdentityFull // every column is then flagged as a key
 	if t != nil && slices.EqualFunc(m.columns, t.rawTypes,
 		func(c relationColumn, raw uint32) bool { return c.typ == raw }) {
 		same := t.Relation.Schema == m.schema && t.Relation.Name == m.name && byte(t.Relation.Identity) == m.identity
@@ -242,7 +242,7 @@ func (d *decoder) add(c change.Change) error {
 	c.Seq = d.seq
 	d.seq++
 	if n := len(d.tx.Changes); n == cap(d.tx.Changes) {
-		const block = 256 // that transactions share
+		const block = 256 // shared by several transactions
 		d.tx.Changes = append(make([]change.Change, 0, max(block, 2*n)), d.tx.Changes...)
 	}
 	d.tx.Changes = append(d.tx.Changes, c)
@@ -282,8 +282,7 @@ func (d *decoder) tuple(ctx context.Context, r *reader, key bool, rel *change.Re
 	return row, r.err()
 }
 
-// value keeps a value beyond its message: a large one in a file, so that none has to fit into memory until it is stored.
-// Others are copied into memory.
+// value copies a value out of its message. Large values go to a file, so that they use no memory until they are stored.
 func (d *decoder) value(c *change.Column, text []byte) (v change.Value, err error) {
 	if len(text) < largeMessage || d.files == "" || c.TypeOID >= firstObject || !utf8.Valid(text) {
 		return change.Value{State: change.Set, Text: d.copyValue(text)}, nil
@@ -295,13 +294,13 @@ func (d *decoder) value(c *change.Column, text []byte) (v change.Value, err erro
 		v = change.Value{State: change.InFile, Text: []byte(f.Name()), Size: uint32(len(text))}
 	}
 	if err != nil {
-		return v, fmt.Errorf("keep a large value until it is stored: %w", err)
+		return v, fmt.Errorf("write a large value to a temporary file: %w", err)
 	}
 	d.bytes -= len(text) - v.Weight()
 	return v, nil
 }
 
-// firstObject is the number of the first object that is not PostgreSQL's own.
+// firstObject is the first OID of user-defined objects.
 const firstObject = 16384
 
 // row allocates a row from a block that many rows share.
@@ -372,10 +371,8 @@ func (r *reader) string() (s string) {
 	return string(r.take(end + 1)[:end])
 }
 
-// postgresEpoch is the zero of PostgreSQL's timestamps.
 var postgresEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// relationMessage is a table's definition as the stream sends it.
 type relationMessage struct {
 	oid          uint32
 	schema, name string

@@ -28,8 +28,7 @@ func requestRawText(ctx context.Context, c *pgconn.PgConn) error {
 // isEncodingError reports whether the primary could not convert text to UTF-8.
 func isEncodingError(err error) bool { return hasCode(err, "22021", "22P05") }
 
-// translator converts text from the server's encoding to UTF-8, by asking the primary. Bytes that the primary cannot
-// convert stay as they are.
+// translator uses the primary to convert text from the server's encoding to UTF-8. Unconvertible bytes are kept.
 type translator struct {
 	c          *pgx.Conn
 	singleByte bool // the encoding has one byte per character

@@ -13,18 +13,18 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// largeMessage is the size from which a message of COPY data, a row or a change, does not go through Go's heap. The
-// garbage collector would let the memory of several of them add up.
+// largeMessage is the size from which a CopyData message bypasses Go's heap, where several would accumulate before a
+// garbage collection.
 const largeMessage = 1 << 20
 
-// messages reads what the server sends, for pgx. A large message of COPY data goes into memory of its own, which is given
-// back when the next message is read. pgx gets an empty one in its place.
+// messages filters the server's messages for pgx. It reads a large CopyData message into off-heap memory, which is
+// freed at the next message, and gives pgx an empty message instead.
 type messages struct {
 	r       *bufio.Reader
-	left    int    // bytes of the current message that are still to be passed on
-	instead []byte // the message that pgx gets for a large one, as far as it is still to be passed on
+	left    int    // unread bytes of the current message
+	instead []byte // unread bytes of the substitute for a large message
 	large   []byte
-	bytes   *atomic.Int64 // that have come
+	bytes   *atomic.Int64 // total bytes received
 }
 
 const messagesKey = "messages"
@@ -36,7 +36,7 @@ func newMessages(r io.Reader) *messages {
 	return m
 }
 
-// readLarge has a connection's large messages read apart. Call the function that it gives once the connection is open.
+// readLarge installs messages on a connection. Call opened once the connection is open.
 func readLarge(cfg *pgconn.Config) (opened func(*pgconn.PgConn)) {
 	var m *messages
 	cfg.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
@@ -46,13 +46,11 @@ func readLarge(cfg *pgconn.Config) (opened func(*pgconn.PgConn)) {
 	return func(c *pgconn.PgConn) { c.CustomData()[messagesKey] = m }
 }
 
-// messagesOf gives those of a connection that readLarge has prepared.
 func messagesOf(c *pgconn.PgConn) *messages {
 	m, _ := c.CustomData()[messagesKey].(*messages)
 	return m
 }
 
-// counted adds up what is read.
 type counted struct {
 	r     io.Reader
 	bytes *atomic.Int64
@@ -64,7 +62,7 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// whole gives the content of a message of COPY data that pgx has read last. It is valid until the next one is read.
+// whole returns the real content of the last CopyData message. It is valid until the next message is read.
 func (m *messages) whole(data []byte) []byte {
 	if m != nil && m.large != nil {
 		return m.large
@@ -79,14 +77,14 @@ func (m *messages) free() {
 	}
 }
 
-// Read passes on what has come of whole messages, and waits only for the first byte.
+// Read returns the buffered data, and blocks only if there is none.
 func (m *messages) Read(p []byte) (n int, err error) {
-	const header = 5 // a letter and the length of what follows, itself included
+	const header = 5 // type byte and 4-byte length
 	for n < len(p) {
 		if len(m.instead) > 0 {
 			k := copy(p[n:], m.instead)
 			m.instead = m.instead[k:]
-			return n + k, nil // pgx reads on when it is done with the large message
+			return n + k, nil // pgx must handle the large message before the next read
 		}
 		if n > 0 && m.r.Buffered() < header {
 			break
@@ -118,10 +116,9 @@ func (m *messages) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// take reads a large message.
 func (m *messages) take(size int) (err error) {
 	if size > maxMessage {
-		return fmt.Errorf("the server sends a message of %d bytes", size)
+		return fmt.Errorf("the server sent an oversized message of %d bytes", size)
 	}
 	if _, err = m.r.Discard(5); err != nil {
 		return err
@@ -137,7 +134,7 @@ func (m *messages) take(size int) (err error) {
 	return nil
 }
 
-// offHeap allocates memory that munmap gives back at once.
+// offHeap allocates memory outside Go's heap. Free it with munmap.
 func offHeap(size int) ([]byte, error) {
 	b, err := syscall.Mmap(-1, 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// PostgreSQL resolves the names in a statement by the current catalog, whatever snapshot the statement runs in. Rows
-// read from the catalog itself are as old as the snapshot. So a table may be renamed under a running snapshot.
+// PostgreSQL resolves the names in a statement with the latest catalog, while rows read from the catalog are as old as
+// the snapshot. A table can therefore be renamed under a running snapshot.
 
-// currentName returns a table's name, quoted. Within a transaction it may be outdated, but not after a statement that
-// took another table for this one: locking a new table processes all catalog invalidations.
+// currentName returns a table's quoted name. In a transaction it may be outdated, but not after a statement resolved
+// the old name to another table, because locking a new table processes all catalog invalidations.
 func currentName(ctx context.Context, c *pgx.Conn, oid uint32) (name string, err error) {
 	if err := c.QueryRow(ctx, "SELECT $1::oid::regclass::text", oid).Scan(&name); err != nil {
 		return "", fmt.Errorf("look up name of table %d: %w", oid, err)
@@ -33,8 +33,8 @@ func columnList(rel *change.Relation) []string {
 	return list
 }
 
-// readsColumns reports whether a SELECT from the table of this name reads exactly the columns of rel, which may have
-// been renamed, replaced, or be another table's. If one does not exist, the transaction is aborted.
+// readsColumns reports whether selecting from name reads exactly the columns of rel. They may have been renamed or
+// replaced, or name may now be another table. If a column does not exist, the transaction is aborted.
 func readsColumns(ctx context.Context, c *pgx.Conn, name string, rel *change.Relation) (bool, error) {
 	d, err := c.PgConn().Prepare(ctx, "", "SELECT "+strings.Join(columnList(rel), ", ")+" FROM ONLY "+name+" t", nil)
 	if isUndefined(err) || hasCode(err, "42703") {

@@ -12,15 +12,15 @@ import (
 type place struct {
 	name     string
 	console  string            // where settings are changed; empty for patronictl
-	settings map[string]string // what to do there for settings that have another name or a fixed value
+	settings map[string]string // instructions for settings with another name or a fixed value
 	admin    string            // role of the administrators; empty if they are superusers
-	roots    string            // where to get the authorities that sign the server's certificate
+	roots    string            // where to get the CA certificates of the server
 	patroni  bool              // Patroni manages the replication slots
 }
 
 const amazonRoots = "https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/UsingWithRDS.SSL.html"
 
-// places are the known services, by the names that check.sql gives them.
+// places lists the known services by the names that check.sql returns.
 var places = map[string]*place{
 	"rds": {name: "Amazon RDS", console: "the DB parameter group", admin: "rds_superuser", roots: amazonRoots,
 		settings: map[string]string{"wal_level": "set rds.logical_replication to 1 in the DB parameter group, then reboot"}},
@@ -32,13 +32,13 @@ var places = map[string]*place{
 			"wal_level": "set the flag cloudsql.logical_decoding to on, then restart the instance"}},
 	"azure": {name: "Azure Database for PostgreSQL", console: "the server parameters", admin: "azure_pg_admin",
 		roots: "https://learn.microsoft.com/azure/postgresql/security/security-tls-how-to-connect", settings: map[string]string{
-			"max_slot_wal_keep_size": "it is fixed there: only the agent bounds the log, by source.wal-budget and while " +
-				"it runs; let the service warn you of full storage"}},
+			"max_slot_wal_keep_size": "this setting is fixed; only the agent limits the WAL, by source.wal-budget and while " +
+				"it runs, so set up an alert for full storage"}},
 	"alloydb": {name: "AlloyDB", console: "the instance's database flags", admin: "alloydbsuperuser",
 		roots: "the documentation of AlloyDB, or connect through its Auth Proxy", settings: map[string]string{
 			"wal_level": "set the flag alloydb.logical_decoding to on, which restarts the instance"}},
 	"neon": {name: "Neon", console: "the compute's settings, if Neon offers it", admin: "neon_superuser",
-		roots: "your system's authorities (sslrootcert=system)", settings: map[string]string{
+		roots: "your system's CA certificates (sslrootcert=system)", settings: map[string]string{
 			"wal_level": "enable logical replication in the project's settings, which restarts its computes"}},
 	"supabase": {name: "Supabase", console: "the project's configuration (supabase postgres-config update)",
 		admin: "postgres", roots: "the project's database settings"},
@@ -54,7 +54,7 @@ var places = map[string]*place{
 	"crunchy": {name: "Patroni", patroni: true, console: "spec.patroni.dynamicConfiguration.postgresql.parameters"},
 }
 
-// set says how a setting is changed. The value is an SQL literal.
+// set returns the instruction for changing a setting. value is an SQL literal.
 func (p *place) set(name, value string, restart bool) string {
 	switch {
 	case p == nil && restart:
@@ -79,7 +79,7 @@ const editConfig = "patronictl edit-config --force"
 
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// comment returns a remark that can follow the result of set.
+// comment formats a remark to append to the result of set.
 func (p *place) comment(text string) string {
 	if p != nil && p.console == "" {
 		return " # " + text
@@ -87,8 +87,8 @@ func (p *place) comment(text string) string {
 	return " -- " + text
 }
 
-// permanentSlot says how to make Patroni keep a slot and copy it to the standbys. The command changes only that
-// slot's entry. Patroni does not copy failover slots.
+// permanentSlot returns the instruction that makes Patroni keep a slot and copy it to the standbys. It changes only
+// that slot's entry. Patroni does not copy failover slots.
 func (p *place) permanentSlot(slot, database string, failover bool) string {
 	entry := fmt.Sprintf("{type: logical, plugin: pgoutput, database: %q}", database)
 	effect := "this restarts each standby once"
@@ -103,7 +103,6 @@ func (p *place) permanentSlot(slot, database string, failover bool) string {
 		p.comment(effect+"; under an operator, put it in the manifest instead")
 }
 
-// statStatements says how pg_stat_statements is installed.
 func (p *place) statStatements() string {
 	if p != nil && p.settings["pg_stat_statements"] != "" {
 		return "-- " + p.settings["pg_stat_statements"]
@@ -111,7 +110,7 @@ func (p *place) statStatements() string {
 	return "CREATE EXTENSION pg_stat_statements; -- with shared_preload_libraries = 'pg_stat_statements'"
 }
 
-// synchronize says how a standby gets copies of failover slots.
+// synchronize returns the instruction for synchronizing failover slots to a standby.
 func (p *place) synchronize() string {
 	if p == nil {
 		return p.set("synchronized_standby_slots", "'...'", false) + " -- the standby's slot; on the standby itself: " +
@@ -125,7 +124,7 @@ func (p *place) synchronize() string {
 		", and for the standby sync_replication_slots and hot_standby_feedback to on"
 }
 
-// replicate lets a role read the log. Amazon has a role for it, since only superusers could give the attribute.
+// replicate returns SQL that allows a role to replicate. Amazon uses a role, since only superusers grant the attribute.
 func (p *place) replicate(role string) string {
 	if p != nil && p.admin == "rds_superuser" {
 		return "GRANT rds_replication TO " + role + ";"
@@ -133,7 +132,6 @@ func (p *place) replicate(role string) string {
 	return "ALTER ROLE " + role + " REPLICATION;"
 }
 
-// administrator says who may do what PostgreSQL leaves to superusers.
 func (p *place) administrator() string {
 	if p == nil || p.admin == "" {
 		return "a superuser"
@@ -141,8 +139,8 @@ func (p *place) administrator() string {
 	return "a member of " + p.admin
 }
 
-// unverified reports a session with a service over the network whose server could be anybody's. A proxy of the
-// service on this host verifies it itself.
+// unverified reports whether a network connection has not verified the server's certificate. Loopback connections are
+// exempt, because a service's local proxy does the verification.
 func unverified(conn interface{ RemoteAddr() net.Addr }, wanted *tls.Config) bool {
 	if at, ok := conn.RemoteAddr().(*net.TCPAddr); !ok || at.IP.IsLoopback() {
 		return false

@@ -16,21 +16,21 @@ import (
 // Role is the agent's role on a primary that Preparation prepares.
 const Role = "foreshadow"
 
-// Preparation is what an administrator wants to do on a primary for the agent.
+// Preparation holds an administrator's choices for preparing a primary.
 type Preparation struct {
-	Verifier string // of the role's password, as SCRAM-SHA-256; the password itself stays here
-	Reset    bool   // it also replaces the password of a role that exists
-	Owners   bool   // the role becomes a member of the tables' owners, so that it publishes new tables by itself
+	Verifier string // SCRAM-SHA-256 verifier; the password is never sent
+	Reset    bool   // also replace the password of an existing role
+	Owners   bool   // grant the table owners' roles, so that the agent can publish new tables
 }
 
-// Step is SQL that runs in a transaction of its own.
+// Step is SQL that runs in a separate transaction.
 type Step struct {
 	SQL   string
-	Shown string // for people: without the verifier, and the name of a long script
+	Shown string // for display: the verifier is hidden and long scripts are named
 }
 
-// Plan lists what the primary lacks for the agent, and changes nothing. The session is an administrator's: a
-// superuser's, or on a managed service that of a role with CREATEROLE.
+// Plan lists the steps that prepare the primary, without running them. c must be a superuser's session or, on a managed
+// service, that of a role with CREATEROLE.
 func (p Preparation) Plan(ctx context.Context, c *pgx.Conn) (steps []Step, err error) {
 	role := strings.ReplaceAll(deployed.Role, ":password", "'"+strings.ReplaceAll(p.Verifier, "'", "''")+"'")
 	all, err := generate(ctx, c, role+prepareSQL)
@@ -61,7 +61,7 @@ func (p Preparation) Plan(ctx context.Context, c *pgx.Conn) (steps []Step, err e
 	return append(steps, published...), err
 }
 
-// publish adds tables to the publications that the agent could not add itself, and leaves the publications to it.
+// publish returns steps that publish the tables that the agent cannot, and make the agent own the publications.
 func publish(ctx context.Context, c *pgx.Conn, owners []string) (steps []Step, err error) {
 	var needed bool
 	if err := c.QueryRow(ctx, unpublishedSQL, owners).Scan(&needed); err != nil || !needed {
@@ -96,14 +96,14 @@ func generate(ctx context.Context, c *pgx.Conn, script string) (all []string, er
 		}
 		rows, err := c.Query(ctx, query, pgx.QueryExecModeSimpleProtocol)
 		if err != nil {
-			return nil, fmt.Errorf("see what the primary lacks: %w", err)
+			return nil, fmt.Errorf("plan the preparation of the primary: %w", err)
 		}
 		some, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if err != nil {
-			return nil, fmt.Errorf("see what the primary lacks: %w", err)
+			return nil, fmt.Errorf("plan the preparation of the primary: %w", err)
 		}
 		all = append(all, some...)
 	}
-	isSet := func(s string) bool { return strings.HasPrefix(s, "SET ") } // which the agent's sessions have already
+	isSet := func(s string) bool { return strings.HasPrefix(s, "SET ") } // the agent's sessions have these settings already
 	return slices.DeleteFunc(all, isSet), nil
 }

@@ -23,20 +23,20 @@ import (
 // Published is the result of Publish.
 type Published struct {
 	Refused map[uint32]string // reasons, by table
-	Members map[uint32]Member // of every table given to Publish; one without a key is refused
+	Members map[uint32]Member // for every table given to Publish; refused tables have no key
 }
 
 // Member is a table's membership in a publication. Key changes whenever the table may have been out of the
 // publication for a while; it is empty while the table is out.
 type Member struct {
 	Key  string
-	From string // its key in the other publication, if the agent has moved it from there without missing a change
-	Left bool   // the publication had left changes out, which was corrected
+	From string // the previous key, if the agent moved the table without missing a change
+	Left bool   // the publication omitted changes, and was corrected
 }
 
-// Publish adds each table to the right publication: to the one with all changes if its updates can be published,
-// otherwise to the one with inserts only, because UPDATE and DELETE would fail. Locked tables are left out; Watch
-// then reports the catalog again soon.
+// Publish adds each table to the right publication. A table without a usable replica identity goes to the insert-only
+// publication, because its UPDATE and DELETE would otherwise fail. Locked tables are skipped, and Watch soon reports
+// the catalog again.
 func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err error) {
 	r := placement{names: s.o.publications(), all: all, moved: map[uint32]string{}, locked: map[uint32]bool{},
 		corrected: map[string]bool{},
@@ -57,7 +57,7 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 	}
 	s.publishAgain.Store(len(r.locked) > 0 || interrupted)
 	for oid, m := range r.Members {
-		// one without a key may also have been taken out by a migration, and left there by an interruption
+		// A table also has no key if a migration unpublished it and this run was interrupted.
 		if captured, locked := r.locked[oid]; locked && !captured || m.Key == "" {
 			r.Members[oid] = Member{}
 			r.Refused[oid] = cmp.Or(r.Refused[oid], "another session has locked it; publishing is retried every few seconds")
@@ -66,23 +66,21 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 	return r.Published, err
 }
 
-// autovacuumYields is a little more than deadlock_timeout, after which PostgreSQL cancels an autovacuum that blocks a
-// lock.
+// autovacuumYields slightly exceeds deadlock_timeout, after which PostgreSQL cancels a blocking autovacuum.
 const autovacuumYields = 1200 * time.Millisecond
 
-// placement brings tables into their publications, over one or more sessions.
+// placement moves tables into their publications, possibly over several sessions.
 type placement struct {
 	Published
 	names     []string // the publication with all changes, and the one with inserts only
 	all       []*Table
 	moved     map[uint32]string // see Member.From
-	locked    map[uint32]bool   // whether the table is captured all the same
+	locked    map[uint32]bool   // locked tables; true if the table is captured anyway
 	waitUntil time.Time         // until when to wait for locked tables
-	corrected map[string]bool   // publications that had other options than they should
+	corrected map[string]bool   // publications whose options were wrong
 }
 
-// run repeats until only locked tables are left. It starts at a random table, so that each locked one is waited for at
-// times.
+// run repeats until only locked tables are left. It starts at a random table, so that each one gets a turn to wait.
 func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 	for placed := true; placed; {
 		full, wrong, err := setUpPublication(ctx, c, r.names[0], "insert, update, delete, truncate")
@@ -124,11 +122,11 @@ func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 	return nil
 }
 
-// movesAtOnce is how many tables a transaction moves. For each transaction that changes the catalog, every logical slot
-// of the server stores a snapshot for all open transactions, with a list of the earlier ones.
+// movesAtOnce is the number of tables moved per transaction. Few transactions are better: for each catalog change,
+// every logical slot stores a snapshot per open transaction, which lists the earlier catalog changes.
 const movesAtOnce = 50
 
-// place moves tables together or, if that fails, one by one. It reports whether some have to be looked at again.
+// place moves tables together or, if that fails, one by one. It reports whether another pass is needed.
 func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (placed bool, err error) {
 	wait := time.Millisecond
 	if time.Now().Before(r.waitUntil) {
@@ -144,11 +142,11 @@ func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (place
 		switch {
 		case errors.Is(err, errLocked):
 			r.Members[oid] = Member{Key: cmp.Or(m.has.key, m.had.key)}
-			// without an identity its updates fail, so none is missed
+			// Without an identity, the table's updates fail, so none is missed.
 			r.locked[oid] = m.had.key != "" && !m.t.HasIdentity()
-		case errors.Is(err, errAltered): // it needs the other publication now
+		case errors.Is(err, errAltered): // the table now needs the other publication
 			placed = true
-		case ctx.Err() != nil || c.IsClosed(): // it says nothing about the table
+		case ctx.Err() != nil || c.IsClosed(): // not the table's fault
 			return placed, err
 		case err != nil:
 			r.Refused[oid] = err.Error()
@@ -162,7 +160,6 @@ func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (place
 	return placed, nil
 }
 
-// changePublication returns the SQL that adds a table to a publication or drops it.
 func changePublication(name, verb string, t *Table) string {
 	return fmt.Sprintf("ALTER PUBLICATION %s %s TABLE ONLY %s; ", quote(name), verb, quotedName(&t.Relation))
 }
@@ -171,7 +168,7 @@ func changePublication(name, verb string, t *Table) string {
 type move struct {
 	t        *Table
 	in, out  string
-	has, had membership // in these
+	has, had membership // membership in the publications in and out
 }
 
 func (m *move) sql() (sql string) {
@@ -214,8 +211,7 @@ func moveTables(ctx context.Context, c *pgx.Conn, group []move, wait time.Durati
 	return err
 }
 
-// Unpublish drops a table from the agent's publications. A locked one stays; Watch then reports the catalog again
-// soon.
+// Unpublish drops a table from the agent's publications. If the table is locked, Watch soon reports the catalog again.
 func (s *Source) Unpublish(ctx context.Context, t *Table) error {
 	return s.sessions.retry(ctx, "foreshadow publish", func(ctx context.Context, c *pgx.Conn) error {
 		rows, err := c.Query(ctx, "SELECT pubname::text FROM pg_publication_rel JOIN pg_publication p ON p.oid = "+
@@ -245,8 +241,7 @@ func (s *Source) Unpublish(ctx context.Context, t *Table) error {
 	})
 }
 
-// errLocked means that another session has locked the table or a publication; errAltered, that the table got or lost
-// a usable replica identity since it was read from the catalog.
+// errAltered means that the table gained or lost a usable replica identity since it was read from the catalog.
 var (
 	errLocked  = errors.New("table or publication is locked by another session")
 	errAltered = errors.New("table was altered concurrently")
@@ -261,15 +256,14 @@ var identitySQL = func() string {
 
 func identityOf(t *Table) string { return identitySQL + strconv.FormatUint(uint64(t.Relation.OID), 10) }
 
-// lockSQL locks a table, and fails if it got or lost a usable replica identity.
+// lockSQL returns SQL that locks a table and fails if it gained or lost a usable replica identity.
 func lockSQL(t *Table) string {
 	return fmt.Sprintf("LOCK TABLE ONLY %s IN SHARE UPDATE EXCLUSIVE MODE; SELECT 1 / coalesce((%s) = %t, false)::int; ",
 		quotedName(&t.Relation), identityOf(t), t.hasIdentity)
 }
 
-// transact runs a transaction that locks tables first and publications afterwards, in the same order as a schema
-// change. All statements are sent at once, so that a slow agent does not prolong the locks, for which a CREATE INDEX
-// CONCURRENTLY waits.
+// transact locks tables before publications, in the same order as a schema change. It sends all statements at once, so
+// that a slow agent does not prolong the locks, which block CREATE INDEX CONCURRENTLY.
 func transact(ctx context.Context, c *pgx.Conn, wait time.Duration, locks, changes string) error {
 	_, err := c.PgConn().Exec(ctx, fmt.Sprintf("BEGIN; SET LOCAL lock_timeout = %d; %sSET LOCAL lock_timeout = '50ms'; "+
 		"%sCOMMIT", wait.Milliseconds(), locks, changes)).ReadAll()
@@ -312,7 +306,7 @@ func isLockError(err error) bool { return hasCode(err, "55P03", "40P01") }
 type membership struct {
 	key      string
 	complete bool // no column list or row filter
-	direct   bool // listed itself, not through a partitioned table
+	direct   bool // listed directly, not through a partitioned table
 }
 
 //go:embed publish.sql
@@ -357,13 +351,13 @@ func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (i
 	if !right {
 		options := "publish = '" + publish + "', publish_via_partition_root = false"
 		if serverVersion(c.PgConn()) >= 18 {
-			options += ", publish_generated_columns = none" // the catalog leaves them out, too
+			options += ", publish_generated_columns = none" // catalog.sql omits them too
 		}
 		if err := correct("ALTER PUBLICATION " + quote(name) + " SET (" + options + ")"); err != nil {
 			return nil, false, err
 		}
 	}
-	for _, schema := range schemas { // they include tables without a replica identity, whose UPDATE and DELETE then fail
+	for _, schema := range schemas { // schemas may include tables without a replica identity
 		if err := correct("ALTER PUBLICATION " + quote(name) + " DROP TABLES IN SCHEMA " + quote(schema)); err != nil {
 			return nil, false, err
 		}
@@ -382,14 +376,13 @@ func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (i
 //go:embed trigger.sql
 var triggerSQL string
 
-// triggersVersion tells the event triggers of one release from those of another, by their text.
 var triggersVersion = fmt.Sprintf("%x", sha256.Sum256([]byte(deployed.PublicationTrigger)))
 
-// createTriggersSQL creates or replaces the event triggers.
 var createTriggersSQL = deployed.PublicationTrigger + "COMMENT ON EVENT TRIGGER foreshadow_after_drop IS '" +
 	triggersVersion + "'"
 
-// readTriggers says whether the event triggers exist, and in this version, and whether the role may create them.
+// readTriggers reports whether the event triggers exist, whether they are current, and whether the role may create
+// them.
 func readTriggers(ctx context.Context, c *pgx.Conn) (exist, current, allowed bool, err error) {
 	var version string
 	if err = c.QueryRow(ctx, triggerSQL).Scan(&exist, &allowed, &version); err != nil {
@@ -399,8 +392,8 @@ func readTriggers(ctx context.Context, c *pgx.Conn) (exist, current, allowed boo
 }
 
 // createTriggers installs the event triggers that keep the application's schema changes from failing, if the role may.
-// It replaces those of another version, but not again after it has seen its own: an agent of another release has started
-// since, and the two would go on replacing each other's.
+// It replaces another version's triggers only until it has seen its own. Otherwise two agents of different releases
+// would keep replacing each other's.
 func (s *Source) createTriggers(ctx context.Context, c *pgx.Conn) error {
 	exist, current, allowed, err := readTriggers(ctx, c)
 	if err != nil || !s.o.Triggers || !allowed {

@@ -29,8 +29,7 @@ const (
 	ownName      = "foreshadow" // the application_name of sessions without a guard
 )
 
-// FirstWait is how long a session of capture may block the application at first. Work that gets nowhere is given more,
-// up to 16 times as long.
+// FirstWait is how long a capture session may initially block the application. Retries allow up to 16 times as long.
 const FirstWait = 25 * time.Millisecond
 
 // pinned holds the settings that determine how values are printed.
@@ -40,12 +39,12 @@ var pinned = conninfo.Settings{
 	"row_security": "off",
 }
 
-// printingPath is the search_path with which names of objects are printed, as values of type regclass are.
+// printingPath is the search_path for printing object names, as in regclass values.
 const printingPath = "pg_catalog, public"
 
-// Printing is a condition that sets it. It is evaluated once, before the first row, when the functions and operators of the
-// query have been found in pg_catalog alone: those that a user has made in public must not run as the agent. It lasts
-// until printingEnds or the end of the transaction.
+// Printing is an SQL condition that sets printingPath until printingEnds or the end of the transaction. It is evaluated
+// once before the first row, after the query's functions and operators have been resolved in pg_catalog alone.
+// User-defined ones in public therefore never run as the agent.
 const (
 	Printing     = "(SELECT pg_catalog.set_config('search_path', '" + printingPath + "', true)) IS NOT NULL"
 	printingEnds = "SET LOCAL search_path = pg_catalog, pg_temp"
@@ -60,7 +59,7 @@ func newSessions(dsn string) *sessions {
 func (s *sessions) config(name string) (*pgx.ConnConfig, error) {
 	settings := maps.Clone(pinned)
 	settings["application_name"] = name
-	settings["synchronous_commit"] = "local" // changes of publications must not wait for a standby that is the agent itself
+	settings["synchronous_commit"] = "local" // publication changes must not wait for the agent as a standby
 	return conninfo.Session(s.dsn, settings)
 }
 
@@ -79,8 +78,8 @@ func (s *sessions) connect(ctx context.Context, name string) (*pgx.Conn, error) 
 	return c, useServerEncoding(ctx, c.PgConn())
 }
 
-// replicate opens a replication session. It pins the same settings, so that those of the database or role do not
-// change the stream's text.
+// replicate opens a replication session with the pinned settings, so that database and role settings do not change the
+// streamed text.
 func (s *sessions) replicate(ctx context.Context, name string) (*pgconn.PgConn, error) {
 	all, err := s.config(name)
 	if err != nil {
@@ -93,7 +92,7 @@ func (s *sessions) replicate(ctx context.Context, name string) (*pgconn.PgConn, 
 		if err := set(ctx, c); err != nil {
 			return err
 		}
-		_, err := c.Exec(ctx, "SET search_path = "+printingPath).ReadAll() // the last statement that is not of replication
+		_, err := c.Exec(ctx, "SET search_path = "+printingPath).ReadAll() // only replication commands follow
 		return err
 	}
 	dial := cfg.DialFunc
@@ -154,8 +153,7 @@ func (s *sessions) with(ctx context.Context, f func(*pgx.Conn) error) error {
 	return f(c)
 }
 
-// guarded runs f on a session that ends with yield.ErrWaitedFor once it has blocked the application for longer than
-// maxWait.
+// guarded runs f on a session, and fails with yield.ErrWaitedFor if it blocks the application for longer than maxWait.
 func (s *sessions) guarded(ctx context.Context, kind string, maxWait time.Duration,
 	f func(context.Context, *pgx.Conn) error) error {
 	ctx, name, release := s.guard.Hold(ctx, kind, maxWait)
@@ -192,14 +190,14 @@ func (s *sessions) close(ctx context.Context) {
 	}
 }
 
-// Disconnected says that a session was ended, or could not begin, because of the server or the network.
+// Disconnected reports whether the server or the network ended a session or prevented it from starting.
 func Disconnected(err error) bool {
 	network, refused := net.Error(nil), (*pgconn.ConnectError)(nil)
 	return hasCode(err, "57P01", "57P02", "57P03") || errors.As(err, &network) || errors.As(err, &refused) ||
 		errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// causeOf replaces an error that followed from the end of ctx by the cause of that end.
+// causeOf replaces err with the cause of ctx if ctx has ended.
 func causeOf(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)

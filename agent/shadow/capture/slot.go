@@ -20,24 +20,23 @@ import (
 type SlotState struct {
 	Exists    bool
 	Active    bool
-	Database  string // that it reads
+	Database  string
 	plugin    string
 	Lost      string // why it was invalidated; empty if it is valid
-	Failover  bool   // it is a failover slot
+	Failover  bool
 	Confirmed history.LSN
 	Retained  int64     // bytes of WAL that the primary keeps for it
 	Behind    int64     // bytes of WAL since Confirmed
 	Left      int64     // bytes of WAL until max_slot_wal_keep_size invalidates it; negative if unlimited
-	Time      time.Time // by the primary's clock, before all of this was read
-	Awaited   bool      // commits may wait until they are confirmed, as by a synchronous standby
-	Needed    bool      // and no other standby can confirm them instead
+	Time      time.Time // the primary's time before the slot was read
+	Awaited   bool      // commits may wait for the agent as a synchronous standby
+	Needed    bool      // Awaited, and no other standby can confirm commits
 }
 
 //go:embed slot.sql
 var slotSQL string
 
-// SlotState reads the slot. It fails if a slot of that name belongs to another database or plugin, which must be left
-// alone.
+// SlotState reads the slot. It fails if the slot belongs to another database or plugin and so must be left alone.
 func (s *Source) SlotState(ctx context.Context) (st SlotState, err error) {
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
 		st, err = s.slotState(ctx, c)
@@ -46,8 +45,8 @@ func (s *Source) SlotState(ctx context.Context) (st SlotState, err error) {
 	return st, err
 }
 
-// Flush has the primary write its log to the end, which can otherwise lie within a record for many seconds, so that the
-// stream does not seem to reach it.
+// Flush makes the primary flush its WAL. Otherwise the flushed WAL can end inside a record for many seconds, and the
+// stream does not reach the insert position.
 func (s *Source) Flush(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -69,10 +68,10 @@ func (s *Source) slotState(ctx context.Context, c *pgx.Conn) (st SlotState, err 
 	case standby:
 		return st, errStandby
 	}
-	if lost { // it retains no WAL, whatever restart_lsn says
+	if lost { // a lost slot retains no WAL, regardless of restart_lsn
 		st.Lost, st.Retained, st.Left = cmp.Or(lostReasons[reason], reason, lostReasons["wal_removed"]), 0, -1
 	}
-	if confirmed != "0/0" { // which a slot has while it is being made
+	if confirmed != "0/0" { // 0/0 while the slot is being created
 		st.Confirmed, err = s.positions.parse(confirmed)
 	}
 	if err == nil && st.Exists && (st.plugin != "pgoutput" || st.Database != current) {
@@ -81,8 +80,8 @@ func (s *Source) slotState(ctx context.Context, c *pgx.Conn) (st SlotState, err 
 	return st, err
 }
 
-// Follows says that the slot has delivered nothing beyond a position. A slot that another agent has made since under
-// the same name has, as it begins where the log ends.
+// Follows reports whether the slot is idle and has delivered nothing beyond end. This is false for a slot that another
+// agent has since recreated, because a new slot begins at the end of the WAL.
 func (st SlotState) Follows(end history.LSN) bool {
 	return st.Exists && !st.Active && st.plugin == "pgoutput" && st.Confirmed <= end
 }
@@ -111,7 +110,7 @@ type SlotSnapshot struct {
 	Name    string
 	LSN     history.LSN
 	conn    *pgconn.PgConn
-	lost    func() bool // it was ended because it blocked the application
+	lost    func() bool // reports whether the snapshot was ended for blocking the application
 	release func()
 }
 
@@ -130,8 +129,7 @@ func (s *Source) DropSlot(ctx context.Context) error {
 	})
 }
 
-// Raise increases the offset of Shift so that the snapshot's position is greater than above. It returns the new
-// offset.
+// Raise increases the offset of Shift so that the snapshot's LSN exceeds above. It returns the new offset.
 func (s *Source) Raise(n *SlotSnapshot, above history.LSN) history.LSN {
 	if n.LSN <= above {
 		offset := above - above%history.BranchSize + history.BranchSize
@@ -141,13 +139,13 @@ func (s *Source) Raise(n *SlotSnapshot, above history.LSN) history.LSN {
 	return history.LSN(s.positions.offset.Load())
 }
 
-// creating is the application_name, but for its end, of a session that creates a slot.
+// creating is the application_name prefix of a session that creates a slot.
 const creating = "foreshadow snapshot"
 
 //go:embed waits.sql
 var waitsSQL string
 
-// SlotWaits says what CreateSlot waits for: transactions that were open before it. It is empty if there is none.
+// SlotWaits describes an open transaction that CreateSlot is waiting for, or returns "" if there is none.
 func (s *Source) SlotWaits(ctx context.Context) (what string, err error) {
 	var pid int64
 	var since *time.Time
@@ -158,19 +156,19 @@ func (s *Source) SlotWaits(ctx context.Context) (what string, err error) {
 	case errors.Is(err, pgx.ErrNoRows):
 		return "", nil
 	case err != nil:
-		return "", fmt.Errorf("see what the new slot waits for: %w", err)
+		return "", fmt.Errorf("find the transaction that the new slot waits for: %w", err)
 	case pid == 0:
 		return "a prepared transaction, which pg_prepared_xacts names", nil
 	}
 	what = fmt.Sprintf("the transaction of process %d", pid)
-	if since != nil { // which not every role may see
+	if since != nil { // not visible to every role
 		what += ", open since " + since.UTC().Format(time.RFC3339)
 	}
 	return what, nil
 }
 
-// CreateSlot replaces the slot by a new one and exports the snapshot of its first position. It fails if the old one
-// is active. PostgreSQL waits for the end of all transactions that are open.
+// CreateSlot replaces the slot with a new one and exports its initial snapshot. It fails if the old slot is active.
+// PostgreSQL waits for all open transactions to end.
 func (s *Source) CreateSlot(ctx context.Context) (*SlotSnapshot, error) {
 	within, name, release := s.sessions.guard.Hold(ctx, creating, FirstWait)
 	c, err := s.sessions.replicate(within, name)
@@ -213,7 +211,6 @@ func (s *Source) createSlot(ctx context.Context, c *pgconn.PgConn) (*SlotSnapsho
 	return &SlotSnapshot{Name: r.SnapshotName, LSN: lsn, conn: c}, nil
 }
 
-// failoverSince is the first major version with failover slots.
 const failoverSince = 17
 
 // alterTimeout limits ALTER_REPLICATION_SLOT, which waits while another process uses the slot.
@@ -237,16 +234,16 @@ func (s *Source) setFailover(ctx context.Context, c *pgconn.PgConn, slot SlotSta
 // serverVersion returns the major version.
 func serverVersion(c *pgconn.PgConn) (major int) { return int(serverRelease(c) / 10000) }
 
-// serverRelease is server_version_num.
+// serverRelease returns the version in the format of server_version_num.
 func serverRelease(c *pgconn.PgConn) int64 {
 	var major, minor int64
-	_, _ = fmt.Sscanf(c.ParameterStatus("server_version"), "%d.%d", &major, &minor) // also 18beta1
+	_, _ = fmt.Sscanf(c.ParameterStatus("server_version"), "%d.%d", &major, &minor) // also parses 18beta1
 	return major*10000 + minor
 }
 
 func explainInUse(err error) error {
 	if hasCode(err, "55006") {
-		return fmt.Errorf("another process uses it, perhaps a second agent, which needs a slot of its own "+
+		return fmt.Errorf("another process uses it, perhaps a second agent, which needs a separate slot "+
 			"(source.slot): %w", err)
 	}
 	return err
@@ -255,7 +252,6 @@ func explainInUse(err error) error {
 // isUndefined reports an error for a table or another object that does not exist.
 func isUndefined(err error) bool { return hasCode(err, "42704", "42P01") }
 
-// hasCode reports whether err is an error of the primary with one of these SQLSTATEs.
 func hasCode(err error, codes ...string) bool {
 	var pg *pgconn.PgError
 	return errors.As(err, &pg) && slices.Contains(codes, pg.Code)

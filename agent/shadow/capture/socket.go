@@ -14,10 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The stream is read in large pieces, with a pause before each read. The pause grows while reads return little and
-// shrinks while they return much. A primary that commits small transactions sends thousands of messages a second, and
-// waking up for each would cost more than decoding it. But when it sends much, its socket must not fill up, whose
-// buffer holds only some tens of kilobytes of small messages.
+// The stream is read in large chunks, with a pause before each read. The pause grows while reads are small and shrinks
+// while they are large. Small transactions cause thousands of messages a second, and waking up for each would cost more
+// than decoding it. Under load the pause must be short, because the socket buffer holds only tens of kilobytes of small
+// messages.
 const (
 	readBuffer = 256 << 10
 	smallRead  = 6 << 10
@@ -26,12 +26,11 @@ const (
 	maxPause   = 5 * time.Millisecond
 )
 
-// socket is a connection that nobody waits for during a pause. Go's runtime always waits for all connections that it
-// knows, so the primary would spend time to wake one of its threads for each message. Therefore the runtime does not
-// know this one: a read blocks a thread until something comes. The buffer lies below TLS, which returns one record at
-// a time: the primary sends one for each message.
+// socket is a blocking connection that bypasses Go's network poller. The poller always waits on its connections, so the
+// primary would have to wake a thread for each message, even during a pause. The buffer is below TLS, because TLS
+// returns one record at a time and the primary sends one per message.
 type socket struct {
-	net.Conn // closed; it still tells the addresses
+	net.Conn // closed; only provides the addresses
 	file     *os.File
 	r        *bufio.Reader
 
@@ -40,7 +39,6 @@ type socket struct {
 	expired atomic.Bool
 }
 
-// newSocket takes over a connection of the net package.
 func newSocket(c net.Conn) (net.Conn, error) {
 	known, ok := c.(syscall.Conn)
 	if !ok {
@@ -56,7 +54,7 @@ func newSocket(c net.Conn) (net.Conn, error) {
 		err = failed
 	}
 	if err == nil {
-		err = unix.SetNonblock(fd, false) // or os.NewFile would make it known to the runtime
+		err = unix.SetNonblock(fd, false) // otherwise os.NewFile registers it with the poller
 	}
 	if err != nil {
 		return nil, fmt.Errorf("take over a connection: %w", err)
@@ -88,14 +86,14 @@ func (s *socket) Close() error {
 	return s.file.Close()
 }
 
-// shutdown ends reads and writes that are under way, which closing the file does not.
+// shutdown interrupts blocked reads and writes, which closing the file does not.
 func (s *socket) shutdown() {
 	if raw, err := s.file.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { _ = unix.Shutdown(int(fd), unix.SHUT_RDWR) })
 	}
 }
 
-// SetDeadline sets when the connection ends, for good: a later deadline does not revive it.
+// SetDeadline sets when the connection is shut down. Once it has expired, a later deadline has no effect.
 func (s *socket) SetDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +117,7 @@ type pausingReader struct {
 
 func (u *pausingReader) Read(p []byte) (int, error) {
 	if u.pause >= minPause {
-		// it blocks the thread, as the read does: a timer of Go's would wake up others
+		// Block the thread directly, because a Go timer would wake other threads.
 		t := unix.NsecToTimeval(u.pause.Nanoseconds())
 		_, _ = unix.Select(0, nil, nil, nil, &t) // a signal may end it early
 	}

@@ -15,21 +15,20 @@ import (
 	"foreshadow/sql/history"
 )
 
-// spool stores transactions on disk that the primary streams before their commit. Each uses one buffer of memory,
-// whatever its size. Nothing in the folder must survive a restart, because the primary sends unconfirmed transactions
-// again.
+// spool stores uncommitted streamed transactions on disk, with one memory buffer each. The files need not survive a
+// restart, because the primary resends unconfirmed transactions.
 type spool struct {
 	dir string
 	txs map[uint32]*spooled
 }
 
-// spooled is one transaction's file: messages, each after its length. first has the offset at which each
-// subtransaction begins, and begun has them in that order.
+// spooled is one transaction's file of length-prefixed messages. first holds the offset at which each subtransaction
+// begins, and begun lists the subtransactions in that order.
 type spooled struct {
 	f     *os.File
 	w     *bufio.Writer
 	size  int64
-	since history.LSN // of its first change
+	since history.LSN // LSN of the first change
 	first map[uint32]int64
 	begun []uint32
 }
@@ -39,7 +38,7 @@ const (
 	maxMessage  = 1 << 30 // MaxAllocSize in PostgreSQL
 )
 
-// newSpool empties the folder, which must not be shared. Without a name it creates a temporary one.
+// newSpool empties dir, which must not be shared. If dir is "", it creates a temporary directory.
 func newSpool(dir string) (*spool, error) {
 	var err error
 	if dir == "" {
@@ -48,7 +47,7 @@ func newSpool(dir string) (*spool, error) {
 		err = os.MkdirAll(dir, 0o700)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create spool folder: %w", err)
+		return nil, fmt.Errorf("create spool directory: %w", err)
 	}
 	return &spool{dir: dir, txs: map[uint32]*spooled{}}, nil
 }
@@ -60,7 +59,6 @@ func (s *spool) close() {
 	_ = os.RemoveAll(s.dir)
 }
 
-// begin does nothing for a transaction that it already has.
 func (s *spool) begin(xid uint32) error {
 	if s.txs[xid] != nil {
 		return nil
@@ -81,7 +79,7 @@ func (s *spool) drop(xid uint32) {
 	}
 }
 
-// add appends a message, given in parts, of a subtransaction or of the transaction itself.
+// add appends the concatenated parts as one message of sub, which is a subtransaction or the transaction itself.
 func (t *spooled) add(sub uint32, parts ...[]byte) error {
 	if _, ok := t.first[sub]; !ok {
 		t.first[sub] = t.size
@@ -102,8 +100,8 @@ func (t *spooled) add(sub uint32, parts ...[]byte) error {
 	return nil
 }
 
-// abort removes a subtransaction and all that follows its beginning, which can only be its own and its children's.
-// Relation messages stay, because the primary does not send them again.
+// abort removes everything since a subtransaction began, which all belongs to it or its children. Relation messages are
+// kept, because the primary does not resend them.
 func (t *spooled) abort(sub uint32) error {
 	from, ok := t.first[sub]
 	if !ok {
@@ -138,7 +136,7 @@ func (t *spooled) abort(sub uint32) error {
 	return nil
 }
 
-// each passes on the messages from an offset on. A message is valid until the next call.
+// each calls f for each message from an offset. A message is valid until the next call.
 func (t *spooled) each(from int64, f func([]byte) error) error {
 	if err := t.w.Flush(); err != nil {
 		return fmt.Errorf("spool a transaction: %w", err)
@@ -177,7 +175,6 @@ func (t *spooled) each(from int64, f func([]byte) error) error {
 	}
 }
 
-// readLargeMessage gives back the memory of a message as soon as it has been passed on.
 func readLargeMessage(r io.Reader, n int, f func([]byte) error) error {
 	b, err := offHeap(n)
 	if err != nil {
@@ -194,7 +191,7 @@ func readLargeMessage(r io.Reader, n int, f func([]byte) error) error {
 type streamed struct {
 	d     *decoder
 	spool *spool
-	xid   uint32 // of the open stream block
+	xid   uint32 // transaction of the open stream block
 	open  bool   // inside a stream block
 }
 

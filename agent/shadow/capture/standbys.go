@@ -14,7 +14,6 @@ import (
 	"foreshadow/sql/history"
 )
 
-// standbySlot is the state of the agent's slot on a standby.
 type standbySlot struct {
 	address   string
 	exists    bool
@@ -25,8 +24,7 @@ type standbySlot struct {
 // standbyTimeout limits the query of one standby, including the connection.
 const standbyTimeout = 5 * time.Second
 
-// standbySlots reads the slot on every standby that the connection string lists and that can be reached. slot is its
-// state on the primary.
+// standbySlots reads the slot on every reachable standby in the connection string. slot is its state on the primary.
 func (s *Source) standbySlots(ctx context.Context, slot SlotState) (found []standbySlot) {
 	cfg, err := s.sessions.config(ownName)
 	if err != nil {
@@ -80,7 +78,7 @@ func (s *Source) readStandbySlot(ctx context.Context, cfg *pgx.ConnConfig) (st s
 	return st, err
 }
 
-// timelineStart returns the position of the last promotion, or zero if there was none or it is unknown.
+// timelineStart returns the LSN of the last promotion, or zero if there was none or it is unknown.
 func (s *Source) timelineStart(ctx context.Context) history.LSN {
 	var digits string
 	if err := s.sessions.with(ctx, func(c *pgx.Conn) error {
@@ -113,7 +111,8 @@ func (i *inspection) staleSlots(standbys []standbySlot) {
 	}
 }
 
-// failover finds what would interrupt capture at a promotion. synchronized says that synchronized_standby_slots is set.
+// failover finds problems that would interrupt capture at a promotion. synchronized is true if
+// synchronized_standby_slots is set.
 func (i *inspection) failover(hasStandby, synchronized bool) {
 	native := serverVersion(i.c.PgConn()) >= failoverSince
 	if i.place != nil && i.place.patroni {

@@ -29,8 +29,7 @@ type Event struct {
 // primary disconnects after wal_sender_timeout, 60 seconds by default.
 const statusEvery = time.Second
 
-// Stored is what the shadow has durably: the last transaction and, perhaps further on, the position up to which there
-// are no others.
+// Stored describes the shadow's durable position: the last commit, and the LSN up to which no other commit follows.
 type Stored struct {
 	Commit history.LSN
 	Time   time.Time // commit time
@@ -41,18 +40,18 @@ type Stored struct {
 // Broken means that the stream cannot continue from the stored position: changes were, or would be, missed.
 type Broken struct {
 	Reason string
-	Back   bool // the primary was put back to an earlier state
+	Back   bool // the primary was restored to an earlier state
 }
 
 func (b *Broken) Error() string { return "replication cannot continue: " + b.Reason }
 
-// Unsendable is an error of the primary that is caused by the change it decodes, so that it would come again.
+// Unsendable is an error on the primary caused by the change being decoded. It would recur on a retry.
 type Unsendable struct{ *pgconn.PgError }
 
 func (u *Unsendable) Unwrap() error { return u.PgError }
 
-// Stream calls out for every event in commit order, beginning at the stored position, until ctx ends or something
-// fails. The last stored transaction may come again. The primary learns of progress only through Confirm.
+// Stream calls out for every event in commit order from the stored position, until ctx ends or an error occurs. The
+// last stored transaction may be repeated. Only Confirm reports progress to the primary.
 func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) error {
 	query, err := s.sessions.acquire(ctx, ownName)
 	if err != nil {
@@ -84,7 +83,7 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 	if err != nil {
 		return err
 	}
-	if translate == nil { // it goes on asking
+	if translate == nil { // a translator keeps using the session
 		release()
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.Conn().SetDeadline(time.Now()) })
@@ -110,14 +109,13 @@ func (s *Source) Stream(ctx context.Context, at Stored, out func(Event) error) e
 	return err
 }
 
-// lookUp reads a table from the catalog; nil if it is gone.
 func (s *Source) lookUp(ctx context.Context, oid uint32) (t *Table, err error) {
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error { t, err = readTable(ctx, c, oid); return err })
 	return t, err
 }
 
-// start begins replication, with large transactions before their commit unless plain is set. It reads the slot's
-// position again afterwards: only then can no other process move it.
+// start begins replication. Unless plain is set, large transactions are streamed before their commit. It rereads the
+// slot afterward, when no other process can move it.
 func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, at Stored, plain bool) (slot SlotState,
 	err error) {
 	now, err := s.identify(ctx, c)
@@ -126,7 +124,7 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 	}
 	// a connection string may list several servers
 	if met := s.identified.Load(); met != nil && (met.ID != now.ID || met.Timeline != now.Timeline) {
-		return slot, errors.New("connected to another server than before")
+		return slot, errors.New("connected to a different server than before")
 	}
 	if slot, err = s.slotState(ctx, query); err != nil {
 		return slot, err
@@ -158,8 +156,8 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 	return slot, nil
 }
 
-// checkFirst requires that the first transaction is the last stored one, which must come again if the slot has not
-// passed it. Otherwise this is other WAL with the same LSNs, as after a restore of the primary to an earlier state.
+// checkFirst verifies that the first transaction is the last stored one, which must be resent if the slot has not
+// passed it. Otherwise the WAL differs at the same LSNs, as after a restore of the primary.
 func checkFirst(at Stored, out func(Event) error) func(Event) error {
 	seen := false
 	return func(e Event) error {
@@ -177,9 +175,8 @@ func checkFirst(at Stored, out func(Event) error) func(Event) error {
 	}
 }
 
-// internalError (XX000) is what the primary reports when it streams a transaction that changed a table's definition
-// after rolling such a change back: it does not find the table. The next stream asks for whole transactions, which
-// works.
+// The primary raises internalError when it streams a transaction that altered a table after rolling back such a change.
+// The next stream then requests only committed transactions, which works.
 const internalError = "XX000"
 
 // Confirm reports a position to the primary with the next status update. Everything before it must be durable.
@@ -210,8 +207,7 @@ type stream struct {
 	lastReported uint64
 }
 
-// run reports progress in another goroutine, so that a store that is busy for long does not cause a
-// wal_sender_timeout.
+// run reports progress from another goroutine, so that a slow consumer does not cause a wal_sender_timeout.
 func (st *stream) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var reporter sync.WaitGroup
@@ -233,9 +229,9 @@ func (st *stream) run(ctx context.Context) error {
 	}
 }
 
-// maxSilence is how long the primary may send nothing, although it is asked for a reply every second, before the
-// connection counts as dead. A busy one can take longer to prepare a large value, so each further attempt gives it twice
-// as long, until something new was captured or a stream has lasted longer than that.
+// maxSilence is how long the primary may ignore reply requests before the connection counts as dead. A busy primary can
+// take longer to prepare a large value, so the limit doubles with each attempt. It is reset when new changes are
+// confirmed or a stream outlasts it.
 const maxSilence = 30 * time.Second
 
 // reportProgress sends due status updates. It ends the stream if that fails or if the primary no longer replies.
@@ -325,9 +321,9 @@ func (st *stream) copyData(ctx context.Context, b []byte) error {
 	return nil
 }
 
-// report tells the primary what is durable, if that is asked for, has grown or was last said a second ago. Every second
-// it also requests a reply. That reveals a dead connection, and on an idle database the reply moves the position on, so
-// that no WAL is retained.
+// report sends the confirmed LSN if the primary asked for it, the LSN has advanced, or a second has passed. Every
+// second it also requests a reply. This detects a dead connection, and advances the slot of an idle database so that no
+// WAL is retained.
 func (st *stream) report(asked bool) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -18,18 +18,18 @@ import (
 // TableSnapshot is one snapshot of some tables.
 type TableSnapshot struct {
 	Bounds
-	// stream position by which all changes that the snapshot shows have arrived, also on an idle primary
+	// Reach is the stream LSN by which all changes that the snapshot shows have arrived, even on an idle primary.
 	Reach    history.LSN
 	Tables   []Table  // as the snapshot shows them; locked against DDL
-	Locked   []uint32 // tables that are left out because another session locks or alters them
+	Locked   []uint32 // tables skipped because another session locks or alters them
 	Version  int      // major version of the server
-	Encoding string   // of the database
+	Encoding string   // the database's encoding
 	conn     *pgx.Conn
 }
 
-// InSnapshot calls f with a new snapshot of some tables. It ends with context.DeadlineExceeded after the time in
-// hold, and with yield.ErrWaitedFor if it blocks the application. It takes only ACCESS SHARE locks, never waits for
-// one, and uses a single process of the primary.
+// InSnapshot calls f with a new snapshot of some tables. It fails with context.DeadlineExceeded after hold, and with
+// yield.ErrWaitedFor if it blocks the application. It uses one backend, and takes only ACCESS SHARE locks without
+// waiting.
 func (s *Source) InSnapshot(ctx context.Context, oids []uint32, hold time.Duration,
 	f func(context.Context, *TableSnapshot) error) error {
 	return s.InSlotSnapshot(ctx, nil, oids, hold, f)
@@ -112,8 +112,8 @@ func (l *TableSnapshot) lock(ctx context.Context, in *SlotSnapshot, tables []Tab
 	}
 }
 
-// lockAll returns how many tables it has locked. An error other than of the connection is that of the next one, which
-// another session locks or which no longer exists.
+// lockAll returns how many tables it locked. Unless the connection failed, an error concerns the next table, which is
+// locked or no longer exists.
 func (l *TableSnapshot) lockAll(ctx context.Context, tables []Table) (n int, err error) {
 	var locks strings.Builder
 	for i := range tables {
@@ -135,8 +135,7 @@ func (l *TableSnapshot) lockAll(ctx context.Context, tables []Table) (n int, err
 //go:embed small.sql
 var smallSQL string
 
-// Small returns which of the tables take at most so many bytes. It leaves out those that have been rewritten since the
-// snapshot, in which they would look empty.
+// Small returns the tables of at most the given size. It omits tables rewritten since the snapshot, which appear empty.
 func (l *TableSnapshot) Small(ctx context.Context, bytes int64) (map[uint32]bool, error) {
 	oids := make([]uint32, len(l.Tables))
 	for i := range l.Tables {
@@ -152,7 +151,8 @@ func (l *TableSnapshot) Small(ctx context.Context, bytes int64) (map[uint32]bool
 	return small, err
 }
 
-// Rows runs a query in the snapshot, which may have Printing among its conditions, and passes on each row in text format. Its values are valid until the next call.
+// Rows runs a query in the snapshot and calls row for each row in text format. The values are valid until the next
+// call. The query may use Printing as a condition.
 func (l *TableSnapshot) Rows(ctx context.Context, sql string, row func([][]byte) error) error {
 	rows, err := l.conn.Query(ctx, sql+" "+conninfo.Own, pgx.QueryResultFormats{pgx.TextFormatCode})
 	if err != nil {
@@ -188,7 +188,7 @@ func (l *TableSnapshot) checkNames(ctx context.Context) error {
 	return err
 }
 
-// ReadTable passes on every row of a table as text. A row's values are valid until the next call.
+// ReadTable calls row for every row of a table in text format. The values are valid until the next call.
 func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]change.Value) error) error {
 	switch same, err := readsColumns(ctx, l.conn, t.sqlName, &t.Relation); {
 	case err != nil:
@@ -201,7 +201,7 @@ func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]chan
 	if t.Populated {
 		sql += Printing
 	} else {
-		sql += "false" // reading it would be an error
+		sql += "false" // reading an unpopulated view is an error
 	}
 	return l.Rows(ctx, sql, func(values [][]byte) error {
 		for i, v := range values {

@@ -6,4 +6,4 @@ package capture
 // It runs before Go's runtime starts its threads, which inherit the setting.
 __attribute__((constructor)) static void allow_late_timers(void) { prctl(PR_SET_TIMERSLACK, 1000000); }
 */
-import "C" // the process's timers may be a millisecond late, see DESIGN.md
+import "C" // allows timers to fire a millisecond late; see DESIGN.md

@@ -10,10 +10,10 @@ import (
 
 // tuples parses a binary COPY. A row's values are valid until the next row.
 type tuples struct {
-	messages   *messages // from which the data comes
+	messages   *messages // source of the data
 	row        func([]change.Value) error
 	values     []change.Value
-	states     []change.State // for each column's values that are not NULL
+	states     []change.State // per column, the state of non-NULL values
 	rest       []byte         // an incomplete row
 	headerRead bool
 }

@@ -13,16 +13,15 @@ import (
 //go:embed fingerprint.sql
 var fingerprintSQL string
 
-// watchShare limits the reading of catalogs by Watch to this fraction of one CPU of the primary: one part in so many.
+// Watch's catalog reads may use at most 1/watchShare of one CPU on the primary.
 const watchShare = 20
 
-// longestRead is as much of the time of a whole read of the catalog as counts for that: what changes meanwhile must not
-// wait for long.
+// longestRead caps the time that a full catalog read counts toward watchShare, so that changes are noticed promptly.
 const longestRead = 250 * time.Millisecond
 
-// Watch checks a hash of the catalog at an interval, longer if the query is slow. It calls changed at the start, when
-// the catalog may have changed, and when Publish skipped a table; otherwise unchanged, with a position and a time,
-// by the primary's clock, until which the catalog is known to be the same.
+// Watch polls a hash of the catalog, less often if the query is slow. It calls changed at the start, when the catalog
+// may have changed, and when Publish skipped a table. Otherwise it calls unchanged with an LSN and a time on the
+// primary's clock up to which the catalog is known to be the same.
 func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(history.LSN, time.Time),
 	changed func(Catalog) error) error {
 	return s.sessions.with(ctx, func(c *pgx.Conn) error {
@@ -38,7 +37,7 @@ func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(
 			took := time.Since(began)
 			known := now.hash == last
 			if known {
-				// both are before this query's snapshot, which shows the same catalog
+				// Both precede this query's snapshot, which shows the same catalog.
 				seen, same = now, fingerprint{lsn: seen.lsn, at: now.at}
 				unchanged(same.lsn, same.at)
 			}
@@ -61,8 +60,7 @@ func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(
 	})
 }
 
-// fingerprint is a hash of the catalog, read after lsn and at, which is by the primary's clock, and after the
-// transactions that snapshot shows as ended.
+// fingerprint is a hash of the catalog. It was read after lsn, at (on the primary's clock) and snapshot were taken.
 type fingerprint struct {
 	hash     string
 	snapshot string
@@ -70,13 +68,12 @@ type fingerprint struct {
 	at       time.Time
 }
 
-// planned has the primary keep the plan of a query that is repeated, as planning takes longer than the query.
+// planned makes the primary cache the plan of a repeated query, because planning takes longer than running it.
 const planned = pgx.QueryExecModeCacheStatement
 
 const snapshotSQL = "SELECT pg_current_snapshot()::text, pg_current_wal_insert_lsn()::text, statement_timestamp()"
 
-// fingerprint reads the hash only if a transaction has ended since the last one: on an idle primary, many tables cost
-// nothing.
+// fingerprint rereads the hash only if a transaction has ended since last, so polling an idle primary is cheap.
 func (s *Source) fingerprint(ctx context.Context, c *pgx.Conn, last fingerprint) (l fingerprint, err error) {
 	var pos string
 	if err := c.QueryRow(ctx, snapshotSQL, planned).Scan(&l.snapshot, &pos, &l.at); err != nil {

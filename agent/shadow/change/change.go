@@ -1,5 +1,5 @@
-// Package change holds the words of change capture: relations, rows and changes.
-// capture produces them, ingest carries them, shadow stores them. It decides nothing.
+// Package change defines the data types of change capture: relations, rows and changes. capture produces them, ingest
+// passes them on, and shadow stores them.
 package change
 
 import (
@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Identity says which columns of an old row the primary sends.
+// Identity is a replica identity, which determines the columns of an old row that the primary sends.
 type Identity byte
 
 // The replica identities, as in pg_class.relreplident.
@@ -21,21 +21,20 @@ const (
 	IdentityIndex   Identity = 'i'
 )
 
-// Column is one column of a relation. Key columns identify a row in the change stream; under IdentityFull the whole
-// row does, and they are those of the primary key, as far as the catalog told it in time: nothing may rest on them
-// then.
+// Column is a column of a relation. Key columns identify a row in the stream. Under IdentityFull the whole row does,
+// and Key marks the primary key only if the catalog showed it in time, so correctness must not depend on it.
 type Column struct {
 	Name     string
 	TypeOID  uint32
 	TypMod   int32
-	TypeName string // format_type's text, for types that only the primary knows
+	TypeName string // from format_type, for types that only the primary knows
 	Key      bool
-	AttNum   int16   // the column's number in the catalog, which survives a rename; 0 when not known
-	Missing  *string // what rows older than the column hold, as ADD COLUMN ... DEFAULT left it; nil is NULL
-	Rewrite  bool    // older rows may hold values that neither the stream nor the catalog tells
+	AttNum   int16   // attribute number, which survives a rename; 0 if unknown
+	Missing  *string // value in rows that predate ADD COLUMN ... DEFAULT; nil is NULL
+	Rewrite  bool    // older rows may hold values that are in neither the stream nor the catalog
 }
 
-// Relation is one version of a table's shape. Version counts up from 1 each time the shape of the same OID changes.
+// Relation is one version of a table's definition, also called its shape. Version counts from 1 for each OID.
 type Relation struct {
 	OID      uint32
 	Schema   string
@@ -43,51 +42,48 @@ type Relation struct {
 	Identity Identity
 	Columns  []Column
 	Version  int32
-	Trace    *Trace  // nil where the catalog could not be asked in time
-	Later    []int16 // where the columns' numbers are not known: those that the catalog showed some time later
-	// the generated columns, of which the stream tells nothing; only a look at the catalog has them
+	Trace    *Trace  // nil if the catalog could not be read in time
+	Later    []int16 // if AttNum is unknown, the attribute numbers from a later catalog
+	// Generated lists the generated columns. They come only from the catalog, not from the stream.
 	Generated []Generated `json:"-"`
 }
 
-// Lineage is what capture has recorded of a table's past, including tables that were dropped.
+// Lineage is the recorded schema history of a table, which may have been dropped.
 type Lineage struct {
 	OID           uint32
 	Shapes        []Relation // oldest first
 	FormerParents []uint32   // the tables from which it was detached, or from which it no longer inherits
 }
 
-// Generated is a column that PostgreSQL computes from others. Expression is a hash of how, which outlives a rename of
-// these.
+// Generated is a generated column. Expression is a hash of its expression that survives column renames.
 type Generated struct {
 	AttNum     int16
 	Name       string
 	Expression int64
 }
 
-// Trace is what the catalog tells of changes to a table's rows that are not in the stream.
+// Trace is catalog evidence of row changes that are not in the stream.
 type Trace struct {
-	File    uint32           // where the rows are: somewhere else after every rewrite
+	File    uint32           // the table's file node, which changes with every rewrite
 	Width   int16            // how many columns the table ever had
-	Changed map[int16]uint32 // for each column's number, the transaction that last changed its description
+	Changed map[int16]uint32 // by attribute number, the transaction that last altered the column
 }
 
-// Value is one column's value in PostgreSQL's text form, or in its binary form where the state says so.
+// Value is a column value in PostgreSQL's text format, or in binary format if State is Binary.
 type Value struct {
 	Text  []byte
 	State State
-	Size  uint32 // of the text in the file, where the state is InFile
+	Size  uint32 // size of the file if State is InFile
 }
 
-// Weight is what a value adds to what is bounded until it is stored: its bytes in memory, and a sixteenth of those in a
-// file, as there is more disk.
+// Weight returns the value's cost against buffer limits: its bytes in memory plus a sixteenth of its bytes on disk.
 func (v *Value) Weight() int { return len(v.Text) + int(v.Size)/16 }
 
-// State tells a value from a NULL and from what the stream did not say.
+// State distinguishes a value from NULL and from values that the stream omitted.
 type State uint8
 
-// The states. Unchanged is a large value that the primary did not send again; NotSent is a column outside the old key.
-// Binary is only in a copy. InFile is a large value whose text is in the file that Text names, which whoever stores it
-// removes.
+// The states. Unchanged is a TOASTed value that the primary did not resend. NotSent is a column outside the old key.
+// Binary occurs only in copies. For InFile, Text names a file with the value, which the consumer must remove.
 const (
 	Null State = iota
 	Set
@@ -100,8 +96,7 @@ const (
 // Op is the kind of a change.
 type Op uint8
 
-// The operations. Message is a logical message, DDL one that tells of a change of the schema; their prefix and content
-// stand in After.
+// The operations. Message is a logical message, and DDL is one from the event trigger. After holds prefix and content.
 const (
 	Insert Op = iota + 1
 	Update
@@ -111,8 +106,8 @@ const (
 	DDL
 )
 
-// Statement is a change of the schema as the event trigger told it. Text is all that the client sent with it; Objects
-// are the qualified names of what was made or altered, Path the session's search_path.
+// Statement is a schema change reported by the event trigger. Text is the client's whole query string, Objects are the
+// qualified names of the created or altered objects, and Path is the session's search_path.
 type Statement struct {
 	At      time.Time
 	XID     uint32
@@ -125,7 +120,7 @@ type Statement struct {
 // DDLPrefix is the prefix of the messages that deploy/sql/event_trigger.sql sends.
 const DDLPrefix = "foreshadow.ddl"
 
-// String gives the name that the change log shows.
+// String returns the name that the change log shows.
 func (o Op) String() string {
 	return [...]string{"", "insert", "update", "delete", "truncate", "message", "ddl"}[o]
 }
@@ -136,10 +131,10 @@ type Change struct {
 	Relation *Relation
 	Before   []Value
 	After    []Value
-	Seq      int64 // place within the transaction, from 0
+	Seq      int64 // index within the transaction, from 0
 }
 
-// RemoveFiles removes the large values of a change that nobody will store.
+// RemoveFiles removes the value files of a change that will not be stored.
 func (c *Change) RemoveFiles() {
 	for _, v := range slices.Concat(c.Before, c.After) {
 		if v.State == InFile {
@@ -148,41 +143,39 @@ func (c *Change) RemoveFiles() {
 	}
 }
 
-// Extent is a stretch of a table's file on the primary, in pages. To is not in it; 0 stands for the end, wherever that
-// is.
+// Extent is a range of pages in a table's file on the primary. To is exclusive; 0 means the end of the file.
 type Extent struct{ File, From, To uint32 }
 
-// Tx is a committed transaction, or a part of one: Last is set on the part that carries the commit. A message that
-// belongs to no transaction comes as one of its own, with neither XID nor CommitTime.
+// Tx is a committed transaction or a part of one. Last is set on the part with the commit. A non-transactional message
+// is a separate Tx without XID and CommitTime.
 //
-// CommitLSN lies within the record that ended it, EndLSN after that record, where the next one may begin. So no two
-// transactions have the same CommitLSN, and the log has a transaction if it ends after its CommitLSN.
+// CommitLSN lies within the commit record, and EndLSN just after it. No two transactions have the same CommitLSN, and
+// the WAL contains a transaction if it ends after its CommitLSN.
 type Tx struct {
 	XID        uint32
-	FirstLSN   history.LSN // of its first change
-	CommitLSN  history.LSN // orders transactions: where the commit's record begins, or a message's last byte
-	EndLSN     history.LSN // the position to confirm once the transaction is durable
+	FirstLSN   history.LSN // LSN of the first change
+	CommitLSN  history.LSN // start of the commit record, or a message's last byte
+	EndLSN     history.LSN // the LSN to confirm once the transaction is durable
 	CommitTime time.Time
-	Replicated bool // another server committed it first; CommitTime is about when it came to this one
-	Stale      bool // its values may have texts that the catalog had before FirstLSN
+	Replicated bool // originated on another server; CommitTime approximates its arrival
+	Stale      bool // its values may have labels from before FirstLSN
 	Changes    []Change
 	Last       bool
 }
 
-// Labels are the texts that the primary's catalog gives to values: those of enums, and the names of objects in
-// regclass and its kin. They change without a word in the stream.
+// Labels holds the value texts that come from the primary's catalog: enum labels, and object names in regclass and
+// similar types. The stream does not report their changes.
 type Labels struct {
-	LSN   history.LSN                  // no change after it has an older text
-	Texts map[uint32]map[uint32]string // by type, and by the value's number
-	Made  map[uint32]Made              // the types that are made of others
-	// by the number of an enum's value, the transaction that wrote its label: another one may have put the same text back
+	LSN   history.LSN                  // no later change has an older text
+	Texts map[uint32]map[uint32]string // by type OID and value OID
+	Made  map[uint32]Made              // container types, by OID
+	// Written holds, by OID, the transaction that wrote each enum label. It reveals a label that was renamed and back.
 	Written map[uint32]uint32
 }
 
-// Made is a type that is made of others: Kind is a for an array, c for a composite, d for a domain, r for a range, m
-// for a multirange.
+// Made is a container type. Kind is a (array), c (composite), d (domain), r (range) or m (multirange).
 type Made struct {
 	Kind byte
 	Of   []uint32
-	Atts []int16 `json:",omitempty"` // the numbers of a composite's attributes, which stay when others come and go
+	Atts []int16 `json:",omitempty"` // a composite's attribute numbers
 }
