@@ -15,7 +15,7 @@ import (
 
 // ErrColumns ends a query that was made for other columns than a table has in the shadow.
 var ErrColumns = sqlerr.New(sqlerr.ObjectNotInState, "the columns of a table have just changed on the primary").
-	WithHint("Try again in a moment; foreshadow.capture_status shows how far capture is.")
+	WithHint("Try again in a moment; foreshadow.capture_status shows the progress of capture.")
 
 // ErrStale ends a query whose tables were stored anew after their sources were asked for. It can be made again at once.
 var ErrStale = sqlerr.New(sqlerr.ObjectNotInState, "a table was changed or copied while the statement began").

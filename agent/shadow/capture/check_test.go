@@ -132,16 +132,16 @@ func TestCheckHarm(t *testing.T) {
 		}
 	}
 	said("", "", "")
-	said("*", Error, "has commits wait for the agent alone")
-	said(`FIRST 1 (a, "Foreshadow")`, Error, "has commits wait for the agent alone")
+	said("*", Error, "makes commits wait for the agent alone")
+	said(`FIRST 1 (a, "Foreshadow")`, Error, "makes commits wait for the agent alone")
 	said("ANY 1 (a, foreshadow2)", "", "")
 	standby(t, pg, "a")
 	for pg.Query(t, "postgres", "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'")[0][0] != "1" {
 	}
 	said("ANY 1 (a, foreshadow)", Warning, "matches the agent")
-	said("ANY 2 (a, foreshadow)", Error, "has commits wait for the agent alone")
+	said("ANY 2 (a, foreshadow)", Error, "makes commits wait for the agent alone")
 	pg.Exec(t, "postgres", "SELECT pg_create_logical_replication_slot('foreshadow', 'pgoutput')")
-	said("foreshadow", Warning, "has commits wait for the agent alone") // an agent that runs has its slot
+	said("foreshadow", Warning, "makes commits wait for the agent alone") // an agent that runs has its slot
 	for setting, want := range map[string]string{"pgoutput, test_decoding": "pgoutput|test_decoding", `wal2json , "pgoutput"`: "wal2json|pgoutput", "": ""} {
 		if got := strings.Join(listed(setting), "|"); got != want {
 			t.Errorf("plugins in %q: %s", setting, got)

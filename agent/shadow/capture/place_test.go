@@ -20,7 +20,7 @@ func TestPlaces(t *testing.T) {
 		{"cloudsqlsuperuser", "cloudsql.logical_decoding to on", "database flags", "REPLICATION;"},
 		{"alloydbsuperuser", "alloydb.logical_decoding to on", "database flags", "REPLICATION;"},
 		{"neon_superuser", "enable logical replication in the project", "if Neon offers it", "REPLICATION;"},
-		{"azure_pg_admin", "wal_level to logical in the server parameters", "it is fixed there", "REPLICATION;"},
+		{"azure_pg_admin", "wal_level to logical in the server parameters", "this setting is fixed", "REPLICATION;"},
 	} {
 		roles := strings.Split(at.roles, ", ")
 		pg.Exec(t, "postgres", "CREATE ROLE "+strings.Join(roles, "; CREATE ROLE ")+

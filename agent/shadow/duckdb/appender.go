@@ -10,11 +10,11 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// Appender adds rows to one table in bulk: set each column of a row, then call Next. It must be closed before its
-// connection. The rows belong to the transaction that is open when they are handed to DuckDB, by Next or by Flush.
+// Appender bulk-inserts rows into one table: set each column of a row, then call Next. Close it before its connection.
+// Rows belong to the transaction that is open when Next or Flush passes them to DuckDB.
 type Appender struct {
 	c      *Conn
-	insert *prepared // nil keeps the rows, see Values
+	insert *prepared // nil for Values, which keeps the rows
 	feed   *feed
 	cols   []cell
 	long   longs
@@ -22,26 +22,25 @@ type Appender struct {
 	limit  int
 }
 
-// Values are rows that statements of a connection read like a table, from the memory that they were written to. They are
-// written, and flushed, before the first of these statements, and closed after the last.
+// Values holds rows in memory that a connection's statements read like a table. Write and flush the rows before the
+// first such statement, and close Values after the last.
 type Values struct {
 	*Appender
 	columns []string
 }
 
-// cell is one column of an appender: where its values and its validity mask lie, and how a PostgreSQL text becomes a
-// value.
+// cell is one column of an appender: its data, its validity mask and its conversion functions.
 type cell struct {
 	ptr  unsafe.Pointer
 	mask []uint64
 	long *longs
 	put  func(c *cell, i int, text []byte) error
-	bin  func(c *cell, i int, v []byte) error // the same from the binary form, where it is taken
+	bin  func(c *cell, i int, v []byte) error // like put, for the binary format; may be nil
 	size int                                  // DECIMAL: bytes of the stored integer
 	frac int                                  // DECIMAL: digits after the point
 }
 
-// Appender begins to add rows to a table whose columns have these DuckDB types.
+// Appender returns an appender for a table whose columns have these DuckDB types.
 func (c *Conn) Appender(table string, types []string) (*Appender, error) {
 	return c.appender("main.", table, types)
 }
@@ -66,7 +65,7 @@ func (c *Conn) appender(catalog, table string, types []string) (*Appender, error
 	return w, nil
 }
 
-// Values begins rows whose columns have these names and DuckDB types.
+// Values returns an empty set of rows with these column names and DuckDB types.
 func (c *Conn) Values(columns, types []string) (*Values, error) {
 	w, err := c.writer("SELECT NULL::"+strings.Join(types, ", NULL::"), types)
 	if err != nil {
@@ -75,12 +74,11 @@ func (c *Conn) Values(columns, types []string) (*Values, error) {
 	return &Values{w, columns}, nil
 }
 
-// SQL names the rows in a FROM clause.
+// SQL returns the FROM item that reads the rows.
 func (w *Values) SQL(alias string) string {
 	return w.feed.sql() + " " + alias + "(" + strings.Join(w.columns, ", ") + ")"
 }
 
-// writer begins to write rows with the columns of a SELECT.
 func (c *Conn) writer(sql string, types []string) (*Appender, error) {
 	logical, err := c.columnTypes(sql)
 	if err == nil && len(logical) != len(types) {
@@ -101,7 +99,7 @@ func (c *Conn) writer(sql string, types []string) (*Appender, error) {
 	return w, nil
 }
 
-// columnTypes gives the types of a SELECT's columns. Each must be destroyed.
+// columnTypes returns the types of a SELECT's columns. The caller must destroy each.
 func (c *Conn) columnTypes(sql string) ([]duck.LogicalType, error) {
 	s, err := c.prepare(sql, nil)
 	if err != nil {
@@ -115,9 +113,9 @@ func (c *Conn) columnTypes(sql string) ([]duck.LogicalType, error) {
 	return types, nil
 }
 
-// inOrder has the connection insert rows in their order from now on. Otherwise DuckDB inserts in parallel: it stores the
-// rows of each thread apart, copies them to the table's when they are few, and keeps both until the transaction ends.
-// An INSERT goes by the setting of the time at which DuckDB plans it, which it does again after a change of the catalog.
+// inOrder makes the connection's inserts single-threaded. A parallel insert buffers each thread's rows, copies small
+// buffers to the table, and keeps both until the transaction ends. The setting must stay on, because DuckDB replans an
+// INSERT after a catalog change.
 func (c *Conn) inOrder() error {
 	if c.ordered {
 		return nil
@@ -156,10 +154,10 @@ func (w *Appender) reset() {
 	}
 }
 
-// maxVectors is how many columns of chunks an appender fills before it hands them on, since DuckDB plans each INSERT anew.
+// maxVectors is the number of vectors buffered before a flush. Batching matters because DuckDB replans each INSERT.
 const maxVectors = 128
 
-// Next ends a row. It hands the rows on when they fill some chunks or have many bytes.
+// Next ends a row, and flushes if the buffer is full.
 func (w *Appender) Next() error {
 	w.n++
 	if w.long.size >= maxWaiting || w.n == w.limit && (w.feed.used+1)*len(w.cols) > maxVectors {
@@ -171,14 +169,13 @@ func (w *Appender) Next() error {
 	return nil
 }
 
-// nextChunk ends a chunk and begins another one.
 func (w *Appender) nextChunk() {
 	duck.DataChunkSetSize(w.feed.last(), duck.IdxT(w.n))
 	w.feed.grow()
 	w.reset()
 }
 
-// Flush hands on everything that was written so far: to the open transaction, or to the statements that are to read it.
+// Flush passes the buffered rows to the open transaction or, for Values, makes them readable.
 func (w *Appender) Flush() error {
 	if w.insert == nil {
 		if w.n > 0 {
@@ -200,10 +197,10 @@ func (w *Appender) Flush() error {
 	return nil
 }
 
-// Octal says that some text was not UTF-8, and stands in the table as Octal writes it.
+// Octal reports whether invalid UTF-8 was written and escaped by the function Octal.
 func (w *Appender) Octal() bool { return w.long.octal }
 
-// Close ends the appender, which may be nil; rows that were not flushed are lost.
+// Close releases the appender and discards unflushed rows. w may be nil.
 func (w *Appender) Close() {
 	if w == nil {
 		return
@@ -218,7 +215,7 @@ func (w *Appender) Close() {
 // Null makes a column of the current row NULL.
 func (w *Appender) Null(col int) { w.cols[col].mask[w.n/64] &^= 1 << (w.n % 64) }
 
-// Text sets a column of the current row from PostgreSQL's text form. The text must stay as it is until Next.
+// Text sets a column of the current row from PostgreSQL's text format. v must not change until Next.
 func (w *Appender) Text(col int, v []byte) error {
 	c := &w.cols[col]
 	if err := c.put(c, w.n, v); err != nil {
@@ -227,14 +224,13 @@ func (w *Appender) Text(col int, v []byte) error {
 	return nil
 }
 
-// Binary sets a column of the current row from PostgreSQL's binary form, if HasBinary says so of its type. The value
-// must stay as it is until Next.
+// Binary sets a column from PostgreSQL's binary format; see HasBinary. v must not change until Next.
 func (w *Appender) Binary(col int, v []byte) error { return w.cols[col].bin(&w.cols[col], w.n, v) }
 
-// Varchar sets a VARCHAR column of the current row. The text may change afterwards.
+// Varchar sets a VARCHAR column of the current row. The caller may reuse v.
 func (w *Appender) Varchar(col int, v []byte) { _ = putText(&w.cols[col], w.n, owned(v)) }
 
-// Blob sets a BLOB column of the current row. The value may change afterwards.
+// Blob sets a BLOB column of the current row. The caller may reuse v.
 func (w *Appender) Blob(col int, v []byte) { _ = putBytes(&w.cols[col], w.n, owned(v)) }
 
 // owned copies a value that longs does not copy.
@@ -245,19 +241,18 @@ func owned(v []byte) []byte {
 	return v
 }
 
-// Set sets a column of the current row whose values have this very size and form in DuckDB.
+// Set sets a column of the current row. T must have the memory layout of the column's DuckDB type.
 func Set[T any](w *Appender, col int, v T) { at[T](&w.cols[col], w.n, v) }
 
 func at[T any](c *cell, i int, v T) { *place[T](c, i) = v }
 
-// place is where a row's value lies.
 func place[T any](c *cell, i int) *T {
 	var v T
 	return (*T)(unsafe.Add(c.ptr, uintptr(i)*unsafe.Sizeof(v)))
 }
 
-// Insert adds rows to a table whose columns have these DuckDB types. They go through one appender: within a
-// transaction every INSERT statement would keep about 100 kB until its end.
+// Insert inserts rows into a table with these DuckDB column types. It uses one appender, because each INSERT statement
+// holds about 100 kB until its transaction ends.
 func (c *Conn) Insert(table string, types []string, rows [][]any) error {
 	if len(rows) == 0 {
 		return nil

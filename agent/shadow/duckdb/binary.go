@@ -8,8 +8,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// binaries has a row for each DuckDB type whose values are taken in PostgreSQL's binary form too; what they store is
-// what putters do from the text.
+// binaries holds a converter for each DuckDB type that accepts PostgreSQL's binary format. Results match putters.
 var binaries = map[string]func(c *cell, i int, v []byte) error{
 	"BOOLEAN":  sized(1, func(c *cell, i int, v []byte) error { at(c, i, v[0] != 0); return nil }),
 	"SMALLINT": sized(2, func(c *cell, i int, v []byte) error { at(c, i, binary.BigEndian.Uint16(v)); return nil }),
@@ -19,7 +18,6 @@ var binaries = map[string]func(c *cell, i int, v []byte) error{
 	"INTERVAL": sized(16, binInterval), "UUID": sized(16, binUUID), "BLOB": putBytes,
 }
 
-// sized checks that a value has the length that its type has.
 func sized(n int, put func(c *cell, i int, v []byte) error) func(*cell, int, []byte) error {
 	return func(c *cell, i int, v []byte) error {
 		if len(v) != n {
@@ -29,13 +27,13 @@ func sized(n int, put func(c *cell, i int, v []byte) error) func(*cell, int, []b
 	}
 }
 
-// HasBinary says that a DuckDB type takes values in PostgreSQL's binary form.
+// HasBinary reports whether a DuckDB type accepts PostgreSQL's binary format.
 func HasBinary(typ string) bool {
 	_, ok := binaries[typ]
 	return ok || strings.HasPrefix(typ, "DECIMAL") && narrow(typ)
 }
 
-// narrow says that a DECIMAL's digits fit into eight bytes.
+// narrow reports whether a DECIMAL fits into eight bytes.
 func narrow(typ string) bool {
 	digits, _, _ := strings.Cut(strings.TrimPrefix(typ, "DECIMAL("), ",")
 	return len(digits) == 1 || digits <= "18" && len(digits) == 2
@@ -45,7 +43,7 @@ func bin32(c *cell, i int, v []byte) error { at(c, i, binary.BigEndian.Uint32(v)
 
 func bin64(c *cell, i int, v []byte) error { at(c, i, binary.BigEndian.Uint64(v)); return nil }
 
-// PostgreSQL counts days from 2000 on; DuckDB from 1970.
+// pgEpochDays is the number of days from DuckDB's epoch (1970) to PostgreSQL's (2000).
 const pgEpochDays = 10957
 
 func binDate(c *cell, i int, v []byte) error {
@@ -75,7 +73,7 @@ func binTimestamp(c *cell, i int, v []byte) error {
 	return nil
 }
 
-// lastTimestamp is the last one that DuckDB can hold, as PostgreSQL counts; it is that of parseTimestamp.
+// lastTimestamp is DuckDB's largest timestamp in PostgreSQL's representation. It matches parseTimestamp.
 const lastTimestamp = math.MaxInt64/86_400_000_000*86_400_000_000 - 1 - pgEpoch
 
 func binInterval(c *cell, i int, v []byte) error {
@@ -90,13 +88,13 @@ func binUUID(c *cell, i int, v []byte) error {
 	return nil
 }
 
-// The sign of a binary numeric; other values are NaN and the infinities.
+// The signs of a binary numeric. Other values mean NaN and infinity.
 const (
 	numericPositive = 0x0000
 	numericNegative = 0x4000
 )
 
-// powers of ten that fit into eight bytes.
+// powers holds the powers of ten that fit into eight bytes.
 var powers = func() (p [19]int64) {
 	p[0] = 1
 	for i := 1; i < len(p); i++ {
@@ -105,8 +103,7 @@ var powers = func() (p [19]int64) {
 	return p
 }()
 
-// binDecimal reads a numeric of at most 18 digits: their number in groups of four, the first group's weight, the
-// sign, the digits after the point, the groups.
+// binDecimal parses a binary numeric of at most 18 digits: group count, weight, sign, scale, then base-10000 groups.
 func binDecimal(c *cell, i int, v []byte) error {
 	if len(v) < 8 || len(v) != 8+2*int(binary.BigEndian.Uint16(v)) {
 		return malformed(v)
@@ -125,7 +122,7 @@ func binDecimal(c *cell, i int, v []byte) error {
 		case e >= 0:
 			n += group * powers[e]
 		case e <= -4 || group%powers[-e] != 0:
-			return malformed(v) // more digits after the point than the column has
+			return malformed(v) // exceeds the column's scale
 		default:
 			n += group / powers[-e]
 		}
@@ -136,7 +133,7 @@ func binDecimal(c *cell, i int, v []byte) error {
 	return c.integer(i, n)
 }
 
-// FitsBinary is Fits for the binary form.
+// FitsBinary is Fits for the binary format.
 func FitsBinary(duckType string, v []byte) bool {
 	switch {
 	case strings.HasPrefix(duckType, "DECIMAL"):

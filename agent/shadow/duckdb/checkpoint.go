@@ -7,16 +7,16 @@ import (
 	"sync"
 )
 
-// A checkpoint that clears deleted rows away gives the others new numbers, also under a query that runs. DuckDB 1.5.6 reads a
-// table twice for a LIMIT and joins the rows by their numbers, and sorts a table's row groups before it asks how many rows
-// there are. So such a query and such a checkpoint exclude each other.
+// limited makes queries with a LIMIT and vacuuming checkpoints mutually exclusive. Such a checkpoint renumbers rows,
+// even under a running query. For a LIMIT, DuckDB 1.5.6 reads a table twice and joins by row ID, and sorts the row
+// groups before it reads the row count.
 type limited struct {
 	mu      sync.Mutex
 	running int           // queries with a LIMIT
-	cleared chan struct{} // closed at the end of a checkpoint that may clear rows away; nil while there is none
+	cleared chan struct{} // closed when the vacuuming checkpoint ends; nil if there is none
 }
 
-// enter waits until a statement may begin; leave is called at its end.
+// enter waits until a statement may begin. Call leave when it ends.
 func (l *limited) enter(ctx context.Context, sql string) (leave func(), err error) {
 	if !strings.Contains(sql, "LIMIT") {
 		return func() {}, nil
@@ -38,7 +38,7 @@ func (l *limited) enter(ctx context.Context, sql string) (leave func(), err erro
 	}
 }
 
-// exclude keeps queries with a LIMIT from beginning until end is called. That is nil if some run.
+// exclude blocks new queries with a LIMIT until end is called. It returns nil if any is running.
 func (l *limited) exclude() (end func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,17 +55,17 @@ func (l *limited) exclude() (end func()) {
 	}
 }
 
-// snapshotSQL makes DuckDB take the transaction's snapshot of the file, which it puts off until it looks into it.
+// snapshotSQL forces DuckDB to take the transaction's snapshot, which it otherwise defers until the first access.
 const snapshotSQL = "SELECT 1 FROM duckdb_schemas()"
 
-// Checkpoint writes DuckDB's log into the file, while others may read. If a query with a LIMIT runs, deleted rows stay until a
-// later one; otherwise such queries wait for it.
+// Checkpoint writes DuckDB's WAL to the file without blocking most readers. If a query with a LIMIT is running, deleted
+// rows are left for a later checkpoint. Otherwise new queries with a LIMIT wait.
 func (c *Conn) Checkpoint() error {
 	if end := c.db.limited.exclude(); end != nil {
 		defer end()
 		return c.ExecAlone("CHECKPOINT")
 	}
-	// DuckDB clears nothing away while a snapshot is older than the last commit
+	// DuckDB does not vacuum while a snapshot is older than the last commit.
 	older, err := c.db.Connect()
 	if err != nil {
 		return err

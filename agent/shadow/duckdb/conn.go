@@ -17,23 +17,23 @@ import (
 	"foreshadow/sql/result"
 )
 
-// Conn is one connection, used by one goroutine at a time. Only Interrupt may be called from another.
+// Conn is a DuckDB connection. Only Interrupt may be called concurrently with other methods.
 type Conn struct {
 	db       *DB
 	c        duck.Connection
-	zone     string               // its TimeZone
+	zone     string               // the session's TimeZone
 	ordered  bool                 // see inOrder
 	begun    bool                 // a transaction is open
 	controls map[string]*prepared // see control
 
-	mu        sync.Mutex // between Interrupt and what follows
+	mu        sync.Mutex // guards the fields below against Interrupt
 	closed    bool
 	sheltered bool // see control
 
 	interrupted atomic.Bool // since the last query began
 }
 
-// Return ends the use of a borrowed connection and keeps it for the next one. It must have no temporary table.
+// Return gives a borrowed connection back for reuse. It must have no temporary tables.
 func (c *Conn) Return() {
 	d := c.db
 	d.mu.Lock()
@@ -47,7 +47,7 @@ func (c *Conn) Return() {
 	d.mu.Unlock()
 }
 
-// SetTimeZone sets the time zone of all that runs from now on.
+// SetTimeZone sets the session's time zone.
 func (c *Conn) SetTimeZone(zone string) error {
 	if c.zone == zone {
 		return nil
@@ -59,7 +59,7 @@ func (c *Conn) SetTimeZone(zone string) error {
 	return err
 }
 
-// Close ends the connection, and an open transaction without effect. A second call does nothing.
+// Close rolls back any open transaction and closes the connection. It is idempotent.
 func (c *Conn) Close() {
 	c.disconnect()
 	c.db.mu.Lock()
@@ -80,11 +80,10 @@ func (c *Conn) disconnect() {
 	}
 }
 
-// interruptEach is the time between two interruptions of a statement that has to end.
 const interruptEach = 10 * time.Millisecond
 
-// Within has whatever the connection runs end with ctx, until stop is called. DuckDB forgets an interruption when the
-// next statement begins, and a query is several to it, so one alone may be lost.
+// Within interrupts the connection's statements when ctx ends, until stop is called. The interrupt is repeated, because
+// DuckDB clears it when the next statement begins, and one query can run several statements.
 func (c *Conn) Within(ctx context.Context) (stop func()) {
 	over, ended := make(chan struct{}), make(chan struct{})
 	unwatch := context.AfterFunc(ctx, func() {
@@ -103,12 +102,12 @@ func (c *Conn) Within(ctx context.Context) (stop func()) {
 	return func() {
 		if !unwatch() {
 			close(over)
-			<-ended // a later interruption would end somebody else's statement
+			<-ended // a late interrupt would cancel the next user's statement
 		}
 	}
 }
 
-// Interrupt ends the statement that is running, if one is.
+// Interrupt cancels the running statement, if any.
 func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -118,7 +117,7 @@ func (c *Conn) Interrupt() {
 	}
 }
 
-// failed makes an error of DuckDB's message. After a fatal one nothing runs until the file is open again.
+// failed converts a DuckDB message to an error. A fatal error invalidates the database until it is reopened.
 func (c *Conn) failed(typ ErrorType, message string) error {
 	err := newError(typ, message)
 	if err.Type == Fatal {
@@ -127,8 +126,8 @@ func (c *Conn) failed(typ ErrorType, message string) error {
 	return err
 }
 
-// Exec runs one statement, or several when there are no arguments, and throws its rows away. Unless a transaction is open,
-// they have one together.
+// Exec runs one statement, or several if there are no arguments, and discards the results. Outside a transaction, the
+// statements run in a new one.
 func (c *Conn) Exec(sql string, args ...any) error {
 	end, err := c.enclose()
 	if err != nil {
@@ -138,7 +137,7 @@ func (c *Conn) Exec(sql string, args ...any) error {
 	return cmp.Or(err, end(err == nil))
 }
 
-// ExecAlone is Exec without a transaction around it, for statements that read no table, such as CHECKPOINT.
+// ExecAlone is Exec without an enclosing transaction, for statements that read no table, such as CHECKPOINT.
 func (c *Conn) ExecAlone(sql string, args ...any) error {
 	if c.db.Invalid() {
 		return ErrInvalid
@@ -163,7 +162,6 @@ func (c *Conn) ExecAlone(sql string, args ...any) error {
 	return nil
 }
 
-// finish binds a statement's parameters, runs it and closes it.
 func (c *Conn) finish(s *prepared, args []any) error {
 	defer s.close()
 	if err := s.bind(args); err != nil {
@@ -172,7 +170,6 @@ func (c *Conn) finish(s *prepared, args []any) error {
 	return c.run(s)
 }
 
-// run runs a statement to its end.
 func (c *Conn) run(s *prepared) error {
 	if c.db.Invalid() {
 		return ErrInvalid
@@ -203,7 +200,6 @@ func (c *Conn) ExecAll(sqls ...string) error {
 	return nil
 }
 
-// prepared is one prepared statement with its parameters bound.
 type prepared struct{ p duck.PreparedStatement }
 
 func (s *prepared) close() { duck.DestroyPrepare(&s.p) }
@@ -287,7 +283,7 @@ func (c *Conn) Rows(sql string, args ...any) (out [][]any, err error) {
 	return out, err
 }
 
-// Each runs a query and gives its rows one by one. It ends with ctx.
+// Each runs a query and calls do for each row, until ctx ends.
 func (c *Conn) Each(ctx context.Context, sql string, args []any, do func(cols []result.Column, i int) error) error {
 	r, err := c.stream(ctx, sql, args, nil, func(bool) error { return nil })
 	if err != nil {
@@ -310,7 +306,7 @@ func (c *Conn) Each(ctx context.Context, sql string, args []any, do func(cols []
 	}
 }
 
-// One runs a query of one row and one column; ok is false when it gave no row or a NULL.
+// One runs a query that returns a single value. ok is false for no row or NULL.
 func One[T any](c *Conn, sql string, args ...any) (v T, ok bool, err error) {
 	rows, err := c.Rows(sql, args...)
 	if err != nil || len(rows) == 0 {
@@ -320,10 +316,10 @@ func One[T any](c *Conn, sql string, args ...any) (v T, ok bool, err error) {
 	return v, ok, nil
 }
 
-// pgEpoch is PostgreSQL's zero of time, in microseconds of Unix time.
+// pgEpoch is PostgreSQL's epoch in Unix microseconds.
 const pgEpoch = 946684800 * int64(1e6)
 
-// Value gives one value of a column as Rows does.
+// Value returns one value of a column, converted as by Rows.
 func Value(c *result.Column, i int) any {
 	if c.Null(i) {
 		return nil
@@ -352,10 +348,10 @@ func Value(c *result.Column, i int) any {
 	return string(c.Bytes[i])
 }
 
-// Time is a value that Rows gave as a point in time, zero if it is NULL.
+// Time converts a value from Rows to a time, which is zero for NULL.
 func Time(v any) time.Time { t, _ := v.(time.Time); return t }
 
-// CreateTemp makes a temporary table of a small relation.
+// CreateTemp creates a temporary table from a small relation.
 func (c *Conn) CreateTemp(t result.Table) error {
 	columns, marks := make([]string, len(t.Columns)), make([]string, len(t.Columns))
 	for i, col := range t.Columns {
@@ -374,8 +370,8 @@ func (c *Conn) CreateTemp(t result.Table) error {
 	return nil
 }
 
-// Ident writes a name as an identifier of SQL.
+// Ident quotes an SQL identifier.
 func Ident(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
 
-// Quote writes a text as a literal of SQL.
+// Quote quotes an SQL string literal.
 func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }

@@ -12,10 +12,10 @@ import (
 	"foreshadow/sql/types"
 )
 
-// decoder turns one result column's vectors into a result.Column. The column's buffers are used again for every batch.
+// decoder converts the vectors of a result column to a result.Column, reusing its buffers for every batch.
 type decoder struct {
 	id    duck.Type
-	inner duck.Type // of a decimal
+	inner duck.Type // physical type of a decimal
 	scale int
 	read  func(d *decoder, data unsafe.Pointer, n int, c *result.Column)
 }
@@ -43,7 +43,7 @@ func newDecoder(t duck.LogicalType) *decoder {
 	return d
 }
 
-// readers has a row for each DuckDB type that a statement may return; the engine casts every other one to text.
+// readers holds a reader for each DuckDB type that a statement may return. The engine casts other types to text.
 var readers = map[duck.Type]func(*decoder, unsafe.Pointer, int, *result.Column){
 	duck.TypeBoolean:     ints[uint8](result.Bool),
 	duck.TypeTinyInt:     ints[int8](result.Int),
@@ -73,7 +73,6 @@ type integer interface {
 	~int8 | ~int16 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64
 }
 
-// grow gives a slice of n elements, reusing s where it is large enough.
 func grow[T any](s []T, n int) []T {
 	if cap(s) < n {
 		return make([]T, n)
@@ -189,7 +188,6 @@ func readNull(_ *decoder, _ unsafe.Pointer, n int, c *result.Column) {
 	}
 }
 
-// column decodes the first n values of a vector.
 func (d *decoder) column(v duck.Vector, n int, c *result.Column) {
 	nulls := c.Nulls
 	c.Nulls = nil
@@ -208,7 +206,7 @@ func (d *decoder) column(v duck.Vector, n int, c *result.Column) {
 	d.read(d, duck.VectorGetData(v), n, c)
 }
 
-// oid gives the PostgreSQL type that announces a DuckDB column when nobody else did.
+// oid returns the default PostgreSQL type for a DuckDB column.
 func (d *decoder) oid() (oid uint32, typmod int32) {
 	switch d.id {
 	case duck.TypeBoolean:

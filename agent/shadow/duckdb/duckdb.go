@@ -1,6 +1,5 @@
-// Package duckdb is the connection to DuckDB: it opens a file, runs statements, reads their results in columns and
-// appends rows in bulk. Values go in and out in PostgreSQL's forms. It knows no table; agent/shadow and
-// agent/shadow/measurements do.
+// Package duckdb wraps DuckDB's C API: it opens a file, runs statements, reads columnar results and bulk-inserts rows.
+// Values are exchanged in PostgreSQL's formats. Schemas are defined by agent/shadow and agent/shadow/measurements.
 package duckdb
 
 import (
@@ -14,34 +13,33 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// DB is an open DuckDB file. Its methods may be called by several goroutines at once.
+// DB is an open DuckDB file. Its methods may be called concurrently.
 type DB struct {
 	db      duck.Database
 	invalid atomic.Bool
 	texts   atomic.Int64 // see LimitTexts
 	limited limited
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	conns   map[*Conn]bool
-	idle    []*Conn // returned ones, which are in conns only while they are lent
+	idle    []*Conn // returned connections, which are not in conns
 	closed  bool
 	defined functions
 }
 
-// maxIdle bounds the connections that are kept for the next readers.
 const maxIdle = 8
 
-// ErrInvalid is what every statement gets from Invalidate on.
+// ErrInvalid is returned by every statement after Invalidate.
 var ErrInvalid error = sqlerr.New(sqlerr.CannotConnectNow, "the shadow's file is being reopened after an error").
 	WithHint("Try again in a moment.")
 
-// unsound are the optimizers that give wrong rows in DuckDB 1.5.6:
-//   - deliminator: where a subquery compares with a column of the outer query by <> or IS DISTINCT FROM;
-//   - join_elimination: where a window stands between a left join and DISTINCT;
-//   - top_n_window_elimination: where row_number() = 1 is asked of an order with NULLs.
+// unsound lists the optimizers that produce wrong results in DuckDB 1.5.6:
+//   - deliminator: if a subquery compares an outer column with <> or IS DISTINCT FROM;
+//   - join_elimination: if a window function is between a left join and DISTINCT;
+//   - top_n_window_elimination: for row_number() = 1 over an ordering with NULLs.
 const unsound = "deliminator,join_elimination,top_n_window_elimination"
 
-// Open opens or creates a file, with settings of DuckDB's by their names.
+// Open opens or creates a database file with the given DuckDB settings.
 func Open(path string, settings map[string]string) (*DB, error) {
 	var cfg duck.Config
 	if duck.CreateConfig(&cfg) != duck.StateSuccess {
@@ -75,7 +73,7 @@ func Open(path string, settings map[string]string) (*DB, error) {
 	return d, nil
 }
 
-// Close closes the file. Every connection must be closed or returned before; a second call does nothing.
+// Close closes the file. All connections must be closed or returned first. It is idempotent.
 func (d *DB) Close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -90,13 +88,13 @@ func (d *DB) Close() {
 	}
 }
 
-// Invalidate says that nothing may run until the file is opened again. A fatal error of DuckDB's does so by itself.
+// Invalidate makes all statements fail until the file is reopened. A fatal DuckDB error does this automatically.
 func (d *DB) Invalidate() { d.invalid.Store(true) }
 
-// Invalid says that the file must be opened again.
+// Invalid reports whether the file must be reopened.
 func (d *DB) Invalid() bool { return d.invalid.Load() }
 
-// Interrupt ends the statements of all connections but one, and gives the number of those connections.
+// Interrupt cancels the statements of all connections except but, and returns the number of these connections.
 func (d *DB) Interrupt(but *Conn) (others int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -128,8 +126,7 @@ func (d *DB) Connect() (*Conn, error) {
 	return c, nil
 }
 
-// Borrow gives a connection for one query. It is one that was returned, if there is any: a new one takes as long as a
-// small query.
+// Borrow returns a connection for one query. It reuses an idle one, because connecting costs as much as a small query.
 func (d *DB) Borrow() (*Conn, error) {
 	d.mu.Lock()
 	if n := len(d.idle); n > 0 && !d.Invalid() {

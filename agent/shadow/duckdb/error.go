@@ -9,7 +9,7 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// Error is an error of DuckDB's. What follows from it depends on its type alone: the message can hold a user's data.
+// Error is a DuckDB error. Callers must branch only on Type, because the message can contain user data.
 type Error struct {
 	Type    ErrorType
 	Message string // without the type's name
@@ -17,8 +17,8 @@ type Error struct {
 
 func (e *Error) Error() string { return "duckdb: " + e.Message }
 
-// Unwrap gives the system's error where it has refused DuckDB a file: ENOSPC, EACCES or EMFILE, and EAGAIN for one that
-// another process has locked. DuckDB tells it only in the message: of an IO error, of a commit or of a checkpoint.
+// Unwrap returns the errno of a file error: ENOSPC, EACCES, EMFILE, or EAGAIN for a file locked by another process.
+// DuckDB reports it only in the message of an I/O, commit or checkpoint error.
 func (e *Error) Unwrap() error {
 	if e.Type != IO && e.Type != Transaction && e.Type != Fatal {
 		return nil
@@ -35,10 +35,10 @@ func (e *Error) Unwrap() error {
 	return nil
 }
 
-// ErrorType is DuckDB's type of an error.
+// ErrorType is the type of a DuckDB error.
 type ErrorType = duck.ErrorType
 
-// The types that are told apart here.
+// The error types that callers distinguish.
 const (
 	Fatal          = duck.ErrorTypeFatal
 	Interrupted    = duck.ErrorTypeInterrupt
@@ -60,7 +60,7 @@ const (
 	Unknown        = duck.ErrorTypeInvalid // such as an exception of the C++ library
 )
 
-// typeNames are the words with which a message of each type begins.
+// typeNames maps message prefixes to error types.
 var typeNames = map[string]ErrorType{
 	"FATAL Error": Fatal, "INTERRUPT Error": Interrupted, "Out of Memory Error": OutOfMemory,
 	"TransactionContext Error": Transaction, "IO Error": IO, "Permission Error": Permission,
@@ -70,8 +70,8 @@ var typeNames = map[string]ErrorType{
 	"Not implemented Error": NotImplemented, "INTERNAL Error": Internal,
 }
 
-// newError makes an error of DuckDB's message. The interface for C gives the type itself only for results; of a
-// statement that fails before it has one, typ is ErrorTypeInvalid and the name at the message's beginning decides.
+// newError converts a DuckDB message to an error. The C API reports a type only for results. If a statement fails
+// earlier, typ is ErrorTypeInvalid and the type comes from the message's prefix.
 func newError(typ ErrorType, message string) *Error {
 	name, rest, _ := strings.Cut(message, ": ")
 	named, ok := typeNames[name]
@@ -84,7 +84,7 @@ func newError(typ ErrorType, message string) *Error {
 	return &Error{Type: typ, Message: rest}
 }
 
-// Is says whether an error is one of DuckDB's of some types.
+// Is reports whether err is a DuckDB error of one of the given types.
 func Is(err error, types ...ErrorType) bool {
 	var e *Error
 	return errors.As(err, &e) && slices.Contains(types, e.Type)

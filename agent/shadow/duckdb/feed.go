@@ -19,18 +19,18 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// feed is what statements read with the table function of feedName: chunks of rows, without a copy. DuckDB's own appender
-// would copy them twice, and keep a processor busy while another thread inserts the rows.
+// feed holds chunks of rows that statements read without copying, through the table function feedName. DuckDB's
+// appender would copy the rows twice, and spin a CPU while another thread inserts them.
 type feed struct {
 	name   string // random, because any statement could call the function
 	types  []duck.LogicalType
 	chunks []duck.DataChunk
-	used   int // of chunks; the last of them is being written
+	used   int // chunks in use; the last is being written
 }
 
 const feedName = "foreshadow_feed"
 
-// feeds are those in use, by their names and by their first chunks.
+// feeds holds the active feeds, by name and by the address of their first chunk.
 var feeds sync.Map
 
 func newFeed(types []duck.LogicalType) *feed {
@@ -41,7 +41,6 @@ func newFeed(types []duck.LogicalType) *feed {
 	return f
 }
 
-// grow begins another chunk.
 func (f *feed) grow() {
 	if f.used == len(f.chunks) {
 		f.chunks = append(f.chunks, duck.CreateDataChunk(f.types))
@@ -49,10 +48,8 @@ func (f *feed) grow() {
 	f.used++
 }
 
-// last is the chunk that is being written.
 func (f *feed) last() duck.DataChunk { return f.chunks[f.used-1] }
 
-// empty begins again with the first chunk.
 func (f *feed) empty() {
 	for _, c := range f.chunks[:f.used] {
 		duck.DataChunkReset(c)
@@ -60,7 +57,6 @@ func (f *feed) empty() {
 	f.used = 1
 }
 
-// sql calls the table function.
 func (f *feed) sql() string { return feedName + "(" + Quote(f.name) + ")" }
 
 func (f *feed) close() {
@@ -74,7 +70,6 @@ func (f *feed) close() {
 	}
 }
 
-// registerFeeds makes the table function known to a database.
 func registerFeeds(c duck.Connection) error {
 	f := duck.CreateTableFunction()
 	defer duck.DestroyTableFunction(&f)
@@ -105,12 +100,12 @@ func foreshadowFeedBind(p unsafe.Pointer) {
 	for i, t := range f.types {
 		duck.BindAddResultColumn(info, "c"+strconv.Itoa(i), t)
 	}
-	// DuckDB takes a table that the transaction has filled for empty, and would rather make a hash table of its rows
+	// DuckDB estimates a table filled in this transaction as empty, and would otherwise build the hash table from it.
 	duck.BindSetCardinality(info, 0, true)
 	duck.BindSetBindData(info, f.chunks[0].Ptr, nil)
 }
 
-// foreshadowFeedInit begins to read: the number of the next chunk is what DuckDB keeps for it.
+// foreshadowFeedInit allocates the scan state: the index of the next chunk.
 //
 //export foreshadowFeedInit
 func foreshadowFeedInit(p unsafe.Pointer) {

@@ -8,16 +8,14 @@ import (
 	"foreshadow/sql/result"
 )
 
-// Function computes one text of a function of SQL: from row i of its arguments, which it must not keep, appended to b,
-// which is empty. nil is NULL. DuckDB calls it from several threads at once, and not again for equal constants.
+// Function implements an SQL function that returns text. It appends the result for row i of args to the empty buffer b,
+// and returns nil for NULL. It must not retain args. DuckDB calls it concurrently, and once for equal constants.
 type Function func(args []result.Column, i int, b []byte) ([]byte, error)
 
-// parameterTypes are the types that arguments of a Function can have.
 var parameterTypes = map[string]duck.Type{"UINTEGER": duck.TypeUInteger, "INTEGER": duck.TypeInteger,
 	"UTINYINT": duck.TypeUTinyInt, "BLOB": duck.TypeBlob}
 
-// Define adds a function to SQL, for all connections until the file is closed. It gives a VARCHAR, whose bytes must be
-// UTF-8.
+// Define registers an SQL function for all connections until the file is closed. Its results must be valid UTF-8.
 func (c *Conn) Define(name string, types []string, do Function) error {
 	def := &definition{do: do, db: c.db}
 	f := scalar{name: name, result: duck.CreateLogicalType(duck.TypeVarchar), compute: def.compute, takesNull: true}
@@ -28,17 +26,15 @@ func (c *Conn) Define(name string, types []string, do Function) error {
 	return c.db.register(c.c, f)
 }
 
-// leastText is how many bytes the texts of a chunk of rows may always have together.
+// leastText is the lower bound of the limit set by LimitTexts.
 const leastText = 512 << 20
 
-// LimitTexts sets how many bytes the texts that a Function gives for a chunk of rows may have together; 512 MB are always
-// allowed. DuckDB does not count them as its memory.
+// LimitTexts limits the total bytes that a Function returns for one chunk, which DuckDB's memory limit does not cover.
+// At least 512 MB are always allowed.
 func (d *DB) LimitTexts(bytes int64) { d.texts.Store(bytes) }
 
-// errTooMuch has an SQLSTATE as errors of statements have.
 var errTooMuch = errors.New("FS53200:out of memory: the rows that are read at a time have too many large values")
 
-// definition is a Function with what reads its arguments.
 type definition struct {
 	do   Function
 	args []*decoder

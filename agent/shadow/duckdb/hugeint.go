@@ -5,7 +5,7 @@ import (
 	"math/big"
 )
 
-// hugeint is DuckDB's integer of 128 bits. DuckDB runs only where a big.Word has 64.
+// hugeint is DuckDB's 128-bit integer. big.Word has 64 bits on all platforms that DuckDB supports.
 type hugeint struct {
 	lower uint64
 	upper int64
@@ -13,7 +13,6 @@ type hugeint struct {
 
 var errDigits = errors.New("a number has more digits than the shadow can hold")
 
-// get sets z to h, in z's memory.
 func (h hugeint) get(z *big.Int) *big.Int {
 	if h.upper < 0 {
 		return z.Neg(z.SetBits(h.negated().words(z.Bits())))
@@ -21,7 +20,6 @@ func (h hugeint) get(z *big.Int) *big.Int {
 	return z.SetBits(h.words(z.Bits()))
 }
 
-// set sets h to z, if that fits.
 func (h *hugeint) set(z *big.Int) error {
 	if z.BitLen() > 127 {
 		return errDigits

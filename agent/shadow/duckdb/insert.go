@@ -1,13 +1,13 @@
 package duckdb
 
-// rowGroup is how many rows DuckDB stores together.
+// rowGroup is the number of rows in a DuckDB row group.
 const rowGroup = 122_880
 
-// InsertSQL adds the rows of a SELECT, which are at most so many, to a table that others may read.
+// InsertSQL returns an INSERT of a query's rows, at most most, into a table with concurrent readers.
 //
-// DuckDB 1.5.6 takes whole row groups that it has inserted in parallel for committed from the moment at which their COMMIT
-// begins: readers would see them beside the rows that the transaction deletes. It inserts on one thread where the first
-// source of rows has an order and some source cannot be read in batches. Both are here, without rows.
+// DuckDB 1.5.6 shows row groups inserted in parallel as soon as the COMMIT begins, so readers would see them together
+// with the rows that the transaction deletes. It inserts single-threaded if the first source is ordered and some source
+// cannot be read in batches. InsertSQL adds an empty source of each kind.
 func InsertSQL(table, query string, most int64) string {
 	if most < rowGroup {
 		return "INSERT INTO " + table + " " + query

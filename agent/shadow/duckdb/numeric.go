@@ -9,13 +9,13 @@ import (
 	"foreshadow/sql/numeric"
 )
 
-// numericFunction is a function of SQL that computes as PostgreSQL's numeric does. Its arguments are DECIMALs, texts as
-// PostgreSQL writes numbers, or what it gives itself: a STRUCT(s INTEGER, v HUGEINT) of the scale and the unscaled value.
-// DuckDB's C interface cannot be told that a function may fail: the caller must keep it behind conditions that guard it.
+// numericFunction is an SQL function with PostgreSQL's numeric semantics. Its arguments are DECIMALs, numeric strings,
+// or its own result type STRUCT(s INTEGER, v HUGEINT), which holds the scale and the unscaled value. DuckDB's C API
+// cannot declare that a function may fail, so the caller must keep it behind its guard conditions.
 type numericFunction struct {
 	args int
-	do   func(z, x, y *numeric.Number) error // nil gives the argument's text
-	// or a call that stands twice would be computed for all rows, also within a coalesce
+	do   func(z, x, y *numeric.Number) error // nil returns the argument as text
+	// volatile keeps a repeated call from being evaluated for all rows, even inside a coalesce.
 	volatile bool
 }
 
@@ -44,7 +44,6 @@ func rounding(how numeric.Rounding) numericFunction {
 	return numericFunction{args: 2, do: func(z, x, y *numeric.Number) error { return z.Round(x, int(y.Units.Int64()), how) }}
 }
 
-// registerNumerics adds the numericFunctions to a file's SQL.
 func (d *DB) registerNumerics(c duck.Connection) error {
 	for name, nf := range numericFunctions {
 		f := scalar{name: name, result: nf.result(), compute: nf.compute, volatile: nf.volatile}
@@ -58,7 +57,6 @@ func (d *DB) registerNumerics(c duck.Connection) error {
 	return nil
 }
 
-// result makes the type that the function gives.
 func (f numericFunction) result() duck.LogicalType {
 	if f.do == nil {
 		return duck.CreateLogicalType(duck.TypeVarchar)
@@ -69,7 +67,7 @@ func (f numericFunction) result() duck.LogicalType {
 	return duck.CreateStructType([]duck.LogicalType{s, v}, []string{"s", "v"})
 }
 
-// compute gives its errors an SQLSTATE, as those of statements have.
+// compute calls run and embeds an SQLSTATE in its errors.
 func (f numericFunction) compute(n int, in duck.DataChunk, out duck.Vector) error {
 	switch err := f.run(n, in, out); {
 	case errors.Is(err, numeric.ErrDivision):
@@ -110,7 +108,7 @@ func (f numericFunction) run(n int, in duck.DataChunk, out duck.Vector) (err err
 	return nil
 }
 
-// writer makes the rows NULL whose bits are set, and gives what computes one of the others.
+// writer sets the rows in null to NULL, and returns a function that computes one of the other rows.
 func (f numericFunction) writer(out duck.Vector, n int, null []uint64) func(i int, x, y *numeric.Number) error {
 	if setNulls(out, null); f.do == nil {
 		var text []byte
@@ -136,7 +134,6 @@ func (f numericFunction) writer(out duck.Vector, n int, null []uint64) func(i in
 	}
 }
 
-// numberReader reads a row of a vector that is not NULL.
 type numberReader func(z *numeric.Number, i int) error
 
 func newNumberReader(v duck.Vector, n int) (numberReader, error) {
@@ -167,7 +164,7 @@ func newNumberReader(v duck.Vector, n int) (numberReader, error) {
 			return func(z *numeric.Number, i int) error { all[i].get(&z.Units); z.Scale = int(scales[i]); return nil }, nil
 		}
 	}
-	return nil, errors.New("an argument of this type is no numeric")
+	return nil, errors.New("the argument is not numeric")
 }
 
 func hasType(v duck.Vector, id duck.Type) bool {

@@ -7,19 +7,18 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// output writes the strings that a function gives for a chunk of rows. A call into C for each would take longer than most
-// functions do, so DuckDB copies many long ones as one string, into which their rows then point.
+// output writes a function's string results for a chunk. A C call per string would cost more than most functions, so
+// long strings are passed to DuckDB as one block, into which their rows then point.
 type output struct {
 	vector  duck.Vector
 	rows    []long
-	waiting []int  // rows whose at is still a place in block
+	waiting []int  // rows whose at is still an offset in block
 	block   []byte // their bytes
 }
 
-// outputs keeps their memory from one chunk to the next.
 var outputs = sync.Pool{New: func() any { return new(output) }}
 
-// newOutput begins to write the n rows of a vector, which has them after close.
+// newOutput returns an output for the n rows of a vector. The vector is complete after close.
 func newOutput(v duck.Vector, n int) *output {
 	o, _ := outputs.Get().(*output)
 	o.vector, o.rows = v, unsafe.Slice((*long)(duck.VectorGetData(v)), n)
@@ -32,7 +31,6 @@ func (o *output) close() {
 	outputs.Put(o)
 }
 
-// set gives a row a copy of a string.
 func (o *output) set(i int, v []byte) {
 	switch {
 	case len(v) <= len(short{}.bytes):
@@ -50,7 +48,6 @@ func (o *output) set(i int, v []byte) {
 	}
 }
 
-// flush hands DuckDB the strings that wait.
 func (o *output) flush() {
 	if len(o.waiting) == 0 {
 		return

@@ -8,8 +8,8 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// ReadParquet is the table function that reads Parquet files as one table, with the columns that they have: from a
-// folder named year=2026 DuckDB would take one more.
+// ReadParquet returns the table function call that reads Parquet files as one table. Hive partitioning is off, because
+// a directory named year=2026 would add a column.
 func ReadParquet(files ...string) string {
 	quoted := make([]string, len(files))
 	for i, f := range files {
@@ -18,18 +18,17 @@ func ReadParquet(files ...string) string {
 	return "read_parquet([" + strings.Join(quoted, ", ") + "], hive_partitioning = false)"
 }
 
-// WriteParquet cuts a chunk of rows into so many pieces. The name of the column that numbers them is longer than any of
-// PostgreSQL's.
+// WriteParquet splits each chunk into pieces. pieceColumn is too long to collide with a PostgreSQL column name.
 const (
 	pieces      = 16
 	pieceColumn = "the_piece_of_its_chunk_in_which_this_row_goes_to_the_writer_of_parquet"
 )
 
-// WriteParquet writes the rows of a SELECT to a file, in any order and with some options of COPY, and counts them.
+// WriteParquet writes the rows of a SELECT to a file in any order, with extra COPY options, and returns the row count.
 //
-// DuckDB's writer needs three to four times the bytes of the 2,048 rows that it gets at once, in each thread, and cannot put
-// them on the disk. So it gets them in pieces: a join by what is no comparison passes over a chunk once for each row of its
-// other side. The connection is told not to gather small chunks again, and stays so.
+// In each thread, DuckDB's writer needs three to four times the size of a 2,048-row chunk, and cannot spill. Chunks are
+// therefore split by a nested-loop join, which emits one piece per row of its other side. Recombining small chunks is
+// disabled for the rest of the connection's life.
 func (c *Conn) WriteParquet(query, file, options string) (rows int64, err error) {
 	if err := c.ExecAlone("SET SESSION enable_caching_operators = false"); err != nil {
 		return 0, err
@@ -40,7 +39,6 @@ func (c *Conn) WriteParquet(query, file, options string) (rows int64, err error)
 	return rows, err
 }
 
-// registerPieces adds the function piece_of_chunk to a file's SQL.
 func (d *DB) registerPieces(c duck.Connection) error {
 	return d.register(c, scalar{name: "piece_of_chunk", result: duck.CreateLogicalType(duck.TypeBigInt), volatile: true,
 		compute: func(n int, _ duck.DataChunk, out duck.Vector) error {

@@ -7,12 +7,12 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// Replacement gives what stands in the place of a string, nil for the string itself. DuckDB gets no copy of one that is
-// lent: it must stay where it is until the query has ended, and lie outside of Go's memory.
+// Replacement returns the replacement for a string, or nil to keep the string. A lent result is not copied, so it must
+// be outside Go's heap and stay valid until the query ends.
 type Replacement func(v []byte) (other []byte, lent bool, err error)
 
-// DefineReplacement adds a function to SQL, for all connections until the file is closed, that replaces some strings of
-// a type, VARCHAR or BLOB. DuckDB calls it from several threads at once.
+// DefineReplacement registers an SQL function that replaces VARCHAR or BLOB values, for all connections until the file
+// is closed. DuckDB calls it concurrently.
 func (c *Conn) DefineReplacement(name, typ string, do Replacement) error {
 	t := map[string]duck.Type{"VARCHAR": duck.TypeVarchar, "BLOB": duck.TypeBlob}[typ]
 	return c.db.register(c.c, unary(name, t, t, do.compute))
@@ -60,10 +60,10 @@ func (do Replacement) compute(n int, in duck.DataChunk, out duck.Vector) error {
 	return nil
 }
 
-// errUndecided says that the types of a query's columns follow from its parameters, when it runs.
+// errUndecided means that a query's column types depend on its parameters.
 var errUndecided = errors.New("the types of the columns are not known yet")
 
-// Columns gives the names and the types, VARCHAR, BLOB or none, of what a query returns.
+// Columns returns the names and types of a query's columns. Types other than VARCHAR and BLOB are "".
 func (c *Conn) Columns(sql string, args []any) (names, types []string, err error) {
 	s, err := c.prepare(sql, args)
 	if err != nil {

@@ -29,30 +29,28 @@ type Rows struct {
 	cols   []*decoder
 	batch  result.Batch
 	count  int64
-	end    func(wrote bool) error // of all that stream began
+	end    func(wrote bool) error // releases everything that stream acquired
 	writes bool
-	once   sync.Once // of Close
-	left   sync.Once // of the result's end
+	once   sync.Once // for Close
+	left   sync.Once // for leave
 	done   bool
 	ended  bool // all rows were read
 }
 
-// ErrNotQuery is Query's answer to a statement that is neither a SELECT nor an EXPLAIN.
+// ErrNotQuery means that a statement passed to Query is neither a SELECT nor an EXPLAIN.
 var ErrNotQuery = errors.New("the statement is not a query")
 
-// errUntold stands for the error of another thread, of which DuckDB 1.5.6 may tell a stream's reader only that it has
-// interrupted the query.
+// errUntold replaces an error in another thread, which DuckDB 1.5.6 may report to a stream only as an interrupt.
 var errUntold = &Error{Type: InvalidInput, Message: "FS22000:a row could not be computed, as after a division by zero " +
 	"or an overflow"}
 
-// Query runs a SELECT and streams its rows, which must be closed before the connection runs anything else. Cancelling
-// ctx interrupts it at any time. Fields are what its columns are announced as; where they are nil, DuckDB's types
-// decide.
+// Query runs a SELECT and streams its rows, which must be closed before the connection runs anything else. Canceling
+// ctx interrupts it at any time. fields describes the columns; if nil, it is derived from DuckDB's types.
 func (c *Conn) Query(ctx context.Context, sql string, args []any, fields []result.Field) (*Rows, error) {
 	return c.QueryIf(ctx, sql, args, fields, func() error { return nil })
 }
 
-// QueryIf is Query that asks a function whether to go on, once it has its snapshot; also if it cannot be planned.
+// QueryIf is like Query, but calls may after taking the snapshot, even if planning failed, and stops if may fails.
 func (c *Conn) QueryIf(ctx context.Context, sql string, args []any, fields []result.Field, may func() error) (*Rows, error) {
 	return c.stream(ctx, sql, args, fields, func(writes bool) error {
 		if writes {
@@ -62,7 +60,7 @@ func (c *Conn) QueryIf(ctx context.Context, sql string, args []any, fields []res
 	})
 }
 
-// stream runs a statement up to its first rows, if may lets it.
+// stream runs a statement up to its first rows, unless may returns an error.
 func (c *Conn) stream(ctx context.Context, sql string, args []any, fields []result.Field,
 	may func(writes bool) error) (*Rows, error) {
 	leave, err := c.db.limited.enter(ctx, sql)
@@ -106,7 +104,7 @@ func (r *Rows) execute() error {
 	return r.describe()
 }
 
-// describe prepares the columns' decoders, and the fields unless they were announced.
+// describe prepares the column decoders, and the fields unless the caller supplied them.
 func (r *Rows) describe() error {
 	n := int(duck.ColumnCount(&r.res))
 	if r.fields != nil && len(r.fields) != n {
@@ -119,7 +117,7 @@ func (r *Rows) describe() error {
 		r.cols[i] = newDecoder(t)
 		duck.DestroyLogicalType(&t)
 		if r.cols[i].read == nil {
-			return fmt.Errorf("column %d has a type that rows cannot carry", i+1)
+			return fmt.Errorf("column %d has an unsupported result type", i+1)
 		}
 		if !announced {
 			oid, mod := r.cols[i].oid()
@@ -131,8 +129,8 @@ func (r *Rows) describe() error {
 	return nil
 }
 
-// work runs a statement's tasks until it has rows or its end; false says that it failed. ExecutePending alone would
-// spin while other threads do the last ones.
+// work runs a statement's tasks until it has rows or ends, and returns false on failure. ExecutePending alone would
+// spin while other threads finish the last tasks.
 func work(pending duck.PendingResult) bool {
 	const shortest, longest = 20 * time.Microsecond, time.Millisecond
 	for pause := shortest; ; {
@@ -150,15 +148,15 @@ func work(pending duck.PendingResult) bool {
 	}
 }
 
-// nap sleeps for a short time, and not much longer. A timer of Go's takes a millisecond at least, and the agent's threads are
-// woken up to another one late: more than most statements take.
+// nap sleeps precisely for a short time. A Go timer takes at least a millisecond, and the agent's timer slack adds
+// another, which is longer than most statements.
 func nap(d time.Duration) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(d/4), 0, 0, 0)
 	t := unix.NsecToTimespec(d.Nanoseconds())
 	_ = unix.Nanosleep(&t, nil)                        // a signal may end it early
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) // as the thread began
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) // restore the default
 }
 
 // Fields describes the columns.
@@ -167,7 +165,7 @@ func (r *Rows) Fields() []result.Field { return r.fields }
 // Tag is the command tag, valid after io.EOF.
 func (r *Rows) Tag() string { return "SELECT " + strconv.FormatInt(r.count, 10) }
 
-// Next gives the next batch, or io.EOF.
+// Next returns the next batch, or io.EOF.
 func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 	for !r.done {
 		if err := ctx.Err(); err != nil {
@@ -206,14 +204,14 @@ func (r *Rows) Next(ctx context.Context) (*result.Batch, error) {
 	return nil, io.EOF
 }
 
-// Ended says that the last row has been read.
+// Ended reports whether the last row has been read.
 func (r *Rows) Ended() bool { return r.ended }
 
-// Leave ends the statement and its transaction, whose snapshot would keep checkpoints from their work. The last batch
-// stays as it is until Close. There are no more, and ended says whether there would have been.
+// Leave ends the statement and its transaction, whose snapshot would block checkpoints. The last batch stays valid
+// until Close. ended is true if there were no more rows.
 func (r *Rows) Leave() (ended bool, err error) {
 	if !r.done {
-		defer time.AfterFunc(time.Second, r.c.Interrupt).Stop() // it may have to look for long
+		defer time.AfterFunc(time.Second, r.c.Interrupt).Stop() // finding the next row may take long
 		next := duck.FetchChunk(r.res)
 		r.ended = next.Ptr == nil && duck.ResultError(&r.res) == ""
 		duck.DestroyDataChunk(&next)
@@ -227,11 +225,11 @@ func (r *Rows) Close() error {
 	return r.leave(nil)
 }
 
-// leave ends the statement, which has failed if err says so.
+// leave ends the statement. err is its error, if any.
 func (r *Rows) leave(err error) error {
 	r.left.Do(func() {
 		r.done = true
-		duck.DestroyResult(&r.res) // which waits for the tasks under way
+		duck.DestroyResult(&r.res) // waits for running tasks
 		if r.s != nil {
 			r.s.close()
 		}

@@ -12,26 +12,25 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// scalar is a function of SQL that is computed in Go.
+// scalar is an SQL function implemented in Go.
 type scalar struct {
 	name      string
 	args      []duck.LogicalType
 	result    duck.LogicalType
 	compute   compute
-	takesNull bool // else a NULL among the arguments may give NULL without a call
-	volatile  bool // it is computed wherever it stands, and only there
+	takesNull bool // otherwise a NULL argument may yield NULL without a call
+	volatile  bool // never folded or shared between call sites
 }
 
-// compute writes the results for a chunk of n rows into a new vector. DuckDB calls it from several threads at once.
+// compute writes the results for a chunk of n rows into a new vector. DuckDB calls it concurrently.
 type compute func(n int, in duck.DataChunk, out duck.Vector) error
 
-// unary is a function of one argument.
 func unary(name string, arg, result duck.Type, do compute) scalar {
 	return scalar{name: name, args: []duck.LogicalType{duck.CreateLogicalType(arg)}, result: duck.CreateLogicalType(result),
 		compute: do}
 }
 
-// register adds a function to a file's SQL, and destroys its types.
+// register registers an SQL function and destroys its types.
 func (d *DB) register(c duck.Connection, s scalar) error {
 	f := duck.CreateScalarFunction()
 	defer duck.DestroyScalarFunction(&f)
@@ -56,7 +55,7 @@ func (d *DB) register(c duck.Connection, s scalar) error {
 	return nil
 }
 
-// foreshadowScalar is what DuckDB calls for a chunk of rows.
+// foreshadowScalar is DuckDB's callback for a chunk of rows.
 //
 //export foreshadowScalar
 func foreshadowScalar(info, input, output unsafe.Pointer) {
@@ -68,8 +67,8 @@ func foreshadowScalar(info, input, output unsafe.Pointer) {
 	}
 }
 
-// renew makes a vector flat and empty. A join of DuckDB 1.5.6 by four inequalities passes the one of the last call, of
-// which it has selected some rows: to write there would end the process.
+// renew makes a vector flat and empty. In DuckDB 1.5.6, a join on four inequalities passes the previous call's vector
+// with a selection applied, and writing to it would crash the process.
 func renew(v duck.Vector) {
 	t := duck.VectorGetColumnType(v)
 	defer duck.DestroyLogicalType(&t)
@@ -78,16 +77,15 @@ func renew(v duck.Vector) {
 	duck.VectorReferenceVector(v, flat)
 }
 
-// defined is a function of ours as DuckDB holds it: a number, since its memory must not point into Go's.
+// defined is DuckDB's handle of a Go function. C memory must not hold Go pointers.
 type defined struct{ number cgo.Handle }
 
-// functions are those that a file's SQL has, which DuckDB points to until it is closed.
+// functions holds the handles that DuckDB references until the file is closed.
 type functions struct {
 	all  []*defined
 	pins runtime.Pinner
 }
 
-// hold gives what DuckDB has for a function of ours.
 func (d *DB) hold(do compute) unsafe.Pointer {
 	held := &defined{cgo.NewHandle(do)}
 	d.mu.Lock()
@@ -105,7 +103,7 @@ func (f *functions) free() {
 	f.pins.Unpin()
 }
 
-// nullsOf has a bit for each of n rows, which is set where one of the vectors is NULL.
+// nullsOf returns a bitmap of the rows in which any of the vectors is NULL.
 func nullsOf(n int, vectors ...duck.Vector) []uint64 {
 	null := make([]uint64, (n+63)/64)
 	for _, v := range vectors {
@@ -118,7 +116,6 @@ func nullsOf(n int, vectors ...duck.Vector) []uint64 {
 	return null
 }
 
-// setNulls makes those rows of a vector NULL whose bits are set, and no others.
 func setNulls(v duck.Vector, null []uint64) {
 	duck.VectorEnsureValidityWritable(v)
 	valid := unsafe.Slice((*uint64)(duck.VectorGetValidity(v)), len(null))
@@ -127,5 +124,4 @@ func setNulls(v duck.Vector, null []uint64) {
 	}
 }
 
-// isSet says whether a row's bit is set.
 func isSet(bits []uint64, i int) bool { return bits[i/64]&(1<<(i%64)) != 0 }

@@ -5,37 +5,36 @@ import (
 	"unsafe"
 )
 
-// short is a string as DuckDB holds one of at most 12 bytes, zeros after its end.
+// short is DuckDB's inline string of at most 12 bytes, padded with zeros.
 type short struct {
 	size  uint32
 	bytes [12]byte
 }
 
-// long is a longer one, whose bytes lie elsewhere. It is written into DuckDB's memory, which the garbage collector
-// must not look at.
+// long is DuckDB's out-of-line string. at is a uintptr because the garbage collector must not scan DuckDB's memory.
 type long struct {
 	size   uint32
 	prefix [4]byte
 	at     uintptr
 }
 
-// blockSize is how much memory longs takes first, and keptBlock how much it keeps for the next strings. That is more than
-// waits for DuckDB to take it over (maxWaiting), so that one block does for all rows but the largest.
+// blockSize is the initial buffer size of longs, and keptBlock the largest that is reused. keptBlock exceeds the flush
+// threshold maxWaiting, so that one block suffices for all but the largest rows.
 const (
 	blockSize  = 64 << 10
 	keptBlock  = 2 << 20
 	maxWaiting = keptBlock * 3 / 4
 )
 
-// longs holds the bytes of a chunk's long strings, pinned, until DuckDB has taken the chunk and with it a copy of them.
+// longs pins the bytes of a chunk's long strings until DuckDB has copied the chunk.
 type longs struct {
 	block []byte
-	size  int // of all strings
+	size  int // total size of the strings
 	pins  runtime.Pinner
-	octal bool // some text was no UTF-8
+	octal bool // some text was not valid UTF-8
 }
 
-// keep copies a string, unless it goes to DuckDB with its row: it may be as large as memory allows.
+// keep copies a string. A huge one is pinned instead, since it is flushed with its row.
 func (l *longs) keep(v []byte) uintptr {
 	l.size += len(v)
 	if len(v) >= maxWaiting {
@@ -53,7 +52,7 @@ func (l *longs) keep(v []byte) uintptr {
 	return uintptr(unsafe.Pointer(&l.block[n]))
 }
 
-// free lets go of all strings. The last block is the largest, and is used again.
+// free releases all strings, and keeps the last and largest block for reuse.
 func (l *longs) free() {
 	l.pins.Unpin()
 	l.block, l.size = l.block[:0], 0

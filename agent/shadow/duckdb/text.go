@@ -14,8 +14,8 @@ import (
 	"foreshadow/sql/result"
 )
 
-// putters has a row for each DuckDB type that holds a column: it reads PostgreSQL's text form as it looks with
-// DateStyle ISO, IntervalStyle postgres, bytea_output hex and time zone UTC, and never alters a value.
+// putters holds a lossless parser for each DuckDB column type. The input is PostgreSQL's text format with DateStyle
+// ISO, IntervalStyle postgres, bytea_output hex and time zone UTC.
 var putters = map[string]func(c *cell, i int, v []byte) error{
 	"BOOLEAN": putBool, "BLOB": putBytea, "VARCHAR": putText, "UUID": putUUID,
 	"SMALLINT": putInt[int16](), "INTEGER": putInt[int32](), "BIGINT": putInt[int64](),
@@ -24,7 +24,6 @@ var putters = map[string]func(c *cell, i int, v []byte) error{
 	"DATE": putDate, "TIME": putTime, "TIMESTAMP": putTimestamp, "TIMESTAMPTZ": putTimestamp, "INTERVAL": putInterval,
 }
 
-// errText says that a text is not in the form that its type has on the stream.
 var errText = errors.New("unexpected text form")
 
 func malformed(v []byte) error { return fmt.Errorf("%w of %d bytes", errText, len(v)) }
@@ -36,8 +35,8 @@ func putText(c *cell, i int, v []byte) error {
 	return putBytes(c, i, v)
 }
 
-// Octal writes each byte that is no UTF-8, which DuckDB's strings cannot have, as PostgreSQL 16 shows such a "char": a
-// backslash and three digits.
+// Octal escapes each invalid UTF-8 byte, which DuckDB rejects, as a backslash and three octal digits. PostgreSQL 16
+// prints "char" values the same way.
 func Octal(v []byte, backslash string) []byte {
 	out := make([]byte, 0, 4*len(v))
 	for len(v) > 0 {
@@ -52,10 +51,9 @@ func Octal(v []byte, backslash string) []byte {
 	return out
 }
 
-// putBytes sets a string as it is.
 func putBytes(c *cell, i int, v []byte) error {
 	if len(v) <= len(short{}.bytes) {
-		s := place[short](c, i) // in place: a copy would wait for these writes
+		s := place[short](c, i) // write in place: copying a temporary would stall on these stores
 		*s = short{size: uint32(len(v))}
 		copy(s.bytes[:], v)
 		return nil
@@ -107,7 +105,7 @@ func putInt[T int16 | int32 | int64]() func(*cell, int, []byte) error {
 	}
 }
 
-// parseInt reads a decimal integer without a copy of its text, as long as it is not near the end of the range.
+// parseInt parses a decimal integer. It allocates only for more than 18 digits.
 func parseInt(v []byte) (n int64, ok bool) {
 	digits := bytes.TrimPrefix(v, []byte("-"))
 	if len(digits) == 0 || len(digits) > 18 {
@@ -216,7 +214,7 @@ func putDate(c *cell, i int, v []byte) error {
 	return nil
 }
 
-// parseDate gives days since 1970-01-01 in the proleptic Gregorian calendar.
+// parseDate returns days since 1970-01-01 in the proleptic Gregorian calendar.
 func parseDate(s string, bc bool) (int64, bool) {
 	y, rest, ok1 := strings.Cut(s, "-")
 	m, d, ok2 := strings.Cut(rest, "-")
@@ -290,7 +288,7 @@ func putTimestamp(c *cell, i int, v []byte) error {
 	return nil
 }
 
-// parseTimestamp gives microseconds since 1970; it is not ok beyond DuckDB's range. A time zone can only be UTC.
+// parseTimestamp returns microseconds since 1970, or false beyond DuckDB's range. The time zone must be UTC.
 func parseTimestamp(s string) (int64, bool) {
 	switch s {
 	case "infinity":
@@ -322,7 +320,7 @@ func putInterval(c *cell, i int, v []byte) error {
 	return nil
 }
 
-// parseInterval reads IntervalStyle postgres. The infinities are held as PostgreSQL holds them, in three extreme parts.
+// parseInterval parses IntervalStyle postgres. Infinity uses PostgreSQL's representation of three extreme values.
 func parseInterval(s string) (sp result.Span, ok bool) {
 	switch s {
 	case "infinity":
@@ -357,8 +355,8 @@ func parseInterval(s string) (sp result.Span, ok bool) {
 	return sp, len(words) > 0
 }
 
-// Fits says whether a DuckDB type can hold a value, given in PostgreSQL's text form. Those that it cannot are rare:
-// NaN in a DECIMAL, and timestamps after the year 294246.
+// Fits reports whether a DuckDB type can hold a value given in PostgreSQL's text format. The exceptions are NaN and
+// infinity in a DECIMAL, and timestamps after the year 294246.
 func Fits(duckType string, v []byte) bool {
 	switch {
 	case strings.HasPrefix(duckType, "DECIMAL"):

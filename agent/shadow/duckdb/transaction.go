@@ -7,29 +7,29 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// Begin opens a transaction. Only Commit and Rollback end it, not such a statement in Exec.
+// Begin opens a transaction. End it with Commit or Rollback, not with a statement passed to Exec.
 func (c *Conn) Begin() error {
 	err := c.control(begin)
 	c.begun = c.begun || err == nil
 	return err
 }
 
-// Commit ends the transaction. One that DuckDB did not simply refuse may be durable all the same, which only the file
-// can tell, opened again.
+// Commit commits the transaction. Unless DuckDB cleanly refused it, a failed commit may still be durable, so the
+// database is invalidated and must be reopened.
 func (c *Conn) Commit() error {
 	c.begun = false
 	err := c.control(commit)
 	if err == nil {
 		return nil
 	}
-	// without the memory to begin with it, the transaction is still there
+	// After an out-of-memory error, the transaction is still open.
 	if refused := Is(err, Transaction) || Is(err, OutOfMemory) && c.Rollback() == nil; !refused {
 		c.db.Invalidate()
 	}
 	return fmt.Errorf("commit: %w", err)
 }
 
-// Rollback ends the transaction without effect. Even that takes some memory, for which it waits a while.
+// Rollback rolls back the transaction. This needs memory too, so out-of-memory errors are retried for a while.
 func (c *Conn) Rollback() error {
 	c.begun = false
 	const pause, tries = 10 * time.Millisecond, 500
@@ -39,22 +39,21 @@ func (c *Conn) Rollback() error {
 			return err
 		}
 		if try == tries {
-			c.db.Invalidate() // nothing else ends it
+			c.db.Invalidate() // only reopening can end the transaction
 			return err
 		}
 		time.Sleep(pause)
 	}
 }
 
-// The statements that begin and end a transaction.
 const (
 	begin    = "BEGIN"
 	commit   = "COMMIT"
 	rollback = "ROLLBACK"
 )
 
-// control runs one of them. Nothing interrupts it, so that it is known whether a transaction is open. Every query has two,
-// which would make a small one a third slower if they were prepared each time, or left to another thread with a nap.
+// control runs BEGIN, COMMIT or ROLLBACK. It cannot be interrupted, so the transaction state is always known. The
+// statements stay prepared and run on this thread, because the overhead would slow a small query by a third.
 func (c *Conn) control(sql string) (err error) {
 	c.shelter(true)
 	defer c.shelter(false)
@@ -65,7 +64,7 @@ func (c *Conn) control(sql string) (err error) {
 		}
 		c.controls[sql] = s
 	}
-	if sql == commit || c.db.Invalid() { // it waits for the disk
+	if sql == commit || c.db.Invalid() { // a commit waits for the disk
 		return c.run(s)
 	}
 	var res duck.Result
@@ -82,12 +81,11 @@ func (c *Conn) shelter(on bool) {
 	c.sheltered = on
 }
 
-// enclose opens a transaction for a statement, unless one is open. end is called when the statement has ended, and says
-// whether there is something to commit.
+// enclose opens a transaction for a statement unless one is open. Call end afterward; wrote selects commit or rollback.
 //
-// DuckDB would plan the statement in one transaction and run it in the next. A plan takes the least and the greatest value
-// of each column for granted, and whether it has NULLs: rows that came between the two would be left out, pass conditions
-// that they fail, or be shown with other values.
+// DuckDB would otherwise plan the statement in one transaction and run it in the next. Plans rely on each column's
+// minimum, maximum and NULL statistics, so rows committed in between could be missed, pass the wrong conditions, or
+// show wrong values.
 func (c *Conn) enclose() (end func(wrote bool) error, err error) {
 	if c.begun {
 		return func(bool) error { return nil }, nil

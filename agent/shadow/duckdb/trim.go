@@ -7,13 +7,12 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// trims are functions of SQL that take spaces off a text. DuckDB's own take other blanks too, unless they are told the
-// characters, of which they make a set for each row.
+// trims are SQL functions that trim spaces only. DuckDB's functions also trim other whitespace, and are slow when given
+// an explicit character set.
 var trims = map[string]trim{"trim_spaces": bytes.Trim, "ltrim_spaces": bytes.TrimLeft, "rtrim_spaces": bytes.TrimRight}
 
 type trim func(s []byte, cutset string) []byte
 
-// registerTrims adds the trims to a file's SQL.
 func (d *DB) registerTrims(c duck.Connection) error {
 	for name, t := range trims {
 		if err := d.register(c, unary(name, duck.TypeVarchar, duck.TypeVarchar, t.compute)); err != nil {

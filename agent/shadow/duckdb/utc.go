@@ -7,8 +7,8 @@ import (
 	duck "github.com/duckdb/duckdb-go-bindings"
 )
 
-// registerUTC adds the functions utc_timestamp and utc_timestamptz to a file's SQL, which are the casts between the two types
-// in UTC. There both hold the same number; DuckDB's casts would ask its calendar for each row.
+// registerUTC registers utc_timestamp and utc_timestamptz, which cast between the two types in UTC. Both types then
+// hold the same number, but DuckDB's casts would consult its calendar for each row.
 func (d *DB) registerUTC(c duck.Connection) error {
 	return errors.Join(d.register(c, unary("utc_timestamp", duck.TypeTimestampTZ, duck.TypeTimestamp, retype)),
 		d.register(c, unary("utc_timestamptz", duck.TypeTimestamp, duck.TypeTimestampTZ, retype)))

@@ -12,7 +12,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// columns are those of the files, by the numbers that stand in them (agent/shadow/changes.go).
+// columns is the table's schema. The field IDs match those written by agent/shadow/changes.go.
 var columns = iceberg.NewSchema(0,
 	iceberg.NestedField{ID: commitTime, Name: "commit_time", Type: iceberg.PrimitiveTypes.TimestampTz},
 	iceberg.NestedField{ID: lsn, Name: "lsn", Type: iceberg.PrimitiveTypes.Int64},
@@ -33,7 +33,7 @@ const (
 	lastColumn = 11
 )
 
-// metadata is a state of the table, as version 2 of Iceberg's specification has it.
+// metadata is a table metadata file in version 2 of the Iceberg specification.
 type metadata struct {
 	FormatVersion   int                     `json:"format-version"`
 	UUID            string                  `json:"table-uuid"`
@@ -80,15 +80,14 @@ type logged struct {
 	At       int64 `json:"timestamp-ms"`
 }
 
-// Properties of the table that tell where the next append goes on.
+// Table properties that record where the next append continues.
 const (
 	positionProperty = "foreshadow.lsn"         // the last commit that is in the table
-	timeProperty     = "foreshadow.commit-time" // when it was made; tables of earlier releases have neither this
-	streamProperty   = "foreshadow.stream"      // nor on what it is a position
-	systemProperty   = "foreshadow.system"      // the identifier of its primary
+	timeProperty     = "foreshadow.commit-time" // its time; missing in tables from earlier releases
+	streamProperty   = "foreshadow.stream"      // its stream; also missing in those tables
+	systemProperty   = "foreshadow.system"      // the primary's system identifier
 )
 
-// last is what the table ends with.
 func (m *metadata) last() (c Changes, err error) {
 	position, err := strconv.ParseUint(m.Properties[positionProperty], 10, 64)
 	c.Last, c.Stream = history.LSN(position), m.Properties[streamProperty]
@@ -96,18 +95,17 @@ func (m *metadata) last() (c Changes, err error) {
 	return c, err
 }
 
-// created is a table without any rows.
 func created(location, system string) *metadata {
 	b := make([]byte, 16)
-	_, _ = rand.Read(b)                  // it never fails
-	b[6], b[8] = b[6]&15|64, b[8]&63|128 // a UUID of version 4
+	_, _ = rand.Read(b)                  // never fails
+	b[6], b[8] = b[6]&15|64, b[8]&63|128 // UUID version 4
 	return &metadata{FormatVersion: 2, UUID: fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]),
 		Location: location, LastColumn: lastColumn, Schemas: []*iceberg.Schema{columns},
 		Specs: []iceberg.PartitionSpec{*iceberg.UnpartitionedSpec}, LastPartition: 999, Sorts: []sorting{{Fields: []int{}}},
 		Properties: map[string]string{systemProperty: system}}
 }
 
-// follow gives the state with one more snapshot, and the snapshots that are no longer in it.
+// follow returns the metadata with one more snapshot, and the snapshots that this expires.
 func (m *metadata) follow(s snapshot, c *Changes) (next *metadata, expired []snapshot) {
 	n := *m
 	n.LastSequence, n.LastUpdated, n.CurrentSnapshot = s.Sequence, s.At, s.ID
@@ -128,7 +126,7 @@ func (m *metadata) follow(s snapshot, c *Changes) (next *metadata, expired []sna
 	return &n, expired
 }
 
-// bounds are the least or the greatest values of a file, by which readers leave it out.
+// bounds encodes a file's lower or upper bounds, which readers use to skip it.
 func bounds(at time.Time, position uint64) map[int][]byte {
 	b := map[int][]byte{lsn: binary.LittleEndian.AppendUint64(nil, position)}
 	if !at.IsZero() {

@@ -14,10 +14,10 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// manifestFiles is how many files a manifest names before another one begins.
+// manifestFiles is the maximum number of data files per manifest.
 const manifestFiles = 500
 
-// add stores a file with changes, and what names it together with all earlier ones. The table does not show it yet.
+// add uploads a data file and the manifests of a new snapshot. The snapshot is not committed yet.
 func (t *Table) add(ctx context.Context, file string, c *Changes) (s snapshot, err error) {
 	info, err := os.Stat(file)
 	if err != nil {
@@ -55,7 +55,7 @@ func (t *Table) add(ctx context.Context, file string, c *Changes) (s snapshot, e
 	return s, err
 }
 
-// name adds a file to the last manifest, which is written anew, or to a new one where that is full.
+// name adds a file to a rewritten last manifest, or to a new manifest if the last is full.
 func (t *Table) name(ctx context.Context, manifests []iceberg.ManifestFile, id int64, data iceberg.DataFile) (
 	[]iceberg.ManifestFile, error) {
 	var b bytes.Buffer
@@ -93,7 +93,7 @@ func (t *Table) name(ctx context.Context, manifests []iceberg.ManifestFile, id i
 	return append(manifests, m), err
 }
 
-// expire removes what only snapshots need that the table has no more. Files with changes stay.
+// expire deletes the metadata that only expired snapshots need. Data files are kept.
 func (t *Table) expire(ctx context.Context, expired []snapshot) error {
 	for _, s := range expired {
 		old, err := t.manifests(ctx, &s)
@@ -122,7 +122,6 @@ func (t *Table) expire(ctx context.Context, expired []snapshot) error {
 	return t.Store.Delete(ctx, stateName(t.version-keptSnapshots))
 }
 
-// manifests are those of a snapshot; of nil there are none.
 func (t *Table) manifests(ctx context.Context, s *snapshot) ([]iceberg.ManifestFile, error) {
 	if s == nil {
 		return nil, nil
@@ -145,11 +144,11 @@ func (m *metadata) current() *snapshot {
 	return &m.Snapshots[len(m.Snapshots)-1]
 }
 
-// store keeps a new small file and gives its path.
+// store creates a small object and returns its path.
 func (t *Table) store(ctx context.Context, name string, content []byte) (string, error) {
 	_, ok, err := t.Store.Swap(ctx, name, content, "")
 	if err == nil && !ok {
-		err = fmt.Errorf("store %s: there is one already", name)
+		err = fmt.Errorf("store %s: the object already exists", name)
 	}
 	return t.path(name), err
 }
@@ -157,10 +156,9 @@ func (t *Table) store(ctx context.Context, name string, content []byte) (string,
 func (t *Table) path(name string) string   { return t.state.Location + "/" + name }
 func (t *Table) object(path string) string { return strings.TrimPrefix(path, t.state.Location+"/") }
 
-// newID is a random number above 0.
 func newID() int64 {
 	var b [8]byte
-	_, _ = rand.Read(b[:]) // it never fails
+	_, _ = rand.Read(b[:]) // never fails
 	return int64(binary.LittleEndian.Uint64(b[:])>>1 | 1)
 }
 

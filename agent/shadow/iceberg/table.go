@@ -1,9 +1,9 @@
-// Package iceberg keeps the change log as an Apache Iceberg table in an object storage, for those who have a lake. It
-// only appends. Package agent runs it; the files with the changes come from the shadow.
+// Package iceberg appends the change log to an Apache Iceberg table in object storage, for use in a data lake. Package
+// agent runs it, and the shadow supplies the data files.
 //
-// The table is laid out as Iceberg's Hadoop catalog does it: metadata/vN.metadata.json are its states, and
-// version-hint.text names the last one. A state is created only where there is none with its number yet, and has the
-// position up to which changes are in the table. So each change is there once, whoever is killed when.
+// The layout is that of Iceberg's Hadoop catalog: metadata/vN.metadata.json holds each version, and version-hint.text
+// names the latest. A version is created only if it does not exist yet, and records the LSN of its last change. Each
+// change is therefore appended exactly once, even across crashes.
 package iceberg
 
 import (
@@ -24,7 +24,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Store is the place of the table.
+// Store is the object storage location of the table.
 type Store interface {
 	Put(ctx context.Context, name, file string) error
 	Read(ctx context.Context, name string) (io.ReadCloser, string, error)
@@ -33,46 +33,44 @@ type Store interface {
 	String() string
 }
 
-// Changes is a file with whole transactions of the change log.
+// Changes describes a file with complete transactions from the change log.
 type Changes struct {
 	Rows        int64
 	First, Last history.LSN
-	From, To    time.Time // the earliest and the latest commit
+	From, To    time.Time // earliest and latest commit time
 	At          time.Time // when Last was committed
-	Stream      string    // on what Last is a position: a timeline, as an agent counts on it
-	Broken      bool      // some before First may be missing
+	Stream      string    // the timeline and LSN offset to which Last belongs
+	Broken      bool      // some changes before First may be missing
 }
 
-// Options say what is appended where.
+// Options configures a Table.
 type Options struct {
 	Store    Store
 	Interval time.Duration
-	Dir      string        // for a file on its way
-	System   func() string // the primary's identifier, empty while it is not known
-	// Changes writes the transactions after the Last of earlier changes, of which At and Stream are known too, to a file;
-	// without rows there are none.
+	Dir      string        // for temporary files
+	System   func() string // the primary's system identifier; empty while unknown
+	// Changes writes the transactions after from.Last, from.At and from.Stream to a file. Rows is 0 if there are none.
 	Changes func(ctx context.Context, from Changes, file string) (Changes, error)
-	// Has says whether the log has the commit with which earlier changes end.
+	// Has reports whether the change log contains the last commit of earlier changes.
 	Has func(ctx context.Context, last Changes) (bool, error)
 	Log *slog.Logger
 }
 
-// Table is the table, with one goroutine that appends.
+// Table is the Iceberg table. Only one goroutine may append.
 type Table struct {
 	Options
-	version int       // of the state that was last seen; 0 is none
+	version int       // last seen metadata version; 0 = none
 	hinted  int       // the version that version-hint.text names
-	state   *metadata // nil before it was read
+	state   *metadata // nil until read
 	problem atomic.Pointer[error]
 }
 
-// keptSnapshots is how many states of the table can be read.
 const keptSnapshots = 50
 
-// New gives the table; nothing is asked of the storage yet.
+// New returns a Table without accessing the storage.
 func New(o Options) *Table { return &Table{Options: o} }
 
-// Problem is why the last attempt to append failed; nil if it did not.
+// Problem returns the error of the last append, if any.
 func (t *Table) Problem() error {
 	if p := t.problem.Load(); p != nil {
 		return *p
@@ -80,7 +78,7 @@ func (t *Table) Problem() error {
 	return nil
 }
 
-// Run appends at every interval until ctx ends. A storage that fails holds nothing else up.
+// Run appends periodically until ctx ends. Storage failures do not affect the rest of the agent.
 func (t *Table) Run(ctx context.Context) {
 	for {
 		err := t.Append(ctx)
@@ -89,7 +87,7 @@ func (t *Table) Run(ctx context.Context) {
 		}
 		t.problem.Store(&err)
 		if err != nil {
-			t.Log.Warn("changes could not be appended to the Iceberg table; it is tried again", "place", t.Store.String(),
+			t.Log.Warn("could not append changes to the Iceberg table; retrying", "place", t.Store.String(),
 				"error", err)
 		}
 		select {
@@ -100,7 +98,7 @@ func (t *Table) Run(ctx context.Context) {
 	}
 }
 
-// Append brings the table up to the change log.
+// Append appends all new changes from the change log.
 func (t *Table) Append(ctx context.Context) error {
 	system := t.System()
 	if system == "" {
@@ -109,7 +107,7 @@ func (t *Table) Append(ctx context.Context) error {
 	for {
 		more, err := t.append(ctx, system)
 		if err != nil {
-			t.state = nil // it may have been written all the same
+			t.state = nil // the write may have succeeded anyway
 		}
 		if err != nil || !more {
 			return err
@@ -123,7 +121,7 @@ func (t *Table) append(ctx context.Context, system string) (more bool, err error
 	}
 	last, err := t.state.last()
 	if err != nil && t.version > 0 {
-		return false, errors.New("the place has a table that is not the agent's")
+		return false, errors.New("the location contains a table that the agent did not create")
 	}
 	file := filepath.Join(t.Dir, "changes.parquet")
 	defer os.Remove(file)
@@ -136,7 +134,7 @@ func (t *Table) append(ctx context.Context, system string) (more bool, err error
 		return false, err
 	}
 	if c.Broken {
-		t.Log.Warn("the Iceberg table may lack changes: they were not captured, or left the agent's log before they were "+
+		t.Log.Warn("the Iceberg table may lack changes: they were not captured, or expired from the change log before they were "+
 			"appended", "after", last.Last.String(), "before", c.First.String())
 		s.Summary[brokenSummary] = last.Last.String()
 	}
@@ -159,14 +157,14 @@ func (t *Table) append(ctx context.Context, system string) (more bool, err error
 	return true, t.expire(ctx, expired)
 }
 
-// brokenSummary is in the summary of a snapshot before which changes may be missing: the position that they follow.
+// brokenSummary is the snapshot summary key for the LSN after which changes may be missing.
 const brokenSummary = "changes-missing-after"
 
 func stateName(version int) string { return fmt.Sprintf("metadata/v%d.metadata.json", version) }
 
 const hintName = "metadata/version-hint.text"
 
-// look finds the table's last state, which another agent may have written.
+// look reads the table's latest metadata, which another agent may have written.
 func (t *Table) look(ctx context.Context, system string) error {
 	if t.state == nil {
 		b, err := t.read(ctx, hintName)
@@ -201,8 +199,7 @@ func (t *Table) look(ctx context.Context, system string) error {
 	return t.hint(ctx)
 }
 
-// adopt goes on with the table of a primary that has another identifier since, as after pg_upgrade: the log of this one
-// has what the table ends with.
+// adopt continues the table under a new system identifier, as after pg_upgrade, if the change log has its last commit.
 func (t *Table) adopt(ctx context.Context, system string) error {
 	if last, err := t.state.last(); err == nil {
 		if has, err := t.Has(ctx, last); err != nil {
@@ -215,7 +212,7 @@ func (t *Table) adopt(ctx context.Context, system string) error {
 	return errors.New("the table has the changes of another primary: set another storage.iceberg")
 }
 
-// hint names the last state for readers.
+// hint writes the latest version to version-hint.text.
 func (t *Table) hint(ctx context.Context) error {
 	if t.hinted == t.version {
 		return nil

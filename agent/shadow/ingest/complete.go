@@ -10,8 +10,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Complete waits until the shadow has the primary's tables as they are now, for who needs all of them. It returns those that
-// it still lacks after a while, but for those that are not captured. If the primary is not followed, it does not wait.
+// Complete waits until the shadow has all of the primary's current tables. After a timeout, it returns the captured
+// tables that are still missing. It does not wait if capture is not running.
 func (g *Ingest) Complete(ctx context.Context) (lacking []change.Relation, err error) {
 	tables, err := g.complete(ctx)
 	for _, t := range tables {
@@ -20,7 +20,7 @@ func (g *Ingest) Complete(ctx context.Context) (lacking []change.Relation, err e
 	return lacking, err
 }
 
-// complete returns the tables in the log first.
+// complete returns the logged tables first.
 func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err error) {
 	cat, err := g.awaitCopies(ctx)
 	if err != nil {
@@ -38,7 +38,7 @@ func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err err
 	if err != nil {
 		return nil, err
 	}
-	if g.Status().State == "streaming" { // if it stays behind, its status shows that
+	if g.Status().State == "streaming" { // on timeout, the status shows the lag
 		within, cancel := context.WithTimeout(ctx, partitionWait)
 		defer cancel()
 		defer time.AfterFunc(time.Second, func() { g.flush(within) }).Stop()
@@ -47,7 +47,7 @@ func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err err
 	return g.lacking(slices.Concat(cat.Tables, cat.Unlogged)), ctx.Err()
 }
 
-// Copied is Complete that refuses while a table is still to be copied.
+// Copied is like Complete, but fails if a table still has to be copied.
 func (g *Ingest) Copied(ctx context.Context) error {
 	lacking, err := g.complete(ctx)
 	if err != nil {
@@ -64,8 +64,8 @@ func (g *Ingest) Copied(ctx context.Context) error {
 	return nil
 }
 
-// awaitCopies waits until the shadow has followed the primary's catalog of now and copied its tables. It returns that
-// catalog, or an empty one if the primary is not followed or does not answer.
+// awaitCopies waits until the shadow has applied the primary's current catalog and copied its tables. It returns that
+// catalog, or an empty one if capture is not running or the primary does not respond.
 func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
 	current, end := g.lookAgain(), time.Now().Add(partitionWait)
 	for pause := time.Duration(0); sleep(ctx, pause) == nil; {
@@ -79,7 +79,7 @@ func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
 		}
 		began := time.Now()
 		within, cancel := context.WithTimeout(ctx, partitionWait)
-		cat, err := g.o.Source.Catalog(within) // each time, as a table may be dropped before it is copied
+		cat, err := g.o.Source.Catalog(within) // reread, because a table may be dropped before it is copied
 		if cancel(); err != nil {
 			break
 		}
@@ -91,7 +91,7 @@ func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
 	return capture.Catalog{}, ctx.Err()
 }
 
-// lacking are those of some tables that are captured, and whose rows the shadow does not have.
+// lacking returns the captured tables whose rows are not in the shadow.
 func (g *Ingest) lacking(tables []capture.Table) []capture.Table {
 	has, skipped := map[uint32]bool{}, g.tables.skipped()
 	for _, r := range g.o.Store.Readable() {

@@ -17,8 +17,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// copyTables copies the tables that have no rows yet. whole is false if some had to be left for later. Parts that are
-// durable survive an interruption.
+// copyTables copies the tables that are not loaded. whole is false if some were deferred. Durable parts of a copy
+// survive an interruption.
 func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capture.SlotSnapshot) (whole bool,
 	err error) {
 	st, err := g.o.Store.State(ctx)
@@ -31,7 +31,7 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 		}
 	}
 	var todo []*capture.Table
-	later := false // some must wait for transactions that began before they were published
+	later := false // some tables wait for transactions that predate their publication
 	skip := g.tables.skipped()
 	for i := range cat.Tables {
 		t := &cat.Tables[i]
@@ -72,21 +72,20 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 	if err == nil && slices.ContainsFunc(todo, func(t *capture.Table) bool {
 		return g.tables.failure(t.Relation.OID) != ""
 	}) {
-		err = g.publish(ctx, cat) // without the tables that the primary could not read; notes all that were left out
+		err = g.publish(ctx, cat) // unpublishes unreadable tables and records all skipped ones
 	}
 	return !g.deferred && !later, err
 }
 
-// A copy that blocks the application ends and is retried, without progress only so many times in a row. Then it waits
-// for this pause, while the stream goes on.
+// A copy that blocks the application is canceled and retried. After maxFutile attempts without progress, it waits for
+// yieldPause while the stream continues.
 const (
 	maxFutile  = 8
 	yieldPause = 5 * time.Second
 )
 
-// copyAll copies tables and returns those that the budget leaves for later. A copy that blocks the application ends,
-// and resumes when all others are done. After an attempt without progress the next one may block the application a
-// little longer, and copies smaller parts.
+// copyAll copies tables and returns those deferred by the WAL budget. A copy that blocks the application is canceled
+// and resumes after the others. Each attempt without progress doubles the allowed wait and halves the part size.
 func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
 	snap *capture.SlotSnapshot) (left []*capture.Table, err error) {
 	for futile := 0; len(todo) > 0; {
@@ -113,8 +112,7 @@ func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
 	return left, err
 }
 
-// copier distributes parts of tables among workers. A new table is begun when all parts of those begun before are
-// taken.
+// copier distributes table parts among workers. A new table starts only when all earlier parts are taken.
 type copier struct {
 	o        *Options
 	progress *progress
@@ -130,10 +128,10 @@ type copier struct {
 	todo      []*capture.Table
 	jobs      []*job
 	busy      int                  // active workers
-	yielded   []*capture.Table     // their copies ended because they blocked the application
+	yielded   []*capture.Table     // tables canceled for blocking the application
 	advanced  bool                 // a part has become durable
-	discarded bool                 // durable parts were thrown away
-	unseen    map[uint32]time.Time // since when tables wait for a transaction to be seen
+	discarded bool                 // durable parts were discarded
+	unseen    map[uint32]time.Time // when each table began to wait for a commit to become visible
 }
 
 // job is the running copy of a table.
@@ -164,7 +162,7 @@ func (c *copier) run(ctx context.Context, todo []*capture.Table) error {
 	return group.Wait()
 }
 
-// inTurn waits for a place among the copies of all sources.
+// inTurn runs f in one of the copy slots that all sources share.
 func (c *copier) inTurn(ctx context.Context, f func(context.Context) error) error {
 	select {
 	case c.o.Copying <- struct{}{}:
@@ -175,7 +173,7 @@ func (c *copier) inTurn(ctx context.Context, f func(context.Context) error) erro
 	}
 }
 
-// update changes what mu guards and tells the workers.
+// update runs f under mu and wakes the workers.
 func (c *copier) update(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -183,7 +181,7 @@ func (c *copier) update(f func()) {
 	c.cond.Broadcast()
 }
 
-// work ends when nothing is left, or when the budget allows no further table to begin.
+// work runs until nothing is left or the WAL budget allows no further table.
 func (c *copier) work(ctx context.Context) error {
 	for {
 		do := c.next(ctx)
@@ -198,8 +196,7 @@ func (c *copier) work(ctx context.Context) error {
 	}
 }
 
-// next takes a part of a table that was begun, or else a table to begin. It waits while other workers may still produce
-// one.
+// next returns the next task: a part of a started table, or else a new table. It waits while others may add tasks.
 func (c *copier) next(ctx context.Context) func(context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -267,7 +264,7 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 	return nil
 }
 
-// seenTooLate says that a table's copy has waited for long for a transaction that is in the log already.
+// seenTooLate reports whether a copy has waited too long for an already streamed commit to become visible.
 func (c *copier) seenTooLate(oid uint32) (late bool) {
 	c.update(func() {
 		if c.unseen[oid].IsZero() {
@@ -285,8 +282,8 @@ func (c *copier) add(j *job) {
 	c.update(func() { c.jobs = append(c.jobs, j) })
 }
 
-// evenPart returns a size of at most part for which every worker gets as many parts of a table, so that none is left
-// with the last one while the others have nothing to do. A table of less than a quarter of part is not divided.
+// evenPart returns a part size of at most part that gives every worker the same number of parts, so that all finish
+// together. A table smaller than a quarter of part is not split.
 func evenPart(r *capture.Copied, part int64, workers int) int64 {
 	pages := int64(r.Pages)
 	if pages*r.PageSize <= part/4 {
@@ -350,7 +347,7 @@ func (c *copier) readPart(ctx context.Context, j *job, at change.Extent) error {
 	err = j.r.Read(ctx, at, capture.Rows{Binary: j.load.Binary(), Each: func(row []change.Value) error {
 		if n++; n%step == 0 {
 			c.progress.updateCopy(j.t, func(o *Operation) { o.Done += step })
-			var failed error // another part of the table has
+			var failed error // error of another part
 			if c.update(func() { failed = j.err }); failed != nil {
 				return failed
 			}
@@ -397,8 +394,7 @@ func (c *copier) finish(ctx context.Context, j *job) error {
 	return nil
 }
 
-// handleError ends a copy. A table that the primary cannot read, or the shadow not hold, is left out for a while, and the
-// others go on.
+// handleError ends a failed copy. A table that is unreadable or too wide is skipped for a while; other tables continue.
 func (c *copier) handleError(t *capture.Table, err error) error {
 	if errors.Is(err, yield.ErrWaitedFor) {
 		c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "waiting", "interrupted: "+err.Error() })
@@ -421,7 +417,7 @@ func (c *copier) handleError(t *capture.Table, err error) error {
 	return nil
 }
 
-// filter converts a snapshot's bounds; nil if the LSN alone describes it.
+// filter converts a snapshot's bounds. It returns nil if the LSN alone describes the snapshot.
 func filter(b capture.Bounds) *table.Filter {
 	if b.Xmax == 0 {
 		return nil

@@ -8,12 +8,12 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Received is up to where the stream is stored.
+// Received returns the LSN up to which the stream is stored.
 func (g *Ingest) Received() history.LSN { return g.progress.now().Received }
 
-// Even waits until tables that are read together show the same point in time. A table that was copied has the rows of a later
-// one, until the stream has passed its snapshot. from is what was Received before their sources were asked for; again says
-// that they must be asked for again.
+// Even waits until tables that are read together show the same point in time. A newly copied table is ahead until the
+// stream has passed its snapshot. from is the value of Received before the tables' sources were requested. again is
+// true if they must be requested again.
 func (g *Ingest) Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
 	name, until := g.o.Store.Ahead(tables, from)
 	if name == "" {
@@ -22,10 +22,10 @@ func (g *Ingest) Even(ctx context.Context, tables []uint32, from history.LSN) (a
 	for began, flushed := time.Now(), false; g.Received() < until; {
 		switch waited := time.Since(began); {
 		case g.Status().State == stopped:
-			return false, nil // a database that was left changes no more
+			return false, nil // a stopped database no longer changes
 		case waited > partitionWait:
 			return false, sqlerr.New(sqlerr.ObjectNotInState, "table %s has just been copied, and is ahead of the others", name).
-				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
+				WithHint("Try again; foreshadow.capture_status shows the progress of capture.")
 		case waited > time.Second && !flushed:
 			flushed = true
 			g.flush(ctx)

@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// sharedPosition returns the last position that the shadow is known to have in common with the primary's WAL, or zero.
-// exact is true if a timeline history names it.
+// sharedPosition returns the last LSN that the shadow is known to share with the primary's WAL, or zero. exact is true
+// if the point of divergence is known precisely.
 func (g *Ingest) sharedPosition(sys capture.System, slot capture.SlotState, st shadow.State, fork history.LSN) (
 	shared history.LSN, exact bool) {
 	switch {

@@ -13,9 +13,9 @@ import (
 	"foreshadow/sql/history"
 )
 
-// restartReason returns why the stream cannot continue from the shadow's position; empty if it can. fork is where the
-// primary left the timeline that the shadow followed; zero if it is still on it or never was. handed means that nothing
-// was committed between that position and the slot's.
+// restartReason returns why the stream cannot continue from the shadow's position, or "" if it can. fork is the LSN at
+// which the primary left the shadow's timeline, or zero. handed is true if nothing was committed between the shadow's
+// position and the slot's.
 func restartReason(sys capture.System, slot capture.SlotState, st shadow.State, fork history.LSN, handed bool) string {
 	id := st.Identity
 	switch {
@@ -43,7 +43,7 @@ func restartReason(sys capture.System, slot capture.SlotState, st shadow.State, 
 	return ""
 }
 
-// wentBack says that the primary lacks some of what was captured: it was restored from a backup, or promoted too early.
+// wentBack reports whether the primary lacks captured changes, after a restore from a backup or a premature promotion.
 func wentBack(sys capture.System, st shadow.State, fork history.LSN) bool {
 	return sys.LSN <= st.Commit || sys.Timeline != st.Identity.Timeline && fork <= st.Commit
 }
@@ -54,7 +54,7 @@ func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.St
 		return sys, st, "", err
 	}
 	g.o.Source.Shift(st.Identity.Shift)
-	slot, err := g.o.Source.SlotState(ctx) // before Identify: it refuses a standby, which could be promoted in between
+	slot, err := g.o.Source.SlotState(ctx) // first, because it rejects a standby that could be promoted in between
 	foreign := (*capture.ForeignSlot)(nil)
 	if err != nil && !errors.As(err, &foreign) {
 		return sys, st, "", err
@@ -105,8 +105,8 @@ func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.St
 	return sys, st, why, err
 }
 
-// handedOver says whether a planned switch has proven that the slot, which it made on the new primary, goes on where the
-// shadow stands. It waits for the end of a switch and reads the slot again, as there may have been none before.
+// handedOver reports whether a planned switchover proved that the slot on the new primary continues at the shadow's
+// position. It waits for a running switchover and rereads the slot, which may not have existed before.
 func (g *Ingest) handedOver(ctx context.Context, sys capture.System, st shadow.State, slot *capture.SlotState) (bool,
 	error) {
 	h, ok := g.o.Handover(ctx, g.o.Source.Slot())
@@ -127,7 +127,7 @@ func (g *Ingest) handedOver(ctx context.Context, sys capture.System, st shadow.S
 // back, LSNs are shifted so that they still increase.
 func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys capture.System, st shadow.State,
 	why string) (*capture.SlotSnapshot, error) {
-	// before all else: the new slot waits for open transactions, and whoever follows it does not know that the primary was put back
+	// Do this first: creating the slot can take long, and a later session would not know about the restore.
 	if err := g.recognize(ctx, &cat, g.back); err != nil {
 		return nil, err
 	}
@@ -162,7 +162,7 @@ func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys captu
 	return snap, nil
 }
 
-// recognize has relations that have the number of an earlier table begin a history of their own.
+// recognize starts a new history for relations that reuse the OID of an earlier table.
 func (g *Ingest) recognize(ctx context.Context, cat *capture.Catalog, back bool) error {
 	var copied, others []*change.Relation
 	for i := range cat.Tables {
@@ -177,7 +177,7 @@ func (g *Ingest) recognize(ctx context.Context, cat *capture.Catalog, back bool)
 	return g.o.Store.Recognize(ctx, copied, others, back)
 }
 
-// createSlot shows in the status what the new slot waits for.
+// createSlot creates the slot, and shows in the status which transaction it is waiting for.
 func (g *Ingest) createSlot(ctx context.Context) (*capture.SlotSnapshot, error) {
 	within, created := context.WithCancel(ctx)
 	var watch sync.WaitGroup
@@ -204,7 +204,7 @@ func checkSameTables(cat capture.Catalog, sys capture.System, st shadow.State) e
 		if old, ok := st.Tables[rel.OID]; ok && old.Relation.Name != "" && !old.Dropped &&
 			(old.Relation.Name != rel.Name || old.Relation.Schema != rel.Schema) {
 			return fmt.Errorf("table %s has the OID of the captured table %s: the source is a different database; use "+
-				"a new data folder for it", fullName(rel), fullName(&old.Relation))
+				"a new data directory for it", fullName(rel), fullName(&old.Relation))
 		}
 	}
 	return nil

@@ -27,28 +27,27 @@ import (
 
 // Options configures one source and its shadow.
 type Options struct {
-	Name   string // of the source, as shown to users
+	Name   string // source name, as shown to users
 	Source *capture.Source
 	Store  *shadow.DB
 	Watch  time.Duration // interval of catalog checks; default one second
 	Budget int64         // limit of the WAL that the slot retains, in bytes; 0 is unlimited
-	// LogFree measures the free space where the primary keeps its log; known is false if it cannot be seen from here. It
-	// may wait until that is found out, or ctx ends. nil never knows.
+	// LogFree returns the free space on the primary's WAL disk; known is false if it cannot be measured from here. It
+	// may block until ctx ends, and may be nil.
 	LogFree func(ctx context.Context) (bytes int64, known bool)
-	// MinFree is how many bytes of the shadow's disk must stay free; capture pauses below it.
+	// MinFree is the free disk space in bytes below which capture pauses.
 	MinFree int64
 	Copies  int   // parallel copy sessions; default one for each CPU, at most 4
 	Part    int64 // bytes of a table that are copied at a time; default 64 MB
-	// Copying bounds the sessions that copy at the same time for all sources that share it; nil is no further bound.
+	// Copying is a semaphore that limits copy sessions across sources. It may be nil.
 	Copying chan struct{}
-	// Renew is the interval at which tables are checked whose updates are not in the stream; 0 is never.
+	// Renew is the interval for rechecking tables whose updates are not streamed; 0 = never.
 	Renew time.Duration
 	// Changed is called when the primary's catalog may have changed. It must not block, and may be nil.
 	Changed func()
 	// Gap is called when a gap in the capture of all tables has been recorded. It may be nil.
 	Gap func(shadow.Gap)
-	// Handover returns what a planned switch to another primary has proven about a slot, and waits while one is under way.
-	// nil knows of no switch.
+	// Handover returns a planned switchover's proof for a slot, and waits while a switchover runs. It may be nil.
 	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
 	Log      *slog.Logger
 }
@@ -69,18 +68,18 @@ type Ingest struct {
 	catalog atomic.Pointer[capture.Catalog] // the latest catalog, until it is applied
 	current atomic.Int64                    // how often the applied catalog was found to be current
 
-	// used by Run only
+	// Only Run uses these fields.
 	broken       string      // why the stream cannot continue, until the gap is recorded
-	putBack      bool        // because the primary was put back
-	back         bool        // the primary was put back to an earlier state, and this session begins anew
+	putBack      bool        // the cause of broken is a restore of the primary
+	back         bool        // the primary lost captured WAL, and this session starts over
 	shared       history.LSN // see sharedPosition
 	exact        bool
 	unsynced     []uint32 // tables that are to be copied
-	deferred     bool     // the budget left tables for later
+	deferred     bool     // the WAL budget deferred some tables
 	sendFailures int      // consecutive failures to send the next change
 }
 
-// DefaultCopies is one copy session for each CPU, at most 4.
+// DefaultCopies returns the default number of copy sessions: one per CPU, at most 4.
 func DefaultCopies() int { return min(runtime.GOMAXPROCS(0), 4) }
 
 // New returns an Ingest. If the shadow is complete already, Ready is closed at once.
@@ -186,12 +185,10 @@ func (g *Ingest) Run(ctx context.Context) error {
 	}
 }
 
-// maxSendFailures is how often the primary may fail to send the same change. capture asks for it in other ways from
-// the second time on.
+// maxSendFailures is how often the primary may fail to send the same change. capture varies its retries.
 const maxSendFailures = 4
 
-// countFailure gives up a stream that always ends at the same change: every table is copied again except the one that
-// the primary cannot read.
+// countFailure abandons a stream that keeps failing at the same change. All readable tables are then copied again.
 func (g *Ingest) countFailure(err error, received bool) {
 	var u *capture.Unsendable
 	if !errors.As(err, &u) || received {
@@ -205,7 +202,7 @@ func (g *Ingest) countFailure(err error, received bool) {
 
 // session makes sure that there is a valid slot and that every table is copied, then streams.
 func (g *Ingest) session(ctx context.Context) error {
-	g.catalog.Store(nil) // outdated by the copies to come
+	g.catalog.Store(nil) // the coming copies outdate it
 	g.unsynced = nil
 	g.tables.forgetWriters()
 	sys, st, why, err := g.identify(ctx)
@@ -263,7 +260,6 @@ func (g *Ingest) session(ctx context.Context) error {
 const insertsOnly = "no replica identity: only inserts are captured; updates and deletes appear when the table is " +
 	"read again"
 
-// publish adds the tables to the publications and notes which are not captured.
 func (g *Ingest) publish(ctx context.Context, cat capture.Catalog) error {
 	p, err := g.fillPublications(ctx, cat)
 	if err != nil {
@@ -296,8 +292,8 @@ func (g *Ingest) fillPublications(ctx context.Context, cat capture.Catalog) (p c
 	return p, nil
 }
 
-// notePublished notes which tables are not captured, and which have to be copied again because changes passed the stream
-// by. With a new slot that is all of them, so it has to be in force before.
+// notePublished records which tables are not captured, and which must be copied again because the stream missed
+// changes. A new slot invalidates all tables, so it must be in place before this call.
 func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p capture.Published) error {
 	members, keys := make(map[uint32]shadow.Member, len(p.Members)), make(map[uint32]string, len(p.Members))
 	for oid, m := range p.Members {
@@ -328,7 +324,7 @@ func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p captu
 	return nil
 }
 
-// leaveOut notes in the status and on the tables which are not captured, or only their inserts. It returns the former.
+// leaveOut notes the uncaptured and insert-only tables in the status and the shadow, and returns the uncaptured ones.
 func (g *Ingest) leaveOut(ctx context.Context, cat capture.Catalog, refused map[uint32]string) (skip map[uint32]bool,
 	err error) {
 	before := g.tables.skipped()
@@ -372,8 +368,8 @@ func (g *Ingest) leaveOut(ctx context.Context, cat capture.Catalog, refused map[
 
 func fullName(r *change.Relation) string { return r.Schema + "." + r.Name }
 
-// matchTables ends the tables that a catalog lacks, and tells the shadow of SET LOGGED and SET UNLOGGED. While the
-// stream has not passed the catalog, it may still bring changes of those that have their rows.
+// matchTables drops the tables that a catalog lacks, and applies SET LOGGED and SET UNLOGGED. Loaded tables are left
+// alone until the stream has passed the catalog, because it may still deliver their changes.
 func (g *Ingest) matchTables(ctx context.Context, cat *capture.Catalog, st shadow.State, at history.LSN,
 	passed bool) error {
 	logged := make(map[uint32]bool, len(cat.Tables)+len(cat.Unlogged))
@@ -384,7 +380,7 @@ func (g *Ingest) matchTables(ctx context.Context, cat *capture.Catalog, st shado
 	}
 	g.progress.forget(func(oid uint32) bool { return !logged[oid] })
 	for oid, t := range st.Tables {
-		if t.Dropped || t.Synced && !passed || t.Renewed > at { // the last was there after the catalog
+		if t.Dropped || t.Synced && !passed || t.Renewed > at { // a renewed table may be newer than the catalog
 			continue
 		}
 		var err error
@@ -400,7 +396,6 @@ func (g *Ingest) matchTables(ctx context.Context, cat *capture.Catalog, st shado
 	return nil
 }
 
-// sleep returns early, with an error, if ctx ends.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -11,13 +11,13 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// ownSlot reports whether a slot is the one that fed the shadow, whatever its database is called now.
+// ownSlot reports whether a slot is the one that fed the shadow, even if its database was renamed.
 func ownSlot(slot capture.SlotState, sys capture.System, st shadow.State) bool {
 	return st.Identity.SystemID == sys.ID && slot.Follows(st.End)
 }
 
-// LeftSlot reads the slot of a shadow whose database is not captured now. via is the source's slot, read over any other
-// database. own is false if the slot may be another agent's.
+// LeftSlot reads the slot of a shadow whose database is no longer captured. via is a source for that slot that connects
+// to another database. own is false if the slot may belong to another agent.
 func LeftSlot(ctx context.Context, db *shadow.DB, via *capture.Source) (slot capture.SlotState, own bool, err error) {
 	st, err := db.State(ctx)
 	if err != nil {
@@ -35,15 +35,15 @@ func LeftSlot(ctx context.Context, db *shadow.DB, via *capture.Source) (slot cap
 	return slot, st.Identity.Slot == via.Slot() && ownSlot(slot, sys, st), err
 }
 
-// Left notes in the status why a database is not captured, and what its slot retains. Run must have ended.
+// Left records in the status why a database is not captured and how much WAL its slot retains. Run must have ended.
 func (g *Ingest) Left(why, warning string, retained int64) {
 	g.progress.update(func(s *Status) { s.Message, s.Trouble, s.Warning, s.Retained = "", why, warning, retained })
 }
 
-// explainAfter is how many attempts fail before the reason is looked for, and before readiness stops waiting.
+// explainAfter is the number of failures after which the cause is diagnosed and readiness stops waiting.
 const explainAfter = 4
 
-// explain looks for what the primary lacks after capture has failed again and again.
+// explain diagnoses the primary's setup after repeated capture failures.
 func (g *Ingest) explain(ctx context.Context) string {
 	if g.Status().Failures < explainAfter {
 		return ""

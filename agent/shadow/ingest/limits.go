@@ -12,18 +12,18 @@ import (
 	"foreshadow/sql/history"
 )
 
-// limits ends sessions before they fill a disk: the primary's with WAL, or that of the data folder.
+// limits ends sessions before they fill the primary's WAL disk or the disk of the data directory.
 type limits struct {
 	o        *Options
 	progress *progress
 	overruns int           // consecutive copies that exceeded the budget
-	seen     time.Time     // when the slot was last looked at
-	allowed  int64         // what it may retain while it is above the budget
-	ahead    logEnd        // not yet reached
-	soon     chan struct{} // has the slot looked at
+	seen     time.Time     // when the slot was last measured
+	allowed  int64         // tolerated retention while above the budget
+	ahead    logEnd        // an end of WAL that the stream has not reached yet
+	soon     chan struct{} // triggers a measurement
 }
 
-// logEnd is where the primary's log ended at a time.
+// logEnd is the end of the primary's WAL at a point in time.
 type logEnd struct {
 	lsn history.LSN
 	at  time.Time
@@ -31,7 +31,7 @@ type logEnd struct {
 
 const (
 	budgetInterval  = 2 * time.Second // how often the WAL that the slot retains is measured
-	awayAfter       = time.Minute     // without a measurement the agent was away
+	awayAfter       = time.Minute     // a longer gap between measurements means the agent was down
 	standbyInterval = time.Minute     // how often the slot is read on the standbys
 	diskInterval    = 500 * time.Millisecond
 )
@@ -41,11 +41,11 @@ var (
 	errOverBudget     = errors.New("the primary retains more WAL for capture than source.wal-budget allows")
 	errCopyOverBudget = fmt.Errorf("copy tables: %w", errOverBudget)
 	// errDiskFull ends a session; the next one waits for space.
-	errDiskFull = errors.New("disk of the data folder is nearly full")
+	errDiskFull = errors.New("disk of the data directory is nearly full")
 )
 
-// run runs a session that ends when the WAL budget is exceeded or the disk is full. broken says why the stream cannot
-// continue if the budget was exceeded.
+// run runs a session and cancels it when the WAL budget is exceeded or the disk is full. If the budget was exceeded,
+// broken is the reason why the stream cannot continue.
 func (l *limits) run(ctx context.Context, session func(context.Context) error) (broken string, err error) {
 	within, end := context.WithCancelCause(ctx)
 	watch, stop := context.WithCancel(ctx)
@@ -99,10 +99,9 @@ func (l *limits) watchBudget(ctx context.Context) (exceeded string) {
 	}
 }
 
-// exceeds says whether the slot retains too much: more than source.wal-budget, with two exceptions while the primary's
-// disk is not known to be short of space. An agent that was away finds more than that, and catches up as long as it
-// becomes less. And where the disk is known to have space, a transaction may stay open: the slot retains everything
-// since its beginning, though the agent has read it.
+// exceeds reports whether the slot retains more WAL than source.wal-budget. Two exceptions apply unless the primary's
+// disk is known to be low. An agent that was down may catch up as long as the retained WAL shrinks. If the disk is
+// known to have space, WAL that is retained only for a long-running transaction is tolerated.
 func (l *limits) exceeds(ctx context.Context, slot capture.SlotState, now time.Time) bool {
 	away := now.Sub(l.seen) > awayAfter
 	l.seen = now
@@ -110,29 +109,28 @@ func (l *limits) exceeds(ctx context.Context, slot capture.SlotState, now time.T
 		l.allowed = 0
 		return false
 	}
-	most := slot.Retained + l.o.Budget/8 + 64<<20 // the primary writes on before it can let go of the first log
+	most := slot.Retained + l.o.Budget/8 + 64<<20 // margin: the primary keeps writing before it can remove old WAL
 	if away && l.allowed == 0 {
 		l.allowed = most
 	}
 	l.allowed = min(l.allowed, most)
 	free, known := l.o.LogFree(ctx)
 	switch {
-	case ctx.Err() != nil: // the session ended before that was found out
+	case ctx.Err() != nil: // the session ended during the measurement
 		return false
 	case known && free < l.o.Budget/2:
 		return true
 	case known && heldByTransaction(slot):
 		return false
-	case !known && slot.Retained > 2*l.o.Budget: // an agent that fails at each start would have it grow for ever
+	case !known && slot.Retained > 2*l.o.Budget: // a crash-looping agent would let the WAL grow forever
 		return true
 	}
 	return slot.Retained > l.allowed
 }
 
-// heldByTransaction says that the agent has confirmed most of what the slot retains.
+// heldByTransaction reports whether the agent has confirmed most of the WAL that the slot retains.
 func heldByTransaction(slot capture.SlotState) bool { return slot.Behind < slot.Retained/2 }
 
-// measureSoon has the slot looked at without waiting for the interval.
 func (l *limits) measureSoon() {
 	select {
 	case l.soon <- struct{}{}:
@@ -140,8 +138,8 @@ func (l *limits) measureSoon() {
 	}
 }
 
-// measure finds out by when everything is here that the primary had committed. An idle primary has no commits to tell
-// that by, so it is the time, by its clock, at which the end of its log was seen that has been reached since.
+// measure updates the time up to which all of the primary's commits are stored. An idle primary has no commit times, so
+// it uses the primary's time of the last observed end of WAL that the stream has since reached.
 func (l *limits) measure(slot capture.SlotState) {
 	if !slot.Exists || slot.Confirmed == 0 {
 		return
@@ -160,14 +158,14 @@ func (l *limits) measure(slot capture.SlotState) {
 	})
 }
 
-// warn warns from half of the budget on, and when half of max_slot_wal_keep_size is used up.
+// warn warns when half of the budget or half of max_slot_wal_keep_size is used.
 func (l *limits) warn(slot capture.SlotState) {
 	warning := ""
 	switch {
 	case l.o.Budget > 0 && slot.Retained > l.o.Budget/2:
 		why, limit := "", "above"
 		if heldByTransaction(slot) {
-			why = ", most of it because a transaction is open for long"
+			why = ", most of it because of a long-running transaction"
 		}
 		if slot.Retained > l.o.Budget {
 			limit = "if it grows further above"
@@ -179,21 +177,21 @@ func (l *limits) warn(slot capture.SlotState) {
 			"the slot (max_slot_wal_keep_size) and every table is copied again", slot.Retained>>20, slot.Left>>20)
 	}
 	if warning != "" && l.progress.now().Warning == "" {
-		l.o.Log.Warn("the primary retains much WAL for capture", "retained_bytes", slot.Retained, "budget_bytes",
+		l.o.Log.Warn("the primary retains a large amount of WAL for capture", "retained_bytes", slot.Retained, "budget_bytes",
 			l.o.Budget, "left_bytes", slot.Left)
 	}
 	l.progress.update(func(s *Status) { s.Retained, s.Warning = slot.Retained, warning })
 }
 
-// warnOfCommits says that commits on the primary wait for the agent, which confirms them only while it streams.
+// warnOfCommits warns if commits on the primary wait for the agent while it is not streaming.
 func (l *limits) warnOfCommits(slot capture.SlotState) {
 	before, text := l.progress.now(), ""
 	if slot.Needed && before.State != "streaming" {
-		text = "commits on the primary wait for the agent, which has to copy tables or to make its slot first: take it out of " +
+		text = "commits on the primary wait for the agent, which must first copy tables or create its slot: remove the agent from " +
 			"synchronous_standby_names"
 	}
 	if text != "" && before.Standby == "" {
-		l.o.Log.Error("commits on the primary wait for the agent, which does not stream; change synchronous_standby_names")
+		l.o.Log.Error("commits on the primary wait for the agent, which is not streaming; change synchronous_standby_names")
 	}
 	l.progress.update(func(s *Status) { s.Standby = text })
 }
@@ -218,14 +216,13 @@ func (l *limits) watchStandbys(ctx context.Context) {
 	}
 }
 
-// hasBudget reports whether to copy more tables. The stream rests during copies, and WAL accumulates. Above half of
-// the budget running copies finish, and the stream catches up before others begin.
+// hasBudget reports whether more tables may be copied. WAL accumulates during copies because the stream is paused.
+// Above half of the budget, running copies finish and the stream catches up before others begin.
 func (l *limits) hasBudget() bool {
 	return l.o.Budget <= 0 || l.progress.now().Retained <= l.o.Budget/2
 }
 
-// pause waits after a copy that exceeded the budget: a minute at first, an hour at most. There is no slot meanwhile, so
-// the primary retains nothing.
+// pause backs off, from a minute to an hour, after a copy exceeded the budget. No slot retains WAL during the pause.
 func (l *limits) pause(ctx context.Context) {
 	pause := min(time.Minute<<min(l.overruns, 10), time.Hour)
 	l.overruns++
@@ -253,8 +250,7 @@ func (l *limits) dropSlot(ctx context.Context) {
 	}
 }
 
-// diskFull reports whether less than MinFree is free. To resume it takes a little more, so that capture does not
-// alternate.
+// diskFull reports whether less than MinFree is free. Resuming requires a little more, which prevents flapping.
 func (l *limits) diskFull(paused bool) (bool, int64, error) {
 	free, err := l.o.Store.Free()
 	bound := l.o.MinFree
@@ -278,11 +274,11 @@ func (l *limits) waitForDisk(ctx context.Context) error {
 			return nil
 		}
 		if !paused {
-			l.o.Log.Error("disk of the data folder is nearly full; capture pauses until there is space", "free_bytes",
+			l.o.Log.Error("disk of the data directory is nearly full; capture pauses until there is space", "free_bytes",
 				free, "bound_bytes", l.o.MinFree)
 		}
 		l.progress.update(func(s *Status) {
-			s.State, s.Message = "paused", fmt.Sprintf("the disk of the data folder has %d MB left, less than the "+
+			s.State, s.Message = "paused", fmt.Sprintf("the disk of the data directory has %d MB left, less than the "+
 				"required %d MB; capture continues when there is space", free>>20, l.o.MinFree>>20)
 		})
 		if err := sleep(ctx, diskInterval); err != nil {
@@ -291,7 +287,6 @@ func (l *limits) waitForDisk(ctx context.Context) error {
 	}
 }
 
-// watchDisk ends a session when the disk gets full, whatever fills it.
 func (l *limits) watchDisk(ctx context.Context, end context.CancelCauseFunc) {
 	for sleep(ctx, diskInterval) == nil {
 		if full, _, err := l.diskFull(false); err == nil && full {

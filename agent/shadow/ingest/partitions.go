@@ -20,20 +20,19 @@ type partitions struct {
 	stored inheritance
 }
 
-// inheritance is what the shadow has stored. Only knownUntil changes later.
+// inheritance describes the partitions and child tables that the shadow has stored. Only knownUntil is mutable.
 type inheritance struct {
 	fingerprints map[uint32]string       // from the stored catalog
-	knownUntil   map[uint32]history.LSN  // up to which a table's are known to be the same on the primary
-	missing      map[uint32]missingTable // by ancestor, one that is missing
+	knownUntil   map[uint32]history.LSN  // per table, the LSN up to which the primary is known to agree
+	missing      map[uint32]missingTable // per ancestor, one missing descendant
 }
 
-// missingTable is a partition or child whose rows the shadow does not have, or not yet.
 type missingTable struct {
 	name    string
 	copying bool
 }
 
-// store stores which tables are partitions or children of which. It returns the tables that are to be copied.
+// store records the tables' parents in the shadow, and returns the tables that must be copied.
 func (p *partitions) store(ctx context.Context, cat capture.Catalog, skip map[uint32]bool) (unsynced []uint32,
 	err error) {
 	st, err := p.o.Store.State(ctx)
@@ -78,11 +77,11 @@ func (p *partitions) store(ctx context.Context, cat capture.Catalog, skip map[ui
 const (
 	partitionWait    = 15 * time.Second
 	partitionPoll    = 50 * time.Millisecond
-	partitionTimeout = 2 * time.Second // for the primary's answer
+	partitionTimeout = 2 * time.Second // for the primary's response
 )
 
-// Whole waits until the shadow has every partition and child of these tables that the primary had at the last visible
-// commit. waited means that what was read before the call must be read again.
+// Whole waits until the shadow has every partition and child of these tables as of the last visible commit. If waited
+// is true, anything read before the call must be read again.
 func (g *Ingest) Whole(ctx context.Context, tables []uint32) (waited bool, err error) {
 	for deadline := time.Now().Add(partitionWait); ; waited = true {
 		known, gone := g.partitions.lacks(ctx, tables)
@@ -102,7 +101,7 @@ func (g *Ingest) Whole(ctx context.Context, tables []uint32) (waited bool, err e
 		default:
 			return waited, sqlerr.New(sqlerr.ObjectNotInState,
 				"partitions or child tables were changed on the primary and are not captured yet").
-				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
+				WithHint("Try again; foreshadow.capture_status shows the progress of capture.")
 		}
 		if sleep(ctx, partitionPoll) != nil {
 			return waited, ctx.Err()
@@ -134,9 +133,9 @@ func (p *partitions) lacks(ctx context.Context, tables []uint32) (known bool, go
 	return true, gone
 }
 
-// unchanged asks the primary whether these tables still have the partitions and children that the shadow knows. If it
-// does not answer, the shadow's are taken as current, unless new commits arrived meanwhile: then the primary is only
-// slow, or has no session left.
+// unchanged asks the primary whether these tables still have the partitions and children that the shadow knows. If the
+// primary does not respond, they are assumed current, unless new commits arrived in the meantime: the primary is then
+// only slow or out of connections.
 func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uint32, shown history.LSN) bool {
 	before := p.progress.now()
 	within, cancel := context.WithTimeout(ctx, partitionTimeout)
@@ -164,9 +163,8 @@ func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uin
 	return true
 }
 
-// Arrived waits until a table that is new on the primary has been copied, for as long as a reader waits for a new
-// partition. It returns false at once if the table was dropped or is not captured, and during the initial copy; and
-// soon if the table is not in the catalog.
+// Arrived waits up to partitionWait for a new table to be copied. It returns false immediately during the initial copy
+// or if the table is dropped or not captured, and soon if the table is not in the catalog.
 func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
 	if !g.isReady() {
 		return false
