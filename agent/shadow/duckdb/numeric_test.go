@@ -63,7 +63,7 @@ func TestNumericErrors(t *testing.T) {
 	for call, want := range map[string]string{
 		"div(1, 0.0)": "FS22012", "of('NaN')": "FS0A000", "of('-Infinity')": "FS0A000", "of('')": "FS0A000",
 		"exact(1.25, 1)": "FS22003", "mul('" + strings.Repeat("9", 20) + "', '" + strings.Repeat("9", 19) + "')": "FS22003",
-		"key('1" + strings.Repeat("0", 37) + "1')": "FS22003", "of(1e0::DOUBLE)": "no numeric", "of({s: 1, v: 1})": "no numeric",
+		"key('1" + strings.Repeat("0", 37) + "1')": "FS22003", "of(1e0::DOUBLE)": "not numeric", "of({s: 1, v: 1})": "not numeric",
 	} {
 		if _, err := c.Rows("SELECT numeric_" + call + ".s"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", call, err, want)

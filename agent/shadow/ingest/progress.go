@@ -14,24 +14,24 @@ import (
 // Status is the state of capture.
 type Status struct {
 	Source, State, Slot   string      // State: starting, copying, streaming, paused, retrying, stopped
-	Received, Confirmed   history.LSN // Confirmed is what the primary was told is durable
+	Received, Confirmed   history.LSN // Confirmed is the LSN reported to the primary as durable
 	LastCommit            time.Time
-	LagMs                 float64 // last measured time from a commit on the primary until it was durable here
+	LagMs                 float64 // last measured delay from commit to durable storage
 	Changes, Transactions int64
 	Retained              int64     // bytes of WAL that the slot retains
-	Behind                int64     // bytes of WAL that the primary had written and that were not durable here
-	Reached               time.Time // everything that the primary had committed by then is here
+	Behind                int64     // bytes of WAL not yet durable in the shadow
+	Reached               time.Time // all commits up to this time are stored
 	Message, Warning      string
 	Standby               string // why commits on the primary wait for the agent
 	StaleSlots            string // former primaries that retain WAL for the slot
 	LeftOut               string // tables that are not captured, with reasons
-	Trouble               string // why the whole database is not captured; it names no table
-	Failures              int    // sessions that have failed since the last progress
+	Trouble               string // why the whole database is not captured; never names a table
+	Failures              int    // failed sessions since the last progress
 }
 
-const stopped = "stopped" // the state while Run does not run
+const stopped = "stopped" // the state outside Run
 
-// Operation is the initial copy of one table, or of all together.
+// Operation is the initial copy of one table, or the sum of all copies.
 type Operation struct {
 	Name, Object, Phase string // Phase: waiting, copying, done, failed
 	Done, Total         int64  // Total is an estimate; 0 is unknown
@@ -41,7 +41,7 @@ type Operation struct {
 	Message             string
 }
 
-// ETA is how long the copy will take at its rate so far; ok is false if that is unknown.
+// ETA estimates the remaining time from the rate so far. ok is false if it is unknown.
 func (o *Operation) ETA() (left time.Duration, ok bool) {
 	read := o.Done - o.Kept
 	if o.Phase != "copying" || read <= 0 || o.Total < o.Done {
@@ -50,7 +50,6 @@ func (o *Operation) ETA() (left time.Duration, ok bool) {
 	return time.Duration(float64(o.Updated.Sub(o.Started)) * float64(o.Total-o.Done) / float64(read)), true
 }
 
-// progress is what users see of capture.
 type progress struct {
 	mu     sync.Mutex
 	status Status
@@ -80,7 +79,6 @@ func (p *progress) updateCopy(t *capture.Table, f func(*Operation)) {
 	o.Updated = time.Now()
 }
 
-// forget leaves out the copies of tables that are gone.
 func (p *progress) forget(gone func(oid uint32) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,7 +87,7 @@ func (p *progress) forget(gone func(oid uint32) bool) {
 
 func (g *Ingest) Status() Status { return g.progress.now() }
 
-// Operations returns the table copies since the start, oldest first. If there are several, their sum comes first.
+// Operations returns the table copies since startup, oldest first. If there are several, a summary comes first.
 func (g *Ingest) Operations() []Operation {
 	g.progress.mu.Lock()
 	defer g.progress.mu.Unlock()
@@ -106,7 +104,7 @@ func (g *Ingest) Operations() []Operation {
 	return out
 }
 
-// AllTables is the object of the operation that sums up all copies.
+// AllTables is the Object of the summary operation.
 const AllTables = "all tables"
 
 func summarize(ops []Operation) Operation {

@@ -7,17 +7,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// reachWait is how long a reader waits for the recent past.
+// reachWait is how long a reader waits for capture to reach a recent time.
 const reachWait = 5 * time.Second
 
-// Reached waits until everything is here that the primary had committed by a time, and refuses a time that capture does
-// not reach soon: what is asked for again must not change. The future is refused by others.
+// Reached waits until all commits up to a time are stored, and fails if capture does not get there soon. Otherwise a
+// repeated query could return different rows. Future times are rejected elsewhere.
 func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 	began, pause, flushed := time.Now(), 20*time.Millisecond, false
 	for ; ; pause = min(2*pause, 250*time.Millisecond) {
 		s, stored := g.Status(), g.o.Store.Stored()
 		switch waited := time.Since(began); {
-		case s.State == stopped || at.After(began.Add(reachWait)): // a database that was left changes no more
+		case s.State == stopped || at.After(began.Add(reachWait)): // a stopped database no longer changes
 			return nil
 		case !at.After(time.Now()) && (!stored.Before(at) || !s.Reached.Before(at)):
 			return nil
@@ -41,14 +41,14 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 	}
 }
 
-// flush has the primary send the end of its log, which it may hold back for seconds.
+// flush makes the primary send the end of its WAL, which it may otherwise hold back for seconds.
 func (g *Ingest) flush(ctx context.Context) {
 	if err := g.o.Source.Flush(ctx); err != nil {
-		g.o.Log.Debug("the end of the primary's log could not be flushed", "error", err)
+		g.o.Log.Debug("could not flush the primary's WAL", "error", err)
 	}
 }
 
-// CatchUp waits until the shadow has the primary's catalog of now, for as long as a reader waits for a new partition.
+// CatchUp waits up to partitionWait for the shadow to apply the primary's current catalog.
 func (g *Ingest) CatchUp(ctx context.Context) error {
 	current, end := g.lookAgain(), time.Now().Add(partitionWait)
 	for !current() && g.Status().State != stopped && time.Now().Before(end) {
@@ -59,8 +59,8 @@ func (g *Ingest) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// lookAgain returns a function that says whether the shadow has a catalog that was read after this call.
+// lookAgain returns a function that reports whether the shadow has a catalog that was read after this call.
 func (g *Ingest) lookAgain() (current func() bool) {
 	before := g.current.Load()
-	return func() bool { return g.current.Load() > before+1 } // the first look that ends may have begun before
+	return func() bool { return g.current.Load() > before+1 } // the first poll to finish may have begun earlier
 }

@@ -18,16 +18,15 @@ import (
 	"foreshadow/sql/history"
 )
 
-// unstreamed reads tables again whose changes are not, or not all, in the stream: those without a replica identity,
-// unlogged ones and materialized views. It does so when the primary's counters change and, if that is quick, when a
-// table is queried.
+// unstreamed rereads tables whose changes are not all streamed: tables without a replica identity, unlogged tables and
+// materialized views. It rereads a table when its counters change and, if that is quick, when the table is queried.
 type unstreamed struct {
 	o        *Options
 	progress *progress
-	reading  chan struct{} // held while one of them is read again
-	rest     time.Time     // until when none is read but for a query; used by run only
-	unasked  time.Time     // until when none is read whose counters are the same; likewise
-	waited   atomic.Int64  // for the stream, by all reads together, as a time.Duration
+	reading  chan struct{} // held while a table is reread
+	rest     time.Time     // no background reads until then; only run uses it
+	unasked  time.Time     // no overdue reads until then; only run uses it
+	waited   atomic.Int64  // total time.Duration that reads waited for the stream
 
 	mu     sync.Mutex
 	tables map[uint32]*unstreamedTable
@@ -35,27 +34,27 @@ type unstreamed struct {
 
 type unstreamedTable struct {
 	capture.Table
-	tried    time.Time     // when it was last begun to be read
-	read     time.Time     // when its rows were last read; zero if not since the start
-	took     time.Duration // how long that took
-	cost     time.Duration // and comparing them
+	tried    time.Time     // start of the last attempt
+	read     time.Time     // last successful read; zero if none since startup
+	took     time.Duration // duration of that read
+	cost     time.Duration // duration including the comparison
 	counters string        // from before that read
 	changed  bool          // the counters have changed since
-	tooLarge time.Time     // when it was last seen to take longer than renewHold
+	tooLarge time.Time     // when a read last exceeded renewHold
 }
 
-// tooLargeFor is for how long a table is not tried again that takes too long.
+// tooLargeFor is how long a table is skipped after a read exceeded renewHold.
 const tooLargeFor = 24 * time.Hour
 
 const (
-	renewShare    = 20                     // tables are being read at most 1/20 of the time
-	renewQuick    = 500 * time.Millisecond // limit for reading a table again during a query
-	renewPatience = 2 * time.Second        // how long a query waits for it
+	renewShare    = 20                     // rereads take at most 1/20 of the time
+	renewQuick    = 500 * time.Millisecond // slower tables are not reread for a query
+	renewPatience = 2 * time.Second        // how long a query waits for a reread
 	renewHold     = time.Minute            // how long a snapshot may last on the primary
 )
 
-// Counters can miss changes: for good without track_counts, and for as long as a session stays in the transaction that it
-// began right after them. So a table is overdue after so many looks at them, and such tables are read for such a share of the time.
+// Counters miss changes if track_counts is off, and while the writing session stays in its next transaction. A table is
+// therefore overdue after overdueLooks checks. Overdue tables are read for at most 1/overdueShare of the time.
 const (
 	overdueLooks = 30
 	overdueShare = 500
@@ -109,7 +108,7 @@ func (u *unstreamed) renewChanged(ctx context.Context) error {
 		return err
 	}
 	for _, oid := range u.o.Store.Unread() {
-		delete(counters, oid) // as if they had changed
+		delete(counters, oid) // treat them as changed
 	}
 	missing, changed := u.changed(counters, u.o.Store.Unlogged())
 	for _, oid := range missing {
@@ -118,8 +117,8 @@ func (u *unstreamed) renewChanged(ctx context.Context) error {
 	return errors.Join(err, u.inTurn(ctx, changed, func(oid uint32) error { return u.renew(ctx, oid, true) }))
 }
 
-// changed compares the counters with the last ones. It returns new tables whose rows are in no stream, which are copied
-// at once, and the changed ones, beginning with the one that was not read for longest. One that is overdue counts as changed.
+// changed compares the counters with the previous ones. It returns the new unlogged tables, which are copied
+// immediately, and the changed tables, least recently read first. At most one overdue table counts as changed.
 func (u *unstreamed) changed(counters map[uint32]string, stored []uint32) (missing, changed []uint32) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -146,8 +145,7 @@ func (u *unstreamed) changed(counters map[uint32]string, stored []uint32) (missi
 	return missing, changed
 }
 
-// inTurn reads tables one after the other. It rests after each, and returns once it is time to look at the counters
-// again.
+// inTurn reads tables one at a time with a pause after each, until the next check of the counters is due.
 func (u *unstreamed) inTurn(ctx context.Context, oids []uint32, read func(uint32) error) (err error) {
 	end := time.Now().Add(u.o.Renew)
 	for _, oid := range oids {
@@ -159,14 +157,14 @@ func (u *unstreamed) inTurn(ctx context.Context, oids []uint32, read func(uint32
 		}
 		began, before := time.Now(), u.waited.Load()
 		err = errors.Join(err, read(oid))
-		// A wait for the stream is no work for the primary: it only holds a snapshot there.
+		// Waiting for the stream only holds a snapshot on the primary, so it does not count as work.
 		waited := time.Duration(u.waited.Load() - before)
 		u.rest = time.Now().Add((renewShare-1)*(time.Since(began)-waited) + waited)
 	}
 	return err
 }
 
-// renew reads a table again, one at a time; unless always is set, only if its counters have changed.
+// renew rereads a table if always is set or its counters have changed. Only one table is read at a time.
 func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 	asked := time.Now()
 	select {
@@ -193,7 +191,7 @@ func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 	err = u.o.Source.InSnapshot(ctx, []uint32{oid}, renewHold,
 		func(ctx context.Context, l *capture.TableSnapshot) error {
 			if len(l.Tables) == 0 || l.Tables[0].Logged != logged {
-				return nil // dropped or locked, or the next catalog shows it otherwise
+				return nil // dropped, locked, or altered since the last catalog
 			}
 			for {
 				r, err := u.o.Store.Renew(&l.Tables[0].Relation, logged, l.Tables[0].Populated)
@@ -209,7 +207,7 @@ func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 			}
 		})
 	if errors.Is(err, table.ErrMoved) || errors.Is(err, shadow.ErrAsText) || errors.Is(err, yield.ErrWaitedFor) {
-		return nil // the change of columns or the full copy that is due will bring its rows
+		return nil // the pending column change or copy will load its rows
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -219,7 +217,7 @@ func (u *unstreamed) renew(ctx context.Context, oid uint32, always bool) error {
 		t.read, t.took, t.counters, t.changed = began, took, counters[oid], false
 		t.cost = time.Since(began) - time.Duration(u.waited.Load()-waited)
 	case errors.Is(err, context.DeadlineExceeded):
-		t.took = cmp.Or(took, time.Since(began)) // it takes at least that long
+		t.took = cmp.Or(took, time.Since(began)) // a lower bound
 		if took == 0 && t.took >= renewHold {
 			t.tooLarge = began
 		}
@@ -245,7 +243,7 @@ func (u *unstreamed) readAgain(ctx context.Context, l *capture.TableSnapshot, r 
 	return took, err
 }
 
-// hold is waitForStream for a read.
+// hold calls waitForStream and records the time waited.
 func (u *unstreamed) hold(ctx context.Context, lsn history.LSN) error {
 	defer func(began time.Time) { u.waited.Add(int64(time.Since(began))) }(time.Now())
 	return u.waitForStream(ctx, lsn)
@@ -263,12 +261,12 @@ func (u *unstreamed) waitForStream(ctx context.Context, lsn history.LSN) error {
 // Outdated is a table whose rows are, or may be, older than those of other tables.
 type Outdated struct {
 	Relation change.Relation
-	Logged   bool      // its inserts are current all the same
+	Logged   bool      // its inserts are current anyway
 	Read     time.Time // when its rows were read; zero if unknown
 }
 
-// Renew updates a table that is queried, or the partitions of one, if their changes are not all in the stream and
-// reading them is quick. It returns those that stay outdated.
+// Renew rereads a queried table or its partitions, if their changes are not all streamed and reading them is quick. It
+// returns the tables that remain outdated.
 func (g *Ingest) Renew(ctx context.Context, oid uint32) []Outdated {
 	ctx, cancel := context.WithTimeout(ctx, renewPatience)
 	defer cancel()
@@ -299,8 +297,8 @@ func (u *unstreamed) forQuery(ctx context.Context, oid uint32) (aged []Outdated)
 	return aged
 }
 
-// isQuick reports whether a query may read a table again, and whether reading it is cheap enough to do so without
-// changed counters, as sessions report their statistics late.
+// isQuick reports whether a query may reread a table. always is true if that is cheap enough to do even with unchanged
+// counters, which sessions report late.
 func (u *unstreamed) isQuick(oid uint32) (isQuick, always bool) {
 	streaming := u.progress.now().State == "streaming"
 	u.mu.Lock()

@@ -14,22 +14,20 @@ import (
 	"foreshadow/sql/history"
 )
 
-// maxChangedKeys is how many changed rows of a table are read again by key when its copy resumes. With more, the copy
-// starts over.
+// maxChangedKeys limits the changed rows that a resumed copy rereads by key. With more, the copy starts over.
 const maxChangedKeys = 100_000
 
-// interrupted is a table whose copy was interrupted. Its durable parts show one snapshot, and the job's reader a
-// later one. Within the pages of those parts, they differ only in rows whose keys appear in the stream in between: an
-// unchanged row keeps its place.
+// interrupted is an interrupted table copy. Its durable parts show one snapshot, and the job's reader a later one. An
+// unchanged row keeps its page, so the copied pages differ only in rows whose keys were streamed in between.
 type interrupted struct {
 	job
 	keys       map[string][]change.Value
-	keyColumns map[*change.Relation][]int // positions of the key columns in a relation of the stream
+	keyColumns map[*change.Relation][]int // key column indexes for each streamed relation
 	unusable   string                     // why the durable parts cannot be used
 }
 
-// resumeInterrupted resumes interrupted copies; all other tables go to c.todo. It reads the stream ahead up to the
-// new snapshots, for the changed keys only. The stream comes again after the copies.
+// resumeInterrupted resumes interrupted copies and adds all other tables to c.todo. It reads the stream up to the new
+// snapshots only to collect the changed keys. The same changes are streamed again after the copies.
 func (c *copier) resumeInterrupted(ctx context.Context, todo []*capture.Table) (err error) {
 	cut := map[uint32]*interrupted{}
 	defer func() {
@@ -135,7 +133,7 @@ func (c *copier) readChangedKeys(ctx context.Context, cut map[uint32]*interrupte
 					x.addChange(ch)
 				}
 			}
-			ch.RemoveFiles() // the stream brings them again
+			ch.RemoveFiles() // they will be streamed again
 		}
 		return nil
 	})
@@ -169,8 +167,7 @@ func (x *interrupted) addChange(ch *change.Change) {
 	}
 }
 
-// findKey returns the positions of the key columns in a relation of the stream, by name; nil if rows have no key or
-// another one.
+// findKey returns the indexes of the key columns in a streamed relation, or nil if it has no key or a different one.
 func (x *interrupted) findKey(rel *change.Relation) (places []int) {
 	if rel.Identity == change.IdentityFull || x.load.Relation.Identity == change.IdentityFull {
 		return nil
@@ -188,8 +185,7 @@ func (x *interrupted) findKey(rel *change.Relation) (places []int) {
 	return places
 }
 
-// addKey stores a row's key as a row with nothing else in it. An unchanged TOAST value in the key is that of the old
-// row.
+// addKey stores a row's key as an otherwise empty row. An unchanged TOAST value in the key comes from the old row.
 func (x *interrupted) addKey(row, before []change.Value, places []int) {
 	key := make([]change.Value, len(x.load.Relation.Columns))
 	var name []byte
@@ -213,7 +209,7 @@ func (x *interrupted) addKey(row, before []change.Value, places []int) {
 	x.keys[string(name)] = key
 }
 
-// resumeTable updates the durable parts to the new snapshot, and lets the rest be copied in it.
+// resumeTable updates the durable parts to the new snapshot, and queues the remaining pages.
 func (c *copier) resumeTable(ctx context.Context, x *interrupted) error {
 	n, err := 0, error(nil)
 	if x.unusable == "" {
@@ -246,8 +242,7 @@ func (c *copier) resumeTable(ctx context.Context, x *interrupted) error {
 	return nil
 }
 
-// replaceChanged deletes the changed rows from the durable parts, and reads those again that now lie in the same
-// pages.
+// replaceChanged deletes the changed rows from the durable parts, and rereads those that are now in the same pages.
 func (c *copier) replaceChanged(ctx context.Context, x *interrupted) (n int, err error) {
 	keys := make([][]change.Value, 0, len(x.keys))
 	for _, k := range x.keys {

@@ -149,7 +149,7 @@ func TestForeignDatabase(t *testing.T) {
 	a.catchUp()
 	a.stop()
 	a = launchFrom(t, pg, capture.Options{DSN: pg.DSN("postgres", "other"), Slot: "other"}, shadow.Options{Dir: dir}, Options{})
-	a.says("use a new data folder")
+	a.says("use a new data directory")
 	a.stop()
 	if got := pg.Query(t, "other", "SELECT (SELECT count(*) FROM pg_publication) + (SELECT count(*) FROM pg_event_trigger)")[0][0]; got != "0" {
 		t.Errorf("the other database has %s publications and event triggers", got)

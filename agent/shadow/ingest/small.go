@@ -11,13 +11,13 @@ import (
 
 // Small tables are copied together: in one snapshot, and stored in one transaction.
 const (
-	smallTables = 64               // at a time
+	smallTables = 64               // tables per group
 	smallRows   = 10_000           // by the planner's estimate
-	smallPart   = 512              // the part of Options.Part that they may take on the primary: 128 kB
-	smallHold   = 10 * time.Second // how long one snapshot may take
+	smallPart   = 512              // maximum size as a fraction of Options.Part: 128 kB by default
+	smallHold   = 10 * time.Second // timeout of one snapshot
 )
 
-// divide puts small tables into groups, in which they are copied first. It returns the others.
+// divide groups the small tables, which are copied first, and returns the others.
 func (c *copier) divide(todo []*capture.Table) (others []*capture.Table) {
 	var group []*capture.Table
 	for _, t := range todo {
@@ -35,8 +35,7 @@ func (c *copier) divide(todo []*capture.Table) (others []*capture.Table) {
 	return others
 }
 
-// copySmall copies a group of tables. Those that turn out not to be small, or that cannot be read or stored in this
-// way, are left to be copied one by one.
+// copySmall copies a group of tables. Tables that turn out to be large or that fail are queued to be copied singly.
 func (c *copier) copySmall(ctx context.Context, group []*capture.Table) error {
 	var read []*shadow.Small
 	var at capture.Bounds
@@ -80,7 +79,6 @@ func (c *copier) copySmall(ctx context.Context, group []*capture.Table) error {
 	return nil
 }
 
-// readSmall reads the small ones among the tables of a snapshot.
 func (c *copier) readSmall(ctx context.Context, l *capture.TableSnapshot) (read []*shadow.Small, err error) {
 	small, err := l.Small(ctx, c.o.Part/smallPart)
 	if err != nil {

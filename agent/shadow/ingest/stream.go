@@ -16,10 +16,10 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Limits of a batch, and of what is queued for the store.
+// Limits of a batch and of the queue.
 const (
 	batchDelay      = 500 * time.Millisecond
-	askDelay        = 50 * time.Millisecond // between looks for clients
+	askDelay        = 50 * time.Millisecond // interval of checks for querying clients
 	readDelay       = 10 * time.Millisecond // while clients are querying
 	readLately      = 2 * time.Second
 	batchChanges    = 10_000
@@ -34,7 +34,7 @@ type queue struct {
 	filled         chan struct{} // holds a token when there is something to take
 	txs            []change.Tx
 	idle           history.LSN
-	replyRequested bool // the primary waits for its WAL to be confirmed
+	replyRequested bool
 	changes        int
 	bytes          int
 	closed         bool
@@ -46,7 +46,7 @@ func newQueue() *queue {
 	return q
 }
 
-// put blocks while the queue is full. After close it no longer does.
+// put blocks while the queue is full and not closed.
 func (q *queue) put(e capture.Event) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -86,15 +86,13 @@ func (q *queue) close() {
 	q.space.Broadcast()
 }
 
-// full says that a batch is large enough to be stored at once.
 func (q *queue) full() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.changes >= batchChanges || q.bytes >= queueBytes/2
 }
 
-// batchReady reports whether there is nothing to gain by waiting: a batch is full, the primary waits for it, or the primary
-// only said that there are no changes.
+// batchReady reports whether waiting is pointless: the batch is full or empty, or the primary is waiting for it.
 func (q *queue) batchReady() bool {
 	if q.full() {
 		return true
@@ -104,14 +102,13 @@ func (q *queue) batchReady() bool {
 	return len(q.txs) == 0 || q.replyRequested
 }
 
-// waiting counts the changes.
 func (q *queue) waiting() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.changes
 }
 
-// take empties the queue. idle is after all transactions.
+// take empties the queue. The LSN idle follows all returned transactions.
 func (q *queue) take() (txs []change.Tx, idle history.LSN, asked bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -151,24 +148,22 @@ func (g *Ingest) stream(ctx context.Context) error {
 	return group.Wait()
 }
 
-// stored returns the position at which a stream must begin.
 func stored(store *shadow.DB, st shadow.State) capture.Stored {
 	sealed, _ := store.Sealed()
 	return capture.Stored{Commit: st.Proof, Time: st.CommitTime, End: st.End, Sealed: min(sealed, st.End)}
 }
 
-// lastChanges is how long the stream may go on without the other sessions. A primary that stops ends those first, and then
-// sends the stream everything that it still lacks.
+// lastChanges is how long the stream may outlive the other sessions. A stopping primary ends those first, and then
+// streams its remaining WAL.
 const lastChanges = 5 * time.Second
 
-// What is sealed is looked for often, because a primary that stops waits for the confirmation, but less so on a quiet one.
+// The sealed LSN is polled often, because a stopping primary waits for the confirmation, and less often when idle.
 const (
 	confirmInterval      = 25 * time.Millisecond
 	quietConfirmInterval = 250 * time.Millisecond
 )
 
-// confirm reports to the primary what is sealed, that is durable apart from the DuckDB file, which must never be the
-// only copy.
+// confirm reports the sealed LSN to the primary. The DuckDB file must never be the only copy of a confirmed change.
 func (g *Ingest) confirm(ctx context.Context) error {
 	last, pause := history.LSN(0), confirmInterval
 	for {
@@ -229,8 +224,8 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 	}
 }
 
-// collect waits for more transactions to share a commit of the store; less while clients are querying, who expect
-// recent data, and not beyond the end of a backlog. Other pauses end nothing: asynchronous commits come five times a second.
+// collect waits for more transactions to batch into one commit. It returns sooner while clients are querying, and at
+// the end of a backlog. Other pauses do not end a batch, because asynchronous commits arrive five times a second.
 func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
 	read := func() bool { return time.Since(g.o.Store.Asked()) < readLately }
 	for began := time.Now(); !q.batchReady(); {
@@ -249,11 +244,11 @@ func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
 }
 
 func (g *Ingest) appendBatch(ctx context.Context, txs []change.Tx) error {
-	g.tables.removeHidden(txs) // the transactions count all the same
+	g.tables.removeHidden(txs) // the transactions still count
 	if err := g.o.Store.Append(ctx, txs); err != nil {
 		return err
 	}
-	var tx *change.Tx // the last whole one
+	var tx *change.Tx // the last complete transaction
 	n, whole := 0, 0
 	known := g.Status().Received
 	for i := range txs {
@@ -281,10 +276,10 @@ func (g *Ingest) appendBatch(ctx context.Context, txs []change.Tx) error {
 	return nil
 }
 
-// catalogChanged publishes at once, because a table that has lost its identity must leave the publication before the
-// application's UPDATE fails. Changes of columns are applied when the stream has reached them.
+// catalogChanged updates the publications immediately, because UPDATE fails on a published table that has lost its
+// replica identity. Column changes are applied when the stream reaches them.
 func (g *Ingest) catalogChanged(ctx context.Context, cat capture.Catalog) error {
-	if err := g.recognize(ctx, &cat, false); err != nil { // before others see who may read these tables
+	if err := g.recognize(ctx, &cat, false); err != nil { // before the new privileges take effect
 		return err
 	}
 	g.o.Changed()
@@ -299,7 +294,7 @@ func (g *Ingest) catalogChanged(ctx context.Context, cat capture.Catalog) error 
 	return nil
 }
 
-// catalogUnchanged tells the shadow until when its catalog was current, unless a newer one has yet to be applied.
+// catalogUnchanged records that the shadow's catalog was still current, unless a newer one is waiting to be applied.
 func (g *Ingest) catalogUnchanged(ctx context.Context, lsn history.LSN, at time.Time) {
 	if err := g.tables.checkWriters(ctx, g.o.Source); err != nil && ctx.Err() == nil {
 		g.o.Log.Debug("writers of new tables could not be read; retrying", "error", err)
@@ -355,18 +350,18 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 		return err
 	}
 	g.o.Store.Looked(table.Mark{LSN: cat.LSN, Time: cat.Time})
-	g.catalog.CompareAndSwap(cat, nil) // not earlier: until here nothing later counts as unchanged
+	g.catalog.CompareAndSwap(cat, nil) // not earlier, or later polls would count as unchanged
 	if again || g.copyDue() {
 		return g.restart(ctx)
 	}
-	if !g.isReady() && len(g.lacking(cat.Tables)) == 0 { // the last one that was missing has been dropped
+	if !g.isReady() && len(g.lacking(cat.Tables)) == 0 { // the last missing table was dropped
 		g.markReady()
 	}
 	return nil
 }
 
-// restart ends the stream, so that a table is copied. A copy does not see commits that wait for the agent, as for a
-// synchronous standby, and they would wait for ever without a stream. So those that are stored are confirmed first.
+// restart ends the stream so that a table can be copied. It first confirms the stored commits if the agent is a
+// synchronous standby, because they would otherwise wait forever and stay invisible to the copy.
 func (g *Ingest) restart(ctx context.Context) error {
 	st, err := g.o.Store.State(ctx)
 	if err != nil {

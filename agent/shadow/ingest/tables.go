@@ -11,27 +11,27 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// tables knows which tables cannot be captured, and which can be copied now without missing a change.
+// tables tracks which tables cannot be captured, and which can be copied now without missing a change.
 type tables struct {
 	mu      sync.Mutex
-	skip    map[uint32]bool    // cannot be captured; others read it without the lock, so it is replaced, not changed
-	hidden  map[uint32]bool    // of these, those that the role may not read
+	skip    map[uint32]bool    // tables that cannot be captured; copy-on-write
+	hidden  map[uint32]bool    // skipped tables that the role may not read
 	keys    map[uint32]string  // each table's capture.Member.Key
-	settled map[uint32]string  // the key for which no older writer is left, so that a copy misses nothing
-	writers map[uint32]writers // running transactions that wrote to the other tables
+	settled map[uint32]string  // the key for which all older writers have ended
+	writers map[uint32]writers // running writers of the unsettled tables
 	faults  map[uint32]fault
 }
 
-// writers are the running transactions that may have changed a table before its publication had this key.
+// writers lists the running transactions that may have changed a table before it was published under key.
 type writers struct {
 	key  string
 	left []string
 }
 
-// fault is why a table could not be copied, which is then left out until a time.
+// fault is the reason why a table could not be copied. The table is skipped until the time until.
 type fault struct {
 	reason   string
-	broken   bool // the primary itself cannot read the table, so the stream would fail at its changes
+	broken   bool // the primary cannot read the table, so the stream would fail too
 	times    int
 	until    time.Time
 	retrying bool // a retry has begun
@@ -43,8 +43,7 @@ func newTables() *tables {
 	return &tables{settled: map[uint32]string{}, writers: map[uint32]writers{}, faults: map[uint32]fault{}}
 }
 
-// publish notes with which keys tables are published, and which are not captured. One that was out of the stream may have
-// older writers again.
+// publish records the tables' publication keys and the skipped tables. A table with a new key may have older writers.
 func (t *tables) publish(keys map[uint32]string, skip, hidden map[uint32]bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -52,8 +51,8 @@ func (t *tables) publish(keys map[uint32]string, skip, hidden map[uint32]bool) {
 	maps.DeleteFunc(t.settled, func(oid uint32, key string) bool { return keys[oid] != key })
 }
 
-// removeHidden removes the changes of tables that the role may not read. These stay in the publications, which other agents
-// may share, so the stream can have them.
+// removeHidden removes the changes of tables that the role may not read. Such tables stay in the publications, which
+// other agents may share.
 func (t *tables) removeHidden(txs []change.Tx) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,14 +76,14 @@ func (t *tables) skipped() map[uint32]bool {
 	return t.skip
 }
 
-// forgetWriters applies to a new session: a restarted primary assigns transaction identifiers anew.
+// forgetWriters is called for a new session, because a restarted primary reuses virtual transaction IDs.
 func (t *tables) forgetWriters() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	clear(t.writers)
 }
 
-// skipWriters applies to a new slot's snapshot: CREATE_REPLICATION_SLOT has waited for all older transactions.
+// skipWriters is called for a new slot, because CREATE_REPLICATION_SLOT has waited for all older transactions.
 func (t *tables) skipWriters() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -141,7 +140,7 @@ func (t *tables) copyDue(oids []uint32) bool {
 	})
 }
 
-// fail leaves a table out for a time, which doubles with each failure, up to an hour.
+// fail skips a table for a time that doubles with each failure, up to an hour.
 func (t *tables) fail(oid uint32, f fault, after time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -156,7 +155,7 @@ func (t *tables) succeed(oid uint32) {
 	delete(t.faults, oid)
 }
 
-// failure returns why a table is left out now; empty if it is not.
+// failure returns why a table is currently skipped, or "".
 func (t *tables) failure(oid uint32) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -166,8 +165,8 @@ func (t *tables) failure(oid uint32) string {
 	return ""
 }
 
-// mayPublish reports whether a table may be published. Other agents share the publication, so only one that the primary
-// itself cannot read is taken out, until it is tried again.
+// mayPublish reports whether a table may be published. Other agents share the publication, so a table is removed only
+// if the primary cannot read it, and only until the next retry.
 func (t *tables) mayPublish(oid uint32) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// AppendSchemaEvents stores changes of the schema that are not stored yet, and gives the number of new ones.
+// AppendSchemaEvents stores the schema events that are new, and returns their number.
 func (s *Store) AppendSchemaEvents(_ context.Context, events []forecast.SchemaEvent) (n int, err error) {
 	if len(events) == 0 {
 		return 0, nil
@@ -44,7 +44,7 @@ func (s *Store) AppendSchemaEvents(_ context.Context, events []forecast.SchemaEv
 	return n, nil
 }
 
-// once is what makes two events the same, whoever told of them.
+// once returns the deduplication key of an event, which ignores its source.
 func once(e forecast.SchemaEvent) forecast.SchemaEvent {
 	e.At, e.Source = e.At.UTC().Truncate(time.Microsecond), ""
 	return e
@@ -58,7 +58,7 @@ func writeSchemaEvents(c *duckdb.Conn, events []forecast.SchemaEvent) error {
 	return c.Insert("schema_events", []string{"TIMESTAMPTZ", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR"}, rows)
 }
 
-// SchemaEvents gives the stored changes of the schema, oldest first.
+// SchemaEvents returns the stored schema events, oldest first.
 func (s *Store) SchemaEvents(context.Context) ([]forecast.SchemaEvent, error) {
 	c, err := s.journal.connect()
 	if err != nil {

@@ -10,16 +10,16 @@ import (
 	"foreshadow/forecast"
 )
 
-// Journal has a record of everything that is stored and not sealed yet.
+// Journal records all measurements that are stored but not yet sealed.
 type Journal struct {
 	connect func() (*duckdb.Conn, error)
 
-	mu   sync.Mutex // held by the one transaction that may write; guards last
+	mu   sync.Mutex // held by the writing transaction; guards last
 	last int64      // the last record's number
 }
 
-// The kinds of the journal's records: each is the gob of what a method stored. Segments hold the numbers, which are
-// never used for anything else; those below are agent/shadow's.
+// The kinds of journal records. Each record is the gob of the stored value. Segments store these numbers, so never
+// reuse one. agent/shadow uses the lower numbers.
 const (
 	kindSamples uint8 = iota + 4
 	kindRun
@@ -27,7 +27,7 @@ const (
 	kindSchemaEvents
 )
 
-// Restore stores again what a record of the journal tells, without a new record.
+// Restore replays a journal record without journaling it again.
 func (j *Journal) Restore(kind uint8, record []byte) error {
 	switch kind {
 	case kindSamples:
@@ -53,26 +53,25 @@ func restore[T any](j *Journal, record []byte, write func(*duckdb.Conn, T) error
 	return j.transact(func(c *duckdb.Conn) error { return write(c, v) })
 }
 
-// Last is the number of the journal's last record.
+// Last returns the number of the last record.
 func (j *Journal) Last() int64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.last
 }
 
-// Continue says which number the journal's last record has; the table alone does not tell it once it was emptied.
+// Continue sets the number of the last record, which an emptied journal table no longer shows.
 func (j *Journal) Continue(last int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.last = last
 }
 
-// Forget removes the journal's records up to a number, which are sealed.
+// Forget deletes the sealed records up to a number.
 func (j *Journal) Forget(upTo int64) error {
 	return j.transact(func(c *duckdb.Conn) error { return c.Exec("DELETE FROM aside WHERE n <= $1", upTo) })
 }
 
-// transact runs f in a transaction of its own.
 func (j *Journal) transact(f func(c *duckdb.Conn) error) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -93,11 +92,10 @@ func (j *Journal) transact(f func(c *duckdb.Conn) error) error {
 	return c.Commit()
 }
 
-// note puts what a transaction stores into the journal.
 func (j *Journal) note(c *duckdb.Conn, kind uint8, v any) error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(v); err != nil {
-		return fmt.Errorf("note for the segments: %w", err)
+		return fmt.Errorf("encode a journal record: %w", err)
 	}
 	j.last++
 	return c.Exec("INSERT INTO aside VALUES ($1, $2, $3)", j.last, int32(kind), b.Bytes())

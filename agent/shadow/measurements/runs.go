@@ -10,7 +10,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// SaveRun stores a forecast run and gives it its number.
+// SaveRun stores a forecast run and returns its ID.
 func (s *Store) SaveRun(_ context.Context, run forecast.Run) (id int64, err error) {
 	err = s.journal.transact(func(c *duckdb.Conn) error {
 		if id, err = writeRun(c, run); err != nil {
@@ -62,13 +62,12 @@ func writeRun(c *duckdb.Conn, run forecast.Run) (int64, error) {
 	return id, thinRuns(c, id, run.StartedAt)
 }
 
-// basis gives the columns that say what a forecast rests on.
 func basis(b forecast.Basis) []any {
 	return []any{b.Model, b.From, b.To, b.Backtest.Origins, b.Backtest.MASE, b.Backtest.Skill, b.Backtest.Coverage}
 }
 
 func basisOf(row []any) (b forecast.Basis) {
-	b.Model, _ = row[0].(string) // runs of older versions have none
+	b.Model, _ = row[0].(string) // NULL in runs of older versions
 	b.From, b.To = duckdb.Time(row[1]), duckdb.Time(row[2])
 	if n, ok := row[3].(int64); ok {
 		b.Backtest = forecast.Backtest{Origins: int(n), MASE: row[4].(float64), Skill: row[5].(float64),
@@ -77,7 +76,7 @@ func basisOf(row []any) (b forecast.Basis) {
 	return b
 }
 
-// The types of the tables' columns; each ends in those of a forecast's basis.
+// The column types of the run tables.
 var (
 	basisTypes = []string{"VARCHAR", "TIMESTAMPTZ", "TIMESTAMPTZ", "INTEGER", "DOUBLE", "DOUBLE", "DOUBLE"}
 	limitTypes = append([]string{"BIGINT", "VARCHAR", "VARCHAR", "DOUBLE", "DOUBLE", "VARCHAR", "TIMESTAMPTZ",
@@ -126,7 +125,7 @@ func writePoints(c *duckdb.Conn, id int64, results []forecast.Result) error {
 	return w.Flush()
 }
 
-// LatestRun gives the last forecast run, or nil when there was none.
+// LatestRun returns the last forecast run, or nil if there is none.
 func (s *Store) LatestRun(context.Context) (*forecast.Run, error) {
 	rows, err := s.read("SELECT run_id, started_at, horizon_us, model_version, coalesce(parameters, '{}') FROM runs " +
 		"WHERE run_id = (SELECT max(run_id) FROM runs)")
@@ -195,7 +194,7 @@ func (s *Store) results(id int64) ([]forecast.Result, error) {
 	return out, nil
 }
 
-// SaveExpectations stores what a run expects of coming minutes; the change log and its profile are measured against it.
+// SaveExpectations stores a run's expected changes per minute, against which the change log is scored.
 func (s *Store) SaveExpectations(_ context.Context, es []forecast.Expectation) error {
 	return s.journal.transact(func(c *duckdb.Conn) error {
 		if err := writeExpectations(c, es); err != nil {

@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// AppendSamples stores measured values; a series is created when its first sample comes.
+// AppendSamples stores samples, and creates a series on its first sample.
 func (s *Store) AppendSamples(_ context.Context, samples []forecast.Sample) error {
 	if len(samples) == 0 {
 		return nil
@@ -46,7 +46,7 @@ func writeSamples(c *duckdb.Conn, samples []forecast.Sample) error {
 
 var seriesTypes = []string{"VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "VARCHAR", "BIGINT"}
 
-// describe stores what new series are about, and the text of a known one that had none.
+// describe stores the descriptions of new series, and fills in missing texts of known ones.
 func describe(c *duckdb.Conn, samples []forecast.Sample) error {
 	rows, err := c.Rows("SELECT id, text <> '' FROM series")
 	if err != nil {
@@ -75,29 +75,26 @@ func describe(c *duckdb.Conn, samples []forecast.Sample) error {
 	return c.Insert("series", seriesTypes, fresh)
 }
 
-// value is that of several samples: the mean of loads and of figures of a host, which is known for the whole time, and
-// the last one of levels.
+// value aggregates samples: the mean for loads, rates and host metrics, and the last sample for levels.
 const value = "CASE WHEN any_value(s.kind IN ('load', 'host') OR contains(s.unit, '/')) THEN avg(p.value) " +
 	"ELSE arg_max(p.value, p.ts) END"
 
-// seriesSQL gives the values of series by steps.
 const seriesSQL = "SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, " + value + ` FROM points p
 	JOIN series s ON s.id = p.id AND s.step_us > 0
 	WHERE ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
 	GROUP BY p.id, step ORDER BY p.id, step`
 
-// maxPoints bounds one regularised series, so that a stray point of another age cannot fill the memory with missing
-// values.
+// maxPoints limits the length of a series, so that a stray timestamp cannot fill the memory with missing values.
 const maxPoints = 1_000_000
 
-// Series gives stored series on their own regular step, sorted by ID, NaN where a step has no value.
+// Series returns stored series resampled to their step, sorted by ID. A step without a value is NaN.
 func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast.Series, error) {
 	c, err := s.journal.connect()
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	if err := c.Begin(); err != nil { // no series may come between the two queries
+	if err := c.Begin(); err != nil { // both queries must see the same series
 		return nil, err
 	}
 	rows, err := c.Rows("SELECT id, kind, object, measure, unit, source, text, step_us FROM series")
@@ -136,7 +133,6 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 	return out, err
 }
 
-// describedBy reads what a series is about: its ID, kind, object, measure, unit, source and text.
 func describedBy(r []any) forecast.Series {
 	return forecast.Series{ID: r[0].(string), Kind: r[1].(string), Object: r[2].(string), Measure: r[3].(string),
 		Unit: r[4].(string), Source: r[5].(string), Text: r[6].(string)}

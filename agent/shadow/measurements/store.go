@@ -1,7 +1,6 @@
-// Package measurements stores what was measured and what was forecast of it: samples of series, forecast runs, what a
-// run expects of the coming minutes, and changes of the schema that an import tells of. It shares a DuckDB file with
-// the change log, but nothing else: it has transactions of its own beside the log's writer, and a journal of its own
-// (the table aside), which agent/shadow seals into its segments and hands back to Restore when it rebuilds the file.
+// Package measurements stores samples, forecast runs, per-minute expectations and imported schema events. It shares the
+// DuckDB file with the change log, but has separate transactions and a separate journal, the table aside. agent/shadow
+// seals this journal into its segments, and passes it to Restore when it rebuilds the file.
 package measurements
 
 import (
@@ -11,28 +10,27 @@ import (
 	"foreshadow/agent/shadow/duckdb"
 )
 
-// Schema makes the tables, where they are missing.
+// Schema creates the tables if they do not exist.
 //
 //go:embed schema.sql
 var Schema string
 
-// Tables are those of which the journal alone does not tell after a checkpoint.
+// Tables lists the tables that a checkpoint must export.
 var Tables = []string{"series", "points", "expectations", "runs", "run_series", "run_points", "run_limits",
 	"run_schema", "schema_events"}
 
-// Store reads and writes the measurements. Its methods may be called by several goroutines at once.
+// Store reads and writes measurements. Its methods may be called concurrently.
 type Store struct {
 	journal *Journal
-	thinned time.Time // up to which day; guarded by the journal's lock
+	thinned time.Time // the day up to which samples are thinned; guarded by Journal.mu
 }
 
-// New gives the store of a file to which connect opens connections, and its journal. Schema must have run in the file.
+// New returns the store and journal of the file that connect opens. Schema must have been run in that file.
 func New(connect func() (*duckdb.Conn, error)) (*Store, *Journal) {
 	j := &Journal{connect: connect}
 	return &Store{journal: j}, j
 }
 
-// read runs a small query on a connection of its own.
 func (s *Store) read(sql string, args ...any) ([][]any, error) {
 	c, err := s.journal.connect()
 	if err != nil {

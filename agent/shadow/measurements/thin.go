@@ -9,9 +9,8 @@ import (
 	"foreshadow/agent/shadow/duckdb"
 )
 
-// keptRuns is how many runs keep their points. Of older ones the first of a day does for keptDays and the first of a
-// week for keptWeeks, so that they can be held against what happened. The others keep what chose their models for
-// keptDays.
+// The last keptRuns runs keep their points. For later comparison with actual values, so does the first run of each day
+// for keptDays, and of each week for keptWeeks. Other runs keep their model selection for keptDays.
 const (
 	keptRuns  = 30
 	keptDays  = 35
@@ -21,25 +20,24 @@ const (
 //go:embed thin_runs.sql
 var thinRunsSQL string
 
-// thinRuns removes what is not needed of the runs before the last one.
 func thinRuns(c *duckdb.Conn, last int64, now time.Time) error {
 	return c.Exec(fmt.Sprintf(thinRunsSQL, last-keptRuns, now.Unix(), keptDays, keptWeeks))
 }
 
-// How many days of samples are thinned at once, and how many are looked at: there are more only after the first start, and
-// in a file that never was thinned.
+// One call thins at most thinnedDays days and examines at most lookedAt. A backlog exists only after startup or in a
+// file that was never thinned.
 const (
 	thinnedDays = 7
 	lookedAt    = 60
 )
 
-// hoursSQL has the value of each hour with several samples, and what it replaces.
+// hoursSQL aggregates each hour that has several samples, and records the range that it replaces.
 const hoursSQL = "CREATE OR REPLACE TEMP TABLE hours AS SELECT p.id, min(p.ts) AS first, max(p.ts) AS last, " + value +
 	` AS value FROM points p JOIN series s ON s.id = p.id AND s.step_us >= 3600000000 WHERE p.ts >= $1 AND p.ts < $2
 	GROUP BY p.id, epoch_us(p.ts) // 3600000000 HAVING count(*) > 1`
 
-// Thin leaves one sample an hour of those before yesterday, some days of them at each call. No step of a series is
-// shorter, unless its samples came from elsewhere.
+// Thin downsamples samples older than yesterday to one per hour, a few days per call. Series with a shorter step, which
+// only imports have, are left alone.
 func (s *Store) Thin(_ context.Context, now time.Time) error {
 	const day = 24 * time.Hour
 	err := s.journal.transact(func(c *duckdb.Conn) error {
@@ -86,7 +84,7 @@ func thinDay(c *duckdb.Conn, from, to time.Time) (found bool, err error) {
 	return true, c.Exec(duckdb.InsertSQL("points", "SELECT id, last, value FROM hours", n))
 }
 
-// ForgetExpectations removes those of the minutes that had ended by a time.
+// ForgetExpectations deletes the expectations for minutes that ended by a time.
 func (j *Journal) ForgetExpectations(before time.Time) error {
 	return j.transact(func(c *duckdb.Conn) error {
 		return c.Exec("DELETE FROM expectations WHERE bucket <= $1", before.Add(-time.Minute))

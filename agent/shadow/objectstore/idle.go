@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// maxIdle is how long a storage may stop in the middle of a request or an answer, however large.
+// maxIdle is how long a request or response of any size may stall.
 const maxIdle = time.Minute
 
 type dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// idling ends connections on which nothing has come or gone for a time.
+// idling wraps a dialer so that its connections time out when idle.
 func idling(dial dialer, most time.Duration) dialer {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := dial(ctx, network, addr)
@@ -34,7 +34,7 @@ func (c *idle) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// Write also gives the answer, for which somebody waits already, more time.
+// Write also extends the deadline of a pending Read.
 func (c *idle) Write(b []byte) (int, error) {
 	if err := c.SetDeadline(time.Now().Add(c.most)); err != nil {
 		return 0, err

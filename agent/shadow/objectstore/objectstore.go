@@ -1,5 +1,5 @@
-// Package objectstore keeps files in a bucket of S3, or of a storage that speaks its protocol. Package agent gives it to
-// the shadow, which keeps a copy of the history there. It knows nothing of what the files hold.
+// Package objectstore stores files in an S3-compatible bucket. Package agent passes it to the shadow, which keeps a
+// copy of its history there.
 package objectstore
 
 import (
@@ -22,30 +22,30 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// Options say where a storage is, and as whom it is used.
+// Options holds the location of the storage and the credentials.
 type Options struct {
 	URL             string // s3://BUCKET/PREFIX
-	Endpoint        string // https://HOST:PORT, or http: without TLS; empty is Amazon's
+	Endpoint        string // https://HOST:PORT, or http:// without TLS; empty = Amazon S3
 	Region          string
-	CredentialsFile string // as the AWS tools have it, with a profile "default"; empty takes the environment
-	CAFile          string // the authority of the endpoint's certificate (PEM); empty trusts the system's
-	InstanceRole    bool   // without other credentials, ask the metadata service of EC2
+	CredentialsFile string // AWS credentials file with profile "default"; empty = the environment
+	CAFile          string // CA certificate of the endpoint (PEM); empty = system roots
+	InstanceRole    bool   // without other credentials, use the EC2 metadata service
 }
 
-// Store is a place in a bucket. Its methods may be called by several goroutines at once.
+// Store is a prefix in a bucket. Its methods may be called concurrently.
 type Store struct {
 	client         *minio.Client
 	bucket, prefix string
 }
 
-// retries is how often one request is sent before its error counts: the callers try again too, and say so.
+// retries is the number of attempts per request. It is low because callers retry and log too.
 const retries = 3
 
 // ParseURL splits s3://BUCKET/PREFIX.
 func ParseURL(text string) (bucket, prefix string, err error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "s3" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", "", errors.New("the URL is not of the form s3://BUCKET/PREFIX") // it may hold a secret
+		return "", "", errors.New("the URL is not of the form s3://BUCKET/PREFIX") // the URL may contain a secret
 	}
 	if prefix = strings.Trim(u.Path, "/"); prefix != "" {
 		prefix += "/"
@@ -53,7 +53,7 @@ func ParseURL(text string) (bucket, prefix string, err error) {
 	return u.Host, prefix, nil
 }
 
-// New gives a storage. Nothing is asked of it yet.
+// New returns a Store without contacting the storage.
 func New(o Options) (*Store, error) {
 	bucket, prefix, err := ParseURL(o.URL)
 	if err != nil {
@@ -121,19 +121,19 @@ func trust(t *http.Transport, file string) error {
 	return nil
 }
 
-// Below gives a place within this one. The parts of its name may have any characters.
+// Below returns the Store for a nested prefix. The parts may contain any characters.
 func (s *Store) Below(parts ...string) *Store {
 	below := *s
 	for _, p := range parts {
-		below.prefix += "=" + url.PathEscape(p) + "/" // no name is .. then
+		below.prefix += "=" + url.PathEscape(p) + "/" // "=" keeps a part from being ".."
 	}
 	return &below
 }
 
-// String names the place for people.
+// String returns the s3:// URL of the prefix.
 func (s *Store) String() string { return "s3://" + s.bucket + "/" + s.prefix }
 
-// Put stores a file under a name, whole or not at all.
+// Put uploads a file atomically.
 func (s *Store) Put(ctx context.Context, name, file string) error {
 	_, err := s.client.FPutObject(ctx, s.bucket, s.prefix+name, file, minio.PutObjectOptions{})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -142,7 +142,7 @@ func (s *Store) Put(ctx context.Context, name, file string) error {
 	return worded("store", name, err)
 }
 
-// Read opens an object. One that is missing is fs.ErrNotExist. The tag is that of its content.
+// Read opens an object and returns its ETag. A missing object is fs.ErrNotExist.
 func (s *Store) Read(ctx context.Context, name string) (io.ReadCloser, string, error) {
 	o, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
@@ -155,8 +155,8 @@ func (s *Store) Read(ctx context.Context, name string) (io.ReadCloser, string, e
 	return o, info.ETag, nil
 }
 
-// Swap stores a small object in the place of the one with a tag, or of none for an empty tag, and gives its own tag. It
-// is not ok if somebody else has written the object since.
+// Swap replaces a small object if it has the given ETag, or creates it if tag is empty, and returns the new ETag. ok is
+// false if another writer came first.
 func (s *Store) Swap(ctx context.Context, name string, content []byte, tag string) (now string, ok bool, err error) {
 	var o minio.PutObjectOptions
 	if tag == "" {
@@ -171,12 +171,12 @@ func (s *Store) Swap(ctx context.Context, name string, content []byte, tag strin
 	return info.ETag, err == nil, worded("store", name, err)
 }
 
-// Delete removes an object; one that is missing is no error.
+// Delete removes an object. A missing object is not an error.
 func (s *Store) Delete(ctx context.Context, name string) error {
 	return worded("delete", name, s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
 }
 
-// List names the objects of the place.
+// List returns the names of the objects under the prefix.
 func (s *Store) List(ctx context.Context) (names []string, err error) {
 	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}) {
 		if o.Err != nil {
@@ -187,8 +187,7 @@ func (s *Store) List(ctx context.Context) (names []string, err error) {
 	return names, nil
 }
 
-// Try stores, reads and deletes a small object. It is not exclusive where a storage lets a second writer replace what a
-// first one has just created.
+// Try writes, reads and deletes a test object. exclusive is false if the storage ignores conditional writes.
 func (s *Store) Try(ctx context.Context) (exclusive bool, err error) {
 	name, content := "check-"+rand.Text(), "foreshadow check"
 	if _, _, err = s.Swap(ctx, name, []byte(content), ""); err != nil {
@@ -201,20 +200,18 @@ func (s *Store) Try(ctx context.Context) (exclusive bool, err error) {
 	}
 	defer r.Close()
 	if b, err := io.ReadAll(r); err != nil || string(b) != content {
-		return false, errors.Join(errors.New("the object storage gives back something else than was stored"), err)
+		return false, errors.Join(errors.New("the object storage returned different content than was stored"), err)
 	}
 	_, again, err := s.Swap(ctx, name, []byte(content), "")
 	return !again, err
 }
 
-// answer is what the storage said in an error, if it said anything.
 func answer(err error) (r minio.ErrorResponse) {
 	_ = errors.As(err, &r)
 	return r
 }
 
-// worded gives an error of the storage's the words that tell what to do about it; the library's own also show the
-// request.
+// worded reduces a storage error to its status, code and message. The library's errors also show the request.
 func worded(what, name string, err error) error {
 	if err == nil {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Cache has files of the storage that statements read, as many as fit.
+// Cache is a size-limited local cache of the stored files that statements read.
 type Cache struct {
 	copy *Copy
 	dir  string
@@ -24,24 +24,22 @@ type Cache struct {
 	files map[string]*cached
 }
 
-// cached is a file that is here or on its way.
 type cached struct {
 	bytes   int64
 	used    time.Time
 	readers int
-	waiting int           // statements that have asked for it and are still to begin
-	done    chan struct{} // closed once the file is here, or err is set
+	waiting int           // statements that requested the file and have not begun
+	done    chan struct{} // closed once the file is fetched or err is set
 	err     error
 }
 
-// planned is how long a file is kept for a statement that has asked for it and is still to begin; between, after a query,
-// for the next one of the same statement.
+// A file is kept for planned if a statement has requested it but not begun. After a query, it is kept for between, for
+// the statement's next query.
 const (
 	planned = 10 * time.Minute
 	between = 10 * time.Second
 )
 
-// free says that a file may be removed.
 func (f *cached) free() bool {
 	if f.waiting > 0 {
 		return f.readers == 0 && time.Since(f.used) > planned
@@ -49,15 +47,15 @@ func (f *cached) free() bool {
 	return f.readers == 0 && time.Since(f.used) > between
 }
 
-// Cache empties a folder and keeps files in it, up to a size.
+// Cache empties a directory and returns a cache of at most size bytes in it.
 func (c *Copy) Cache(dir string, size int64) (*Cache, error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
-		return nil, fmt.Errorf("make the folder of fetched history: %w", err)
+		return nil, fmt.Errorf("create the directory for fetched history: %w", err)
 	}
 	return &Cache{copy: c, dir: dir, size: size, files: map[string]*cached{}}, nil
 }
 
-// Path is where a file is once it is fetched.
+// Path returns the local path of a fetched file.
 func (c *Cache) Path(f *archive.File) string {
 	if c == nil {
 		return ""
@@ -65,7 +63,7 @@ func (c *Cache) Path(f *archive.File) string {
 	return filepath.Join(c.dir, object(f))
 }
 
-// Fetch brings files here. A nil cache has no storage to fetch them from.
+// Fetch downloads files into the cache. It fails on a nil Cache, which means that no storage is configured.
 func (c *Cache) Fetch(ctx context.Context, files []archive.File) error {
 	if c == nil {
 		return sqlerr.New(sqlerr.ObjectNotInState, "this part of the history is in an object storage").
@@ -98,7 +96,7 @@ func (c *Cache) fetch(ctx context.Context, f *archive.File) error {
 		select {
 		case <-one.done:
 			gaveUp := errors.Is(one.err, context.Canceled) || errors.Is(one.err, context.DeadlineExceeded)
-			if gaveUp && ctx.Err() == nil { // whoever fetched it
+			if gaveUp && ctx.Err() == nil { // the other caller was canceled
 				return c.fetch(ctx, f)
 			}
 			return one.err
@@ -111,7 +109,7 @@ func (c *Cache) fetch(ctx context.Context, f *archive.File) error {
 		if ctx.Err() == nil {
 			c.copy.Log.Warn("a statement cannot read the object storage", "error", err)
 			err = sqlerr.New(sqlerr.ConnectionFailure, "this part of the history is in the object storage, which cannot be read").
-				WithHint("Try again when it answers, or ask for a later time.")
+				WithHint("Try again when the storage is available, or query a later time.")
 		}
 		c.mu.Lock()
 		delete(c.files, object(f))
@@ -122,7 +120,7 @@ func (c *Cache) fetch(ctx context.Context, f *archive.File) error {
 	return err
 }
 
-// makeRoom removes the files that were used longest ago. mu is held.
+// makeRoom evicts the least recently used files. The caller holds mu.
 func (c *Cache) makeRoom(bytes int64) error {
 	total := bytes
 	for _, f := range c.files {
@@ -138,7 +136,7 @@ func (c *Cache) makeRoom(bytes int64) error {
 		if oldest == "" {
 			return sqlerr.New(sqlerr.ConfigurationLimit, "the history that statements read from the object storage does not "+
 				"fit into storage.cache").WithDetail("%d MB are needed, %d MB are allowed.", total>>20, c.size>>20).
-				WithHint("Ask for a shorter time or a smaller table, try again later, or raise storage.cache.")
+				WithHint("Query a shorter interval or a smaller table, try again later, or raise storage.cache.")
 		}
 		if err := os.Remove(filepath.Join(c.dir, oldest)); err != nil {
 			return fmt.Errorf("make room for history: %w", err)

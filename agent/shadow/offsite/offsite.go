@@ -1,6 +1,5 @@
-// Package offsite keeps a copy of the shadow's archive in an object storage, from which a lost host is restored. The
-// shadow runs it. What the files mean is the affair of agent/shadow/archive and agent/shadow; how a storage is asked is
-// that of whoever gives the Store.
+// Package offsite keeps a copy of the shadow's archive in object storage, from which a lost host can be restored. The
+// shadow runs it and interprets the files; the caller supplies the Store.
 package offsite
 
 import (
@@ -22,65 +21,65 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Store is one place in an object storage.
+// Store is a location in object storage.
 type Store interface {
-	// Put stores a file, whole or not at all.
+	// Put uploads a file atomically.
 	Put(ctx context.Context, name, file string) error
-	// Read opens an object, fs.ErrNotExist if there is none, and gives a tag that changes with its content.
+	// Read opens an object and returns a tag that changes with its content. A missing object is fs.ErrNotExist.
 	Read(ctx context.Context, name string) (io.ReadCloser, string, error)
-	// Swap replaces the object that has a tag, or creates it for an empty one; not ok says that it is another by now.
+	// Swap replaces the object if it has the tag, or creates it if tag is empty. ok is false if the object has changed.
 	Swap(ctx context.Context, name string, content []byte, tag string) (now string, ok bool, err error)
 	Delete(ctx context.Context, name string) error
 	List(ctx context.Context) (names []string, err error)
 	String() string
 }
 
-// Options say what is copied where.
+// Options configures a Copy.
 type Options struct {
 	Store    Store
-	Interval time.Duration // how often what was sealed is copied; 0 is every minute
-	// System is the primary's identifier, as far as it is known. A copy of another primary's history is not restored.
+	Interval time.Duration // interval between uploads; 0 = one minute
+	// System returns the primary's system identifier, if known. Another primary's history is not restored.
 	System func() string
-	// Thin removes the local files of checkpoints once they are stored: a rebuild fetches them.
+	// Thin removes local checkpoint files after their upload. A rebuild fetches them again.
 	Thin   bool
 	Log    *slog.Logger
-	OnStep func(string) // tests stop the process here; nil does nothing
+	OnStep func(string) // crash point for tests; may be nil
 }
 
-// Copy is the archive's copy in a place that only one agent may write to. Each of its manifests tells which one did: a
-// place is taken over when its writer has left it, or is silent.
+// Copy is the archive's copy in a location with a single writer. The stored manifest names the writer. Another agent
+// may take over the location when the writer has released it or stopped updating it.
 type Copy struct {
 	Options
-	writer string // names this process
+	writer string // identifies this process
 
 	mu     sync.Mutex // held while the storage is changed
-	tag    string     // of the manifest that this process wrote last; empty if it does not have the place
+	tag    string     // tag of the last manifest written; empty unless this process owns the location
 	stored map[string]bool
-	only   []string // of stored, those that are nowhere else
+	only   []string // stored objects that have no local copy
 	rival  rival
-	system string // the primary's identifier, as the storage last had it
+	system string // the primary's system identifier in the stored manifest
 
 	status  sync.Mutex
 	current Status
 }
 
-// rival is another writer's manifest, and since when it has been the same.
+// rival is another writer's manifest tag, and when it was first seen.
 type rival struct {
 	tag   string
 	since time.Time
 }
 
-// Status tells how far the copy is.
+// Status describes the progress of the copy.
 type Status struct {
-	Sealed  history.LSN // up to where a lost host could be restored
+	Sealed  history.LSN // LSN up to which a lost host could be restored
 	At      time.Time   // when that was sealed; zero while nothing is stored
-	Problem error       // why the last attempt failed; nil if it did not
+	Problem error       // error of the last attempt, if any
 }
 
-// silences is how many intervals a writer must have been silent to count as gone.
+// silences is the number of intervals without an update after which a writer counts as gone.
 const silences = 3
 
-// New gives the copy; nothing is asked of the storage yet.
+// New returns a Copy without contacting the storage.
 func New(o Options) *Copy {
 	if o.Interval <= 0 {
 		o.Interval = time.Minute
@@ -97,18 +96,18 @@ func New(o Options) *Copy {
 	return &Copy{Options: o, writer: rand.Text(), stored: map[string]bool{}}
 }
 
-// Status is that of the last attempt.
+// Status returns the status after the last attempt.
 func (c *Copy) Status() Status {
 	c.status.Lock()
 	defer c.status.Unlock()
 	return c.current
 }
 
-// Run copies what was sealed now and then until ctx ends. A storage that fails holds nothing else up.
+// Run uploads sealed history periodically until ctx ends. Storage failures do not affect the rest of the agent.
 func (c *Copy) Run(ctx context.Context, a *archive.Archive) {
 	for {
 		if err := c.Update(ctx, a); err != nil && ctx.Err() == nil {
-			c.Log.Warn("the history could not be copied to the object storage; it is tried again", "place", c.Store.String(),
+			c.Log.Warn("could not copy the history to object storage; retrying", "place", c.Store.String(),
 				"error", err)
 		}
 		select {
@@ -119,7 +118,7 @@ func (c *Copy) Run(ctx context.Context, a *archive.Archive) {
 	}
 }
 
-// Leave copies what is sealed, and lets another agent have the place at once.
+// Leave uploads the sealed history and releases the location, so that another agent can take it immediately.
 func (c *Copy) Leave(ctx context.Context, a *archive.Archive) error {
 	if err := c.Update(ctx, a); err != nil {
 		return err
@@ -133,7 +132,7 @@ func (c *Copy) Leave(ctx context.Context, a *archive.Archive) error {
 	return c.write(ctx, m, true)
 }
 
-// Update brings the copy up to what is sealed.
+// Update uploads the sealed history.
 func (c *Copy) Update(ctx context.Context, a *archive.Archive) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -199,7 +198,7 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 	return nil
 }
 
-// putAll stores the files of a manifest that are not stored yet.
+// putAll uploads the files of a manifest that are not stored yet.
 func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manifest) error {
 	lost := c.find(ctx, a)
 	for _, f := range m.Files() {
@@ -208,10 +207,10 @@ func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manife
 		}
 		err := c.put(ctx, a.Dir, &f)
 		if err != nil && f.Large() && a.Values().Check(&f) {
-			continue // the rest of the history is copied all the same
+			continue // upload the rest of the history anyway
 		}
-		if errors.Is(err, fs.ErrNotExist) && c.Thin { // it went to another storage
-			return errors.Join(errors.New("the last checkpoint is neither here nor there: another one is made"), a.CheckpointAnew(ctx))
+		if errors.Is(err, fs.ErrNotExist) && c.Thin { // the file was uploaded to a different storage
+			return errors.Join(errors.New("the last checkpoint exists neither locally nor in object storage: writing a new one"), a.CheckpointAnew(ctx))
 		}
 		if err != nil {
 			return err
@@ -221,7 +220,7 @@ func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manife
 	return nil
 }
 
-// find fetches files of large values that are lost here, and gives the names of those that stay lost.
+// find fetches locally lost files of large values, and returns the names of those that stay lost.
 func (c *Copy) find(ctx context.Context, a *archive.Archive) (lost map[string]bool) {
 	lost = map[string]bool{}
 	for _, f := range a.Values().Lost() {
@@ -235,14 +234,14 @@ func (c *Copy) find(ctx context.Context, a *archive.Archive) (lost map[string]bo
 		if err == nil {
 			delete(lost, f.Name)
 		} else if ctx.Err() == nil {
-			c.Log.Warn("lost large values cannot be fetched from the object storage; it is tried again", "error", err)
+			c.Log.Warn("could not fetch lost large values from object storage; retrying", "error", err)
 		}
 	}
 	return lost
 }
 
-// Add stores files that are going to be nowhere else, and then calls commit. Whoever takes the place over keeps them, as
-// the manifest names them by then.
+// Add uploads files that will have no local copy, and then calls commit. The manifest lists them by then, so an agent
+// that takes over the location keeps them.
 func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -254,7 +253,7 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 		return err
 	}
 	if c.tag == "" || tag != c.tag {
-		return errors.New("the place in the object storage is not this agent's yet")
+		return errors.New("this agent does not own the object storage location yet")
 	}
 	err = c.meanwhile(ctx, m, func(ctx context.Context) error {
 		for i := range files {
@@ -278,17 +277,17 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 	return commit()
 }
 
-// object names a file in the storage, by its content too: what two agents call alike is never mixed up.
+// object returns a file's object name. It includes the checksum, so that files of different agents cannot collide.
 func object(f *archive.File) string { return fmt.Sprintf("%.16s-%s", f.SHA256, f.Name) }
 
-// slowest is a rate in bytes a second below which a storage counts as hanging.
+// slowest is the transfer rate in bytes per second below which a request times out.
 const slowest = 100_000
 
 func patient(ctx context.Context, f *archive.File) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Minute+time.Duration(f.Bytes/slowest)*time.Second)
 }
 
-// put stores a file and reads it back: only what came back whole counts.
+// put uploads a file and verifies it by reading it back.
 func (c *Copy) put(ctx context.Context, dir string, f *archive.File) error {
 	ctx, cancel := patient(ctx, f)
 	defer cancel()
@@ -299,7 +298,7 @@ func (c *Copy) put(ctx context.Context, dir string, f *archive.File) error {
 	return c.read(ctx, f, io.Discard)
 }
 
-// read copies an object to w and fails if it is not what was stored.
+// read copies an object to w and verifies its checksum.
 func (c *Copy) read(ctx context.Context, f *archive.File, w io.Writer) error {
 	r, _, err := c.Store.Read(ctx, object(f))
 	if err != nil {
@@ -309,20 +308,20 @@ func (c *Copy) read(ctx context.Context, f *archive.File, w io.Writer) error {
 	return f.Compare(io.TeeReader(r, w), c.Store.String()+object(f))
 }
 
-// head is the object that a place begins with: the archive's manifest, and who wrote it.
+// head is the root object of a location: the archive's manifest and its writer.
 type head struct {
 	Writer   string
 	Host     string
 	At       time.Time
-	Released bool            `json:",omitempty"` // the writer has ended
-	System   string          `json:",omitempty"` // the primary's identifier
-	Archive  json.RawMessage `json:",omitempty"` // as the manifest's file has it; nothing before the first copy
-	Only     []string        `json:",omitempty"` // objects that are nowhere else
+	Released bool            `json:",omitempty"` // the writer has shut down
+	System   string          `json:",omitempty"` // the primary's system identifier
+	Archive  json.RawMessage `json:",omitempty"` // the manifest file; empty before the first upload
+	Only     []string        `json:",omitempty"` // objects that have no local copy
 }
 
 const headName = archive.ManifestName
 
-// head reads it; without one it is empty, and so is its tag.
+// head reads the head. If there is none, h and tag are empty.
 func (c *Copy) head(ctx context.Context) (h head, m *archive.Manifest, tag string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -345,14 +344,14 @@ func (c *Copy) head(ctx context.Context) (h head, m *archive.Manifest, tag strin
 	return h, m, tag, err
 }
 
-// write replaces the head. After an error it may have been written all the same, which the next look tells.
+// write replaces the head. After an error, the write may have succeeded anyway; the next read shows it.
 func (c *Copy) write(ctx context.Context, m *archive.Manifest, released bool) error {
 	host, _ := os.Hostname()
 	h := head{Writer: c.writer, Host: host, At: time.Now().UTC(), Released: released, Only: c.only,
 		System: cmp.Or(c.System(), c.system)}
 	if m != nil {
 		stored := *m
-		stored.Common, stored.Copied = nil, time.Time{} // that is this folder's affair
+		stored.Common, stored.Copied = nil, time.Time{} // local state only
 		var err error
 		if h.Archive, err = stored.Encode(); err != nil {
 			return err

@@ -9,14 +9,13 @@ import (
 	"foreshadow/agent/shadow/archive"
 )
 
-// own makes sure that this process has the place, for the history that a manifest belongs to. It returns the manifest
-// that is stored there, nil if there is none.
+// own ensures that this process owns the location for the history of ours, and returns the stored manifest or nil.
 //
-// Whoever does not have the place may only take it with nothing in it that the data folder lacks. After a backup was
-// restored, or another agent went on from the place, the folder can have a later state, but of another history; so what
-// both have in common is noted before anything is written there.
+// A process may take over a location only if its data directory has all of the stored history. Record numbers cannot
+// show this: after a restore from a backup, or after another agent continued from the location, the directory can be
+// further along on a diverged history. The common state is therefore recorded before each upload.
 func (c *Copy) own(ctx context.Context, a *archive.Archive, ours *archive.Manifest) (*archive.Manifest, error) {
-	if a.Manifest().Common == nil { // nothing was copied yet, or by an earlier release
+	if a.Manifest().Common == nil { // nothing was uploaded yet, or only by an earlier release
 		if err := a.Share(&ours.Place, time.Time{}); err != nil {
 			return nil, err
 		}
@@ -25,13 +24,13 @@ func (c *Copy) own(ctx context.Context, a *archive.Archive, ours *archive.Manife
 	if err != nil {
 		return nil, err
 	}
-	if c.tag != "" && tag == c.tag || h.Writer == c.writer { // the answer to the last write can have been lost
+	if c.tag != "" && tag == c.tag || h.Writer == c.writer { // the response to the last write may have been lost
 		c.tag = tag
 		return m, nil
 	}
 	c.tag = ""
 	if m != nil && m.Shadow != ours.Shadow {
-		return nil, errors.New("the place has another history: give this agent a cluster.id or a storage.url of its own")
+		return nil, errors.New("the location contains another history: give this agent a different cluster.id or storage.url")
 	}
 	if m != nil && !a.Manifest().Has(m) {
 		return nil, errors.New("the place has a later state of this history than the data folder had: start with an empty data " +
@@ -46,8 +45,7 @@ func (c *Copy) own(ctx context.Context, a *archive.Archive, ours *archive.Manife
 	return m, nil
 }
 
-// meanwhile runs f, which may take long, and writes the head with the stored manifest again at every interval: a writer
-// that is silent counts as gone. It ends f when another agent has the place.
+// meanwhile runs f and rewrites the head at every interval as a heartbeat. It cancels f if another agent takes over.
 func (c *Copy) meanwhile(ctx context.Context, m *archive.Manifest, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -75,8 +73,7 @@ func (c *Copy) meanwhile(ctx context.Context, m *archive.Manifest, f func(contex
 	return err
 }
 
-// remain writes the head again. It fails only if another agent has written there: a storage that does not answer may do
-// so at the next interval.
+// remain sends one heartbeat. It fails only if another agent has taken over; other errors wait for the next interval.
 func (c *Copy) remain(ctx context.Context, m *archive.Manifest) error {
 	h, _, tag, err := c.head(ctx)
 	if err == nil && h.Writer != c.writer {
@@ -93,9 +90,9 @@ func (c *Copy) remain(ctx context.Context, m *archive.Manifest) error {
 	return nil
 }
 
-var errTaken = errors.New("another agent has begun to write there")
+var errTaken = errors.New("another agent has taken over the location")
 
-// gone is nil when a place's writer has left it, or has been silent for so long that it must have ended.
+// gone returns nil if the location's writer has released it or has been silent for long enough.
 func (c *Copy) gone(h head, tag string) error {
 	if tag == "" || h.Released {
 		return nil
@@ -109,7 +106,7 @@ func (c *Copy) gone(h head, tag string) error {
 	return nil
 }
 
-// busy says that another agent may still write to the place.
+// busy means that another agent may still be writing to the location.
 type busy struct {
 	host string
 	at   time.Time
@@ -121,9 +118,8 @@ func (b busy) Error() string {
 		"place over", b.host, b.at.Format(time.RFC3339), b.left.Round(time.Second))
 }
 
-// take makes the place this process's own, with what its manifest names, and removes what else an earlier writer left.
-// Nothing is stored before: whoever still takes itself for the writer fails at its next manifest, and removes only what
-// it saw earlier.
+// take takes over the location, keeps the objects that its manifest lists, and deletes the rest. Nothing is uploaded
+// before this. A former writer then fails at its next manifest write, and deletes only objects that it saw earlier.
 func (c *Copy) take(ctx context.Context, h head, m *archive.Manifest, tag string) error {
 	names, err := c.Store.List(ctx)
 	if err != nil {
@@ -140,7 +136,7 @@ func (c *Copy) take(ctx context.Context, h head, m *archive.Manifest, tag string
 	}
 	c.tag, c.only = tag, h.Only
 	if err := c.write(ctx, m, false); err != nil {
-		c.tag = "" // it is still the other's
+		c.tag = "" // the other writer still owns the location
 		return err
 	}
 	for _, name := range names {

@@ -11,9 +11,9 @@ import (
 	"foreshadow/agent/shadow/archive"
 )
 
-// Restore fetches the history into the folder of an archive that has none, and says whether there was any. It waits
-// until the agent that wrote it is surely gone, and leaves the place to whoever opens the folder. The manifest comes last,
-// so that an attempt that was cut off counts for nothing.
+// Restore fetches the stored history into an empty archive directory, and reports whether there was any. It waits until
+// the previous writer is gone, and then releases the location for the process that opens the directory. The manifest is
+// written last, so an interrupted restore has no effect.
 func (c *Copy) Restore(ctx context.Context, dir string) (found bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -22,7 +22,7 @@ func (c *Copy) Restore(ctx context.Context, dir string) (found bool, err error) 
 		return false, err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return false, fmt.Errorf("make the segments' folder: %w", err)
+		return false, fmt.Errorf("create the segment directory: %w", err)
 	}
 	if err := c.meanwhile(ctx, m, func(ctx context.Context) error { return c.Complete(ctx, dir, m) }); err != nil {
 		return false, err
@@ -34,8 +34,7 @@ func (c *Copy) Restore(ctx context.Context, dir string) (found bool, err error) 
 	return true, c.write(ctx, m, true)
 }
 
-// Complete fetches the files of a manifest that its folder lacks. Large values that cannot be had hold nothing else up;
-// Update looks for them again.
+// Complete fetches the files of a manifest that dir lacks. Unavailable large values are skipped; Update retries them.
 func (c *Copy) Complete(ctx context.Context, dir string, m *archive.Manifest) error {
 	var missing []archive.File
 	bytes := int64(0)
@@ -60,7 +59,7 @@ func (c *Copy) Complete(ctx context.Context, dir string, m *archive.Manifest) er
 	return nil
 }
 
-// inherit takes the place over with its manifest, which is nil if there is no history.
+// inherit takes over the location and returns its manifest, or nil if it has no history.
 func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 	for {
 		h, m, tag, err := c.head(ctx)
@@ -72,7 +71,7 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 				"its own", c.Store)
 		}
 		if c.rival.tag != "" && c.rival.tag != tag && !h.Released {
-			return nil, fmt.Errorf("%s is in use by an agent on host %s: give this one a cluster.id or a storage.url of its own",
+			return nil, fmt.Errorf("%s is in use by an agent on host %s: give this agent a different cluster.id or storage.url",
 				c.Store, h.Host)
 		}
 		err = c.gone(h, tag)
@@ -92,7 +91,7 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 	}
 }
 
-// fetch writes an object to a file. What is under the file's name is whole, and durable once the folder is.
+// fetch downloads an object to a file atomically. The file is durable once its directory is synced.
 func (c *Copy) fetch(ctx context.Context, f *archive.File, name string) error {
 	ctx, cancel := patient(ctx, f)
 	defer cancel()

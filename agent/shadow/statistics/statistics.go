@@ -1,11 +1,10 @@
-// Package statistics answers what the forecasts ask of the captured tables: how many rows they have, when these were
-// made, how far numbers and lengths have come, and how many changes there were. It reads the current rows and the
-// change log, and writes nothing.
+// Package statistics computes the inputs of forecasts from the captured tables: row counts, creation times, extreme
+// values and lengths, and change counts. It reads the current rows and the change log, and writes nothing.
 package statistics
 
 import (
 	"context"
-	_ "embed" // the query
+	_ "embed"
 	"fmt"
 	"strings"
 	"time"
@@ -15,26 +14,25 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Columns are a captured table's: View is the relation that holds its current rows, with columns c0, c1, ... of these
-// DuckDB types.
+// Columns describes a captured table. View holds its current rows, in columns c0, c1, ... of the DuckDB types in Types.
 type Columns struct {
 	View     string
 	Relation change.Relation
 	Types    []string
 }
 
-// Statistics reads from a file of the shadow. Its methods may be called by several goroutines at once.
+// Statistics reads from a shadow's file. Its methods may be called concurrently.
 type Statistics struct {
 	read    func(sql string, args ...any) ([][]any, error)
 	columns func(oid uint32) (Columns, error)
 }
 
-// New takes what runs a small query, and what finds a table, with everything captured up to now.
+// New returns a Statistics. read runs a small query, and columns describes a table after merging its changes.
 func New(read func(string, ...any) ([][]any, error), columns func(oid uint32) (Columns, error)) *Statistics {
 	return &Statistics{read: read, columns: columns}
 }
 
-// column finds a column of a table, by its place and type; no name stands for none of them.
+// column returns a table's view and a column's index and type. If name is empty, it returns only the view.
 func (s *Statistics) column(oid uint32, name string) (view string, at int, typ string, err error) {
 	t, err := s.columns(oid)
 	if err != nil || name == "" {
@@ -61,11 +59,9 @@ func (s *Statistics) RowCount(_ context.Context, oid uint32) (int64, error) {
 	return rows[0][0].(int64), nil
 }
 
-// timed says that a DuckDB type holds points in time.
 func timed(typ string) bool { return typ == "DATE" || strings.HasPrefix(typ, "TIMESTAMP") }
 
-// pointInTime is the SQL of column i as points in time, empty when it holds none. Numbers count them by the rule of
-// the forecasts.
+// pointInTime returns SQL for column i as a timestamp, or "" if it holds none. Numbers are scaled by forecast.Ticks.
 func (s *Statistics) pointInTime(base string, i int, typ, name string) (string, error) {
 	column := fmt.Sprintf("c%d", i)
 	number := strings.HasSuffix(typ, "INT") || strings.HasSuffix(typ, "INTEGER") || typ == "DOUBLE" ||
@@ -89,8 +85,7 @@ func (s *Statistics) pointInTime(base string, i int, typ, name string) (string, 
 		1e6/float64(ticks)), nil
 }
 
-// DailyCounts counts a table's current rows by the day (UTC) in one of its time columns, from the first day to the
-// last that is not in the future.
+// DailyCounts counts a table's current rows per UTC day of a time column, ignoring future values.
 func (s *Statistics) DailyCounts(_ context.Context, oid uint32, column string) (time.Time, []float64, error) {
 	base, i, typ, err := s.column(oid, column)
 	if err != nil {
@@ -180,7 +175,7 @@ func (s *Statistics) ChangeCounts(
 //go:embed transactions.sql
 var transactionsSQL string
 
-// Transactions counts the transactions since a time by what they wrote, the most frequent first.
+// Transactions counts the transactions since a time, grouped by their writes, most frequent first.
 func (s *Statistics) Transactions(_ context.Context, since time.Time) ([]forecast.Transactions, error) {
 	rows, err := s.read(transactionsSQL, since)
 	if err != nil {

@@ -13,9 +13,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// ColumnUses says what the current rows hold in columns, in the order of the wishes; created names the column that
-// tells when a row was made, or is empty. What is neither a number, a point in time nor, where lengths are wished, a
-// text has no extremes.
+// ColumnUses returns the null counts and extremes of the requested columns, in order. created names the column with the
+// rows' creation time, or is empty. Only numbers, timestamps and text lengths have extremes.
 func (s *Statistics) ColumnUses(_ context.Context, oid uint32, wishes []forecast.ColumnWish,
 	created string) ([]forecast.ColumnUse, error) {
 	if len(wishes) == 0 {
@@ -72,7 +71,7 @@ func (s *Statistics) usesNow(base string, columns, extremes []string,
 	return out, nil
 }
 
-// usesByDay adds the largest value up to each day of creation.
+// usesByDay adds the running maximum per day of creation.
 func (s *Statistics) usesByDay(base, created string, extremes []string, out []forecast.ColumnUse) error {
 	rows, err := s.read(fmt.Sprintf("SELECT %[1]s::DATE AS day, max(%[2]s) FROM %[3]s WHERE isfinite(%[1]s) AND "+
 		"try_cast(%[1]s AS TIMESTAMP) <= now()::TIMESTAMP AND %[1]s::DATE > DATE '1900-01-01' "+
@@ -97,7 +96,7 @@ func (s *Statistics) usesByDay(base, created string, extremes []string, out []fo
 	return nil
 }
 
-// finite is a number, or NaN for what is none.
+// finite returns v if it is a finite number, and otherwise NaN.
 func finite(v any) float64 {
 	if f, ok := v.(float64); ok && !math.IsInf(f, 0) {
 		return f
@@ -105,7 +104,7 @@ func finite(v any) float64 {
 	return math.NaN()
 }
 
-// SchemaStatements gives the changes of the schema that the event trigger told after a time, in the log's order.
+// SchemaStatements returns the schema changes that the event trigger reported after a time, in commit order.
 func (s *Statistics) SchemaStatements(_ context.Context, after time.Time) ([]change.Statement, error) {
 	rows, err := s.read("SELECT commit_time, xid, after FROM log WHERE op = $1 AND epoch_us(commit_time) > $2 ORDER "+
 		"BY lsn, seq", int32(change.DDL), after.UnixMicro())
@@ -120,7 +119,7 @@ func (s *Statistics) SchemaStatements(_ context.Context, after time.Time) ([]cha
 			Path           string `json:"search_path"`
 		}
 		if json.Unmarshal([]byte(r[2].(string)), &told) != nil {
-			continue // anyone may send a message with the trigger's prefix
+			continue // any user can send a message with the trigger's prefix
 		}
 		xid, _ := r[1].(int64)
 		out = append(out, change.Statement{At: duckdb.Time(r[0]).UTC(), XID: uint32(xid), Tag: told.Tag,

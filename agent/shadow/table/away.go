@@ -8,8 +8,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Away is a part of a table's past that stands in an object storage only: versions of one generation that had ended up to
-// a commit.
+// Away describes a file of history that exists only in object storage. It holds ended versions of one generation.
 type Away struct {
 	N           int         // the generation
 	First, Last history.LSN // the least lo and the greatest hi
@@ -18,13 +17,13 @@ type Away struct {
 	SHA256      string
 }
 
-// Leaving is the SELECT of the versions that ended after one commit and up to another, in the form of exports.
+// Leaving returns a SELECT of the versions that ended between two commits, in export format.
 func (t *Table) Leaving(g *Generation, after, upTo history.LSN) string {
 	return fmt.Sprintf("SELECT %s FROM %s WHERE hi > %d AND hi <= %d", g.Outward("lo", "hi"), g.Stored(t.OID).Past,
 		uint64(after), uint64(upTo))
 }
 
-// Leave removes the versions that had ended up to a commit, which are in files elsewhere.
+// Leave deletes the versions that ended by upTo, and records the offloaded files that now hold them.
 func (t Writer) Leave(files []Away, upTo history.LSN) error {
 	if err := t.CompactEnded(upTo); err != nil {
 		return err
@@ -39,13 +38,11 @@ func (t Writer) Leave(files []Away, upTo history.LSN) error {
 	return nil
 }
 
-// forgetAway drops the files of which all has expired.
 func (t *Table) forgetAway(upTo history.LSN) {
 	t.Away = slices.DeleteFunc(t.Away, func(a Away) bool { return a.Last <= upTo })
 }
 
-// past is what to select a generation's ended versions from, with those files that have some that were valid at a time
-// from one position to another.
+// past returns a FROM item for a generation's ended versions, including offloaded files that overlap an LSN range.
 func (t History) past(g *Generation, from, to history.LSN) string {
 	here := g.Stored(t.OID).Past
 	parts := []string{"FROM " + here}
@@ -61,7 +58,7 @@ func (t History) past(g *Generation, from, to history.LSN) string {
 	return "(" + strings.Join(parts, " UNION ALL ") + ")"
 }
 
-// typed lists the columns in the types that the generation keeps them in, which Parquet may lack, and positions.
+// typed lists the columns, cast to their storage types, which Parquet may lack, followed by the LSN columns.
 func (g *Generation) typed(positions ...string) string {
 	cols := make([]string, len(g.Types), len(g.Types)+len(positions))
 	for i, typ := range g.Types {

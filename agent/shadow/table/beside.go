@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// Ending a row in place costs a look at all keys of its table, and at whole rows for the history. So a merge only appends
-// what it has for a large table, under its own number m: the keys of the versions that it ends to Ended, and the new ones to
-// Newer. A row of Base ends with the first entry of its key in Ended, a row of Newer with the first one of a later merge.
+// Ending a row in place scans all keys of its table, and reads whole rows for the history. For a large table, a merge
+// therefore only appends to two delta tables, tagged with its merge number m: ended keys go to Ended, and new versions
+// to Newer. A row of Base ends at the first entry for its key in Ended, and a row of Newer at the first entry from a
+// later merge.
 
-// createBeside gives the statements that make what stands beside a large table, for rows with keys.
+// createBeside returns the statements that create the delta tables, or nil for a table without a key.
 func (g *Generation) createBeside(oid uint32, keys []int) []string {
 	if keys == nil {
 		return nil
@@ -19,8 +20,8 @@ func (g *Generation) createBeside(oid uint32, keys []int) []string {
 		"CREATE OR REPLACE TABLE " + s.Ended + " (" + g.Define(keys) + "hi UBIGINT, m UBIGINT)"}
 }
 
-// Number gives the number 0 to the merges that a release before format 6 has left beside a table. They took replaced
-// versions out of Newer at once.
+// Number adds merge number 0 to delta rows from releases before format 6, which deleted replaced versions from Newer
+// immediately.
 func (t Writer) Number() error {
 	if t.Delta == 0 || t.Merges > 0 {
 		return nil
@@ -29,7 +30,7 @@ func (t Writer) Number() error {
 	return t.w.ExecAll("ALTER TABLE "+s.Newer+column, "ALTER TABLE "+s.Ended+column, t.show(t.beside()))
 }
 
-// current selects the current rows, whatever is compacted of them.
+// current returns a SELECT of the current rows, compacted or not.
 func (t *Table) current() string {
 	if t.Delta == 0 {
 		return "FROM " + t.Stored().Base
@@ -37,20 +38,19 @@ func (t *Table) current() string {
 	return t.beside()
 }
 
-// beside is current for a large table with changes beside it.
+// beside is current for a table with deltas.
 func (t *Table) beside() string {
 	s := t.Stored()
 	return fmt.Sprintf("SELECT * FROM %s b ANTI JOIN %s e ON %s UNION ALL %s", s.Base, s.Ended, t.sameKey(), t.newerCurrent())
 }
 
-// newerCurrent selects the current rows of Newer. DuckDB brings a condition on the key to both sides of a LEFT JOIN.
+// newerCurrent selects the current rows of Newer. DuckDB pushes a key condition down to both sides of a LEFT JOIN.
 func (t *Table) newerCurrent() string {
 	return fmt.Sprintf("SELECT b.* EXCLUDE (m) FROM %s b LEFT JOIN %s e ON %s WHERE e.m IS NULL OR e.m <= b.m",
 		t.Stored().Newer, t.endsByKey("max(m) AS m"), t.sameKey())
 }
 
-// uncompacted is the SELECT of a generation's versions that are not in its history: its columns, lo, and hi, which is NULL
-// while a version is current.
+// uncompacted returns a SELECT of a generation's versions outside its history table. hi is NULL for current versions.
 func (t *Table) uncompacted(g *Generation) string {
 	s := g.Stored(t.OID)
 	if g.N != t.Current().N || t.Delta == 0 {
@@ -60,13 +60,13 @@ func (t *Table) uncompacted(g *Generation) string {
 		"LEFT JOIN %s", s.Base, t.endsByKey("min(hi) AS hi"), t.sameKey(), s.Newer, t.newerEnds(s.Newer, s.Ended))
 }
 
-// endsByKey is a relation of the ended keys, each once, with an aggregate of its entries.
+// endsByKey returns a subquery of the distinct ended keys, with an aggregate of their entries.
 func (t *Table) endsByKey(aggregate string) string {
 	return fmt.Sprintf("(SELECT %s, %s FROM %s k GROUP BY ALL)", t.keyColumns("k"), aggregate, t.Stored().Ended)
 }
 
-// newerEnds joins a row b of Newer, if it has ended, with the commit e.hi that ended it. A key may have thousands of
-// versions there, too many to compare each with all of its ends. newer and ended are those tables, or their first merges.
+// newerEnds returns the join that gives each ended row b of Newer its end e.hi. It uses a window, because a key may
+// have thousands of versions. newer and ended name the delta tables, or views of their first merges.
 func (t *Table) newerEnds(newer, ended string) string {
 	key := strings.TrimSuffix(list("c%d, ", Keys(t.Shape())), ", ")
 	return fmt.Sprintf("(FROM (SELECT %[1]s, m, ends, lead(ends IGNORE NULLS) OVER (PARTITION BY %[1]s ORDER BY m, ends NULLS "+
@@ -74,10 +74,9 @@ func (t *Table) newerEnds(newer, ended string) string {
 		"WHERE ends IS NULL AND hi IS NOT NULL) e ON %[5]s AND e.m = b.m", key, t.keyColumns("k"), newer, ended, t.sameKey())
 }
 
-// sameKey compares the keys of the relations b and e.
 func (t *Table) sameKey() string { return t.match("b", "e", Keys(t.Shape())) }
 
-// keyColumns lists a relation's key in the form by which keys are compared.
+// keyColumns lists a relation's key columns in comparable form.
 func (t *Table) keyColumns(alias string) string {
 	g, keys := t.Current(), Keys(t.Shape())
 	columns := g.keyed(alias, keys, t.large(g))

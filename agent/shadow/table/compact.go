@@ -7,9 +7,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Direct is how many rows a table may have to be changed in place, and compactChanges how many changes at most wait
-// beside a larger one in the ordinary course; compactShare lets more of them wait for a very large one, as a share of
-// its rows.
+// Direct is the largest row count at which a table is changed in place. A larger table is compacted once it has
+// compactChanges delta rows and these are at least 1/compactShare of its rows.
 const (
 	Direct         = 100_000
 	compactChanges = 200_000
@@ -28,7 +27,7 @@ func (f *merger) choose() error {
 		}
 	}
 	var prepare []string
-	if f.t.Delta == 0 && f.t.Merges == 0 { // an earlier release may have made them, without the merges' numbers
+	if f.t.Delta == 0 && f.t.Merges == 0 { // an earlier release may have created them without merge numbers
 		prepare = f.t.Current().createBeside(f.t.OID, f.keys)
 	}
 	if f.t.Delta == 0 {
@@ -38,14 +37,13 @@ func (f *merger) choose() error {
 	return f.t.w.ExecAll(prepare...)
 }
 
-// count counts a table's rows. That takes long where many are deleted, so a large one's are left to its compactions.
+// count counts a table's rows. This is slow with many deleted rows, so compactions supply the count of a large table.
 func (t Writer) count() (err error) {
 	t.rows, _, err = duckdb.One[int64](t.w, "SELECT count(*) FROM "+t.Stored().Base)
 	return err
 }
 
-// Compact brings a table and what is merged beside it together, in the open transaction. It takes a pass over the
-// table: see Compaction for what can wait.
+// Compact folds the deltas into the table in the open transaction. It scans the table; Compaction is incremental.
 func (t Writer) Compact() error {
 	if t.Delta == 0 {
 		return nil
@@ -64,16 +62,16 @@ func (t Writer) Compact() error {
 		duckdb.InsertSQL(s.Base, t.newerCurrent(), most),
 		"DROP TABLE victims",
 		t.show("FROM " + s.Base),
-		// made anew, since a deleted row costs memory until the next checkpoint
+		// Recreate the delta tables, because deleted rows use memory until the next checkpoint.
 	}, t.Current().createBeside(t.OID, k)...)...)
 }
 
-// kept says in SQL whether the history has a version: one that was seen, and has not expired while it waited to be compacted.
+// kept returns the SQL condition for a version to enter the history: it was once visible and has not expired.
 func kept(lo, hi string, expired history.LSN) string {
 	return fmt.Sprintf("%s < %s AND %d < %[2]s", lo, hi, uint64(expired))
 }
 
-// CompactEnded is Compact where a row that had ended up to a commit is not in the history yet.
+// CompactEnded calls Compact if a version that ended by upTo is not in the history yet.
 func (t Writer) CompactEnded(upTo history.LSN) error {
 	if t.Delta == 0 {
 		return nil
@@ -86,7 +84,7 @@ func (t Writer) CompactEnded(upTo history.LSN) error {
 	return t.Compact()
 }
 
-// CompactDue says that so many changes wait beside the rows that they should be compacted, although that is dear.
+// CompactDue reports whether the deltas are large enough to be compacted regardless of the cost.
 func (t Writer) CompactDue() (bool, error) {
 	if t.Delta < compactChanges {
 		return false, nil

@@ -10,23 +10,22 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Compaction brings a large table and what is merged beside it together in steps, while changes are merged and the table
-// is read. Each step is one transaction, and whoever reads sees the same rows before and after it. So a compaction can
-// also end after any step, and another one goes on.
+// Compaction folds a large table's deltas into it in steps, concurrently with merges and reads. Each step is one
+// transaction that does not change the visible rows, so a compaction can stop after any step.
 //
-// Find and Step need no lock: they take long, since DuckDB looks at all of a table to find a row by its number. Whoever
-// calls Commit holds the lock over the tables, with no transaction open. Merges only append to what a step changes;
-// all else calls EndCompaction first.
+// Find and Step need no lock. They are slow, because DuckDB scans a table to find a row ID. The caller of Commit holds
+// the lock on the tables and has no transaction open. Merges only append to the delta tables; any other change must
+// call EndCompaction first.
 type Compaction struct {
 	OID     uint32
 	stored  Stored
-	columns string      // of a row b, up to lo
-	victims [2]victims  // of the first two stages
-	upTo    int64       // the last merge that it deals with
-	most    int64       // rows of the first merges, where it deals with these only; otherwise 0
-	expired history.LSN // Table.Expired, as the steps know it
+	columns string      // columns of row b, up to lo
+	victims [2]victims  // for the first two stages
+	upTo    int64       // the last merge to compact
+	most    int64       // row limit if only the first merges are compacted, else 0
+	expired history.LSN // Table.Expired as the steps last saw it
 
-	rows               int64 // of the table when it began
+	rows               int64 // the table's row count at the start
 	committed, stepped progress
 
 	ctx    context.Context // ends with the compaction
@@ -35,37 +34,36 @@ type Compaction struct {
 	c      *duckdb.Conn
 }
 
-// The stages of a compaction. They deal with the merges up to one; the first two may take later ends along.
+// The stages of a compaction. They process the merges up to upTo; the first two may include later ends.
 const (
-	endBase  = iota // the table's rows that had ended go to the history
-	endNewer        // so do the newer ones
-	forget          // the keys that ended them are forgotten
-	renew           // the other newer rows go to the table
+	endBase  = iota // move ended rows of Base to the history
+	endNewer        // move ended rows of Newer to the history
+	forget          // delete the entries of Ended
+	renew           // move the remaining rows of Newer to Base
 	finished
 )
 
-// progress is how far a compaction is.
 type progress struct {
 	stage int
-	moved int64 // of the stage's victims
+	moved int64 // victims processed in this stage
 }
 
-// victims are the rows of a table that have ended.
+// victims describes the ended rows of a table.
 type victims struct {
 	of    string
-	find  string // the SELECT of their numbers r, of what tells them from all others, and of hi
+	find  string // SELECT of their row ID r, their identifying columns and hi
 	same  string // joins a row b with its victim v
 	found int64
 }
 
-// list is the temporary table that has them, numbered by n.
+// list returns the name of the temporary table of victims, which are numbered by n.
 func (v *victims) list() string { return "victims_" + v.of }
 
-// ErrRenumbered says that the rest is left for another compaction, since a checkpoint gave rows other numbers.
-var ErrRenumbered = errors.New("rows have other numbers")
+// ErrRenumbered means that a checkpoint changed the row IDs. Another compaction must finish the work.
+var ErrRenumbered = errors.New("a checkpoint changed the row IDs")
 
-// Compaction begins one, on a connection of its own, which ends with it. It deals with the first merges, of which about so many
-// rows wait, since it needs memory for each.
+// Compaction starts a compaction, which takes ownership of c. To bound memory, it covers only the first merges, up to
+// about most delta rows.
 func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn, most int64) *Compaction {
 	s, keys := t.Stored(), Keys(t.Shape())
 	m := &Compaction{OID: t.OID, stored: s, columns: list("b.c%d, ", t.Current().places()) + "b.lo", upTo: t.Merges,
@@ -84,7 +82,7 @@ func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn, most int64) *Com
 	return m
 }
 
-// Compacting gives the compaction that is under way, or nil.
+// Compacting returns the running compaction, or nil.
 func (t *Table) Compacting() *Compaction {
 	if t == nil || t.compaction == nil || t.compaction.ctx.Err() != nil {
 		return nil
@@ -92,14 +90,14 @@ func (t *Table) Compacting() *Compaction {
 	return t.compaction
 }
 
-// EndCompaction closes the compaction that is under way, if any, whose open step would be in the way of other changes.
+// EndCompaction closes the running compaction, if any, whose open step would conflict with other changes.
 func (t *Table) EndCompaction() {
 	if t.compaction != nil {
 		t.compaction.Close()
 	}
 }
 
-// Close ends the compaction. A step that is not committed has no effect. It may be called by another goroutine, and twice.
+// Close ends the compaction and discards an uncommitted step. It is idempotent and may be called concurrently.
 func (m *Compaction) Close() {
 	m.cancel()
 	m.busy.Lock()
@@ -107,7 +105,6 @@ func (m *Compaction) Close() {
 	m.c.Close()
 }
 
-// run runs statements until the compaction ends.
 func (m *Compaction) run(statements func() error) error {
 	m.busy.Lock()
 	defer m.busy.Unlock()
@@ -118,8 +115,7 @@ func (m *Compaction) run(statements func() error) error {
 	return statements()
 }
 
-// Find looks for the rows that have ended. The last ones go first: a checkpoint gives other numbers to all rows behind those
-// that it clears away.
+// Find lists the ended rows, last first, because a checkpoint renumbers all rows after those that it vacuums.
 func (m *Compaction) Find() error {
 	return m.run(func() (err error) {
 		if m.most > 0 {
@@ -139,7 +135,7 @@ func (m *Compaction) Find() error {
 	})
 }
 
-// limit leaves later merges to another compaction, as if they had come during this one.
+// limit leaves later merges to another compaction.
 func (m *Compaction) limit() error {
 	s := m.stored
 	last, found, err := duckdb.One[int64](m.c, fmt.Sprintf("SELECT min(m) FROM (SELECT m, sum(count(*)) OVER (ORDER BY m) AS n "+
@@ -154,13 +150,13 @@ func (m *Compaction) limit() error {
 	return m.c.ExecAll(fmt.Sprintf(view, "first_newer", s.Newer, m.upTo), fmt.Sprintf(view, "first_ended", s.Ended, m.upTo))
 }
 
-// Step does a part of the work, about as many rows as are wanted, in a transaction that Commit ends.
+// Step processes about the given number of rows, in a transaction that Commit ends.
 func (m *Compaction) Step(rows int64) error {
 	return m.run(func() (err error) {
 		if err := m.c.Begin(); err != nil {
 			return err
 		}
-		// An UPDATE keeps checkpoints off until the commit. They give rows other numbers, and can block a DELETE for good.
+		// An UPDATE blocks checkpoints until the commit. They would renumber rows, and can deadlock with a DELETE.
 		if err := m.c.Exec("UPDATE " + m.stored.Ended + " SET hi = 0 WHERE false"); err != nil {
 			return err
 		}
@@ -180,9 +176,9 @@ func (m *Compaction) Step(rows int64) error {
 	})
 }
 
-// Commit ends a step of the table's compaction, and says whether that was the last one of its stage.
+// Commit commits a step, and reports whether it completed its stage.
 func (m *Compaction) Commit(t *Table) (staged bool, err error) {
-	if t.Expired != m.expired { // the step is taken again, without the versions that have expired meanwhile
+	if t.Expired != m.expired { // redo the step without the newly expired versions
 		m.expired = t.Expired
 		return false, m.c.Rollback()
 	}
@@ -190,10 +186,10 @@ func (m *Compaction) Commit(t *Table) (staged bool, err error) {
 	return staged, m.c.Commit()
 }
 
-// Finished says that no step is left: Writer.Finish is next.
+// Finished reports whether all steps are done. Call Writer.Finish next.
 func (m *Compaction) Finished() bool { return m.committed.stage == finished }
 
-// end moves rows that have ended to the history. Their keys tell whether they still have the numbers of before.
+// end moves ended rows to the history. It compares their keys to detect changed row IDs.
 func (m *Compaction) end(v *victims, moved, rows int64) (more bool, err error) {
 	if rows = min(rows, v.found-moved); rows == 0 {
 		return false, nil
@@ -210,7 +206,7 @@ func (m *Compaction) end(v *victims, moved, rows int64) (more bool, err error) {
 	return moved+rows < v.found, err
 }
 
-// drain takes the first rows out of a table that the compaction deals with, into another one if that is named.
+// drain deletes the first compacted rows from a delta table, and inserts them into the table into, if given.
 func (m *Compaction) drain(from, into string, rows int64) (more bool, err error) {
 	due := fmt.Sprintf("FROM %s b WHERE m <= %d", from, m.upTo)
 	bounds, err := m.c.Rows("SELECT min(rowid), max(rowid) " + due)
@@ -227,7 +223,7 @@ func (m *Compaction) drain(from, into string, rows int64) (more bool, err error)
 	return first+rows <= last, m.c.Exec("DELETE " + due)
 }
 
-// Finish notes, in the open transaction, what is left beside the table, which came while it was compacted.
+// Finish records, in the open transaction, the delta rows that arrived during the compaction.
 func (t Writer) Finish() error {
 	s := t.Stored()
 	left, _, err := duckdb.One[int64](t.w, fmt.Sprintf("SELECT (SELECT count(*) FROM %s) + (SELECT count(*) FROM %s)",
@@ -237,7 +233,7 @@ func (t Writer) Finish() error {
 	}
 	t.Delta, t.rows, t.Changed = left, t.compaction.rows, true
 	if left > 0 {
-		return rewriteSmall(t.w, s.Newer, s.Ended) // deleted rows cost memory until the next checkpoint
+		return rewriteSmall(t.w, s.Newer, s.Ended) // deleted rows use memory until the next checkpoint
 	}
 	return t.w.ExecAll(append(t.Current().createBeside(t.OID, Keys(t.Shape())),
 		t.show("FROM "+s.Base))...)

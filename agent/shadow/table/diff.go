@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Diff gives the SELECT of what differs between two points in time: see DB.Diff.
+// Diff returns a SELECT of the differences between two points in time; see shadow.DB.Diff.
 func (t History) Diff(before, after history.AsOf) (string, error) {
 	a, err := t.sideOf(before)
 	if err != nil {
@@ -27,7 +27,7 @@ func (t History) Diff(before, after history.AsOf) (string, error) {
 	return diffByRow(a, b)
 }
 
-// side is a table at one of the two.
+// side is a table at one of the two points in time.
 type side struct {
 	Rows
 	rel *change.Relation
@@ -59,7 +59,7 @@ func sameKey(a, b *change.Relation) bool {
 	return true
 }
 
-// list names a side's columns c0, c1, ... and says that a row is there.
+// list selects a side's columns as c0, c1, ..., with the marker column there.
 func (s *side) list() string {
 	cols := []string{"true AS there"}
 	for i, name := range s.Names {
@@ -68,7 +68,6 @@ func (s *side) list() string {
 	return "SELECT " + strings.Join(cols, ", ") + " FROM (" + s.SQL + ")"
 }
 
-// diffByKey joins the two points in time by the key.
 func diffByKey(a, b *side, key []int) string {
 	on := make([]string, len(key))
 	for i, k := range key {
@@ -77,8 +76,8 @@ func diffByKey(a, b *side, key []int) string {
 	return joined(a, b, "("+a.list()+")", "("+b.list()+")", strings.Join(on, " AND "), key)
 }
 
-// diffByRow compares multisets of whole rows, which must have the same columns. Of the rows that differ, a deleted
-// and an inserted one are an updated one where no other has their primary key.
+// diffByRow compares multisets of whole rows, which must have the same columns. A deleted and an inserted row count as
+// an update if no other differing row has their primary key.
 func diffByRow(a, b *side) (string, error) {
 	if plan, ok := carry(a.rel, b.rel); !ok || plan != nil {
 		return "", sqlerr.New(sqlerr.FeatureNotSupported,
@@ -110,8 +109,7 @@ GROUP BY %[2]s HAVING sum(n) <> 0))
 		joined(both, both, fmt.Sprintf(rows, "<"), fmt.Sprintf(rows, ">"), "a.pair = b.pair", key), nil
 }
 
-// joined joins the rows before and after, whose columns are c0, c1, ... and there, and shows those that differ, in
-// the order of the key, if any.
+// joined joins the rows before and after, and selects those that differ, ordered by the key if there is one.
 func joined(a, b *side, before, after, on string, key []int) string {
 	var order, differs, names []string
 	id := "NULL::VARCHAR"
@@ -152,12 +150,11 @@ ORDER BY %s, change, before, after`, id, a.json("a.", nil), b.json("b.", nil), b
 		before, after, on, strings.Join(differs, " OR "), strings.Join(order, ", "))
 }
 
-// arrayItem writes a name as an item of PostgreSQL's array text.
 func arrayItem(name string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(name) + `"`
 }
 
-// json prints a row of c0, c1, ... as the change log does; only some columns, or all.
+// json returns SQL that prints the columns in only (nil = all) as the change log does.
 func (s *side) json(prefix string, only []int) string {
 	if only == nil {
 		for i := range s.Names {

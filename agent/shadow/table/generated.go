@@ -7,17 +7,16 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Generated is a generated column, and since when it surely is computed as it is; the zero value is always.
+// Generated is a generated column. Its expression is known to be unchanged from Since on; zero means always.
 type Generated struct {
 	change.Generated
 	Since Mark
 }
 
-// unknown stands for an expression that has been seen on another server only.
+// unknown is the hash of an expression that was seen only on another server.
 const unknown = 0
 
-// Transfer prepares for the first look at another server, which has the same expressions in another form: they are taken
-// for unchanged.
+// Transfer prepares for a new server, whose expression hashes differ. The expressions are assumed to be unchanged.
 func (t *Table) Transfer() {
 	t.Generated = slices.Clone(t.Generated)
 	for i := range t.Generated {
@@ -25,7 +24,7 @@ func (t *Table) Transfer() {
 	}
 }
 
-// Compute notes the generated columns that the catalog showed at a time, and says whether that is news.
+// Compute records the generated columns that the catalog showed at a time, and reports whether they changed.
 func (t *Table) Compute(all []change.Generated, at Mark) bool {
 	var noted []Generated
 	for _, c := range all {
@@ -45,8 +44,7 @@ func (t *Table) Compute(all []change.Generated, at Mark) bool {
 	return true
 }
 
-// had gives since when a table surely has had a column that was not noted before: since the first of its epochs whose
-// shape had as many columns, or else since at.
+// had returns since when a table is known to have had a column: its first epoch with that many columns, or else at.
 func (t *Table) had(number int16, at Mark) Mark {
 	for i, e := range t.Epochs {
 		if trace := t.shapeOf(i).Trace; trace == nil || trace.Width < number {
@@ -60,7 +58,6 @@ func (t *Table) had(number int16, at Mark) Mark {
 	return at
 }
 
-// generated is what those who read a table must know of its generated columns.
 func (t *Table) generated() (all []history.Generated) {
 	for _, g := range t.Generated {
 		all = append(all, history.Generated{Name: g.Name, AttNum: g.AttNum,

@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// newGen makes the storage of a table's next generation, empty.
+// newGen creates the empty storage of a table's next generation.
 func (t Writer) newGen(version int32) error {
 	g := t.NextGen(t.ShapeVersion(version))
 	g.Version = version
@@ -23,7 +23,6 @@ func (t Writer) newGen(version int32) error {
 	return t.ShowLarge()
 }
 
-// places are those of all columns.
 func (g *Generation) places() []int {
 	all := make([]int, len(g.Types))
 	for i := range all {
@@ -32,7 +31,7 @@ func (g *Generation) places() []int {
 	return all
 }
 
-// Define writes the definitions of some columns, or of all for nil, as they stand before others.
+// Define returns the definitions of the given columns (nil = all), each followed by a comma.
 func (g *Generation) Define(cols []int) string {
 	if cols == nil {
 		cols = g.places()
@@ -44,7 +43,7 @@ func (g *Generation) Define(cols []int) string {
 	return b.String()
 }
 
-// NextGen describes the generation after the current one, for rows of some shape.
+// NextGen describes the next generation for a table definition.
 func (t *Table) NextGen(rel *change.Relation) Generation {
 	g := Generation{N: len(t.Gens) + 1, Types: make([]string, len(rel.Columns))}
 	for i, c := range rel.Columns {
@@ -56,8 +55,7 @@ func (t *Table) NextGen(rel *change.Relation) Generation {
 	return g
 }
 
-// Create gives the statements that make a generation's tables for rows with these key columns; a copy that was cut
-// off may have left them.
+// Create returns the statements that create a generation's tables, replacing any left by an interrupted copy.
 func (g *Generation) Create(oid uint32, keys []int) []string {
 	s, cols := g.Stored(oid), g.Define(nil)
 	made := []string{
@@ -68,8 +66,8 @@ func (g *Generation) Create(oid uint32, keys []int) []string {
 	return append(made, g.createBeside(oid, keys)...)
 }
 
-// Outward lists a generation's columns as Parquet can hold them, and others behind them. Only an interval loses
-// something there: it goes in its three parts.
+// Outward lists a generation's columns for Parquet export, followed by more. Parquet would truncate intervals, so each
+// is split into its three parts.
 func (g *Generation) Outward(more ...string) string {
 	return g.converted("CASE WHEN %[1]s IS NOT NULL THEN {'months': (date_part('year', %[1]s) * 12 + "+
 		"date_part('month', %[1]s))::INTEGER, 'days': date_part('day', %[1]s)::INTEGER, "+
@@ -77,12 +75,11 @@ func (g *Generation) Outward(more ...string) string {
 		"+ date_part('microseconds', %[1]s)::BIGINT} END AS %[1]s", more)
 }
 
-// Inward reads what outward wrote.
+// Inward is the reverse of Outward.
 func (g *Generation) Inward(more ...string) string {
 	return g.converted("to_months(%[1]s.months) + to_days(%[1]s.days) + to_microseconds(%[1]s.us) AS %[1]s", more)
 }
 
-// converted lists the columns, those of intervals in some form, and others behind them.
 func (g *Generation) converted(interval string, more []string) string {
 	cols := make([]string, len(g.Types))
 	for i, typ := range g.Types {
@@ -94,7 +91,7 @@ func (g *Generation) converted(interval string, more []string) string {
 	return strings.Join(append(cols, more...), ", ")
 }
 
-// refill fills the current generation from the one before it.
+// refill fills the current generation from the previous one.
 func (t Writer) refill(old string, plan []int, to *change.Relation) error {
 	row, cols := make([]change.Value, len(plan)), ""
 	for i, j := range plan {
@@ -107,7 +104,7 @@ func (t Writer) refill(old string, plan []int, to *change.Relation) error {
 			row[i] = change.Value{State: change.Set, Text: []byte(*m)}
 		}
 	}
-	// one row: what older ones hold in added columns
+	// One row with the values that older rows have in the added columns.
 	added, err := given(t.w, t.Current(), t.Current().places(), [][]change.Value{row}, nil)
 	if err != nil {
 		return err
@@ -116,7 +113,7 @@ func (t Writer) refill(old string, plan []int, to *change.Relation) error {
 	return t.w.Exec(fmt.Sprintf("INSERT INTO %s SELECT %so.lo FROM %s o, %s", t.Stored().Base, cols, old, added.SQL("x")))
 }
 
-// Widen keeps a column as text from a transaction on, in a new generation. last is the commit before it.
+// Widen starts a new generation in which a column is stored as text, from the commit in. last is the previous commit.
 func (t Writer) Widen(col int, last, in Mark) error {
 	if err := t.Compact(); err != nil {
 		return err
@@ -131,20 +128,20 @@ func (t Writer) Widen(col int, last, in Mark) error {
 	return t.w.Exec("INSERT INTO " + t.Stored().Base + " SELECT " + replaced + " FROM " + old)
 }
 
-// Carries says whether the rows of another of the table's shapes can be known from those that it has.
+// Carries reports whether the rows for another version of the table can be derived from its current rows.
 func (t *Table) Carries(version int32, trace *change.Trace) bool {
 	from, to := t.Shape(), t.ShapeVersion(version)
 	plan, ok := carry(from, to)
-	// without an identity, updates were not sent
+	// Without a replica identity, updates were not sent.
 	if !ok || len(to.Columns) == 0 || identified(to) && !identified(from) {
 		return false
 	}
 	return RowsKept(t.Trace, trace, plan, to)
 }
 
-// Reshape gives the table the storage of another of its shapes, with its rows or, where these are lost, marks it for
-// a new copy. stored is the last commit, looked the last look at the catalog that showed the old shape, in the first
-// one that showed the new.
+// Reshape moves the table's rows to storage for another version or, if lost is set, marks the table for a new copy.
+// stored is the last commit, looked is the last catalog poll with the old definition, and in is the first sight of the
+// new one.
 func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error {
 	t.Changed = true
 	from, to := t.Shape(), t.ShapeVersion(version)
@@ -152,13 +149,13 @@ func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 	t.Large = union(t.Large, stillText(t.Large, from, to))
 	last := t.lastSeen(looked)
 	if lost {
-		t.AsText = union(t.AsText, still) // the shape stays what it is until the copy
+		t.AsText = union(t.AsText, still) // the old definition stays until the copy
 		t.Lose(stored, looked)
-		// the change showed in nothing but its traces: it can have come at any time since the last look
+		// Only the catalog's trace showed the change, so it may have happened at any time since the last poll.
 		if version == t.Version {
 			t.Lost.Stored = t.Lost.Looked
 		}
-		t.Lost.Looked = last // nothing was missed, so a look that is later than the last commit counts too
+		t.Lost.Looked = last // nothing was missed, so a poll after the last commit counts too
 		t.Note = "the table is copied again after a change of its columns"
 		return nil
 	}
@@ -176,7 +173,7 @@ func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 		if sameKeys {
 			return nil
 		}
-		// the place for ended keys is for other columns
+		// The table of ended keys needs the new key columns.
 		return t.w.ExecAll(append(t.Current().createBeside(t.OID, Keys(to)), t.show(t.current()))...)
 	}
 	for i, j := range plan {
@@ -192,8 +189,7 @@ func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 	return t.refill(old, plan, to)
 }
 
-// AddTextColumns adds the names of the columns, today's and earlier ones, that are or were kept as text although
-// DuckDB has a type for them.
+// AddTextColumns adds the current and former columns that are or were stored as text instead of their DuckDB type.
 func (t *Table) AddTextColumns(names map[string]bool) {
 	for i, e := range t.Epochs {
 		for k, c := range t.shapeOf(i).Columns {
@@ -204,8 +200,8 @@ func (t *Table) AddTextColumns(names map[string]bool) {
 	}
 }
 
-// Adopt makes a generation with a new copy of the rows the current one; those that the table had end. It gives the
-// gap in what is known of the rows, if the copy ends one.
+// Adopt makes a newly copied generation current and ends all previous rows. It returns the gap that this closes, if
+// any.
 func (t Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, err error) {
 	if err := t.endAll(at.LSN); err != nil {
 		return nil, err
@@ -217,8 +213,7 @@ func (t Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 	return closed, t.ShowLarge()
 }
 
-// knownUntil is until when a table surely was as it is stored, now that its rows come anew, in another shape. closed is
-// the gap that this ends, if there was one.
+// knownUntil returns until when the stored rows were certain, now that they are replaced, and any gap that this closes.
 func (t *Table) knownUntil(version int32, looked, at Mark) (last Mark, closed *gap) {
 	if t.Version > 0 {
 		closed = t.found(t.Shape(), t.ShapeVersion(version), at)
@@ -229,11 +224,10 @@ func (t *Table) knownUntil(version int32, looked, at Mark) (last Mark, closed *g
 	return t.lastSeen(looked), nil
 }
 
-// unlogged is the note on a relation that the log does not know.
 const unlogged = "its changes are not in the log: it is read again when they show"
 
-// BeginUnlogged ends what was known of a relation that the log does not know, and begins a generation for its next
-// shape. It gives the gap in what is known of the rows, if that ends one.
+// BeginUnlogged ends the known rows of an unlogged table or materialized view, and starts a generation for a new
+// version. It returns the gap that this closes, if any.
 func (t Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err error) {
 	if err := t.endAll(at.LSN); err != nil {
 		return nil, err
@@ -247,15 +241,15 @@ func (t Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err 
 	return closed, nil
 }
 
-// spent says that all of an earlier generation has expired: its tables are empty.
+// spent reports whether all of an earlier generation has expired.
 func (t *Table) spent(g *Generation) bool { return t.Epochs.left(g.N) <= t.Expired }
 
-// LostBefore says that a table's rows are not known, and had ceased to be before a commit.
+// LostBefore reports whether the table's rows have been unknown since before a commit.
 func (t *Table) LostBefore(upTo history.LSN) bool {
 	return t.Lost != nil && max(t.Lost.Stored.LSN, t.Lost.Looked.LSN) < upTo
 }
 
-// Expires says whether there is anything to remove that ended up to a commit and does not stand in the log.
+// Expires reports whether anything outside the change log ended by upTo and can be removed.
 func (t Writer) Expires(upTo history.LSN) (bool, error) {
 	if t.Dropped != 0 && t.Dropped <= upTo || t.Before > t.Expired && t.Before <= upTo ||
 		slices.ContainsFunc(t.Away, func(a Away) bool { return a.Last <= upTo }) ||
@@ -280,7 +274,7 @@ func (t Writer) Expires(upTo history.LSN) (bool, error) {
 	return false, nil
 }
 
-// Expire removes the versions that ended up to a commit and, of a table that was lost before it, the last rows that are known.
+// Expire removes the versions that ended by upTo and, if lost is set, the last known rows.
 func (t Writer) Expire(upTo Mark, lost bool) error {
 	if lost {
 		if err := t.Compact(); err != nil {
@@ -293,14 +287,14 @@ func (t Writer) Expire(upTo Mark, lost bool) error {
 		}
 		s := g.Stored(t.OID)
 		expired := []string{fmt.Sprintf("DELETE FROM %s WHERE hi <= %d", s.Past, uint64(upTo.LSN))}
-		if lost || t.Epochs.left(g.N) <= upTo.LSN { // or what was current when the columns changed
+		if lost || t.Epochs.left(g.N) <= upTo.LSN { // also rows that were current at a column change
 			expired = append(expired, "DELETE FROM "+s.Base)
 		}
 		if err := t.w.ExecAll(expired...); err != nil {
 			return err
 		}
 	}
-	if upTo.LSN > t.Since && len(t.Epochs) > 0 { // or it is still to be copied, and has what an earlier table left
+	if upTo.LSN > t.Since && len(t.Epochs) > 0 { // no epochs: not yet copied, with data of an earlier table
 		t.Since, t.SinceTime = upTo.LSN, upTo.Time
 	}
 	t.forgetAway(upTo.LSN)
@@ -308,8 +302,7 @@ func (t Writer) Expire(upTo Mark, lost bool) error {
 	return nil
 }
 
-// Forget removes all of a dropped table, whose past has expired up to a commit after its end. Its number stays, since
-// older files of the log have changes under it.
+// Forget removes a dropped table whose whole history has expired. Its OID stays, because older change log files use it.
 func (t Writer) Forget(upTo history.LSN) error {
 	for _, g := range t.Gens {
 		s := g.Stored(t.OID)
@@ -323,11 +316,11 @@ func (t Writer) Forget(upTo history.LSN) error {
 	return nil
 }
 
-// Forgotten says that nothing is left of a table.
+// Forgotten reports whether nothing is left of a table.
 func (t *Table) Forgotten() bool { return t.Dropped != 0 && len(t.Gens) == 0 && t.Dropped <= t.Expired }
 
-// Succeed leaves the number of a dropped table to another relation, which is still to be copied, or never is. What the
-// earlier one had stays stored until it expires, and out of reach.
+// Succeed passes a dropped table's OID to another relation; copied is true if that relation will be captured. The
+// earlier table's data stays stored but inaccessible until it expires.
 func (t *Table) Succeed(copied bool) {
 	was := *t
 	*t = Table{OID: t.OID, Shapes: t.Shapes, Version: t.Version, Gens: t.Gens, Large: t.Large, Away: t.Away, Left: t.Left,
@@ -337,7 +330,7 @@ func (t *Table) Succeed(copied bool) {
 	}
 }
 
-// Succeeded says that a relation which is not copied has the number of a table.
+// Succeeded reports whether an uncaptured relation has taken over the table's OID.
 func (t *Table) Succeeded() bool { return t.Dropped != 0 && t.Before == t.Dropped }
 
 // Drop ends the table. Its history can still be read.
@@ -347,20 +340,19 @@ func (t Writer) Drop(looked, at Mark) error {
 		at.LSN = max(at.LSN, e.Last.LSN)
 	}
 	t.Dropped, t.DroppedTime, t.Note, t.Changed = at.LSN, at.Time, "dropped on the primary", true
-	copied := (&Generation{N: len(t.Gens) + 1}).Stored(t.OID) // a copy that was under way
+	copied := (&Generation{N: len(t.Gens) + 1}).Stored(t.OID) // a copy in progress
 	if err := t.w.ExecAll(append(copied.dropBeside(), "DROP TABLE IF EXISTS "+copied.Base,
 		"DROP TABLE IF EXISTS "+copied.Past)...); err != nil || len(t.Gens) == 0 {
 		return err
 	}
-	t.Synced = true // what it had can be read, but for the stretch in which its rows were not known
+	t.Synced = true // the history is readable, except where its rows were unknown
 	if t.Lost != nil {
 		t.Gaps, t.Lost = append(t.Gaps, gap{From: t.Lost.Looked, To: at}), nil
 	}
 	return t.endAll(at.LSN)
 }
 
-// DropLeftovers removes what earlier generations, which are compacted, do not need; it was kept for statements that
-// were running.
+// DropLeftovers drops the views and delta tables of earlier generations, which were kept for running statements.
 func (t Writer) DropLeftovers() error {
 	for _, g := range t.Gens[:max(len(t.Gens)-1, 0)] {
 		if err := t.w.ExecAll(g.Stored(t.OID).dropBeside()...); err != nil {
@@ -370,15 +362,14 @@ func (t Writer) DropLeftovers() error {
 	return nil
 }
 
-// dropBeside gives the statements that remove all but the rows.
 func (s Stored) dropBeside() []string {
 	return []string{"DROP VIEW IF EXISTS " + s.View, "DROP TABLE IF EXISTS " + s.Newer, "DROP TABLE IF EXISTS " + s.Ended}
 }
 
-// Export is a table of DuckDB's, and the SELECT that writes it in a form that Parquet can hold.
+// Export is a DuckDB table and the SELECT that exports it to Parquet.
 type Export struct{ Name, SQL string }
 
-// Exports lists what all generations consist of, but for those of which nothing is left.
+// Exports lists the tables of all unexpired generations.
 func (t *Table) Exports() (all []Export) {
 	for i := range t.Gens {
 		g := &t.Gens[i]
@@ -387,7 +378,7 @@ func (t *Table) Exports() (all []Export) {
 		}
 		s := g.Stored(t.OID)
 		now, past := "SELECT "+g.Outward("lo")+" FROM "+s.Base, "SELECT "+g.Outward("lo", "hi")+" FROM "+s.Past
-		if i == len(t.Gens)-1 && t.Delta > 0 { // what is not compacted is exported as if it were
+		if i == len(t.Gens)-1 && t.Delta > 0 { // export the deltas as if they were compacted
 			now = "SELECT " + g.Outward("lo") + " FROM (" + t.beside() + ")"
 			past += " UNION ALL SELECT " + g.Outward("lo", "hi") + " FROM (" + t.uncompacted(g) + ") WHERE " +
 				kept("lo", "hi", t.Expired)
@@ -397,7 +388,7 @@ func (t *Table) Exports() (all []Export) {
 	return all
 }
 
-// Restore makes the generations' tables and has them filled with these columns of what was exported.
+// Restore creates the generations' tables, and calls fill with each table and the select list that reads its export.
 func (t Writer) Restore(fill func(name, columns string) error) error {
 	t.Delta, t.Changed = 0, true
 	for i := range t.Gens {
@@ -419,7 +410,7 @@ func (t Writer) Restore(fill func(name, columns string) error) error {
 	return nil
 }
 
-// texts are the places of the columns that can have references.
+// texts returns the indexes of the columns that can hold references.
 func (g *Generation) texts() (cols []int) {
 	for i, typ := range g.Types {
 		if ValueFunctions[typ] != "" {
@@ -429,8 +420,7 @@ func (g *Generation) texts() (cols []int) {
 	return cols
 }
 
-// Remove takes the rows with some keys out of the current ones, without a trace in the history. Columns in large may have
-// references.
+// Remove deletes the current rows with the given keys without recording history. Columns in large may hold references.
 func (g *Generation) Remove(w *duckdb.Conn, oid uint32, key, large []int, rows [][]change.Value) error {
 	wanted, err := given(w, g, key, rows, nil)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// JSONColumn says how one column's values look in the log's JSON.
+// JSONColumn describes how a column is rendered in the change log's JSON.
 type JSONColumn struct {
 	name []byte // with quotes, colon and space
 	form jsonForm
@@ -19,12 +19,12 @@ type jsonForm uint8
 
 const (
 	jsonString  jsonForm = iota
-	jsonNumber           // as it stands, unless it is NaN or an infinity
+	jsonNumber           // unquoted, except for NaN and infinity
 	jsonBoolean          // t or f
 	jsonRaw              // already JSON
 )
 
-// JSONColumns prepares the columns of a shape for AppendJSON.
+// JSONColumns prepares a relation's columns for AppendJSON.
 func JSONColumns(rel *change.Relation) []JSONColumn {
 	cols := make([]JSONColumn, len(rel.Columns))
 	for i, c := range rel.Columns {
@@ -41,8 +41,8 @@ func JSONColumns(rel *change.Relation) []JSONColumn {
 	return cols
 }
 
-// AppendJSON writes a row as PostgreSQL's jsonb_build_object would print it, in column order. Only the columns in
-// only are written, or all when it is nil; values that are not known are left out.
+// AppendJSON appends a row as jsonb_build_object would print it, but in column order. only selects the columns; nil
+// means all. Unknown values are omitted.
 func AppendJSON(b []byte, cols []JSONColumn, row []change.Value, only []int) []byte {
 	start, n := len(b), len(row)
 	if only != nil {
@@ -81,7 +81,7 @@ func appendValue(b []byte, form jsonForm, v change.Value) []byte {
 	return AppendJSONString(b, v.Text)
 }
 
-// JSONSize is the length of what AppendJSON writes of a whole row. valid says that the values are UTF-8.
+// JSONSize returns the length of AppendJSON's output for a whole row, and whether the values are valid UTF-8.
 func JSONSize(cols []JSONColumn, row []change.Value) (size int, valid bool) {
 	valid = true
 	for i := range row {
@@ -89,7 +89,7 @@ func JSONSize(cols []JSONColumn, row []change.Value) (size int, valid bool) {
 		if v.State != change.Set && v.State != change.Null {
 			continue
 		}
-		size += len(", ") + len(cols[i].name) // the first has the braces instead
+		size += len(", ") + len(cols[i].name) // the braces replace the first separator
 		switch form := cols[i].form; {
 		case v.State == change.Null:
 			size += len("null")
@@ -111,8 +111,8 @@ func JSONSize(cols []JSONColumn, row []change.Value) (size int, valid bool) {
 	return max(size, len("{}")), valid
 }
 
-// escapes counts the bytes that AppendJSONString adds within a text, and says whether it is ASCII. It passes eight plain bytes
-// at a time: subtracting from each byte of a word borrows where that byte is less.
+// escapes counts the bytes that escaping adds to s, and reports whether s is ASCII. It skips eight plain bytes at a
+// time, by detecting borrows in a bytewise subtraction.
 func escapes(s []byte) (more int, ascii bool) {
 	const ones, highs = 0x0101010101010101, 0x8080808080808080
 	var all uint64
@@ -139,14 +139,14 @@ func escapes(s []byte) (more int, ascii bool) {
 	return more, all&highs == 0
 }
 
-// number says whether a numeric's text is one in JSON too; NaN and the infinities are not.
+// number reports whether a numeric's text is a JSON number. NaN and infinity are not.
 func number(v []byte) bool {
 	return len(v) > 0 && v[len(v)-1] >= '0' && v[len(v)-1] <= '9'
 }
 
 const hexDigits = "0123456789abcdef"
 
-// AppendJSONString writes a text as a string of JSON.
+// AppendJSONString appends s as a JSON string.
 func AppendJSONString(b, s []byte) []byte {
 	b = append(b, '"')
 	start := 0

@@ -7,14 +7,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// part says that a table is, or was, a partition of another one. It was not yet at NotYet, it was from In to Last,
-// and no more at Out; what lies between is not known. A zero NotYet is not known, a zero Out means that it still is.
+// part is a table's membership in a parent. The table was not a member at NotYet, was one from In to Last, and was no
+// longer one at Out. The times in between are unknown. A zero NotYet is unknown; a zero Out means still a member.
 type part struct {
 	Of                    uint32
 	NotYet, In, Last, Out Mark
 }
 
-// Place opens and closes the table's memberships; it says whether something changed.
+// Place opens and closes the table's memberships, and reports whether any changed.
 func (t *Table) Place(of []uint32, now, before Mark) (changed bool) {
 	for i := range t.Parts {
 		p := &t.Parts[i]
@@ -33,7 +33,7 @@ func (t *Table) Place(of []uint32, now, before Mark) (changed bool) {
 	return changed
 }
 
-// ended is a membership as the table's end has left it.
+// ended closes a membership if the table was dropped.
 func (t *Table) ended(p part) part {
 	if p.Out == (Mark{}) && t.Dropped != 0 && len(t.Epochs) > 0 {
 		p.Last, p.Out = t.Epochs.Last().Last, t.gone()
@@ -41,8 +41,7 @@ func (t *Table) ended(p part) part {
 	return p
 }
 
-// endedParts are the memberships that a dropped table had. Without them its parents would seem whole in times in which its
-// rows are missing.
+// endedParts returns a dropped table's memberships. Without them, its parents would wrongly appear complete.
 func (t *Table) endedParts() (all []part) {
 	for _, p := range t.Parts {
 		all = append(all, t.ended(p))
@@ -50,7 +49,7 @@ func (t *Table) endedParts() (all []part) {
 	return all
 }
 
-// partAt says whether a table was a part of a partitioned one at a time.
+// partAt reports whether the table was a partition of another at a point in time.
 func (t *Table) partAt(of uint32, at history.AsOf) (bool, error) {
 	for _, p := range t.Parts {
 		p = t.ended(p)
@@ -75,8 +74,8 @@ func (t *Table) partAt(of uint32, at history.AsOf) (bool, error) {
 	return false, nil
 }
 
-// stayedPart refuses an interval in which a table became a part, or may have. One from the beginning begins where it
-// is first known to be one and has a history.
+// stayedPart rejects an interval during which the table may have become a partition. An interval without a start begins
+// when the table is first known to be a partition and has history.
 func (t *Table) stayedPart(p history.Ref) (history.Ref, error) {
 	i := slices.IndexFunc(t.Parts, func(m part) bool {
 		return m.Of == p.OID && (m.Out == (Mark{}) || p.AsOf != (history.AsOf{}) && notAfter(p.AsOf, m.Last))
@@ -96,12 +95,12 @@ func (t *Table) stayedPart(p history.Ref) (history.Ref, error) {
 	return p, nil
 }
 
-// PartOf says that the table is a partition or a child of another one.
+// PartOf reports whether the table is a partition or child of another.
 func (t *Table) PartOf(oid uint32) bool {
 	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.Of == oid && p.Out == (Mark{}) })
 }
 
-// WasPartOf says that the table is or was a partition or a child of another one.
+// WasPartOf reports whether the table is or was a partition or child of another.
 func (t *Table) WasPartOf(oid uint32) bool {
 	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.Of == oid })
 }

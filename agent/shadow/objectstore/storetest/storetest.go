@@ -1,5 +1,5 @@
-// Package storetest is an object storage in memory, for tests: the few verbs of S3 that agent/shadow/objectstore uses, over
-// HTTP, and the faults that a real one has at times.
+// Package storetest is an in-memory object storage for tests. It serves the S3 operations that agent/shadow/objectstore
+// uses over HTTP, and can inject faults.
 package storetest
 
 import (
@@ -22,7 +22,7 @@ import (
 	"testing"
 )
 
-// Bucket is the only one that there is.
+// Bucket is the only bucket.
 const Bucket = "history"
 
 // Server is a storage at URL.
@@ -34,13 +34,13 @@ type Server struct {
 	objects map[string][]byte
 }
 
-// Fault may answer a request in the storage's place, or damage what it has.
+// Fault may respond to a request instead of the storage, or damage its objects.
 type Fault func(w http.ResponseWriter, r *http.Request) (answered bool)
 
-// Fail lets the storage have a fault from now on; nil ends it.
+// Fail installs a fault; nil removes it.
 func (s *Server) Fail(f Fault) { s.fault.Store(&f) }
 
-// Start runs a storage until the test ends, and gives the file with the key to it.
+// Start runs a storage until the test ends, and returns it with a credentials file.
 func Start(t testing.TB) (s *Server, credentials string) {
 	t.Helper()
 	s = &Server{objects: map[string][]byte{}}
@@ -50,7 +50,7 @@ func Start(t testing.TB) (s *Server, credentials string) {
 	return s, Credentials(t, "user", "secret")
 }
 
-// Credentials writes a key into a file, as the AWS tools have it.
+// Credentials writes an AWS credentials file and returns its path.
 func Credentials(t testing.TB, key, secret string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "credentials")
@@ -61,7 +61,7 @@ func Credentials(t testing.TB, key, secret string) string {
 	return file
 }
 
-// Objects are all that there are, by their keys. They may be changed to damage them.
+// Objects calls change with all objects by key. It may modify them.
 func (s *Server) Objects(change func(map[string][]byte)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,13 +127,13 @@ func refuse(w http.ResponseWriter, status int, code string) {
 	_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code><Message>"+code+"</Message></Error>")
 }
 
-// Refuse answers a request with an error, for a Fault.
+// Refuse responds with an S3 error, for use in a Fault.
 func Refuse(w http.ResponseWriter, status int, code string) bool {
 	refuse(w, status, code)
 	return true
 }
 
-// content reads a body, which can come in signed chunks: the size and the signature, a line's end, the bytes.
+// content reads a request body, which may use AWS's signed chunk encoding.
 func content(r *http.Request) ([]byte, error) {
 	if !strings.HasPrefix(r.Header.Get("X-Amz-Content-Sha256"), "STREAMING-") {
 		return io.ReadAll(r.Body)
