@@ -33,8 +33,8 @@ func (c *Copy) own(ctx context.Context, a *archive.Archive, ours *archive.Manife
 		return nil, errors.New("the location contains another history: give this agent a different cluster.id or storage.url")
 	}
 	if m != nil && !a.Manifest().Has(m) {
-		return nil, errors.New("the place has a later state of this history than the data folder had: start with an empty data " +
-			"folder to go on from it, or set another storage.url")
+		return nil, errors.New("the location has a later state of this history than the data directory: start with an " +
+			"empty data directory to continue from it, or set another storage.url")
 	}
 	if err := c.gone(h, tag); err != nil {
 		return nil, err
@@ -114,8 +114,8 @@ type busy struct {
 }
 
 func (b busy) Error() string {
-	return fmt.Sprintf("an agent on host %s has written there at %s; if it is silent for another %s, this one takes the "+
-		"place over", b.host, b.at.Format(time.RFC3339), b.left.Round(time.Second))
+	return fmt.Sprintf("an agent on host %s wrote to the location at %s; if it is silent for another %s, this "+
+		"agent takes over", b.host, b.at.Format(time.RFC3339), b.left.Round(time.Second))
 }
 
 // take takes over the location, keeps the objects that its manifest lists, and deletes the rest. Nothing is uploaded

@@ -67,8 +67,8 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 			return nil, err
 		}
 		if system := c.System(); system != "" && h.System != "" && system != h.System {
-			return nil, fmt.Errorf("%s has the history of another primary: give this agent a cluster.id or a storage.url of "+
-				"its own", c.Store)
+			return nil, fmt.Errorf("%s has the history of another primary: give this agent a different cluster.id or "+
+				"storage.url", c.Store)
 		}
 		if c.rival.tag != "" && c.rival.tag != tag && !h.Released {
 			return nil, fmt.Errorf("%s is in use by an agent on host %s: give this agent a different cluster.id or storage.url",

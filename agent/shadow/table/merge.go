@@ -10,31 +10,30 @@ import (
 	"foreshadow/sql/history"
 )
 
-// version is a row with the commit that made it and the one that ended it, if one did.
+// version is a row with the commit that created it and the commit that ended it, if any.
 type version struct {
 	row    Packed
 	lo, hi history.LSN
-	older  int // where rows have no key: the place in made, and one, of a current row that is equal
+	older  int // without a key: 1 + the index in made of an equal current row
 }
 
-// merger works out what a table's pending changes come to. made holds the versions that they made, in commit order;
-// ended the rows of the current table that it replaced.
+// merger computes the net effect of a table's pending changes. made holds the versions that they created, in commit
+// order, and ended the stored rows that they replaced.
 type merger struct {
 	t      Writer
-	direct int64 // rows up to which a table is changed in place
+	direct int64 // see Direct
 	keys   []int
-	beside bool // the table is large: newer rows are kept beside it until they are compacted
+	beside bool // write to the delta tables
 	made   []version
 	ended  []version
-	// by key, or by the whole row where there is no key: the place in newest; only where rows are removed
+	// slots maps a key, or the whole row if there is none, to an index in newest. It is used only if removes is set.
 	slots map[string]int
-	// the place in made, and one, of the current version that the pending changes made; 0 is none, and a key's row in
-	// the current table, if any, is in ended
+	// newest holds 1 + the index in made of each key's current version. 0 means none; any stored row is then in ended.
 	newest  []int
-	removes bool     // rows are removed
-	added   []string // the tables in DuckDB that rows were added to
+	removes bool     // the changes include updates or deletes
+	added   []string // DuckDB tables that received rows
 	key     []byte
-	values  []change.Value // of the last row that was unpacked
+	values  []change.Value // buffer of unpack
 }
 
 func (f *merger) apply(entries []Entry) error {
@@ -57,19 +56,18 @@ func (f *merger) apply(entries []Entry) error {
 			}
 		}
 	}
-	// with so much beside it, counting would be for nothing; a compaction needs the tables to stay
+	// Large deltas are not worth counting, and a running compaction needs its tables to stay.
 	if err := f.write(); err != nil || f.t.Delta > 2*small || f.t.Compacting() != nil {
 		return err
 	}
 	return rewriteSmall(f.t.w, f.added...)
 }
 
-// small is how many rows a table may have to be written anew rather than added to.
+// small is the row count up to which a table is rewritten after an insert.
 const small = 5_000
 
-// rewriteSmall writes small tables anew that the open transaction added rows to. DuckDB would give each column of the
-// new rows a block of its own, 256 kB, until the next checkpoint: some megabytes for a single row. A table that is
-// new takes over its rows as they are.
+// rewriteSmall recreates small tables that the open transaction inserted into. DuckDB would otherwise hold a 256 kB
+// block per column until the next checkpoint, which is megabytes for a single row. A new table avoids this.
 func rewriteSmall(w *duckdb.Conn, tables ...string) error {
 	if len(tables) == 0 {
 		return nil
@@ -88,7 +86,6 @@ func rewriteSmall(w *duckdb.Conn, tables ...string) error {
 	return nil
 }
 
-// adds notes that rows are added to a table in DuckDB.
 func (f *merger) adds(table string) {
 	if !slices.Contains(f.added, table) {
 		f.added = append(f.added, table)
@@ -97,7 +94,7 @@ func (f *merger) adds(table string) {
 
 func (f *merger) reset() { f.made, f.ended, f.slots, f.newest = nil, nil, map[string]int{}, nil }
 
-// slot finds the place in newest for a row's key; known says that the key was met before.
+// slot returns the entry in newest for a row's key. known is true if the key was seen before.
 func (f *merger) slot(row Packed) (newest *int, known bool) {
 	f.key = row.key(f.key[:0], f.keys)
 	i, known := f.slots[string(f.key)]
@@ -109,7 +106,7 @@ func (f *merger) slot(row Packed) (newest *int, known bool) {
 	return &f.newest[i], known
 }
 
-// unpack gives a row's values, which are valid until the next call.
+// unpack returns a row's values, which are valid until the next call.
 func (f *merger) unpack(row Packed) (_ []change.Value, err error) {
 	f.values, err = Unpack(f.values[:0], row)
 	return f.values, err
@@ -118,7 +115,7 @@ func (f *merger) unpack(row Packed) (_ []change.Value, err error) {
 func (f *merger) add(row Packed, lsn history.LSN) {
 	v := version{row: row, lo: lsn}
 	if f.removes {
-		newest, _ := f.slot(row) // a key that is inserted cannot be in the current table too
+		newest, _ := f.slot(row) // an inserted key cannot also be in the stored rows
 		v.older, *newest = *newest, len(f.made)+1
 	}
 	f.made = append(f.made, v)
@@ -136,7 +133,7 @@ func (f *merger) remove(row Packed, lsn history.LSN) {
 	}
 }
 
-// truncate writes what came before and ends every row.
+// truncate writes the preceding changes and ends every row.
 func (f *merger) truncate(lsn history.LSN) error {
 	if err := f.write(); err != nil {
 		return err
@@ -149,7 +146,7 @@ func (f *merger) truncate(lsn history.LSN) error {
 	return f.choose()
 }
 
-// endAll moves every current row of a table, if it has any yet, into its history.
+// endAll moves all current rows into the history.
 func (t Writer) endAll(lsn history.LSN) error {
 	if len(t.Gens) == 0 {
 		return nil
@@ -172,7 +169,7 @@ func (f *merger) write() error {
 			return err
 		}
 	}
-	// one that its own transaction replaced was never seen
+	// Skip versions replaced by their own transaction, which were never visible.
 	s := f.t.Stored()
 	if _, err := f.load(s.Past, func(v *version) bool { return v.hi > v.lo },
 		func(v *version) uint64 { return uint64(v.hi) }); err != nil {
@@ -188,7 +185,7 @@ func (f *merger) write() error {
 	return err
 }
 
-// endOlderRows moves the replaced rows of the current table into its history, or notes their keys beside it.
+// endOlderRows moves replaced rows into the history, or adds their keys to the delta table.
 func (f *merger) endOlderRows() error {
 	cols := f.keys
 	if cols == nil {
@@ -216,15 +213,15 @@ func (f *merger) endOlderRows() error {
 		ended.SQL("w"), f.t.match("b", "w", cols)), n), g.deleteSQL(s.Base, ended, cols, f.t.large(g)))
 }
 
-// deleteSQL deletes the rows of a table that have one of some keys. With DELETE ... USING, an inner join, DuckDB would
-// make a table of all numbers between the least and the greatest key, up to a million, where the key is one integer.
+// deleteSQL returns a DELETE of the rows with the given keys. It avoids DELETE ... USING, for which DuckDB builds a
+// table of up to a million entries between the smallest and largest value of an integer key.
 func (g *Generation) deleteSQL(from string, keys *duckdb.Values, cols, large []int) string {
 	return fmt.Sprintf("DELETE FROM %s b WHERE (%s) IN (SELECT %s FROM %s)", from,
 		strings.Join(g.keyed("b", cols, large), ", "), strings.Join(g.keyed("w", cols, large), ", "), keys.SQL("w"))
 }
 
-// endEqual moves rows of a table without a key into the history: for each of the relation ended an equal one, which the
-// commit n ended. It has at most so many rows. Columns in large may have references.
+// endEqual ends one equal row of a keyless table for each row of ended, at the commit in its column n. ended has at
+// most most rows. Columns in large may hold references.
 func (t Writer) endEqual(ended string, most int64, large []int) error {
 	s := t.Stored()
 	return t.w.ExecAll("CREATE OR REPLACE TEMP TABLE victims AS "+findEqual(s.Base, ended, t.Current().Types, large),
@@ -232,10 +229,9 @@ func (t Writer) endEqual(ended string, most int64, large []int) error {
 		"DELETE FROM "+s.Base+" WHERE rowid IN (SELECT r FROM victims)", "DROP TABLE victims")
 }
 
-// findEqual pairs each deleted row with one of the equal rows of a table without a key, no row twice. Only rows that
-// DuckDB takes for equal to a deleted one are numbered; of these, equal is what PostgreSQL shows alike: not 0 and -0,
-// nor a month and thirty days. Such are compared as text, because a window's columns come out of it with one for the
-// other.
+// findEqual pairs each deleted row with a distinct equal row of a keyless table. Rows are equal if PostgreSQL prints
+// them alike, so 0 differs from -0 and a month from 30 days. DuckDB's equality is used as a prefilter. Floats and
+// intervals are then compared as text, because a window function may substitute equal values for each other.
 func findEqual(base, ended string, types []string, large []int) string {
 	var exact, names, alike, same strings.Builder
 	for i, typ := range types {
@@ -262,7 +258,7 @@ func findEqual(base, ended string, types []string, large []int) string {
 		ended)
 }
 
-// load appends some of the versions that were made to a table that ends in lo, or in lo and what last gives, and counts them.
+// load appends the wanted new versions to a table, with lo and the optional column last, and returns their number.
 func (f *merger) load(table string, wanted func(*version) bool, last func(*version) uint64) (rows int64, err error) {
 	var w *duckdb.Appender
 	n := len(f.t.Current().Types)
@@ -323,7 +319,7 @@ func SetRow(w *duckdb.Appender, row []change.Value) error {
 	return nil
 }
 
-// given has some columns of rows read by statements, with a number n for each, 0 where there are none.
+// given exposes some columns of rows to SQL, with an extra column n from numbers, or 0 if numbers is nil.
 func given(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value, numbers []int64) (*duckdb.Values, error) {
 	return givenBy(c, g, cols, len(rows), func(k int) ([]change.Value, int64, error) {
 		if numbers == nil {
@@ -333,7 +329,7 @@ func given(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value, num
 	})
 }
 
-// givenBy is given for so many rows that a function tells, each with its number.
+// givenBy is like given, but gets each row and number from a function.
 func givenBy(c *duckdb.Conn, g *Generation, cols []int, rows int,
 	tell func(k int) ([]change.Value, int64, error)) (*duckdb.Values, error) {
 	names, types := make([]string, len(cols)+1), make([]string, len(cols)+1)
@@ -366,8 +362,7 @@ func givenBy(c *duckdb.Conn, g *Generation, cols []int, rows int,
 	return w, w.Flush()
 }
 
-// Merge applies pending changes to the rows, in the open transaction. direct is how many rows a table may have to be
-// changed in place; in larger ones the changes are kept beside the rows, until compact.
+// Merge applies pending changes in the open transaction. If the table has more than direct rows, they go to its deltas.
 func (t Writer) Merge(p *Pending, direct int64) error {
 	f := &merger{t: t, direct: direct, keys: Keys(p.Shape)}
 	if err := f.choose(); err != nil {
@@ -376,7 +371,8 @@ func (t Writer) Merge(p *Pending, direct int64) error {
 	return f.apply(p.Entries)
 }
 
-// Correct adds rows, given as text by outText, as often as times says, and ends as many where that is below zero.
+// Correct inserts each row times[k] times, or ends that many equal rows if the count is negative. Values are in the
+// format of outText.
 func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 	if len(rows) == 0 {
 		return nil
@@ -403,7 +399,7 @@ func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 	}
 	defer given.Close()
 	adding := "SELECT " + values + "%d::%s AS %s FROM " + given.SQL("differing") + ", unnest(range(%s)) WHERE n %s 0"
-	if slices.Min(times) < 0 { // it takes a pass over the table
+	if slices.Min(times) < 0 { // ending rows scans the table
 		if err := t.endEqual("("+fmt.Sprintf(adding, uint64(at), "BIGINT", "n", "-n", "<")+")", most, g.texts()); err != nil {
 			return err
 		}

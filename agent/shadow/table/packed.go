@@ -7,9 +7,9 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// Packed is a row in the exact form in which the log and the pending changes hold it: for each value its state and, if it is
-// set, its length and text. It takes a fraction of the memory of a list of values, and has no pointers for the garbage
-// collector to follow. nil is no row; one without columns is empty.
+// Packed is a row as stored in the change log and the pending changes: each value's state and, if it is set, its length
+// and text. It is much smaller than a slice of values, and has no pointers for the garbage collector to scan. nil means
+// no row; a row without columns is empty.
 type Packed []byte
 
 // PackRow appends a row's values.
@@ -29,7 +29,7 @@ func packValue(b []byte, v *change.Value) []byte {
 	return b
 }
 
-// keyOf makes a map key of some columns' values; no columns means all of them.
+// keyOf returns a map key for the given columns (nil = all).
 func keyOf(row []change.Value, cols []int) string {
 	if cols == nil {
 		return string(PackRow(nil, row))
@@ -41,7 +41,7 @@ func keyOf(row []change.Value, cols []int) string {
 	return string(b)
 }
 
-// key appends what keyOf gives of the row. The columns are in ascending order.
+// key appends the row's keyOf. cols must be ascending.
 func (p Packed) key(b []byte, cols []int) []byte {
 	if cols == nil {
 		return append(b, p...)
@@ -59,7 +59,7 @@ func (p Packed) key(b []byte, cols []int) []byte {
 	return b
 }
 
-// first tells where the first value's text begins and ends; end is 0 if it is cut off.
+// first returns the bounds of the first value's text. end is 0 if the value is truncated.
 func (p Packed) first() (begin, end int) {
 	if change.State(p[0]) != change.Set {
 		return 1, 1
@@ -76,7 +76,7 @@ func Unpack(row []change.Value, p Packed) ([]change.Value, error) {
 	for len(p) > 0 {
 		begin, end := p.first()
 		if end == 0 {
-			return nil, errors.New("read journal: a stored row is cut off")
+			return nil, errors.New("read journal: a stored row is truncated")
 		}
 		v := change.Value{State: change.State(p[0])}
 		if v.State == change.Set {
@@ -87,7 +87,7 @@ func Unpack(row []change.Value, p Packed) ([]change.Value, error) {
 	return row, nil
 }
 
-// PackedIn is the row in a value that a query gave, which may be NULL.
+// PackedIn returns the row in a query result value, or nil for NULL.
 func PackedIn(v any) Packed {
 	s, ok := v.(string)
 	if !ok {
@@ -96,7 +96,7 @@ func PackedIn(v any) Packed {
 	return append(Packed{}, s...)
 }
 
-// Values gives the row's values, nil for no row.
+// Values returns the row's values, or nil if there is no row.
 func (p Packed) Values() ([]change.Value, error) {
 	if p == nil {
 		return nil, nil

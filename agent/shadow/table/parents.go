@@ -8,8 +8,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Parent is a partitioned table, which has no rows of its own, under a name that it has had since the look at the catalog
-// at Since, and not yet at Before; zero values mean always. Without a name it is no more.
+// Parent is a name of a partitioned table. The table had the name at the catalog poll Since, but not yet at Before;
+// zero values mean always. An empty name means that the table was dropped.
 type Parent struct {
 	OID           uint32
 	Schema, Name  string
@@ -19,8 +19,8 @@ type Parent struct {
 // Parents are the names of partitioned tables, oldest first.
 type Parents []Parent
 
-// See takes in which partitioned tables the catalog shows at a time, where it was last looked at before, and says whether
-// that is news.
+// See records the partitioned tables that the catalog shows at a time, and reports whether they changed. before is the
+// previous poll.
 func (p Parents) See(all []change.Relation, before, at Mark) (Parents, bool) {
 	if len(p) == 0 {
 		before, at = Mark{}, Mark{}
@@ -45,7 +45,7 @@ func (p Parents) See(all []change.Relation, before, at Mark) (Parents, bool) {
 	return out, len(out) > len(p)
 }
 
-// Names returns the current qualified names of those among some tables that are partitioned.
+// Names returns the current qualified names of the partitioned tables among oids.
 func (p Parents) Names(oids []uint32) (names []string) {
 	now := map[uint32]Parent{}
 	for _, e := range p {
@@ -69,7 +69,7 @@ func (p Parents) Had(schema, name string) (oids []uint32) {
 	return oids
 }
 
-// named gives the table that had a name at a time, 0 if none had.
+// named returns the table that had a name at a point in time, or 0.
 func (p Parents) named(schema, name string, at history.AsOf) (oid uint32, err error) {
 	for _, e := range p {
 		named := e.Schema == schema && e.Name == name
@@ -87,7 +87,6 @@ func (p Parents) named(schema, name string, at history.AsOf) (oid uint32, err er
 	return oid, nil
 }
 
-// parentNamedAt looks for the partitioned table that had a name at a time; nil when none had.
 func (s Set) parentNamedAt(log Log, p Parents, schema, name string, at history.AsOf) (*history.Shape, error) {
 	oid, err := p.named(schema, name, at)
 	if oid == 0 {
@@ -100,7 +99,7 @@ func (s Set) parentNamedAt(log Log, p Parents, schema, name string, at history.A
 	return shape, err
 }
 
-// parentAt is the shape of a partitioned table, by one of its parts; nil when it is none.
+// parentAt derives a partitioned table's definition from one of its partitions. It returns nil if it has none.
 func (s Set) parentAt(log Log, oid uint32, at history.AsOf) (*history.Shape, error) {
 	parts, show, err := s.partitionsAt(oid, at)
 	if err != nil || len(parts) == 0 {
@@ -113,14 +112,13 @@ func (s Set) parentAt(log Log, oid uint32, at history.AsOf) (*history.Shape, err
 	} else if shape, err = model(show).History(log).at(at); err != nil {
 		return nil, err
 	}
-	// the number may be another table's by now, which has other parts
+	// The OID may now belong to another table with other partitions.
 	shape.Parent = oid
 	shape.Dropped = !slices.ContainsFunc(show, func(t *Table) bool { return t.Dropped == 0 && t.PartOf(oid) })
 	return shape, nil
 }
 
-// partitionsAt is partsAt for a partitioned table. It refuses a time before the first partition: whether there was the
-// table is not known.
+// partitionsAt is like partsAt, but rejects a time before the first partition, when the table may not have existed.
 func (s Set) partitionsAt(oid uint32, at history.AsOf) (parts, show []*Table, err error) {
 	parts, show, err = s.partsAt(oid, at)
 	if err != nil || len(parts) == 0 || len(show) > 0 || at == (history.AsOf{}) {

@@ -13,29 +13,29 @@ import (
 	"foreshadow/sql/result"
 )
 
-// Entry is one change that is in the log and not yet in the current tables.
+// Entry is a change that is in the change log but not yet merged into its table.
 type Entry struct {
-	N      int64 // its number in the journal
+	N      int64 // journal record number
 	LSN    history.LSN
 	Op     change.Op
 	Before Packed
 	After  Packed
 }
 
-// Pending is a table's changes that are in the log and not merged into its rows yet, in commit order. They all have
-// one shape. latest finds a key's newest row; it is built when an unchanged large value must be found.
+// Pending holds a table's unmerged changes in commit order, all with the same definition. latest maps a key to its
+// newest row, and is built only when an unchanged TOAST value must be found.
 type Pending struct {
 	Shape   *change.Relation
 	Entries []Entry
 	Bytes   int
-	block   []byte // has the rows of the last entries, and room for more
+	block   []byte // arena for the rows of the last entries
 	latest  map[string]Packed
-	fetched map[string][]change.Value // large values read from the current table, by key
-	// truncated says that the current table counts no more.
+	fetched map[string][]change.Value // TOAST values read from the stored rows, by key
+	// truncated is true if a pending TRUNCATE has invalidated the stored rows.
 	truncated bool
 }
 
-// note keeps latest up to date. A key whose row is gone maps to nil.
+// note updates latest. A deleted key maps to nil.
 func (tl *Pending) note(e *Entry) {
 	k := Keys(tl.Shape)
 	if e.Op == change.Truncate {
@@ -61,7 +61,7 @@ func (tl *Pending) index() {
 	}
 }
 
-// Size is about how many bytes a row takes in memory.
+// Size estimates the bytes that a row takes in memory.
 func Size(row []change.Value) int {
 	n := 0
 	for i := range row {
@@ -70,7 +70,6 @@ func Size(row []change.Value) int {
 	return n
 }
 
-// size is about how many bytes a change takes in memory while it is merged.
 func (tl *Pending) size(e *Entry) int {
 	n := 64
 	for _, row := range [...]Packed{e.Before, e.After} {
@@ -81,10 +80,9 @@ func (tl *Pending) size(e *Entry) int {
 	return n
 }
 
-// largestBlock bounds the memory that a table's rows share. Blocks begin small, as thousands of tables may have a change each.
+// largestBlock limits the arena size. Arenas start small, because thousands of tables may have one change each.
 const largestBlock = 256 << 10
 
-// keep copies a row.
 func (tl *Pending) keep(row Packed) Packed {
 	if row == nil {
 		return nil
@@ -97,9 +95,9 @@ func (tl *Pending) keep(row Packed) Packed {
 	return tl.block[at:len(tl.block):len(tl.block)]
 }
 
-// Add puts a copy of a change at the end, and says about how many bytes it takes.
+// Add appends a copy of a change, and returns its estimated size in bytes.
 func (tl *Pending) Add(e Entry) (bytes int) {
-	if len(tl.Entries) == cap(tl.Entries) { // append alone would copy a long list some five times
+	if len(tl.Entries) == cap(tl.Entries) { // double the capacity; append grows long slices too slowly
 		tl.Entries = slices.Grow(tl.Entries, max(64, len(tl.Entries)))
 	}
 	e.Before, e.After = tl.keep(e.Before), tl.keep(e.After)
@@ -112,8 +110,8 @@ func (tl *Pending) Add(e Entry) (bytes int) {
 	return bytes
 }
 
-// Split takes what came after a commit out of the pending changes and gives it, nil if that is nothing. The rows that
-// were looked up stay behind, since the current table has others once the rest of the changes is merged.
+// Split removes and returns the changes after a commit, or nil if there are none. The fetched rows are not passed on,
+// because merging the earlier changes outdates them.
 func (tl *Pending) Split(upTo history.LSN) *Pending {
 	i := sort.Search(len(tl.Entries), func(i int) bool { return tl.Entries[i].LSN > upTo })
 	if i == len(tl.Entries) {
@@ -128,10 +126,9 @@ func (tl *Pending) Split(upTo history.LSN) *Pending {
 	return rest
 }
 
-// Complete gives a change's new row with every unchanged large value filled in: from the old row if it was sent, from
-// the newest version in the pending changes, or from the current table, always under the old key. A copy that holds
-// the change already may hold a newer value, and does not count. unknown names the columns that were found nowhere.
-// They stay unchanged, so that the journal tells of them too.
+// Complete returns a change's new row with its unchanged TOAST values filled in. They come from the old row if it was
+// sent, else from the pending changes or the stored rows, by the old key. A copy that already includes the change is
+// not used, because its value may be newer. unknown lists the columns that were not found; they stay Unchanged.
 func (t Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Value, unknown []string, err error) {
 	c := &txs[0].Changes[i]
 	row = append(row, c.After...)
@@ -159,10 +156,10 @@ func (t Writer) Complete(tl *Pending, txs []change.Tx, i int) (row []change.Valu
 	return row, unknown, nil
 }
 
-// sent says that a value was sent as large values are: a NULL in a key tuple means not sent, so only a value counts.
+// sent reports whether a value was sent. NULL does not count, because in a key tuple it means not sent.
 func sent(v change.Value) bool { return v.State == change.Set }
 
-// HasUnchanged says that the stream left out large values, because they did not change.
+// HasUnchanged reports whether the stream omitted unchanged TOAST values from a row.
 func HasUnchanged(row []change.Value) bool {
 	for i := range row {
 		if row[i].State == change.Unchanged {
@@ -172,7 +169,7 @@ func HasUnchanged(row []change.Value) bool {
 	return false
 }
 
-// replaced is the row by whose key an update finds the one that it replaces: without an old row the key has stayed.
+// replaced returns the row that has an update's old key. Without an old row, the key is unchanged.
 func replaced[Row ~[]V, V any](before, after Row) Row {
 	if before != nil {
 		return before
@@ -180,7 +177,7 @@ func replaced[Row ~[]V, V any](before, after Row) Row {
 	return after
 }
 
-// find gives the newest version of a row by its key, or nil.
+// find returns the newest version of a row by its key, or nil.
 func (tl *Pending) find(t Writer, key string, txs []change.Tx, i int) ([]change.Value, error) {
 	tl.index()
 	if row, ok := tl.latest[key]; ok {
@@ -199,14 +196,14 @@ func (tl *Pending) find(t Writer, key string, txs []change.Tx, i int) ([]change.
 	return row, nil
 }
 
-// A fetch takes about fetchBytes, as far as the last one tells. A table's first one takes firstFetch rows, and few rows do not
-// tell of more than eight times as many.
+// A fetch aims for fetchBytes, based on the last one. The first reads firstFetch rows, and each grows at most
+// eightfold.
 const (
 	fetchBytes = 32 << 20
 	firstFetch = 500
 )
 
-// fetch reads, in one query, the large values that the next changes leave unchanged, in the place of those that were read before.
+// fetch prefetches the unchanged TOAST values of the next changes in one query, replacing the previous ones.
 func (tl *Pending) fetch(t Writer, txs []change.Tx, from int) error {
 	tl.fetched = map[string][]change.Value{}
 	rel, most := txs[0].Changes[from].Relation, cmp.Or(t.fetchRows, firstFetch)
@@ -246,8 +243,7 @@ func (tl *Pending) fetch(t Writer, txs []change.Tx, from int) error {
 	return err
 }
 
-// fetchSQL selects the number of each wanted key w and every column that can hold a large value, in PostgreSQL's text
-// form.
+// fetchSQL selects each wanted key's number and every column that can hold a TOAST value, in text format.
 func fetchSQL(t *Table, wanted string, keys []int) string {
 	var b strings.Builder
 	b.WriteString("SELECT w.n")

@@ -12,25 +12,24 @@ import (
 	"foreshadow/agent/shadow/duckdb"
 )
 
-// Large is from how many bytes on a value is kept apart from its rows. DuckDB works on 2,048 rows at a time, so this
-// bounds the memory that they take.
+// Large is the size in bytes from which a value is stored out of line. This bounds the memory of a 2,048-row chunk.
 const Large = 64 << 10
 
-// Reference stands in rows for a large value that is kept apart from them. Equal values have equal references.
+// Reference replaces an out-of-line value in a row. Equal values have equal references.
 type Reference struct {
-	Sum  [32]byte // the SHA-256 of its bytes
+	Sum  [32]byte // SHA-256 of the value
 	Size int64
 }
 
-// mark begins every reference. A value that happens to begin with it is kept apart too, whatever its size.
+// mark is the prefix of every reference. A value with this prefix is stored out of line regardless of its size.
 const mark = "\x1aforeshadow value "
 
-// LeastApart is the least size of a value that is kept apart.
+// LeastApart is the minimum size of an out-of-line value.
 const LeastApart = len(mark)
 
 const referenceSize = len(mark) + 2*(32+8)
 
-// Marked says that a value, in PostgreSQL's text form, could be taken for a reference.
+// Marked reports whether a value in text format could be mistaken for a reference.
 func Marked(text []byte, bytea bool) bool {
 	if bytea {
 		return bytes.HasPrefix(text, hexMark)
@@ -40,12 +39,12 @@ func Marked(text []byte, bytea bool) bool {
 
 var hexMark = hex.AppendEncode([]byte(`\x`), []byte(mark))
 
-// String is the reference as columns hold it.
+// String returns the reference as columns store it.
 func (r Reference) String() string {
 	return mark + hex.EncodeToString(binary.BigEndian.AppendUint64(r.Sum[:], uint64(r.Size)))
 }
 
-// ReferenceIn reads a column's value; not ok says that it is no reference.
+// ReferenceIn parses a stored value. ok is false if it is not a reference.
 func ReferenceIn(v []byte) (r Reference, ok bool) {
 	if len(v) != referenceSize || string(v[:len(mark)]) != mark {
 		return r, false
@@ -59,7 +58,7 @@ func ReferenceIn(v []byte) (r Reference, ok bool) {
 	return r, true
 }
 
-// ReferenceText reads a value in PostgreSQL's text form, in which a bytea's bytes are written as hexadecimal digits.
+// ReferenceText is like ReferenceIn for PostgreSQL's text format, in which a bytea is hexadecimal.
 func ReferenceText(text []byte, bytea bool) (r Reference, ok bool) {
 	if !bytea {
 		return ReferenceIn(text)
@@ -74,7 +73,7 @@ func ReferenceText(text []byte, bytea bool) (r Reference, ok bool) {
 	return ReferenceIn(b)
 }
 
-// References reads some that stand one after the other.
+// References parses concatenated references.
 func References(b []byte) (all []Reference) {
 	for ; len(b) >= referenceSize; b = b[referenceSize:] {
 		if r, ok := ReferenceIn(b[:referenceSize]); ok {
@@ -84,7 +83,7 @@ func References(b []byte) (all []Reference) {
 	return all
 }
 
-// Text is the reference in PostgreSQL's text form.
+// Text returns the reference in PostgreSQL's text format.
 func (r Reference) Text(bytea bool) []byte {
 	if bytea {
 		return hex.AppendEncode([]byte(`\x`), []byte(r.String()))
@@ -92,15 +91,15 @@ func (r Reference) Text(bytea bool) []byte {
 	return []byte(r.String())
 }
 
-// reading is the SQL that gives a column's values, large ones too. Its functions are the shadow's.
+// reading returns SQL that resolves the references in a column. Package shadow defines the function.
 func reading(column, typ string) string {
 	return ValueFunctions[typ] + "(" + column + ")"
 }
 
-// compared is the SQL by which rows are compared on a column that may have references: those of its large values. Rows
-// that releases before format 4 have stored hold such values themselves.
+// compared returns SQL for comparing a column that may hold references. Large values that releases before format 4
+// stored inline are converted to their references.
 func compared(column, typ string) string {
-	first, next := duckdb.Quote(mark), duckdb.Quote(mark[:len(mark)-1]+"!") // whatever begins with mark lies between them
+	first, next := duckdb.Quote(mark), duckdb.Quote(mark[:len(mark)-1]+"!") // bounds of all values with the prefix
 	sum := fmt.Sprintf("%s || sha256(%s) || printf('%%016x', %s(%[2]s))", first, column, sizeFunctions[typ])
 	if typ == "BLOB" {
 		first, next, sum = "encode("+first+")", "encode("+next+")", "encode("+sum+")"
@@ -109,7 +108,7 @@ func compared(column, typ string) string {
 		"%[2]s END", sizeFunctions[typ], column, Large, first, next, referenceSize, sum)
 }
 
-// keyed is what some columns of a generation are compared by in a relation. Those in large may have references.
+// keyed returns the comparison expressions for some columns of a relation. Columns in large may hold references.
 func (g *Generation) keyed(alias string, cols, large []int) []string {
 	parts := make([]string, len(cols))
 	for i, j := range cols {
@@ -120,7 +119,7 @@ func (g *Generation) keyed(alias string, cols, large []int) []string {
 	return parts
 }
 
-// match compares two relations on some columns of the current generation. A key has no NULL.
+// match returns SQL that compares two relations on non-null columns of the current generation.
 func (t *Table) match(a, b string, cols []int) string {
 	g := t.Current()
 	parts := g.keyed(a, cols, t.large(g))
@@ -130,13 +129,12 @@ func (t *Table) match(a, b string, cols []int) string {
 	return strings.Join(parts, " AND ")
 }
 
-// sizeFunctions give how many bytes a value has, by its column's type.
 var sizeFunctions = map[string]string{"VARCHAR": "strlen", "BLOB": "octet_length"}
 
-// ValueFunctions are the SQL functions that put large values in the place of their references, by the columns' types.
+// ValueFunctions maps column types to the SQL functions that resolve references.
 var ValueFunctions = map[string]string{"VARCHAR": "large_text", "BLOB": "large_bytes"}
 
-// large lists the columns of a generation that may have references.
+// large lists the columns of a generation that may hold references.
 func (t *Table) large(g *Generation) (cols []int) {
 	for i, c := range t.ShapeVersion(g.Version).Columns {
 		if ValueFunctions[g.Types[i]] != "" && slices.Contains(t.Large, c.Name) {
@@ -146,7 +144,6 @@ func (t *Table) large(g *Generation) (cols []int) {
 	return cols
 }
 
-// column is the SQL that reads a column out of a generation's tables.
 func (t *Table) column(g *Generation, i int) string {
 	c := fmt.Sprintf("c%d", i)
 	if slices.Contains(t.large(g), i) {
@@ -155,7 +152,7 @@ func (t *Table) column(g *Generation, i int) string {
 	return c
 }
 
-// read is a SELECT of the current generation's columns with large values in the place of their references.
+// read wraps a SELECT of the current generation so that it resolves references.
 func (t *Table) read(rows string) string {
 	g := t.Current()
 	var columns []string
@@ -168,12 +165,12 @@ func (t *Table) read(rows string) string {
 	return "SELECT * REPLACE (" + strings.Join(columns, ", ") + ") FROM (" + rows + ")"
 }
 
-// show gives the statement that makes the view of the current rows.
+// show returns the statement that creates the view of the current rows.
 func (t *Table) show(rows string) string {
 	return "CREATE OR REPLACE VIEW " + t.Stored().View + " AS " + t.read(rows)
 }
 
-// Referring is what to select the current rows from as they are stored, with references to large values.
+// Referring returns a FROM item for the current rows with unresolved references.
 func (t *Table) Referring() string {
 	if len(t.Large) == 0 {
 		return t.Stored().View
@@ -181,12 +178,12 @@ func (t *Table) Referring() string {
 	return "(" + t.current() + ")"
 }
 
-// Refers says that some columns of a shape may have references already.
+// Refers reports whether all the given columns are already marked as holding references.
 func (t *Table) Refers(rel *change.Relation, cols []int) bool {
 	return !slices.ContainsFunc(cols, func(i int) bool { return !slices.Contains(t.Large, rel.Columns[i].Name) })
 }
 
-// Refer notes that some columns of a shape have references from now on, in the open transaction.
+// Refer marks columns as holding references, in the open transaction.
 func (t Writer) Refer(rel *change.Relation, cols []int) error {
 	if t.Refers(rel, cols) {
 		return nil
@@ -198,7 +195,7 @@ func (t Writer) Refer(rel *change.Relation, cols []int) error {
 	return t.ShowLarge()
 }
 
-// ShowLarge has the view of the current rows show large values.
+// ShowLarge makes the view of the current rows resolve references.
 func (t Writer) ShowLarge() error {
 	if len(t.Large) == 0 || len(t.Gens) == 0 {
 		return nil
@@ -206,7 +203,7 @@ func (t Writer) ShowLarge() error {
 	return t.w.Exec(t.show(t.current()))
 }
 
-// References lists the SELECTs of the references that a table's rows have.
+// References returns SELECTs of all references in the table's rows.
 func (t *Table) References() (all []string) {
 	for n := range t.Gens {
 		g := &t.Gens[n]

@@ -14,17 +14,16 @@ import (
 	"foreshadow/sql/result"
 )
 
-// Relabeling gives some values the text that the catalog has for them now, wherever they stand in a value of another
-// type. It is stored as JSON.
+// Relabeling maps values to their current text in the catalog, also inside container types. It is stored as JSON.
 type Relabeling struct {
-	Texts map[uint32]map[string]string // by type: the old text and the new one
+	Texts map[uint32]map[string]string // by type, from old text to new text
 	Made  map[uint32]change.Made
-	Was   map[uint32]change.Made     `json:",omitempty"` // composites that had other attributes
-	Now   map[uint32]map[string]bool `json:"-"`          // texts that stand for a value now, and stay
+	Was   map[uint32]change.Made     `json:",omitempty"` // former attributes of changed composites
+	Now   map[uint32]map[string]bool `json:"-"`          // texts that are currently valid and must not be mapped
 	met   func(uint32, string)       // see Has
 }
 
-// Back gives the values the texts that they had before. Attributes that a composite has lost come back as NULL.
+// Back returns the reverse relabeling. Dropped attributes of a composite come back as NULL.
 func (r *Relabeling) Back() *Relabeling {
 	b := &Relabeling{Texts: map[uint32]map[string]string{}, Made: maps.Clone(r.Made), Was: map[uint32]change.Made{}}
 	for typ, pairs := range r.Texts {
@@ -40,7 +39,7 @@ func (r *Relabeling) Back() *Relabeling {
 	return b
 }
 
-// Affects says that a type is one of those whose texts change, or is made of one.
+// Affects reports whether the texts of a type, or of a type that it contains, change.
 func (r *Relabeling) Affects(typ uint32) bool {
 	if len(r.Texts[typ]) > 0 || r.Was[typ].Kind != 0 {
 		return true
@@ -53,7 +52,7 @@ func (r *Relabeling) Affects(typ uint32) bool {
 	return false
 }
 
-// Value gives a value's text as the primary writes it now.
+// Value returns a value's text as the primary now prints it.
 func (r *Relabeling) Value(typ uint32, text string) string {
 	s, ok := r.Texts[typ][text]
 	if r.met != nil && r.Texts[typ] != nil {
@@ -72,7 +71,7 @@ func (r *Relabeling) Value(typ uint32, text string) string {
 	case 'a':
 		return r.items(text, "{},", func(int) uint32 { return m.Of[0] })
 	case 'm':
-		var b strings.Builder // ranges stand in braces without quotes
+		var b strings.Builder // the ranges in a multirange are not quoted
 		for i := 0; i < len(text); {
 			n := rangeEnd(text[i:])
 			if n == 0 {
@@ -98,7 +97,7 @@ func (r *Relabeling) Value(typ uint32, text string) string {
 	})
 }
 
-// Has says that a value has a wanted text within it, of one of the types whose texts change.
+// Has reports whether a value contains a wanted text of a relabeled type.
 func (r *Relabeling) Has(typ uint32, text string, wanted func(typ uint32, text string) bool) (found bool) {
 	search := *r
 	search.met = func(typ uint32, text string) { found = found || wanted(typ, text) }
@@ -106,7 +105,7 @@ func (r *Relabeling) Has(typ uint32, text string, wanted func(typ uint32, text s
 	return found
 }
 
-// Row gives a row that came with old texts in some columns those of now.
+// Row returns a copy of a row with the given columns relabeled.
 func (r *Relabeling) Row(rel *change.Relation, cols []int, row []change.Value) []change.Value {
 	if cols == nil || row == nil {
 		return row
@@ -120,8 +119,7 @@ func (r *Relabeling) Row(rel *change.Relation, cols []int, row []change.Value) [
 	return row
 }
 
-// composite gives a value the attributes that its type has now: new ones are NULL. A text that does not have those of
-// before is left alone.
+// composite converts a value to its type's current attributes; new ones are NULL. Other layouts are left unchanged.
 func (r *Relabeling) composite(text string, was, now change.Made) string {
 	var items []string
 	rest := strings.TrimSuffix(text, ")")
@@ -145,7 +143,7 @@ func (r *Relabeling) composite(text string, was, now change.Made) string {
 	return "(" + strings.Join(out, ",") + ")"
 }
 
-// rangeEnd is how long the range at the beginning of a text is; 0 is none.
+// rangeEnd returns the length of the range at the start of text, or 0.
 func rangeEnd(text string) int {
 	if text[0] != '(' && text[0] != '[' {
 		return 0
@@ -166,8 +164,8 @@ func rangeEnd(text string) int {
 	return 0
 }
 
-// items rewrites the items of an array, a composite value or a range, whose text is structured by some characters.
-// typ tells the type of the n-th.
+// items relabels the elements of an array, composite or range. structure holds the delimiters, and typ returns the type
+// of element n.
 func (r *Relabeling) items(text, structure string, typ func(n int) uint32) string {
 	var b strings.Builder
 	if dims := strings.IndexByte(text, '='); structure[0] == '{' && text[0] == '[' && dims > 0 { // [2:4]={...}
@@ -196,7 +194,7 @@ func (r *Relabeling) items(text, structure string, typ func(n int) uint32) strin
 	return b.String()
 }
 
-// nextItem takes the item at the beginning of a text: as it stands, and without its quotes.
+// nextItem returns the element at the start of text, both verbatim and unquoted.
 func nextItem(text, structure string) (item, plain string, quoted bool) {
 	var b strings.Builder
 	within := false
@@ -221,7 +219,7 @@ func nextItem(text, structure string) (item, plain string, quoted bool) {
 	return text, b.String(), quoted
 }
 
-// quoteItem writes an item as PostgreSQL does: quotes are escaped by a backslash in an array, and doubled elsewhere.
+// quoteItem quotes an element as PostgreSQL does: quotes are backslash-escaped in an array, and doubled elsewhere.
 func quoteItem(s, structure string) string {
 	array := structure[0] == '{'
 	if s != "" && !strings.ContainsAny(s, structure+"\"\\ \t\n\r\v\f") && !(array && strings.EqualFold(s, "NULL")) {
@@ -290,10 +288,9 @@ func relabelColumn(w *duckdb.Conn, table string, k int, typ uint32, r *Relabelin
 	return w.Exec(fmt.Sprintf("UPDATE %s SET c%d = r.c1 FROM %s WHERE %[1]s.c%[2]d = r.c0", table, k, changed.SQL("r")))
 }
 
-// errFound ends a search.
 var errFound = errors.New("a text was found")
 
-// Has is Relabeling.Has for the current rows, and for those that began after a position.
+// Has applies Relabeling.Has to the current rows and to the versions created after an LSN.
 func (t Writer) Has(r *Relabeling, after history.LSN, wanted func(typ uint32, text string) bool) (bool, error) {
 	for k, c := range t.Shape().Columns {
 		if t.Current().Types[k] != "VARCHAR" || !r.Affects(c.TypeOID) {

@@ -20,7 +20,6 @@ type Rows struct {
 	Types []string
 }
 
-// typeOf is the DuckDB type of a column, "" if there is none of that name.
 func (r *Rows) typeOf(column string) string {
 	if i := slices.Index(r.Names, column); i >= 0 {
 		return r.Types[i]
@@ -28,7 +27,7 @@ func (r *Rows) typeOf(column string) string {
 	return ""
 }
 
-// Rows gives the SELECT of the table's own rows, whatever its partitions and child tables have.
+// Rows returns the SELECT of the table's rows, excluding partitions and child tables.
 func (t History) Rows(p history.Ref) (Rows, error) {
 	lost := t.Lost != nil && p.AsOf != (history.AsOf{}) && !t.LostBefore(t.Expired)
 	if lost && !notAfter(p.AsOf, t.Lost.Looked) {
@@ -78,7 +77,7 @@ func (t History) Rows(p history.Ref) (Rows, error) {
 	return t.asOf(t.Epochs.at(at), at, false)
 }
 
-// reason is the table's note as it stands behind an error, if that says why it is not captured.
+// reason returns a suffix for errors that explains why the table is not captured, or "".
 func (t *Table) reason() string {
 	if !strings.HasPrefix(t.Note, "not captured") {
 		return ""
@@ -86,7 +85,6 @@ func (t *Table) reason() string {
 	return " (" + t.Note + ")"
 }
 
-// named lists a shape's columns as a generation keeps them.
 func named(rel *change.Relation, g *Generation) Rows {
 	var r Rows
 	for i, c := range rel.Columns {
@@ -95,7 +93,7 @@ func named(rel *change.Relation, g *Generation) Rows {
 	return r
 }
 
-// present gives the current rows without some columns. DuckDB plans for each that is named, whether it is read or not.
+// present selects the current rows without the unread columns, because each listed column costs planning time.
 func (t *Table) present(unread []string) (r Rows) {
 	left := make(map[string]bool, len(unread))
 	for _, name := range unread {
@@ -112,7 +110,6 @@ func (t *Table) present(unread []string) (r Rows) {
 	return r
 }
 
-// selected is what a SELECT has of a table's columns, of which there may be none.
 func selected(cols []string) string {
 	if len(cols) == 0 {
 		return "1"
@@ -120,7 +117,7 @@ func selected(cols []string) string {
 	return strings.Join(cols, ", ")
 }
 
-// list writes a form like "c%d, " for each of some columns.
+// list formats each column index with a pattern such as "c%d, ".
 func list(form string, cols []int) string {
 	var b strings.Builder
 	for _, c := range cols {
@@ -129,8 +126,8 @@ func list(form string, cols []int) string {
 	return b.String()
 }
 
-// asOf gives the rows that were there at a position: an epoch's generation has all of them, those that it ended since
-// and those that were current when it was left. They come with the columns of then, or with today's.
+// asOf selects the rows as of an LSN from the generation of epoch i. If then is set, they have the columns of that
+// time, and otherwise the current columns.
 func (t History) asOf(i int, at history.LSN, then bool) (Rows, error) {
 	g := &t.Gens[t.Epochs[i].N-1]
 	from, to, now := t.shapeOf(i), t.Shape(), t.Current()
@@ -151,8 +148,8 @@ func (t History) asOf(i int, at history.LSN, then bool) (Rows, error) {
 	return r, nil
 }
 
-// historic reads a column of the current shape out of an older generation. Where there was no such column, it is what
-// the primary gave to Rows that lived to see it added.
+// historic reads a current column from an older generation. An added column gets the value that the primary gave to
+// existing rows.
 func (t *Table) historic(from, to *change.Relation, g, now *Generation, k int) (string, error) {
 	c := &to.Columns[k]
 	j := origin(from, c)
@@ -172,11 +169,11 @@ func (t *Table) historic(from, to *change.Relation, g, now *Generation, k int) (
 	case now.Types[k] == "VARCHAR":
 		return pgText(t.column(g, j), g.Types[j]), nil
 	}
-	// a value that does not fit is an error: NULL would be a lie
+	// A value that does not fit must fail, not become NULL.
 	return fmt.Sprintf("CAST(%s AS %s)", t.column(g, j), now.Types[k]), nil
 }
 
-// beforeChrist gives PostgreSQL's text of a date or time as DuckDB reads it, which has BC behind the date.
+// beforeChrist converts the BC suffix of PostgreSQL's date or timestamp text to DuckDB's "(BC)" after the date.
 func beforeChrist(text, typ string) string {
 	day, before := strings.CutSuffix(text, " BC")
 	if !before || typ != "DATE" && !strings.HasPrefix(typ, "TIMESTAMP") {
@@ -189,13 +186,13 @@ func beforeChrist(text, typ string) string {
 	return date
 }
 
-// Snapshot is the commits that a snapshot shows: those up to a position, but for some.
+// Snapshot describes the commits that a snapshot shows: all up to an LSN, except for the hidden ones.
 type Snapshot struct {
 	UpTo   history.LSN
-	Hidden []history.LSN // in the order of the log
+	Hidden []history.LSN // in LSN order
 }
 
-// Contains gives the SQL that says, as 1 or 0, whether the commit in a column is visible.
+// Contains returns SQL that is 1 if the commit in a column is visible, and otherwise 0.
 func (v Snapshot) Contains(column string) string {
 	if len(v.Hidden) == 0 {
 		return fmt.Sprintf("(%s <= %d)::INTEGER", column, uint64(v.UpTo))
@@ -207,7 +204,7 @@ func (v Snapshot) Contains(column string) string {
 	return fmt.Sprintf("(%s <= %d AND %[1]s NOT IN (%[3]s))::INTEGER", column, uint64(v.UpTo), strings.Join(list, ", "))
 }
 
-// counted lists every version of a table's rows with how often it counts. Those of older generations had ended before.
+// counted selects each version with its count in a snapshot. Older generations ended earlier and are not read.
 func (t *Table) counted(v Snapshot) string {
 	cols := list("c%d, ", t.Current().places())
 	return t.read(fmt.Sprintf("SELECT * FROM (SELECT %[1]s%[2]s - CASE WHEN hi IS NULL THEN 0 ELSE %[3]s END AS times FROM "+
@@ -215,9 +212,8 @@ func (t *Table) counted(v Snapshot) string {
 		cols, v.Contains("lo"), v.Contains("hi"), t.uncompacted(t.Current()), uint64(v.UpTo), t.Stored().Past))
 }
 
-// unite joins tables' rows under the first one's column names. A column that one of them keeps as text comes as text
-// from all. same says that all must have the same columns, as partitions do; a child table may have more than its
-// parent.
+// unite returns the union of tables' rows with the first table's columns. A column that any table stores as text is
+// text in all. If same is set, all must have the same columns, as partitions do; a child table may have more.
 func unite(sets []Rows, same bool) (string, error) {
 	parts := make([]string, len(sets))
 	for n, r := range sets {
@@ -238,8 +234,8 @@ func unite(sets []Rows, same bool) (string, error) {
 	return strings.Join(parts, " UNION ALL "), nil
 }
 
-// InSnapshot gives the SELECT of the rows that a snapshot of the primary shows, all of whose position must be
-// stored. Its columns are c0, c1, ... and times: how often the row counts, which can be less than zero.
+// InSnapshot returns a SELECT of the rows that a snapshot of the primary shows. Everything up to its LSN must be
+// stored. The columns are c0, c1, ... and times: the row's count, which can be negative.
 func (t *Table) InSnapshot(s Snapshot) (string, error) {
 	begun := t.Epochs.begun(t.Current().N)
 	switch {
@@ -247,7 +243,7 @@ func (t *Table) InSnapshot(s Snapshot) (string, error) {
 		return "", sqlerr.New(sqlerr.ObjectNotInState, "the table is being copied from the primary")
 	case t.Dropped != 0:
 		return "", sqlerr.New(sqlerr.UndefinedTable, "the table was dropped on the primary")
-	case s.UpTo < begun || len(s.Hidden) > 0 && s.Hidden[0] <= begun: // columns were changed since, or just before
+	case s.UpTo < begun || len(s.Hidden) > 0 && s.Hidden[0] <= begun: // the columns changed after or just before the snapshot
 		return "", ErrMoved
 	case t.hidden(history.AsOf{LSN: s.UpTo}) != nil || len(s.Hidden) > 0 && t.Filter != nil && s.Hidden[0] <= t.Filter.LSN:
 		return "", ErrMoved
@@ -255,10 +251,10 @@ func (t *Table) InSnapshot(s Snapshot) (string, error) {
 	return t.counted(s), nil
 }
 
-// ErrMoved says that a table's rows in a snapshot can no longer be told: take another one.
-var ErrMoved = errors.New("the table's rows in this snapshot cannot be told any more")
+// ErrMoved means that a table's rows in a snapshot can no longer be determined. Retry with a new snapshot.
+var ErrMoved = errors.New("the table's rows in this snapshot can no longer be determined")
 
-// Summary is the SELECT of the table's row in foreshadow.tables.
+// Summary returns the SELECT of the table's row in foreshadow.tables.
 func (t *Table) Summary(merged history.LSN) string {
 	rel := t.Shape()
 	old := ""
@@ -279,7 +275,7 @@ func (t *Table) Summary(merged history.LSN) string {
 var identityNames = map[change.Identity]string{change.IdentityDefault: "default", change.IdentityFull: "full",
 	change.IdentityIndex: "index", change.IdentityNothing: "nothing"}
 
-// remark says, as an SQL literal, what a reader of the table must know.
+// remark returns the table's notes as an SQL literal.
 func (t *Table) remark() string {
 	var notes []string
 	if t.Note != "" {
@@ -292,7 +288,7 @@ func (t *Table) remark() string {
 		notes = append(notes, "kept as text: "+strings.Join(t.AsText, ", "))
 	}
 	if t.Octal {
-		notes = append(notes, "has text that is no UTF-8, whose bytes are shown in octal digits")
+		notes = append(notes, "has text that is not valid UTF-8, whose bytes are shown in octal digits")
 	}
 	if t.Unknown > 0 {
 		notes = append(notes, fmt.Sprintf("%d large values of its changes are not known", t.Unknown))

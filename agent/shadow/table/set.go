@@ -11,10 +11,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Set is all tables that were captured, by their OIDs.
+// Set holds all tables that were ever captured, by OID.
 type Set map[uint32]*Table
 
-// Copy is the tables as they are, whatever is done to them after it.
+// Copy returns a snapshot of the set that later changes do not affect.
 func (s Set) Copy() Set {
 	all := make(Set, len(s))
 	for oid, t := range s {
@@ -25,8 +25,8 @@ func (s Set) Copy() Set {
 	return all
 }
 
-// Rows gives the SELECT of a relation's rows: with those of its partitions and child tables, unless only its own are
-// wanted. It is empty when nothing is known of the relation.
+// Rows returns the SELECT of a relation's rows, including partitions and child tables unless r.Only is set. It returns
+// "" for an unknown relation.
 func (s Set) Rows(log Log, r history.Ref) (string, error) {
 	t := s[r.OID]
 	if t == nil || len(t.Gens) == 0 || t.Succeeded() {
@@ -49,7 +49,6 @@ func (s Set) Rows(log Log, r history.Ref) (string, error) {
 	return rows.withOID(t.OID, r).SQL, err
 }
 
-// withOID adds the column tableoid if it is asked for.
 func (r Rows) withOID(oid uint32, ref history.Ref) Rows {
 	if !ref.TableOID {
 		return r
@@ -58,8 +57,7 @@ func (r Rows) withOID(oid uint32, ref history.Ref) Rows {
 		append(slices.Clip(r.Names), "tableoid"), append(slices.Clip(r.Types), "UINTEGER")}
 }
 
-// partitioned gives the SELECT of a partitioned table: the rows of its parts, by the columns' names. It is empty when
-// no table is or was a part of it.
+// partitioned returns the union of a table's partitions, matched by column name, or "" if it never had any.
 func (s Set) partitioned(log Log, r history.Ref) (string, error) {
 	parts, show, err := s.partitionsAt(r.OID, r.AsOf)
 	if err != nil || len(parts) == 0 {
@@ -84,7 +82,6 @@ func (s Set) partitioned(log Log, r history.Ref) (string, error) {
 	return s.unite(log, show, r)
 }
 
-// unite gives the rows of several tables, as those of the relation that was asked for.
 func (s Set) unite(log Log, tables []*Table, r history.Ref) (string, error) {
 	all := make([]Rows, len(tables))
 	for n, t := range tables {
@@ -103,7 +100,7 @@ func (s Set) unite(log Log, tables []*Table, r history.Ref) (string, error) {
 	return unite(all, tables[0].OID != r.OID)
 }
 
-// PartsOf lists the tables that are or were parts of a partitioned one.
+// PartsOf lists the current and former partitions and children of a table.
 func (s Set) PartsOf(oid uint32) []*Table {
 	var parts []*Table
 	for _, t := range s {
@@ -115,11 +112,11 @@ func (s Set) PartsOf(oid uint32) []*Table {
 	return parts
 }
 
-// partsAt lists the tables that are or were parts of a partitioned one, and those that were at a time.
+// partsAt returns all current and former partitions of a table, and in show those at a point in time.
 func (s Set) partsAt(oid uint32, at history.AsOf) (parts, show []*Table, err error) {
 	for _, t := range s {
 		if t.Forgotten() && t.WasPartOf(oid) && at != (history.AsOf{}) && !notBefore(at, t.gone()) {
-			return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when a partition was dropped whose past has "+
+			return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when a partition was dropped whose history has "+
 				"expired", precise(t.DroppedTime)).WithHint("Use a later AS OF time.")
 		}
 	}
@@ -136,7 +133,7 @@ func (s Set) partsAt(oid uint32, at history.AsOf) (parts, show []*Table, err err
 	return parts, show, nil
 }
 
-// model picks a part whose columns are the parent's: a present one's surely are.
+// model picks a partition with the parent's columns, preferring one that still exists.
 func model(parts []*Table) *Table {
 	if i := slices.IndexFunc(parts, func(t *Table) bool { return t.Dropped == 0 }); i >= 0 {
 		return parts[i]
@@ -144,7 +141,7 @@ func model(parts []*Table) *Table {
 	return parts[0]
 }
 
-// At tells which table had a name at a time, and with which columns; nil when none that was captured had it.
+// At returns the table that had a name at a point in time, with its columns, or nil if no captured table had the name.
 func (s Set) At(log Log, p Parents, n history.Named, a history.AsOf) (*history.Shape, error) {
 	if n.OID != 0 {
 		if t := s[n.OID]; t != nil && len(t.Epochs) > 0 {
@@ -166,7 +163,6 @@ func (s Set) At(log Log, p Parents, n history.Named, a history.AsOf) (*history.S
 	return nil, nil
 }
 
-// described is what those who read a table must know of a shape.
 func (t *Table) described(rel *change.Relation) *history.Shape {
 	s := &history.Shape{OID: rel.OID, Schema: rel.Schema, Name: rel.Name, Generated: t.generated()}
 	for _, c := range rel.Columns {
@@ -176,7 +172,6 @@ func (t *Table) described(rel *change.Relation) *history.Shape {
 	return s
 }
 
-// at is the table's shape at a time within its history.
 func (t History) at(a history.AsOf) (*history.Shape, error) {
 	_, i, err := t.within(a)
 	if err != nil {
@@ -187,8 +182,7 @@ func (t History) at(a history.AsOf) (*history.Shape, error) {
 	return shape, nil
 }
 
-// namedAt looks for the table that had a name at a time. The history of one that has had it since may begin too late:
-// that is then the error.
+// namedAt finds the table that had a name at a point in time. It fails if a candidate's history begins too late.
 func (s Set) namedAt(log Log, schema, name string, a history.AsOf) (found *history.Shape, failed error) {
 	for _, t := range s {
 		if len(t.Epochs) == 0 || !t.Had(schema, name) {
@@ -210,8 +204,7 @@ func (s Set) namedAt(log Log, schema, name string, a history.AsOf) (found *histo
 	return nil, failed
 }
 
-// Relations gives the current shapes of the tables that can be read, sorted by their names; also of unlogged ones, if
-// these are wanted.
+// Relations returns the current definitions of the readable tables, sorted by name, optionally with unlogged ones.
 func (s Set) Relations(unlogged bool) []change.Relation {
 	return s.relations(func(t *Table) bool { return t.Synced && (!t.Unlogged || unlogged) })
 }
@@ -228,8 +221,8 @@ func (s Set) relations(wanted func(*Table) bool) (out []change.Relation) {
 	return out
 }
 
-// Reach is the latest position at which every table can be read: the last commit, or the reading of a table after it.
-// A copy counts once the stream has come as far: until then the other tables lack commits before it.
+// Reach returns the latest LSN at which every table can be read: the last commit, or a later copy or renewal. A copy
+// counts only once the stream has reached it, because the other tables lack commits until then.
 func (s Set) Reach(commit Mark, stream history.LSN) Mark {
 	for _, t := range s {
 		e := t.Epochs.Last()
@@ -249,8 +242,7 @@ func (s Set) Reach(commit Mark, stream history.LSN) Mark {
 	return commit
 }
 
-// Events gives the changes of the tables' shapes since capture began, oldest first, each under the name that its
-// table had after it.
+// Events returns the schema changes since capture began, oldest first. Each uses the table's name after the change.
 func (s Set) Events() (began Mark, events []forecast.SchemaEvent) {
 	for _, t := range s {
 		if len(t.Epochs) > 0 && (began == Mark{} || began.After(t.Epochs[0].In)) {
@@ -270,7 +262,7 @@ func (s Set) Events() (began Mark, events []forecast.SchemaEvent) {
 	return began, events
 }
 
-// Names gives the names of some of the tables.
+// Names returns the sorted names of the selected tables.
 func (s Set) Names(which func(*Table) bool) (names []string) {
 	for _, t := range s {
 		if len(t.Epochs) > 0 && which(t) {

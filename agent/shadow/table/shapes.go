@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// SameShape compares what the stream tells of two shapes.
+// SameShape reports whether two definitions have the same name, replica identity and columns.
 func SameShape(a, b *change.Relation) bool {
 	if a.Schema != b.Schema || a.Name != b.Name || a.Identity != b.Identity {
 		return false
@@ -20,7 +20,7 @@ func SameShape(a, b *change.Relation) bool {
 	})
 }
 
-// alike compares what a reader sees of two shapes.
+// alike reports whether two definitions look the same to a reader.
 func alike(a, b *change.Relation) bool {
 	return a.Schema == b.Schema && a.Name == b.Name &&
 		slices.EqualFunc(a.Columns, b.Columns, func(x, y change.Column) bool {
@@ -28,7 +28,7 @@ func alike(a, b *change.Relation) bool {
 		})
 }
 
-// Keys gives the places of the key columns; none means that rows have no key, or that the whole row is it.
+// Keys returns the indexes of the key columns, or nil if there is no key or the whole row is the key.
 func Keys(rel *change.Relation) []int {
 	if rel.Identity == change.IdentityFull {
 		return nil
@@ -36,8 +36,8 @@ func Keys(rel *change.Relation) []int {
 	return PrimaryKey(rel)
 }
 
-// PrimaryKey gives the places of the columns by which a row is shown: those of keys or, where the whole row is the
-// key, of the primary key, if any.
+// PrimaryKey returns the indexes of the columns that name a row: its key, or the primary key under REPLICA IDENTITY
+// FULL.
 func PrimaryKey(rel *change.Relation) []int {
 	var k []int
 	for i, c := range rel.Columns {
@@ -48,21 +48,20 @@ func PrimaryKey(rel *change.Relation) []int {
 	return k
 }
 
-// identified says that updates and deletes of a table are sent.
+// identified reports whether a table's updates and deletes are streamed.
 func identified(rel *change.Relation) bool {
 	return rel.Identity == change.IdentityFull || Keys(rel) != nil
 }
 
-// QualifiedName is the qualified name of a shape.
+// QualifiedName returns schema.table, without quotes.
 func QualifiedName(rel *change.Relation) string { return rel.Schema + "." + rel.Name }
 
-// FieldType looks up how a column is carried.
+// FieldType returns a column's type.
 func FieldType(c *change.Column) types.Type { return types.Of(c.TypeOID, c.TypMod) }
 
-// Numbered gives the columns of a stream's shape their numbers where the catalog had moved on before they could be
-// looked up. A number is never used twice, so the columns that the table had before and still had later were there in
-// between: when there are as many, they are the same, in the same order. Of a table that was dropped the catalog tells
-// nothing: columns of the same names and types are taken for the same.
+// Numbered infers the attribute numbers of a streamed definition when the catalog changed before they could be read.
+// Numbers are never reused, so columns that existed both before and later also existed in between. If their count
+// matches, they are the same columns in the same order. For a dropped table, columns are matched by name and type.
 func Numbered(rel, before *change.Relation) *change.Relation {
 	var kept []change.Column
 	gone := rel.Later == nil && slices.ContainsFunc(rel.Columns, func(c change.Column) bool { return unnumbered(&c) })
@@ -99,7 +98,7 @@ func Risky(g *Generation) []int {
 	return cols
 }
 
-// stillText names the columns that are kept as text in a new shape: they may have other names there.
+// stillText maps column names from one definition to the next, following renames.
 func stillText(names []string, from, to *change.Relation) []string {
 	var out []string
 	for i := range to.Columns {
@@ -119,8 +118,8 @@ func union(a, b []string) []string {
 	return a
 }
 
-// carry says where each column of a new shape comes from: the place of an old column, or -1 for an added one.
-// It is nil when the columns are the same, and not ok when older rows' values cannot be known.
+// carry returns, for each new column, the index of its old column, or -1 if it was added. plan is nil if the columns
+// are the same. ok is false if the values of older rows cannot be derived.
 func carry(from, to *change.Relation) (plan []int, ok bool) {
 	plan = make([]int, len(to.Columns))
 	same := len(from.Columns) == len(to.Columns)
@@ -143,10 +142,9 @@ func carry(from, to *change.Relation) (plan []int, ok bool) {
 	return plan, true
 }
 
-// RowsKept says whether older rows still hold what is known of them, going by what the catalog showed before and
-// shows now. They do not where a rewrite came together with another change of a column, as with ALTER COLUMN TYPE ...
-// USING. plan is carry's; an added column has its default or NULL unless a rewrite has taken the default into the
-// rows, or the column is an old one, which was generated.
+// RowsKept reports whether older rows still have their known values, given two catalog traces and the plan from carry.
+// They do not if a rewrite coincided with a column change, as in ALTER COLUMN TYPE ... USING. An added column is also
+// unknown if a rewrite stored its default in the rows, or if it used to be a generated column.
 func RowsKept(was, now *change.Trace, plan []int, to *change.Relation) bool {
 	if was == nil || now == nil {
 		return true
@@ -165,7 +163,7 @@ func RowsKept(was, now *change.Trace, plan []int, to *change.Relation) bool {
 	return true
 }
 
-// Twins says that the stream cannot tell two different shapes apart: a column was dropped and made again.
+// Twins reports whether two definitions differ only in attribute numbers, because a column was dropped and re-added.
 func Twins(a, b *change.Relation) bool {
 	r := *a
 	r.Columns = slices.Clone(a.Columns)
@@ -175,18 +173,16 @@ func Twins(a, b *change.Relation) bool {
 	return SameShape(&r, b) && !SameShape(a, b)
 }
 
-// SchemaRenamed says that two shapes differ in nothing but their schema's name.
+// SchemaRenamed reports whether two definitions differ at most in their schema name.
 func SchemaRenamed(a, b *change.Relation) bool {
 	r := *a
 	r.Schema = b.Schema
 	return SameShape(&r, b)
 }
 
-// unnumbered says that it is not known which of the table's columns this is: one of the same name may be another one.
 func unnumbered(c *change.Column) bool { return c.AttNum == 0 }
 
-// origin finds an old column by its number in the catalog, which survives a rename, or by its name where a number is
-// not known.
+// origin finds an old column by attribute number, which survives a rename, or by name if a number is unknown.
 func origin(from *change.Relation, c *change.Column) int {
 	return slices.IndexFunc(from.Columns, func(o change.Column) bool {
 		if o.AttNum != 0 && c.AttNum != 0 {
@@ -196,7 +192,7 @@ func origin(from *change.Relation, c *change.Column) int {
 	})
 }
 
-// turned says what came with one of a table's epochs; first is when capture began.
+// turned returns the schema events that began epoch i. first is when capture began.
 func (t *Table) turned(i int, first Mark) []forecast.SchemaEvent {
 	to := t.shapeOf(i)
 	var out []forecast.SchemaEvent
@@ -237,7 +233,6 @@ func (t *Table) turned(i int, first Mark) []forecast.SchemaEvent {
 	return out
 }
 
-// events lists the changes of the table's name and columns since capture began, oldest first.
 func (t *Table) events(began Mark) (all []forecast.SchemaEvent) {
 	for i := range t.Epochs {
 		all = append(all, t.turned(i, began)...)

@@ -1,7 +1,6 @@
-// Package table is one captured table in DuckDB: its current rows, the versions that they replaced, and its name and
-// columns over time. It merges changes into them and gives the SQL that reads them, as of any time. agent/shadow calls
-// it, with the connection to write with and what it must know of the log; it has no lock, transaction or file of its
-// own.
+// Package table stores one captured table in DuckDB: its current rows, their history, and its name and columns over
+// time. It merges changes and generates the SQL that reads the table as of any time. agent/shadow supplies the
+// connection and the change log, and handles locking, transactions and files.
 package table
 
 import (
@@ -15,57 +14,56 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Table is what the shadow keeps of one captured table; it is stored as JSON and changes only together with what it
-// describes.
+// Table is the state of one captured table. It is stored as JSON, in the same transaction as the data it describes.
 type Table struct {
 	OID         uint32
-	Version     int32        // the shape of the current generation
+	Version     int32        // definition of the current generation
 	Gens        []Generation // oldest first; the last one is current
 	Synced      bool         // the current generation holds the table's rows
 	Since       history.LSN
 	SinceTime   time.Time
 	Filter      *Filter     `json:",omitempty"`
-	Await       []Xact      `json:",omitempty"` // transactions that the copy to come must see
+	Await       []Xact      `json:",omitempty"` // transactions that the next copy must see
 	Dropped     history.LSN `json:",omitempty"`
 	DroppedTime time.Time
 	Note        string `json:",omitempty"`
 	Unknown     int64  `json:",omitempty"`        // values that were not sent and could not be found
-	Delta       int64  `json:"Pending,omitempty"` // changes that are merged and not compacted
-	Merges      int64  `json:",omitempty"`        // how many there were beside it since its copy
-	// the last number of the journal that is merged, where others stand further back
+	Delta       int64  `json:"Pending,omitempty"` // rows in the delta tables
+	Merges      int64  `json:",omitempty"`        // merges into the delta tables since the last copy
+	// MergedN is the last merged journal record, if this table is ahead of others.
 	MergedN  int64         `json:"FoldedN,omitempty"`
 	Parts    []part        `json:",omitempty"` // oldest first
-	Octal    bool          `json:",omitempty"` // it has text that is no UTF-8
+	Octal    bool          `json:",omitempty"` // contains invalid UTF-8
 	AsText   []string      `json:",omitempty"` // columns with a value that their DuckDB type cannot hold
-	Large    []string      `json:",omitempty"` // columns, of any shape, with references to large values
-	Lost     *lost         `json:",omitempty"` // since when the rows are not known, while they are not
-	Gaps     []gap         `json:",omitempty"` // stretches of time in which the rows are not known
-	Member   string        `json:",omitempty"` // the key of its place in a publication
-	Expired  history.LSN   `json:",omitempty"` // changes up to it are not kept any more
-	Before   history.LSN   `json:",omitempty"` // changes up to it are of another table, which had the number before
-	Away     []Away        `json:",omitempty"` // oldest first
-	Left     history.LSN   `json:",omitempty"` // versions that had ended up to it are in Away
+	Large    []string      `json:",omitempty"` // columns, of any version, with references to large values
+	Lost     *lost         `json:",omitempty"` // set while the rows are unknown
+	Gaps     []gap         `json:",omitempty"` // past periods in which the rows are unknown
+	Member   string        `json:",omitempty"` // key of its publication membership
+	Expired  history.LSN   `json:",omitempty"` // changes up to this LSN have expired
+	Before   history.LSN   `json:",omitempty"` // changes up to this LSN belong to an earlier table with the same OID
+	Away     []Away        `json:",omitempty"` // offloaded history, oldest first
+	Left     history.LSN   `json:",omitempty"` // versions that ended by this LSN are in Away
 	Unlogged bool          `json:",omitempty"` // a materialized view or an unlogged table
-	Unfilled bool          `json:",omitempty"` // a materialized view without data
-	Renewed  Mark          // when the rows were last read again, where the log does not tell all of their changes
-	Trace    *change.Trace `json:",omitempty"` // as the catalog last showed it with the current shape
+	Unfilled bool          `json:",omitempty"` // an unpopulated materialized view
+	Renewed  Mark          // when the rows were last reread
+	Trace    *change.Trace `json:",omitempty"` // last catalog trace of the current definition
 	Epochs   Epochs        // oldest first
-	// the generated columns, which the table's rows do not have
+	// Generated lists the generated columns, which are not stored.
 	Generated []Generated `json:",omitempty"`
-	// the transaction that the current shape first came with, in a session
+	// Shaped is the transaction that first delivered the current definition in a session.
 	Shaped *Xact `json:",omitempty"`
 
-	Shapes  *Shapes // every one that the table had; they are stored apart
-	Used    Mark    // the last transaction or reading whose rows came in the current shape, of this process
-	Changed bool    // since the state was last stored
+	Shapes  *Shapes // all definitions; stored separately
+	Used    Mark    // last transaction or renewal with the current definition, in this process
+	Changed bool    // modified since it was last stored
 
 	seen       storage     // see Turned
-	rows       int64       // of Base when they were last counted, by this process
-	compaction *Compaction // the last one that began, of this process
-	fetchRows  int         // how many rows the next fetch of unchanged values may take; 0 is firstFetch
+	rows       int64       // last counted rows of Base, in this process
+	compaction *Compaction // last started compaction, in this process
+	fetchRows  int         // row limit of the next fetch; 0 = firstFetch
 }
 
-// storage is what the SELECT of the current rows depends on, of a table and of those that it is a part of.
+// storage holds the state on which the SELECT of the current rows of a table or its parents depends.
 type storage struct {
 	generations, memberships, left int
 	version                        int32
@@ -73,7 +71,7 @@ type storage struct {
 	dropped                        history.LSN
 }
 
-// Turned says that this may be another SELECT than when it was last asked.
+// Turned reports whether the SELECT of the current rows may have changed since the last call.
 func (t *Table) Turned() bool {
 	before := t.seen
 	t.seen = storage{len(t.Gens), len(t.Parts), 0, t.Version, t.Synced, t.Unfilled, t.Dropped}
@@ -85,20 +83,19 @@ func (t *Table) Turned() bool {
 	return t.seen != before
 }
 
-// Shapes are a table's names and columns: the first one is version 1.
+// Shapes lists a table's definitions. The first is version 1.
 type Shapes []change.Relation
 
-// Generation is one generation of a table's storage, as Stored names it. Its columns are c0, c1, ... in the order of
-// the shape; lo and hi are the commits that made and ended a version.
+// Generation is one set of storage tables; a column change or a new copy starts the next. Its columns are c0, c1, ...
+// in definition order. lo and hi are the commits that created and ended a row version.
 type Generation struct {
 	N       int
 	Version int32
-	Types   []string // DuckDB's, column by column
+	Types   []string // DuckDB type of each column
 }
 
-// Stored are a generation's tables in DuckDB: Base has the current rows, Past the versions that they replaced. Where
-// rows have keys, versions that are not compacted yet stand in Newer, and the keys of those that have ended meanwhile in
-// Ended; View is a view of the current rows, whatever is compacted of them.
+// Stored names a generation's DuckDB tables. Base holds the current rows and Past their history. Tables with a key also
+// have the delta tables Newer, for uncompacted versions, and Ended, for ended keys. View shows the current rows.
 type Stored struct{ Base, Past, Newer, Ended, View string }
 
 // Stored names a generation's tables.
@@ -107,8 +104,7 @@ func (g *Generation) Stored(oid uint32) Stored {
 	return Stored{"b" + n, "h" + n, "n" + n, "e" + n, "v" + n}
 }
 
-// Filter says which transactions a table's copy already holds: those visible in the snapshot it was read in.
-// It matters only for commits at or before LSN.
+// Filter is the snapshot of a table copy, and so identifies the transactions that the copy includes, up to LSN.
 type Filter struct {
 	LSN        history.LSN
 	Xmin, Xmax uint32
@@ -121,24 +117,25 @@ type Xact struct {
 	XID uint32
 }
 
-// gap is a stretch in which a table's rows are not known: after From, before To.
+// gap is a period in which a table's rows are unknown: after From and before To.
 type gap struct{ From, To Mark }
 
-// lost is since when a table's rows are not known: after Stored, if its columns turn out to be the same as before;
-// otherwise after Looked, when they were last seen so, because what changed them can have come before Stored without
-// being noticed. Missed says that changes passed the log by.
+// lost records since when a table's rows are unknown. If the columns turn out to be unchanged, this is after Stored.
+// Otherwise it is after Looked, the last poll with the old columns, because they may have changed unnoticed before
+// Stored. Missed is true if the stream missed changes.
 type lost struct {
 	Stored, Looked Mark
 	Missed         bool `json:",omitempty"`
 }
 
-// NewTable is a table of which nothing is known yet but its shapes, if any.
+// NewTable returns a table without storage.
 func NewTable(oid uint32, s *Shapes) *Table { return &Table{OID: oid, Shapes: s} }
 
-// Shape is the current one.
+// Shape returns the current definition.
 func (t *Table) Shape() *change.Relation { return t.ShapeVersion(t.Version) }
 
-// Latest is the current shape or, before the first copy, that of the last change; nil if there is none.
+// Latest returns the current definition or, before the first copy, the last streamed one. It returns nil if none
+// exists.
 func (t *Table) Latest() *change.Relation {
 	if version := cmp.Or(t.Version, int32(len(*t.Shapes))); version > 0 {
 		return t.ShapeVersion(version)
@@ -146,18 +143,18 @@ func (t *Table) Latest() *change.Relation {
 	return nil
 }
 
-// Had says that the table has or had a name.
+// Had reports whether the table has or had a name.
 func (t *Table) Had(schema, name string) bool {
 	had := func(rel *change.Relation) bool { return rel.Schema == schema && rel.Name == name }
 	return slices.ContainsFunc(t.Epochs, func(e Epoch) bool { return had(t.ShapeVersion(e.Version)) }) ||
 		len(t.Epochs) == 0 && len(*t.Shapes) > 0 && had(t.Latest())
 }
 
-// ShapeVersion is the shape with a number.
+// ShapeVersion returns the definition with a version number.
 func (t *Table) ShapeVersion(version int32) *change.Relation { return &(*t.Shapes)[version-1] }
 
-// Lose says that the rows are not known from now on, until they are copied again. stored is the last commit, looked
-// the last look at the catalog that showed the current shape.
+// Lose marks the rows as unknown until they are copied again. stored is the last commit, and looked is the last catalog
+// poll that showed the current definition.
 func (t *Table) Lose(stored, looked Mark) {
 	if t.Synced && t.Lost == nil {
 		since := Mark{LSN: t.Since, Time: t.SinceTime}
@@ -177,7 +174,7 @@ func (t *Table) Lose(stored, looked Mark) {
 	t.Synced, t.Changed = false, true
 }
 
-// Doubt says of rows that were lost that they have not been known since a look at the catalog already.
+// Doubt moves the start of a loss back to a catalog poll.
 func (t *Table) Doubt(looked Mark) {
 	if in := t.Epochs.Last().In; in.After(looked) {
 		looked = in
@@ -187,12 +184,12 @@ func (t *Table) Doubt(looked Mark) {
 	}
 }
 
-// SetLogged says that the log has the table's changes from now on, or has them no more; looked is the last look at the
-// catalog before that. It says whether there are rows that are not known from now on.
+// SetLogged records that the table became logged or unlogged after the catalog poll looked. It reports whether the
+// table had known rows, which are now unknown.
 func (t *Table) SetLogged(logged bool, looked Mark) (had bool) {
 	if had = t.Synced; had {
 		last := t.lastSeen(looked)
-		if logged { // what it had is from when it was last read
+		if logged { // its rows date from the last renewal
 			last = t.Renewed
 			if t.Used.After(last) {
 				last = t.Used
@@ -207,7 +204,7 @@ func (t *Table) SetLogged(logged bool, looked Mark) (had bool) {
 	return had
 }
 
-// found ends the stretch in which a table's rows were not known, with a copy that has these columns.
+// found ends a loss with a new copy, and returns the resulting gap.
 func (t *Table) found(old, now *change.Relation, at Mark) *gap {
 	if t.Lost == nil {
 		return nil
@@ -220,17 +217,17 @@ func (t *Table) found(old, now *change.Relation, at Mark) *gap {
 	return &g
 }
 
-// awaited is how many transactions a copy is held against: more than can be in the log at a time without being visible.
+// awaited is the number of transactions that a copy is checked against. Fewer can be streamed but invisible at once.
 const awaited = 1000
 
-// AwaitTx notes a transaction that changed a table whose copy is still to come.
+// AwaitTx records a transaction that changed the table before its copy.
 func (t *Table) AwaitTx(tx *change.Tx) {
 	if n := len(t.Await); n == 0 || t.Await[n-1].LSN != tx.CommitLSN {
 		t.Await = append(t.Await[max(0, n-awaited):], Xact{tx.CommitLSN, tx.XID})
 	}
 }
 
-// Holds says whether a transaction's changes are already in the copy.
+// Holds reports whether the copy already includes a transaction's changes.
 func (f *Filter) Holds(lsn history.LSN, xid uint32) bool {
 	if f == nil || lsn > f.LSN {
 		return false
@@ -241,10 +238,10 @@ func (f *Filter) Holds(lsn history.LSN, xid uint32) bool {
 	return int32(xid-f.Xmax) < 0 && !slices.Contains(f.Xip, xid)
 }
 
-// Current is the generation that has the current rows.
+// Current returns the generation that has the current rows.
 func (t *Table) Current() *Generation { return &t.Gens[len(t.Gens)-1] }
 
-// Stored names what the current generation consists of.
+// Stored names the current generation's tables.
 func (t *Table) Stored() Stored { return t.Current().Stored(t.OID) }
 
 // Writer changes a table in the transaction that is open on its connection.
@@ -253,14 +250,14 @@ type Writer struct {
 	w *duckdb.Conn
 }
 
-// Writer gives what changes the table, through a connection.
+// Writer returns a Writer that uses the connection w.
 func (t *Table) Writer(w *duckdb.Conn) Writer { return Writer{t, w} }
 
-// History answers what a table was like at a time.
+// History reads a table as of a point in time.
 type History struct {
 	*Table
 	log Log
 }
 
-// History gives what answers for the past.
+// History returns the table's History.
 func (t *Table) History(log Log) History { return History{t, log} }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// asText writes a value as PostgreSQL does.
+// asText returns SQL that casts a value to text, with timestamps in PostgreSQL's format.
 func asText(col, typ string) string {
 	zone := ""
 	if typ == "TIMESTAMPTZ" {
@@ -18,8 +18,7 @@ func asText(col, typ string) string {
 		"replace(%[1]s::VARCHAR, ' (BC)', '') || '%[2]s BC' ELSE %[1]s::VARCHAR || '%[2]s' END", col, zone)
 }
 
-// outText writes a value as text from which inText gets it back. Only an interval would lose something in DuckDB's
-// own: it goes in its three parts.
+// outText returns SQL for a text that inText converts back losslessly. Intervals are split into their three parts.
 func outText(c, typ string) string {
 	if typ == "INTERVAL" {
 		return fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN concat_ws(' ', datepart('year', %[1]s) * 12 + "+
@@ -38,8 +37,8 @@ func inText(c, typ string) string {
 	return fmt.Sprintf("%s::%s", c, typ)
 }
 
-// Differing counts rows that are there with different signs, as text; those that are equal on both sides fall away.
-// Equal is what PostgreSQL prints alike.
+// Differing returns SQL that sums the signed counts n of equal rows, and selects the nonzero ones as text. Rows are
+// equal if PostgreSQL prints them alike.
 func (g *Generation) Differing(rows string) string {
 	var texts, same, whole string
 	for i, typ := range g.Types {
@@ -48,7 +47,7 @@ func (g *Generation) Differing(rows string) string {
 		switch typ {
 		case "FLOAT", "DOUBLE", "INTERVAL":
 			key, text = outText(c, typ), fmt.Sprintf("k%d", i)
-		case "VARCHAR", "BLOB": // of as few values as possible: what first keeps cannot go to disk
+		case "VARCHAR", "BLOB": // aggregate few values, because first() cannot spill to disk
 			key, text = compared(c, typ), outText(fmt.Sprintf("coalesce(%s, k%d)", c, i), typ)
 			whole += fmt.Sprintf("first(nullif(%s, k%[2]d)) AS %[1]s, ", c, i)
 		}
@@ -58,7 +57,7 @@ func (g *Generation) Differing(rows string) string {
 		texts, list("k%d, ", g.places()), whole, same, rows)
 }
 
-// pgText prints a value of a DuckDB type as PostgreSQL does.
+// pgText returns SQL that prints a DuckDB value as PostgreSQL does.
 func pgText(col, typ string) string {
 	switch typ {
 	case "VARCHAR":
@@ -82,7 +81,7 @@ func pgText(col, typ string) string {
 	return asText(col, typ)
 }
 
-// jsonText prints one value as JSON; NULL stays NULL.
+// jsonText returns SQL that prints a value as JSON. NULL stays NULL.
 func jsonText(col, typ string, form jsonForm) string {
 	text := pgText(col, typ)
 	quoted := "to_json(" + text + ")::VARCHAR"

@@ -10,17 +10,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Mark is a time at which the primary's catalog was seen, by position and by clock.
+// Mark is a point in time on the primary, as both an LSN and a clock time.
 type Mark struct {
 	LSN  history.LSN
 	Time time.Time
 }
 
-// After says that a mark is later than another one; the clock goes on while the log stands still.
+// After reports whether m is later than o. The time breaks ties, because it advances while the WAL is idle.
 func (m Mark) After(o Mark) bool { return m.LSN > o.LSN || m.LSN == o.LSN && m.Time.After(o.Time) }
 
-// notAfter says that a point in time is not after a mark. As a position PostgreSQL tells the byte after the last one
-// that its log has.
+// notAfter reports whether a point in time is not after a mark. PostgreSQL reports the LSN after the last WAL byte.
 func notAfter(a history.AsOf, m Mark) bool {
 	if a.Time.IsZero() {
 		return a.LSN <= m.LSN+1
@@ -35,23 +34,23 @@ func notBefore(a history.AsOf, m Mark) bool {
 	return !a.Time.Before(m.Time)
 }
 
-// Log is what a table must know of the change log to find a point in time in its own history.
+// Log is the access to the change log that a table needs to resolve a point in time.
 type Log struct {
-	Read   Read               // what is committed of it
-	Commit history.LSN        // the last one that is stored
-	End    func() history.LSN // the last position that may be asked for
-	Fetch  func(*Away) string // the table function that reads a file, which is fetched before the query begins
+	Read   Read               // reads the committed change log
+	Commit history.LSN        // the last stored commit
+	End    func() history.LSN // the last LSN that may be queried
+	Fetch  func(*Away) string // returns SQL that reads a file, and has the file fetched
 }
 
-// disorder is by how much commit times can be out of the log's order while the primary's clock is right.
+// disorder is how far commit times can be out of LSN order while the primary's clock is correct.
 const disorder = time.Minute
 
-// Read reads rows by a statement. All of them should see the same log.
+// Read runs a query. All calls should see the same state of the change log.
 type Read func(sql string, args ...any) ([][]any, error)
 
-// LastCommit finds the last commit at or before a time, in the log's order; it is zero if there is none. Where commit times
-// are far out of order the clock was wrong, and the fewest commits are taken to have a wrong time. The time that comes with
-// it is the latest of what had committed by then.
+// LastCommit returns the last commit, in LSN order, at or before a time, or zero. If commit times are far out of order,
+// the clock was wrong, and as few commits as possible are assumed to have a wrong time. The returned time is the latest
+// commit time up to that LSN.
 func LastCommit(read Read, at time.Time) (Mark, error) {
 	m, disordered, err := lastCommit(read, at)
 	if err != nil || !disordered {
@@ -60,16 +59,15 @@ func LastCommit(read Read, at time.Time) (Mark, error) {
 	return marked(read(disorderedSQL, at, at.Add(disorder), time.Now()))
 }
 
-// SurelyCommitted is LastCommit for what cannot be undone: no commit counts that follows one of a later time, unless that
-// lies in the future.
+// SurelyCommitted is a conservative LastCommit for irreversible actions. It excludes commits that follow one with a
+// later time, unless that time is in the future.
 func SurelyCommitted(read Read, at time.Time) (Mark, error) {
 	m, _, err := lastCommit(read, at)
 	return m, err
 }
 
-// lastCommit reads only the part of the log around the time, however long the log is. DuckDB passes over row groups by their
-// least and greatest values, but only for a constant and for the first row of an order, so each bound is found by a statement
-// of its own.
+// lastCommit reads only the part of the change log around a time. DuckDB skips row groups by their minimum and maximum,
+// but only for a constant bound or a top-1 query, so each bound is found by a separate statement.
 func lastCommit(read Read, at time.Time) (m Mark, disordered bool, err error) {
 	bound := func(otherwise history.LSN, sql string, args ...any) uint64 {
 		var rows [][]any
@@ -83,7 +81,7 @@ func lastCommit(read Read, at time.Time) (m Mark, disordered bool, err error) {
 	}
 	later := bound(^history.LSN(0), "SELECT lsn FROM log WHERE commit_time > $1 AND commit_time <= $2 ORDER BY lsn LIMIT 1",
 		at.Add(disorder), time.Now())
-	// not of the view, which DuckDB would read from its beginning; what it has besides is older
+	// Avoid the view log, which DuckDB would scan from the start. Its extra rows are older.
 	near := bound(0, "SELECT lsn FROM changes WHERE commit_time <= $1 AND lsn < $2 ORDER BY commit_time DESC LIMIT 1", at, later)
 	if err != nil {
 		return m, false, err
@@ -97,10 +95,9 @@ func lastCommit(read Read, at time.Time) (m Mark, disordered bool, err error) {
 
 const lastRenewalSQL = "SELECT max(lsn), max(read_at) FROM renewals WHERE read_at <= $1"
 
-// LastRenewal is when any table was last read again and differed, at or before a time; zero if none was.
+// LastRenewal returns the last renewal that changed any table at or before a time, or zero.
 func LastRenewal(read Read, at time.Time) (Mark, error) { return marked(read(lastRenewalSQL, at)) }
 
-// marked is a row of a position and a time.
 func marked(rows [][]any, err error) (m Mark, _ error) {
 	if err == nil && rows[0][0] != nil {
 		m = Mark{LSN: history.LSN(rows[0][0].(int64)), Time: duckdb.Time(rows[0][1])}
@@ -114,30 +111,30 @@ var lastCommitSQL string
 //go:embed disordered.sql
 var disorderedSQL string
 
-// LastCommit is the position of the last commit at or before a time; 0 if there is none.
+// LastCommit returns the LSN of the last commit at or before a time, or 0.
 func (l Log) LastCommit(at time.Time) (history.LSN, error) {
 	m, err := LastCommit(l.Read, at)
 	return m.LSN, err
 }
 
-// empty says that there is no commit after a position, up to another one.
+// empty reports whether there is no commit after one LSN and up to another.
 func (l Log) empty(after, upTo history.LSN) (bool, error) {
 	rows, err := l.Read("SELECT 1 FROM log WHERE lsn > $1 AND lsn <= $2 LIMIT 1", uint64(after), uint64(upTo))
 	return len(rows) == 0, err
 }
 
-// Epoch is a stretch in which a table had one shape, kept in one generation: surely from In to Last. Between its Last
-// and the next one's In the columns changed, and it is not known when; a zero Last says that the epoch lasts.
+// Epoch is a period in which a table had one definition and one generation, certainly from In to Last. The definition
+// changed at an unknown time between Last and the next epoch's In. Last is zero for the current epoch.
 type Epoch struct {
 	Version  int32
 	N        int // the generation
 	In, Last Mark
 }
 
-// Epochs are a table's, oldest first.
+// Epochs lists a table's epochs, oldest first.
 type Epochs []Epoch
 
-// Last is the current one, nil before the first copy.
+// Last returns the current epoch, or nil before the first copy.
 func (all Epochs) Last() *Epoch {
 	if len(all) == 0 {
 		return nil
@@ -153,8 +150,7 @@ func (all Epochs) at(lsn history.LSN) int {
 	return i
 }
 
-// begun is the position at which a generation, or the first one after it that was in use, took over the rows; no bound
-// where there is none.
+// begun returns the LSN at which generation n, or the first one used after it, took over, or else the maximum LSN.
 func (all Epochs) begun(n int) history.LSN {
 	for _, e := range all {
 		if e.N >= n {
@@ -164,10 +160,10 @@ func (all Epochs) begun(n int) history.LSN {
 	return ^history.LSN(0)
 }
 
-// left is the position at which a generation was left; no bound while it is in use.
+// left returns the LSN at which generation n was replaced, or the maximum LSN if it is current.
 func (all Epochs) left(n int) history.LSN { return all.begun(n + 1) }
 
-// lastSeen is the last position and the last time at which a table surely had its current shape.
+// lastSeen returns the last LSN and time at which the table certainly had its current definition.
 func (t *Table) lastSeen(looked Mark) Mark {
 	m := Mark{LSN: t.Since, Time: t.SinceTime}
 	if e := t.Epochs.Last(); e != nil {
@@ -182,8 +178,8 @@ func (t *Table) lastSeen(looked Mark) Mark {
 	return m
 }
 
-// turn ends a table's epoch at the time that it was last seen in, and begins the one of its current generation and
-// version. A table that counted as dropped is back, as it can be once the primary was put back to an earlier state.
+// turn ends the current epoch at last, and begins one for the current generation and version. It also revives a dropped
+// table, which can return after the primary was restored.
 func (t *Table) turn(last, in Mark) {
 	if e := t.Epochs.Last(); e != nil && t.Dropped != 0 {
 		t.Gaps = append(t.Gaps, gap{From: e.Last, To: in})
@@ -199,7 +195,7 @@ func (t *Table) turn(last, in Mark) {
 
 func (t *Table) shapeOf(i int) *change.Relation { return t.ShapeVersion(t.Epochs[i].Version) }
 
-// certain says that a point in time lies where an epoch's shape is known to have been in force.
+// certain fails if epoch i's definition may no longer have applied at a point in time.
 func (t History) certain(i int, a history.AsOf) error {
 	e := &t.Epochs[i]
 	if a == (history.AsOf{}) || i == len(t.Epochs)-1 && t.Dropped == 0 || notAfter(a, e.Last) {
@@ -219,10 +215,10 @@ func (t History) certain(i int, a history.AsOf) error {
 		WithHint("Use an AS OF time before or after.")
 }
 
-// gone is when a dropped table was noticed to be missing.
+// gone returns when the table's drop was noticed.
 func (t *Table) gone() Mark { return Mark{LSN: t.Dropped, Time: t.DroppedTime} }
 
-// hidden says in which gap a point in time lies, if in one.
+// hidden returns the gap that contains a point in time, or nil.
 func (t *Table) hidden(a history.AsOf) *gap {
 	for i := range t.Gaps {
 		if g := &t.Gaps[i]; !notAfter(a, g.From) && !notBefore(a, g.To) {
@@ -232,7 +228,7 @@ func (t *Table) hidden(a history.AsOf) *gap {
 	return nil
 }
 
-// within finds the position and the epoch of a point in time at which a table surely was there in a known shape.
+// within returns the LSN and epoch of a point in time. It fails unless the table then existed with a known definition.
 func (t History) within(a history.AsOf) (at history.LSN, i int, err error) {
 	if at, err = t.position(a); err != nil {
 		return 0, 0, err
@@ -245,9 +241,9 @@ func (t History) within(a history.AsOf) (at history.LSN, i int, err error) {
 	return at, i, t.certain(i, a)
 }
 
-// position finds the position of a point in time and checks that it lies within the table's history.
+// position resolves a point in time to an LSN, and checks that it lies within the table's history.
 func (t History) position(a history.AsOf) (history.LSN, error) {
-	if len(t.Epochs) == 0 { // what there is was another table's, which had the number before
+	if len(t.Epochs) == 0 { // any stored data belongs to an earlier table with this OID
 		return 0, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q", t.Shape().Name)
 	}
 	if g := t.hidden(a); g != nil {
@@ -273,7 +269,7 @@ func (t History) position(a history.AsOf) (history.LSN, error) {
 		at = max(at, t.Since)
 		for _, e := range t.Epochs {
 			if notBefore(a, e.In) {
-				at = max(at, e.In.LSN) // a copy and a change of columns count, even though no commit has followed them
+				at = max(at, e.In.LSN) // a copy or column change counts even without a later commit
 			}
 		}
 		if notBefore(a, t.Renewed) {
@@ -292,7 +288,7 @@ func (t History) position(a history.AsOf) (history.LSN, error) {
 	return at, nil
 }
 
-// RefuseFuture refuses the future.
+// RefuseFuture returns an error for a time in the future.
 func RefuseFuture(a history.AsOf) error {
 	if !a.Time.After(time.Now()) {
 		return nil
@@ -301,7 +297,6 @@ func RefuseFuture(a history.AsOf) error {
 		WithHint("To query a forecast state, use CREATE PREDICTIVE INSTANCE.")
 }
 
-// notKnown is the error for a time within a gap.
 func (t History) notKnown(g *gap) error {
 	return sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q between %s and %s", t.Shape().Name,
 		precise(g.From.Time), precise(g.To.Time)).
@@ -310,11 +305,10 @@ func (t History) notKnown(g *gap) error {
 		WithHint("See foreshadow.capture_gaps for the reason, and foreshadow.change_log for the changes that are known.")
 }
 
-// precise writes a time as PostgreSQL does, to the microsecond.
 func precise(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000000+00") }
 
-// TooOld is the error for a time before the history.
+// TooOld returns the error for a time before the table's history.
 func (t *Table) TooOld() error {
 	return sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q before %s", t.Shape().Name, precise(t.SinceTime)).
-		WithDetail("It begins at position %s.", t.Since).WithHint("Use a later AS OF time.")
+		WithDetail("The table's history begins at position %s.", t.Since).WithHint("Use a later AS OF time.")
 }

@@ -12,15 +12,14 @@ import (
 	"foreshadow/sql/types"
 )
 
-// validity are the columns that follow a table's own in VERSIONS BETWEEN.
+// validity holds the columns that VERSIONS BETWEEN adds.
 var validity = Rows{
 	Names: []string{"valid_from", "valid_to", "valid_from_lsn", "valid_to_lsn"},
 	Types: []string{"TIMESTAMPTZ", "TIMESTAMPTZ", "UBIGINT", "UBIGINT"},
 }
 
-// versions gives every version of a table's rows that was valid at some time of an interval, with its validity. The
-// columns are those of the interval's end. The current versions have no end; those that were current when the columns
-// changed end there for who asks in the old shape.
+// versions selects every row version that was valid during an interval, with its validity and the columns at the
+// interval's end. Current versions have no end. In an old definition, versions end when the columns changed.
 func (t History) versions(p history.Ref) (Rows, error) {
 	from, to, i, err := t.interval(p)
 	if err != nil {
@@ -64,8 +63,8 @@ func (t History) versions(p history.Ref) (Rows, error) {
 	return r, nil
 }
 
-// interval gives an interval's positions and the epoch at its end, if the table's rows are known all the time. It is
-// empty when it ends before it begins: a time and a position are compared by the commits between them.
+// interval returns an interval's LSNs and the epoch at its end. It fails unless the rows are known throughout. An
+// interval that ends before it begins is empty; a time and an LSN are compared by the commits between them.
 func (t History) interval(p history.Ref) (from, to history.LSN, i int, err error) {
 	if to, i, err = t.within(p.AsOf); err != nil {
 		return 0, 0, 0, err
@@ -92,7 +91,7 @@ func (t History) interval(p history.Ref) (from, to history.LSN, i int, err error
 	return from, to, i, err
 }
 
-// backwards says that an interval of two times, or of two positions, ends before it begins.
+// backwards reports whether an interval of two times or two LSNs ends before it begins.
 func backwards(p *history.Ref) bool {
 	if p.AsOf == (history.AsOf{}) || p.AsOf.Time.IsZero() != p.Since.Time.IsZero() {
 		return false
@@ -100,8 +99,7 @@ func backwards(p *history.Ref) bool {
 	return p.AsOf.Time.Before(p.Since.Time) || p.AsOf.Time.IsZero() && p.AsOf.LSN < p.Since.LSN
 }
 
-// through gives the last generation that has a version of an epoch's shape, and the position at which that was left,
-// or NULL.
+// through returns the last generation with epoch i's columns, and SQL for the LSN at which it was replaced, or NULL.
 func (t History) through(i int) (n int, ended string) {
 	n = t.Epochs[i].N
 	for k := i + 1; k < len(t.Epochs); k++ {
@@ -114,7 +112,7 @@ func (t History) through(i int) (n int, ended string) {
 	return n, "NULL"
 }
 
-// carried lists the columns of a shape out of another generation; a column that was added after it is NULL there.
+// carried lists a definition's columns as read from another generation. Columns added later are NULL.
 func (t History) carried(g *Generation, to *change.Relation, r *Rows) (cols string, err error) {
 	from := t.ShapeVersion(g.Version)
 	for k := range to.Columns {
@@ -136,14 +134,14 @@ func (t History) carried(g *Generation, to *change.Relation, r *Rows) (cols stri
 	return cols, nil
 }
 
-// committed is the time of the table's commit at a position, or NULL. DuckDB looks only for the positions of the rows that
-// a statement's conditions leave.
+// committed returns SQL for the time of the table's commit at an LSN, or NULL. DuckDB evaluates it only for rows that
+// pass the statement's conditions.
 func (t History) committed(lsn string) string {
 	return fmt.Sprintf("(SELECT min(commit_time) FROM log WHERE oid = %d AND lsn = %s)", t.OID, lsn)
 }
 
-// times is the SELECT of what tells the time of a position that is no commit: the table's copies and changes of columns
-// since its history begins, and when its rows were read again. Of earlier releases' readings only the commits before are known.
+// times returns a SELECT of the times of LSNs that are not commits: the table's copies, column changes and renewals.
+// For renewals by earlier releases, only the preceding commits are known.
 func (t History) times() string {
 	var parts []string
 	if t.Renewed.LSN > 0 {

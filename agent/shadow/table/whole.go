@@ -7,11 +7,11 @@ import (
 	"foreshadow/sql/history"
 )
 
-// A copy of the whole database has the rows of a position in the tables of today.
+// A copy of the whole database has today's tables with their rows as of an LSN.
 
-// RelationsAt gives those that a copy of the database at a position needs: not the new ones, but those that are being copied
-// again. A table is not new if another one had its name then, or if the position is before all history. Where its rows are not
-// known, asking for them is an error.
+// RelationsAt returns the tables that a copy of the database as of an LSN needs. It excludes newer tables, and includes
+// tables that are being copied again. A table is not newer if another table had its name then, or if the LSN precedes
+// all history. Reading a table whose rows are unknown then fails.
 func (s Set) RelationsAt(at history.LSN) []change.Relation {
 	then := map[string]bool{}
 	for _, t := range s {
@@ -26,7 +26,7 @@ func (s Set) RelationsAt(at history.LSN) []change.Relation {
 	})
 }
 
-// Knows refuses a time at which the rows of one of RelationsAt are not known, although they may be at the last position before it.
+// Knows fails if the rows of a table from RelationsAt are unknown at a time, even if they are known at its LSN.
 func (s Set) Knows(log Log, a history.AsOf) error {
 	for _, r := range s.RelationsAt(a.LSN) {
 		if _, err := s[r.OID].History(log).position(a); err != nil {
@@ -36,7 +36,7 @@ func (s Set) Knows(log Log, a history.AsOf) error {
 	return nil
 }
 
-// ChangedSince names the tables that got other columns or a new copy after a position, and those that were dropped.
+// ChangedSince lists the tables that were altered or copied again after an LSN, and those that were dropped.
 func (s Set) ChangedSince(at history.LSN) (altered, dropped []string) {
 	there := func(t *Table) bool { return t.Epochs[0].In.LSN <= at }
 	altered = s.Names(func(t *Table) bool {

@@ -15,15 +15,15 @@ import (
 	"foreshadow/agent/shadow/change"
 )
 
-// Limits of what is fetched and shown of rows that differ.
+// Limits on fetching and showing differing rows.
 const (
 	maxFetched = 100_000 // rows of each side in the fetched buckets
 	maxNamed   = 5       // rows named in the text
-	maxShown   = 8       // columns shown of a row without a key
+	maxShown   = 8       // columns shown for a row without a key
 	maxText    = 60
 )
 
-// rowCount says how often each side has a row.
+// rowCount counts the occurrences of a row on each side.
 type rowCount struct {
 	primary, shadow int64
 	columns         []uint64 // hash of each column's value
@@ -96,7 +96,6 @@ func (v *Verifier) findDifferences(ctx context.Context, l *capture.TableSnapshot
 	return nil
 }
 
-// keyColumns returns nil if rows have no key.
 func keyColumns(rel *change.Relation) []int {
 	var out []int
 	for i, c := range rel.Columns {
@@ -107,7 +106,7 @@ func keyColumns(rel *change.Relation) []int {
 	return out
 }
 
-// shownColumns identify a row in the text: its key, or the first columns if it has none.
+// shownColumns returns the columns that identify a row in the text: its key, or else the first columns.
 func shownColumns(rel *change.Relation, key []int) []int {
 	if key != nil {
 		return key
@@ -162,7 +161,6 @@ func fetchPrimary(ctx context.Context, l *capture.TableSnapshot, j *job, shown [
 	})
 }
 
-// shorten limits a value's text; nil is NULL.
 func shorten(value []byte) string {
 	if value == nil {
 		return "NULL"

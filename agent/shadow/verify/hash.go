@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A row's hash is a chain over its columns. Each column's text, after a letter that tells NULL from a value, is
-// hashed with the previous hash as seed. The function is PostgreSQL's hashtextextended: it is cheap there, and the
-// same in all versions, because hash partitioning depends on it.
+// A row's hash is chained over its columns. Each column's text, prefixed with a NULL flag, is hashed with the previous
+// hash as the seed. The function is PostgreSQL's hashtextextended, which is cheap and stable across versions, because
+// hash partitioning depends on it.
 
 // hashSQL returns the SQL for the hash of a column's value. It avoids IS NULL, which is true for a composite value
 // whose fields are all NULL.
@@ -30,7 +30,6 @@ func hashSQL(column, seed, encoding string) string {
 
 const noEncoding = "SQL_ASCII"
 
-// rowSQL returns the SQL for the hash of a row.
 func rowSQL(columns []string, encoding string) string {
 	sql := "0"
 	for _, c := range columns {

@@ -15,15 +15,15 @@ import (
 //go:embed pieces.sql
 var piecesSQL string
 
-// piece is a range of rows: those whose value in a column is greater than after and at most upTo. An empty bound is
-// none; without a column it is the whole table. Both sides order whole numbers alike, so the pieces of a table cover
-// it, each in a snapshot of its own.
+// piece is the range of rows whose value in an integer column is greater than after and at most upTo. An empty bound is
+// open, and without a column the piece is the whole table. Both sides order integers alike, so the pieces cover the
+// table. Each piece is compared in a separate snapshot.
 type piece struct {
-	column      int // -1 is none
+	column      int // -1 = none
 	after, upTo string
 }
 
-// condition returns the SQL for a column with this name, after the keyword; empty if there is no bound.
+// condition returns the keyword and the piece's bounds on a column, or "" if there are none.
 func (p piece) condition(keyword, column string) string {
 	sql := ""
 	if p.column >= 0 && p.after != "" {
@@ -44,8 +44,7 @@ func (p piece) onPrimary(t *capture.Table) string {
 	return where + p.condition(" AND ", pgx.Identifier{t.Relation.Columns[p.column].Name}.Sanitize())
 }
 
-// nextPiece returns the piece after those compared already. It is the whole table unless that is large and has an
-// index on a whole-number column.
+// nextPiece returns the next piece to compare: the whole table, unless it is large and has an indexed integer column.
 func (v *Verifier) nextPiece(ctx context.Context, l *capture.TableSnapshot, j *job) (piece, error) {
 	whole := piece{column: -1}
 	if !j.alone {

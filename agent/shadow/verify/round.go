@@ -48,14 +48,13 @@ func (v *Verifier) compareTogether(ctx context.Context, jobs []*job) error {
 		compared = v.compare(within, l, jobs)
 		return compared
 	})
-	if errors.Is(compared, errBehind) { // InSnapshot only says that the time is over
+	if errors.Is(compared, errBehind) { // InSnapshot reports only the timeout
 		err = compared
 	}
 	return v.handleError(ctx, err, jobs)
 }
 
-// handleError decides whether an error concerns one of the tables, which are then compared one by one, or ends the
-// comparison.
+// handleError decides whether an error concerns one table, and then compares the tables singly, or ends the run.
 func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) error {
 	var pg *pgconn.PgError
 	waited := errors.Is(err, yield.ErrWaitedFor)
@@ -72,7 +71,7 @@ func (v *Verifier) handleError(ctx context.Context, err error, jobs []*job) erro
 			j.alone = true
 		case behind:
 			j.fail("%s", err)
-			j.out.Hint = "See state and message in foreshadow.capture_status. The stream rests while tables are being copied."
+			j.out.Hint = "See state and message in foreshadow.capture_status. The stream is paused while tables are being copied."
 		case waited:
 			j.retry("comparing it blocked the application each time")
 		case pg != nil:
@@ -107,7 +106,7 @@ func (v *Verifier) compare(ctx context.Context, l *capture.TableSnapshot, jobs [
 		}
 	}
 	if len(summed) == 0 {
-		return nil // an idle primary flushes its log late, so the stream could keep this waiting in vain
+		return nil // do not wait for the stream; an idle primary flushes its WAL late
 	}
 	if err := v.waitForStream(ctx, l.Reach); err != nil {
 		return err
@@ -176,8 +175,8 @@ func parseSum(text string) (uint64, error) {
 
 var errBehind = errors.New("capture did not reach the primary's position in time")
 
-// waitForStream fails with errBehind if the stream has had half of the snapshot's time. With less, reading the tables
-// has taken too long.
+// waitForStream waits for an LSN. A timeout is errBehind if the wait took half of the snapshot's time; otherwise
+// reading the tables was too slow.
 func (v *Verifier) waitForStream(ctx context.Context, lsn history.LSN) error {
 	began := time.Now()
 	tick := time.NewTicker(10 * time.Millisecond)

@@ -12,10 +12,10 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Status sums up the comparisons since the agent started.
+// Status summarizes the comparisons since the agent started.
 type Status struct {
 	At        time.Time     // end of the last comparison of all tables; zero if there was none
-	LSN       history.LSN   // position of its first snapshot: everything committed by then was compared
+	LSN       history.LSN   // LSN of its first snapshot; all earlier commits were compared
 	Took      time.Duration // its duration
 	Differing int64         // differing rows in the last comparison of each table
 	Message   string        // the tables that differ; empty if none does
@@ -23,7 +23,7 @@ type Status struct {
 	different map[uint32]history.Comparison
 }
 
-// Status contains no table data.
+// Status returns the current status, which contains no table data.
 func (v *Verifier) Status() Status {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -19,7 +19,7 @@ type shadowSide struct {
 	hash    hasher
 }
 
-// shadowRow is a version of a row, valid until the next one. A nil value is NULL. times is how often the row counts.
+// shadowRow is a row version, valid until the next one is read. A nil value is NULL, and times is the row's count.
 type shadowRow struct {
 	values [][]byte
 	hash   uint64

@@ -22,9 +22,9 @@ import (
 type Options struct {
 	Source   *capture.Source
 	Store    *shadow.DB
-	Reached  func() history.LSN // position up to which the primary's WAL is stored
+	Reached  func() history.LSN // LSN up to which the primary's WAL is stored
 	Ready    <-chan struct{}    // closed when every table has been copied; the schedule waits for it
-	Interval time.Duration      // of the schedule; 0 is never
+	Interval time.Duration      // between scheduled runs; 0 = never
 	Delay    time.Duration      // from Ready to the first run; 0 is five minutes
 	Hold     time.Duration      // how long a snapshot may last on the primary; 0 is two minutes
 	Piece    int64              // rows of a large table that are compared in one snapshot; 0 is two million
@@ -38,11 +38,10 @@ const (
 	NotVerified = "not verified"
 )
 
-// remedy tells how to have a differing table copied again.
 const remedy = "To have every table copied again, stop the agent, drop its replication slot on the primary with " +
 	"pg_drop_replication_slot " +
 	"(foreshadow.capture_status names it), and start the agent. History is kept; foreshadow.capture_gaps shows " +
-	"the stretch that was not captured."
+	"the interval that was not captured."
 
 // Verifier compares the shadow with the primary, in one snapshot at a time.
 type Verifier struct {
@@ -79,7 +78,7 @@ const (
 	sharedTables = 50
 )
 
-// A table that cannot be compared right now is retried this often, with this pause.
+// A table that cannot be compared yet is tried maxTries times, with pause in between.
 const (
 	maxTries = 10
 	pause    = 500 * time.Millisecond
@@ -92,7 +91,7 @@ func (v *Verifier) Verify(ctx context.Context, oids []uint32, each func(history.
 	return v.verify(ctx, oids, false, each)
 }
 
-// verify is Verify. If nobody waits for the result, it rests after each snapshot for as long as that lasted.
+// verify implements Verify. If unhurried is set, it pauses after each snapshot for as long as the snapshot lasted.
 func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, each func(history.Comparison) error) error {
 	began := time.Now()
 	jobs, err := v.jobs(ctx, oids)
@@ -156,7 +155,7 @@ type job struct {
 	table      capture.Table
 	out        history.Comparison
 	done       bool
-	alone      bool // compared in a snapshot of its own, in pieces if possible
+	alone      bool // compared in a separate snapshot, in pieces if possible
 	tries      int
 	comparedTo string // the key up to which the table has been compared
 	primary    []sum
@@ -193,7 +192,7 @@ func (v *Verifier) jobs(ctx context.Context, oids []uint32) ([]*job, error) {
 	return jobs, nil
 }
 
-// priority sorts tables without a comparison first and large ones last.
+// priority sorts finished jobs first and large tables last.
 func priority(j *job) int {
 	switch {
 	case j.done:
@@ -216,7 +215,6 @@ func countTogether(jobs []*job) int {
 	return len(jobs)
 }
 
-// fail ends a job as NotVerified.
 func (j *job) fail(format string, args ...any) {
 	j.out = history.Comparison{OID: j.out.OID, Relation: j.out.Relation, State: NotVerified,
 		Detail: fmt.Sprintf(format, args...)}
@@ -230,7 +228,6 @@ func (j *job) retry(reason string) {
 	}
 }
 
-// explain turns an error into one for the user.
 func explain(ctx context.Context, err error) error {
 	var e *sqlerr.Error
 	switch {
