@@ -229,6 +229,9 @@ type limited struct {
 	agent, primary *pgconn.PgConn
 }
 
+// doubling matches the constructs for which PostgreSQL's own work doubles with each level.
+var doubling = regexp.MustCompile(`n \* n|\) BETWEEN |(\)|::int) IN \(`)
+
 func (l *limited) run(t *testing.T, n int, sql string) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -241,8 +244,8 @@ func (l *limited) run(t *testing.T, n int, sql string) {
 		t.Errorf("size %d costs too much", n)
 	}
 	code := sqlState(err)
-	if code == "57014" || code == "54001" && (n > 100 || strings.Contains(sql, "n * n")) || strings.Contains(sql, "RISK") && err == nil ||
-		strings.Contains(sql, "SYSTEM_TIME") && err == nil {
+	if code == "57014" || code == "54001" && (n > 100 || doubling.MatchString(sql)) ||
+		err == nil && (strings.Contains(sql, "RISK") || strings.Contains(sql, "SYSTEM_TIME")) {
 		return
 	}
 	if n > 1000 || strings.Contains(sql, "n * n") { // the primary has no limit on its memory

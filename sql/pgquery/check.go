@@ -15,8 +15,6 @@ const (
 	queryLevels = 4
 	// maxTokens bounds the parser's time and memory. It is above what the engine accepts from a client.
 	maxTokens = 1_000_000
-	// maxWindows bounds the OVER clauses. PostgreSQL plans 1,000 different ones for half a minute and cannot be canceled.
-	maxWindows = 500
 	// maxRescanned bounds the bytes that the scanner reads again: see rescanned.
 	maxRescanned = 10 << 20
 )
@@ -25,29 +23,22 @@ var (
 	errTooDeep = sqlerr.New(sqlerr.StatementTooComplex, "the statement is nested more than %d levels deep", MaxDepth).
 			WithDetail("Each parenthesis, CASE, join, set operation and operator in a chain counts as a level.").
 			WithHint("Split the statement, or use a list such as IN, VALUES or concat() instead of a chain.")
-	errTooManyWindows = sqlerr.New(sqlerr.StatementTooComplex, "the statement defines more than %d windows", maxWindows).
-				WithHint("Define each window once, in a WINDOW clause.")
 	errTooLong = sqlerr.New(sqlerr.StatementTooComplex, "the text is too long to be parsed").
 			WithHint("Split it into parts of fewer than %d words, operators and comments.", maxTokens)
 )
 
 // Check refuses a text that is too deep or too long for the parser. It takes linear time and calls no C code.
 func Check(sql string) error {
-	if len(sql) < MaxDepth/2 { // no byte adds more than one level
+	if len(sql) < 100 { // too short to reach any limit
 		return nil
 	}
-	d, tokens, windows, afterOver := newDepth(), 0, 0, false
+	d, tokens, cost := newDepth(), 0, planningCost{}
 	for t := range lexer.Tokens(sql) {
 		if tokens++; tokens > maxTokens {
 			return errTooLong
 		}
-		if afterOver && t.Is("(") {
-			windows++
-		} else if t.Is(";") {
-			windows = 0
-		}
-		if afterOver = t.Is("over"); windows > maxWindows {
-			return errTooManyWindows
+		if err := cost.add(t); err != nil {
+			return err
 		}
 		if d.add(t); d.levels() > MaxDepth {
 			return errTooDeep

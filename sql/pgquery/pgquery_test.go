@@ -95,6 +95,32 @@ func TestLongTextsAreRefused(t *testing.T) {
 	}
 }
 
+func TestCostlyPlansAreRefused(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		limit int
+		shape
+	}{
+		{maxWindows, shape{"", "1", ", rank() over (order by a)"}},
+		{maxWithQueries, shape{"(with q as (select 1) ", "select 1", ")"}},
+		{maxNestedTests, shape{"(", "a", ") between b and c"}},
+		{maxNestedTests, shape{"(", "a", ")::int not in (b, c)"}},
+	} {
+		if err := Check(c.text(c.limit) + ";" + c.text(c.limit)); err != nil {
+			t.Errorf("%s: %v", c.text(1), err)
+		}
+		if err := Check(c.text(c.limit + 1)); sqlerr.Code(err) != sqlerr.StatementTooComplex {
+			t.Errorf("%s: got %v", c.text(1), err)
+		}
+	}
+	for _, s := range []shape{{"a in (select ", "a", ")"}, {"", "a", " or (a in (1)) and b in (2)"},
+		{"a from (select ", "a", ") t where b in (1, 2)"}} {
+		if err := Check(s.text(100)); err != nil {
+			t.Errorf("%s: %v", s.text(1), err)
+		}
+	}
+}
+
 func TestDeepTreesAreNotPrinted(t *testing.T) {
 	t.Parallel()
 	tree, err := Parse("select 1")
