@@ -16,13 +16,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Where instances run.
+// Backend names.
 const (
 	onHost       = "local"
 	onKubernetes = "kubernetes"
 )
 
-// server is an instance's PostgreSQL, wherever it runs.
+// server is the PostgreSQL server of an instance, on any backend.
 type server interface {
 	seed.Server
 	Prepare(ctx context.Context, database string, d restore.Database, roles, pre string) ([]restore.Note, error)
@@ -37,17 +37,16 @@ type server interface {
 
 // backend runs the servers of instances.
 type backend interface {
-	// create makes a server that is set for loading. remove cleans up after a failure. tell may be given what the server
-	// waits for.
+	// create starts a server that is configured for bulk loading. After a failure the caller must call remove. The
+	// backend may call tell to report why it is waiting.
 	create(ctx context.Context, c *InstanceConfig, tell func(string)) (server, error)
-	// open starts the server of a ready instance, if it does not run.
+	// open starts the server of a ready instance if it is not running.
 	open(ctx context.Context, c *InstanceConfig) (server, error)
-	// remove ends an instance's server with all that belongs to it, whatever state it is in. running is nil unless this
-	// process has started it.
+	// remove deletes an instance's server and all its resources, in any state. running is nil unless this process
+	// started the server.
 	remove(ctx context.Context, c *InstanceConfig, running server) error
 }
 
-// backend is where an instance runs.
 func (o *Orchestrator) backend(r *record) backend {
 	if r.Config.Backend == onKubernetes {
 		return &o.cluster
@@ -55,7 +54,7 @@ func (o *Orchestrator) backend(r *record) backend {
 	return host{&o.opts, o.opts.clock(r)}
 }
 
-// host runs servers on the agent's own.
+// host is the backend that runs servers on the agent's host.
 type host struct {
 	opts  *Options
 	clock postgres.Clock
@@ -67,7 +66,7 @@ func (h host) create(ctx context.Context, c *InstanceConfig, _ func(string)) (se
 	return createLocal(ctx, c, to)
 }
 
-// createLocal makes a server on this host that is set for loading, unless it gets no rows.
+// createLocal creates a server on this host. Except for plan-only instances, it is configured for bulk loading.
 func createLocal(ctx context.Context, c *InstanceConfig, to local.Options) (server, error) {
 	if to.Light = c.DataSeed.Fidelity == fidelityPlan; !to.Light {
 		to.Settings = inside.Loading(to.Settings, c.InstanceSize.Memory)
@@ -101,15 +100,15 @@ func (h host) remove(ctx context.Context, c *InstanceConfig, running server) err
 	return errors.Join(local.Remove(ctx, h.opts.server(c.Name, nil)), os.RemoveAll(h.opts.schemaDir(c.Name)))
 }
 
-// cluster runs servers in Kubernetes.
+// cluster is the backend that runs servers in Kubernetes.
 type cluster struct {
 	opts *Options
-	// changing is held while an instance's objects are made or swept away, so that a new instance does not lose its own
-	// to the end of an earlier one with its name.
+	// changing is held while an instance's objects are created or swept, so that the cleanup of an earlier instance
+	// with the same name cannot delete the objects of a new one.
 	changing sync.Mutex
 }
 
-// in is the namespace that was approved.
+// in returns a client for the approved namespace.
 func (k *cluster) in(c *InstanceConfig) (*kubernetes.Cluster, error) {
 	all, err := k.opts.Kubernetes()
 	if err != nil {
@@ -122,7 +121,8 @@ func (k *cluster) in(c *InstanceConfig) (*kubernetes.Cluster, error) {
 	return all.In(c.Kubernetes.Namespace), nil
 }
 
-// place adds to a plan where its instance would run. The volume has room for what is written until the limit is noticed.
+// place adds the instance's placement to a plan. The volume is 25% larger than max_size, because writes continue until
+// the next size check.
 func (k *cluster) place(ctx context.Context, c *InstanceConfig) error {
 	in, err := k.in(c)
 	if err != nil {
@@ -172,7 +172,7 @@ func (k *cluster) remove(ctx context.Context, c *InstanceConfig, _ server) error
 	return errors.Join(in.Remove(ctx, c.Name), os.RemoveAll(k.opts.schemaDir(c.Name)))
 }
 
-// sweep removes what builds have left in Kubernetes that ended with their process, or could not be removed then.
+// sweep deletes Kubernetes objects left behind by interrupted builds or failed removals.
 func (o *Orchestrator) sweep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -194,7 +194,7 @@ func (o *Orchestrator) sweep(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// sweepNamespace does it where one instance is.
+// sweepNamespace sweeps the namespace of the instance like.
 func (o *Orchestrator) sweepNamespace(ctx context.Context, like *InstanceConfig) error {
 	in, err := o.cluster.in(like)
 	if err != nil {
@@ -205,7 +205,7 @@ func (o *Orchestrator) sweepNamespace(ctx context.Context, like *InstanceConfig)
 	found, err := in.Instances(ctx)
 	for _, name := range found {
 		if !o.Exists(name) {
-			o.opts.Log.Warn("removing what is left of an instance in Kubernetes", "instance", name)
+			o.opts.Log.Warn("removing orphaned Kubernetes objects of an instance", "instance", name)
 			err = errors.Join(err, in.Remove(ctx, name))
 		}
 	}

@@ -17,17 +17,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Where the state at the cut of a backtest comes from.
+// Sources of the database state at a backtest's cut, the past time from which the backtest predicts.
 const (
 	fromHistory       = "history"
 	fromCreationTimes = "creation_times"
 )
 
-// backtestsKept is how long the result of a backtest is kept.
 const backtestsKept = 400 * 24 * time.Hour
 
-// Backtest is the part of a plan that makes the instance a prediction of today. The plan's horizon is then the time of
-// the proposal. Its growth is an estimate: the build repeats the forecast with the exact rows at the cut.
+// Backtest is the part of a plan that makes the instance a prediction of today from an earlier time, the cut. The
+// plan's horizon is then the time of the proposal. The planned growth is an estimate: the build repeats the forecast
+// with the exact row counts at the cut.
 type Backtest struct {
 	Cut        time.Time `json:"cut"`
 	Basis      string    `json:"basis"`
@@ -63,7 +63,7 @@ func readBacktest(w *wanted, v string) error {
 	return nil
 }
 
-// placeBacktest sets the cut, the positions and the growth of a backtest.
+// placeBacktest sets the cut, the LSNs and the growth of a backtest.
 func placeBacktest(ctx context.Context, source Source, r Request, basis string, c *InstanceConfig) error {
 	switch {
 	case r.Horizon == 0 || r.AsOf != history.AsOf{}:
@@ -96,7 +96,7 @@ func placeBacktest(ctx context.Context, source Source, r Request, basis string, 
 	return forecastFromCut(ctx, source, c, nil)
 }
 
-// forecastFromCut sets the growth that was to be expected at the cut.
+// forecastFromCut sets the growth that a forecast made at the cut would have predicted.
 func forecastFromCut(ctx context.Context, source Source, c *InstanceConfig, rows map[string]int64) error {
 	p, ok := source.Predictor.(PastPredictor)
 	if !ok {
@@ -107,7 +107,7 @@ func forecastFromCut(ctx context.Context, source Source, c *InstanceConfig, rows
 	return err
 }
 
-// loadBacktests reads the stored results and removes those that are too old.
+// loadBacktests reads the stored results and deletes the expired ones.
 func (o *Orchestrator) loadBacktests() error {
 	all, err := o.backtests.load()
 	for name, r := range all {
@@ -120,7 +120,7 @@ func (o *Orchestrator) loadBacktests() error {
 	return err
 }
 
-// Backtests returns the last result under each instance name, the newest first.
+// Backtests returns the latest result for each instance name, newest first.
 func (o *Orchestrator) Backtests() []*BacktestResult {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -129,7 +129,7 @@ func (o *Orchestrator) Backtests() []*BacktestResult {
 	})
 }
 
-// quoteBacktest returns the verdict of the source's backtest whose horizon is most similar, and of those the newest.
+// quoteBacktest returns the verdict of the source's backtest with the most similar horizon. The newest one wins a tie.
 func (o *Orchestrator) quoteBacktest(source string, horizon time.Duration) string {
 	all := slices.DeleteFunc(o.Backtests(), func(r *BacktestResult) bool { return r.Source != source })
 	if len(all) == 0 {

@@ -73,8 +73,8 @@ func (o *Options) planClock(ctx context.Context, requested string, c *InstanceCo
 	return nil
 }
 
-// timeGates describes objects that decide by the current time which rows a role sees. With a shifted clock they could
-// show rows that the primary still hides, such as those under an embargo. A description is empty if there is no such object.
+// timeGates describes objects that use the current time to decide which rows a role sees. With a shifted clock they
+// could show rows that the primary still hides, such as embargoed rows. A field is empty if there is no such object.
 type timeGates struct {
 	policy string // a row security policy
 	view   string // a view that is granted to other roles, or a SECURITY DEFINER function that is not a trigger function
@@ -115,7 +115,8 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 	return gates, nil
 }
 
-// checkClock looks for time-dependent policies. It fails a build with a shifted clock if one was created after the plan.
+// checkClock detects time-dependent row security policies. A build with a shifted clock fails if such a policy was
+// created after planning.
 func (b *build) checkClock(pre string) error {
 	gates, err := findTimeGates(pre, b.post)
 	if b.timedPolicies = gates.policy != ""; err != nil || !b.timedPolicies || b.config.Clock != clockHorizon {
@@ -133,7 +134,8 @@ func clockOffset(c InstanceConfig) int64 {
 	return c.Horizon.Unix() - time.Now().Unix()
 }
 
-// clock returns the clock for a record's server. It is the real one if the library was removed after the plan was made.
+// clock returns the clock for a record's server. It returns the real clock if the library was uninstalled after
+// planning.
 func (o *Options) clock(r *record) postgres.Clock {
 	if library := o.ClockLibrary(); library != "" && r.Config.Clock == clockHorizon {
 		return postgres.Clock{Library: library, Offset: time.Duration(r.ClockOffset) * time.Second}

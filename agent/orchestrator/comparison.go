@@ -21,11 +21,12 @@ type comparison struct {
 	source       Source
 	statements   []workload.Statement
 	today, plain *backtest.Snapshot
-	calls        []workload.Measurement // on today's copy, whose time ranges the other servers take over
+	calls        []workload.Measurement // from today's copy; the other servers reuse its time ranges
 }
 
-// measureReferences builds, measures and removes a copy of today and a plain copy of the cut. Each takes the place of
-// the instance, so the instance's limits and its cleanup after a crash apply. It then completes the forecast in c.
+// measureReferences builds, measures and removes two copies: the database today, and the database at the cut without
+// growth. Each copy temporarily acts as the instance's server, so the instance's limits and crash cleanup apply.
+// measureReferences then completes the forecast in c.
 func (o *Orchestrator) measureReferences(ctx context.Context, i *instance, c *InstanceConfig) (*comparison, error) {
 	source, err := o.opts.Source(c.Source)
 	if err != nil {

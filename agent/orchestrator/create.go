@@ -17,8 +17,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Create builds an approved plan and returns when the instance accepts connections. It is idempotent by hash: a
-// second call waits for the first. After a failure or a cancelled context, only a record with the reason remains.
+// Create builds an approved plan and returns when the instance accepts connections. It is idempotent by hash: a second
+// call waits for the first. After a failure or cancellation, only a record with the reason remains.
 func (o *Orchestrator) Create(ctx context.Context, c InstanceConfig, hash string, requestID int64) error {
 	if err := checkName(c.Name, o.opts.Reserved()); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (o *Orchestrator) Create(ctx context.Context, c InstanceConfig, hash string
 	return err
 }
 
-// claim reserves the name for this hash. mine is false if the hash is being built or is ready.
+// claim reserves the instance name. mine is false if an instance with this hash is already building or ready.
 func (o *Orchestrator) claim(c InstanceConfig, hash string, requestID int64, cancel context.CancelCauseFunc) (
 	i *instance, mine bool, err error) {
 	o.mu.Lock()
@@ -80,12 +80,12 @@ func await(ctx context.Context, i *instance) error {
 func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 	name := i.record.Config.Name
 	op := o.operations.begin("build", name)
-	tooLarge := func() error { // a build of hours must not end because its size is not known for a moment
+	tooLarge := func() error { // a transient failure to measure the size must not abort a long build
 		err := o.checkSize(ctx, i)
 		if code := sqlerr.Code(err); err == nil || code == sqlerr.ConfigurationLimit || code == sqlerr.DiskFull {
 			return err
 		}
-		o.opts.Log.Debug("the size of an instance is not known", "instance", name, "error", err)
+		o.opts.Log.Debug("could not measure the size of an instance", "instance", name, "error", err)
 		return nil
 	}
 	err := whilst(ctx, tooLarge, func(ctx context.Context) error {
@@ -117,23 +117,22 @@ func (o *Orchestrator) discard(i *instance, why error) error {
 	}))
 }
 
-// build is an approved plan on its way to a server with the instance's rows.
+// build holds the state of one instance build.
 type build struct {
 	opts       *Options
 	config     InstanceConfig
 	op         *operation
 	masker     *masking.Masker // nil masks nothing
 	server     server
-	searchPath string            // the database's own
-	post       string            // the dump's file that follows the rows
-	code       map[string]string // of functions, views and generated columns, by their names
-	policies   []string          // of row security
-	closed     []string          // policies that would show masked rows which the primary hides
+	searchPath string            // the database's search_path
+	post       string            // path of the post-data dump
+	code       map[string]string // SQL of functions, views and generated columns, by name
+	policies   []string          // SQL of row security policies
+	closed     []string          // policies changed to deny all rows because of masking
 
 	timedPolicies bool // a row security policy reads the clock
 }
 
-// build turns a plan into a ready instance.
 func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) error {
 	c := i.record.Config
 	if err := o.opts.fits(c); err != nil {
@@ -166,7 +165,8 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 	})
 }
 
-// runFor builds a server that counts as the instance's, so that its size is watched and a failed build removes it.
+// runFor builds a server and registers it with the instance, so that its size is monitored and a failed build removes
+// it.
 func (b *build) runFor(ctx context.Context, i *instance, in backend) (seed.Report, error) {
 	return b.run(ctx, func(ctx context.Context) (server, error) { return in.create(ctx, &b.config, b.op.say) },
 		func() { i.setServer(b.server) })
@@ -178,7 +178,7 @@ func (i *instance) setServer(s server) {
 	i.server = s
 }
 
-// run makes a server and fills it. created is called once it accepts connections.
+// run creates and loads a server. It calls created as soon as the server accepts connections.
 func (b *build) run(ctx context.Context, create func(context.Context) (server, error), created func()) (
 	report seed.Report, err error) {
 	c := b.config
@@ -219,14 +219,14 @@ func (b *build) run(ctx context.Context, create func(context.Context) (server, e
 		report.Note(policy, "lets no row through: it depends on masked values")
 	}
 	for _, object := range properties.Absent {
-		report.Note(object, "left out: what the primary refuses because of it succeeds here")
+		report.Note(object, "left out: statements that it rejects on the primary succeed here")
 	}
 	b.op.enter("finish")
 	return report, b.server.Finish(ctx, c.Name, properties, c.approvers(), c.InstanceSize.Settings)
 }
 
-// schema copies the dump's files, because the source may replace them before the build ends. What they say of masked
-// columns is masked.
+// schema copies the dump files, because the source may replace them before the build ends. Values of masked columns in
+// the dump are masked.
 func (b *build) schema(ctx context.Context) (roles, pre string, err error) {
 	if roles, pre, b.post, err = b.opts.Schema.SchemaDump(ctx, b.config.Source); err != nil {
 		return "", "", err
@@ -255,11 +255,11 @@ func (b *build) schema(ctx context.Context) (roles, pre string, err error) {
 	return roles, pre, nil
 }
 
-// PinPrefix begins the names of pins that builds hold on history. No build outlives its process, so a start may
-// remove all.
+// PinPrefix is the name prefix of the history pins that builds hold. No build outlives its process, so all such pins
+// may be removed at startup.
 const PinPrefix = "instance:"
 
-// fill loads rows, adds new ones and creates the indexes.
+// fill loads the existing rows, generates new rows and creates the indexes.
 func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	c := b.config
 	lsn, err := history.ParseLSN(c.DataSeed.LSN)
@@ -277,7 +277,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 		}
 		defer func() {
 			if err := p.Unpin(context.WithoutCancel(ctx), pin); err != nil {
-				b.opts.Log.Warn("could not remove a pin on history; the next start will", "pin", pin, "error", err)
+				b.opts.Log.Warn("could not remove a history pin; it will be removed at the next start", "pin", pin, "error", err)
 			}
 		}()
 	}
@@ -321,7 +321,7 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	if h, ok := source.Store.(History); ok && err == nil {
 		altered, dropped := h.ChangedSince(lsn)
 		for _, table := range altered {
-			report.Note(table, "altered or copied again since: the rows lack what a migration has written, as into a new column")
+			report.Note(table, "altered or copied again since: the rows lack values written by migrations, such as those of a new column")
 		}
 		for _, table := range dropped {
 			report.Note(table, "not built: the table was dropped since")
@@ -340,7 +340,7 @@ func reportRows(c InstanceConfig, r seed.Report, size int64) []ReportRow {
 	for _, s := range r.Rows {
 		row := ReportRow{Name: c.Name, Relation: s.Relation, SourceRows: s.SourceRows, ProjectedRows: s.ProjectedRows,
 			ActualRows: s.ActualRows, SizeBytes: s.Bytes, CheckName: s.Check, Result: s.Result}
-		// smaller sizes consist of pages and empty indexes
+		// Below 1 MB, page granularity and empty indexes dominate the size.
 		if bytes := planned[s.Relation]; s.Check == seed.CheckSize && bytes >= 1<<20 {
 			row.Result = fmt.Sprintf("%+.0f %% compared with the forecast of %s",
 				100*(float64(s.Bytes)/float64(bytes)-1), pretty(bytes))

@@ -19,14 +19,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Connection connects a client to an instance. Cancel sends a cancel request.
+// Connection is a client connection to an instance. Cancel sends a cancel request.
 type Connection struct {
 	Proxy  *session.Proxy
 	Cancel func()
 }
 
-// Dial connects to an instance as a role and passes on the startup parameters that a client may set. The instance
-// must be ready (57P03, or 55000 if it failed) and have a free connection (53300).
+// Dial connects to an instance as a role and forwards the startup parameters that a client may set. It returns 57P03 if
+// the instance is not ready, 55000 if its build failed, and 53300 at the connection limit.
 func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[string]string) (*Connection, error) {
 	i, release, err := o.enter(name)
 	if err != nil {
@@ -61,7 +61,7 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 		Cancel: client.Cancel}, nil
 }
 
-// enter counts a new connection until release is called.
+// enter takes one of the instance's connection slots until release is called.
 func (o *Orchestrator) enter(name string) (i *instance, release func(), err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -82,7 +82,7 @@ func (o *Orchestrator) enter(name string) (i *instance, release func(), err erro
 	return i, sync.OnceFunc(func() { o.mu.Lock(); i.open--; o.mu.Unlock() }), nil
 }
 
-// counted releases its place when it is closed.
+// counted releases its connection slot on Close.
 type counted struct {
 	net.Conn
 	release func()
@@ -98,7 +98,7 @@ func (c *counted) Close() error {
 	return err
 }
 
-// Use gives a ready instance to the agent itself. It counts as a connection.
+// Use leases a ready instance for the agent's internal use. The lease counts as a connection.
 func (o *Orchestrator) Use(ctx context.Context, name string) (*inside.Lease, error) {
 	i, release, err := o.enter(name)
 	if err != nil {
@@ -114,7 +114,7 @@ func (o *Orchestrator) Use(ctx context.Context, name string) (*inside.Lease, err
 	return l, nil
 }
 
-// lease describes a running server, without Release.
+// lease returns a Lease for a running server. The caller sets Release.
 func lease(c *InstanceConfig, running server) *inside.Lease {
 	l := &inside.Lease{Name: c.Name, Source: c.Source, Horizon: c.Horizon, Load: cmp.Or(c.Load, 1),
 		Empty: c.DataSeed.Fidelity == fidelityPlan}
@@ -127,7 +127,8 @@ func lease(c *InstanceConfig, running server) *inside.Lease {
 	return l
 }
 
-// use gives an instance of this host with its files and processes, and its record. It can be dropped at any time.
+// use is like Use for a local instance, and also gives access to its files, processes and record. The lease does not
+// prevent the instance from being dropped.
 func (o *Orchestrator) use(ctx context.Context, name string) (*local.Lease, *instance, error) {
 	i, err := o.lookup(name)
 	if err == nil {
@@ -151,24 +152,24 @@ func (o *Orchestrator) use(ctx context.Context, name string) (*local.Lease, *ins
 		Release: l.Release}, i, nil
 }
 
-// onThisHost refuses what needs the files or processes of an instance that runs elsewhere.
+// onThisHost returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
 func onThisHost(i *instance) error {
 	if i.record.Config.Backend != onKubernetes {
 		return nil
 	}
-	return sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q runs in Kubernetes, of which there is no copy to work on",
+	return sqlerr.New(sqlerr.FeatureNotSupported, "predictive instance %q runs in Kubernetes and cannot be copied",
 		i.record.Config.Name).WithHint("Create one with backend = local.")
 }
 
-// Copy makes a copy of a ready instance on a server of its own, which Release removes. What is done there leaves the
-// instance as it is. This and all work on the copy belongs under SparingDisk, as for Restore and Rebuild.
+// Copy copies a ready instance to a separate server, which Release removes. Run Copy and all work on the copy under
+// SparingDisk. The same applies to Restore and Rebuild.
 func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, error) {
 	original, i, err := o.use(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	defer original.Release()
-	if original.Empty { // what could be tried or measured there would mislead
+	if original.Empty { // tests and measurements without rows would be misleading
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no rows", name).
 			WithHint("Create one with fidelity = sample or full.")
 	}
@@ -178,7 +179,7 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 	}
 	if room, err := o.opts.room(); err != nil || room < size+size/4 {
 		return nil, errors.Join(err, sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q",
-			name).WithDetail("It needs about %s; %s may be used.", pretty(size+size/4), pretty(room)))
+			name).WithDetail("The copy needs about %s, and %s is available.", pretty(size+size/4), pretty(room)))
 	}
 	c := *original
 	c.Server, c.Release, err = o.beside(ctx, i, "copy", original.Server.Copy)
@@ -188,8 +189,8 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 	return &c, nil
 }
 
-// Restore makes a server with the settings of a ready instance from the backup that a command of the shell brings. It
-// is not started. Release removes it.
+// Restore runs a shell command that restores a backup, and returns a stopped server with the settings of the named
+// instance. Release removes the server.
 func (o *Orchestrator) Restore(ctx context.Context, name, command string) (*local.Lease, error) {
 	i, err := o.lookup(name)
 	if err == nil {
@@ -210,9 +211,9 @@ func (o *Orchestrator) Restore(ctx context.Context, name, command string) (*loca
 	return l, nil
 }
 
-// Rebuild makes a server with the settings of a ready instance and all rows that the agent's own history has of its
-// source, up to the position that it returns. It is no instance: nobody else can connect. entered is told each phase.
-// Release removes it.
+// Rebuild builds a private server from the agent's history of the instance's source, with the settings of the instance,
+// and returns the LSN of its data. Clients cannot connect to the server. entered is called at the start of each phase.
+// Release removes the server.
 func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(phase string)) (
 	l *local.Lease, at history.LSN, err error) {
 	i, err := o.lookup(name)
@@ -253,10 +254,11 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	return l, at, nil
 }
 
-// servers numbers those beside instances.
+// servers numbers the auxiliary servers.
 var servers atomic.Int64
 
-// beside makes another server with an instance's settings. Those of an earlier process are removed at the start.
+// beside creates an auxiliary server with an instance's settings. Auxiliary servers left by an earlier process are
+// removed at startup.
 func (o *Orchestrator) beside(ctx context.Context, i *instance, kind string,
 	create func(context.Context, local.Options) (*local.Server, error)) (server *local.Server, release func(), err error) {
 	c := &i.record.Config
@@ -268,7 +270,7 @@ func (o *Orchestrator) beside(ctx context.Context, i *instance, kind string,
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 		defer cancel()
 		if err := local.Remove(ctx, options); err != nil {
-			o.opts.Log.Warn("could not remove a server beside an instance; the next start will", "instance", c.Name,
+			o.opts.Log.Warn("could not remove an auxiliary server; it will be removed at the next start", "instance", c.Name,
 				"kind", kind, "error", err)
 		}
 	}

@@ -31,8 +31,8 @@ func (o *Orchestrator) lookup(name string) (*instance, error) {
 	return i, nil
 }
 
-// Drop removes an instance completely, after cancelling a running build. An unknown name fails with 42704, so that a
-// repeated call can treat it as done.
+// Drop cancels any running build and removes the instance. An unknown name fails with 42704, which a retrying caller
+// can treat as success.
 func (o *Orchestrator) Drop(ctx context.Context, name string) error {
 	i, err := o.lookup(name)
 	if err != nil {
@@ -59,7 +59,6 @@ func (o *Orchestrator) Drop(ctx context.Context, name string) error {
 	return err
 }
 
-// demolish removes the server, then the record.
 func (o *Orchestrator) demolish(ctx context.Context, name string, i *instance) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -70,7 +69,7 @@ func (o *Orchestrator) demolish(ctx context.Context, name string, i *instance) e
 	return o.forget(name, i)
 }
 
-// Cancel cancels a running build. Its Create fails with 57014 and leaves nothing behind.
+// Cancel cancels a running build. The build's Create call cleans up and fails with 57014.
 func (o *Orchestrator) Cancel(name string) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -123,13 +122,13 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, params map[string
 	}); err != nil {
 		return err
 	}
-	if err := o.checkOne(ctx, name, i); err != nil { // what was asked for is done, and the next check tries again
+	if err := o.checkOne(ctx, name, i); err != nil { // the change is stored, and the next check retries
 		o.opts.Log.Warn("could not check an instance", "instance", name, "error", err)
 	}
 	return nil
 }
 
-// List returns all instances by name, including failed ones for a day.
+// List returns all instances, sorted by name. Failed builds are listed for one day.
 func (o *Orchestrator) List() []Instance {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -147,7 +146,7 @@ func (o *Orchestrator) List() []Instance {
 	return out
 }
 
-// Reports returns the fidelity reports of all instances by name.
+// Reports returns the fidelity reports of all instances, sorted by name.
 func (o *Orchestrator) Reports() []ReportRow {
 	o.mu.Lock()
 	defer o.mu.Unlock()

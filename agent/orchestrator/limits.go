@@ -15,8 +15,8 @@ const (
 	failedKept = 24 * time.Hour // how long failed builds are listed
 )
 
-// whilst does something until a check, which is made again and again, fails. Then its context ends, and the error is
-// the check's or, where the caller ended it, what he gave as its cause.
+// whilst runs do while calling check periodically, and cancels do's context if check fails. If do then fails, whilst
+// returns the error from check, or the cause with which the caller canceled ctx.
 func whilst(ctx context.Context, check func() error, do func(context.Context) error) error {
 	checked, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -43,17 +43,17 @@ func whilst(ctx context.Context, check func() error, do func(context.Context) er
 	close(stop)
 	<-ended
 	if cause := context.Cause(checked); err != nil && cause != nil && !errors.Is(cause, context.Canceled) {
-		return cause // not the connection error or the dead command that it led to
+		return cause // err is only a consequence of the cancellation
 	}
 	return err
 }
 
-// checkSize measures an instance, and checks its size against its limit, and the free disk space.
+// checkSize measures an instance and returns an error if it exceeds max_size or disk space is low.
 func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 	i.mu.Lock()
 	running := i.server
 	i.mu.Unlock()
-	if running == nil { // it is being made
+	if running == nil { // not created yet
 		return nil
 	}
 	size, err := running.Size(ctx)
@@ -66,43 +66,43 @@ func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 	o.mu.Unlock()
 	if size > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance exceeds its max_size").
-			WithDetail("It takes %s of %s.", pretty(size), pretty(limit)).
+			WithDetail("The instance uses %s, and the limit is %s.", pretty(size), pretty(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
 	}
-	if i.record.Config.Backend == onKubernetes { // which gave it a volume of its own
+	if i.record.Config.Backend == onKubernetes { // it has a dedicated volume
 		return nil
 	}
 	return o.opts.spareDisk(0)
 }
 
-// room is how much may still be written to the disk. The primary and the agent may be on it too, so 3 % of it, but no
-// more than 10 GB, always stay free.
+// room returns the number of bytes that may still be written. The primary and the agent may share the disk, so 3% of it
+// (at least 256 MB, at most 10 GB) is reserved.
 func (o *Options) room() (int64, error) {
 	free, all, err := o.Disk()
 	return max(0, free-min(max(all*3/100, 256<<20), 10<<30)), err
 }
 
-// restartRoom is needed to start an instance that was stopped, so that it is not stopped again at once.
+// restartRoom is the disk space required to restart an instance, so that it is not immediately stopped again.
 const restartRoom = 256 << 20
 
-// spareDisk fails when there is less room than this, or none.
+// spareDisk returns an error unless more than least bytes may still be written.
 func (o *Options) spareDisk(least int64) error {
 	room, err := o.room()
 	if err != nil || room > least {
 		return err
 	}
 	return sqlerr.New(sqlerr.DiskFull, "disk space is low").
-		WithDetail("What is free is reserved for the primary and the agent.").
+		WithDetail("The remaining space is reserved for the primary and the agent.").
 		WithHint("Free disk space or drop another instance.")
 }
 
-// SparingDisk does something that writes to the disk, and ends its context when no room is left there.
+// SparingDisk runs do and cancels its context when disk space runs low.
 func (o *Orchestrator) SparingDisk(ctx context.Context, do func(context.Context) error) error {
 	return whilst(ctx, func() error { return o.opts.spareDisk(0) }, do)
 }
 
-// guardDisk stops the instances on this host when there is no room left. Their next check starts them again once there
-// is. Whatever else writes there does so under whilst.
+// guardDisk stops the local instances when disk space runs low. The periodic check restarts them once space is
+// available. All other writers are guarded by whilst.
 func (o *Orchestrator) guardDisk(ctx context.Context) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -130,7 +130,6 @@ func (o *Orchestrator) guardDisk(ctx context.Context) {
 	}
 }
 
-// halt stops the server of a ready instance.
 func (o *Orchestrator) halt(ctx context.Context, i *instance) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -140,7 +139,7 @@ func (o *Orchestrator) halt(ctx context.Context, i *instance) {
 	if state != Ready || i.server == nil || !i.server.Running() {
 		return
 	}
-	within, cancel := context.WithTimeout(ctx, 5*time.Second) // after which it is killed
+	within, cancel := context.WithTimeout(ctx, 5*time.Second) // then the server is killed
 	defer cancel()
 	err := i.server.Stop(within)
 	o.opts.Log.Warn("disk space is low; an instance was stopped", "instance", i.record.Config.Name, "error", err)
@@ -148,7 +147,7 @@ func (o *Orchestrator) halt(ctx context.Context, i *instance) {
 
 func (o *Orchestrator) check(ctx context.Context) {
 	if err := o.sweep(ctx); err != nil && ctx.Err() == nil {
-		o.opts.Log.Warn("could not look for remains of instances in Kubernetes", "error", err)
+		o.opts.Log.Warn("could not check for orphaned Kubernetes objects", "error", err)
 	}
 	o.mu.Lock()
 	all := maps.Clone(o.instances)
@@ -166,7 +165,7 @@ func (o *Orchestrator) check(ctx context.Context) {
 	}
 }
 
-// checkOne drops an expired instance, starts one that should run and enforces its size limit.
+// checkOne drops an expired instance, restarts a stopped one and enforces the size limit.
 func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) error {
 	o.mu.Lock()
 	r := i.record
@@ -175,7 +174,7 @@ func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) e
 	switch {
 	case r.State == Failed && now.Sub(r.CreatedAt) > failedKept:
 		return o.forget(name, i)
-	case r.State == Dropping && !now.Before(r.ExpiresAt): // a first try has failed
+	case r.State == Dropping && !now.Before(r.ExpiresAt): // an earlier attempt failed
 		return o.Drop(ctx, name)
 	case r.State != Ready:
 		return nil
@@ -189,8 +188,8 @@ func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) e
 	return o.enforce(ctx, i)
 }
 
-// ensureRunning gives a ready instance's server, and starts it after a crash or a restart of the agent. It is nil if
-// the instance is not ready any more.
+// ensureRunning returns a ready instance's server, and starts it after a crash or an agent restart. It returns nil if
+// the instance is no longer ready.
 func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (server, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -235,7 +234,7 @@ func (o *Orchestrator) enforce(ctx context.Context, i *instance) error {
 	if i.server == nil {
 		return nil
 	}
-	if over || i.record.Config.DataSeed.Fidelity != fidelityPlan { // which is always read-only
+	if over || i.record.Config.DataSeed.Fidelity != fidelityPlan { // plan-only instances are always read-only
 		if err := i.server.ReadOnly(ctx, i.record.Config.Name, over); err != nil {
 			return err
 		}

@@ -21,8 +21,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Masking decides how the columns of a source are masked, by the rules and the schema of this moment. It fails if it
-// cannot know them all. An empty mode stands for the default.
+// Masking plans the masking of a source's columns from the current rules and schema. It fails if either cannot be read
+// completely. An empty mode selects the default.
 type Masking func(ctx context.Context, source string, o masking.Options) (masking.Plan, error)
 
 func readMasking(w *wanted, v string) error {
@@ -33,11 +33,11 @@ func readMasking(w *wanted, v string) error {
 	return nil
 }
 
-// plan returns what the accounts approve.
+// plan returns the masking plan that is submitted for approval.
 func (m Masking) plan(ctx context.Context, source string, wanted masking.Options) (*masking.Plan, error) {
 	if wanted.Reason != "" && wanted.Mode != masking.Off {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"reason\" needs masking = off").
-			WithHint("It says why an instance is not masked.")
+			WithHint("The parameter explains why an instance is not masked.")
 	}
 	if m == nil {
 		return nil, nil
@@ -46,13 +46,13 @@ func (m Masking) plan(ctx context.Context, source string, wanted masking.Options
 	if err != nil {
 		return nil, err
 	}
-	if p.Mode == masking.Rules && len(decisions(p)) == 0 { // it would list every column of the database
+	if p.Mode == masking.Rules && len(decisions(p)) == 0 { // otherwise the plan would list every column
 		p.Tables = nil
 	}
 	return &p, nil
 }
 
-// decisions are the masked columns with their methods.
+// decisions maps each masked column to its method.
 func decisions(p masking.Plan) map[string]string {
 	out := map[string]string{}
 	for _, t := range p.Tables {
@@ -65,7 +65,7 @@ func decisions(p masking.Plan) map[string]string {
 	return out
 }
 
-// approvedMasking is what the accounts have approved; plans of earlier versions knew no rules.
+// approvedMasking returns the approved masking plan. Plans stored by earlier versions have none.
 func (c InstanceConfig) approvedMasking() masking.Plan {
 	if c.Masking == nil {
 		return masking.Plan{Mode: masking.Rules}
@@ -73,8 +73,8 @@ func (c InstanceConfig) approvedMasking() masking.Plan {
 	return *c.Masking
 }
 
-// masker returns the masker of a build, if the columns would still be masked as was approved. It waits a minute for a
-// primary that does not answer, which may be starting as this agent is.
+// masker returns the masker for a build, or an error if the masking plan has changed since approval. It retries for
+// about a minute if the primary is unavailable, because the primary may be starting along with the agent.
 func (m Masking) masker(ctx context.Context, c InstanceConfig) (*masking.Masker, error) {
 	approved := c.approvedMasking()
 	if m != nil {
@@ -94,14 +94,13 @@ func (m Masking) masker(ctx context.Context, c InstanceConfig) (*masking.Masker,
 		if err := unchanged(approved, *now); err != nil {
 			return nil, err
 		}
-		c.Masking = now // which also knows the domains
+		c.Masking = now // unlike the stored plan, it includes the domains
 	}
 	return newMasker(c)
 }
 
-// newMasker makes a masker by the approved plan; nil if nothing is to be masked. Its key is made here, is kept nowhere
-// else, and so ends with the build: from then on nobody can compute masked values from originals, or originals from
-// them, not even on this host.
+// newMasker returns a masker for the approved plan, or nil if nothing is masked. The key exists only in memory during
+// the build. Afterward, masked values cannot be computed from originals or reversed, even on this host.
 func newMasker(c InstanceConfig) (*masking.Masker, error) {
 	approved := c.approvedMasking()
 	if approved.Mode == masking.Off || len(approved.Tables) == 0 {
@@ -110,7 +109,7 @@ func newMasker(c InstanceConfig) (*masking.Masker, error) {
 	return masking.New(approved, masking.NewKey())
 }
 
-// unchanged refuses a plan that is no longer what would be planned now.
+// unchanged returns an error if the current masking plan differs from the approved one.
 func unchanged(approved, now masking.Plan) error {
 	before, err := approved.JSON()
 	if err != nil {
@@ -127,7 +126,7 @@ func unchanged(approved, now masking.Plan) error {
 	for _, column := range slices.Sorted(maps.Keys(either)) {
 		if was[column] != is[column] {
 			what = "the masking of " + column
-			detail = fmt.Sprintf("It was planned by %s, and would now be by %s.", method(was[column]), method(is[column]))
+			detail = fmt.Sprintf("The plan has %s, but the current rules give %s.", method(was[column]), method(is[column]))
 			break
 		}
 	}
@@ -142,10 +141,11 @@ func method(using string) string {
 	return "method " + using
 }
 
-// generated matches the columns of a table that are computed from others.
+// generated matches the definitions of generated columns in a dump.
 var generated = regexp.MustCompile(`(?m)^    "?(.+?)"? .* GENERATED ALWAYS AS (\(.*)$`)
 
-// code is that of a function or view, without what else its entry says: types, or OWNER TO, can be called like columns.
+// code returns the body of a function or view. It omits the signature and ALTER statements, whose identifiers could be
+// mistaken for column names.
 func code(e restore.Entry) (out string) {
 	for _, sql := range lexer.Statements(e.SQL) {
 		if _, body, ok := strings.Cut(sql, "\n    LANGUAGE "); ok && e.Kind == "FUNCTION" {
@@ -158,9 +158,9 @@ func code(e restore.Entry) (out string) {
 	return out
 }
 
-// maskDump masks what a part of a schema's dump says of masked columns, such as defaults and comments. Policies that
-// would show masked rows to those from whom the primary hides them let no row through. Without rows there is nothing to
-// hide, and plans are as on the primary.
+// maskDump masks the values of masked columns in a schema dump, for example in defaults and comments. A row security
+// policy that would expose additional rows after masking is changed to deny all rows. Plan-only instances keep their
+// policies: they have no rows to hide, and their plans must match the primary's.
 func (b *build) maskDump(dump []byte) []byte {
 	entries := restore.Entries(string(dump))
 	for _, e := range entries {
@@ -168,7 +168,7 @@ func (b *build) maskDump(dump []byte) []byte {
 		if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
 			b.code[name] += code(e)
 		}
-		if e.Kind == "POLICY" { // whoever reads the table reads through it
+		if e.Kind == "POLICY" { // every read of the table evaluates the policy
 			b.code[masking.PolicyTable(e.SQL)] += e.SQL
 			b.policies = append(b.policies, e.SQL)
 		}
@@ -187,8 +187,8 @@ func (b *build) maskDump(dump []byte) []byte {
 	return []byte(restore.Text(entries))
 }
 
-// maskProperties masks the database's comment and the values of stored settings, but for those by which policies of row
-// security go.
+// maskProperties masks the database comment and the values of stored settings, except settings that row security
+// policies read.
 func (b *build) maskProperties(d restore.Database) restore.Database {
 	m := b.masker
 	if m == nil {
@@ -216,7 +216,7 @@ func (b *build) maskProperties(d restore.Database) restore.Database {
 	return d
 }
 
-// maskStore returns the source's rows masked, also those of a sample.
+// maskStore wraps store so that it returns masked rows, including for samples.
 func maskStore(m *masking.Masker, store Store, relations []change.Relation) seed.Store {
 	if m == nil {
 		return store
@@ -240,7 +240,7 @@ func (s maskedSampler) Count(ctx context.Context, oid uint32, asOf history.LSN) 
 	return s.source.Count(ctx, oid, asOf)
 }
 
-// Subset is asked for keys that come from the instance; the source knows their originals.
+// Subset receives masked keys from the instance and unmasks them before it queries the source.
 func (s maskedSampler) Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error) {
 	i := slices.IndexFunc(s.relations, func(r change.Relation) bool { return r.OID == oid })
 	if p.Keys != "" && i >= 0 {
@@ -265,7 +265,7 @@ func (s maskedSampler) originals(relation string, p history.Subset) (string, err
 			original, ok := s.masker.Unmask(relation, column, key[i])
 			if !ok {
 				return "", sqlerr.New(sqlerr.FeatureNotSupported, "cannot take a sample by column \"%s\" of relation \"%s\"", column, relation).
-					WithDetail("The way in which it is masked leads nowhere back, and rows of other tables refer to it.").
+					WithDetail("Other tables reference the column, and its masking method is not reversible.").
 					WithHint("Use fidelity = full, or another method for the column.")
 			}
 			key[i] = original
@@ -275,7 +275,7 @@ func (s maskedSampler) originals(relation string, p history.Subset) (string, err
 	return string(text), err
 }
 
-// subset is a store of some of the rows.
+// subset is a store that returns only the selected rows.
 type subset struct {
 	source seed.Sampler
 	part   history.Subset
@@ -285,7 +285,7 @@ func (s subset) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.
 	return s.source.Subset(ctx, oid, asOf, s.part)
 }
 
-// maskingRows are the report's lines on masking, one for each masked column.
+// maskingRows returns one report row for each masked column.
 func maskingRows(c InstanceConfig) []ReportRow {
 	if c.Masking == nil {
 		return nil

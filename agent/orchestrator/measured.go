@@ -36,7 +36,7 @@ func addLastWeek(ctx context.Context, p Predictor, state forecast.PredictedState
 	return nil
 }
 
-// lastWeekRows returns the new rows of each table's last week.
+// lastWeekRows returns the number of rows that each table gains in the week before the horizon.
 func lastWeekRows(growth []TableGrowth) map[string]int64 {
 	rows := map[string]int64{}
 	for _, g := range growth {
@@ -45,8 +45,8 @@ func lastWeekRows(growth []TableGrowth) map[string]int64 {
 	return rows
 }
 
-// storage returns how densely the primary stores its tables and indexes, by the statistics from which an instance with
-// fidelity = plan is projected. Without these statistics the instance is built compactly.
+// storage returns the storage density of the primary's tables and indexes, from the statistics that plan-only instances
+// also use. Without these statistics, the instance is built without bloat.
 func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Storage, error) {
 	if source.Statistics == nil || b.config.Backtest != nil { // a backtest must not know today's statistics
 		return nil, nil
@@ -79,8 +79,8 @@ func (b *build) storage(ctx context.Context, source Source) (map[string]seed.Sto
 	return out, err
 }
 
-// expiring returns the tables of which nearly all rows are deleted again, by the primary's statistics: where fewer are, they
-// need not be the oldest.
+// expiring returns the tables in which, according to the primary's statistics, at least 90% of the inserted rows are
+// later deleted. With fewer deletions, the deleted rows are not necessarily the oldest.
 func expiring(ctx context.Context, store Store, until time.Time) (map[string]bool, error) {
 	const enough = 1000 // inserted rows
 	inserted, err := lastValues(ctx, store, series.VolumeRowsInserted, until)
@@ -95,7 +95,8 @@ func expiring(ctx context.Context, store Store, until time.Time) (map[string]boo
 	return out, err
 }
 
-// lastValues returns what was last measured of each object, in steps that had ended by a time unless that is zero.
+// lastValues returns the latest measurement of each object. Unless until is zero, it ignores intervals that end after
+// until.
 func lastValues(ctx context.Context, store Store, measure series.Measure, until time.Time) (map[string]int64, error) {
 	m, ok := store.(Measured)
 	if !ok {

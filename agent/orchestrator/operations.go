@@ -12,20 +12,20 @@ import (
 // keptOperations is how many finished operations stay visible.
 const keptOperations = 50
 
-// operations shows what is under way, and what was last.
+// operations tracks running and recently finished operations.
 type operations struct {
 	now func() time.Time
 	log *slog.Logger
 
 	mu  sync.Mutex
-	all []*operation // the youngest last
+	all []*operation // oldest first
 }
 
-// operation is guarded by the lock of those that it is one of.
+// operation is guarded by of.mu.
 type operation struct {
 	Operation
 	of      *operations
-	entered func(phase string) // is told of each phase; may be nil
+	entered func(phase string) // called at the start of each phase; may be nil
 }
 
 // begin adds an operation and may drop the oldest finished one.
@@ -44,7 +44,7 @@ func (o *operations) begin(kind, object string) *operation {
 	return op
 }
 
-// enter begins a phase of which no progress is known.
+// enter starts a phase whose progress is unknown.
 func (op *operation) enter(phase string) { op.step(phase, 0, 0, "", "") }
 
 func (op *operation) step(phase string, done, total int64, unit, message string) {
@@ -53,20 +53,19 @@ func (op *operation) step(phase string, done, total int64, unit, message string)
 	}
 }
 
-// say changes what is shown of a phase.
 func (op *operation) say(message string) {
 	op.of.mu.Lock()
 	defer op.of.mu.Unlock()
 	op.Message, op.UpdatedAt = message, op.of.now()
 }
 
-// update tells whether the phase is another one than before.
+// update records progress and reports whether the phase changed.
 func (op *operation) update(phase string, done, total int64, unit, message string) (entered bool) {
 	op.of.mu.Lock()
 	defer op.of.mu.Unlock()
 	now := op.of.now()
 	if entered = op.Phase != phase; entered {
-		op.of.log.Debug("an operation enters a phase", "operation", op.Operation.Operation, "object", op.Object,
+		op.of.log.Debug("operation entered a new phase", "operation", op.Operation.Operation, "object", op.Object,
 			"phase", phase, "elapsed", now.Sub(op.StartedAt))
 	}
 	op.Phase, op.Done, op.Total, op.Unit, op.Message, op.UpdatedAt = phase, done, max(done, total), unit, message, now
@@ -95,7 +94,7 @@ func (o *Orchestrator) Operations() []Operation {
 	return out
 }
 
-// Track adds an operation for work on an instance, which step moves on and end completes.
+// Track registers an operation on an instance. Call step to report progress and end to finish it.
 func (o *Orchestrator) Track(kind, object string) (step func(phase string, done, total int64, unit string),
 	end func(error)) {
 	op := o.operations.begin(kind, object)

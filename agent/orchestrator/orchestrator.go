@@ -26,29 +26,28 @@ import (
 
 // Options configures an Orchestrator. Dir, Source and Schema are required.
 type Options struct {
-	Dir            string // of all instances; the OS user that runs PostgreSQL must have access
+	Dir            string // holds all instances; must be accessible to the PostgreSQL OS user
 	BinDir, OSUser string
-	Source         func(name string) (Source, error) // by the database's name
+	Source         func(name string) (Source, error) // looks up a source database
 	Schema         Schema
 	Masking        Masking         // nil masks nothing
 	Reserved       func() []string // names an instance may not take: the source databases
-	Backend        string          // where instances run unless a request says otherwise; default local
+	Backend        string          // default backend; local if empty
 	Kubernetes     func() (*kubernetes.Cluster, error)
 	TTL            time.Duration // default 7 days
 	MaxSize        int64         // upper limit of max_size; default 100 GB
-	Memory         int64         // most memory for one instance; default 2 GB, or a quarter of what the agent may use
+	Memory         int64         // limit per instance; default is the lesser of 2 GB and a quarter of the agent's memory
 	CPU            int
 	MaxConnections int                                 // through the agent, per instance; default 20
-	Nice           int                                 // how far builds give way to others on the host; see postgres.Options
-	Disk           func() (free, all int64, err error) // default: of Dir's file system
-	CheckEvery     time.Duration                       // TTL, size and health of ready instances; default 15 s
+	Nice           int                                 // CPU priority of builds; see postgres.Options
+	Disk           func() (free, all int64, err error) // defaults to the file system of Dir
+	CheckEvery     time.Duration                       // interval of TTL, size and health checks; default 15 s
 	ClockLibrary   func() string                       // default postgres.FindClockLibrary
 	Now            func() time.Time
 	Log            *slog.Logger
 }
 
-// Orchestrator owns the predictive instances of an agent: it knows which there are and in which state. Its methods may
-// be called concurrently.
+// Orchestrator manages the lifecycle of an agent's predictive instances. It is safe for concurrent use.
 type Orchestrator struct {
 	opts       Options
 	operations operations
@@ -59,22 +58,21 @@ type Orchestrator struct {
 
 	mu        sync.Mutex
 	instances map[string]*instance
-	results   map[string]*BacktestResult // by the name of the instance, which may be gone
+	results   map[string]*BacktestResult // by instance name; results outlive instances
 }
 
-// instance is a record with its state in this process. What its lock does not guard, the Orchestrator's does.
+// instance is a stored record plus its runtime state. Orchestrator.mu guards all fields except server.
 type instance struct {
-	record record                  // its Config never changes
-	cancel context.CancelCauseFunc // of a build under way
-	done   chan struct{}           // closed when that build has ended
-	err    error                   // its outcome
+	record record                  // record.Config is immutable
+	cancel context.CancelCauseFunc // cancels the running build
+	done   chan struct{}           // closed when the build ends
+	err    error                   // result of the build
 	open   int                     // proxied connections
 
-	mu     sync.Mutex // serialises work on the server: start, stop, destroy
+	mu     sync.Mutex // serializes starting, stopping and destroying the server
 	server server
 }
 
-// errStopping ends builds.
 var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")
 
 // New loads the records and removes incomplete instances of an earlier process. Run starts the ready ones.
@@ -118,7 +116,9 @@ func defaults(o *Options) error {
 	}
 	o.Backend = cmp.Or(o.Backend, onHost)
 	if o.Kubernetes == nil {
-		o.Kubernetes = func() (*kubernetes.Cluster, error) { return nil, errors.New("this agent knows no cluster") }
+		o.Kubernetes = func() (*kubernetes.Cluster, error) {
+			return nil, errors.New("no Kubernetes cluster is configured for this agent")
+		}
 	}
 	if o.Reserved == nil {
 		o.Reserved = func() []string { return nil }
@@ -138,7 +138,7 @@ func defaults(o *Options) error {
 	return nil
 }
 
-// diskSpace is the size of a file system, and what unprivileged users may still use.
+// diskSpace returns the space available to unprivileged users and the total size of dir's file system.
 func diskSpace(dir string) (free, all int64, err error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
@@ -149,10 +149,10 @@ func diskSpace(dir string) (free, all int64, err error) {
 
 func (o *Options) dataDir(name string) string { return filepath.Join(o.Dir, "data", name) }
 
-// schemaDir holds the dump during a build. It is beside the data directories, so that it is cleaned up with them.
+// schemaDir holds the dump during a build. It is next to the data directories so that the same cleanup covers it.
 func (o *Options) schemaDir(name string) string { return o.dataDir(name) + ".schema" }
 
-// socketDir is where an instance listens. It is stable across restarts and short enough for a socket path.
+// socketDir returns an instance's socket directory. It is stable across restarts and short enough for a socket path.
 func (o *Options) socketDir(name string) string {
 	dir := filepath.Join(o.Dir, "run", name)
 	if len(dir) <= local.LongestSocketDir {
@@ -161,13 +161,13 @@ func (o *Options) socketDir(name string) string {
 	return filepath.Join("/tmp", fmt.Sprintf("fspi-%x", sha256.Sum256([]byte(o.dataDir(name))))[:24])
 }
 
-// server describes the server of an instance, or one of another name beside it.
+// server returns the options for an instance's server or an auxiliary server.
 func (o *Options) server(name string, settings map[string]string) local.Options {
 	return local.Options{Dir: o.dataDir(name), SocketDir: o.socketDir(name), BinDir: o.BinDir, OSUser: o.OSUser,
 		Settings: settings, Log: o.Log}
 }
 
-// properties are what a dump leaves out of a source's database, as far as they are known.
+// properties returns the known database-level properties of a source, which a dump omits.
 func (o *Options) properties(source string) restore.Database {
 	if p, ok := o.Schema.(Properties); ok {
 		return p.Properties(source)
@@ -183,7 +183,7 @@ func (o *Orchestrator) Exists(name string) bool {
 	return ok && i.record.State != Failed
 }
 
-// Request gives the request that an instance was built for, or is; 0 when there is none of this name.
+// Request returns the ID of the request that created the instance, or 0 if the instance does not exist.
 func (o *Orchestrator) Request(name string) int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -193,7 +193,7 @@ func (o *Orchestrator) Request(name string) int64 {
 	return 0
 }
 
-// Source is the database that an instance was made of.
+// Source returns the name of an instance's source database.
 func (o *Orchestrator) Source(name string) (string, error) {
 	i, err := o.lookup(name)
 	if err != nil {
@@ -202,7 +202,7 @@ func (o *Orchestrator) Source(name string) (string, error) {
 	return i.record.Config.Source, nil
 }
 
-// Run starts the ready instances, then checks their age, size and health until the context ends. It then returns nil.
+// Run starts the ready instances, then periodically checks their age, size and health. It returns nil when ctx ends.
 func (o *Orchestrator) Run(ctx context.Context) error {
 	var guard sync.WaitGroup
 	defer guard.Wait()
@@ -222,7 +222,7 @@ func (o *Orchestrator) Run(ctx context.Context) error {
 	}
 }
 
-// Close cancels builds, which leave nothing behind, and stops the servers. The next Run starts ready instances again.
+// Close cancels and cleans up running builds and stops all servers. The next Run restarts the ready instances.
 func (o *Orchestrator) Close() error {
 	o.mu.Lock()
 	select {

@@ -16,17 +16,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Figures for estimates. The report compares builds with them.
+// Constants for cost estimates. The build report compares actual values with the estimates.
 const (
-	emptyServer    = 64 << 20 // a data directory without user rows, with its log
+	emptyServer    = 64 << 20 // data directory without user rows, including WAL
 	minMaxSize     = 1 << 30
-	rowsPerSecond  = 120_000 // of a whole build, indexes and constraints included; a careful figure
-	bytesPerRow    = 160     // without a forecast of bytes: a short row with its key
+	rowsPerSecond  = 120_000 // conservative; includes indexes and constraints
+	bytesPerRow    = 160     // fallback without a size forecast
 	longestHorizon = 20 * 366 * 24 * time.Hour
-	mostPlanned    = 64 << 40 // with fidelity = plan: each gigabyte has a file, which occupies nothing
+	mostPlanned    = 64 << 40 // limit for fidelity = plan, which needs one sparse file per gigabyte
 )
 
-// Plan returns what a request would build, or why it cannot be built. It changes nothing.
+// Plan returns the plan for a request, or an error if it cannot be built. It has no side effects.
 func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, error) {
 	var c InstanceConfig
 	if err := checkName(r.Name, o.opts.Reserved()); err != nil {
@@ -134,7 +134,7 @@ func place(ctx context.Context, source Source, r Request, c *InstanceConfig) err
 	return addLastWeek(ctx, source.Predictor, state, now, c.DataSeed.Growth)
 }
 
-// position is the LSN whose rows an instance gets.
+// position returns the LSN at which an instance's rows are read.
 func position(ctx context.Context, store Store, at history.AsOf, now time.Time) (history.LSN, error) {
 	h, ok := store.(History)
 	switch {
@@ -143,7 +143,7 @@ func position(ctx context.Context, store Store, at history.AsOf, now time.Time) 
 	case at.Time.IsZero():
 		lsn, _, err := store.Position(ctx)
 		if err != nil {
-			return 0, fmt.Errorf("read capture position: %w", err)
+			return 0, fmt.Errorf("read capture LSN: %w", err)
 		}
 		return lsn, nil
 	case at.Time.After(now):
@@ -157,7 +157,7 @@ func position(ctx context.Context, store Store, at history.AsOf, now time.Time) 
 	return h.LSNAt(ctx, at.Time)
 }
 
-// end is when a horizon ends, which must be in the future and within the supported range.
+// end validates a horizon and returns the time at which it ends.
 func end(horizon time.Duration, now time.Time) (time.Time, error) {
 	horizon = horizon.Truncate(time.Second)
 	if horizon <= 0 {
@@ -171,7 +171,8 @@ func end(horizon time.Duration, now time.Time) (time.Time, error) {
 	return now.Add(horizon), nil
 }
 
-// growth returns each table's expected rows and bytes at a quantile. Without a horizon tables keep their rows.
+// growth returns each table's expected rows and bytes at quantile q. Unless ahead is set, tables keep their current row
+// counts.
 func growth(state forecast.PredictedState, q float64, ahead bool) []TableGrowth {
 	out := []TableGrowth{}
 	for _, v := range state.ProjectedDataVolume {
@@ -214,19 +215,19 @@ func (o *Options) size(w wanted, c *InstanceConfig) error {
 	if c.DataSeed.Fidelity == fidelityPlan {
 		rows, estimate = 0, emptyServer
 	}
-	if c.Backtest != nil { // three servers are built, one after the other
+	if c.Backtest != nil { // three servers are built in sequence
 		rows, estimate = 3*rows, max(estimate, emptyServer+c.Backtest.TodayBytes)
 	}
 	c.StorageCapacity = StorageCapacity{Estimate: estimate,
 		Max: cmp.Or(w.maxSize, min(max(minMaxSize, 2*estimate), o.MaxSize))}
 	cpu, connections := cmp.Or(w.cpu, o.CPU), cmp.Or(w.connections, o.MaxConnections)
 	least, most := int64(256<<20), o.Memory
-	if w.backend == onKubernetes { // which ends a server that takes more, and has more than this host
+	if w.backend == onKubernetes { // a pod is killed at its memory limit, and is not limited by this host
 		least, most = 512<<20, max(most, 2<<30)
 	}
 	memory := cmp.Or(w.memory, min(max(estimate/4, least), most)) >> 20 << 20
 	c.InstanceSize = InstanceSize{CPU: cpu, Memory: memory, Settings: settings(cpu, memory, connections)}
-	if c.DataSeed.Fidelity == fidelitySample { // it would show the planner how few rows there are
+	if c.DataSeed.Fidelity == fidelitySample { // ANALYZE would replace the full-size statistics
 		c.InstanceSize.Settings["autovacuum"] = "off"
 	}
 	c.NetworkConfiguration = NetworkConfiguration{Listen: "unix socket", Database: c.Name,
@@ -251,9 +252,10 @@ func settings(cpu int, memory int64, connections int) map[string]string {
 	}
 }
 
-// locks lets one transaction lock all tables with their indexes, as a query on a table with many partitions does.
+// locks raises max_locks_per_transaction so that one transaction can lock all tables and their indexes, as a query on a
+// table with many partitions does.
 func locks(ctx context.Context, source Source, c *InstanceConfig) error {
-	const each, usual = 8, 64 // locks for a table, and PostgreSQL's max_locks_per_transaction
+	const each, usual = 8, 64 // locks per table; PostgreSQL's default
 	tables, err := source.Store.Relations(ctx, 0)
 	if err != nil {
 		return fmt.Errorf("list captured tables: %w", err)
@@ -264,15 +266,15 @@ func locks(ctx context.Context, source Source, c *InstanceConfig) error {
 	return nil
 }
 
-// fits rejects an instance that exceeds its limit or the disk.
+// fits returns an error if the estimated size exceeds max_size or the available disk space.
 func (o *Options) fits(c InstanceConfig) error {
 	need, limit := c.StorageCapacity.Estimate, c.StorageCapacity.Max
 	if need > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would exceed its max_size", c.Name).
-			WithDetail("It needs about %s of %s.", pretty(need), pretty(limit)).
+			WithDetail("The instance needs about %s, and the limit is %s.", pretty(need), pretty(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
 	}
-	if c.Backend == onKubernetes { // which finds a volume, or says why it cannot
+	if c.Backend == onKubernetes { // Kubernetes provisions the volume or reports an error
 		return nil
 	}
 	room, err := o.room()
@@ -281,7 +283,7 @@ func (o *Options) fits(c InstanceConfig) error {
 	}
 	if peak := need + need/4; peak > room { // index builds sort on disk
 		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for predictive instance %q", c.Name).
-			WithDetail("Its build needs about %s; %s may be used.", pretty(peak), pretty(room)).
+			WithDetail("The build needs about %s, and %s is available.", pretty(peak), pretty(room)).
 			WithHint("Free disk space, drop another instance, or choose a nearer horizon or a lower quantile.")
 	}
 	return nil

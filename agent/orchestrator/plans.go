@@ -19,8 +19,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// planner is what the primary's planner knows, as an instance may have it. Masking reads values as the types of columns,
-// which can run code of the schema: connect opens a session for it that is no superuser's.
+// planner returns the primary's planner statistics, masked if m is not nil. Masking casts values to column types, which
+// can run user-defined code, so connect must open a session that is not a superuser.
 func planner(
 	ctx context.Context, source Source, connect func(context.Context, string) (*pgx.Conn, error), name string, m *masking.Masker,
 ) (planonly.Statistics, error) {
@@ -36,14 +36,14 @@ func planner(
 	return s, s.Mask(ctx, conn, m.Mask)
 }
 
-// plan gives an instance without rows the sizes and the planner's statistics of its time.
+// plan gives a plan-only instance the relation sizes and planner statistics projected to its horizon.
 func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 	c := b.config
 	source, err := b.opts.Source(c.Source)
 	if err != nil {
 		return report, err
 	}
-	server := b.server.(*local.Server) // its files are made longer
+	server := b.server.(*local.Server) // plan-only instances are always local
 	b.op.enter("indexes and constraints")
 	notes, err := server.Complete(ctx, c.Name, b.searchPath, b.post)
 	if err != nil {
@@ -74,8 +74,8 @@ func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 	return report, (&planonly.Server{Conn: conn, Dir: server.DataDir()}).Apply(ctx, to)
 }
 
-// PlanChanges compares the plans of a source's statements today and at the horizon of an instance made with fidelity =
-// plan. Those that add most cost come first. It includes statements that do not change or cannot be planned.
+// PlanChanges compares the query plans of a source's statements today and at the horizon of a plan-only instance,
+// ordered by added cost, highest first. The result includes statements that are unchanged or cannot be planned.
 func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]planonly.Change, error) {
 	i, err := o.lookup(name)
 	if err != nil {
@@ -86,7 +86,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 		return nil, unknown(name)
 	}
 	if c.DataSeed.Fidelity != fidelityPlan || !c.Horizon.After(o.opts.Now()) {
-		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no plans of a time to come", name).
+		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no query plans for a future time", name).
 			WithHint("Create one AT HORIZON with fidelity = plan.")
 	}
 	source, err := o.opts.Source(c.Source)
@@ -107,7 +107,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 		return nil, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	m, err := newMasker(c) // statements have no constants, so that another key than the build's does
+	m, err := newMasker(c) // statements have no constants, so the key may differ from the build's
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +130,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 	return all, nil
 }
 
-// statements are those of the forecast load, with their average rate and their share of the time.
+// statements returns the statements of the forecast load, with their average rate and their share of execution time.
 func statements(state forecast.PredictedState) []planonly.Statement {
 	var out []planonly.Statement
 	at, hours := map[string]int{}, map[string]float64{}
@@ -140,7 +140,7 @@ func statements(state forecast.PredictedState) []planonly.Statement {
 			continue
 		}
 		total += q.MsPerSec.P50
-		if _, err := strconv.ParseInt(q.Fingerprint, 10, 64); err != nil { // all others together
+		if _, err := strconv.ParseInt(q.Fingerprint, 10, 64); err != nil { // the aggregate of all other statements
 			continue
 		}
 		i, ok := at[q.Fingerprint]
@@ -159,8 +159,9 @@ func statements(state forecast.PredictedState) []planonly.Statement {
 	return out
 }
 
-// outlook gives the rows of tables at any time until an instance's horizon, at which they are the instance's. What it has
-// more or less than the forecast, state, comes evenly.
+// outlook returns a function that gives each table's row count at any time up to the instance's horizon. Any difference
+// between the planned counts and the forecast in state is interpolated linearly, so the counts at the horizon equal the
+// plan's.
 func outlook(ctx context.Context, source Source, c InstanceConfig, state forecast.PredictedState,
 	from time.Time) (rows func(time.Time) map[string]float64, failed *error) {
 	failed = new(error)

@@ -27,16 +27,17 @@ type record struct {
 	SizeBytes int64          `json:"size_bytes"`
 	Message   string         `json:"message"`
 	Report    []ReportRow    `json:"report,omitempty"`
-	// ClockOffset is how many seconds the instance's clock is ahead of the host's. It is fixed when the build begins.
+	// ClockOffset is the number of seconds by which the instance's clock is ahead of the host's. It is fixed when the
+	// build begins.
 	ClockOffset int64 `json:"clock_offset_seconds,omitempty"`
-	// Backtest is set only in the directory of backtest results, whose records have nothing else but a name.
+	// Backtest is set only in the directory of backtest results. Those records otherwise contain only the name.
 	Backtest *BacktestResult `json:"backtest,omitempty"`
 }
 
-// records keeps each record in a small file of a folder, which is replaced as a whole.
+// records stores each record as one file in a directory and replaces it atomically.
 type records struct {
 	dir string
-	mu  sync.Mutex // held from a change until it is saved, so that the last change is the one that stays
+	mu  sync.Mutex // held from a change until it is saved, to keep writes in order
 }
 
 func (d *records) path(name string) string { return filepath.Join(d.dir, name+".json") }
@@ -65,7 +66,6 @@ func (d *records) save(change func() record) error {
 	return d.sync()
 }
 
-// remove removes a record durably.
 func (d *records) remove(name string) error {
 	if err := os.Remove(d.path(name)); err != nil && !os.IsNotExist(err) {
 		return err
@@ -106,8 +106,8 @@ func (d *records) load() (map[string]record, error) {
 	return all, nil
 }
 
-// recover loads the records of ready and failed instances. It removes incomplete ones with their servers and files,
-// and data directories without a record. The executor builds an approved request again.
+// recover loads the records of ready and failed instances. It removes incomplete instances and data directories without
+// a record. The executor then rebuilds approved requests.
 func (o *Orchestrator) recover() error {
 	all, err := o.records.load()
 	if err != nil {
@@ -128,8 +128,8 @@ func (o *Orchestrator) recover() error {
 		errs = append(errs, local.Remove(ctx, o.opts.server(d.Name(), nil)))
 	}
 	for name, r := range all {
-		if r.State != Ready && r.Config.Backend == onKubernetes { // which may not answer now: sweep removes it
-			r.State, r.Message = Failed, cmp.Or(r.Message, "the agent ended meanwhile")
+		if r.State != Ready && r.Config.Backend == onKubernetes { // the API server may be down, so leave the removal to sweep
+			r.State, r.Message = Failed, cmp.Or(r.Message, "the agent stopped during the operation")
 		}
 		if r.State == Ready || r.State == Failed {
 			o.instances[name] = &instance{record: r}
@@ -149,7 +149,7 @@ func (o *Orchestrator) update(i *instance, change func(r *record)) error {
 	})
 }
 
-// forget removes an instance of which nothing is left, and its record.
+// forget deletes the record of an instance whose server has been removed.
 func (o *Orchestrator) forget(name string, i *instance) error {
 	o.mu.Lock()
 	if o.instances[name] == i {

@@ -13,7 +13,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// How much of the primary an instance has: what its planner knows, a part of the rows, or all of them.
+// Fidelity levels: planner statistics only, a sample of the rows, or all rows.
 const (
 	fidelityPlan   = "plan"
 	fidelitySample = "sample"
@@ -33,10 +33,10 @@ type wanted struct {
 	cpu, connections  int
 	seed              int64
 	masking           masking.Options
-	apply             string // a script
+	apply             string // migration script
 }
 
-// parameters are those of CREATE and ALTER PREDICTIVE INSTANCE, in the order in which hints name them.
+// parameters lists the parameters of CREATE and ALTER PREDICTIVE INSTANCE, in the order shown in hints.
 var parameters = parameter.List[wanted]{
 	{Name: "fidelity", Read: readFidelity},
 	{Name: "share", Read: readShare},
@@ -53,7 +53,7 @@ var parameters = parameter.List[wanted]{
 	{Name: "masking", Read: readMasking},
 	{Name: "reason", Read: func(w *wanted, v string) error { w.masking.Reason = v; return nil }},
 	{Name: "apply", Read: func(w *wanted, v string) error { w.apply = v; return nil }},
-	{Name: "volume", Read: func(w *wanted, v string) error { w.volume = v; return nil }}, // read when the tables are known
+	{Name: "volume", Read: func(w *wanted, v string) error { w.volume = v; return nil }}, // parsed once the tables are known
 	{Name: "load", Read: readLoad},
 	{Name: "clock", Read: readClock},
 	{Name: "backtest", Read: readBacktest},
@@ -90,11 +90,10 @@ func readFidelity(w *wanted, v string) error {
 	return nil
 }
 
-// readShare accepts from a thousandth to nine tenths, such as 0.05.
 func readShare(w *wanted, v string) error {
 	share, err := strconv.ParseFloat(v, 64)
 	if err != nil || !(share >= 0.001 && share <= 0.9) {
-		return parameter.Invalid("share", v, "Give a part of the rows from 0.001 to 0.9, such as 0.05.")
+		return parameter.Invalid("share", v, "Give a fraction of the rows from 0.001 to 0.9, such as 0.05.")
 	}
 	w.share = math.Round(share*10000) / 10000
 	return nil
@@ -110,7 +109,7 @@ func readTTL(w *wanted, v string) error {
 	return nil
 }
 
-// readSize accepts sizes from a least one; example is another one.
+// readSize parses a size of at least least. example appears in the hint.
 func readSize(v, name, least, example string, to *int64) error {
 	n, err := parameter.ParseSize(v)
 	if from, _ := parameter.ParseSize(least); err != nil || n < from {
@@ -137,8 +136,8 @@ func readBackend(w *wanted, v string) error {
 	return nil
 }
 
-// chooseBackend decides where an instance runs. What needs files or copies of the server runs on this host, unless
-// Kubernetes was asked for, which then refuses.
+// chooseBackend decides where an instance runs. Features that need the server's files select the local backend, and
+// fail if the request names Kubernetes.
 func (o *Options) chooseBackend(w *wanted, tested bool) error {
 	onlyHere := ""
 	switch {
@@ -149,7 +148,7 @@ func (o *Options) chooseBackend(w *wanted, tested bool) error {
 	}
 	if w.backend == onKubernetes && onlyHere != "" {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "backend \"kubernetes\" does not support %s", onlyHere).
-			WithDetail("It needs the files of the instance's server.").WithHint("Use backend = local.")
+			WithDetail("This feature needs access to the files of the instance's server.").WithHint("Use backend = local.")
 	}
 	if w.backend == "" {
 		w.backend = o.Backend
@@ -163,7 +162,7 @@ func (o *Options) chooseBackend(w *wanted, tested bool) error {
 // instanceName matches identifiers that need no quotes in SQL.
 var instanceName = regexp.MustCompile(`^[a-z_][a-z0-9_$]{0,62}$`)
 
-// checkName rejects names that cannot be a database's, or that belong to another one.
+// checkName rejects names that are invalid, reserved or used by a source database.
 func checkName(name string, reserved []string) error {
 	if !instanceName.MatchString(name) {
 		return sqlerr.New(sqlerr.InvalidName, "invalid name for a predictive instance: %q", name).

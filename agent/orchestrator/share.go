@@ -8,15 +8,15 @@ import (
 	"foreshadow/forecast"
 )
 
-// lookup is a reference from a sampled table to another one.
+// lookup is a foreign key from a sampled table to another table.
 type lookup struct {
 	child, parent string
-	owner         bool // the child's rows are chosen by it, and so have their parents
+	owner         bool // child rows are sampled through this key, so their parents are present
 }
 
-// expectShares tells for each table which part of its rows a sample will have. That is more than was asked for where
-// many rows refer to few: each chosen row brings what it refers to. References are taken to hit all parents alike; where
-// some are preferred, the sample has fewer. Partitions count as one table.
+// expectShares estimates the fraction of each table's rows that a sample will contain. The fraction exceeds the
+// requested share when many rows reference few, because each sampled row brings its parents. The estimate assumes
+// uniformly distributed references; skew makes the sample smaller. A partitioned table counts as one table.
 func expectShares(growth []TableGrowth, share float64, references, partitions []forecast.Reference) {
 	root := roots(partitions)
 	rows := map[string]float64{}
@@ -25,7 +25,7 @@ func expectShares(growth []TableGrowth, share float64, references, partitions []
 	}
 	lookups := findLookups(rows, root, references)
 	expected := map[string]float64{}
-	for range 50 { // until the parents of parents are counted, also in cycles
+	for range 50 { // iterate to a fixed point, to cover chains and cycles
 		next, moved := map[string]float64{}, 0.0
 		for name := range rows {
 			next[name] = 1 - share
@@ -53,7 +53,7 @@ func expectShares(growth []TableGrowth, share float64, references, partitions []
 	}
 }
 
-// roots finds the uppermost table of a partition, which is the one that is no partition itself.
+// roots returns a function that maps a partition to its root table.
 func roots(partitions []forecast.Reference) func(relation string) string {
 	above := map[string][]string{}
 	for _, p := range partitions {
@@ -69,8 +69,8 @@ func roots(partitions []forecast.Reference) func(relation string) string {
 	}
 }
 
-// findLookups gives the references between tables of which a sample has a part. As in a build, a table's rows are chosen
-// by its largest parent.
+// findLookups returns the foreign keys between sampled tables. As in a build, a table's rows are sampled through its
+// largest parent.
 func findLookups(rows map[string]float64, root func(string) string, references []forecast.Reference) []lookup {
 	var out []lookup
 	largest := map[string]int{}

@@ -18,18 +18,18 @@ import (
 
 const (
 	volumeHint = "Write it like 'orders=+50%, events=x3, public.items=2000000'."
-	largest    = 1000.0 // factor, and part of the most rows that a table may be given
+	largest    = 1000.0 // maximum factor
 	mostRows   = 1e12
 )
 
-// Parts of what if: a table's name, as SQL has it, with a change; and a factor, in percent or itself, or a number of rows.
+// Syntax of the volume parameter: each item is an SQL table name with a percentage, a factor or a row count.
 var (
 	volumePart = regexp.MustCompile(`^\s*((?:(?:"(?:[^"]|"")+"|[\pL_][\pL\d_$]*)\.)?(?:"(?:[^"]|"")+"|[\pL_][\pL\d_$]*))\s*=\s*([^,\s]+)\s*(?:,|$)`)
 	factorForm = regexp.MustCompile(`^(?:([+-]\d+(?:\.\d+)?)\s*%|x\s*(\d+(?:\.\d+)?))$`)
 	namePart   = regexp.MustCompile(`"(?:[^"]|"")+"|[^".]+`)
 )
 
-// factor reads +50% and x3.
+// factor parses the forms +50% and x3.
 func factor(text string) (float64, bool) {
 	m := factorForm.FindStringSubmatch(strings.ToLower(text))
 	if m == nil {
@@ -51,12 +51,12 @@ func readLoad(w *wanted, v string) error {
 	return nil
 }
 
-// whatIf applies what if to the growth of the tables, and refuses what this fidelity cannot have.
+// whatIf applies the volume parameter to the planned growth, and rejects options that the fidelity does not support.
 func whatIf(ctx context.Context, source Source, r Request, c *InstanceConfig) error {
 	if c.DataSeed.Fidelity == fidelityPlan {
 		if r.AsOf != (history.AsOf{}) {
 			return sqlerr.New(sqlerr.FeatureNotSupported, "AS OF is not supported with fidelity = plan").
-				WithDetail("The planner's statistics of the past are not known.").WithHint("Use fidelity = full.")
+				WithDetail("Historical planner statistics are not available.").WithHint("Use fidelity = full.")
 		}
 		if _, err := statistics(ctx, source); err != nil {
 			return err
@@ -72,7 +72,7 @@ func whatIf(ctx context.Context, source Source, r Request, c *InstanceConfig) er
 	return changeVolume(c.Volume, c.DataSeed.Growth, called(source.Partitions))
 }
 
-// called is what a function gives that may be missing.
+// called returns f(), or nil if f is nil.
 func called(f func() []forecast.Reference) []forecast.Reference {
 	if f == nil {
 		return nil
@@ -87,7 +87,7 @@ func statistics(ctx context.Context, source Source) (planonly.Statistics, error)
 	return source.Statistics(ctx)
 }
 
-// changeVolume changes the tables that are named. Partitions change as their table does.
+// changeVolume applies the volume parameter to the named tables and their partitions.
 func changeVolume(text string, growth []TableGrowth, partitions []forecast.Reference) error {
 	changed := map[int]bool{}
 	for rest := text; strings.TrimSpace(rest) != ""; {
@@ -100,7 +100,7 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 		f, isFactor := factor(m[2])
 		rows, err := strconv.ParseInt(m[2], 10, 64)
 		if !isFactor && (err != nil || rows < 0 || rows > mostRows) {
-			hint = m[2] + " is no change of a table. " + volumeHint
+			hint = m[2] + " is not a valid volume change. " + volumeHint
 		}
 		var before int64
 		for _, i := range tables {
@@ -129,8 +129,8 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 	return nil
 }
 
-// named finds a table, or the partitions of one. Without a schema, that of public comes before others. hint says why
-// there is none.
+// named returns the indexes in growth of a table or its partitions. An unqualified name prefers the schema public. If
+// the name cannot be resolved, hint explains why.
 func named(name string, growth []TableGrowth, partitions []forecast.Reference) (tables []int, hint string) {
 	parts := namePart.FindAllString(name, -1)
 	for i, p := range parts {

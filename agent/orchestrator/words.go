@@ -17,7 +17,7 @@ import (
 	"foreshadow/sql/result"
 )
 
-// InstanceConfig is the plan of an instance: what is approved and built. It is hashed, so its JSON is canonical:
+// InstanceConfig is the plan of an instance, which is approved and then built. It is hashed, so its JSON is canonical:
 // fixed field order, sorted lists, whole numbers, UTC seconds.
 type InstanceConfig struct {
 	Name                 string               `json:"name"`
@@ -33,13 +33,14 @@ type InstanceConfig struct {
 	DataSeed             DataSeed             `json:"data_seed"`
 	Masking              *masking.Plan        `json:"masking,omitempty"` // plans of earlier versions have none
 	Cost                 Cost                 `json:"cost"`
-	Volume               string               `json:"volume,omitempty"` // what if; Growth has the rows that follow from it
-	Load                 float64              `json:"load,omitempty"`   // by which factor rehearsals multiply the forecast load; 0 is 1
+	Volume               string               `json:"volume,omitempty"` // what-if parameter, already applied to Growth
+	Load                 float64              `json:"load,omitempty"`   // factor on the forecast load in rehearsals; 0 means 1
 	Apply                *Apply               `json:"apply,omitempty"`
-	Kubernetes           *kubernetes.Place    `json:"kubernetes,omitempty"` // with that backend only
-	// Clock is "horizon" or "real". It is empty, which means real, without a horizon and in plans of earlier versions.
+	Kubernetes           *kubernetes.Place    `json:"kubernetes,omitempty"` // only for that backend
+	// Clock is "horizon" or "real". It is empty, meaning real, in plans without a horizon and plans of earlier
+	// versions.
 	Clock       string    `json:"clock,omitempty"`
-	ClockReason string    `json:"clock_reason,omitempty"` // why the clock is real although the request did not ask for that
+	ClockReason string    `json:"clock_reason,omitempty"` // why the plan fell back to the real clock
 	Backtest    *Backtest `json:"backtest,omitempty"`
 	// BacktestVerdict tells the approvers of an instance with a horizon how accurate an earlier prediction was.
 	BacktestVerdict string `json:"backtest_verdict,omitempty"`
@@ -49,7 +50,7 @@ type InstanceConfig struct {
 type Apply struct {
 	Script string            `json:"script"`
 	With   map[string]string `json:"with,omitempty"` // as in TEST RELEASE
-	Drop   bool              `json:"drop,omitempty"` // the instance is for this test only
+	Drop   bool              `json:"drop,omitempty"` // drop the instance after the test
 }
 
 // InstanceSize is the CPU and memory for an instance, with the settings derived from them.
@@ -65,43 +66,44 @@ type StorageCapacity struct {
 	Max      int64 `json:"max_bytes"`
 }
 
-// NetworkConfiguration says how an instance is reached: by a Unix socket, or in Kubernetes by a port that only the agent
-// may use.
+// NetworkConfiguration describes how an instance is reached: through a Unix socket or, in Kubernetes, a port that only
+// the agent may use.
 type NetworkConfiguration struct {
 	Listen         string `json:"listen"`
 	Database       string `json:"database"`
 	MaxConnections int    `json:"max_connections"`
-	// ApproversRead lets members of the two accounts who are nobody on the primary read all rows of the instance,
-	// ApproversOwn also do what the owners of its tables may: change them, refresh materialized views. Both are part
-	// of what the accounts approve.
+	// ApproversRead lets members of the two approving accounts who have no role on the primary read all rows of the
+	// instance. ApproversOwn also gives them the privileges of the table owners, for example to modify tables and
+	// refresh materialized views. Both are part of the approved plan.
 	ApproversRead bool `json:"approvers_read"`
 	ApproversOwn  bool `json:"approvers_own,omitempty"`
 }
 
-// DataSeed says which rows the instance starts from and how they grow.
+// DataSeed specifies the initial rows of the instance and their growth.
 type DataSeed struct {
 	Source     string        `json:"source"`
 	LSN        string        `json:"lsn"`
 	Fidelity   string        `json:"fidelity"`
-	Share      float64       `json:"share,omitempty"` // of the rows, in a sample
+	Share      float64       `json:"share,omitempty"` // fraction of the rows in a sample
 	Quantile   float64       `json:"quantile"`
 	RandomSeed int64         `json:"random_seed"`
-	Growth     []TableGrowth `json:"growth"` // sorted by relation; a table that is missing keeps its rows
+	Growth     []TableGrowth `json:"growth"` // sorted by relation; unlisted tables keep their rows
 }
 
-// TableGrowth is the expected size of a table at the requested quantile. RowsNow is for information; Rows is built.
+// TableGrowth is the expected size of a table at the requested quantile. Rows is the target count; RowsNow is
+// informational.
 type TableGrowth struct {
 	Relation string `json:"relation"`
 	RowsNow  int64  `json:"rows_now"`
 	Rows     int64  `json:"rows"`
 	Bytes    int64  `json:"bytes"`
-	// Share is about which part of the rows a sample will have, with those that others refer to.
+	// Share is the estimated fraction of the rows in a sample, including rows that other tables reference.
 	Share float64 `json:"share,omitempty"`
-	// LastWeek is the part of the new rows that the forecast expects in the last week before the horizon.
+	// LastWeek is the fraction of the new rows that the forecast expects in the last week before the horizon.
 	LastWeek float64 `json:"last_week,omitempty"`
 }
 
-// Cost is what the instance needs, for its approvers.
+// Cost is the resource estimate shown to approvers.
 type Cost struct {
 	Rows         int64 `json:"rows"`
 	DiskBytes    int64 `json:"disk_bytes"`
@@ -113,12 +115,12 @@ type Cost struct {
 type Source struct {
 	Predictor Predictor
 	Store     Store
-	SystemID  string // of the primary, on which the statements of a backtest must never run
-	// Statistics are those of the primary's planner: the newest that could be read.
+	SystemID  string // of the primary; keeps backtest statements from running there
+	// Statistics returns the latest available planner statistics of the primary.
 	Statistics func(ctx context.Context) (planonly.Statistics, error)
-	// Partitions gives each partition with every partitioned table above it.
+	// Partitions pairs each partition with each of its ancestors.
 	Partitions func() []forecast.Reference
-	// References gives each table with those that it refers to.
+	// References pairs each table with each table that it references.
 	References func() []forecast.Reference
 }
 
@@ -129,38 +131,38 @@ type Predictor interface {
 
 // Store returns the rows of the source at an LSN.
 type Store interface {
-	// Relations leaves out the tables that are new since the LSN; 0 is now.
+	// Relations returns the tables that existed at an LSN; 0 means now.
 	Relations(ctx context.Context, asOf history.LSN) ([]change.Relation, error)
 	Position(ctx context.Context) (history.LSN, time.Time, error)
 	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
 }
 
-// History is implemented by a Store that knows the LSN of a past time, which AS OF needs.
+// History is implemented by a Store that can map a past time to an LSN, as AS OF requires.
 type History interface {
 	LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
-	// ChangedSince names the tables whose columns or values a migration may have changed after an LSN, and those it dropped.
+	// ChangedSince returns the tables that migrations may have altered after an LSN, and the tables that were dropped.
 	ChangedSince(lsn history.LSN) (altered, dropped []string)
 }
 
-// Completer is implemented by a Store that may be behind its source. Complete waits until its position has all tables as they
-// are now, or refuses.
+// Completer is implemented by a Store that may lag behind its source. Complete waits until the store has the current
+// state of all tables, or returns an error.
 type Completer interface {
 	Complete(ctx context.Context) error
 }
 
-// Pinner is implemented by a Store whose history expires. Pinned history stays while an instance is built from it.
+// Pinner is implemented by a Store whose history expires. A pin retains history while an instance is built from it.
 type Pinner interface {
 	Pin(ctx context.Context, name string, at history.LSN) error
 	Unpin(ctx context.Context, name string) error
 }
 
-// Measured is implemented by a Store with measured series, among them the last values of sequences.
+// Measured is implemented by a Store that has measured series, including the last values of sequences.
 type Measured interface {
 	Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast.Series, error)
 }
 
-// Schema dumps a source's schema as files for psql: roles, pre-data, and post-data to run after the rows. They are
-// copied at once. Empty paths are skipped.
+// Schema dumps a source's schema as three psql scripts: roles, pre-data and post-data. The caller copies the files
+// immediately and skips empty paths.
 type Schema interface {
 	SchemaDump(ctx context.Context, source string) (roles, pre, post string, err error)
 }
@@ -177,10 +179,10 @@ type Request struct {
 	Source  string
 	Horizon time.Duration // from now
 	AsOf    history.AsOf
-	Params  map[string]string // of WITH
-	Apply   *Apply            // takes the place of the parameter apply
-	Now     time.Time         // zero = the clock
-	Later   bool              // what is free now does not matter
+	Params  map[string]string // the WITH list
+	Apply   *Apply            // alternative to the apply parameter
+	Now     time.Time         // zero means the current time
+	Later   bool              // built later, so skip the disk space check
 	Trial   bool              // the plan is only checked, not built
 }
 
@@ -195,8 +197,8 @@ type Instance struct {
 	CreatedAt, ExpiresAt          time.Time
 	Message                       string
 	Connections                   int
-	Volume                        string  // what if
-	Share, Load                   float64 // of a sample; the factor of what if. 0 where there is none
+	Volume                        string  // what-if parameter
+	Share, Load                   float64 // sample fraction and what-if load factor; 0 if unset
 }
 
 // Operation is a row of foreshadow.operations.
@@ -226,6 +228,6 @@ const (
 	Planned  = "planned"
 	Building = "building"
 	Ready    = "ready"
-	Failed   = "failed" // nothing is left of it but this record, which explains why
+	Failed   = "failed" // only the record with the reason remains
 	Dropping = "dropping"
 )

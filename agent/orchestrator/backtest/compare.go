@@ -26,10 +26,10 @@ type Line struct {
 	Today     float64 `json:"today"`
 	Predicted float64 `json:"predicted"`
 	Plain     float64 `json:"plain"`
-	Excluded  string  `json:"excluded,omitempty"` // why the line does not count for the verdict
+	Excluded  string  `json:"excluded,omitempty"` // why the verdict ignores the line
 }
 
-// Compare returns the table of a backtest.
+// Compare returns the result lines of a backtest.
 func Compare(today, predicted, plain *Snapshot) []Line {
 	var lines []Line
 	predictedValues, plainValues := predicted.values(), plain.values()
@@ -73,8 +73,8 @@ func (s *Snapshot) values() map[figure]float64 {
 	return out
 }
 
-// Verdict summarizes a table in one sentence, which begins with a subject such as "Predicted 90 days ahead". It names
-// neither tables nor statements, so that every login may read it.
+// Verdict summarizes the lines in one sentence, which begins with a subject such as "Predicted 90 days ahead". It names
+// no tables or statements, so every login may read it.
 func Verdict(subject string, lines []Line) string {
 	var parts []string
 	var closer, farther int
@@ -117,14 +117,15 @@ func Verdict(subject string, lines []Line) string {
 // tie is the difference, in percentage points, up to which two errors count as equal.
 const tie = 1
 
-// counted returns the lines of some measures that count for the verdict.
+// counted returns the lines for the given measures that are not excluded.
 func counted(lines []Line, measures ...string) []Line {
 	return slices.DeleteFunc(slices.Clone(lines), func(l Line) bool {
 		return l.Excluded != "" || !slices.Contains(measures, l.Measure)
 	})
 }
 
-// meanError is by how many percent the larger of a value and today's exceeds the smaller, as a geometric mean.
+// meanError returns the geometric mean of the ratio between each value and today's (larger to smaller), as a percentage
+// above 1.
 func meanError(lines []Line, value func(Line) float64) float64 {
 	var sum float64
 	for _, l := range lines {
@@ -137,7 +138,7 @@ func meanError(lines []Line, value func(Line) float64) float64 {
 	return 100 * (math.Exp(sum/float64(len(lines))) - 1)
 }
 
-// plans says how many statements have today's plan, and how many were left out.
+// plans describes how many statements have today's plan and how many were excluded.
 func plans(lines []Line) string {
 	var all, compared, predicted, plain float64
 	for _, l := range lines {

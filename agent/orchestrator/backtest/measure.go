@@ -1,12 +1,12 @@
-// Package backtest compares a prediction of today, and a plain copy of the time from which it was made, with a copy
-// of today. The orchestrator builds the three servers and calls this package to measure each of them. It never connects
-// to the primary, and its results contain no values of rows.
+// Package backtest compares two servers with a copy of today: a prediction of today made from an earlier time, and a
+// plain copy of that earlier time. The orchestrator builds the three servers and calls this package to measure them.
+// The package never connects to the primary, and its results contain no row values.
 package backtest
 
 import (
 	"cmp"
 	"context"
-	_ "embed" // the catalog query
+	_ "embed" // for go:embed
 	"fmt"
 	"maps"
 	"slices"
@@ -19,11 +19,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// maxStatements is how many statements are compared.
 const maxStatements = 25
 
-// Busiest returns the queries, updates and deletes of a load that take the most time. Their constants are replaced by
-// parameters, so that no value of the primary reaches a masked server. Inserts do the same work on every server.
+// Busiest returns the queries, updates and deletes that take the most time. Their constants are replaced by parameters,
+// so that no value from the primary reaches a masked server. Inserts are omitted because they do the same work on every
+// server.
 func Busiest(load []forecast.QueryLoad) []forecast.QueryLoad {
 	spent, byID := map[string]float64{}, map[string]forecast.QueryLoad{}
 	for _, q := range load {
@@ -49,7 +49,7 @@ func userRelation(r statement.Relation) bool {
 	return r.Schema != "information_schema" && !strings.HasPrefix(cmp.Or(r.Schema, r.Name), "pg_")
 }
 
-// Snapshot is what was measured on one server.
+// Snapshot holds the measurements of one server.
 type Snapshot struct {
 	Rows       map[string]int64 // of tables and partitions, by "schema.table"
 	figures    []figure

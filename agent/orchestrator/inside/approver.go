@@ -2,7 +2,7 @@ package inside
 
 import (
 	"context"
-	_ "embed" // statements
+	_ "embed" // for go:embed
 	"fmt"
 
 	"foreshadow/agent/postgres/restore"
@@ -18,10 +18,10 @@ var approverSQL string
 //go:embed load_path.sql
 var loadPathSQL string
 
-// Approvers says whether Approver may read all rows, and act as the owners of the tables.
+// Approvers specifies whether Approver may read all rows and act as the table owners.
 type Approvers struct{ Read, Own bool }
 
-// grants gives Approver what the instance's plan says.
+// grants returns the SQL that gives Approver these privileges.
 func (a Approvers) grants(database string) string {
 	sql := "GRANT CONNECT ON DATABASE " + pgx.Identifier{database}.Sanitize() + " TO " + Approver + ";"
 	if a.Read {
@@ -33,7 +33,7 @@ func (a Approvers) grants(database string) string {
 	return sql
 }
 
-// AddApprover makes the role in an instance of release 1, which had none.
+// AddApprover creates Approver in an instance built by release 1, which did not have the role.
 func (s *Server) AddApprover(ctx context.Context, database string, a Approvers) error {
 	c, err := s.Connect(ctx, database)
 	if err != nil {
@@ -43,7 +43,8 @@ func (s *Server) AddApprover(ctx context.Context, database string, a Approvers) 
 	return restore.Exec(ctx, c.PgConn(), "CREATE ROLE "+Approver+" LOGIN;"+a.grants(database))
 }
 
-// ConnectForLoad opens a session as a role that finds the tables of all schemas, as the application's role may.
+// ConnectForLoad opens a session whose search_path contains all schemas, because the application's search_path may
+// include any of them.
 func (s *Server) ConnectForLoad(ctx context.Context, role, database string) (*pgx.Conn, error) {
 	c, err := s.ConnectAs(ctx, role, database)
 	if err != nil {
@@ -51,7 +52,7 @@ func (s *Server) ConnectForLoad(ctx context.Context, role, database string) (*pg
 	}
 	if _, err := c.Exec(ctx, loadPathSQL); err != nil {
 		_ = c.Close(context.WithoutCancel(ctx))
-		return nil, fmt.Errorf("set the path of a session: %w", err)
+		return nil, fmt.Errorf("set search_path: %w", err)
 	}
 	return c, nil
 }

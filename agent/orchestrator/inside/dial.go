@@ -27,8 +27,7 @@ type Client struct {
 // withheld are startup parameters that are not settings or that clients must not choose.
 var withheld = []string{"user", "database", "replication", "password"}
 
-// Dial connects a client as its role, which must not be the owner. It returns the errors of the instance's
-// PostgreSQL.
+// Dial connects a client as its role, which must not be Owner. Errors from the instance's server are passed through.
 func (s *Server) Dial(ctx context.Context, database, role string, params map[string]string) (*Client, error) {
 	if role == Owner || role == "" {
 		return nil, sqlerr.New(sqlerr.InsufficientPrivilege, "role %q cannot be used on a predictive instance", role)
@@ -57,7 +56,7 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 		Cancel: func() { cancel(cfg, pid, secret) }}, nil
 }
 
-// refused returns PostgreSQL's error for a failed connection.
+// refused converts a connection failure to an error for the client.
 func refused(err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) {
@@ -113,6 +112,6 @@ func cancel(cfg *pgconn.Config, pid uint32, secret []byte) {
 	msg = binary.BigEndian.AppendUint32(msg, 80877102)
 	msg = binary.BigEndian.AppendUint32(msg, pid)
 	if _, err := c.Write(append(msg, secret...)); err == nil {
-		_, _ = c.Read(make([]byte, 1)) // the server closes once it has handled it
+		_, _ = c.Read(make([]byte, 1)) // the server closes the connection when it is done
 	}
 }

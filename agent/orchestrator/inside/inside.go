@@ -1,6 +1,6 @@
-// Package inside does by SQL what every predictive instance needs, wherever its server runs: it loads the schema, locks
-// the server down and connects clients. agent/orchestrator/local and agent/orchestrator/kubernetes run the servers. It
-// knows nothing of forecasts, approvals or rows.
+// Package inside runs the SQL that every predictive instance needs, on any backend: it loads the schema, locks the
+// server down and connects clients. The packages local and kubernetes run the servers. This package does not deal with
+// forecasts, approvals or rows.
 package inside
 
 import (
@@ -18,12 +18,12 @@ const Owner = "foreshadow_instance_owner"
 // Approver is the role of approvers who have no role on the primary.
 const Approver = "foreshadow_approver"
 
-// ServerName is the name in the certificates of servers that are reached over the network. Each has a key of its own.
+// ServerName is the name in the certificates of servers that are reached over the network. Each server has its own key.
 const ServerName = "foreshadow-instance"
 
-// Server reaches an instance's PostgreSQL. Both fields are required.
+// Server connects to an instance's PostgreSQL. Both fields are required.
 type Server struct {
-	// Config says how to connect under a role, which the server does not ask for a password.
+	// Config returns the connection settings for a role. The server requires no password.
 	Config func(role, database string) (*pgx.ConnConfig, error)
 	Log    *slog.Logger
 }
@@ -42,21 +42,22 @@ func (s *Server) Connect(ctx context.Context, database string) (*pgx.Conn, error
 	return s.connectAs(ctx, Owner, database)
 }
 
-// ConnectToFill opens a connection as who fills the tables until Lock.
+// ConnectToFill opens a connection as the role that loads the tables. Lock drops that role.
 func (s *Server) ConnectToFill(ctx context.Context, database string) (*pgx.Conn, error) {
 	return s.connectAs(ctx, filler, database)
 }
 
-// connectAs opens a connection of our own under a role.
+// connectAs opens a connection for internal use.
 func (s *Server) connectAs(ctx context.Context, role, database string) (*pgx.Conn, error) {
 	cfg, err := s.Config(role, database)
 	if err != nil {
 		return nil, err
 	}
-	// Whatever the primary's settings say. What others have put into a schema must not run as a superuser.
+	// Override the settings copied from the primary. The fixed search_path keeps user-defined code from running as a
+	// superuser.
 	cfg.RuntimeParams = map[string]string{"client_encoding": "UTF8", "default_transaction_read_only": "off",
 		"statement_timeout": "0", "search_path": "pg_catalog, pg_temp", "role": "none"}
-	cfg.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // functions that run here could replace a prepared statement
+	cfg.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // user-defined functions could replace a prepared statement
 	c, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("connect to instance: %w", err)
@@ -64,7 +65,7 @@ func (s *Server) connectAs(ctx context.Context, role, database string) (*pgx.Con
 	return c, nil
 }
 
-// Exec runs statements on a connection of its own.
+// Exec runs statements on a new connection.
 func (s *Server) Exec(ctx context.Context, role, database, sql string) error {
 	c, err := s.connectAs(ctx, role, database)
 	if err != nil {
@@ -75,8 +76,8 @@ func (s *Server) Exec(ctx context.Context, role, database, sql string) error {
 	return err
 }
 
-// ReadOnly makes new transactions read-only, unless they ask for something else, or writable again. As open sessions
-// would keep their setting, they end when they might write.
+// ReadOnly sets or resets the database's default_transaction_read_only. Setting it terminates open sessions, which
+// would otherwise keep their old value.
 func (s *Server) ReadOnly(ctx context.Context, database string, on bool) error {
 	verb := " RESET default_transaction_read_only"
 	if on {

@@ -2,14 +2,14 @@ package inside
 
 import "time"
 
-// Lease is the use of an instance by the agent itself, wherever the instance runs. Release must be called.
+// Lease gives the agent access to an instance on any backend. The holder must call Release.
 type Lease struct {
 	*Server
-	Name, Source string    // the instance, which is also its database, and the database that it was made of
-	Horizon      time.Time // zero for an instance of now or of the past
-	Load         float64   // by which factor the instance's forecast load is to be multiplied
-	Empty        bool      // it has plans, but no rows
-	SocketDir    string    // of a server on this host
-	PID          int       // of its postmaster
+	Name, Source string    // instance (and database) name; source database
+	Horizon      time.Time // zero unless the instance is of a future time
+	Load         float64   // factor on the forecast load
+	Empty        bool      // plan-only instance without rows
+	SocketDir    string    // local servers only
+	PID          int       // postmaster; local servers only
 	Release      func()
 }

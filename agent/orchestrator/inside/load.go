@@ -2,7 +2,7 @@ package inside
 
 import (
 	"context"
-	_ "embed" // statements on what a dump has made
+	_ "embed" // for go:embed
 	"fmt"
 	"os"
 
@@ -20,17 +20,17 @@ var (
 	fillableSQL string
 )
 
-// filler is the role that fills the tables. It exists until the instance is ready.
+// filler is the role that loads the tables. It is dropped when the instance is ready.
 const filler = "foreshadow_filler"
 
-// statisticsTarget is the setting that says how much ANALYZE finds out.
 const statisticsTarget = "default_statistics_target"
 
-// together is how many entries of a dump run in one implicit transaction while none of them fails.
+// together is the number of dump entries that run in one implicit transaction, as long as none fails.
 const together = 100
 
-// Prepare loads roles, creates the database and loads its tables, without indexes and constraints. What this host
-// does not support is left out and noted. Afterwards nothing in the database can connect to other servers.
+// Prepare loads the roles and creates the database and its tables, without indexes and constraints. Objects that this
+// host does not support are skipped and returned as notes. Afterward nothing in the database can connect to other
+// servers.
 func (s *Server) Prepare(ctx context.Context, database string, d restore.Database, roles,
 	pre string) ([]restore.Note, error) {
 	if err := s.loadRoles(ctx, roles); err != nil {
@@ -45,7 +45,7 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 		return nil, err
 	}
 	missing, err := d.Create(ctx, admin.PgConn(), database, "")
-	if target, ok := d.ServerSettings[statisticsTarget]; ok && err == nil { // the others follow when the rows are there
+	if target, ok := d.ServerSettings[statisticsTarget]; ok && err == nil { // other settings are applied after loading
 		err = restore.Exec(ctx, admin.PgConn(), restore.ServerSettings{statisticsTarget: target}.SQL())
 	}
 	_ = admin.Close(ctx)
@@ -88,12 +88,12 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if err != nil {
 		return nil, err
 	}
-	// The filler is a member of all roles, so none may be a superuser once code of the schema can run.
+	// The filler is a member of all roles, so no role may remain a superuser once user-defined code can run.
 	return append(notes, detached...), restore.Exec(ctx, conn.PgConn(), lockdownSQL+fillableSQL)
 }
 
-// Complete adds the indexes, constraints and triggers of a dump to a database without rows. What this host does not
-// support is noted.
+// Complete adds the indexes, constraints and triggers of a dump to a database without rows. Objects that this host does
+// not support are returned as notes.
 func (s *Server) Complete(ctx context.Context, database, searchPath, post string) ([]restore.Note, error) {
 	if post == "" {
 		return nil, nil
@@ -113,7 +113,7 @@ func (s *Server) Complete(ctx context.Context, database, searchPath, post string
 	}
 	defer ordinary.Close(context.WithoutCancel(ctx))
 	r := restore.Run{Conn: admin.PgConn(), Ordinary: ordinary.PgConn(), SearchPath: searchPath, BatchSize: together}
-	failed, err := r.Do(ctx, restore.Entries(string(dump))[1:]) // its settings are not those of these connections
+	failed, err := r.Do(ctx, restore.Entries(string(dump))[1:]) // skip the dump's SET statements
 	var notes []restore.Note
 	for _, f := range failed {
 		notes = append(notes, f.Note())
@@ -121,7 +121,7 @@ func (s *Server) Complete(ctx context.Context, database, searchPath, post string
 	return notes, err
 }
 
-// disarm removes everything from a new database that could reach a host, before rows and views use it.
+// disarm removes everything that could connect to another host from a new database, before loading or views can use it.
 func disarm(ctx context.Context, conn *pgconn.PgConn) ([]restore.Note, error) {
 	results, err := conn.Exec(ctx, disarmSQL).ReadAll()
 	if err != nil {

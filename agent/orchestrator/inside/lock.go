@@ -2,7 +2,7 @@ package inside
 
 import (
 	"context"
-	_ "embed" // the lock-down statements
+	_ "embed" // for go:embed
 	"fmt"
 
 	"foreshadow/agent/postgres/restore"
@@ -17,7 +17,7 @@ var (
 	lengthenSQL string
 )
 
-// Lock restricts the roles and sets the database's properties when its rows are complete.
+// Lock restricts the roles and sets the database's properties after all rows are loaded.
 func (s *Server) Lock(ctx context.Context, database string, d restore.Database, approvers Approvers) error {
 	if err := s.Exec(ctx, Owner, database,
 		"REASSIGN OWNED BY "+filler+" TO CURRENT_USER; DROP OWNED BY "+filler+"; DROP ROLE "+filler); err != nil {
@@ -38,7 +38,7 @@ func (s *Server) Lock(ctx context.Context, database string, d restore.Database, 
 	return nil
 }
 
-// Lengthen makes the files of a sample as long as those of all rows, whose size its planner is to see.
+// Lengthen extends the relation files of a sample to the size of the full tables, so that the planner sees that size.
 func (s *Server) Lengthen(ctx context.Context, database string) error {
 	if err := s.Exec(ctx, Owner, database, lengthenSQL); err != nil {
 		return fmt.Errorf("lengthen tables: %w", err)
@@ -46,7 +46,7 @@ func (s *Server) Lengthen(ctx context.Context, database string) error {
 	return nil
 }
 
-// setProperties sets the database's privileges and settings. It comes last, because they apply to all later sessions.
+// setProperties sets the database's privileges and settings. It runs last, because they apply to all later sessions.
 func (s *Server) setProperties(ctx context.Context, database string, d restore.Database, approvers Approvers) error {
 	c, err := s.Connect(ctx, database)
 	if err != nil {
@@ -54,7 +54,7 @@ func (s *Server) setProperties(ctx context.Context, database string, d restore.D
 	}
 	defer c.Close(context.WithoutCancel(ctx))
 	for _, sql := range d.PrivilegesSQL(database) {
-		// a role that a managed service hides
+		// This fails for roles that a managed service hides.
 		if err := restore.Exec(ctx, c.PgConn(), sql); err != nil {
 			s.Log.Debug("could not set a property of the database", "error", err)
 		}
@@ -62,7 +62,7 @@ func (s *Server) setProperties(ctx context.Context, database string, d restore.D
 	return restore.Exec(ctx, c.PgConn(), approvers.grants(database)+d.SettingsSQL())
 }
 
-// databases lists those that accept connections.
+// databases lists the databases that accept connections.
 func (s *Server) databases(ctx context.Context) ([]string, error) {
 	c, err := s.Connect(ctx, "postgres")
 	if err != nil {

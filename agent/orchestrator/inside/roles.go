@@ -8,8 +8,8 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// loadRoles runs a file of pg_dumpall. It tolerates roles that exist already and memberships in roles that a managed
-// service hides.
+// loadRoles runs the output of pg_dumpall. It ignores errors from existing roles and from memberships in roles that a
+// managed service hides.
 func (s *Server) loadRoles(ctx context.Context, path string) error {
 	if path == "" {
 		return nil

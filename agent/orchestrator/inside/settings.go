@@ -5,9 +5,10 @@ import (
 	"maps"
 )
 
-// Loading adds settings for fast loading. An instance needs no durability before it is ready. No query is parallel, as
-// the same seed must give the same rows, and workers bring them in any order; indexes are built in parallel. Two sessions
-// share the memory, of which shared buffers have a quarter.
+// Loading returns settings with additions for bulk loading. An instance needs no durability before it is ready.
+// Parallel query is disabled because workers return rows in arbitrary order and the same seed must produce the same
+// rows; index builds remain parallel. The memory limits allow for two sessions and for shared buffers, which take a
+// quarter.
 func Loading(settings map[string]string, memory int64) map[string]string {
 	most := func(mb, part int64) string { return fmt.Sprintf("%dMB", min(mb, max(part>>20, 4))) }
 	out := maps.Clone(settings)

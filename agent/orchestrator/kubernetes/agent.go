@@ -10,7 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
-// agentPod is what is read of the pod that the agent runs in.
+// agentPod holds the relevant fields of the agent's pod.
 type agentPod struct {
 	Metadata struct {
 		Name, Namespace string
@@ -39,7 +39,7 @@ type ownerReference struct {
 	Controller bool   `json:"controller"`
 }
 
-// agent reads the agent's own pod; nil if it runs in none of this cluster.
+// agent reads the agent's pod. It returns nil if the agent runs outside this cluster.
 func (c *Cluster) agent(ctx context.Context) (*agentPod, error) {
 	host, err := os.Hostname()
 	if err != nil {
@@ -49,15 +49,16 @@ func (c *Cluster) agent(ctx context.Context) (*agentPod, error) {
 	in := api.Resource{Version: "v1", Plural: "pods", Namespace: c.opts.Client.Namespace()}
 	if err := c.opts.Client.Get(ctx, in, host, &p); api.Is(err, "NotFound") {
 		return nil, nil
-	} else if err != nil { // such as a role that does not let it
+	} else if err != nil { // for example, a missing RBAC permission
 		return nil, fmt.Errorf("read the agent's own pod %q in namespace %q: %w", host, in.Namespace, err)
 	}
 	return &p, nil
 }
 
-// container is the agent's, which has the port for clients. Beside a primary there are others.
+// container returns the agent's container, identified by its client port. In a primary's pod there are other
+// containers.
 func (p *agentPod) container() container {
-	all := slices.Concat(p.Spec.Containers, p.Spec.InitContainers) // among which a sidecar is
+	all := slices.Concat(p.Spec.Containers, p.Spec.InitContainers) // sidecars are init containers
 	for _, c := range all {
 		for _, port := range c.Ports {
 			if port.ContainerPort == 6543 {
@@ -68,8 +69,8 @@ func (p *agentPod) container() container {
 	return all[0]
 }
 
-// owners make an instance end with what runs the agent, when that is uninstalled. A ReplicaSet is no owner, since each
-// upgrade of a Deployment replaces it, and none can be in another namespace.
+// owners returns the owner references that delete an instance when the agent's workload is uninstalled. A ReplicaSet is
+// not used, because each upgrade of a Deployment replaces it. An owner must be in the same namespace.
 func (p *agentPod) owners(namespace string) []ownerReference {
 	if p == nil || p.Metadata.Namespace != namespace {
 		return nil
@@ -82,11 +83,11 @@ func (p *agentPod) owners(namespace string) []ownerReference {
 	return nil
 }
 
-// perUpgrade are labels that change with each upgrade.
+// perUpgrade lists the labels that change with each upgrade.
 var perUpgrade = []string{"pod-template-hash", "controller-revision-hash"}
 
-// peers are who may connect to an instance: the agent's pod. Of an agent outside the cluster no address is known, so that
-// only its certificate lets it in.
+// peers returns the network policy peers that select the agent's pod. An agent outside the cluster has no known
+// address, so only its certificate restricts access.
 func (p *agentPod) peers() []api.Object {
 	if p == nil {
 		return nil
@@ -95,7 +96,7 @@ func (p *agentPod) peers() []api.Object {
 	for _, l := range perUpgrade {
 		delete(labels, l)
 	}
-	if name, ok := labels[podNameLabel]; ok { // of a StatefulSet: this very pod
+	if name, ok := labels[podNameLabel]; ok { // in a StatefulSet, select exactly this pod
 		labels = map[string]string{podNameLabel: name}
 	}
 	return []api.Object{{

@@ -2,7 +2,7 @@ package kubernetes
 
 import (
 	"context"
-	_ "embed" // statements
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"maps"
@@ -16,19 +16,20 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// CloudNativePG is the operator to which instances can be left: each is then a Cluster of one pod.
+// CloudNativePG names the operator that can manage instances, each as a Cluster with one pod.
 const CloudNativePG = "cloudnativepg"
 
 const (
-	operatorAnnotation = "foreshadow/operator" // who runs the instance's pod
+	operatorAnnotation = "foreshadow/operator" // the operator that manages the pod
 	operatorUser       = 26                    // runs PostgreSQL in the operator's images
-	statusPort         = 8000                  // of the operator's manager in each pod
-	// superuser is the operator's in each instance. The primary's role of that name is called renamed there.
+	statusPort         = 8000                  // port of the operator's instance manager
+	// superuser is the operator's role in each instance. The primary's role with the same name is renamed in the
+	// instance.
 	superuser = "postgres"
 	renamed   = "foreshadow_postgres"
-	// unused is a role and a database that the operator makes.
+	// unused names the role and the database that the operator always creates.
 	unused = "foreshadow_unused"
-	// startSetting tells settings apart, as startAnnotation does with pods.
+	// startSetting identifies a set of settings, as startAnnotation does for pods.
 	startSetting = "foreshadow.start"
 )
 
@@ -39,13 +40,13 @@ var (
 	releaseSQL string
 )
 
-// reaches is what people approve besides what holds for every instance.
+// reaches describes, for approvers, the additional network access of an operator-managed instance.
 const reaches = "the Kubernetes API server; CloudNativePG's manager in the pod needs it, and is a superuser of the instance"
 
 func (c *Cluster) clusters() api.Resource { return c.resource("postgresql.cnpg.io/v1", "clusters") }
 
-// operated says whether an instance is left to CloudNativePG, whatever the settings say now. Its network policy knows,
-// which is there first and goes last.
+// operated reports whether CloudNativePG manages an instance, regardless of the current settings. It reads the network
+// policy, which is created first and deleted last.
 func (c *Cluster) operated(ctx context.Context, name string) (bool, error) {
 	var policy struct {
 		Metadata struct{ Annotations map[string]string }
@@ -57,7 +58,8 @@ func (c *Cluster) operated(ctx context.Context, name string) (bool, error) {
 	return policy.Metadata.Annotations[operatorAnnotation] == CloudNativePG, err
 }
 
-// apiServer is an egress rule for the addresses behind the service "kubernetes": network policies apply to these.
+// apiServer returns an egress rule for the endpoints of the service "kubernetes". Network policies apply to endpoints,
+// not to service addresses.
 func (c *Cluster) apiServer(ctx context.Context) (api.Object, error) {
 	var slice struct {
 		Endpoints []struct{ Addresses []string }
@@ -81,12 +83,12 @@ func (c *Cluster) apiServer(ctx context.Context) (api.Object, error) {
 		ports = append(ports, api.Object{"protocol": "TCP", "port": p.Port})
 	}
 	if to == nil || ports == nil { // an empty list would allow everything
-		return nil, errors.New("the service \"kubernetes\" names no address of the Kubernetes API server")
+		return nil, errors.New("the service \"kubernetes\" has no endpoints for the Kubernetes API server")
 	}
 	return api.Object{"to": to, "ports": ports}, nil
 }
 
-// cluster leaves PostgreSQL to the operator, which restarts it when settings need that.
+// cluster returns the Cluster object. The operator restarts PostgreSQL when a setting requires it.
 func (o *objects) cluster(s size, settings map[string]string, start string) api.Object {
 	parameters := maps.Clone(settings)
 	maps.Copy(parameters, map[string]string{startSetting: start, "min_wal_size": "32MB", "wal_keep_size": "0"})
@@ -112,18 +114,18 @@ func (o *objects) cluster(s size, settings map[string]string, start string) api.
 	return o.object("postgresql.cnpg.io/v1", "Cluster", api.Object{"spec": spec})
 }
 
-// operatorLoading takes back settings for loading that the operator's pods do not bear: its manager needs the log,
-// and nothing flushes the files before the last restart.
+// operatorLoading removes the bulk-load settings that do not work under the operator: its instance manager needs WAL,
+// and nothing syncs the files before the final restart.
 func operatorLoading(loading map[string]string) {
 	for _, name := range []string{"fsync", "full_page_writes", "wal_level", "max_wal_senders"} {
 		delete(loading, name)
 	}
 }
 
-// loaded says whether the operator's server runs with the settings of a start, or of any if it is empty.
+// loaded reports whether the operator's server runs with the settings identified by start. An empty start matches any.
 func (s *Server) loaded(ctx context.Context, start string) (ok bool, err error) {
 	role := inside.Owner
-	if start == loadingStart { // adopt comes later
+	if start == loadingStart { // adopt has not run yet
 		role = superuser
 	}
 	cfg, err := s.config(role, "postgres")
@@ -140,8 +142,8 @@ func (s *Server) loaded(ctx context.Context, start string) (ok bool, err error) 
 	return ok, err
 }
 
-// adopt makes a new server of the operator's like all instances: its first superuser is inside.Owner, and "postgres" a role
-// that the primary's schema may use.
+// adopt makes a new operator-managed server match other instances: the bootstrap superuser becomes inside.Owner, and
+// "postgres" becomes a role that the primary's schema may use.
 func (s *Server) adopt(ctx context.Context) error {
 	cfg, err := s.config(superuser, "postgres")
 	if err != nil {
@@ -156,7 +158,7 @@ func (s *Server) adopt(ctx context.Context) error {
 	return err
 }
 
-// phase is what the operator says of an instance that has no pod yet.
+// phase returns the operator's status text for an instance that has no pod yet.
 func (s *Server) phase(ctx context.Context) string {
 	var cluster struct {
 		Status struct{ Phase, PhaseReason string }

@@ -16,11 +16,11 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
-// keys is the content of an instance's secret: a certificate for the server, and one for the agent. Each side trusts
+// keys is the content of an instance's secret: one certificate for the server and one for the agent. Each side trusts
 // only the other's.
 type keys map[string][]byte
 
-// Files in the secret. The agent's key is in none of the pod's.
+// Files in the secret. The agent's key is not mounted in the pod.
 const (
 	serverCert = "server.crt"
 	serverKey  = "server.key"
@@ -29,7 +29,7 @@ const (
 	hbaFile    = "pg_hba.conf"
 )
 
-// serverKeys are the files that the pod sees.
+// serverKeys returns the files that are mounted in the pod.
 func serverKeys() []api.Object {
 	var out []api.Object
 	for _, name := range []string{serverCert, serverKey, agentCert, hbaFile} {
@@ -38,8 +38,9 @@ func serverKeys() []api.Object {
 	return out
 }
 
-// operatorKeys is the secret as CloudNativePG takes it. It demands that one authority vouches for the agent and for the
-// pod's own key, with which the pod could log in too: as its superuser, it need not. So both have the same.
+// operatorKeys returns the secret in the form that CloudNativePG requires: one CA must sign both the agent's
+// certificate and the pod's. The pod could therefore log in like the agent, but it is already a superuser, so both use
+// the same key.
 func operatorKeys(now time.Time) (keys, error) {
 	cert, key, err := selfSigned(now)
 	return keys{serverCert: cert, agentCert: cert, agentKey: key, "ca.crt": cert, "tls.crt": cert, "tls.key": key}, err
@@ -78,7 +79,7 @@ func selfSigned(now time.Time) (cert, key []byte, err error) {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded}), err
 }
 
-// client is how the agent connects.
+// client returns the agent's TLS configuration.
 func (k keys) client() (*tls.Config, error) {
 	own, err := tls.X509KeyPair(k[agentCert], k[agentKey])
 	if err != nil {
@@ -86,7 +87,7 @@ func (k keys) client() (*tls.Config, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(k[serverCert]) {
-		return nil, errors.New("the instance's secret has no certificate of the server")
+		return nil, errors.New("the instance's secret has no server certificate")
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, ServerName: inside.ServerName, RootCAs: roots,
 		Certificates: []tls.Certificate{own}}, nil

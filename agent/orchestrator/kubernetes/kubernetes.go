@@ -1,6 +1,6 @@
-// Package kubernetes runs predictive instances in a cluster of Kubernetes, each as a StatefulSet of one pod with a volume,
-// which nothing but the agent can reach and which reaches nothing, or as a Cluster of CloudNativePG. It knows nothing of
-// forecasts, approvals or rows.
+// Package kubernetes runs predictive instances in Kubernetes. Each instance is a StatefulSet with one pod and one
+// volume, or a CloudNativePG Cluster. A network policy admits only the agent and blocks outbound traffic. The package
+// does not deal with forecasts, approvals or rows.
 package kubernetes
 
 import (
@@ -23,20 +23,20 @@ import (
 // Options configures a Cluster. Client, Agent and Major are required.
 type Options struct {
 	Client        *api.Client
-	Agent         string // whose instances these are; see Identity
-	Major         int    // of PostgreSQL, which the image must have
-	Namespace     string // of the instances; the agent's own when empty
-	Image         string // the agent's own when empty, as it has PostgreSQL's programs
+	Agent         string // ID of the owning agent; see Identity
+	Major         int    // PostgreSQL major version that the image must provide
+	Namespace     string // for the instances; defaults to the agent's
+	Image         string // defaults to the agent's image, which includes PostgreSQL
 	StorageClass  string // the cluster's default when empty
 	PriorityClass string
-	Operator      string // that runs them: CloudNativePG, or none when empty
+	Operator      string // CloudNativePG, or empty for none
 	Log           *slog.Logger
 }
 
-// Cluster makes instances in one namespace.
+// Cluster creates instances in one namespace.
 type Cluster struct{ opts Options }
 
-// New asks the API server nothing yet.
+// New returns a Cluster without contacting the API server.
 func New(o Options) *Cluster {
 	o.Namespace = cmp.Or(o.Namespace, o.Client.Namespace())
 	if o.Log == nil {
@@ -45,32 +45,32 @@ func New(o Options) *Cluster {
 	return &Cluster{o}
 }
 
-// In is the same cluster with another namespace for instances.
+// In returns a copy of c that uses another namespace.
 func (c *Cluster) In(namespace string) *Cluster {
 	o := c.opts
 	o.Namespace = namespace
 	return &Cluster{o}
 }
 
-// Place is where an instance runs. It is part of the plan that people approve.
+// Place describes where an instance runs. It is part of the approved plan.
 type Place struct {
 	Namespace     string `json:"namespace"`
 	Image         string `json:"image"`
-	User          int64  `json:"user"` // that runs PostgreSQL
+	User          int64  `json:"user"` // UID that runs PostgreSQL
 	StorageClass  string `json:"storage_class,omitempty"`
 	PriorityClass string `json:"priority_class,omitempty"`
 	Volume        int64  `json:"volume_bytes"`
 	Operator      string `json:"operator,omitempty"`
-	Reaches       string `json:"reaches,omitempty"` // nothing when empty
+	Reaches       string `json:"reaches,omitempty"` // permitted egress; none if empty
 }
 
-// Users that run PostgreSQL: in the agent's image, and in PostgreSQL's official one.
+// UIDs that run PostgreSQL in the agent's image and in the official PostgreSQL image.
 const (
 	agentUser    = 65532
 	postgresUser = 999
 )
 
-// Place says where an instance with a volume of this size would run.
+// Place returns the placement for an instance with a volume of the given size.
 func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	p := Place{Namespace: c.opts.Namespace, Image: c.opts.Image, User: postgresUser, StorageClass: c.opts.StorageClass,
 		PriorityClass: c.opts.PriorityClass, Volume: volume}
@@ -83,7 +83,7 @@ func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	if err != nil {
 		return p, err
 	}
-	if pod == nil { // the agent runs elsewhere
+	if pod == nil { // the agent runs outside the cluster
 		p.Image = cmp.Or(p.Image, fmt.Sprintf("postgres:%d", c.opts.Major))
 		return p, nil
 	}
@@ -93,8 +93,9 @@ func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 	return p, nil
 }
 
-// Identity names an agent for the labels of its instances. It stays the same as long as the data folder, and also
-// without it for a pod of a StatefulSet. Agents outside the cluster may have hosts of the same name, so theirs is random.
+// Identity returns the ID that labels an agent's instances, and stores it in dir. The ID of a StatefulSet pod is
+// derived from its name, so it survives the loss of dir. An agent outside the cluster gets a random ID, because host
+// names there need not be unique.
 func Identity(c *api.Client, dir string) (string, error) {
 	path := filepath.Join(dir, "kubernetes-agent")
 	if known, err := os.ReadFile(path); err == nil {
@@ -111,20 +112,21 @@ func Identity(c *api.Client, dir string) (string, error) {
 	return id, os.WriteFile(path, []byte(id), 0o600)
 }
 
-// digest is a short hash that fits into names.
+// digest returns a hash that is short enough for object names.
 func digest(of ...string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(of, "\x00"))))[:12]
 }
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// object is the name of all objects of an instance. It leaves room for what a StatefulSet adds to names of pods.
+// object returns the name shared by all objects of an instance. It leaves room for the suffixes that a StatefulSet
+// adds.
 func (c *Cluster) object(instance string) string {
 	readable := strings.Trim(notInNames.ReplaceAllString(instance, "-"), "-")
 	return "foreshadow-" + strings.Trim(readable[:min(len(readable), 24)]+"-"+digest(c.opts.Agent, instance), "-")
 }
 
-// podName is that of an instance's only pod, which the operator counts from 1.
+// podName returns the name of an instance's only pod. The operator numbers pods from 1.
 func podName(object string, operated bool) string {
 	if operated {
 		return object + "-1"
@@ -144,7 +146,6 @@ func (c *Cluster) policies() api.Resource {
 	return c.resource("networking.k8s.io/v1", "networkpolicies")
 }
 
-// list is what is read of any objects.
 type list struct {
 	Items []struct {
 		Metadata struct {
@@ -154,8 +155,8 @@ type list struct {
 	}
 }
 
-// Instances lists the instances of this agent of which anything is left. Their network policies are there first, and go
-// last.
+// Instances lists this agent's instances that still have any objects. It reads the network policies, which are created
+// first and deleted last.
 func (c *Cluster) Instances(ctx context.Context) ([]string, error) {
 	var found list
 	if err := c.opts.Client.List(ctx, c.policies(), agentLabel+"="+c.opts.Agent, &found); err != nil {
@@ -168,7 +169,7 @@ func (c *Cluster) Instances(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// Remove deletes all that belongs to an instance, whatever state it is in, and returns when it is gone.
+// Remove deletes all objects of an instance, in any state, and waits until they are gone.
 func (c *Cluster) Remove(ctx context.Context, instance string) error {
 	name := c.object(instance)
 	operated, err := c.operated(ctx, name)
@@ -177,10 +178,10 @@ func (c *Cluster) Remove(ctx context.Context, instance string) error {
 	}
 	type step struct {
 		kind, gone api.Resource
-		last       string // what has to be gone then
+		last       string // the object to wait for
 	}
 	steps := []step{{c.statefulSets(), c.pods(), podName(name, false)}, {c.claims(), c.claims(), name}}
-	if operated { // whose Cluster takes all that the operator made with it
+	if operated { // deleting the Cluster cascades to the operator's objects
 		steps = []step{{c.clusters(), c.pods(), podName(name, true)}, {c.clusters(), c.claims(), podName(name, true)}}
 	}
 	for _, step := range append(steps, step{c.secrets(), c.secrets(), name}, step{c.policies(), c.policies(), name}) {
@@ -201,8 +202,7 @@ func (c *Cluster) Remove(ctx context.Context, instance string) error {
 	return nil
 }
 
-// poll asks until it is done, also while the API server is away. Between two questions it waits ever longer, up to a
-// second.
+// poll calls done until it returns true or a permanent error. The delay between calls doubles up to one second.
 func poll(ctx context.Context, done func() (bool, error)) error {
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		ok, err := done()

@@ -1,7 +1,7 @@
 package kubernetes
 
 import (
-	_ "embed" // the pod's command
+	_ "embed" // for go:embed
 	"maps"
 	"slices"
 	"strconv"
@@ -9,15 +9,14 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
-// What tells the objects of instances from others.
+// Labels and annotations of an instance's objects.
 const (
-	agentLabel         = "foreshadow/agent"    // whose instance it is
-	objectLabel        = "foreshadow/instance" // the name of all its objects
-	instanceAnnotation = "foreshadow/instance" // the instance's own name, which need not be a valid label
-	startAnnotation    = "foreshadow/start"    // tells pods with other settings apart
+	agentLabel         = "foreshadow/agent"    // the owning agent
+	objectLabel        = "foreshadow/instance" // the name of the objects
+	instanceAnnotation = "foreshadow/instance" // the instance name, which need not be a valid label
+	startAnnotation    = "foreshadow/start"    // identifies the pod's settings
 )
 
-// port is PostgreSQL's in each pod.
 const port = 5432
 
 // Paths in the pod.
@@ -27,21 +26,21 @@ const (
 	secretPath = "/etc/foreshadow-instance"
 )
 
-// hba admits who shows the agent's certificate, as whichever role. There is no other way in, not even in the pod.
+// hba admits clients with the agent's certificate as any role. There is no other access, even from inside the pod.
 const hba = "hostssl all all all trust clientcert=verify-ca\n"
 
 //go:embed start.sh
 var startScript string
 
-// objects makes the objects of one instance.
+// objects builds the Kubernetes objects of one instance.
 type objects struct {
 	name, instance, agent string
 	place                 Place
-	by                    *agentPod  // nil if the agent runs elsewhere
-	egress                api.Object // what an operator's pod may reach; nil is nothing
+	by                    *agentPod  // nil if the agent runs outside the cluster
+	egress                api.Object // egress rule for an operator's pod; nil for none
 }
 
-// object adds what all have.
+// object adds the common metadata to content.
 func (o *objects) object(version, kind string, content api.Object) api.Object {
 	annotations := api.Object{instanceAnnotation: o.instance}
 	if o.operated() {
@@ -64,13 +63,14 @@ func (o *objects) labels() api.Object {
 func (o *objects) operated() bool { return o.place.Operator == CloudNativePG }
 
 func (o *objects) selector() api.Object {
-	if o.operated() { // which labels its pods so
+	if o.operated() { // the operator's own pod label
 		return api.Object{"matchLabels": api.Object{"cnpg.io/cluster": o.name}}
 	}
 	return api.Object{"matchLabels": api.Object{objectLabel: o.name}}
 }
 
-// policy lets the agent in, and nothing out. An operator asks its pods how they are, and they ask the API server.
+// policy returns a network policy that admits only the agent and denies egress. Under the operator, it also admits the
+// operator's status requests and allows egress to the API server.
 func (o *objects) policy() api.Object {
 	in := api.Object{"ports": []api.Object{{"protocol": "TCP", "port": port}}}
 	if peers := o.by.peers(); peers != nil {
@@ -100,7 +100,7 @@ func (o *objects) claim() api.Object {
 	return o.object("v1", "PersistentVolumeClaim", api.Object{"spec": spec})
 }
 
-// size is what a pod may use, and gets.
+// size is both the resource request and the limit of a pod.
 type size struct {
 	cpu    int
 	memory int64
@@ -111,7 +111,7 @@ func (s size) resources() api.Object {
 	return api.Object{"requests": each, "limits": each}
 }
 
-// statefulSet runs PostgreSQL with these settings. Another start replaces the pod.
+// statefulSet returns the StatefulSet that runs PostgreSQL with these settings. Changing start replaces the pod.
 func (o *objects) statefulSet(major int, s size, settings map[string]string, start string) api.Object {
 	postgres := api.Object{
 		"name": "postgres", "image": o.place.Image,
@@ -136,7 +136,7 @@ func (o *objects) statefulSet(major int, s size, settings map[string]string, sta
 		"volumes": []api.Object{{"name": "data", "persistentVolumeClaim": api.Object{"claimName": o.name}},
 			{"name": "secret", "secret": api.Object{"secretName": o.name, "defaultMode": 0o440, "items": serverKeys()}},
 			{"name": "tmp", "emptyDir": api.Object{}},
-			{"name": "shm", "emptyDir": api.Object{"medium": "Memory"}}}, // else queries that work in parallel get 64 MB
+			{"name": "shm", "emptyDir": api.Object{"medium": "Memory"}}}, // the default of 64 MB is too small for parallel queries
 	}
 	if o.by != nil && o.by.Spec.ImagePullSecrets != nil {
 		pod["imagePullSecrets"] = o.by.Spec.ImagePullSecrets
@@ -149,12 +149,12 @@ func (o *objects) statefulSet(major int, s size, settings map[string]string, sta
 		"selector": o.selector(), "template": api.Object{"metadata": meta, "spec": pod}}})
 }
 
-// logSize bounds the log between two checkpoints to the part of the volume that is beyond the instance's limit.
+// logSize returns a max_wal_size that fits in the part of the volume beyond the instance's size limit.
 func (p Place) logSize(most int64) string {
 	return strconv.FormatInt(max(64, min(most, p.Volume/5)>>20), 10) + "MB"
 }
 
-// arguments gives PostgreSQL its settings. What has to do with the network cannot be changed by the instance's own.
+// arguments converts settings to PostgreSQL arguments. The instance's settings cannot override the network settings.
 func arguments(settings map[string]string) []string {
 	all := maps.Clone(settings)
 	maps.Copy(all, map[string]string{"listen_addresses": "$(POD_IP)", "port": strconv.Itoa(port),

@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// pod is what is read of an instance's pod.
+// pod holds the relevant fields of an instance's pod.
 type pod struct {
 	Metadata struct {
 		Annotations       map[string]string
@@ -33,7 +33,7 @@ type containerState struct {
 	}
 }
 
-// runs says whether the pod is of this start, or of any, and ready.
+// runs reports whether the pod is ready and has the settings identified by start. An empty start matches any.
 func (p *pod) runs(start string) bool {
 	if p.Metadata.DeletionTimestamp != "" || start != "" && p.Metadata.Annotations[startAnnotation] != start {
 		return false
@@ -46,7 +46,7 @@ func (p *pod) runs(start string) bool {
 	return false
 }
 
-// trouble is what the pod waits for, as Kubernetes says it.
+// trouble returns the reason, as Kubernetes reports it, why the pod is not ready.
 func (p *pod) trouble() string {
 	for _, c := range p.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil && w.Reason != "" && w.Reason != "ContainerCreating" {
@@ -64,7 +64,7 @@ func (p *pod) trouble() string {
 	return "the pod is starting"
 }
 
-// accepts says whether the server of a ready pod takes connections, with the settings of its start.
+// accepts reports whether the server accepts connections and has loaded the settings identified by start.
 func (s *Server) accepts(ctx context.Context, start string) bool {
 	if s.operated {
 		ok, err := s.loaded(ctx, start)
@@ -73,15 +73,16 @@ func (s *Server) accepts(ctx context.Context, start string) bool {
 	return s.Exec(ctx, inside.Owner, "postgres", "SELECT") == nil
 }
 
-// refusalTimeout is how long a new pod may be refused: its quota may still count a pod that is terminating.
+// refusalTimeout is how long a rejection of a new pod is tolerated. The quota may still count a terminating pod.
 const refusalTimeout = time.Minute
 
-// noPod says why there is no pod. If Kubernetes refuses to create it and giveUp is set, that is an error.
+// noPod returns the reason why there is no pod. If giveUp is set and Kubernetes refuses to create the pod, it also
+// returns an error.
 func (s *Server) noPod(ctx context.Context, giveUp bool) (string, error) {
 	if s.operated {
 		return s.phase(ctx), nil
 	}
-	why, _ := s.cluster.opts.Client.LastEvent(ctx, s.kind(), s.name, failedCreate) // the role may lack the right
+	why, _ := s.cluster.opts.Client.LastEvent(ctx, s.kind(), s.name, failedCreate) // the agent may lack permission to read events
 	if why != "" && giveUp {
 		return why, &api.Error{Code: http.StatusForbidden, Reason: failedCreate, Message: why}
 	}
@@ -91,13 +92,13 @@ func (s *Server) noPod(ctx context.Context, giveUp bool) (string, error) {
 // failedCreate is the reason of the event by which a StatefulSet reports that its pod was refused.
 const failedCreate = "FailedCreate"
 
-// ready waits until the pod of a start, or of any if it is empty, accepts connections.
+// ready waits until the pod with the settings identified by start accepts connections. An empty start matches any.
 func (s *Server) ready(ctx context.Context, start string) error {
 	waiting, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	trouble, began := "", time.Now()
 	c, ofPod := s.cluster, start
-	if s.operated { // its pod stays when settings change
+	if s.operated { // the operator keeps the pod when settings change
 		ofPod = ""
 	}
 	err := poll(waiting, func() (bool, error) {
@@ -122,7 +123,7 @@ func (s *Server) ready(ctx context.Context, start string) error {
 	}
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 		return sqlerr.New(sqlerr.CannotConnectNow, "pod %q in namespace %q is not ready after %v", s.pod, c.opts.Namespace, patience).
-			WithDetail("%s", trouble).WithHint("kubectl describe %s %s and its pod have the whole story.", s.kind().Plural, s.name)
+			WithDetail("%s", trouble).WithHint("For details, run kubectl describe %s %s and inspect its pod.", s.kind().Plural, s.name)
 	}
 	return err
 }

@@ -20,14 +20,14 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Instance says what to make.
+// Instance specifies an instance to create.
 type Instance struct {
 	Name     string
 	Place    Place
 	CPU      int
 	Memory   int64 // bytes
 	Settings map[string]string
-	Tell     func(text string) // what the pod waits for; may be nil
+	Tell     func(text string) // receives the reason why the pod is waiting; may be nil
 }
 
 // Server is one instance's PostgreSQL.
@@ -35,26 +35,26 @@ type Server struct {
 	*inside.Server
 	cluster   *Cluster
 	name, pod string
-	operated  bool // by CloudNativePG
+	operated  bool // managed by CloudNativePG
 	identity  *tls.Config
-	objects   *objects // nil for one that was found
+	objects   *objects // nil after Open
 	size      size
 	tell      func(string)
-	address   atomic.Pointer[string] // of the pod, when it was last seen
+	address   atomic.Pointer[string] // last known pod IP
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	bytes    int64
 	measured time.Time
 }
 
-// loadingStart is the start of a server that is being filled.
+// loadingStart identifies the bulk-load settings.
 const loadingStart = "loading"
 
-// patience is how long a pod may take to run: a cluster may first have to add a node and fetch the image.
+// patience is generous because the cluster may first have to add a node and pull the image.
 const patience = 10 * time.Minute
 
-// Create makes an instance with settings for loading, in place of what is left of an earlier one. Wait must follow, and
-// Remove cleans up after a failure.
+// Create creates an instance with bulk-load settings, replacing any remains of an earlier one. The caller must then
+// call Wait, or Remove after a failure.
 func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	if err := c.Remove(ctx, i.Name); err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	}
 	s.objects, s.size, s.tell = o, size{i.CPU, i.Memory}, i.Tell
 	loading := inside.Loading(i.Settings, i.Memory)
-	loading["maintenance_work_mem"] = loading["work_mem"] // more would end the pod at its limit
+	loading["maintenance_work_mem"] = loading["work_mem"] // more could exceed the pod's memory limit
 	loading["max_wal_size"] = i.Place.logSize(4 << 30)
 	if s.operated {
 		operatorLoading(loading)
@@ -82,7 +82,7 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	return s, s.apply(ctx, loadingStart, loading)
 }
 
-// prepare makes what the pod needs before it starts.
+// prepare creates the objects that the pod depends on.
 func (c *Cluster) prepare(ctx context.Context, o *objects) (k keys, err error) {
 	if o.operated() {
 		if o.egress, err = c.apiServer(ctx); err != nil {
@@ -100,7 +100,7 @@ func (c *Cluster) prepare(ctx context.Context, o *objects) (k keys, err error) {
 		object api.Object
 	}
 	steps := []step{{c.policies(), o.policy()}, {c.secrets(), o.secret(k)}}
-	if !o.operated() { // which makes a claim of its own
+	if !o.operated() { // the operator creates the claim itself
 		steps = append(steps, step{c.claims(), o.claim()})
 	}
 	for _, step := range steps {
@@ -119,7 +119,8 @@ func (s *Server) Wait(ctx context.Context) error {
 	return s.adopt(ctx)
 }
 
-// apply makes or changes an object. An API server that is away for a while does not end a build of hours.
+// apply creates or updates an object. It retries transient errors, so that an API server outage does not abort a long
+// build.
 func (c *Cluster) apply(ctx context.Context, kind api.Resource, name string, object api.Object) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -130,14 +131,14 @@ func (c *Cluster) apply(ctx context.Context, kind api.Resource, name string, obj
 	return refused(kind, err)
 }
 
-// refused explains what the API server does not accept, such as a quota that is used up.
+// refused converts a rejection by the API server, such as an exceeded quota, to an error for the user.
 func refused(kind api.Resource, err error) error {
 	var e *api.Error
 	if !errors.As(err, &e) {
 		return err
 	}
-	return sqlerr.New(sqlerr.ObjectNotInState, "Kubernetes refuses to make %s in namespace %q", kind.Plural, kind.Namespace).
-		WithDetail("%s", e.Message).WithHint("The agent's role, the namespace's quota and its policies decide what it may make there.")
+	return sqlerr.New(sqlerr.ObjectNotInState, "Kubernetes refused to create %s in namespace %q", kind.Plural, kind.Namespace).
+		WithDetail("%s", e.Message).WithHint("Check the agent's role and the namespace's quota and policies.")
 }
 
 // Open finds the server of a ready instance and waits for its pod.
@@ -174,7 +175,6 @@ func (c *Cluster) server(name string, operated bool, k keys) (*Server, error) {
 	return s, nil
 }
 
-// config says how to connect under a role of the server.
 func (s *Server) config(role, database string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig("host=" + inside.ServerName + " port=" + strconv.Itoa(port) + " sslmode=disable")
 	if err != nil {
@@ -186,8 +186,8 @@ func (s *Server) config(role, database string) (*pgx.ConnConfig, error) {
 	return cfg, nil
 }
 
-// dial connects to the pod at the address that it has now: another one after each start. While the API server is away,
-// the last one that was seen has to do.
+// dial connects to the pod's current IP address, which changes with each start. If the API server is unavailable, it
+// uses the last known address.
 func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) {
 	asking, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -201,12 +201,12 @@ func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) 
 	case err != nil && (ip == nil || !api.Away(err)):
 		return nil, err
 	case *ip == "":
-		return nil, fmt.Errorf("pod %q does not run: %s", s.pod, p.trouble())
+		return nil, fmt.Errorf("pod %q is not running: %s", s.pod, p.trouble())
 	}
 	return (&net.Dialer{}).DialContext(ctx, network, net.JoinHostPort(*ip, strconv.Itoa(port)))
 }
 
-// kind is that of the object that runs the server.
+// kind returns the resource type of the object that runs the server.
 func (s *Server) kind() api.Resource {
 	if s.operated {
 		return s.cluster.clusters()
@@ -236,12 +236,12 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 	}
 	if s.operated {
 		if err := s.Exec(ctx, inside.Owner, "postgres", releaseSQL); err != nil {
-			return fmt.Errorf("give the operator its role back: %w", err)
+			return fmt.Errorf("restore the operator's role: %w", err)
 		}
 	}
 	settings = maps.Clone(settings)
 	settings["max_wal_size"] = s.objects.place.logSize(1 << 30) // PostgreSQL's default
-	s.mu.Lock()                                                 // nobody measures it while it is away
+	s.mu.Lock()                                                 // blocks Size during the restart
 	defer s.mu.Unlock()
 	if err := s.apply(ctx, "ready", settings); err != nil {
 		return err
@@ -249,13 +249,13 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 	return s.ready(ctx, "ready")
 }
 
-// Running says that a pod that ends is replaced without our help.
+// Running always returns true, because Kubernetes restarts the pod.
 func (s *Server) Running() bool { return true }
 
-// Stop leaves the instance to the cluster, in which it outlives the agent's process.
+// Stop does nothing, because the instance outlives the agent's process.
 func (s *Server) Stop(context.Context) error { return nil }
 
-// Size is what the databases and the log take. It is measured at most every five seconds.
+// Size returns the size of the databases and the WAL. The result is cached for five seconds.
 func (s *Server) Size(ctx context.Context) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,17 +11,17 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// Lease is the use of a server on this host by the agent itself, with its files and processes. Release must be called.
+// Lease gives the agent access to a local server, including its files and processes. The holder must call Release.
 type Lease struct {
 	*Server
-	Name, Source string    // the instance, which is also its database, and the database that it was made of
-	Horizon      time.Time // zero for an instance of now or of the past
-	Load         float64   // by which factor the instance's forecast load is to be multiplied
-	Empty        bool      // it has plans, but no rows
+	Name, Source string    // instance (and database) name; source database
+	Horizon      time.Time // zero unless the instance is of a future time
+	Load         float64   // factor on the forecast load
+	Empty        bool      // plan-only instance without rows
 	Release      func()
 }
 
-// Use is what needs neither files nor processes.
+// Use returns the backend-independent part of the lease.
 func (l *Lease) Use() *inside.Lease {
 	return &inside.Lease{Server: l.Server.Server, Name: l.Name, Source: l.Source, Horizon: l.Horizon, Load: l.Load,
 		Empty: l.Empty, SocketDir: l.SocketDir(), PID: l.PID(), Release: l.Release}
@@ -30,24 +30,24 @@ func (l *Lease) Use() *inside.Lease {
 // SocketDir is the host to connect to.
 func (s *Server) SocketDir() string { return s.pg.SocketDir() }
 
-// DataDir has the server's files.
+// DataDir returns the server's data directory.
 func (s *Server) DataDir() string { return s.opts.Dir }
 
 // Clock is the clock that the server runs with.
 func (s *Server) Clock() postgres.Clock { return s.opts.Clock }
 
-// Size is the disk usage of its files.
+// Size returns the disk usage of the data directory.
 func (s *Server) Size(context.Context) (int64, error) { return Size(s.opts.Dir) }
 
 // Kill ends the server as a crash would. Start recovers it.
 func (s *Server) Kill() error { return s.pg.Kill() }
 
-// Freeze suspends all of its processes but one, so that this one can tell a state that nothing changes any more; see
+// Freeze suspends all server processes except one, so that the remaining process can report a stable state. See
 // postgres.Server.
 func (s *Server) Freeze(but int) (thaw func()) { return s.pg.Freeze(but) }
 
-// Copy makes and starts a second server with the same data and clock, while this one goes on. Remove cleans up after
-// a failure.
+// Copy creates and starts a second server with the same data and clock while s keeps running. After a failure, call
+// Remove.
 func (s *Server) Copy(ctx context.Context, o Options) (*Server, error) {
 	if err := s.backup(ctx, o.Dir); err != nil {
 		return nil, fmt.Errorf("copy instance server: %w", err)
@@ -60,8 +60,8 @@ func (s *Server) Copy(ctx context.Context, o Options) (*Server, error) {
 	return c, c.Start(ctx)
 }
 
-// backup copies the files as PostgreSQL's low-level interface for base backups asks. The slot, which ends with the
-// session, keeps the log that the copy needs when another checkpoint comes meanwhile.
+// backup copies the files with PostgreSQL's low-level backup API. A temporary slot retains the WAL that the copy needs
+// in case another checkpoint occurs meanwhile.
 func (s *Server) backup(ctx context.Context, dir string) error {
 	c, err := s.Connect(ctx, "postgres")
 	if err != nil {

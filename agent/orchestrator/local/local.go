@@ -1,5 +1,5 @@
-// Package local runs predictive instances as PostgreSQL servers on the agent's host. It knows nothing of forecasts,
-// approvals or rows. A server listens only on a Unix socket in a private directory.
+// Package local runs predictive instances as PostgreSQL servers on the agent's host. A server listens only on a Unix
+// socket in a private directory. The package does not deal with forecasts, approvals or rows.
 package local
 
 import (
@@ -27,8 +27,8 @@ const LongestSocketDir = postgres.LongestSocketDir
 type Options struct {
 	Dir, SocketDir, BinDir, OSUser string
 	Settings                       map[string]string
-	Light                          bool // it will have no rows: Settings are the final ones, and Finish does not restart it
-	Nice                           int  // as of postgres.Options, until Finish restarts it
+	Light                          bool // no rows will be loaded, so Settings are final and Finish does not restart
+	Nice                           int  // see postgres.Options; applies until Finish
 	Clock                          postgres.Clock
 	Log                            *slog.Logger
 }
@@ -51,7 +51,7 @@ func newServer(o Options, pg *postgres.Server) *Server {
 	return s
 }
 
-// hba admits everyone who can enter the socket's directory: the agent, and the OS user that runs the server.
+// hba admits every user with access to the socket directory: the agent and the server's OS user.
 const hba = "local all all trust\n"
 
 func (o Options) place() postgres.Options {
@@ -59,14 +59,14 @@ func (o Options) place() postgres.Options {
 		OSUser: o.OSUser, Nice: o.Nice, Expendable: true, Clock: o.Clock, Log: o.Log}
 }
 
-// hasty adds those settings for fast loading that can be taken back without a restart.
+// hasty adds the bulk-load settings that can be reverted without a restart.
 func hasty(settings map[string]string) map[string]string {
 	out := maps.Clone(settings)
 	maps.Copy(out, map[string]string{"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "autovacuum": "off"})
 	return out
 }
 
-// Create makes and starts a server. Remove cleans up after a failure.
+// Create initializes and starts a server. After a failure, call Remove.
 func Create(ctx context.Context, o Options) (*Server, error) {
 	if err := os.MkdirAll(filepath.Dir(o.Dir), 0o755); err != nil {
 		return nil, err
@@ -107,19 +107,19 @@ func (s *Server) Stop(ctx context.Context) error { return s.pg.Stop(ctx, true) }
 // Running reports whether the server runs.
 func (s *Server) Running() bool { return s.pg.Running() }
 
-// PID is the postmaster's, 0 if it does not run.
+// PID returns the postmaster's process ID, or 0 if the server is not running.
 func (s *Server) PID() int { return s.pg.PID() }
 
-// Destroy ends the server and removes its files. Nothing needs saving, so it does not wait.
+// Destroy stops the server immediately and removes its files.
 func (s *Server) Destroy(ctx context.Context) error {
 	return errors.Join(s.pg.Quit(ctx), Remove(ctx, s.opts), s.pg.Destroy(ctx))
 }
 
-// Remove deletes a server that was killed or is of an earlier process, whether it runs or is complete or not.
+// Remove deletes a server that was killed or left by an earlier process. The server may be running or incomplete.
 func Remove(ctx context.Context, o Options) error {
 	if _, err := os.Stat(filepath.Join(o.Dir, "postmaster.pid")); err == nil {
 		if pg, err := postgres.Open(o.place()); err == nil {
-			_ = pg.Start(ctx) // ends a stray one and frees its shared memory; whether it then starts does not matter
+			_ = pg.Start(ctx) // only to stop a stray server and free its shared memory
 			if err := errors.Join(pg.Quit(ctx), pg.Destroy(ctx)); err != nil {
 				return err
 			}
@@ -140,8 +140,7 @@ func (s *Server) renameSuperuser(ctx context.Context) error {
 	return s.Exec(ctx, inside.Owner, "postgres", "DROP ROLE foreshadow_renames")
 }
 
-// Finish restricts the roles, sets the database's properties and gives the server its final settings, after its files
-// are safely on disk.
+// Finish restricts the roles, sets the database's properties, syncs the files to disk and applies the final settings.
 func (s *Server) Finish(ctx context.Context, database string, d restore.Database, approvers inside.Approvers,
 	settings map[string]string) error {
 	if err := s.Lock(ctx, database, d, approvers); err != nil {
@@ -171,7 +170,7 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 	return nil
 }
 
-// settle is the end of Finish without a restart.
+// settle completes Finish without a restart.
 func (s *Server) settle(ctx context.Context, settings map[string]string) error {
 	if err := s.Exec(ctx, inside.Owner, "postgres", "CHECKPOINT"); err != nil {
 		return err
@@ -183,11 +182,11 @@ func (s *Server) settle(ctx context.Context, settings map[string]string) error {
 	return s.pg.Reload(settings)
 }
 
-// syncers is how many files are flushed at a time: the file system completes requests that wait together at once.
+// syncers is the number of concurrent fsync calls. The file system commits concurrent requests as a group.
 const syncers = 16
 
-// syncTree flushes a directory with all its files, because loading runs without fsync. Flushing the file system instead
-// would wait for what others have written to it, such as the primary.
+// syncTree calls fsync on a directory tree, because loading runs with fsync off. Syncing the whole file system would
+// also wait for the writes of other processes, such as the primary.
 func syncTree(dir string) error {
 	var flushing errgroup.Group
 	flushing.SetLimit(syncers)
@@ -200,7 +199,7 @@ func syncTree(dir string) error {
 	return errors.Join(err, flushing.Wait(), syncFile(filepath.Dir(dir)))
 }
 
-// syncFile flushes a file or the entries of a directory. A running server may have removed it meanwhile.
+// syncFile calls fsync on a file or directory. It ignores files that the running server has removed.
 func syncFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -216,7 +215,8 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// Size is the disk usage of a directory, without holes. Files may vanish meanwhile.
+// Size returns the disk usage of a directory, excluding holes in sparse files. It ignores files that are removed
+// concurrently.
 func Size(dir string) (int64, error) {
 	var total int64
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

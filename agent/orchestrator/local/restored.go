@@ -2,7 +2,7 @@ package local
 
 import (
 	"context"
-	_ "embed" // statements for restored roles
+	_ "embed" // for go:embed
 	"fmt"
 	"maps"
 	"strings"
@@ -15,15 +15,15 @@ import (
 //go:embed restored.sql
 var restoredSQL string
 
-// isolated are the settings of a server from a backup. It may have been restored from a larger one, whose settings
-// PostgreSQL would otherwise ask for.
+// isolated holds the settings of a restored server. Hot standby is off because PostgreSQL would otherwise require
+// settings as high as those of the original server.
 var isolated = map[string]string{
 	"hot_standby": "off", "recovery_target_action": "promote", "max_prepared_transactions": "1000",
 	"max_logical_replication_workers": "0", "archive_mode": "off", "primary_conninfo": "",
 }
 
-// Restore makes a server from the backup that a command of the shell brings; see postgres.Restore. Start starts it, and
-// Adopt must follow. Remove cleans up after a failure.
+// Restore creates a server from the backup that a shell command fetches; see postgres.Restore. The caller must then
+// call Start and Adopt, or Remove after a failure.
 func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 	settings := maps.Clone(isolated)
 	maps.Copy(settings, o.Settings)
@@ -35,7 +35,7 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 	return newServer(o, pg), nil
 }
 
-// Checkpoint is where the last one of a server lies that is not running.
+// Checkpoint returns the LSN of the latest checkpoint of a stopped server.
 func (s *Server) Checkpoint(ctx context.Context) (history.LSN, error) {
 	cmd := s.pg.Command(ctx, "pg_controldata", s.opts.Dir)
 	cmd.Env = append(cmd.Env, "LC_ALL=C")
@@ -48,7 +48,8 @@ func (s *Server) Checkpoint(ctx context.Context) (history.LSN, error) {
 	return history.ParseLSN(strings.TrimSpace(line))
 }
 
-// Adopt restarts a restored server with the role inside.Owner, whichever superusers the backup has, and lets all roles log in.
+// Adopt restarts a restored server, adds the role inside.Owner regardless of the backup's superusers, and lets all
+// roles log in.
 func (s *Server) Adopt(ctx context.Context) error {
 	if err := s.pg.Stop(ctx, true); err != nil {
 		return err

@@ -11,31 +11,30 @@ import (
 	"math/bits"
 )
 
-// Key is the secret of one instance. Whoever has it can compute the masked value of any guess, and most originals.
+// Key is the masking secret of one instance. With the key, one can mask any guessed value and recover most originals.
 type Key [32]byte
 
-// NewKey makes a random key.
+// NewKey returns a random key.
 func NewKey() Key {
 	var k Key
 	_, _ = rand.Read(k[:]) // never fails
 	return k
 }
 
-// symbol is one digit, letter or byte: a number below its radix.
+// symbol is one digit, letter or byte, represented as a number below its radix.
 type symbol struct{ value, radix uint32 }
 
-// permutation permutes sequences of symbols with a keyed Feistel network, and knows nothing of what they stand for. The
-// halves have any lengths and radices and are changed in turn, as in FF1 of NIST SP 800-38G; unlike there, symbols are
-// added one by one, so that digits and letters can be mixed. Below about a million possible values, guessing is easy,
-// whatever the network does.
+// permutation permutes sequences of symbols with a keyed Feistel network. As in FF1 (NIST SP 800-38G), the two halves
+// may have any lengths and are modified alternately. Unlike FF1, addition is per symbol, so digits and letters can be
+// mixed. A domain of fewer than about a million values is easy to guess regardless of the cipher.
 //
-// It holds buffers, so one goroutine uses it at a time.
+// A permutation holds buffers and is not safe for concurrent use.
 type permutation struct {
 	block   cipher.Block
-	digest  []byte // the key of hashes
-	back    bool   // from masked values to originals
+	digest  []byte // HMAC key
+	back    bool   // apply the inverse permutation
 	in, out [aes.BlockSize]byte
-	fill    int // bytes in the block that is being filled
+	fill    int // bytes used in the current block
 	pair    [2]symbol
 }
 
@@ -52,14 +51,14 @@ func newPermutation(k Key) permutation {
 	return permutation{block: block, digest: derive("digest")}
 }
 
-// Labels keep the permutations of texts, numbers and days apart; that of a day has the year added.
+// Labels separate the permutations of text, numbers and days. The year is added to the label of a day.
 const (
 	ofText   = 0
 	ofNumber = 1 << 24
 	ofDay    = 2 << 24
 )
 
-// permute changes the symbols in place. Sequences of the same radices are permuted; label selects the permutation.
+// permute changes the symbols in place and preserves their radices. label selects the permutation.
 func (p *permutation) permute(label uint32, s []symbol) {
 	switch len(s) {
 	case 0:
@@ -69,7 +68,7 @@ func (p *permutation) permute(label uint32, s []symbol) {
 		return
 	}
 	rounds := 10
-	if len(s) >= 64 { // four are enough where each half has more values than will ever be masked
+	if len(s) >= 64 { // four rounds suffice when each half has far more values than will ever be masked
 		rounds = 4
 	}
 	halves := [2][]symbol{s[:len(s)/2], s[len(s)/2:]}
@@ -81,7 +80,7 @@ func (p *permutation) permute(label uint32, s []symbol) {
 	}
 }
 
-// round adds to one half what the key makes of the other.
+// round adds the keyed round function of one half to the other half.
 func (p *permutation) round(label uint32, round byte, n int, from, to []symbol) {
 	p.out = [aes.BlockSize]byte{}
 	p.in = [aes.BlockSize]byte{}
@@ -102,7 +101,7 @@ func (p *permutation) round(label uint32, round byte, n int, from, to []symbol) 
 	p.add(to)
 }
 
-// put adds a byte to what is digested, as CBC-MAC does.
+// put appends a byte to the CBC-MAC input.
 func (p *permutation) put(b byte) {
 	if p.fill == len(p.in) {
 		p.mix()
@@ -120,8 +119,8 @@ func (p *permutation) mix() {
 	p.fill = 0
 }
 
-// add draws a number below its radix for each symbol and adds it. A word is read as a fraction: its product with the
-// radix is the number before the point and the rest after it.
+// add adds a pseudorandom number, modulo the radix, to each symbol. A random word is treated as a fraction and
+// multiplied by the radix: the integer part is the number, and the fractional part is used for the next symbol.
 func (p *permutation) add(to []symbol) {
 	seed, counter := p.out, uint32(0)
 	words := [2]uint64{binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])}
@@ -140,7 +139,7 @@ func (p *permutation) add(to []symbol) {
 				words = [2]uint64{binary.LittleEndian.Uint64(p.out[:]), binary.LittleEndian.Uint64(p.out[8:])}
 				next = 0
 			}
-			word, left = words[next], 44 // the last 20 bits keep the numbers even
+			word, left = words[next], 44 // 20 spare bits keep the distribution uniform
 			next++
 		}
 		left -= need
@@ -157,8 +156,8 @@ func (p *permutation) add(to []symbol) {
 	}
 }
 
-// number permutes the numbers below n, which is at most 2^63. It splits them into two symbols and repeats until the
-// result is below n, which keeps the permutation one.
+// number permutes the numbers below n, which is at most 2^63. It splits x into two symbols and uses cycle walking: it
+// repeats the permutation until the result is below n.
 func (p *permutation) number(label uint32, x, n uint64) uint64 {
 	if n < 2 {
 		return x
@@ -182,14 +181,14 @@ func (p *permutation) number(label uint32, x, n uint64) uint64 {
 	}
 }
 
-// hash gives a value's keyed digest, which nothing leads back from.
+// hash returns the HMAC of a value.
 func (p *permutation) hash(v []byte) []byte {
 	h := hmac.New(sha256.New, p.digest)
 	h.Write(v)
 	return h.Sum(nil)
 }
 
-// fraction draws a number from -1 to 1 for a value.
+// fraction derives a number between -1 and 1 from a value.
 func (p *permutation) fraction(v []byte) float64 {
 	return float64(int64(binary.LittleEndian.Uint64(p.hash(v)))) / (1 << 63)
 }

@@ -17,10 +17,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// serviceAccount is where a pod finds its credentials.
 const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-// New reads credentials. An empty path stands for those of the pod that the agent runs in.
+// New returns a client for a kubeconfig file. An empty path selects the service account of the agent's pod.
 func New(kubeconfig string) (*Client, error) {
 	if kubeconfig == "" {
 		return inCluster(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"), serviceAccount)
@@ -52,7 +51,7 @@ func inCluster(host, port, dir string) (*Client, error) {
 		http: client(&tls.Config{RootCAs: roots}), namespace: strings.TrimSpace(string(namespace)), inPod: true}, nil
 }
 
-// tokenFile reads the token for each request, because it is replaced before it expires.
+// tokenFile reads the token for each request, because Kubernetes rotates it.
 func tokenFile(path string) func() (string, error) {
 	return func() (string, error) {
 		raw, err := os.ReadFile(path)
@@ -63,7 +62,7 @@ func tokenFile(path string) func() (string, error) {
 	}
 }
 
-// config is what is read of a kubeconfig file.
+// config holds the relevant fields of a kubeconfig file.
 type config struct {
 	Current  string `yaml:"current-context"`
 	Contexts []struct {
@@ -97,7 +96,7 @@ type user struct {
 	KeyData   string `yaml:"client-key-data"`
 }
 
-// fromFile uses the file's current context. Of the ways to log in it knows tokens and certificates.
+// fromFile uses the file's current context. It supports authentication by token and by certificate.
 func fromFile(path string) (*Client, error) {
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -105,7 +104,7 @@ func fromFile(path string) (*Client, error) {
 	}
 	var file config
 	if err := yaml.Unmarshal(raw, &file); err != nil {
-		return nil, errors.New("it is not YAML of the expected form") // the error could show a secret
+		return nil, errors.New("the file is not a valid kubeconfig") // the parser's error could reveal a secret
 	}
 	var at cluster
 	var as user
@@ -127,7 +126,7 @@ func fromFile(path string) (*Client, error) {
 		}
 	}
 	if !strings.HasPrefix(at.Server, "https://") {
-		return nil, errors.New("its current context has no server with an address that begins with https://")
+		return nil, errors.New("the current context has no server with an address that begins with https://")
 	}
 	out.server = strings.TrimRight(at.Server, "/")
 	dir := filepath.Dir(path)
@@ -151,7 +150,7 @@ func (c cluster) tls(dir string) (*tls.Config, error) {
 	return settings, err
 }
 
-// login returns the source of tokens, or adds a certificate.
+// login returns a token source, or adds a client certificate to settings.
 func (u user) login(dir string, settings *tls.Config) (token func() (string, error), err error) {
 	switch {
 	case u.TokenFile != "":
@@ -159,7 +158,7 @@ func (u user) login(dir string, settings *tls.Config) (token func() (string, err
 	case u.Token != "":
 		return func() (string, error) { return u.Token, nil }, nil
 	case u.Cert == "" && u.CertData == "":
-		return nil, errors.New("its user has neither a token nor a certificate; programs that fetch tokens are not supported")
+		return nil, errors.New("the user has neither a token nor a certificate; credential plugins are not supported")
 	}
 	cert, err := content(dir, u.Cert, u.CertData)
 	if err != nil {
@@ -174,7 +173,7 @@ func (u user) login(dir string, settings *tls.Config) (token func() (string, err
 	return nil, err
 }
 
-// content is that of a file, or what stands encoded in its place; nil without either.
+// content returns the decoded inline data, or else the file's content, or nil if both are unset.
 func content(dir, path, data string) ([]byte, error) {
 	if data != "" {
 		return base64.StdEncoding.DecodeString(data)
@@ -200,8 +199,8 @@ func pool(ca []byte) (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// client follows no redirect, so that no credentials go anywhere else. It speaks HTTP/1.1: a request that gets no answer
-// ends its connection then, while one of HTTP/2 to a server that is gone would be used again for minutes.
+// client returns an HTTP client that follows no redirects, so that credentials are never sent elsewhere. It uses
+// HTTP/1.1, where a timeout closes the connection; HTTP/2 would reuse a dead connection for minutes.
 func client(settings *tls.Config) *http.Client {
 	settings.MinVersion = tls.VersionTLS12
 	t := http.DefaultTransport.(*http.Transport).Clone()

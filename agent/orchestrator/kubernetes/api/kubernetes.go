@@ -1,6 +1,6 @@
-// Package api speaks with an API server of Kubernetes: the few verbs that the agent needs, as JSON over HTTPS. It
-// knows no kinds of objects; agent/orchestrator/kubernetes does. It reads credentials from the pod that the agent runs
-// in, or from a kubeconfig file that the operator names, and from nowhere else.
+// Package api is a minimal Kubernetes API client that sends JSON over HTTPS. Object kinds are defined by its caller,
+// agent/orchestrator/kubernetes. Credentials come only from the agent's pod or from an explicitly configured kubeconfig
+// file.
 package api
 
 import (
@@ -16,17 +16,17 @@ import (
 	"time"
 )
 
-// Object is an object as JSON has it.
+// Object is a Kubernetes object in generic JSON form.
 type Object = map[string]any
 
-// Resource is a kind of objects in one namespace.
+// Resource identifies a resource type in one namespace.
 type Resource struct {
 	Version   string // "v1", or with the group: "apps/v1"
 	Plural    string // as in paths: "statefulsets"
 	Namespace string
 }
 
-// Error is an answer that refuses a request. Reason is the API's own word, such as NotFound or Forbidden.
+// Error is an error response. Reason is the API's status reason, such as NotFound or Forbidden.
 type Error struct {
 	Code            int
 	Reason, Message string
@@ -34,46 +34,43 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-// Is says whether an error is an answer with a reason, such as "NotFound".
+// Is reports whether err is an Error with the given reason, such as "NotFound".
 func Is(err error, reason string) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Reason == reason
 }
 
-// Away says whether an error tells nothing of the request: the server cannot be reached, has too much to do, or asks to
-// try again.
+// Away reports whether err is transient: the server is unreachable or overloaded, or asks for a retry.
 func Away(err error) bool {
 	var e *Error
 	if !errors.As(err, &e) {
 		return err != nil
 	}
-	// 500 is also what it says while etcd changes its leader
+	// The server also returns 500 during an etcd leader election.
 	return e.Code == http.StatusTooManyRequests || e.Code >= http.StatusInternalServerError || e.Reason == "Conflict"
 }
 
-// FieldManager is the name under which the API server notes which fields are ours.
+// FieldManager is the agent's field manager name for server-side apply.
 const FieldManager = "foreshadow"
 
-// patience is how long the API server may take to answer.
 const patience = 30 * time.Second
 
-// Client is a connection to an API server. Its methods may be called concurrently.
+// Client is a client of one API server. It is safe for concurrent use.
 type Client struct {
 	server    string // without a trailing slash
 	http      *http.Client
-	token     func() (string, error) // nil without one
+	token     func() (string, error) // nil without token authentication
 	namespace string
 	inPod     bool
 }
 
-// InPod says whether the credentials are those of the pod that the agent runs in.
+// InPod reports whether the client uses the service account of the agent's pod.
 func (c *Client) InPod() bool { return c.inPod }
 
-// Namespace is that of the agent's own pod, or the one that the kubeconfig names.
+// Namespace returns the namespace of the agent's pod or of the kubeconfig context.
 func (c *Client) Namespace() string { return cmp.Or(c.namespace, "default") }
 
-// Apply creates an object or changes those of its fields that it names, as kubectl apply --server-side does. It takes
-// over fields that others have set.
+// Apply creates or updates an object, like kubectl apply --server-side --force-conflicts.
 func (c *Client) Apply(ctx context.Context, r Resource, name string, o any) error {
 	query := url.Values{"fieldManager": {FieldManager}, "force": {"true"}}
 	return c.do(ctx, http.MethodPatch, r.path(name), query, o, nil)
@@ -84,7 +81,7 @@ func (c *Client) Get(ctx context.Context, r Resource, name string, into any) err
 	return c.do(ctx, http.MethodGet, r.path(name), nil, nil, into)
 }
 
-// List reads the objects with given labels, such as "a=b,c=d", into a struct with the field Items.
+// List decodes the objects that match a label selector, such as "a=b,c=d", into a struct with the field Items.
 func (c *Client) List(ctx context.Context, r Resource, labels string, into any) error {
 	return c.do(ctx, http.MethodGet, r.path(""), url.Values{"labelSelector": {labels}}, nil, into)
 }
@@ -109,8 +106,8 @@ func (c *Client) LastEvent(ctx context.Context, r Resource, name, reason string)
 	return message, err
 }
 
-// Delete asks for the end of an object. That there is none is no error. The object is gone when Get does not find it any
-// more. options are those of the API's DeleteOptions, or nil.
+// Delete requests the deletion of an object, which may complete later. A missing object is not an error. options holds
+// the API's DeleteOptions, or is nil.
 func (c *Client) Delete(ctx context.Context, r Resource, name string, options Object) error {
 	if err := c.do(ctx, http.MethodDelete, r.path(name), nil, options, nil); !Is(err, "NotFound") {
 		return err
@@ -118,7 +115,7 @@ func (c *Client) Delete(ctx context.Context, r Resource, name string, options Ob
 	return nil
 }
 
-// path is that of an object, or of all without a name.
+// path returns the URL path of an object, or of the collection if name is empty.
 func (r Resource) path(name string) string {
 	root := "/apis/"
 	if r.Version == "v1" {
@@ -131,7 +128,6 @@ func (r Resource) path(name string) string {
 	return path + "/" + url.PathEscape(name)
 }
 
-// do sends a request and reads the answer.
 func (c *Client) do(ctx context.Context, method, path string, query url.Values, body, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -141,16 +137,16 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	}
 	defer func() { _ = answer.Body.Close() }()
 	if into == nil {
-		_, err = io.Copy(io.Discard, answer.Body) // so that the connection can be used again
+		_, err = io.Copy(io.Discard, answer.Body) // so that the connection can be reused
 		return err
 	}
 	if err := json.NewDecoder(answer.Body).Decode(into); err != nil {
-		return fmt.Errorf("read answer of the Kubernetes API: %w", err)
+		return fmt.Errorf("read Kubernetes API response: %w", err)
 	}
 	return nil
 }
 
-// send returns answers that are no errors.
+// send sends a request and converts an unsuccessful response to an Error.
 func (c *Client) send(ctx context.Context, method, path string, query url.Values, body any) (*http.Response, error) {
 	var content io.Reader
 	if o, ok := body.(Object); body != nil && (!ok || o != nil) {
@@ -167,7 +163,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	r.Header.Set("Accept", "application/json")
 	r.Header.Set("Content-Type", "application/json")
 	if method == http.MethodPatch {
-		r.Header.Set("Content-Type", "application/apply-patch+yaml") // of which JSON is a part
+		r.Header.Set("Content-Type", "application/apply-patch+yaml") // JSON is valid YAML
 	}
 	if c.token != nil {
 		token, err := c.token()
@@ -178,24 +174,24 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	}
 	answer, err := c.http.Do(r)
 	if err != nil {
-		return nil, fmt.Errorf("ask the Kubernetes API: %w", err)
+		return nil, fmt.Errorf("call the Kubernetes API: %w", err)
 	}
 	if answer.StatusCode < 300 {
 		return answer, nil
 	}
 	defer func() { _ = answer.Body.Close() }()
-	raw, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<20)) // what came tells enough
+	raw, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<20)) // a partial body is sufficient
 	return nil, readError(answer.StatusCode, raw)
 }
 
-// readError reads a Status of the API, or makes one where something else has answered.
+// readError parses a Status object. For other responses, such as a proxy's, it uses the HTTP status.
 func readError(code int, raw []byte) error {
 	var status struct {
 		Code            int
 		Reason, Message string
 	}
 	if json.Unmarshal(raw, &status) != nil || status.Message == "" {
-		return &Error{Code: code, Reason: http.StatusText(code), Message: "the Kubernetes API answers " + http.StatusText(code)}
+		return &Error{Code: code, Reason: http.StatusText(code), Message: "the Kubernetes API returned " + http.StatusText(code)}
 	}
 	return &Error{Code: cmp.Or(status.Code, code), Reason: status.Reason, Message: status.Message}
 }

@@ -2,7 +2,7 @@ package kubetest
 
 import (
 	"context"
-	_ "embed" // a definition
+	_ "embed" // for go:embed
 	"encoding/json"
 	"maps"
 	"slices"
@@ -13,12 +13,12 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
-// Clusters defines the objects of CloudNativePG, with the fields that the product uses and no others.
+// Clusters is a CustomResourceDefinition for CloudNativePG clusters, with only the fields that Foreshadow uses.
 //
 //go:embed clusters.yaml
 var Clusters string
 
-// postgresCluster is what the stand-in for CloudNativePG reads of one.
+// postgresCluster holds the fields of a Cluster that the fake operator reads.
 type postgresCluster struct {
 	Metadata struct{ Name string }
 	Spec     struct {
@@ -34,11 +34,11 @@ type postgresCluster struct {
 	}
 }
 
-// operator stands in for CloudNativePG.
+// operator is a fake CloudNativePG operator.
 type operator struct{ client *api.Client }
 
-// RunOperator does until the test's end what CloudNativePG does with a Cluster of one instance: it makes a volume claim
-// and a pod, and restarts PostgreSQL when its parameters change. RunPods has to run the pods.
+// RunOperator imitates CloudNativePG until the test ends. For each Cluster it creates a volume claim and a pod, and it
+// restarts PostgreSQL when the parameters change. Use RunPods to run the pods.
 func RunOperator(t testing.TB, client *api.Client) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -57,7 +57,7 @@ func (o operator) resource(version, plural string) api.Resource {
 	return api.Resource{Version: version, Plural: plural, Namespace: o.client.Namespace()}
 }
 
-// sync makes what is missing, and ends what has another start or no Cluster any more.
+// sync creates missing pods and deletes outdated or orphaned pods and claims.
 func (o operator) sync(ctx context.Context) error {
 	const ours = "app.kubernetes.io/component=predictive-instance"
 	var clusters struct{ Items []postgresCluster }
@@ -108,7 +108,7 @@ func (o operator) sync(ctx context.Context) error {
 	return nil
 }
 
-// start makes an instance's pod, and what it needs.
+// start creates an instance's volume claim and pod.
 func (o operator) start(ctx context.Context, c *postgresCluster, name, parameters string) error {
 	status := object{"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": object{"name": c.Metadata.Name},
 		"status": object{"phase": "Setting up primary", "phaseReason": "Creating primary instance " + name}}
@@ -127,7 +127,7 @@ func (o operator) start(ctx context.Context, c *postgresCluster, name, parameter
 		object{"apiVersion": "v1", "kind": "Pod", "metadata": meta, "spec": c.pod(name)})
 }
 
-// operatorScript makes the server as the operator does: its superuser is postgres.
+// operatorScript initializes the server like the operator, with the superuser postgres.
 const operatorScript = `set -e
 if [ ! -d "$PGDATA" ]; then
   initdb -D "$PGDATA" -U postgres -E "$ENCODING" --lc-collate="$COLLATE" --lc-ctype="$CTYPE" --no-sync

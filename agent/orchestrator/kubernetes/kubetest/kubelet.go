@@ -19,15 +19,15 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
-// kubelet runs pods of one container as processes of this host, each at a loopback address of its own. Volumes are
-// folders, to which the paths in the pod's command lead.
+// kubelet runs single-container pods as local processes, each on its own loopback address. Volumes are directories, and
+// mount paths in the pod's arguments are rewritten to point to them.
 type kubelet struct {
 	t       testing.TB
 	client  *api.Client
 	dir     string
 	bin     string
 	command func(ctx context.Context, tool string, args ...string) *exec.Cmd
-	running map[string]*container // by the pod's uid
+	running map[string]*container // by pod UID
 }
 
 type container struct {
@@ -38,7 +38,6 @@ type container struct {
 	ready bool
 }
 
-// pod is what the kubelet reads of one.
 type pod struct {
 	Metadata struct{ Name, UID, DeletionTimestamp string }
 	Spec     struct {
@@ -60,8 +59,8 @@ type volume struct {
 	}
 }
 
-// RunPods runs those of predictive instances until the test's end. dir must be open to the user under whom command, which is as of
-// postgres.Server, runs programs; bin has PostgreSQL's.
+// RunPods runs the pods of predictive instances until the test ends. command starts programs like
+// postgres.Server.Command, and its OS user needs access to dir. bin contains the PostgreSQL programs.
 func RunPods(t testing.TB, client *api.Client, dir, bin string,
 	command func(ctx context.Context, tool string, args ...string) *exec.Cmd) {
 	k := &kubelet{t: t, client: client, dir: dir, bin: bin, command: command, running: map[string]*container{}}
@@ -86,13 +85,13 @@ func (k *kubelet) resource(plural string) api.Resource {
 	return api.Resource{Version: "v1", Plural: plural, Namespace: k.client.Namespace()}
 }
 
-// sync does for each pod what is next.
+// sync advances each pod by one step.
 func (k *kubelet) sync(ctx context.Context) error {
 	var pods struct{ Items []pod }
 	if err := k.client.List(ctx, k.resource("pods"), "app.kubernetes.io/component=predictive-instance", &pods); err != nil {
 		return err
 	}
-	for uid, running := range k.running { // the API server keeps no pod for us that it has given to no node
+	for uid, running := range k.running { // the API server deletes unscheduled pods immediately
 		if !slices.ContainsFunc(pods.Items, func(p pod) bool { return p.Metadata.UID == uid }) {
 			k.stop(running)
 			delete(k.running, uid)
@@ -124,7 +123,7 @@ func (k *kubelet) sync(ctx context.Context) error {
 		}
 		if running != nil {
 			select {
-			case <-running.ended: // the next round starts it again, at the same address
+			case <-running.ended: // restart it at the same address
 				k.t.Logf("a container ended: %s", running.said.String())
 				err = k.start(ctx, &p, running.ip)
 			default:
@@ -145,7 +144,6 @@ func (k *kubelet) report(ctx context.Context, name, ip, ready string) error {
 			"conditions": []object{{"type": "Ready", "status": ready}, {"type": "ContainersReady", "status": ready}}}})
 }
 
-// start runs a pod's container.
 func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 	c := p.Spec.Containers[0]
 	cmd := k.command(context.Background(), c.Command[0], c.Command[1:]...)
@@ -175,7 +173,7 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 	cmd.Stdout, cmd.Stderr = &running.said, &running.said
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
 	started := make(chan error)
-	go func() { // the signal comes when the thread that forked ends, so that thread is kept
+	go func() { // Pdeathsig fires when the forking thread exits, so keep the thread
 		runtime.LockOSThread()
 		defer close(running.ended)
 		err := cmd.Start()
@@ -191,7 +189,7 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 	return k.report(ctx, p.Metadata.Name, ip, "False")
 }
 
-// stop ends a container as a kubelet does, and waits for it.
+// stop terminates a container and waits for it.
 func (k *kubelet) stop(p *container) {
 	if p == nil {
 		return
@@ -205,7 +203,7 @@ func (k *kubelet) stop(p *container) {
 	}
 }
 
-// mount makes the folder of a volume; it has none for those in memory.
+// mount creates the directory for a volume. It returns "" for an emptyDir volume.
 func (k *kubelet) mount(ctx context.Context, v volume, as *syscall.Credential) (string, error) {
 	give := func(path string, mode os.FileMode, owner int) error {
 		if as != nil {
@@ -229,7 +227,7 @@ func (k *kubelet) mount(ctx context.Context, v volume, as *syscall.Credential) (
 		}
 		return dir, give(dir, 0o700, owner)
 	case v.Secret != nil:
-		dir := filepath.Join(k.dir, v.Secret.SecretName+"."+v.Name) // which can be in several volumes
+		dir := filepath.Join(k.dir, v.Secret.SecretName+"."+v.Name) // a secret can back several volumes
 		var secret struct{ Data map[string][]byte }
 		if err := k.client.Get(ctx, k.resource("secrets"), v.Secret.SecretName, &secret); err != nil {
 			return "", err

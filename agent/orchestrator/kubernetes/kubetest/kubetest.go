@@ -1,9 +1,8 @@
 // Package kubetest runs a real Kubernetes control plane for tests: etcd, the API server, the controllers and the
-// scheduler, on free ports of the loopback interface. There is no kubelet: a pod is put on the node that Node makes, and
-// runs once the test says so in its status.
+// scheduler, on free loopback ports. There is no kubelet: pods are scheduled on the node that Node creates, and count
+// as running once the test sets their status.
 //
-// `make kubernetes` builds the programs and runs the tests that need them, whose names begin with TestKubernetes;
-// `make test` leaves these out.
+// `make kubernetes` builds the programs and runs the tests named TestKubernetes*, which `make test` skips.
 package kubetest
 
 import (
@@ -21,22 +20,22 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 )
 
-// version is that of scripts/kubernetes/go.mod.
+// version must match scripts/kubernetes/go.mod.
 const version = "1.37.2"
 
-// patience bounds the start; a loaded machine is slow.
+// patience is generous because the machine may be overloaded.
 const patience = 10 * time.Minute
 
-// ControlPlane is a running one, which ends with its test.
+// ControlPlane is a running control plane that stops when its test ends.
 type ControlPlane struct {
-	URL, Token string // Token is an administrator's
-	CAFile     string // of the server's certificate
-	Kubeconfig string // a file with all three
+	URL, Token string // Token has administrator privileges
+	CAFile     string // verifies the server's certificate
+	Kubeconfig string // file with URL, Token and CAFile
 	client     *http.Client
 }
 
-// Start runs a control plane of the test's own. It takes about five seconds and 600 MB of memory: share it among
-// subtests, each with a namespace.
+// Start runs a control plane for the test. It takes about five seconds and 600 MB of memory, so subtests should share
+// it and use separate namespaces.
 func Start(t testing.TB) *ControlPlane {
 	t.Helper()
 	if testing.Short() {
@@ -67,11 +66,11 @@ func Start(t testing.TB) *ControlPlane {
 			fmt.Sprintf("--secure-port=%d", pgtest.FreePort(t)), "--cert-dir=" + filepath.Join(dir, program)}
 		if program == "kube-controller-manager" {
 			args = append(args, "--service-account-private-key-file="+key, "--root-ca-file="+p.CAFile,
-				"--node-monitor-grace-period=24h") // nodes of tests have no kubelet that says that they are alive
+				"--node-monitor-grace-period=24h") // test nodes send no heartbeats
 		}
 		run(t, dir, program, args...)
 	}
-	p.wait(t, "/api/v1/namespaces/default/serviceaccounts/default") // no pod is accepted before
+	p.wait(t, "/api/v1/namespaces/default/serviceaccounts/default") // required before pods are admitted
 	return p
 }
 
@@ -83,7 +82,7 @@ contexts: [{name: test, context: {cluster: test, user: admin}}]
 current-context: test
 `
 
-// Apply sends a manifest, in YAML, to the path of the object or of its status. A field that does not exist is an error.
+// Apply sends a YAML manifest to the path of an object or its status. Unknown fields are errors.
 func (p *ControlPlane) Apply(t testing.TB, path, manifest string) {
 	t.Helper()
 	status, text, err := p.Do(http.MethodPatch, path+"?fieldManager=test&fieldValidation=Strict&force=true", []byte(manifest))
@@ -92,7 +91,7 @@ func (p *ControlPlane) Apply(t testing.TB, path, manifest string) {
 	}
 }
 
-// Node makes a node that pods can be put on.
+// Node creates a schedulable node.
 func (p *ControlPlane) Node(t testing.TB, name string) {
 	t.Helper()
 	p.Apply(t, "/api/v1/nodes/"+name, fmt.Sprintf("{apiVersion: v1, kind: Node, metadata: {name: %s}}", name))
@@ -101,8 +100,8 @@ func (p *ControlPlane) Node(t testing.TB, name string) {
   conditions: [{type: Ready, status: "True"}]}}`, name))
 }
 
-// Do sends a request as the administrator and gives the answer's status and body. What is sent is JSON, or for PATCH a
-// manifest in YAML, which is applied.
+// Do sends a request as the administrator and returns the response's status and body. The request body is JSON or, for
+// PATCH, a YAML manifest to apply.
 func (p *ControlPlane) Do(method, path string, body []byte) (int, []byte, error) {
 	r, err := http.NewRequest(method, p.URL+path, bytes.NewReader(body))
 	if err != nil {
@@ -122,7 +121,7 @@ func (p *ControlPlane) Do(method, path string, body []byte) (int, []byte, error)
 	return answer.StatusCode, text, err
 }
 
-// wait asks for a path until it is there. The server writes its certificate when it starts.
+// wait polls a path until it returns 200. The CA file exists only once the server has started.
 func (p *ControlPlane) wait(t testing.TB, path string) {
 	t.Helper()
 	last := ""

@@ -20,8 +20,8 @@ import (
 
 type object = api.Object
 
-// Memory stands in for an API server and for the controller of StatefulSets, as far as the product needs them. Its objects
-// are by their paths.
+// Memory is a fake API server and StatefulSet controller with the features that Foreshadow uses. It stores objects by
+// URL path.
 type Memory struct {
 	Kubeconfig string
 
@@ -30,7 +30,7 @@ type Memory struct {
 	made    int
 }
 
-// InMemory serves until the test's end.
+// InMemory starts a Memory server that runs until the test ends.
 func InMemory(t testing.TB) *Memory {
 	t.Helper()
 	a := &Memory{objects: map[string]object{}}
@@ -56,7 +56,7 @@ func (a *Memory) Paths() []string {
 	return slices.Sorted(maps.Keys(a.objects))
 }
 
-// Object is the one at a path, or nil.
+// Object returns the object at a path, or nil.
 func (a *Memory) Object(path string) api.Object {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -94,7 +94,7 @@ func (a *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer(w, known)
 }
 
-// store keeps what others have added to an object.
+// store replaces an object but keeps its status and UID.
 func (a *Memory) store(path string, o object) {
 	if old := a.objects[path]; old != nil {
 		o["status"] = old["status"]
@@ -121,7 +121,7 @@ func (a *Memory) list(below, selector string) []object {
 	return out
 }
 
-// control does what the controller of StatefulSets does: each has one pod, as its template says.
+// control imitates the StatefulSet controller: it keeps one pod per StatefulSet, matching the template.
 func (a *Memory) control() {
 	wanted := map[string]object{}
 	for path, o := range a.objects {
@@ -146,12 +146,12 @@ func (a *Memory) control() {
 	}
 }
 
-// end asks the kubelet to end a pod.
+// end marks a pod for deletion.
 func end(pod object) {
 	at(pod, "metadata")["deletionTimestamp"] = time.Now().UTC().Format(time.RFC3339)
 }
 
-// at descends into an object.
+// at returns a nested object.
 func at(o object, path ...string) object {
 	for _, name := range path {
 		o, _ = o[name].(object)
@@ -160,7 +160,7 @@ func at(o object, path ...string) object {
 }
 
 func answer(w http.ResponseWriter, o any) {
-	_ = json.NewEncoder(w).Encode(o) // a client that has left needs no answer
+	_ = json.NewEncoder(w).Encode(o) // the client may have disconnected
 }
 
 func refuse(w http.ResponseWriter, code int, reason string) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// Program finds one of the programs that `make kubernetes` builds, or gives "".
+// Program returns the path of a program that `make kubernetes` builds, or "" if it is missing.
 func Program(name string) string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -27,7 +27,7 @@ func Program(name string) string {
 	return file
 }
 
-// run starts a program that ends with the test. Its log is shown when the test has failed.
+// run starts a program that is killed when the test ends. Its log is printed if the test fails.
 func run(t testing.TB, dir, name string, args ...string) {
 	t.Helper()
 	file := Program(name)
@@ -42,7 +42,7 @@ func run(t testing.TB, dir, name string, args ...string) {
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	started, ended := make(chan error), make(chan struct{})
-	go func() { // the kernel sends the parent-death signal when the thread that forked ends, so that thread is kept
+	go func() { // Pdeathsig fires when the forking thread exits, so keep the thread
 		runtime.LockOSThread()
 		defer close(ended)
 		err := cmd.Start()
@@ -55,7 +55,7 @@ func run(t testing.TB, dir, name string, args ...string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // nothing of it is kept
+		_ = cmd.Process.Kill() // its state is discarded
 		<-ended
 		_ = log.Close()
 		if t.Failed() {
@@ -65,7 +65,7 @@ func run(t testing.TB, dir, name string, args ...string) {
 	})
 }
 
-// signingKey makes the key that tokens of service accounts are signed with.
+// signingKey generates the key that signs service account tokens.
 func signingKey(t testing.TB) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
