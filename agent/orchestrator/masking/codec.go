@@ -12,7 +12,8 @@ import (
 	"foreshadow/sql/result"
 )
 
-// slowly masks values in their text form. Few rules need that: constants, noise, digests, and numbers with a fraction.
+// slowly masks a column by converting each value to text and back. Only constants, noise, hashes and fractional numbers
+// need this slow path.
 func (c *Column) slowly(p *permuter, in *result.Column, n int) (result.Column, error) {
 	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: in.Nulls}
 	var text []byte
@@ -42,7 +43,7 @@ func appendUUID(dst, v []byte) []byte {
 	return dst
 }
 
-// appendValue writes a value as PostgreSQL does.
+// appendValue appends a value in PostgreSQL's text format.
 func appendValue(dst []byte, c *result.Column, i int) ([]byte, error) {
 	switch c.Kind {
 	case result.Bool:
@@ -99,7 +100,7 @@ func appendDecimal(dst []byte, c *result.Column, i int) []byte {
 	return dst
 }
 
-// addValue reads a text into a column.
+// addValue parses v and appends it to a column.
 func addValue(c *result.Column, v string, null, bigs bool) error {
 	var err error
 	switch c.Kind {
@@ -140,7 +141,7 @@ func addValue(c *result.Column, v string, null, bigs bool) error {
 	return err
 }
 
-// parseInt reads what is a whole number inside.
+// parseInt parses a value whose internal representation is an integer.
 func parseInt(kind result.Kind, v string) (int64, error) {
 	switch v {
 	case "infinity":
@@ -156,7 +157,7 @@ func parseInt(kind result.Kind, v string) (int64, error) {
 		return (t.Unix() - epoch.Unix()) / daySeconds, err
 	case result.Timestamp:
 		t, err := time.Parse(time.DateTime, v)
-		if err != nil { // a constant may be a mere date
+		if err != nil { // a constant may have no time part
 			t, err = time.Parse(time.DateOnly, v)
 		}
 		return t.UnixMicro() - epoch.UnixMicro(), err

@@ -11,17 +11,17 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// A condition is a check constraint or the predicate of an index, in the form that pg_get_expr gives. Masking keeps the
-// length of a text, the class of every character and the sign and the digits of a number. So a condition that asks for
-// nothing else is as true of the masked rows as of the original ones.
+// condition analyzes a check constraint or an index predicate, as printed by pg_get_expr. Masking preserves the length
+// of a text, the class of each character, and a number's sign and digit count. An expression that tests only these
+// properties has the same result for masked and original rows.
 type condition struct {
-	masked    map[string]*Column // by name; VALUE in a domain's
-	constants bool               // those that are compared with masked columns are masked alike
+	masked    map[string]*Column // by name; "value" in a domain constraint
+	constants bool               // constants compared with masked columns are masked too
 }
 
 var castWords = []string{"varying", "precision", "with", "without", "time", "zone"}
 
-// parse reads an expression without its casts and collations.
+// parse tokenizes an expression and removes its casts and collations.
 func parse(expression string) []lexer.Token {
 	all := lexer.Scan(expression)
 	var out []lexer.Token
@@ -47,10 +47,10 @@ func parse(expression string) []lexer.Token {
 	return unwrap(out)
 }
 
-// keywords may stand before a parenthesis without calling it.
+// keywords can precede a parenthesis without being function names.
 var keywords = []string{"and", "or", "not", "in", "any", "all", "is", "from", "array", "when", "then", "else", "case"}
 
-// unwrap removes the parentheses around single names and constants, unless they are those of a call.
+// unwrap removes parentheses around single names and constants, except in function calls.
 func unwrap(tokens []lexer.Token) []lexer.Token {
 	for i := 0; i+2 < len(tokens); i++ {
 		call := i > 0 && tokens[i-1].Name() && !slices.Contains(keywords, tokens[i-1].Value)
@@ -62,7 +62,7 @@ func unwrap(tokens []lexer.Token) []lexer.Token {
 	return tokens
 }
 
-// strip removes parentheses around the whole.
+// strip removes parentheses that enclose the whole expression.
 func strip(tokens []lexer.Token) []lexer.Token {
 	for len(tokens) > 1 && tokens[0].Is("(") && matching(tokens) == len(tokens)-1 {
 		tokens = tokens[1 : len(tokens)-1]
@@ -85,7 +85,7 @@ func matching(tokens []lexer.Token) int {
 	return -1
 }
 
-// split divides at a keyword outside of parentheses.
+// split splits tokens at each occurrence of keyword outside parentheses.
 func split(tokens []lexer.Token, keyword string) [][]lexer.Token {
 	var out [][]lexer.Token
 	depth, start := 0, 0
@@ -102,7 +102,6 @@ func split(tokens []lexer.Token, keyword string) [][]lexer.Token {
 	return append(out, tokens[start:])
 }
 
-// column finds the masked column that a token names.
 func (c condition) column(t lexer.Token) *Column {
 	if !t.Name() {
 		return nil
@@ -114,7 +113,7 @@ func (c condition) mentions(tokens []lexer.Token) bool {
 	return slices.ContainsFunc(tokens, func(t lexer.Token) bool { return c.column(t) != nil })
 }
 
-// holds reports whether masking changes nothing about a condition.
+// holds reports whether masking preserves the result of a condition.
 func (c condition) holds(tokens []lexer.Token) bool {
 	tokens = strip(tokens)
 	if !c.mentions(tokens) {
@@ -136,10 +135,10 @@ func (c condition) holds(tokens []lexer.Token) bool {
 	return c.comparison(tokens)
 }
 
-// isValue reports whether a side of a comparison is something else than a condition in parentheses.
+// isValue reports whether an operand is anything other than a parenthesized condition.
 func isValue(tokens []lexer.Token) bool { return len(tokens) == 0 || len(strip(tokens)) == len(tokens) }
 
-// written gives a comparison with x and y for its masked columns, L for strings and N for numbers.
+// written normalizes a comparison, with x and y for masked columns, L for strings and N for numbers.
 func (c condition) written(tokens []lexer.Token) (shape string, columns []*Column, constants []string) {
 	var out []string
 	for _, t := range tokens {
@@ -178,7 +177,7 @@ var (
 	numberTest   = regexp.MustCompile(`^x ([<=>]+) (- )?[LN]$`)
 )
 
-// comparison reports whether the truth of one comparison survives masking.
+// comparison reports whether masking preserves the result of a single comparison.
 func (c condition) comparison(tokens []lexer.Token) bool {
 	shape, columns, constants := c.written(tokens)
 	if slices.ContainsFunc(columns, func(col *Column) bool { return col.method == Null }) {
@@ -221,8 +220,8 @@ func (c condition) comparison(tokens []lexer.Token) bool {
 var strictFunctions = []string{"length", "char_length", "character_length", "octet_length", "lower", "upper", "btrim",
 	"abs", "strpos", "any", "array"}
 
-// becomesUnknown reports whether a comparison gives NULL where its column does. Neither a check constraint fails then,
-// nor does an index with this condition have more rows.
+// becomesUnknown reports whether a comparison yields NULL when its column is NULL. In that case a check constraint
+// passes and a partial index gains no rows.
 func becomesUnknown(tokens []lexer.Token) bool {
 	for i, t := range tokens {
 		call := t.Name() && i+1 < len(tokens) && tokens[i+1].Is("(")
@@ -237,7 +236,8 @@ func hasLetters(s string) bool {
 	return strings.ContainsFunc(s, func(r rune) bool { return placeOf(r).radix > 0 })
 }
 
-// keepsSide reports whether a number stays on its side of a bound: those of as many digits lie on one side.
+// keepsSide reports whether masking keeps numbers on the same side of a bound. That is the case if the bound is zero or
+// lies where the digit count changes.
 func keepsSide(col *Column, op, bound string) bool {
 	v, err := strconv.ParseInt(strings.TrimSuffix(bound, ".0"), 10, 64)
 	switch {
@@ -266,8 +266,8 @@ func keepsSide(col *Column, op, bound string) bool {
 	return false
 }
 
-// onlyClasses reports whether a regular expression speaks of characters by their classes alone, so that a masked text
-// matches as its original did: [a-z0-9]+@ does, [a-f]+ and abc do not.
+// onlyClasses reports whether a regular expression uses only whole character classes, so that a masked text matches
+// exactly when its original does. [a-z0-9]+@ qualifies; [a-f]+ and abc do not.
 func onlyClasses(pattern string) bool {
 	re, err := syntax.Parse(pattern, syntax.Perl)
 	return err == nil && classes(re)
@@ -294,7 +294,7 @@ func classes(re *syntax.Regexp) bool {
 	return !slices.ContainsFunc(re.Sub, func(sub *syntax.Regexp) bool { return !classes(sub) })
 }
 
-// listed gives the values to which a condition limits a column, such as those of status IN ('open', 'closed').
+// listed returns the values to which a condition restricts a column, as in status IN ('open', 'closed').
 func listed(tokens []lexer.Token, column string) []string {
 	tokens = strip(tokens)
 	if parts := split(tokens, "and"); len(parts) > 1 {

@@ -8,7 +8,7 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// constant gives what stands in place of a constant.
+// constant returns the replacement for the constant at token i.
 func (r *rewriter) constant(i int) string {
 	t := r.tokens[i]
 	original := r.sql[t.From:t.To]
@@ -16,7 +16,7 @@ func (r *rewriter) constant(i int) string {
 	case t.Value == "" || r.syntax(i):
 		return original
 	case t.Kind == lexer.Literal && (r.at(i-1).Is("do") || r.at(i-1).Is("as") && r.at(r.begin).Is("create")):
-		return r.body(i) // of a function
+		return r.body(i) // a function body
 	case r.executes:
 		return r.triggerArgument(t)
 	}
@@ -41,8 +41,8 @@ func (r *rewriter) constant(i int) string {
 	return quoteLiteral(string(r.permuter.text(nil, []byte(t.Value))))
 }
 
-// number masks a numeric constant as its column is. Beside a column of another kind it counts something, as in
-// length(email) > 10. Without a column, it might count something, or be somebody's number.
+// number masks a numeric constant like the values of its column. Next to a non-numeric column the constant is usually a
+// count, as in length(email) > 10. Without a column, only numbers of five or more digits are treated as personal data.
 func (r *rewriter) number(v string, column *Column) string {
 	digits, f := count([]byte(v)).digits, r.top()
 	switch {
@@ -58,7 +58,8 @@ func (r *rewriter) number(v string, column *Column) string {
 	return string(r.permuter.numeral(nil, []byte(v)))
 }
 
-// pattern keeps a regular expression that speaks of classes alone. Another one finds nothing afterwards.
+// pattern keeps a regular expression that uses only character classes. Any other pattern is masked and no longer
+// matches.
 func (r *rewriter) pattern(v string) string {
 	if onlyClasses(v) {
 		return v
@@ -66,7 +67,7 @@ func (r *rewriter) pattern(v string) string {
 	return regexp.QuoteMeta(string(r.permuter.text(nil, []byte(v))))
 }
 
-// formed is a column as if its values kept their forms.
+// formed returns a copy of c that uses a format-preserving method.
 func (c *Column) formed() *Column {
 	out := *c
 	if !c.keepsForm() {
@@ -75,8 +76,8 @@ func (c *Column) formed() *Column {
 	return &out
 }
 
-// harmless reports whether a check says nothing of masked values. That of a column that holds does not, unless all
-// values of the column become one.
+// harmless reports whether a check constraint reveals no masked values. A constraint qualifies if format-preserving
+// masking would not change its result.
 func (r *rewriter) harmless(i int) bool {
 	n := matching(r.tokens[min(i+1, len(r.tokens)):])
 	if !r.at(i+1).Is("(") || n < 0 {
@@ -98,12 +99,13 @@ func (c *Column) literal(p *permuter, v string) []byte {
 		return []byte(v)
 	}
 	if c.method == Null || c.method == Constant {
-		return p.text(nil, []byte(v)) // which no row has
+		return p.text(nil, []byte(v)) // matches no row
 	}
 	return c.part(p, []byte(v))
 }
 
-// covers reports whether a member of a document has masked parts. Which one is meant is not known without a path.
+// covers reports whether a JSON member contains masked parts. An empty path means that the member is unknown, and
+// counts as masked.
 func (c *Column) covers(path []string) bool {
 	at := strings.Join(path, ".") + "."
 	return len(path) == 0 || slices.ContainsFunc(c.arguments, func(masked string) bool {
@@ -111,7 +113,7 @@ func (c *Column) covers(path []string) bool {
 	})
 }
 
-// below reports whether the keys in a member of a document are masked.
+// below reports whether the keys inside a JSON member are masked.
 func (c *Column) below(path []string) bool {
 	at := strings.Join(path, ".") + "."
 	return c != nil && c.method == Paths && slices.ContainsFunc(c.arguments, func(masked string) bool {
@@ -119,7 +121,7 @@ func (c *Column) below(path []string) bool {
 	})
 }
 
-// column is what a constant is compared with. Known is false where that cannot be told.
+// column returns the masked column that a constant is compared with. known is false if the column cannot be determined.
 func (r *rewriter) column(i int) (column *Column, known bool) {
 	f := r.top()
 	name := f.subject
@@ -131,10 +133,10 @@ func (r *rewriter) column(i int) (column *Column, known bool) {
 	return r.lookUp(name)
 }
 
-// prefixes begin the names of parameters and variables that are called like a column.
+// prefixes matches common prefixes of parameters and variables that are named after a column.
 var prefixes = regexp.MustCompile(`^(p|v|l|i|a|in|new|arg|par|var)?_+`)
 
-// lookUp finds a column by its name, in the statement's table first.
+// lookUp finds a column by name, first in the statement's table.
 func (r *rewriter) lookUp(name string) (column *Column, known bool) {
 	if columns, ok := r.masker.tables[r.relation]; ok {
 		if column, known = columns[name]; known {
@@ -147,7 +149,7 @@ func (r *rewriter) lookUp(name string) (column *Column, known bool) {
 	return column, known
 }
 
-// behind names the column that a constant is compared with if the constant stands first, as in 'vip' = ANY (tags).
+// behind returns the column that follows a constant in a comparison, as in 'vip' = ANY (tags).
 func (r *rewriter) behind(i int) (name string) {
 	before := r.at(i)
 	if i++; r.at(i).Is("::") {
@@ -165,7 +167,7 @@ func (r *rewriter) behind(i int) (name string) {
 	for i++; ; i++ {
 		switch t := r.at(i); {
 		case t.Is("("), t.Is("."), t.Name() && r.at(i+1).Is("("): // a call, or ANY
-		case t.Name() && r.at(i+1).Is("."): // a table
+		case t.Name() && r.at(i+1).Is("."): // a table qualifier
 		case t.Name():
 			return t.Value
 		default:
@@ -174,11 +176,11 @@ func (r *rewriter) behind(i int) (name string) {
 	}
 }
 
-// named finds a column by its name alone. Known is false if no table has it.
+// named finds a column by its unqualified name. known is false if no table has such a column.
 func (m *Masker) named(name string) (column *Column, known bool) {
 	for _, c := range m.names[name] {
 		if known = true; c != nil {
-			return c, true // another table may show it as it is, but which one is meant is not known
+			return c, true // if the name is ambiguous, assume the masked column
 		}
 	}
 	if c, ok := m.aliases.Load(name); ok && !known {
@@ -187,24 +189,23 @@ func (m *Masker) named(name string) (column *Column, known bool) {
 	return nil, known
 }
 
-// rename notes that a view shows a masked column under another name.
+// rename records a view's alias for a masked column.
 func (m *Masker) rename(column lexer.Token, name string) {
 	if c, _ := m.named(column.Value); column.Name() && c != nil {
 		m.aliases.Store(name, c)
 	}
 }
 
-// words are arguments of functions that are words of SQL rather than data, by their places from 0.
+// words maps functions to the zero-based index of an argument that is syntax rather than data.
 var words = map[string]int{"date_trunc": 0, "date_part": 0, "extract": 0, "to_char": 1, "to_date": 1, "to_timestamp": 1,
 	"to_number": 1, "nextval": 0, "currval": 0, "setval": 0, "set_config": 0, "current_setting": 0, "encode": 1,
 	"decode": 1, "digest": 1, "jsonb_build_object": 0, "json_build_object": 0, "convert_from": 1, "convert_to": 1,
 	"regexp_replace": 3}
 
-// searches take a configuration before the text.
+// searches lists the text search functions whose first argument can be a configuration name.
 var searches = []string{"to_tsvector", "to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery"}
 
-// syntax reports whether a constant is a part of the statement's meaning and no data: a unit, a format, the name of an
-// object, the key of a document.
+// syntax reports whether a constant is syntax rather than data: a unit, a format, an object name or a JSON key.
 func (r *rewriter) syntax(i int) bool {
 	t, f, before, after := r.tokens[i], r.top(), r.at(i-1), r.at(i+1)
 	if place, ok := words[f.function]; ok && place == f.argument && !f.row {
@@ -234,11 +235,11 @@ func (r *rewriter) syntax(i int) bool {
 	return r.at(r.begin).Is("set") && !strings.Contains(r.sql[r.at(r.begin).From:t.From], ".")
 }
 
-// untrusted languages are disabled in instances.
+// untrusted matches the languages that are disabled in instances.
 var untrusted = regexp.MustCompile(`^(pl\w*u|plsh|plr)$`)
 
-// body rewrites a function's code in its quotes, and drops its comments. Of languages that are not read here, it masks
-// e-mail addresses only, and everything where the function cannot run anyway.
+// body masks the quoted body of a function and removes its comments. In languages other than SQL and PL/pgSQL it masks
+// only email addresses. In untrusted languages, which cannot run in an instance, it masks the whole body.
 func (r *rewriter) body(i int) string {
 	t := r.tokens[i]
 	original := r.sql[t.From:t.To]
@@ -265,7 +266,7 @@ func (r *rewriter) body(i int) string {
 
 var address = regexp.MustCompile(`[\w.+-]+@[\w-]+(\.[\w-]+)+`)
 
-// emails masks the e-mail addresses in a text, whatever else it is.
+// emails masks only the email addresses in a text.
 func (p *permuter) emails(text string) string {
 	return address.ReplaceAllStringFunc(text, func(v string) string { return string(p.text(nil, []byte(v))) })
 }

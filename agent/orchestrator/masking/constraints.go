@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// first is the first masked column of a relation that an expression names.
+// first returns the first masked column in an expression.
 func (p *planner) first(r *Relation, c condition, tokens []lexer.Token) *cell {
 	for _, t := range tokens {
 		if c.column(t) != nil {
@@ -19,13 +19,12 @@ func (p *planner) first(r *Relation, c condition, tokens []lexer.Token) *cell {
 	return nil
 }
 
-// distinguishing are the functions and operators that give different results for masked values wherever they did for the
-// originals. Masking keeps equal values equal and different ones different, and it keeps lengths, case and the keys of
-// documents.
+// distinguishing lists the functions and operators that preserve uniqueness under masking. Masking preserves equality,
+// inequality, length, case and JSON keys.
 var distinguishing = strings.Fields(`lower upper btrim coalesce md5 sha224 sha256 sha384 sha512 digest encode convert_to
 	concat concat_ws || -> ->> ( ) , .`)
 
-// keepsDistinct reports whether a term of a unique index is made of columns, constants and distinguishing functions.
+// keepsDistinct reports whether a unique index expression consists of columns, constants and distinguishing functions.
 func (c condition) keepsDistinct(tokens []lexer.Token) bool {
 	for i, t := range tokens {
 		call := t.Name() && i+1 < len(tokens) && tokens[i+1].Is("(")
@@ -47,7 +46,7 @@ func (c condition) keepsDistinct(tokens []lexer.Token) bool {
 	return true
 }
 
-// keys holds that unique indexes and exclusion constraints stay valid.
+// keys verifies that unique indexes and exclusion constraints remain valid.
 func (p *planner) keys(r *Relation, c condition) {
 	for _, k := range r.Keys {
 		code, what := uniqueViolation, fmt.Sprintf("unique index \"%s\"", k.Name)
@@ -57,7 +56,7 @@ func (p *planner) keys(r *Relation, c condition) {
 		predicate := parse(k.Predicate)
 		if k.Predicate != "" && !c.holds(predicate) {
 			at := p.first(r, c, predicate)
-			p.refuse(at, code, fmt.Sprintf("The condition of %s asks for its values.", what), k.Name, instead(at))
+			p.refuse(at, code, fmt.Sprintf("The condition of %s depends on the column's values.", what), k.Name, instead(at))
 		}
 		for i, term := range k.Terms {
 			tokens := strip(p.expand(r, parse(term)))
@@ -72,11 +71,11 @@ func (p *planner) keys(r *Relation, c condition) {
 			switch {
 			case d.method == Null && !k.NullsEqual && shape == "x":
 			case !equal || !plain:
-				p.refuse(at, code, fmt.Sprintf("It is compared in %s in a way that masking does not keep.", what), k.Name,
+				p.refuse(at, code, fmt.Sprintf("Masking does not preserve how the column is compared in %s.", what), k.Name,
 					instead(at))
 			case !d.injective():
-				p.refuse(at, code, fmt.Sprintf("Two values could become one, and %s forbids that.", what), k.Name,
-					"Use a method that keeps values apart, such as text or digits.")
+				p.refuse(at, code, fmt.Sprintf("Masking could produce duplicates, which %s forbids.", what), k.Name,
+					"Use a method that preserves uniqueness, such as text or digits.")
 			}
 		}
 	}
@@ -96,7 +95,7 @@ func (p *planner) expand(r *Relation, tokens []lexer.Token) []lexer.Token {
 	return out
 }
 
-// checks holds that check constraints stay valid.
+// checks verifies that check constraints remain valid.
 func (p *planner) checks(r *Relation, table condition) {
 	for _, check := range r.Checks {
 		c, name := table, ""
@@ -125,15 +124,15 @@ func (p *planner) checks(r *Relation, table condition) {
 	}
 }
 
-// partitions holds that rows stay in their partitions.
+// partitions verifies that rows remain in their partitions.
 func (p *planner) partitions(r *Relation, c condition) {
 	if at := p.first(r, c, parse(r.PartitionKey)); at != nil {
-		p.refuse(at, sqlerr.FeatureNotSupported, "It is part of the partition key, and masked rows would belong elsewhere.",
+		p.refuse(at, sqlerr.FeatureNotSupported, "The column is part of the partition key, and masked rows could belong to other partitions.",
 			"", instead(at))
 	}
 }
 
-// references holds that masked keys still have their parents.
+// references verifies that foreign keys remain valid.
 func (p *planner) references(r *Relation, c condition) {
 	for _, f := range r.References {
 		for _, name := range f.Columns {
@@ -142,8 +141,8 @@ func (p *planner) references(r *Relation, c condition) {
 				continue
 			}
 			p.refuse(p.cells[spot{r.Label(), name}], foreignKeyViolation,
-				fmt.Sprintf("Foreign key \"%s\" needs values that keep apart.", f.Name), f.Name,
-				"Use a method that keeps values apart, such as text or digits.")
+				fmt.Sprintf("Foreign key \"%s\" requires a method that preserves uniqueness.", f.Name), f.Name,
+				"Use a method that preserves uniqueness, such as text or digits.")
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// isKey reports whether a key belongs to the structure of documents. Keys that may be data, such as addresses or
-// numbers, are masked like values.
+// isKey reports whether a JSON key looks structural. Keys that may be data, such as addresses or numbers, are masked
+// like values.
 func isKey(v []byte) bool {
 	numbers := 0
 	for _, b := range v {
@@ -25,8 +25,9 @@ func isKey(v []byte) bool {
 	return numbers < 4 && len(v) <= 40
 }
 
-// document masks all strings and numbers of a JSON text, or only those below the paths, where all keys are data too: who
-// wants them to stay names the members. What is no JSON, such as the text of a member, is masked as a text.
+// document masks all strings and numbers in a JSON text. If paths are given, it masks only what lies below them,
+// including all keys there; to keep those keys, a rule must list the members individually. Invalid JSON, such as an
+// extracted member, is masked as text.
 func (p *permuter) document(dst, v []byte, paths []string) []byte {
 	if !json.Valid(v) {
 		return p.text(dst, v)
@@ -36,16 +37,16 @@ func (p *permuter) document(dst, v []byte, paths []string) []byte {
 	return append(d.out, d.in[min(d.at, len(d.in)):]...)
 }
 
-// documentMasker walks through one document. Its syntax has been checked.
+// documentMasker traverses one valid JSON document.
 type documentMasker struct {
 	*permuter
 	in, out []byte
 	at      int
-	keys    []string // where the value is; arrays do not count
+	keys    []string // path of the current value, without array indexes
 	paths   []string
 }
 
-// copySpaces copies up to the next token and returns its first character.
+// copySpaces copies white space and returns the first byte of the next token.
 func (d *documentMasker) copySpaces() byte {
 	for d.at < len(d.in) {
 		switch b := d.in[d.at]; b {
@@ -110,7 +111,7 @@ func (d *documentMasker) members(end byte, masked bool) {
 	}
 }
 
-// text masks the string at the current place and returns what it was.
+// text masks the string at the current offset and returns its original value.
 func (d *documentMasker) text(masked, key bool) string {
 	n := d.at + 1
 	for n < len(d.in) && d.in[n] != '"' {
@@ -141,10 +142,10 @@ func (d *documentMasker) text(masked, key bool) string {
 	return string(plain)
 }
 
-// controls have escapes of their own.
+// controls lists the control characters that have short escapes.
 const controls = "\b\t\n\f\r"
 
-// appendString writes a JSON string and escapes only what must be.
+// appendString appends a JSON string with minimal escaping.
 func appendString(dst, v []byte) []byte {
 	dst = append(dst, '"')
 	for _, b := range v {
@@ -162,7 +163,7 @@ func appendString(dst, v []byte) []byte {
 	return append(dst, '"')
 }
 
-// bytea masks the hex form.
+// bytea masks a bytea in hex format.
 func (p *permuter) bytea(dst, v []byte) []byte {
 	digits, ok := bytes.CutPrefix(v, []byte(`\x`))
 	raw := make([]byte, len(digits)/2)
@@ -172,7 +173,7 @@ func (p *permuter) bytea(dst, v []byte) []byte {
 	return hex.AppendEncode(append(dst, `\x`...), p.bytes(nil, raw))
 }
 
-// network masks the bits of a cidr that its mask covers, since the others must be zero.
+// network masks only the prefix bits of a cidr, because the other bits must be zero.
 func (p *permuter) network(dst, v []byte) []byte {
 	prefix, err := netip.ParsePrefix(string(v))
 	if err != nil {

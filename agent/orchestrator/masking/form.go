@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// form is what a text looks like. A masked text has the form of its original, wherever it stands: as text, in a column
-// of the form's own type, in a document or in a statement. So joins between such columns hold.
+// form is the recognized format of a text. Masking preserves the form and gives the same result in a text column, a
+// column of the corresponding type, a JSON document and a statement. Joins between such columns therefore still match.
 type form uint8
 
 const (
@@ -22,15 +22,15 @@ const (
 	clock            // 15:04 or 15:04:05
 	ip4              //
 	ip6              //
-	iban             // with the right check digits
+	iban             // with valid check digits
 	structured       // a JSON document
 )
 
-// counts is what one look at a text tells.
+// counts holds the number of bytes of each class in a text.
 type counts struct {
-	digits, letters, hex, others int // others are characters beyond ASCII
+	digits, letters, hex, others int // others counts non-ASCII bytes
 	at, dots, dashes, colons     int
-	rest                         int // all other characters of ASCII
+	rest                         int // all other ASCII characters
 }
 
 func count(v []byte) (c counts) {
@@ -60,7 +60,8 @@ func count(v []byte) (c counts) {
 	return c
 }
 
-// formOf does not depend on the case of letters, and only on the digits where it checks a date, an address or a sum.
+// formOf classifies a text. The result is independent of letter case, and depends on digit values only for dates,
+// addresses and checksums.
 func formOf(v []byte) form {
 	if len(v) > 2 && (v[0] == '{' || v[0] == '[') && isDocument(v) {
 		return structured
@@ -100,12 +101,12 @@ func formOf(v []byte) form {
 	return plain
 }
 
-// isDocument leaves out documents with escapes that can be written in two ways.
+// isDocument reports whether v is valid JSON without escapes that have alternative spellings.
 func isDocument(v []byte) bool {
 	return json.Valid(v) && !bytes.Contains(v, []byte(`\u`)) && !bytes.Contains(v, []byte(`\/`))
 }
 
-// isEmail wants something before the @ and a dot between two parts after it.
+// isEmail requires text before the @ and a dot inside the domain.
 func isEmail(v []byte) bool {
 	at, dot := bytes.IndexByte(v, '@'), bytes.LastIndexByte(v, '.')
 	return at > 0 && dot > at+1 && dot < len(v)-1 && bytes.IndexByte(v, ' ') < 0
@@ -128,8 +129,8 @@ func isTimeOfDay(v []byte) bool {
 	return err == nil && len(v) == len(layout)
 }
 
-// isClock accepts what follows the day in PostgreSQL's texts and in ISO 8601: a separator, hours, minutes, seconds with
-// or without a fraction, and a zone.
+// isClock reports whether v is the time part of a PostgreSQL or ISO 8601 timestamp: a separator, hours, minutes and
+// seconds, with an optional fraction and time zone.
 func isClock(v []byte) bool {
 	if len(v) < 9 || v[0] != ' ' && v[0]|0x20 != 't' {
 		return false
@@ -150,7 +151,7 @@ func isAddress(v []byte) bool {
 	return err == nil && !a.Is4In6()
 }
 
-// isIBAN checks the sum of ISO 13616.
+// isIBAN validates the ISO 13616 checksum.
 func isIBAN(v []byte) bool {
 	if v[0]|0x20 < 'a' || v[1]|0x20 < 'a' || v[2] > '9' || v[3] > '9' || v[2] < '0' || v[3] < '0' {
 		return false
@@ -163,7 +164,7 @@ func isIBAN(v []byte) bool {
 	return ibanCheck(v) == int(v[2]-'0')*10+int(v[3]-'0')
 }
 
-// ibanCheck computes the two check digits from the rest.
+// ibanCheck computes the two check digits of an IBAN.
 func ibanCheck(v []byte) int {
 	rest := 0
 	take := func(part []byte) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// family says how the values of a type are masked.
+// family groups the types that are masked in the same way.
 type family uint8
 
 const (
@@ -28,12 +28,12 @@ const (
 	pairs    // hstore
 	trees    // ltree
 	hardware // macaddr
-	shapes   // points, and what consists of points
+	shapes   // point, path, polygon, circle
 	markup   // xml
 	records  // composite types, once the planner has described their fields
 )
 
-// families has the types by their names in pg_type; format_type's names would depend on the modifier.
+// families is keyed by pg_type.typname, because the output of format_type depends on the type modifier.
 var families = map[string]family{
 	"text": textual, "varchar": textual, "bpchar": textual, "name": textual, "citext": textual, "char": textual,
 	"macaddr": hardware, "macaddr8": hardware, "uuid": uuids,
@@ -51,7 +51,7 @@ var families = map[string]family{
 	"tid": harmless, "regclass": harmless, "regtype": harmless, "regproc": harmless, "regprocedure": harmless,
 }
 
-// familyOf looks a type up. The name of an array begins with an underscore, as in pg_type.
+// familyOf returns the family of a type. Array type names begin with an underscore, as in pg_type.
 func familyOf(typeName string) (f family, array bool) {
 	element, array := strings.CutPrefix(typeName, "_")
 	return families[element], array
@@ -66,7 +66,7 @@ func textLike(typeName string) bool {
 	return false
 }
 
-// value masks PostgreSQL's text form of a value by the rule for its type.
+// value masks a value in PostgreSQL's text format with the default method for its family.
 func (p *permuter) value(f family, size int, dst, v []byte) []byte {
 	switch f {
 	case integers, numerics:
@@ -107,7 +107,7 @@ func (p *permuter) value(f family, size int, dst, v []byte) []byte {
 	return p.text(dst, v)
 }
 
-// array masks each element of an array. Its bounds and NULLs stay.
+// array masks each element of an array. Bounds and NULLs are preserved.
 func (p *permuter) array(dst, v []byte, element func(dst, v []byte) []byte) []byte {
 	var plain []byte
 	if len(v) > 0 && v[0] == '[' { // explicit bounds, up to =
@@ -132,7 +132,7 @@ func (p *permuter) array(dst, v []byte, element func(dst, v []byte) []byte) []by
 	return dst
 }
 
-// cutElement reads the element that begins at i, without its quotes, and where the next character is.
+// cutElement returns the unquoted array element that begins at i, and the offset after it.
 func cutElement(plain, v []byte, i int) ([]byte, int) {
 	quoted := v[i] == '"'
 	if quoted {
@@ -167,8 +167,8 @@ func appendElement(dst, v []byte) []byte {
 	return append(dst, '"')
 }
 
-// quoted masks what stands in quotes, such as the lexemes of a tsvector. Escapes need no care, since punctuation stays.
-// The keys of an hstore are kept like those of a document.
+// quoted masks quoted strings, such as the lexemes of a tsvector. Escapes need no handling because masking preserves
+// punctuation. hstore keys are kept under the same conditions as JSON keys.
 func (p *permuter) quoted(dst, v []byte, quote byte) []byte {
 	for len(v) > 0 {
 		if v[0] != quote {

@@ -2,7 +2,7 @@ package masking
 
 import (
 	"context"
-	_ "embed" // the query for labels
+	_ "embed" // for go:embed
 	"encoding/json"
 	"fmt"
 	"regexp"
@@ -25,8 +25,8 @@ type Label struct {
 //go:embed sql/labels.sql
 var labelsSQL string
 
-// ReadLabels reads the labels of provider anon from the primary. The private copies of its schema have none, since they
-// lack the extension.
+// ReadLabels reads the security labels of provider anon. It must query the primary, because the agent's copies of the
+// schema lack the extension and its labels.
 func ReadLabels(ctx context.Context, query Query) ([]Label, error) {
 	return readJSON[Label](ctx, query, labelsSQL)
 }
@@ -51,8 +51,8 @@ var (
 	notMasked    = regexp.MustCompile(`(?is)^\s*NOT\s+MASKED\s*$`)
 )
 
-// Rule translates a label. Functions of the extension become the nearest method. Where a label computes something else,
-// the column is masked by its type, which shows no less than the label hides.
+// Rule translates a label to a rule, mapping the extension's functions to the closest method. For any other expression,
+// the column is masked with the default method for its type.
 func (l Label) Rule() (Rule, error) {
 	r := Rule{Schema: l.Schema, Table: l.Table, Column: l.Column}
 	if notMasked.MatchString(l.Text) {
@@ -70,7 +70,7 @@ func (l Label) Rule() (Rule, error) {
 	return r, l.refuse()
 }
 
-// value reads NULL, a constant, or the column itself, which is how to say that it is not masked.
+// value handles MASKED WITH VALUE: NULL, a constant, or the column itself, which means not masked.
 func (r *Rule) value(tokens []lexer.Token) {
 	sign := ""
 	if len(tokens) > 1 && tokens[0].Is("-") {
@@ -100,8 +100,8 @@ func (l Label) refuse() error {
 	return e
 }
 
-// counterparts are functions that return something special, by its method. The first match counts. All others return
-// what their arguments or the column's type make of it.
+// counterparts maps the extension's functions to methods. The first match applies. Other functions get the default
+// method.
 var counterparts = []struct {
 	functions *regexp.Regexp
 	method    Method
@@ -116,7 +116,7 @@ var counterparts = []struct {
 	{regexp.MustCompile(`^(d?noise|date_trunc)$`), Noise},
 }
 
-// function finds the one method that all called functions stand for.
+// function sets the method if all recognized functions in the expression map to the same one.
 func (r *Rule) function(tokens []lexer.Token) {
 	var found []Method
 	for i, t := range tokens {
@@ -124,7 +124,7 @@ func (r *Rule) function(tokens []lexer.Token) {
 			continue
 		}
 		if i > 1 && tokens[i-1].Is(".") && !tokens[i-2].Is("anon") && !tokens[i-2].Is("pg_catalog") {
-			return // a function of the user's own: only its author knows what it does
+			return // a user-defined function with unknown behavior
 		}
 		for _, c := range counterparts {
 			if c.functions.MatchString(strings.TrimSuffix(t.Value, "_locale")) {
@@ -143,8 +143,8 @@ func (r *Rule) function(tokens []lexer.Token) {
 	}
 }
 
-// noise takes over how far anon.noise and anon.dnoise move a value. What date_trunc does is within the unit. An amount
-// that is no noise, such as a share of 1 or more, leaves nothing of the value.
+// noise takes the amount of noise from anon.noise and anon.dnoise, or one unit for date_trunc. An invalid amount, such
+// as a ratio of 1 or more, selects the default method.
 func (r *Rule) noise(tokens []lexer.Token) {
 	constants := slices.DeleteFunc(slices.Clone(tokens), func(t lexer.Token) bool {
 		return t.Kind != lexer.Literal && t.Kind != lexer.Numeral
@@ -160,9 +160,8 @@ func (r *Rule) noise(tokens []lexer.Token) {
 	}
 }
 
-// Merge gives one rule for each column. A rule of our own replaces the column's label, also one that could not be
-// followed. One that was decided elsewhere only replaces a label that masks nothing. Of two rules for a column, the later
-// counts.
+// Merge returns one rule per column. A MASK COLUMN rule overrides the column's label, even an unsupported label. A rule
+// with Elsewhere set overrides only a label that masks nothing. If a column has two rules, the later one applies.
 func Merge(own []Rule, labels []Label) ([]Rule, error) {
 	type column struct{ schema, table, name string }
 	rules := map[column]Rule{}

@@ -6,23 +6,24 @@ import (
 	"unicode/utf8"
 )
 
-// place is where a character stands in its alphabet. A character without an alphabet has radix 0 and is never changed.
+// place is the position of a character in its alphabet. A character without an alphabet has radix 0 and is never
+// changed.
 type place struct {
 	index, radix uint32
 	alphabet     uint32
 }
 
-// ASCII letters and digits have alphabets of their own. A letter and its capital have the same index, so that masking
-// and lower() can be exchanged: what is unique without regard to case stays so.
+// Alphabets for ASCII digits and letters. Both cases of a letter have the same index, so masking commutes with lower()
+// and preserves case-insensitive uniqueness.
 const (
 	digits = iota + 1
 	small
 	capital
-	others // the first of the other scripts
+	others // the first non-ASCII alphabet
 )
 
-// placeOf finds a character's place. Letters of other scripts are changed within their script, their length in UTF-8
-// and their case; those of Latin-1 stay in Latin-1.
+// placeOf returns a character's place. Non-ASCII letters keep their script, UTF-8 length and case, and Latin-1 letters
+// stay in Latin-1.
 func placeOf(r rune) place {
 	switch {
 	case r >= '0' && r <= '9':
@@ -39,7 +40,7 @@ func placeOf(r rune) place {
 	return beyond(r)
 }
 
-// at is the reverse of placeOf.
+// at is the inverse of placeOf.
 func (p place) at(index uint32) rune {
 	switch {
 	case p.alphabet == digits:
@@ -54,12 +55,12 @@ func (p place) at(index uint32) rune {
 	return scripts().alphabets[p.alphabet-others][index]
 }
 
-// beyond treats what lies above the basic plane in blocks, whether all of their characters are assigned or not. Symbols
-// and emoji are kept.
+// beyond handles characters outside the Basic Multilingual Plane. Its alphabets are fixed-size blocks, which include
+// unassigned code points. Symbols and emoji are kept.
 func beyond(r rune) place {
 	size := rune(0x100)
 	switch {
-	case r >= 0x1D400 && r < 0x1D800: // letters in mathematical type
+	case r >= 0x1D400 && r < 0x1D800: // mathematical alphanumeric symbols
 		size = 0x400
 	case r >= 0x1BC00 && r < 0x1E000, r >= 0x1EC00 && r < 0x20000, r >= 0x40000:
 		return place{}
@@ -68,13 +69,13 @@ func beyond(r rune) place {
 	return place{uint32(r - first), uint32(size), uint32(first)}
 }
 
-// table has the letters and digits of the basic plane above ASCII.
+// table holds the non-ASCII letters and digits of the Basic Multilingual Plane.
 type table struct {
 	places    [0x10000]place
 	alphabets [][]rune
 }
 
-// scripts is computed when the first such character is masked; it takes some milliseconds.
+// scripts is built on first use, which takes a few milliseconds.
 var scripts = sync.OnceValue(func() *table {
 	type group struct {
 		script string
@@ -101,7 +102,7 @@ var scripts = sync.OnceValue(func() *table {
 		switch {
 		case script[r] == "" || script[r] == "Inherited":
 		case lower != upper && paired(lower, upper):
-			if r == min(lower, upper) { // both alphabets grow together, so that a letter and its capital have one index
+			if r == min(lower, upper) { // add both cases together, so that they get the same index
 				g.kind = "lower"
 				add(g, lower)
 				g.kind = "upper"
@@ -124,14 +125,14 @@ var scripts = sync.OnceValue(func() *table {
 	return t
 })
 
-// paired reports whether two letters are each other's only other case and can stand in for each other's length.
+// paired reports whether two letters are each other's only case variant and have the same UTF-8 length and block.
 func paired(lower, upper rune) bool {
 	return unicode.ToUpper(lower) == upper && unicode.ToLower(upper) == lower && lower >= 0x80 && upper >= 0x80 &&
 		utf8.RuneLen(lower) == utf8.RuneLen(upper) && blockOf(lower) == blockOf(upper) && lower < 0x10000 &&
 		upper < 0x10000
 }
 
-// blockOf keeps the letters of Latin-1, of modern Cyrillic and the common Chinese characters among themselves.
+// blockOf puts Latin-1, modern Cyrillic and common Chinese characters in separate alphabets.
 func blockOf(r rune) int {
 	switch {
 	case r < 0x100:

@@ -13,24 +13,24 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Masker masks by an approved plan with the key of one instance. It may be used by many goroutines.
+// Masker applies an approved plan with the key of one instance. It is safe for concurrent use.
 type Masker struct {
 	off     bool
 	strict  bool
 	ids     map[string]ColumnID
-	tables  map[string]map[string]*Column // the column is nil where there is no decision
-	names   map[string][]*Column          // by the column's name alone, for statements; nil where values stay
-	words   map[string]bool               // which names of tables and columns consist of
-	aliases sync.Map                      // masked columns by the names that views give them
+	tables  map[string]map[string]*Column // nil for columns without a decision
+	names   map[string][]*Column          // by unqualified name, for statements; nil if not masked
+	words   map[string]bool               // words that occur in table and column names
+	aliases sync.Map                      // masked columns by their aliases in views
 	workers sync.Pool
 	back    sync.Pool
 }
 
-// domainPrefix stands before the name of a domain where it is kept like a table, with the only column value.
+// domainPrefix marks a domain in Masker.tables, where it appears as a table with the single column "value".
 const domainPrefix = "domain "
 
-// New makes the masker of an instance. The same plan and key always give the same values; with another key, nothing of
-// one instance can be joined to another.
+// New returns the masker of an instance. The same plan and key always produce the same values. Instances with different
+// keys cannot be joined on masked values.
 func New(plan Plan, key Key) (*Masker, error) {
 	m := &Masker{off: plan.Mode == Off, strict: plan.Mode == Strict, tables: map[string]map[string]*Column{},
 		names: map[string][]*Column{}, words: map[string]bool{}, ids: plan.ids}
@@ -71,7 +71,7 @@ func New(plan Plan, key Key) (*Masker, error) {
 
 func (m *Masker) worker() *permuter { return m.workers.Get().(*permuter) }
 
-// unlessKept is nil where values stay as they are.
+// unlessKept returns c, or nil if the column is not masked.
 func (c *Column) unlessKept() *Column {
 	if c == nil || c.method == Keep {
 		return nil
@@ -79,7 +79,7 @@ func (c *Column) unlessKept() *Column {
 	return c
 }
 
-// column finds out how a column is masked; nil is not at all.
+// column returns the decision for a column, or nil if the column is not masked.
 func (m *Masker) column(relation, name string) (*Column, error) {
 	if c, ok := m.tables[relation][name]; ok {
 		return c.unlessKept(), nil
@@ -87,20 +87,20 @@ func (m *Masker) column(relation, name string) (*Column, error) {
 	return nil, unplanned(relation, name)
 }
 
-// unplanned refuses a column that was another one, or none, when the plan was made.
+// unplanned returns the error for a column that was different or absent when the plan was made.
 func unplanned(relation, name string) error {
 	e := sqlerr.New(sqlerr.ObjectNotInState, "column \"%s\" of relation \"%s\" is not in the masking plan",
 		name, relation).
-		WithDetail("It was added, renamed or given another type at another time than that of the rows.").
-		WithHint("Propose the instance again, for a time at which the table is as it is now.")
+		WithDetail("The column was added, renamed or changed in type between the time of the rows and the time of the plan.").
+		WithHint("Propose the instance again, for a time at which the table had its current definition.")
 	e.Schema, e.Table, _ = strings.Cut(relation, ".")
 	e.Column = name
 	return e
 }
 
-// Mask masks a value of planner statistics in PostgreSQL's text form: one of a column, or what is listed of one, such
-// as an element of an array. It gives what the rows have in its place. Where they have NULL, it gives an empty text. A
-// value of an unknown column is masked as a text.
+// Mask masks a value from planner statistics, in PostgreSQL's text format. The value is a column value or a part of
+// one, such as an array element. The result matches the masked rows, and is empty if the column is set to NULL. A value
+// of an unknown column is masked as text.
 func (m *Masker) Mask(relation, column, value string) string {
 	if m.off {
 		return value
@@ -113,14 +113,14 @@ func (m *Masker) Mask(relation, column, value string) string {
 		return string(p.text(nil, []byte(value)))
 	case c == nil:
 		return value
-	case c.method == Paths: // an index has statistics on a part of the documents, and does not say which
+	case c.method == Paths: // index statistics do not identify the JSON member
 		return string(p.document(nil, []byte(value), nil))
 	}
 	return string(c.part(p, []byte(value)))
 }
 
-// Unmask finds the original of a masked value, so that a source can be asked for the rows that belong to those of an
-// instance. It reports whether there is one: some methods lead nowhere back.
+// Unmask returns the original of a masked value, so that the source can be queried for rows related to those in an
+// instance. It returns false if the method is not reversible.
 func (m *Masker) Unmask(relation, column, value string) (string, bool) {
 	if !m.Masked(relation, column) {
 		return value, true
@@ -141,11 +141,10 @@ func (m *Masker) Masked(relation, column string) bool {
 	return !m.off && (c != nil || err != nil)
 }
 
-// whole is what the text of a value begins with, for families whose values have parts.
+// whole lists the possible first characters of a complete value, for families whose values have parts.
 var whole = map[family]string{documents: "{[", lexemes: "'", pairs: `"`}
 
-// part masks a value, or a part of one that stands alone: an element of an array, a word of a text for search, a member
-// of a document.
+// part masks a value or an isolated part of one: an array element, a lexeme or a JSON member.
 func (c *Column) part(p *permuter, v []byte) []byte {
 	begins, composed := whole[c.family]
 	if c.array {
@@ -162,7 +161,7 @@ func (c *Column) part(p *permuter, v []byte) []byte {
 	return p.text(nil, v)
 }
 
-// mask masks the text form of a value other than NULL.
+// mask masks a non-NULL value in text format.
 func (c *Column) mask(p *permuter, dst, v []byte) []byte {
 	switch c.method {
 	case Null:
@@ -180,7 +179,7 @@ func (c *Column) element(p *permuter, dst, v []byte) []byte {
 	switch {
 	case len(v) == 0:
 		return dst
-	case c.method == Name: // so that a full name still consists of the first and the last name
+	case c.method == Name: // word by word, so that a full name matches its first and last names
 		return p.parts(dst, v, ' ')
 	case c.method == Digits && c.family == textual:
 		return p.digits(dst, v)
@@ -202,7 +201,8 @@ func (c *Column) element(p *permuter, dst, v []byte) []byte {
 	return p.value(c.family, size, dst, v)
 }
 
-// except masks a text unless the rule lists it. A result that is listed is masked again, so that no two values become one.
+// except masks a text unless the rule lists it. If the result is a listed value, it is masked again to avoid a
+// collision.
 func (c *Column) except(p *permuter, dst, v []byte) []byte {
 	listed := func(v []byte) bool { return slices.Contains(c.arguments, string(bytes.TrimRight(v, " "))) }
 	if !listed(v) {
@@ -214,9 +214,9 @@ func (c *Column) except(p *permuter, dst, v []byte) []byte {
 	return append(dst, v...)
 }
 
-// hash gives 32 hexadecimal digits, or as many as the column takes. They are a UUID as they are, and a bytea behind \x.
+// hash returns 32 hexadecimal digits, truncated to the column's length limit and formatted for its type.
 func (c *Column) hash(p *permuter, dst, v []byte) []byte {
-	if c.family == textual { // char(n) ignores spaces at the end, citext ignores case
+	if c.family == textual { // char(n) ignores trailing spaces, and citext ignores case
 		v = bytes.TrimRight(v, " ")
 		if strings.HasSuffix(c.Type, "citext") {
 			v = bytes.ToLower(v)
@@ -240,11 +240,10 @@ func (c *Column) hash(p *permuter, dst, v []byte) []byte {
 	return append(dst, digest...)
 }
 
-// highest are the greatest numbers of integer types.
 var highest = map[string]float64{"int2": math.MaxInt16, "int4": math.MaxInt32, "int8": math.MaxInt64}
 
-// noise moves a number by at most its share, and a time by at most the interval. What would get more digits, or exceed
-// the type, gets smaller instead.
+// noise changes a number by at most the rule's ratio, and a time by at most its interval. A number that would gain
+// digits or overflow its type is decreased instead.
 func (c *Column) noise(p *permuter, dst, v []byte) []byte {
 	amount, _ := parseNoise(c.arguments[0])
 	at := p.fraction(v)
@@ -266,7 +265,7 @@ func (c *Column) noise(p *permuter, dst, v []byte) []byte {
 	return append(dst, out...)
 }
 
-// shift moves a date or a timestamp. A date moves by whole days, and the infinities not at all.
+// shift shifts a date or a timestamp. Dates move by whole days, and infinite values are unchanged.
 func (p *permuter) shift(dst, v []byte, seconds int64) []byte {
 	for _, layout := range []string{time.DateTime, time.DateOnly} {
 		if len(v) < len(layout) {

@@ -1,11 +1,11 @@
-// Package masking replaces personal data on their way into a predictive instance, so that no original value is ever
-// written there: not in rows, planner statistics, query texts, parameters of a load or the schema. Rules come from MASK
-// COLUMN statements and from the labels of PostgreSQL Anonymizer. Equal values stay equal and different ones different,
-// with their lengths, forms and classes of characters, so that keys, joins, checks, plans and sizes hold.
+// Package masking replaces personal data before it enters a predictive instance, so that no original value is ever
+// written there: not in rows, planner statistics, query texts, workload parameters or the schema. Rules come from MASK
+// COLUMN statements and from PostgreSQL Anonymizer labels. Masking preserves equality, inequality, lengths, formats and
+// character classes, so keys, joins, check constraints, query plans and sizes remain valid.
 //
-// When an instance is planned: ReadSchema, ReadLabels, Merge, Make; Plan.Suggest for the approvers. When it is built:
-// New with a fresh key, then Masker.Store around the seed's store, Definition for each entry of the schema's dump, Mask
-// for statistics, Statement for query texts.
+// To plan an instance, call ReadSchema, ReadLabels, Merge and Make, and Plan.Suggest for the approvers. To build it,
+// call New with a fresh key. Then use Masker.Store for rows, Definition for each entry of the schema dump, Mask for
+// statistics and Statement for query texts.
 //
-// It reads the catalog through its caller, opens no connection, and must not log or return original values.
+// The package reads the catalog through its caller and opens no connections. It must not log or return original values.
 package masking

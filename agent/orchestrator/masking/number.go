@@ -9,11 +9,11 @@ import (
 
 func appendUint(dst []byte, v uint64) []byte { return strconv.AppendUint(dst, v, 10) }
 
-// edges are the highest numbers of PostgreSQL's integer types. A number stays on its side of them, so that it is masked
-// the same in columns of any type.
+// edges holds the maximum values of PostgreSQL's integer types. Masking never moves a number across one of them, so the
+// result is the same in columns of any integer type.
 var edges = [...]uint64{math.MaxInt16, math.MaxInt32, math.MaxUint32, math.MaxInt64}
 
-// span gives the numbers that one may become: those of as many digits.
+// span returns the range of possible results for x: the numbers with the same digit count, within the same edges.
 func span(x uint64, negative bool) (low, high uint64) {
 	low, high = 1, 9
 	for x > high {
@@ -33,7 +33,7 @@ func span(x uint64, negative bool) (low, high uint64) {
 	return low, high
 }
 
-// magnitude masks a number without its sign, below 10^19. Zero stays, and the numbers of cards stay valid.
+// magnitude masks an absolute value below 10^19. Zero is unchanged, and valid card numbers stay valid.
 func (p *permuter) magnitude(x uint64, negative bool) uint64 {
 	if x == 0 {
 		return 0
@@ -54,7 +54,7 @@ func (p *permuter) magnitude(x uint64, negative bool) uint64 {
 	}
 }
 
-// luhn computes the check digit of a card's number.
+// luhn computes the Luhn check digit.
 func luhn(x uint64) uint64 {
 	sum := uint64(0)
 	for double := true; x > 0; x, double = x/10, !double {
@@ -74,7 +74,7 @@ func (p *permuter) integer(v int64) int64 {
 	return int64(p.magnitude(uint64(v), false))
 }
 
-// numeral masks the digits of a text without letters as one number. Leading zeros and punctuation stay.
+// numeral masks the digits of a text without letters as one number. Leading zeros and punctuation are preserved.
 func (p *permuter) numeral(dst, v []byte) []byte {
 	var buf [64]byte
 	digits := buf[:0]
@@ -96,7 +96,7 @@ func (p *permuter) numeral(dst, v []byte) []byte {
 	return dst
 }
 
-// number10 masks digits that do not begin with 0, in place.
+// number10 masks digits without a leading zero, in place.
 func (p *permuter) number10(digits []byte, negative bool) []byte {
 	if len(digits) > 19 {
 		return p.decimals(digits, true, false)
@@ -111,7 +111,7 @@ func (p *permuter) number10(digits []byte, negative bool) []byte {
 	return appendUint(digits[:0], p.magnitude(x, negative))
 }
 
-// decimals masks digits one by one, in place. The first or the last one stays other than 0 where that is asked for.
+// decimals masks a digit sequence in place. first and last keep the first or last digit nonzero.
 func (p *permuter) decimals(digits []byte, first, last bool) []byte {
 	p.symbols = p.symbols[:0]
 	low := func(i int) byte {
@@ -130,8 +130,8 @@ func (p *permuter) decimals(digits []byte, first, last bool) []byte {
 	return digits
 }
 
-// numeric masks the text of a numeric. The number of digits on both sides of the point stays; zeros at the end do not
-// count, as they make no difference to PostgreSQL.
+// numeric masks a numeric in text format and preserves the number of digits on both sides of the decimal point.
+// Trailing zeros are ignored because they do not affect equality.
 func (p *permuter) numeric(dst, v []byte) []byte {
 	if len(v) > 0 && v[0] == '-' {
 		return p.unsigned(append(dst, '-'), v[1:], true)
@@ -143,7 +143,7 @@ func (p *permuter) unsigned(dst, v []byte, negative bool) []byte {
 	if len(v) == 0 || v[0] < '0' || v[0] > '9' {
 		return p.special(dst, v)
 	}
-	if n := bytes.IndexAny(v, "eE"); n > 0 { // in a document
+	if n := bytes.IndexAny(v, "eE"); n > 0 { // an exponent, as in JSON
 		return append(p.unsigned(dst, v[:n], negative), v[n:]...)
 	}
 	whole, fraction, point := bytes.Cut(v, []byte("."))
@@ -166,8 +166,8 @@ func (p *permuter) unsigned(dst, v []byte, negative bool) []byte {
 	return append(dst, fraction[len(short):]...)
 }
 
-// special keeps the values of numbers and times that no digits write. Anything else was stored before the column had
-// its type, and is masked as a text.
+// special keeps NaN and the infinities. Any other unparsable value predates a change of the column's type, and is
+// masked as text.
 func (p *permuter) special(dst, v []byte) []byte {
 	switch string(v) {
 	case "NaN", "Infinity", "-Infinity", "infinity", "-infinity":
@@ -176,8 +176,8 @@ func (p *permuter) special(dst, v []byte) []byte {
 	return p.text(dst, v)
 }
 
-// float masks the digits of a floating-point number and keeps its magnitude. Only as many digits are kept as every
-// number of them has: 15, or 6 for real.
+// float masks the digits of a floating-point number and keeps its exponent. The result has at most 15 significant
+// digits, or 6 for real.
 func (p *permuter) float(v float64, size int) float64 {
 	if v == 0 || math.IsNaN(v) || math.IsInf(v, 0) {
 		return v
@@ -193,13 +193,13 @@ func (p *permuter) float(v float64, size int) float64 {
 	for {
 		digits = p.decimals(digits, true, true)
 		out, err := strconv.ParseFloat(string(digits[:1])+"."+string(digits[1:])+"e"+string(exponent), size)
-		if err == nil { // else it is beyond the highest one
+		if err == nil { // otherwise it overflowed; try again
 			return math.Copysign(out, v)
 		}
 	}
 }
 
-// precision is how many decimal digits any number of a floating-point type has.
+// precision returns the number of decimal digits that a floating-point type always preserves.
 func precision(size int) int {
 	if size == 32 {
 		return 6
@@ -207,7 +207,6 @@ func precision(size int) int {
 	return 15
 }
 
-// floatText is float for a number's text.
 func (p *permuter) floatText(dst, v []byte, size int) []byte {
 	f, err := strconv.ParseFloat(string(v), size)
 	if err != nil || math.IsNaN(f) || math.IsInf(f, 0) {

@@ -9,43 +9,44 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Mode says which columns are masked.
+// Mode selects which columns are masked.
 type Mode string
 
-// The modes.
+// Masking modes.
 const (
-	Rules  Mode = "rules"  // those with a rule
-	Strict Mode = "strict" // also all without a rule that can hold text, or whose name and type indicate personal data
-	Off    Mode = "off"    // none; it needs a reason
+	Rules  Mode = "rules"  // columns with a rule
+	Strict Mode = "strict" // also columns that can hold text or whose name and type indicate personal data
+	Off    Mode = "off"    // none; requires a reason
 )
 
-// Options are those of CREATE PREDICTIVE INSTANCE, after the setting instances.masking. An empty mode is Rules.
+// Options holds the masking parameters of CREATE PREDICTIVE INSTANCE, with the setting instances.masking applied. An
+// empty mode means Rules.
 type Options struct {
 	Mode   Mode
 	Reason string // why masking is off
 }
 
-// Plan says how each column is masked, for those who approve it. It is complete and canonical: the same schema, rules
-// and options give the same JSON, so that a plan made again shows whether something has changed since.
+// Plan describes, for the approvers, how each column is masked. It is complete and canonical: the same schema, rules
+// and options produce the same JSON, so comparing with a new plan detects any change.
 type Plan struct {
 	Mode   Mode    `json:"mode"`
 	Reason string  `json:"reason,omitempty"`
 	Tables []Table `json:"tables,omitempty"` // sorted by relation
 
-	ids map[string]ColumnID // of the columns, by their names when the plan was made; not part of the JSON
+	ids map[string]ColumnID // by column name at planning time; not serialized
 }
 
-// Table is a table of a plan. Its partitions are masked like it.
+// Table is a table in a plan. Its decisions also apply to its partitions.
 type Table struct {
 	Relation   string   `json:"relation"`
 	Partitions []string `json:"partitions,omitempty"`
-	Columns    []Column `json:"columns,omitempty"` // with a decision
-	Open       []string `json:"open,omitempty"`    // without one: their values stay as they are
+	Columns    []Column `json:"columns,omitempty"` // columns with a decision
+	Open       []string `json:"open,omitempty"`    // columns without a decision, which are not masked
 
-	types map[string]string // of the open columns, for suggestions
+	types map[string]string // types of the Open columns, for suggestions
 }
 
-// Column is the decision for one column. From says where it comes from.
+// Column is the masking decision for one column. From names the origin of the decision.
 type Column struct {
 	Name  string `json:"name"`
 	Type  string `json:"type"`
@@ -53,16 +54,16 @@ type Column struct {
 	Using string `json:"using"`
 	From  string `json:"from"`
 
-	Fields []Column `json:"fields,omitempty"` // of a composite type, whose Type is record
+	Fields []Column `json:"fields,omitempty"` // fields of a composite type; Type is then "record"
 
-	Domains   []string `json:"-"` // of its type, as schema.name; their defaults and checks are masked like it
+	Domains   []string `json:"-"` // the column's domains as schema.name; their defaults and checks are masked too
 	method    Method
 	arguments []string
 	family    family
 	array     bool
 }
 
-// compile reads the decision from its texts.
+// compile derives the unexported fields from Type and Using.
 func (c *Column) compile() error {
 	c.family, c.array = familyOf(c.Type)
 	r, err := ParseRule("MASK COLUMN t.c" + strings.TrimSuffix(" USING "+c.Using, " USING default"))
@@ -74,7 +75,7 @@ func (c *Column) compile() error {
 	return err
 }
 
-// keepsForm reports whether a masked value looks like its original, and no two become one.
+// keepsForm reports whether the method is format-preserving and one-to-one.
 func (c *Column) keepsForm() bool {
 	return slices.Contains([]Method{Default, Email, Name, Text, Digits, Paths, Except}, c.method)
 }
@@ -84,17 +85,17 @@ func (c *Column) number() bool {
 		(c.keepsForm() || c.method == Noise)
 }
 
-// same reports whether equal values of both columns are masked to equal ones.
+// same reports whether both columns mask equal values to equal results.
 func (c *Column) same(other *Column) bool {
 	return c.keepsForm() && c.method == other.method && c.family == other.family && c.array == other.array &&
 		slices.Equal(c.arguments, other.arguments)
 }
 
-// JSON is the canonical form.
+// JSON returns the canonical form of the plan.
 func (p Plan) JSON() (json.RawMessage, error) { return json.Marshal(p) }
 
-// Make plans the masking of a database. Anything that cannot be masked as asked is refused here, with the column, the
-// reason and what to do: nothing of it is left to the build.
+// Make plans the masking of a database. If a column cannot be masked as requested, Make returns an error with the
+// column, the reason and a hint, so that the build does not fail later.
 func Make(schema Schema, rules []Rule, o Options) (Plan, error) {
 	if o.Mode == "" {
 		o.Mode = Rules
@@ -128,8 +129,8 @@ func decided(schema Schema, rules []Rule, mode Mode) *planner {
 	return p
 }
 
-// computed is how a generated column is masked: as what it is computed from. No row is written with its values, but the
-// planner's statistics and the constants of statements have them.
+// computed derives the rule for a generated column from its input columns. Generated values are never loaded, but they
+// appear in planner statistics and in the constants of statements.
 func (p *planner) computed(r *Relation, info ColumnInfo) Rule {
 	for _, t := range parse(info.Expression) {
 		c := p.cells[spot{r.Label(), t.Value}]

@@ -10,20 +10,19 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// spot names a column of the schema.
 type spot struct{ relation, column string }
 
-// cell is a column with all that decides on it. Columns that must be masked alike are one group: both sides of a
-// foreign key, a table and its partitions.
+// cell is the planner's state for one column. Columns that must be masked alike form a group, such as both sides of a
+// foreign key, or a table and its partitions.
 type cell struct {
 	relation *Relation
 	info     ColumnInfo
 	rule     *Rule
 	decision *Column
 
-	nulled bool   // by a rule for it or for the table that it is inherited from
-	leader *cell  // of the group; nil for the leader itself
-	link   string // what the column was joined to the group by
+	nulled bool   // set to NULL by its own or an inherited rule
+	leader *cell  // union-find parent; nil for the group's root
+	link   string // the relationship that joined the column to its group
 }
 
 func (c *cell) lead() *cell {
@@ -39,7 +38,7 @@ type planner struct {
 	relations  map[string]*Relation
 	composites map[string]*Relation // composite types and the row types of tables
 	cells      map[spot]*cell
-	order      []*cell // as in the schema, so that the same is always decided first
+	order      []*cell // in schema order, for deterministic decisions
 	refusals   []*sqlerr.Error
 }
 
@@ -61,7 +60,7 @@ func newPlanner(schema Schema, mode Mode) *planner {
 	return p
 }
 
-// root is a partition's uppermost table. Other tables that inherit are tables of their own.
+// root returns the root table of a partition. Tables that use plain inheritance are their own roots.
 func (p *planner) root(r *Relation) *Relation {
 	for r.Bound != "" && len(r.Parents) > 0 && p.relations[r.Parents[0]] != nil {
 		r = p.relations[r.Parents[0]]
@@ -69,7 +68,7 @@ func (p *planner) root(r *Relation) *Relation {
 	return r
 }
 
-// apply gives each rule to its column.
+// apply attaches each rule to its column.
 func (p *planner) apply(rules []Rule) {
 	for _, r := range rules {
 		c := p.cells[spot{r.Relation(), r.Column}]
@@ -78,7 +77,7 @@ func (p *planner) apply(rules []Rule) {
 		case p.relations[r.Relation()] == nil:
 			p.refusals = append(p.refusals, sqlerr.New(sqlerr.UndefinedTable, "relation \"%s\" does not exist",
 				r.Relation()).WithDetail("A masking rule names it: %s", r).
-				WithHint("Rules are for tables; what views show is masked with their tables. %s", dropped(r)))
+				WithHint("Rules apply to tables only; views show the masked values of their tables. %s", dropped(r)))
 		case c == nil:
 			e := sqlerr.New(sqlerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Column,
 				r.Relation()).WithDetail("A masking rule names it: %s", r).WithHint("%s", dropped(r))
@@ -90,13 +89,13 @@ func (p *planner) apply(rules []Rule) {
 	}
 }
 
-// dropped is the hint for a rule whose column does not exist.
+// dropped returns the hint for a rule whose column does not exist.
 func dropped(r Rule) string {
 	r.Method, r.Arguments = Default, nil
 	return fmt.Sprintf("If the column was dropped, mask any copies of its values and remove the rule with UN%s.", r)
 }
 
-// spread joins columns into groups and decides for each group.
+// spread forms the column groups and decides on each group.
 func (p *planner) spread() {
 	for _, c := range p.order {
 		for _, parent := range c.relation.Parents {
@@ -126,7 +125,7 @@ func (p *planner) spread() {
 	}
 }
 
-// joinReference joins both sides of a foreign key, unless the referencing side becomes NULL.
+// joinReference groups both sides of a foreign key, unless the referencing side is set to NULL.
 func (p *planner) joinReference(r *Relation, f Reference) {
 	for _, name := range f.Columns {
 		if p.cells[spot{r.Label(), name}].nulled && !f.Full {
@@ -154,8 +153,8 @@ func (p *planner) join(a, b *cell, link string) {
 	a.lead().leader = b.lead()
 }
 
-// decide finds the rule of a group, columns that refer to one another, and gives it to all of them. Where there is none,
-// the mode decides: strict masks what is sensitive, and all else stays as it is.
+// decide applies the rule of any column in a group to the whole group. Without a rule, strict mode masks sensitive
+// columns, and all other columns are left unmasked.
 func (p *planner) decide(group []*cell) {
 	var from *cell
 	for _, c := range group {
@@ -164,7 +163,7 @@ func (p *planner) decide(group []*cell) {
 		case from == nil:
 			from = c
 		case !alike(*c.rule, *from.rule):
-			reason := fmt.Sprintf("The %s needs it masked like column \"%s\" of \"%s\", whose rule differs.",
+			reason := fmt.Sprintf("The %s requires the same masking as column \"%s\" of \"%s\", whose rule differs.",
 				cmp.Or(c.link, from.link), from.info.Name, from.relation.Label())
 			p.refuse(c, foreignKeyViolation, reason, "", "Give both columns the same rule.")
 			return
@@ -197,14 +196,14 @@ func (p *planner) decide(group []*cell) {
 			}
 		}
 		for _, c := range group {
-			if !c.info.Generated { // which is computed from masked columns
+			if !c.info.Generated { // generated columns are computed from masked inputs
 				p.set(c, rule, why)
 			}
 		}
 	}
 }
 
-// alike reports whether two rules give the same values. The methods for whole texts do.
+// alike reports whether two rules produce the same values. Default, Email and Text are equivalent.
 func alike(a, b Rule) bool {
 	whole := []Method{Default, Email, Text}
 	return a.how() == b.how() || slices.Contains(whole, a.Method) && slices.Contains(whole, b.Method)
@@ -225,7 +224,8 @@ func (p *planner) set(c *cell, r Rule, from string) {
 	}
 }
 
-// listedBy names what limits a column to values that the schema lists. They are no secret, like the labels of an enum.
+// listedBy describes the constraint that restricts a column to values listed in the schema, or returns "". Such values
+// are not secret, just like enum labels.
 func (p *planner) listedBy(c *cell) string {
 	for _, check := range c.relation.Checks {
 		name := c.info.Name
@@ -247,7 +247,7 @@ func (p *planner) listedBy(c *cell) string {
 	return ""
 }
 
-// allListed reports whether no partition takes all other values.
+// allListed reports whether r has no default partition.
 func (p *planner) allListed(r *Relation) bool {
 	for i := range p.schema.Relations {
 		if child := &p.schema.Relations[i]; child.Bound == "DEFAULT" && slices.Contains(child.Parents, r.Label()) {

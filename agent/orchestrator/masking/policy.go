@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// PolicyTable is the name of the table that a policy, as CREATE POLICY, is on.
+// PolicyTable returns the name of the table in a CREATE POLICY statement.
 func PolicyTable(policy string) string {
 	tokens := parse(policy)
 	on := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("on") })
@@ -17,15 +17,17 @@ func PolicyTable(policy string) string {
 	return tokens[on+3].Value
 }
 
-// Secures reports whether a policy of row security, as CREATE POLICY, hides from everybody the masked rows that it hides
-// on the primary. One does that reads no masked column, neither itself nor by the code of functions, views and generated
-// columns, which is given by their names; or that only compares masked columns of its table with constants, which are
-// masked alike. Anything else can be true of a masked value, as owner <> current_user is.
+// Secures reports whether a row security policy, given as CREATE POLICY, still hides the same rows after masking. code
+// maps the names of functions, views and generated columns to their SQL.
+//
+// A policy qualifies if it reads no masked column, directly or through code. It also qualifies if it only compares
+// masked columns of its table with constants, which are masked in the same way. Any other condition, such as owner <>
+// current_user, can become true for a masked value.
 func (m *Masker) Secures(policy string, code map[string]string) bool {
 	tokens := parse(policy)
 	on := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("on") })
 	using := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("using") }) + 1
-	if m.off || on < 0 || using == 0 { // it lets rows in, and hides none
+	if m.off || on < 0 || using == 0 { // without USING, a policy hides no rows
 		return true
 	}
 	tokens, relation := tokens[using:], tokens[on+1].Value+"."+tokens[on+3].Value
@@ -45,7 +47,7 @@ func (m *Masker) Secures(policy string, code map[string]string) bool {
 		})
 }
 
-// reads reports whether code may read a masked column, or has constants that are masked wherever they stand.
+// reads reports whether text may read a masked column or contains an email address, which is always masked.
 func (m *Masker) reads(text string, code map[string]string) bool {
 	r := rewriter{masker: m, definition: true}
 	return reaches(text, code, map[string]bool{}, func(t lexer.Token) bool {
@@ -54,14 +56,15 @@ func (m *Masker) reads(text string, code map[string]string) bool {
 	})
 }
 
-// GoesBy reports whether a policy names a setting, itself or in the code that it calls.
+// GoesBy reports whether a policy refers to a setting, directly or through the code that it calls.
 func GoesBy(policy string, code map[string]string, setting string) bool {
 	return reaches(policy, code, map[string]bool{}, func(t lexer.Token) bool {
 		return t.Kind == lexer.Literal && strings.EqualFold(t.Value, setting)
 	})
 }
 
-// reaches looks for a token in code, in what that calls, and in what it quotes, which can be code too.
+// reaches searches for a token in text, in the code that text calls, and in its string literals, which may contain code
+// too.
 func reaches(text string, code map[string]string, seen map[string]bool, found func(lexer.Token) bool) bool {
 	return slices.ContainsFunc(parse(text), func(t lexer.Token) bool {
 		switch {

@@ -18,15 +18,15 @@ import (
 type Proposal struct {
 	Rule
 	Reason    string
-	Undecided bool // the column cannot be masked and may be personal, so a person has to choose its rule
+	Undecided bool // possibly personal but not maskable; a person must choose the rule
 
 	personal bool
-	forced   bool // by the schema, not by the column's name or values
+	forced   bool // required by the schema, not by the column's name or values
 }
 
-// Propose returns the rules with which an application is expected to work on a strictly masked instance: a method for
-// each column that looks personal, keep for the application's own codes, and null or keep where the schema does not
-// allow masking. Together with the rules in force they give a valid plan, unless one is Undecided.
+// Propose returns rules with which an application should work on a strictly masked instance: a method for each column
+// that looks personal, keep for application codes, and null or keep where the schema does not allow masking. Together
+// with the current rules they form a valid plan, unless a proposal is Undecided.
 func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, relations []change.Relation,
 	asOf history.LSN) ([]Proposal, error) {
 	schema.ByDefault = false
@@ -79,7 +79,7 @@ var (
 	builtInNames = regexp.MustCompile(`(?i)^(admin|administrator|anonymous|ghost|guest|nobody|system)$`)
 )
 
-// builtIn returns the names in a table of accounts by which applications look up their own rows.
+// builtIn returns the names of built-in accounts, such as admin, which applications look up by name.
 func builtIn(c *cell, values *result.Column, n int) (names []string) {
 	if values.Kind != result.Text || !accountName.MatchString(c.relation.Name+"."+c.info.Name) {
 		return nil
@@ -119,10 +119,10 @@ func codes(c *cell, values *result.Column, n int) string {
 	return ""
 }
 
-// reconcile changes the proposals until the schema allows them. For a refused column it tries, in this order: no rule,
-// null if the column may be personal, and keep.
+// reconcile adjusts the proposals until the schema allows them. For a rejected column it tries, in order: no rule, null
+// if the column may be personal, and keep.
 func reconcile(schema Schema, rules []Rule, proposed map[spot]Proposal) []Proposal {
-	const rounds = 12 // three for a column, and again for those that share a constraint with it
+	const rounds = 12 // three per column, repeated for columns that share a constraint
 	personal := map[spot]bool{}
 	for range rounds {
 		all := slices.Clone(rules)
@@ -145,7 +145,7 @@ func reconcile(schema Schema, rules []Rule, proposed map[spot]Proposal) []Propos
 	})
 }
 
-// relax replaces the proposals for a refused column, and for the columns that must be masked like it.
+// relax replaces the proposals for a rejected column and the rest of its group.
 func (p *planner) relax(c *cell, e *sqlerr.Error, proposed map[spot]Proposal, looksPersonal map[spot]bool) {
 	var guessed, nulled bool
 	private := c.decision != nil && c.decision.family == unknown
@@ -156,7 +156,7 @@ func (p *planner) relax(c *cell, e *sqlerr.Error, proposed map[spot]Proposal, lo
 		at := spot{member.relation.Label(), member.info.Name}
 		old, ok := proposed[at]
 		if !ok && member.rule != nil {
-			return // a rule in force is not replaced
+			return // never replace an existing rule
 		}
 		guessed, nulled = guessed || ok && !old.forced, nulled || ok && old.forced
 		private = private || looksPersonal[at] || personal(member.info.Name, member.info.Type) != ""

@@ -15,7 +15,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// SQLSTATEs of what a masked row would violate.
+// SQLSTATEs of the violations that masked rows would cause.
 const (
 	notNullViolation    = "23502"
 	foreignKeyViolation = "23503"
@@ -29,7 +29,7 @@ const (
 // refuse records why a column cannot be masked.
 func (p *planner) refuse(c *cell, code, reason, constraint, hint string) {
 	root := p.root(c.relation)
-	for _, e := range p.refusals { // of a table and its partitions, one is enough
+	for _, e := range p.refusals { // report a partitioned table's column only once
 		if e.Schema == root.Schema && e.Table == root.Name && e.Column == c.info.Name {
 			return
 		}
@@ -43,7 +43,7 @@ func (p *planner) refuse(c *cell, code, reason, constraint, hint string) {
 	p.refusals = append(p.refusals, e)
 }
 
-// refusal makes one error of all refusals: the first, with the others in its detail.
+// refusal returns the first refusal as an error, with the others in its detail.
 func (p *planner) refusal() error {
 	if len(p.refusals) == 0 {
 		return nil
@@ -63,12 +63,12 @@ func (p *planner) refusal() error {
 	return first.WithDetail("%s%s", first.Detail, more.String())
 }
 
-// instead tells how to declare a column harmless.
+// instead returns a hint on how to declare a column harmless.
 func instead(c *cell) string {
 	return fmt.Sprintf("If its values are harmless, declare it: %s", c.ruleUsing(Keep))
 }
 
-// verify holds every decision against the schema.
+// verify checks every decision against the schema.
 func (p *planner) verify() {
 	for _, c := range p.order {
 		if c.decision == nil || c.decision.method == Keep {
@@ -76,9 +76,9 @@ func (p *planner) verify() {
 		}
 		switch {
 		case c.info.Generated:
-			p.refuse(c, generatedAlways, "It is a generated column.", "", "Mask the columns that it is computed from.")
+			p.refuse(c, generatedAlways, "The column is generated.", "", "Mask the columns that it is computed from.")
 		case c.info.NotNull && c.decision.method == Null:
-			p.refuse(c, notNullViolation, "It is NOT NULL.", "", "Use another method, such as hash or constant.")
+			p.refuse(c, notNullViolation, "The column is NOT NULL.", "", "Use another method, such as hash or constant.")
 		default:
 			p.suits(c)
 		}
@@ -100,14 +100,14 @@ func (p *planner) verify() {
 	}
 }
 
-// suited are the families that a method masks; a method without a row masks all that have values to mask.
+// suited lists the families that each method supports. Unlisted methods support all maskable families.
 var suited = map[Method][]family{
 	Email: {textual}, Name: {textual}, Text: {textual}, Digits: {textual, integers, numerics, floats},
 	Hash: {textual, uuids, hardware, blobs}, Noise: {integers, numerics, floats, days, moments}, Paths: {documents},
 	Except: {textual},
 }
 
-// suits checks the method against the column's type, and a constant against the type's values.
+// suits checks that the method, or its constant, is valid for the column's type.
 func (p *planner) suits(c *cell) {
 	d := c.decision
 	families, limited := suited[d.method]
@@ -129,7 +129,7 @@ func (p *planner) suits(c *cell) {
 	}
 }
 
-// constant checks that a column takes a value.
+// constant checks that v is a valid value for the column.
 func (p *planner) constant(c *cell, v string) {
 	d := c.decision
 	var err error
@@ -185,7 +185,7 @@ func (p *planner) constant(c *cell, v string) {
 	}
 }
 
-// injective reports whether no two values of a column become one.
+// injective reports whether distinct values remain distinct after masking.
 func (c *Column) injective() bool {
 	if c.method == Hash {
 		return c.Limit == 0 || c.Limit >= 16

@@ -18,7 +18,7 @@ type Decision struct {
 	Rule
 	Removed bool     // UNMASK COLUMN; Rule is empty
 	Name    string   // schema.table.column when it was decided
-	ID      ColumnID // zero for decisions of earlier versions and for those about another primary
+	ID      ColumnID // zero in decisions from earlier versions or for another primary
 	Request uint64
 }
 
@@ -30,21 +30,21 @@ func (d *Decision) sameColumn(other *Decision) bool {
 	return d.Name == other.Name || d.bound() && d.ID == other.ID
 }
 
-// resolver finds the decisions that concern a column.
+// resolver finds the decisions that apply to a column.
 type resolver struct {
 	*lineage
 	byName map[string][]*Decision
 	byID   map[ColumnID][]*Decision
-	used   map[*Decision]bool // they concern an existing column
+	used   map[*Decision]bool // decisions that matched an existing column
 }
 
-// Resolve returns the rule in force for each column, under the column's current name. Decisions must be in the order
-// of their requests.
+// Resolve returns the effective rule for each column, under the column's current name. Decisions must be in request
+// order.
 //
-// A rule that masks applies to its column under any name, to every column that has or had the rule's name, and to
-// tables that were detached from its table. A decision not to mask applies to its own column only. A masking rule
-// whose column is gone is returned under its old name, so that Make refuses it: the values may have been copied to
-// another column.
+// A masking rule applies to its column under any name, to every column that has or had the rule's name, and to tables
+// that were detached from its table. A decision not to mask applies only to its own column. A masking rule whose column
+// no longer exists is returned under its old name, so that Make rejects it: the values may have been copied to another
+// column.
 func Resolve(decisions []Decision, schema Schema, history []change.Lineage) []Decision {
 	r := resolver{newLineage(schema, history), map[string][]*Decision{}, map[ColumnID][]*Decision{}, map[*Decision]bool{}}
 	for i := range decisions {
@@ -81,7 +81,7 @@ func Resolve(decisions []Decision, schema Schema, history []change.Lineage) []De
 	return out
 }
 
-// Latest returns the last rule for each name, for a list of rules while the schema cannot be read.
+// Latest returns the last rule for each name. It is used to list the rules when the schema cannot be read.
 func Latest(decisions []Decision) []Decision {
 	last := map[string]uint64{}
 	for _, d := range decisions {
@@ -90,7 +90,7 @@ func Latest(decisions []Decision) []Decision {
 	return slices.DeleteFunc(slices.Clone(decisions), func(d Decision) bool { return d.Removed || d.Request < last[d.Name] })
 }
 
-// decide returns the decision in force for a column, or nil.
+// decide returns the effective decision for a column, or nil.
 func (r resolver) decide(table *Relation, c ColumnInfo) *Decision {
 	name, id := table.Label()+"."+c.Name, ColumnID{table.OID, c.Number}
 	var own, inherited *Decision
@@ -120,7 +120,7 @@ func (r resolver) decide(table *Relation, c ColumnInfo) *Decision {
 	return inherited
 }
 
-// lineage knows the earlier names of columns and the earlier parents of tables.
+// lineage holds the former names of columns and the former parents of tables.
 type lineage struct {
 	tables  map[uint32]*Relation
 	labels  map[string]*Relation
@@ -161,8 +161,8 @@ func newLineage(schema Schema, history []change.Lineage) *lineage {
 	return l
 }
 
-// aliases returns the names and identities under which a rule may have been decided for the values of a column. A
-// column that took the name of a dropped one counts as its copy.
+// aliases returns the names and IDs under which a rule for a column's values may have been recorded. A column that took
+// the name of a dropped column is treated as its copy.
 func (l *lineage) aliases(table *Relation, c ColumnInfo) (names []string, ids []ColumnID) {
 	add := func(table *Relation, c ColumnInfo) {
 		id := ColumnID{table.OID, c.Number}
@@ -190,9 +190,9 @@ func (l *lineage) aliases(table *Relation, c ColumnInfo) (names []string, ids []
 	return names, ids
 }
 
-// CheckReplaced refuses a rule that found a partitioned table by its name only, if an older table with the same columns
-// has no rule. Capture does not record the names of partitioned tables, so the older one may be the rule's table,
-// renamed.
+// CheckReplaced returns an error if a rule matches a partitioned table only by name while an older table with the same
+// columns has no rule. Capture does not record the names of partitioned tables, so the older table may be the rule's
+// original table under a new name.
 func CheckReplaced(rules []Decision, schema Schema) error {
 	l, ruled := newLineage(schema, nil), map[string]bool{}
 	for _, d := range rules {
@@ -212,7 +212,7 @@ func CheckReplaced(rules []Decision, schema Schema) error {
 			}
 			return sqlerr.New(sqlerr.ObjectNotInState, "cannot tell which table the masking rule for %s was made for", d.Name).
 				WithDetail("Table \"%s\" has the same columns and may have had that name.", older.Label()).
-				WithHint("Give it a rule of its own with %s, or add USING keep if its values are harmless.", other)
+				WithHint("Add a rule for that table with %s, or add USING keep if its values are harmless.", other)
 		}
 	}
 	return nil

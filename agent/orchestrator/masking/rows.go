@@ -18,8 +18,8 @@ type Store interface {
 	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
 }
 
-// Store gives a store whose rows are masked before anybody else sees them. The relations are those of the source's
-// store; rows of any other are refused, and so is a column that the plan does not know.
+// Store wraps source so that it returns only masked rows. relations must be the source's relations. The store returns
+// an error for any other relation, and for a column that is not in the plan.
 func (m *Masker) Store(source Store, relations []change.Relation) Store {
 	if m.off {
 		return source
@@ -52,7 +52,7 @@ func (s maskedStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (re
 		if s.masker.strict && s.masker.tables[name][f.Name] == nil && slices.Contains(textOIDs, f.TypeOID) {
 			err = unplanned(name, f.Name)
 		}
-		// Capture and the plan may have seen the names at different times, one before a swap and one after it.
+		// If columns swapped names, capture and the plan may disagree on which column a name refers to.
 		if id := s.masker.ids[name+"."+f.Name]; id.Table != 0 && f.TableOID != 0 &&
 			(id.Table != f.TableOID || f.AttNum != 0 && id.Number != int16(f.AttNum)) {
 			err = unplanned(name, f.Name)
@@ -67,22 +67,22 @@ func (s maskedStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (re
 	return out, nil
 }
 
-// textOIDs are types of text. Under strict masking, a column of one has a decision, unless it had another type when the
-// plan was made.
+// textOIDs lists text-like types. Under strict masking, every such column has a decision unless its type changed after
+// planning.
 var textOIDs = []uint32{types.Text, types.Varchar, types.BPChar, types.Name, types.JSON, types.JSONB, types.Bytea,
 	types.TextArray}
 
-// maskedRows masks each batch on its way. The source's memory is not written to.
+// maskedRows masks each batch without modifying the source's buffers.
 type maskedRows struct {
 	result.Rows
 	masker  *Masker
 	worker  *permuter
-	columns []*Column // nil where values stay
+	columns []*Column // nil for unmasked columns
 	batch   result.Batch
 	memory  []memory
 }
 
-// memory is used again for each batch, since a batch is valid until the next one.
+// memory holds one column's buffers. They are reused because a batch is valid only until the next one.
 type memory struct {
 	ints   []int64
 	floats []float64
@@ -123,7 +123,6 @@ func (r *maskedRows) Next(ctx context.Context) (*result.Batch, error) {
 	return &r.batch, nil
 }
 
-// column masks a column of a batch.
 func (c *Column) column(p *permuter, in *result.Column, n int, m *memory) (result.Column, error) {
 	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: in.Nulls}
 	if c.method == Null {
@@ -169,7 +168,7 @@ func (c *Column) column(p *permuter, in *result.Column, n int, m *memory) (resul
 	return c.slowly(p, in, n)
 }
 
-// cleared is a column of NULLs. The original values are not passed on, although nobody should read them.
+// cleared returns a column of NULLs. As a precaution, it does not share the original values.
 func cleared(in *result.Column, nulls []bool) result.Column {
 	n := len(nulls)
 	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: nulls}
@@ -222,7 +221,7 @@ func masked[T any](out, in []T, n int, c *result.Column, f func(T) T) []T {
 	return out
 }
 
-// integerMask gives the function for values that are whole numbers inside.
+// integerMask returns the masking function for a column that is represented as integers, or nil.
 func integerMask(p *permuter, in *result.Column) func(int64) int64 {
 	switch in.Kind {
 	case result.Int:

@@ -9,34 +9,34 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Method says how a column is masked.
+// Method specifies how a column is masked.
 type Method string
 
-// The methods. All but Null, Constant, Noise and Keep map different values to different ones.
+// Masking methods. All except Null, Constant, Noise and Keep map distinct values to distinct results.
 const (
 	Default  Method = ""         // by the column's type
-	Email    Method = "email"    // text; an address stays one
-	Name     Method = "name"     // text, word by word: a full name still consists of first and last name
+	Email    Method = "email"    // text; the result is still an email address
+	Name     Method = "name"     // text, word by word, so that a full name matches its first and last names
 	Text     Method = "text"     // text as a whole
 	Digits   Method = "digits"   // the digits of a text or a number
-	Hash     Method = "hash"     // a digest, which not even the key leads back from
+	Hash     Method = "hash"     // a digest; irreversible even with the key
 	Null     Method = "null"     //
-	Constant Method = "constant" // one value for all rows; it takes the value
-	Noise    Method = "noise"    // near the original; it takes a share such as 0.1, or an interval such as '10 days'
-	Paths    Method = "paths"    // parts of a JSON document; it takes paths such as 'customer.email'
-	Except   Method = "except"   // text as a whole, but the values that it takes stay, such as the name of a built-in account
+	Constant Method = "constant" // the argument replaces every value
+	Noise    Method = "noise"    // near the original; the argument is a ratio (0.1) or an interval ('10 days')
+	Paths    Method = "paths"    // the JSON members given as arguments, such as 'customer.email'
+	Except   Method = "except"   // like Text, but keeps the values given as arguments
 	Keep     Method = "keep"     // declares a column harmless
 )
 
 var methods = []Method{Email, Name, Text, Digits, Hash, Null, Constant, Noise, Paths, Except, Keep}
 
-// Rule is how one column is to be masked. Names are as in the catalog, without quotes.
+// Rule specifies how one column is masked. Names are unquoted, as in the catalog.
 type Rule struct {
 	Schema, Table, Column string
 	Method                Method
 	Arguments             []string
-	Elsewhere             bool   // decided for another database of this name, which need not have the same tables
-	Origin                string // the schema.table.column that the rule was decided for, if that is not the column's name
+	Elsewhere             bool   // decided for another database with this name, whose tables may differ
+	Origin                string // the rule's original schema.table.column, if it differs from the column's
 }
 
 // QualifiedColumn is the column's name as schema.table.column.
@@ -45,7 +45,7 @@ func (r Rule) QualifiedColumn() string { return r.Relation() + "." + r.Column }
 // Relation is the table's name in plans and reports.
 func (r Rule) Relation() string { return r.Schema + "." + r.Table }
 
-// String gives the one canonical statement of a rule. ParseRule reads it.
+// String returns the rule as a canonical statement, which ParseRule accepts.
 func (r Rule) String() string {
 	out := "MASK COLUMN " + quote(r.Schema) + "." + quote(r.Table) + "." + quote(r.Column)
 	if r.Method != Default {
@@ -54,7 +54,7 @@ func (r Rule) String() string {
 	return out
 }
 
-// how is the method with its arguments.
+// how returns the method with its arguments.
 func (r Rule) how() string {
 	var args []string
 	for _, a := range r.Arguments {
@@ -67,7 +67,7 @@ func (r Rule) how() string {
 	return strings.TrimSpace(string(r.Method) + " " + strings.Join(args, ", "))
 }
 
-// quote writes a name as PostgreSQL would; keywords are quoted too rarely to matter to ParseRule.
+// quote quotes an identifier if necessary. It does not quote keywords, which ParseRule accepts as names.
 func quote(name string) string {
 	plain := name != "" && (name[0] < '0' || name[0] > '9')
 	for _, c := range []byte(name) {
@@ -79,8 +79,8 @@ func quote(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
-// ParseRule reads MASK COLUMN [schema.]table.column [USING method]. Without a schema, it is public. Whether the column
-// exists and can be masked so, is found out by Make.
+// ParseRule parses MASK COLUMN [schema.]table.column [USING method]. The schema defaults to public. Make checks later
+// whether the column exists and supports the method.
 func ParseRule(statement string) (Rule, error) {
 	tokens := slices.DeleteFunc(lexer.Scan(statement), func(t lexer.Token) bool { return t.Kind == lexer.Comment })
 	if n := len(tokens); n > 0 && tokens[n-1].Is(";") {
@@ -144,7 +144,7 @@ func (p *ruleParser) unexpected() error {
 		At(len([]rune(p.statement[:t.From])) + 1)
 }
 
-// method reads what follows USING.
+// method parses the USING clause.
 func (p *ruleParser) method(r *Rule) error {
 	if p.end() {
 		return p.unexpected()
@@ -176,7 +176,6 @@ func (p *ruleParser) method(r *Rule) error {
 	return r.checkArguments()
 }
 
-// checkArguments holds that a method has the arguments that it needs.
 func (r *Rule) checkArguments() error {
 	bad := func(hint string) error {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "invalid arguments for masking method \"%s\"", r.Method).
@@ -204,7 +203,7 @@ func (r *Rule) checkArguments() error {
 		}
 	default:
 		if len(r.Arguments) > 0 {
-			return bad("It takes none.")
+			return bad("This method takes no arguments.")
 		}
 	}
 	return nil
@@ -218,7 +217,7 @@ func list[T ~string](values []T) string {
 	return strings.Join(out, ", ")
 }
 
-// noise is a share of a number, or seconds to either side of a time.
+// noise is a ratio for numbers, or a maximum shift in seconds for times.
 type noise struct {
 	share   float64
 	seconds float64
@@ -227,7 +226,7 @@ type noise struct {
 var units = map[string]float64{"second": 1, "minute": 60, "hour": 3600, "day": daySeconds, "week": 7 * daySeconds,
 	"month": 30 * daySeconds, "mon": 30 * daySeconds, "year": 365 * daySeconds}
 
-// parseNoise reads a share above 0 and below 1, or a number of units of time.
+// parseNoise parses a ratio strictly between 0 and 1, or a number with a time unit.
 func parseNoise(v string) (noise, bool) {
 	if share, err := strconv.ParseFloat(v, 64); err == nil {
 		return noise{share: share}, share > 0 && share < 1

@@ -2,12 +2,12 @@ package masking
 
 import (
 	"context"
-	_ "embed" // the query for tables
+	_ "embed" // for go:embed
 	"slices"
 )
 
-// Schema is what masking must know of a database: its encoding and its tables. ByDefault says that PostgreSQL
-// Anonymizer masks there what has no label.
+// Schema holds the encoding and the tables of a database. ByDefault is true if PostgreSQL Anonymizer masks unlabeled
+// columns there.
 type Schema struct {
 	Encoding   string
 	ByDefault  bool
@@ -21,23 +21,23 @@ type Relation struct {
 	Schema, Name string
 	Composite    bool
 	Columns      []ColumnInfo
-	Parents      []string // of an inheriting table or a partition, as schema.table
-	Bound        string   // of a partition, as PostgreSQL writes it
+	Parents      []string // inheritance or partition parents, as schema.table
+	Bound        string   // partition bound, as PostgreSQL prints it
 	PartitionKey string
 	Keys         []KeyInfo
 	References   []Reference
 	Checks       []Check
 }
 
-// ColumnInfo is a column with the name of its base type in pg_type. Limit is the most characters that it takes, or
-// digits before the point; 0 is any number.
+// ColumnInfo describes a column. Type is the pg_type name of its base type. Limit is the maximum number of characters,
+// or of digits before the decimal point; 0 means unlimited.
 type ColumnInfo struct {
 	Name, Type         string
 	Number             int16
 	Limit              int
 	NotNull, Generated bool
 	Expression         string // of a generated column
-	Default            string // of any other
+	Default            string // of other columns
 	Domains            []string
 }
 
@@ -49,14 +49,14 @@ type KeyInfo struct {
 	Terms, Operators               []string
 }
 
-// Reference is a foreign key. Full says MATCH FULL.
+// Reference is a foreign key. Full is true for MATCH FULL.
 type Reference struct {
 	Name, Relation string
 	Full           bool
 	Columns, To    []string
 }
 
-// Check is a check constraint. One of a domain says VALUE where it means the column.
+// Check is a check constraint. The expression of a domain constraint refers to the column as VALUE.
 type Check struct {
 	Name, Domain, Expression string
 	Valid                    bool

@@ -8,15 +8,18 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// Statement masks the constants of a statement and drops its comments, so that query texts and recorded loads say
-// nothing that the rows do not. A constant that is compared with a column becomes what the column has in its place: the
-// statement still finds its rows. Numbers below 10,000 stay where no column is known.
+// Statement masks the constants of a statement and removes its comments, so that query texts and recorded workloads
+// reveal no more than the rows. A constant that is compared with a column is masked like that column, so the statement
+// still finds its rows. Numbers below 10,000 are kept if no column is known.
 func (m *Masker) Statement(sql string) string { return m.rewrite(sql, false) }
 
-// Definition masks a part of a schema's dump: comments, defaults of masked columns, of their domains, and of parameters
-// and variables that are called like them, constants that views, functions, indexes and policies compare with masked
-// columns or store there, and arguments of their triggers. Of all other constants only e-mail addresses are masked,
-// since they define the schema.
+// Definition masks one entry of a schema dump. It masks:
+//   - comments;
+//   - defaults of masked columns, of their domains, and of parameters and variables named after them;
+//   - constants that views, functions, indexes and policies compare with or store in masked columns;
+//   - arguments of triggers on tables with masked columns.
+//
+// Other constants are part of the schema's logic, so only email addresses in them are masked.
 func (m *Masker) Definition(sql string) string { return m.rewrite(sql, true) }
 
 func (m *Masker) rewrite(sql string, definition bool) string {
@@ -45,7 +48,7 @@ func withoutComments(sql string) string {
 	return out.String() + sql[end:]
 }
 
-// rewriter walks through statements and remembers which column a constant belongs to.
+// rewriter scans statements and tracks which column each constant belongs to.
 type rewriter struct {
 	masker     *Masker
 	permuter   *permuter
@@ -53,32 +56,32 @@ type rewriter struct {
 	tokens     []lexer.Token
 	definition bool
 	begin      int      // the statement's first token
-	relation   string   // which it makes or changes
-	columns    []string // that an INSERT names
-	rows       int      // how deep VALUES stands; 0 is nowhere
-	executes   bool     // the arguments of a trigger's function follow
+	relation   string   // the statement's target
+	columns    []string // column list of an INSERT
+	rows       int      // nesting depth of VALUES; 0 if none
+	executes   bool     // inside the arguments of a trigger function
 	frames     []frame  // one for each open parenthesis
 	out        strings.Builder
 }
 
-// frame is what is known inside of a parenthesis.
+// frame is the rewriter's state inside one pair of parentheses.
 type frame struct {
-	subject  string   // the last column
-	first    string   // that of the first argument, which a call such as split_part(email, '@', 2) is about
-	path     []string // to the subject's member that is meant, in a document
+	subject  string   // the most recent column
+	first    string   // column in the first argument, as in split_part(email, '@', 2)
+	path     []string // JSON path within subject
 	compared bool     // an operator has followed the subject
 	tested   string   // column of CASE column WHEN
 	opened   bool     // a CASE without its first WHEN
-	given    string   // the column that the whole parenthesis is a value of
-	row      bool     // of VALUES, or what SELECT gives an INSERT
-	table    bool     // names with their types and defaults: columns of CREATE TABLE, parameters of CREATE FUNCTION
+	given    string   // the column to which the whole parenthesized value belongs
+	row      bool     // a VALUES row, or the select list of an INSERT
+	table    bool     // the column list of CREATE TABLE or parameter list of CREATE FUNCTION
 	function string
 	argument int
 }
 
 func (r *rewriter) top() *frame { return &r.frames[len(r.frames)-1] }
 
-// at gives a token, or an empty one beyond the ends.
+// at returns token i, or an empty token if i is out of range.
 func (r *rewriter) at(i int) lexer.Token {
 	if i < r.begin || i >= len(r.tokens) {
 		return lexer.Token{Kind: lexer.Mark}
@@ -123,16 +126,16 @@ func (r *rewriter) afterCast(i int) int {
 	return min(n, len(r.tokens)-1)
 }
 
-// comparing words stand between a column and its constants.
+// comparing lists keywords that connect a column with its constants.
 var comparing = []string{"in", "like", "ilike", "similar", "to", "between", "symmetric", "any", "all", "some", "array",
 	"not", "default", "row"}
 
-// ending words end a comparison.
+// ending lists keywords that end a comparison.
 var ending = []string{"select", "from", "where", "and", "or", "set", "on", "then", "else", "end", "group", "order",
 	"having", "limit", "offset", "returning", "values", "using", "with", "as", "check", "is"}
 
-// compares reports whether a token stands between a value and what it is compared with. Arithmetic does not: the 12 of
-// salary * 12 is no salary.
+// compares reports whether a token is a comparison operator or keyword. Arithmetic operators are not: the 12 in salary
+// * 12 is not a salary.
 func compares(t lexer.Token) bool {
 	return t.Kind == lexer.Operator && !slices.Contains([]string{"+", "-", "*", "/", "%", "^", "||"}, t.Value) ||
 		t.Kind == lexer.Word && slices.Contains(comparing, t.Value)
@@ -152,7 +155,7 @@ func (r *rewriter) follow(i int) {
 			inner := *f
 			r.frames = r.frames[:len(r.frames)-1]
 			if f = r.top(); !f.compared && !inner.row && !f.table {
-				f.subject, f.path = cmp.Or(inner.first, inner.subject), inner.path // that of lower(email) = ...
+				f.subject, f.path = cmp.Or(inner.first, inner.subject), inner.path // as in lower(email) = ...
 			}
 		}
 	case t.Is(","):
@@ -182,7 +185,7 @@ func (r *rewriter) follow(i int) {
 	}
 }
 
-// clause notes which columns the values after a word go to.
+// clause records the target columns of the values that follow a keyword.
 func (r *rewriter) clause(i int) {
 	t, f := r.tokens[i], r.top()
 	switch {
@@ -200,7 +203,7 @@ func (r *rewriter) clause(i int) {
 	}
 }
 
-// declared names the variable of a declaration such as email text := '...'.
+// declared returns the variable name in a declaration such as email text := '...'.
 func (r *rewriter) declared(i int) string {
 	first := r.begin
 	if r.at(first).Is("declare") {
@@ -213,16 +216,16 @@ func (r *rewriter) declared(i int) string {
 	return ""
 }
 
-// valued functions compare or mix their first argument with the others.
+// valued lists functions that compare or combine their first argument with the others.
 var valued = []string{"nullif", "coalesce", "greatest", "least", "starts_with", "strpos", "replace", "array_append",
 	"array_cat", "array_position", "array_positions", "array_prepend", "array_remove", "array_replace"}
 
-// takesValues reports whether an argument of a call is a value like those before it.
+// takesValues reports whether the current argument of a call belongs to the same column as the earlier ones.
 func (f *frame) takesValues() bool {
 	return slices.Contains(valued, f.function) || strings.HasPrefix(f.function, "regexp_") && f.argument == 1
 }
 
-// distinct reports whether a word belongs to IS DISTINCT FROM, or to IS NOT DISTINCT FROM.
+// distinct reports whether token i is part of IS [NOT] DISTINCT FROM.
 func (r *rewriter) distinct(i int) bool {
 	switch t := r.tokens[i]; {
 	case t.Is("is"):
@@ -233,7 +236,7 @@ func (r *rewriter) distinct(i int) bool {
 	return r.tokens[i].Is("from") && r.at(i-1).Is("distinct") && r.distinct(i-1)
 }
 
-// open begins a parenthesis.
+// open pushes a frame for an opening parenthesis.
 func (r *rewriter) open(i int) {
 	f, before := *r.top(), r.at(i-1)
 	inner := frame{}
@@ -254,13 +257,12 @@ func (r *rewriter) open(i int) {
 	r.frames = append(r.frames, inner)
 }
 
-// creates reports whether the statement creates something of a kind.
 func (r *rewriter) creates(kind string) bool {
 	head := r.tokens[min(r.begin, len(r.tokens)):min(r.begin+4, len(r.tokens))]
 	return r.at(r.begin).Is("create") && slices.ContainsFunc(head, func(t lexer.Token) bool { return t.Is(kind) })
 }
 
-// inserted finds the columns that an INSERT names before VALUES or SELECT.
+// inserted returns the column list of an INSERT that precedes VALUES or SELECT.
 func (r *rewriter) inserted(i int) []string {
 	out := []string{}
 	if !r.at(i - 1).Is(")") {
@@ -278,13 +280,13 @@ func (r *rewriter) inserted(i int) []string {
 	return out
 }
 
-// name remembers a column, or the table that a statement is for.
+// name records an identifier as the current column or the statement's table.
 func (r *rewriter) name(i int) {
 	t, f, before := r.tokens[i], r.top(), r.at(i-1)
 	switch {
 	case f.table && !slices.Contains([]string{"(", ",", "in", "out", "inout", "variadic"}, before.Value):
 		return // the type and the options of a column
-	case r.at(i+1).Is("(") && f.compared: // a function of the constant
+	case r.at(i+1).Is("(") && f.compared: // a function applied to the constant
 		return
 	case t.Is("execute") && r.creates("trigger"):
 		r.executes = true

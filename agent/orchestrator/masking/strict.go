@@ -8,11 +8,11 @@ import (
 	"foreshadow/agent/postgres/ledger"
 )
 
-// typedLook is a kind of personal data in a type that holds no text. Without a name pattern, the type is enough.
+// typedLook detects one kind of personal data in non-text types. If name is nil, the type alone is sufficient.
 type typedLook struct {
 	what     string
 	families []family
-	name     *regexp.Regexp // of the column, in snake case
+	name     *regexp.Regexp // matches the column name in snake case
 	value    *regexp.Regexp // for suggestions only: plans must not depend on rows
 }
 
@@ -44,7 +44,7 @@ func snakeCase(name string) string {
 	return strings.ToLower(camelHump.ReplaceAllString(name, "${1}_$2"))
 }
 
-// personal names the kind of personal data that the name and type of a column without text indicate, if any.
+// personal returns the kind of personal data that a non-text column's name and type indicate, or "".
 func personal(name, typeName string) string {
 	f, _ := familyOf(typeName)
 	for _, l := range typedLooks {
@@ -55,7 +55,7 @@ func personal(name, typeName string) string {
 	return ""
 }
 
-// sensitive reports whether masking = strict masks a column, or a field of a composite type, that has no rule.
+// sensitive reports whether strict mode masks a column or composite field that has no rule.
 func (p *planner) sensitive(c ColumnInfo) bool {
 	if composite, _ := p.composite(c.Type); composite != nil {
 		return slices.ContainsFunc(composite.Columns, p.sensitive)
@@ -63,14 +63,14 @@ func (p *planner) sensitive(c ColumnInfo) bool {
 	return textLike(c.Type) || personal(c.Name, c.Type) != ""
 }
 
-// strictly reports whether masking = strict masks a column. A foreign key such as tax_id is no identity number.
+// strictly is like sensitive, but exempts foreign keys such as tax_id, which are not identity numbers.
 func (p *planner) strictly(c *cell) bool {
 	reference := strings.HasPrefix(c.link, "foreign key") && strings.HasSuffix(c.info.Name, "_id")
 	return p.sensitive(c.info) && (textLike(c.info.Type) || !reference)
 }
 
-// inLedger reports whether a column describes migrations. If it were masked, the application would see all of them as
-// pending.
+// inLedger reports whether a column belongs to a migration history table. If it were masked, the application would
+// consider all migrations pending.
 func inLedger(c *cell) bool {
 	var texts []string
 	for _, other := range c.relation.Columns {
@@ -81,7 +81,7 @@ func inLedger(c *cell) bool {
 	return ledger.Describes(c.relation.Name, c.info.Name, texts)
 }
 
-// composite finds the definition of a composite type, or of the elements of an array of one.
+// composite returns the definition of a composite type, or of an array's composite element type.
 func (p *planner) composite(typeName string) (r *Relation, array bool) {
 	if r := p.composites[typeName]; r != nil {
 		return r, false
@@ -90,8 +90,9 @@ func (p *planner) composite(typeName string) (r *Relation, array bool) {
 	return p.composites[element], array
 }
 
-// describeFields turns the decision for a composite column into one for each field. With all, every field that can be
-// masked is; otherwise the sensitive ones are. The type stays unknown, and is refused, if a field cannot be masked.
+// describeFields expands the decision for a composite column into one per field. If all is set, every maskable field is
+// masked; otherwise only sensitive fields are. If a field cannot be masked, the type remains unknown and is rejected
+// later.
 func (p *planner) describeFields(c *Column, all bool) {
 	composite, array := p.composite(c.Type)
 	if composite == nil {

@@ -20,7 +20,7 @@ var (
 	xmlEntity = regexp.MustCompile(`&#?[\w.-]+;`)
 )
 
-// xml masks character data, attribute values and comments. Names and namespaces stay.
+// xml masks character data, attribute values and comments. Names and namespaces are preserved.
 func (p *permuter) xml(dst, v []byte) []byte {
 	end := 0
 	for _, at := range xmlMarkup.FindAllSubmatchIndex(v, -1) {
@@ -56,8 +56,7 @@ func (p *permuter) xmlText(dst, v []byte) []byte {
 	return p.text(dst, v[end:])
 }
 
-// record masks the fields of a composite value, each by its own type. A field that the plan does not know is masked as
-// a text.
+// record masks each field of a composite value by its type. Fields that are not in the plan are masked as text.
 func (c *Column) record(p *permuter, dst, v []byte) []byte {
 	if len(v) < 2 || v[0] != '(' || v[len(v)-1] != ')' {
 		return p.text(dst, v)

@@ -14,19 +14,19 @@ import (
 	"foreshadow/sql/result"
 )
 
-// Suggestion is a column without a rule that looks personal. It counts values and shows none.
+// Suggestion is a column without a rule that seems to hold personal data. It contains counts but no values.
 type Suggestion struct {
 	Relation string `json:"relation"`
 	Column   string `json:"column"`
-	Looks    string `json:"looks"`    // what its values seem to be, such as email
+	Looks    string `json:"looks"`    // the apparent kind of data, such as email
 	Evidence string `json:"evidence"` // such as "its name; 98 of 100 values"
 	Rule     string `json:"rule"`     // the statement that would mask it
 
-	inValues bool // the evidence is not only the name
+	inValues bool // the values match, not only the name
 }
 
-// looks are kinds of personal data: how their columns are called, how their values look, and how to mask them. A strong
-// look is enough in a single value.
+// looks lists the kinds of personal data, each with patterns for column names and values and a masking method. For a
+// strong pattern, one matching value is sufficient.
 var looks = []struct {
 	what    string
 	name    *regexp.Regexp
@@ -66,8 +66,8 @@ func isCard(v []byte) bool {
 	return n >= 13 && n <= 16 && x > 0 && x%10 == luhn(x/10)
 }
 
-// Suggest looks at the first rows of each table for columns that seem personal and have no decision. It is a help for
-// those who approve a plan, and no part of it: other rows may give other counts.
+// Suggest inspects the first rows of each table for columns that seem personal and have no decision. The result is
+// advice for approvers. It is not part of the plan, because it depends on the rows.
 func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relation,
 	asOf history.LSN) (out []Suggestion, err error) {
 	err = p.sample(ctx, store, relations, asOf, func(t Table, name string, values *result.Column, n int) {
@@ -95,7 +95,7 @@ func (p Plan) sample(ctx context.Context, store Store, relations []change.Relati
 			continue
 		}
 		if err := t.sample(ctx, store, relations[i].OID, asOf, visit); err != nil {
-			return fmt.Errorf("look at the rows of %s: %w", t.Relation, err)
+			return fmt.Errorf("sample rows of %s: %w", t.Relation, err)
 		}
 	}
 	return nil
@@ -122,10 +122,10 @@ func (t Table) sample(ctx context.Context, store Store, oid uint32, asOf history
 	return nil
 }
 
-// measure matches the names of numbers that are long without being phone numbers.
+// measure matches the names of columns that hold long numbers other than phone numbers.
 var measure = regexp.MustCompile(`(^|_)(id|key|at|time|ms|bytes|size|count|total|amount|cents|hash|version)$`)
 
-// lookTyped is look for a column whose type holds no text.
+// lookTyped implements look for non-text types.
 func lookTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
 	f, _ := familyOf(typeName)
 	if what := personal(name, typeName); what != "" && (f == hardware || f == shapes) {
@@ -154,7 +154,7 @@ func lookTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool
 	return Suggestion{}, false
 }
 
-// look finds the first kind that a column's name or values speak for.
+// look returns the first kind of personal data that matches a column's name or values.
 func look(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
 	if !textLike(typeName) {
 		return lookTyped(name, typeName, c, n)

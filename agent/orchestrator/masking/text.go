@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// permuter masks values by their forms: it reads them as symbols, has these permuted, and writes them again.
+// permuter performs format-preserving masking: it converts a value to symbols, permutes them and converts them back.
 type permuter struct {
 	permutation
 	seen    [512]answer
@@ -20,14 +20,14 @@ func newPermuter(k Key) *permuter {
 	return &permuter{permutation: newPermutation(k), seed: maphash.MakeSeed()}
 }
 
-// answer is a value that was masked before. Many columns have few values.
+// answer caches a masked value. Many columns have few distinct values.
 type answer struct{ in, out []byte }
 
-// text masks a text without changing its form, its length or the class of any character: digits stay digits, letters
-// letters of the same script and case, and everything else stays. Of two texts of one form, no two become one.
+// text masks a text and preserves its form, its length and the class of each character. Digits remain digits, letters
+// keep their script and case, and other characters are unchanged. Distinct texts remain distinct.
 func (p *permuter) text(dst, v []byte) []byte {
 	end := len(v)
-	for end > 0 && v[end-1] == ' ' { // char(n) ignores them
+	for end > 0 && v[end-1] == ' ' { // char(n) ignores trailing spaces
 		end--
 	}
 	if end == 0 {
@@ -46,11 +46,11 @@ func (p *permuter) text(dst, v []byte) []byte {
 	return append(append(dst, a.out...), v[end:]...)
 }
 
-// anew masks a text that is not among the answers.
+// anew masks a text without using the cache.
 func (p *permuter) anew(dst, v []byte) []byte {
 	start, f := len(dst), formOf(v)
 	dst = p.shape(f, dst, v)
-	// Rarely, a plain text becomes one of another form. Going on from there leads back, and keeps the forms apart.
+	// Rarely, the result has another form. Cycle walking restores the form and keeps the mapping one-to-one.
 	for n := 0; formOf(dst[start:]) != f && n < 10_000; n++ {
 		again := bytes.Clone(dst[start:])
 		dst = p.shape(f, dst[:start], again)
@@ -58,7 +58,7 @@ func (p *permuter) anew(dst, v []byte) []byte {
 	return dst
 }
 
-// shape permutes the texts that a form may have.
+// shape applies the permutation for one form.
 func (p *permuter) shape(f form, dst, v []byte) []byte {
 	switch f {
 	case number:
@@ -89,7 +89,7 @@ func (p *permuter) shape(f form, dst, v []byte) []byte {
 	return p.characters(dst, v, false)
 }
 
-// parts masks what stands between separators, each by itself.
+// parts masks each part between separators independently.
 func (p *permuter) parts(dst, v []byte, separator byte) []byte {
 	for len(v) > 0 {
 		n := bytes.IndexByte(v, separator)
@@ -112,7 +112,7 @@ func (p *permuter) digits(dst, v []byte) []byte {
 	return p.characters(dst, v, true)
 }
 
-// characters permutes all letters and digits, or the digits alone.
+// characters permutes all letters and digits, or only the digits.
 func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
 	p.symbols = p.symbols[:0]
 	start, wide := len(dst), false
@@ -144,8 +144,8 @@ func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
 	return dst
 }
 
-// hexadecimal keeps digits and letters apart too, so that a check of the classes of characters holds. The version and
-// the variant of a UUID stay.
+// hexadecimal permutes digits and letters separately, so that checks on character classes still pass. A UUID keeps its
+// version and variant.
 func (p *permuter) hexadecimal(dst, v []byte, uuid bool) []byte {
 	at := func(i int) (symbol, byte) {
 		switch b := v[i]; {
@@ -167,7 +167,8 @@ func (p *permuter) hexadecimal(dst, v []byte, uuid bool) []byte {
 	return p.each(dst, v, at)
 }
 
-// each permutes the symbols that at finds in a text. The byte is that of symbol 0; 0 keeps a character.
+// each permutes the symbols that at returns for the bytes of v. at also returns the character for symbol value 0, or 0
+// to leave the byte unchanged.
 func (p *permuter) each(dst, v []byte, at func(i int) (symbol, byte)) []byte {
 	p.symbols = p.symbols[:0]
 	for i := range v {
@@ -189,7 +190,7 @@ func (p *permuter) each(dst, v []byte, at func(i int) (symbol, byte)) []byte {
 	return dst
 }
 
-// ip4 keeps the number of digits of each part; 0 stays.
+// ip4 preserves the digit count of each octet. Zero octets are unchanged.
 func (p *permuter) ip4(dst, v []byte) []byte {
 	p.symbols = p.symbols[:0]
 	var low [4]uint32
@@ -217,8 +218,7 @@ func (p *permuter) ip4(dst, v []byte) []byte {
 	return dst
 }
 
-// ip6 changes the groups that are not zero and keeps their number of digits, so that the address is written the same
-// way.
+// ip6 masks the nonzero groups and preserves their digit counts, so that the notation stays the same.
 func (p *permuter) ip6(dst, v []byte) []byte {
 	return p.each(dst, v, func(i int) (symbol, byte) {
 		b, first := v[i], i == 0 || v[i-1] == ':'
@@ -236,8 +236,8 @@ func (p *permuter) ip6(dst, v []byte) []byte {
 	})
 }
 
-// bytes masks binary data of any length. Long data are changed by a key stream that depends on all of them: two values
-// become one as rarely as two digests are equal.
+// bytes masks binary data of any length. Long values are encrypted with a key stream derived from their hash, so
+// collisions are as unlikely as hash collisions.
 func (p *permuter) bytes(dst, v []byte) []byte {
 	if len(v) > 64 {
 		at := len(dst)

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// epoch is PostgreSQL's.
+// epoch is the PostgreSQL epoch.
 var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 const daySeconds = 86_400
 
-// date moves a day, counted from the epoch, within its year, so that ages and partitions by year stay as they are.
+// date masks days since the epoch. It preserves the year, so that ages and yearly partitions are unaffected.
 func (p *permuter) date(days int64) int64 {
 	if days == math.MaxInt64 || days == math.MinInt64 {
 		return days
@@ -46,7 +46,7 @@ func (p *permuter) seconds(s int64) int64 {
 	return p.date(days)*daySeconds + p.clock(rest)
 }
 
-// clock masks seconds since midnight. Midnight stays, also that of 24:00.
+// clock masks seconds since midnight. 00:00 and 24:00 are unchanged.
 func (p *permuter) clock(s int64) int64 {
 	switch {
 	case s == 0 || s >= daySeconds:
@@ -54,7 +54,7 @@ func (p *permuter) clock(s int64) int64 {
 	case s%60 == 0:
 		return 60 + 60*int64(p.number(ofNumber, uint64(s/60-1), daySeconds/60-1))
 	}
-	for { // whole minutes become whole minutes, and no others do
+	for { // cycle walking: only whole minutes map to whole minutes
 		if s = 1 + int64(p.number(ofNumber, uint64(s-1), daySeconds-1)); s%60 != 0 {
 			return s
 		}
@@ -76,14 +76,15 @@ func (p *permuter) micros(v int64) int64 {
 	return v
 }
 
-// fractionDigits masks the digits of a fraction in place and keeps how many of them count.
+// fractionDigits masks the digits of a fraction in place and preserves trailing zeros.
 func (p *permuter) fractionDigits(digits []byte) {
 	if short := bytes.TrimRight(digits, "0"); len(short) > 0 {
 		p.decimals(short, false, true)
 	}
 }
 
-// dayText masks a date, with or without a time, as the column of its type would be. Separator and zone stay.
+// dayText masks a date or timestamp in text format, with the same result as in a typed column. The separator and time
+// zone are preserved.
 func (p *permuter) dayText(dst, v []byte) []byte {
 	if len(v) == len(time.DateOnly) {
 		t, _ := time.Parse(time.DateOnly, string(v))
@@ -97,7 +98,7 @@ func (p *permuter) dayText(dst, v []byte) []byte {
 	}
 	fraction, zone := cutFraction(rest)
 	offset := zoneOffset(zone)
-	if t.Year() <= 1 || t.Year() >= 9999 { // which another zone could lead out of
+	if t.Year() <= 1 || t.Year() >= 9999 { // a zone offset could leave the four-digit year range
 		offset = 0
 	}
 	local := epoch.Unix() + p.seconds(t.Unix()-offset-epoch.Unix()) + offset
@@ -110,7 +111,7 @@ func (p *permuter) dayText(dst, v []byte) []byte {
 	return append(dst, zone...)
 }
 
-// clockText masks a time of day. Fraction and zone may follow.
+// clockText masks a time of day with an optional fraction and time zone.
 func (p *permuter) clockText(dst, v []byte) []byte {
 	layout := time.TimeOnly
 	if len(v) == 5 {
@@ -129,7 +130,7 @@ func (p *permuter) clockText(dst, v []byte) []byte {
 	return append(dst, zone...)
 }
 
-// cutFraction separates the point and its digits from the zone.
+// cutFraction splits the fractional seconds from the time zone.
 func cutFraction(v []byte) (fraction, zone []byte) {
 	n := 0
 	if len(v) > 0 && v[0] == '.' {
@@ -139,7 +140,7 @@ func cutFraction(v []byte) (fraction, zone []byte) {
 	return v[:n], v[n:]
 }
 
-// zoneOffset reads +02, +0230 and +02:30 in seconds; anything else is UTC.
+// zoneOffset parses +02, +0230 or +02:30 and returns seconds. Anything else counts as UTC.
 func zoneOffset(zone []byte) int64 {
 	for _, layout := range []string{"-07", "-0700", "-07:00", "-07:00:00"} {
 		if t, err := time.Parse(layout, string(zone)); err == nil {

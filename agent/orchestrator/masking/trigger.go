@@ -8,11 +8,11 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// triggerWords are common in the arguments of triggers, beside names of the schema and units of time.
+// triggerWords lists words that are common in trigger arguments, in addition to object names and time units.
 var triggerWords = []string{"true", "false", "on", "off", "null", "insert", "update", "delete", "truncate", "seq"}
 
-// triggerArgument masks an argument of a trigger's function if the trigger's table has masked columns: it may be one of
-// their values. Names stay, and so do all arguments of PostgreSQL's own functions, which take nothing else.
+// triggerArgument masks a trigger argument if the trigger's table has masked columns, because the argument may be one
+// of their values. Object names are kept. So are all arguments of built-in trigger functions, which accept only names.
 func (r *rewriter) triggerArgument(t lexer.Token) string {
 	original := r.sql[t.From:t.To]
 	masked := false
@@ -26,8 +26,8 @@ func (r *rewriter) triggerArgument(t lexer.Token) string {
 	return quoteLiteral(string(r.permuter.text(nil, []byte(t.Value))))
 }
 
-// Setting masks the value of a setting that an application has made up, which can be a name or a secret. PostgreSQL's own
-// have no dot in their names, or belong to its language.
+// Setting masks the value of a custom setting, which may be a name or a secret. Settings without a dot in their name
+// and plpgsql.* settings belong to PostgreSQL and are kept.
 func (m *Masker) Setting(name, value string) string {
 	if !strings.Contains(name, ".") || strings.HasPrefix(strings.ToLower(name), "plpgsql.") || m.speaksOfSchema(value) {
 		return value
@@ -35,7 +35,7 @@ func (m *Masker) Setting(name, value string) string {
 	return m.Mask("", "", value)
 }
 
-// speaksOfSchema reports whether a text consists of names, common words and small numbers.
+// speaksOfSchema reports whether a text consists only of object names, common words and small numbers.
 func (m *Masker) speaksOfSchema(text string) bool {
 	if count([]byte(text)).digits > 4 {
 		return false
@@ -45,7 +45,7 @@ func (m *Masker) speaksOfSchema(text string) bool {
 	})
 }
 
-// wordsOf gives the runs of letters in a text, in lower case.
+// wordsOf returns the runs of letters in a text, in lower case.
 func wordsOf(text string) []string {
 	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
 }

@@ -133,8 +133,8 @@ func TestErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]Error{
-		"forbidden": {403, "Forbidden", "exceeded quota: small"}, "elsewhere": {302, "Found", "the Kubernetes API answers Found"},
-		"proxy": {502, "Bad Gateway", "the Kubernetes API answers Bad Gateway"},
+		"forbidden": {403, "Forbidden", "exceeded quota: small"}, "elsewhere": {302, "Found", "the Kubernetes API returned Found"},
+		"proxy": {502, "Bad Gateway", "the Kubernetes API returned Bad Gateway"},
 	} {
 		err := c.Get(t.Context(), Resource{Version: "apps/v1", Plural: "statefulsets", Namespace: "n"}, name, nil)
 		if e := (*Error)(nil); !errors.As(err, &e) || *e != want || !Is(err, want.Reason) || Away(err) != (want.Code == 502) {
