@@ -169,7 +169,7 @@ func (p *phaseTimes) Handle(_ context.Context, r slog.Record) error {
 		}
 		if _, err := os.Stat(filepath.Join(p.dir, "postmaster.pid")); err == nil {
 			busy := serverTime(p.b, p.dir)
-			p.b.Logf("%-25s %5.2f s of processor time, %5.2f s", p.phase, (busy - p.busy).Seconds(),
+			p.b.Logf("%-25s %5.2f s of CPU time, %5.2f s", p.phase, (busy - p.busy).Seconds(),
 				time.Since(p.since).Seconds())
 			p.busy = busy
 		}

@@ -2,7 +2,7 @@ package planonly
 
 import (
 	"context"
-	_ "embed" // statements on catalogs
+	_ "embed" // for go:embed
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,25 +22,26 @@ var (
 	columnsSQL string
 )
 
-// Server is a server of our own whose database has the primary's schema and no rows.
+// Server is an agent-owned server whose database has the primary's schema and no rows.
 type Server struct {
-	Conn *pgx.Conn // a superuser's, to that database
+	Conn *pgx.Conn // superuser connection to that database
 	Dir  string    // the data directory
-	// SearchPath is where the statements' tables are found, in the form of SET; empty means "$user", public.
+	// SearchPath is the search_path for statements, in SET syntax. Empty means "$user", public.
 	SearchPath string
 }
 
-// Notice is what a client should read when it connects to the database. Only PostgreSQL 17 could say it by itself.
+// Notice is sent to clients when they connect. The server cannot send it itself before PostgreSQL 17.
 const Notice = "this instance has no rows: EXPLAIN shows the plans of its time, other statements find nothing"
 
-// guard is set for all sessions of the database. EXPLAIN works also for what a read-only transaction refuses, and a
-// scan of holes, which could read a terabyte of zeros, ends.
+// guard holds the defaults for all sessions. EXPLAIN of a write still works in a read-only transaction. The timeout
+// ends scans of the sparse files, which could read a terabyte of zeros.
 var guard = map[string]string{"default_transaction_read_only": "on", "statement_timeout": "30s"}
 
-// Apply gives the server the sizes and statistics, for good. It can be called again, while no other session uses the
-// database. Tables that the server lacks are left out, rows that it has are lost. From then on nobody should VACUUM,
-// ANALYZE or rewrite a table: it would be found empty, until the next Apply. Autovacuum is turned off, and sessions are
-// read-only until they ask for more.
+// Apply permanently installs relation sizes and statistics. It may be called again while no other session uses the
+// database. Tables that the server lacks are skipped, and existing rows are lost.
+//
+// Apply turns autovacuum off and makes sessions read-only by default. A later VACUUM, ANALYZE or table rewrite would
+// record the table as empty until the next Apply.
 func (s *Server) Apply(ctx context.Context, to Statistics) error {
 	var old []string
 	err := s.prepare(ctx)
@@ -50,7 +51,7 @@ func (s *Server) Apply(ctx context.Context, to Statistics) error {
 	if err == nil {
 		err = s.configure(ctx, to.Settings)
 	}
-	if err == nil { // nothing may be left to write into the old files
+	if err == nil { // flush dirty buffers before removing the old files
 		_, err = s.Conn.Exec(ctx, "CHECKPOINT")
 	}
 	for _, path := range old {
@@ -64,13 +65,13 @@ func (s *Server) Apply(ctx context.Context, to Statistics) error {
 	return nil
 }
 
-// prepare brings the first pages of indexes to disk and makes sure that nobody else changes files.
+// prepare flushes the index metapages to disk and disables autovacuum, so that nothing else changes the files.
 func (s *Server) prepare(ctx context.Context) error {
 	var block, segment string
 	err := s.Conn.QueryRow(ctx, "SELECT current_setting('block_size'), current_setting('segment_size')").
 		Scan(&block, &segment)
 	if err == nil && (block != "8192" || segment != "1GB") {
-		return fmt.Errorf("the server has pages of %s bytes and files of %s, not of 8192 and 1GB", block, segment)
+		return fmt.Errorf("the server has block size %s and segment size %s, but 8192 and 1GB are required", block, segment)
 	}
 	for _, sql := range []string{"ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()", "CHECKPOINT"} {
 		if err == nil {
@@ -80,7 +81,7 @@ func (s *Server) prepare(ctx context.Context) error {
 	return err
 }
 
-// configure sets what later sessions find: the primary's planner settings and the guard.
+// configure stores the primary's planner settings and the guard settings as database defaults.
 func (s *Server) configure(ctx context.Context, settings map[string]string) error {
 	all := maps.Clone(guard)
 	maps.Copy(all, settings)
@@ -94,8 +95,8 @@ func (s *Server) configure(ctx context.Context, settings map[string]string) erro
 	return err
 }
 
-// try gives the server the statistics within a transaction. With look, it calls that and takes all back; no other
-// session notices. Without, it returns the files that are no longer used.
+// try installs the statistics in a transaction. If look is not nil, try calls it and rolls back, so other sessions see
+// no change. Otherwise try commits and returns the files that are no longer used.
 func (s *Server) try(ctx context.Context, to Statistics, look func(pgx.Tx) error) (old []string, err error) {
 	tx, err := s.Conn.BeginTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadWrite})
 	if err != nil {
@@ -160,7 +161,7 @@ type size struct {
 	Pages      int64   `json:"pages"`
 	Rows       float64 `json:"rows"`
 	AllVisible int64   `json:"all_visible"`
-	levels     int     // of a B-tree; -1 = leave it as it is
+	levels     int     // B-tree height; -1 leaves it unchanged
 	from       *storage
 }
 
@@ -170,7 +171,7 @@ type column struct {
 	Column
 }
 
-// match finds the relations that the statistics speak of.
+// match maps the statistics to the server's relations.
 func match(all []storage, to Statistics) (sizes []size, columns []column) {
 	type key struct {
 		schema, table, index string
@@ -205,7 +206,7 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 	return sizes, columns
 }
 
-// store writes the catalogs.
+// store updates pg_class and pg_statistic.
 func store(ctx context.Context, tx pgx.Tx, sizes []size, columns []column) error {
 	for _, step := range []struct {
 		sql  string

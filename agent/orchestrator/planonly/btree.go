@@ -6,28 +6,28 @@ import (
 	"math"
 )
 
-// pageSize is PostgreSQL's default, which Apply checks.
+// pageSize is PostgreSQL's default block size, which Apply verifies.
 const pageSize = 8192
 
-// Offsets in a page and in the first page of a B-tree (storage/bufpage.h, access/nbtree.h).
+// Layout of pages and of the B-tree metapage (storage/bufpage.h, access/nbtree.h).
 const (
 	headerSize     = 24
 	specialSize    = 16
 	metaMagic      = 0x053162
-	metaRoot       = headerSize + 8 // then level, fast root and its level
+	metaRoot       = headerSize + 8 // followed by level, fastroot and fastlevel
 	flagLeaf       = 1
 	flagRoot       = 2
-	pivot          = 0x2000 // INDEX_ALT_TID_MASK: a tuple that separates pages
+	pivot          = 0x2000 // INDEX_ALT_TID_MASK: marks a pivot tuple
 	pivotSize      = 8
 	layoutVersion  = 4
 	linePointerLen = 4
 )
 
-// tree gives the first pages of an empty B-tree of a height above its leaves: the planner counts the levels that a scan
-// descends, and may look for the lowest and highest key. meta is the first page of an empty index.
+// tree returns the pages of an empty B-tree with the given height above its leaves. The planner charges for each level
+// and may descend the tree to find the lowest and highest keys. meta is the metapage of an empty index.
 func tree(meta []byte, height int, checksums bool) ([]byte, error) {
 	if len(meta) < pageSize || binary.LittleEndian.Uint32(meta[headerSize:]) != metaMagic {
-		return nil, fmt.Errorf("not the first page of a B-tree")
+		return nil, fmt.Errorf("not a B-tree metapage")
 	}
 	pages := make([]byte, (height+2)*pageSize)
 	copy(pages, meta[:pageSize])
@@ -48,8 +48,8 @@ func tree(meta []byte, height int, checksums bool) ([]byte, error) {
 	return pages, nil
 }
 
-// treePage fills a page that is the only one of its level. Above the leaves it has one entry, which leads to child and
-// has no key, as the first entry of a level always has.
+// treePage fills in the only page of a level. An internal page has one downlink to child. Like the first downlink of
+// any level, it has no key.
 func treePage(page []byte, level, child uint32, root bool) {
 	put16, put32 := binary.LittleEndian.PutUint16, binary.LittleEndian.PutUint32
 	lower, upper := headerSize, pageSize-specialSize
@@ -77,7 +77,7 @@ func treePage(page []byte, level, child uint32, root bool) {
 	put16(special[12:], flags)
 }
 
-// seeds are the start values of the 32 sums of a page's checksum (storage/checksum_impl.h).
+// seeds holds the initial values of the 32 partial page checksums (storage/checksum_impl.h).
 var seeds = [32]uint32{
 	0x5B1F36E9, 0xB8525960, 0x02AB50AA, 0x1DE66D2A, 0x79FF467A, 0x9BB9F8A3, 0x217E7CD2, 0x83E13D2C,
 	0xF8D4474F, 0xE39EB970, 0x42C6AE16, 0x993216FA, 0x7B093B5D, 0x98DAFF3C, 0xF718902A, 0x0B1C9CDB,
@@ -85,7 +85,7 @@ var seeds = [32]uint32{
 	0x783125BB, 0x6CA8EAA2, 0xE407EAC6, 0x4B5CFC3E, 0x9FBF8C76, 0x15CA20BE, 0xF2CA9FD3, 0x959BD756,
 }
 
-// checksum is PostgreSQL's: 32 interleaved FNV-1a hashes over words, with the page's own checksum as zero.
+// checksum computes PostgreSQL's page checksum: 32 interleaved FNV-1a hashes, with the checksum field treated as zero.
 func checksum(page []byte, block uint32) uint16 {
 	sums := seeds
 	add := func(i int, v uint32) {
@@ -109,8 +109,8 @@ func checksum(page []byte, block uint32) uint16 {
 	return uint16((all^block)%65535 + 1)
 }
 
-// leafBytes is how much room an entry of a leaf takes with its line pointer, for keys of a width in bytes that each
-// stand for so many rows. From version 13 on, equal keys are stored once, with a list of up to 132 rows.
+// leafBytes returns the leaf space per row, including the line pointer, for keys of width bytes that each occur
+// duplicates times. Since PostgreSQL 13, deduplication stores equal keys once, with a posting list of up to 132 rows.
 func leafBytes(width, duplicates float64, deduplicated bool) float64 {
 	const rowsInList, rowID = 132, 6
 	key := align(8+width) + linePointerLen
@@ -122,7 +122,7 @@ func leafBytes(width, duplicates float64, deduplicated bool) float64 {
 
 func align(n float64) float64 { return math.Ceil(n/8) * 8 }
 
-// height is the number of levels above the leaves of a B-tree, -1 for one that has only its first page.
+// height returns the number of levels above the leaves of a B-tree, or -1 if it has only a metapage.
 func height(pages int64, width float64) int {
 	if pages < 2 {
 		return -1

@@ -2,7 +2,7 @@ package planonly
 
 import (
 	"context"
-	_ "embed" // the function that explains
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"math"
@@ -16,32 +16,32 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Statement is a text of pg_stat_statements, in which $1, $2 stand for constants, and how often it runs.
+// Statement is a normalized query text from pg_stat_statements, with its load.
 type Statement struct {
 	Text  string
-	Rate  float64 // calls in a second
-	Share float64 // of the primary's execution time
+	Rate  float64 // calls per second
+	Share float64 // fraction of the primary's execution time
 }
 
-// Change compares a statement's generic plans of two times.
+// Change compares a statement's generic plans at two times.
 type Change struct {
 	Statement         string
-	PlanNow, PlanThen string // a step a line; equal for plans of the same shape
+	PlanNow, PlanThen string // one node per line; equal if the plans have the same shape
 	CostNow, CostThen float64
-	FlipsAt           time.Time // the day from which the plan has another shape; zero if it keeps its own
+	FlipsAt           time.Time // the day on which the plan's shape changes; zero if it does not
 	What              string    // such as "Index Scan on orders_pkey -> Seq Scan on orders", or how much the cost grows
 	Skipped           string    // why the statement has no plan; then only Statement is set
-	Utility           bool      // it is no query, so that it has no plan anywhere
+	Utility           bool      // a utility statement, which never has a plan
 	Share             float64   // as in Statement
 }
 
 //go:embed sql/explain.sql
 var explainSQL string
 
-// notable is by which factor a cost changes before it is worth a word.
+// notable is the smallest factor of cost change that is reported.
 const notable = 1.2
 
-// Outlook is what Changes looks at.
+// Outlook is the input of Changes.
 type Outlook struct {
 	From       Statistics
 	Until      time.Time
@@ -49,9 +49,10 @@ type Outlook struct {
 	Statements []Statement
 }
 
-// Changes says how the plans of statements change until a later time, and when. Those that add most cost in a second
-// come first, those without a plan last. The server's own statistics stay, and other sessions notice nothing. Plans are
-// those of a role that may read and write all rows. One that changes and later changes back is not noticed.
+// Changes reports how and when the plans of statements change until o.Until. The result is ordered by added cost per
+// second, highest first, with unplannable statements last. Statements are planned as a role that may read and write all
+// rows. A plan that changes and then changes back is not detected. The server's statistics and other sessions are not
+// affected.
 func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 	if err := s.prepare(ctx); err != nil {
 		return nil, fmt.Errorf("compare plans: %w", err)
@@ -87,7 +88,7 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 	return c.ranked(), nil
 }
 
-// Coverage says how much of the load a comparison of plans has seen.
+// Coverage describes how much of the load a plan comparison covered.
 func Coverage(changes []Change) string {
 	planned, unplanned, share := 0, 0, 0.0
 	for _, c := range changes {
@@ -101,17 +102,17 @@ func Coverage(changes []Change) string {
 		planned, planned+unplanned, 100*share, unplanned)
 }
 
-// comparison is one call of Changes.
+// comparison holds the state of one call of Changes.
 type comparison struct {
 	Outlook
 	server   *Server
-	prepared []string // what PREPARE accepts, by statement
+	prepared []string // SQL for PREPARE, by statement
 	now      []node
 	changes  []Change
-	used     map[string]bool // names of tables in plans; empty until all are known
+	used     map[string]bool // tables that occur in plans; empty until all are known
 }
 
-// understand makes the statements runnable and lists those for which it works.
+// understand rewrites the statements for PREPARE and returns the indexes of the usable ones.
 func (c *comparison) understand() []int {
 	var all []int
 	for i, s := range c.Statements {
@@ -130,7 +131,7 @@ func (c *comparison) understand() []int {
 	return all
 }
 
-// search halves the time in which plans change, until it is a day.
+// search bisects the time range to find the day on which each plan changes.
 func (c *comparison) search(ctx context.Context, from, until time.Time, statements []int) error {
 	const day = 24 * time.Hour
 	if len(statements) == 0 {
@@ -161,7 +162,7 @@ func (c *comparison) search(ctx context.Context, from, until time.Time, statemen
 	return c.search(ctx, middle, until, late)
 }
 
-// plans explains statements as of a time. One that cannot be explained is noted and left out.
+// plans explains statements with the statistics projected to a time. A statement that fails is marked as skipped.
 func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) (map[int]node, error) {
 	to := c.From
 	if at.After(c.From.At) {
@@ -191,7 +192,6 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 	return out, err
 }
 
-// reason is PostgreSQL's message.
 func reason(err error) string {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
@@ -200,7 +200,7 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// session sets what the statements would find on the primary.
+// session applies the primary's search_path and planner settings.
 func (c *comparison) session(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, explainSQL); err != nil {
 		return err
@@ -221,7 +221,7 @@ func (c *comparison) session(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// explain gives a statement's generic plan. An error leaves the transaction as it was.
+// explain returns a statement's generic plan. It uses a savepoint, so an error does not abort the transaction.
 func explain(ctx context.Context, tx pgx.Tx, sql string) (node, error) {
 	inner, err := tx.Begin(ctx)
 	if err != nil {
@@ -235,7 +235,7 @@ func explain(ctx context.Context, tx pgx.Tx, sql string) (node, error) {
 	return parsePlan(answer)
 }
 
-// ranked sorts by what a change costs in all.
+// ranked sorts the changes by added cost per second.
 func (c *comparison) ranked() []Change {
 	order := make([]int, len(c.changes))
 	for i := range order {

@@ -5,27 +5,27 @@ import (
 	"slices"
 )
 
-// move is how the values of a column change until the horizon.
+// move describes how the values of a column change until the horizon.
 type move struct {
-	distinct float64 // factor of the number of distinct values
-	old      float64 // share of the later rows that have values of now
-	kept     float64 // share of the rows of now that are still there; the oldest go first
-	from, to float64 // where the new values lie; NaN if they lie as those of now
-	parents  bool    // the values are keys of parents, and new parents have as many rows as those of now
-	lasting  bool    // the parents go on getting children, so the most common ones keep their shares
-	days     bool    // the values are days
+	distinct float64 // growth factor of the number of distinct values
+	old      float64 // fraction of the future rows that have today's values
+	kept     float64 // fraction of today's rows that remain; the oldest are deleted first
+	from, to float64 // range of the new values; NaN if they follow today's distribution
+	parents  bool    // foreign key; new parents get as many children as today's
+	lasting  bool    // old parents keep gaining children, so common values keep their frequencies
+	days     bool    // the column has type date
 }
 
-// stays is the move of categories and measures.
+// stays returns the move for a column whose distribution does not change.
 func stays() *move { return &move{distinct: 1, old: 1, kept: 1, from: math.NaN()} }
 
-// move finds out how a column's values change.
+// move classifies a column and caches the result.
 func (p *projector) move(t *Table, c *Column) *move {
 	key := [3]string{t.Schema, t.Name, c.Name}
 	if m := p.moves[key]; m != nil {
 		return m
 	}
-	p.moves[key] = stays() // what refers to itself in the end
+	p.moves[key] = stays() // breaks reference cycles
 	m := p.reference(t, c)
 	if m == nil {
 		m = p.clock(t, c)
@@ -40,9 +40,9 @@ func (p *projector) move(t *Table, c *Column) *move {
 	return m
 }
 
-// reference follows the parent's column, as the replay of an instance with rows does. If the values lie in the order of
-// the rows, parents get their children while they are young, and new parents have as many as those of now. Otherwise
-// popular parents stay popular.
+// reference derives the move of a foreign key from the parent column, consistently with how full instances generate
+// rows. If the values correlate with the row order, parents get their children soon after they are created, and new
+// parents get as many as today's. Otherwise popular parents stay popular.
 func (p *projector) reference(t *Table, c *Column) *move {
 	for _, r := range t.References {
 		i := slices.Index(r.Columns, c.Name)
@@ -70,8 +70,8 @@ func (p *projector) reference(t *Table, c *Column) *move {
 	return nil
 }
 
-// clock is the move of a time that goes on: its highest value is near the present or after it. Rows that are added at
-// the same rate as before, but not seen in the count, have taken the place of the oldest.
+// clock returns the move of an advancing timestamp, whose maximum is near or after the present. If rows keep arriving
+// at the past rate but the row count grows less, the new rows replace the oldest.
 func (p *projector) clock(t *Table, c *Column) *move {
 	if scales[c.Type].layout == "" {
 		return nil
@@ -101,7 +101,8 @@ func (p *projector) clock(t *Table, c *Column) *move {
 	return m
 }
 
-// key is the move of unique values. Numbers go on after the highest; of others nothing is known but their count.
+// key returns the move of a unique column. Integers continue after the maximum. For other types only the distinct count
+// changes.
 func (p *projector) key(t *Table, c *Column) *move {
 	if c.Distinct > -0.999*(1-c.NullFraction) && !t.unique(c.Name) {
 		return nil
@@ -118,15 +119,15 @@ func (p *projector) key(t *Table, c *Column) *move {
 	return m
 }
 
-// unique reports whether a column alone is a key.
+// unique reports whether a column has a single-column unique index.
 func (t *Table) unique(column string) bool {
 	return slices.ContainsFunc(t.Indexes, func(x Index) bool {
 		return x.Unique && len(x.Columns) == 1 && x.Columns[0] == column
 	})
 }
 
-// drawn is the move of everything else. Few values are categories and stay. Many are taken as drawn at random from a
-// range that is larger than what was seen, unless they lie in the order of the rows: such numbers go on.
+// drawn returns the move of any other column. A column with few distinct values keeps them. Otherwise the values are
+// modeled as random draws from a larger set, except that integers that correlate with the row order keep increasing.
 func (p *projector) drawn(t *Table, c *Column) *move {
 	m := stays()
 	now, then := p.rows(t)
@@ -145,8 +146,8 @@ func (p *projector) drawn(t *Table, c *Column) *move {
 	return m
 }
 
-// draws is how many draws were made for each possible value if that share of the draws was distinct: the solution x of
-// (1 - exp(-x)) / x = share.
+// draws returns the number of random draws per possible value at which the given share of the draws is distinct. It
+// solves (1 - exp(-x)) / x = share for x.
 func draws(share float64) float64 {
 	low, high := 1e-9, 1e3
 	for range 60 {
@@ -187,7 +188,7 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 	later := all.youngest(m.kept, m.old*(1-c.NullFraction))
 	later = append(later, stretch{m.from, m.to, (1 - m.old) * (1 - c.NullFraction)})
 	s := scales[c.Type]
-	for _, v := range out.Common { // the histogram is of the others
+	for _, v := range out.Common { // the histogram excludes the most common values
 		x, _ := s.parse(v)
 		later = slices.DeleteFunc(later, func(r stretch) bool { return r.from == x && r.to == x })
 	}

@@ -2,7 +2,7 @@ package planonly
 
 import (
 	"context"
-	_ "embed" // statements on catalogs
+	_ "embed" // for go:embed
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
@@ -22,26 +22,26 @@ var (
 	fillExtendedSQL string
 )
 
-// Extended are statistics on several columns. Those on expressions and lists of most common values are not among them:
-// a list holds values in the server's own binary form.
+// Extended holds extended statistics on several columns. Expression statistics and MCV lists are not supported, because
+// such a list stores values in the server's binary format.
 type Extended struct {
 	Schema       string   `json:"schema"`
 	Name         string   `json:"name"`
 	Inherited    bool     `json:"inherited,omitempty"`
-	Numbers      []int    `json:"numbers"` // of the columns in the table that Distinct and Dependencies speak of
+	Numbers      []int    `json:"numbers"` // attribute numbers used in Distinct and Dependencies
 	Columns      []string `json:"columns"`
 	Distinct     string   `json:"distinct,omitempty"`     // such as {"1, 2": 30}
 	Dependencies string   `json:"dependencies,omitempty"` // such as {"1 => 2": 1.000000}
 }
 
-// combination is what is known of several columns: how many distinct combinations they have, or how far the last one
-// depends on the others.
+// combination is one entry of extended statistics: the distinct count of a column group, or the degree to which its
+// last column depends on the others.
 type combination struct {
 	columns []int
 	value   float64
 }
 
-// combinations reads PostgreSQL's text form in a fixed order.
+// combinations parses PostgreSQL's text format and returns the entries in a fixed order.
 func combinations(text string) ([]combination, error) {
 	if text == "" {
 		return nil, nil
@@ -71,13 +71,14 @@ func combinations(text string) ([]combination, error) {
 	return out, nil
 }
 
-// Marks of the two stored forms (statistics/statistics.h). Dependencies count their columns in 16 bits, not 32.
+// Magic numbers of the two serialized formats (statistics/statistics.h). Dependencies store their column count in 16
+// bits, not 32.
 const (
 	distinctMagic   = 0xA352BFA4
 	dependencyMagic = 0xB4549A2C
 )
 
-// stored gives combinations in PostgreSQL's stored form, with the numbers that the columns have in this server.
+// stored serializes combinations in PostgreSQL's binary format, using this server's attribute numbers.
 func stored(magic uint32, all []combination, number map[int]int) []byte {
 	if len(all) == 0 {
 		return nil
@@ -97,7 +98,7 @@ func stored(magic uint32, all []combination, number map[int]int) []byte {
 	return out
 }
 
-// project lets the combinations grow as the column with the largest growth does. Dependencies stay.
+// project scales the distinct counts by the growth of the fastest-growing column. Dependencies are unchanged.
 func (x Extended) project(now, then *Table, rows float64) Extended {
 	all, err := combinations(x.Distinct)
 	if err != nil || len(all) == 0 {
@@ -170,7 +171,7 @@ func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
 	return err
 }
 
-// row numbers the columns as the server does: the primary counts those that were dropped.
+// row converts x to this server's attribute numbers, which differ from the primary's if columns were dropped there.
 func (x Extended) row(ctx context.Context, tx pgx.Tx, t Table) (extended, error) {
 	out := extended{Schema: x.Schema, Name: x.Name, Inherited: x.Inherited}
 	rows, err := tx.Query(ctx, `SELECT a.attname::text, a.attnum FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid

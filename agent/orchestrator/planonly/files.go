@@ -15,13 +15,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// segmentPages is how many pages one file of a relation holds, by PostgreSQL's default, which Apply checks.
+// segmentPages is the number of pages per segment file. It is PostgreSQL's default, which Apply verifies.
 const segmentPages = 1 << 30 / pageSize
 
-// headPages is how much of an index without rows is copied. Of those that are no B-trees, a hash index has the most.
+// headPages is the number of pages copied from an empty index other than a B-tree. Hash indexes need the most.
 const headPages = 64
 
-// storage is a relation of the server and the file that it gets.
+// storage is a relation on the server, with the number of its new file.
 type storage struct {
 	OID                  uint32
 	Schema, Table, Index string
@@ -30,7 +30,7 @@ type storage struct {
 	File                 uint32
 }
 
-// relations lists what has files.
+// relations lists the relations that have files.
 func relations(ctx context.Context, tx pgx.Tx) ([]storage, error) {
 	rows, err := tx.Query(ctx, storageSQL)
 	if err != nil {
@@ -39,12 +39,12 @@ func relations(ctx context.Context, tx pgx.Tx) ([]storage, error) {
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[storage])
 }
 
-// path is the new file's, beside the present one.
+// path returns the path of the new file, in the directory of the current one.
 func (s *storage) path() string {
 	return filepath.Join(filepath.Dir(s.Path), strconv.FormatUint(uint64(s.File), 10))
 }
 
-// lay creates the files of a relation: the first pages, then a hole.
+// lay creates the sparse segment files of a relation. Only the first pages of an index hold data.
 func lay(dir string, s *storage, pages int64, levels int, checksums bool) error {
 	var head []byte
 	old := filepath.Join(dir, s.Path)
@@ -81,7 +81,7 @@ func lay(dir string, s *storage, pages int64, levels int, checksums bool) error 
 	return nil
 }
 
-// firstPages reads the beginning of an index without the hole that may follow.
+// firstPages reads the beginning of an index, without trailing zero pages.
 func firstPages(path string, pages int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -93,7 +93,7 @@ func firstPages(path string, pages int64) ([]byte, error) {
 	return head[:min(len(head), (used+pageSize-1)/pageSize*pageSize)], err
 }
 
-// hole creates a file of a size that occupies no more than its head, and that belongs to whom the model belongs to.
+// hole creates a sparse file that begins with head and has the same owner as model.
 func hole(name string, model fs.FileInfo, size int64, head []byte) error {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -109,7 +109,7 @@ func hole(name string, model fs.FileInfo, size int64, head []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// remove deletes a relation's files: all segments, and the maps of free space and visibility.
+// remove deletes all segments of a relation, including the free space and visibility maps.
 func remove(dir, path string) error {
 	if path == "" {
 		return nil

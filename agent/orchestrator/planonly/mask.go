@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// hide masks all values. A histogram must be in order again afterwards, which the primary itself decides.
+// hide masks all values in the statistics. The server behind tx sorts the masked histograms again.
 func hide(ctx context.Context, tx pgx.Tx, tables []Table, mask Mask) error {
 	for i := range tables {
 		t := &tables[i]
@@ -36,17 +36,17 @@ func hide(ctx context.Context, tx pgx.Tx, tables []Table, mask Mask) error {
 	return nil
 }
 
-// hideColumn masks the values of a column, each list of which has a type and an order of its own.
+// hideColumn masks each list of values in a column's statistics, with the type and order that the list requires.
 func hideColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) string) error {
 	element, isArray := strings.CutSuffix(c.Type, "[]")
 	order := "v"
-	if !isArray { // words of a text for search, which PostgreSQL finds by their lengths first
+	if !isArray { // tsvector lexemes, which PostgreSQL sorts by length first
 		element, order = "text", `octet_length(t), t COLLATE "C"`
 	}
 	for _, list := range []struct {
 		values      *[]string
 		kind, order string
-		numbers     *[]float64 // of the values, in the same order
+		numbers     *[]float64 // frequencies, parallel to values
 	}{{&c.Common, c.Type, "n", &c.CommonFreqs}, {&c.Histogram, c.Type, "v", nil},
 		{&c.Elements, element, order, &c.ElementFreqs}, {&c.RangeBounds, c.Type, "v", nil}} {
 		masked := slices.Clone(*list.values)
@@ -80,8 +80,8 @@ func hideColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) s
 	return nil
 }
 
-// valid gives values in the type's own form and in an order, with their places before, from 1. It gives nothing if one
-// of them is not of that type.
+// valid normalizes and sorts values as the given type, and returns their original one-based positions. It returns
+// nothing if any value is invalid for the type.
 func valid(ctx context.Context, tx pgx.Tx, values []string, kind,
 	order string) (out []string, places []int, err error) {
 	inner, err := tx.Begin(ctx)

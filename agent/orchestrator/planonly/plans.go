@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// node is a step of a plan, as far as it makes the plan's shape.
+// node holds the fields of a plan node that determine the plan's shape.
 type node struct {
 	Type     string  `json:"Node Type"`
 	Parallel bool    `json:"Parallel Aware"`
@@ -21,7 +21,7 @@ type node struct {
 	Plans    []node  `json:"Plans"`
 }
 
-// parsePlan reads the answer of EXPLAIN (FORMAT JSON).
+// parsePlan parses the output of EXPLAIN (FORMAT JSON).
 func parsePlan(answer []byte) (node, error) {
 	var plans []struct{ Plan node }
 	if err := json.Unmarshal(answer, &plans); err != nil || len(plans) != 1 {
@@ -30,7 +30,7 @@ func parsePlan(answer []byte) (node, error) {
 	return plans[0].Plan, nil
 }
 
-// String is the step in EXPLAIN's words.
+// String describes the node in the style of EXPLAIN.
 func (n *node) String() string {
 	out := n.Type
 	switch {
@@ -57,7 +57,7 @@ func (n *node) String() string {
 	return out
 }
 
-// text is the whole plan, a step a line. Plans of the same shape have the same text.
+// text returns the plan with one node per line. Plans of the same shape have the same text.
 func (n *node) text() string {
 	var b strings.Builder
 	n.write(&b, 0)
@@ -71,7 +71,7 @@ func (n *node) write(b *strings.Builder, depth int) {
 	}
 }
 
-// scans lists how each table is read, by its alias, and steps all other steps.
+// scans collects the scan of each table, by alias, in into, and all other nodes in steps.
 func (n *node) scans(into map[string]string, steps *[]string) {
 	if n.Alias != "" {
 		into[n.Alias] = n.String()
@@ -111,8 +111,7 @@ func (n *node) relations(to map[string]bool) {
 	}
 }
 
-// difference says in a few words what is new in a plan: the tables that are read in another way, else the steps that
-// were replaced.
+// difference summarizes a plan change: the changed scans, or else the replaced nodes.
 func difference(now, then *node) string {
 	if now.text() == then.text() {
 		return ""
@@ -143,7 +142,7 @@ func difference(now, then *node) string {
 	return "another order of steps"
 }
 
-// without lists what the first has more of than the second.
+// without returns the multiset difference of all and others.
 func without(all, others []string) []string {
 	others = slices.Clone(others)
 	var left []string

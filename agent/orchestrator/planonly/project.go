@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Projection is what is expected of a time.
+// Projection holds the expected row counts at a future time.
 type Projection struct {
 	At time.Time
-	// Rows of tables by name, schema.table. A partition that is missing grows with its parent, another table keeps its
+	// Rows is keyed by schema.table. An unlisted partition grows with its parent; any other unlisted table keeps its
 	// rows.
 	Rows map[string]float64
 }
 
-// Project gives the statistics that ANALYZE would find at a later time. New rows are taken to be like those of now:
-// they have new keys, times up to the horizon, and new parents in proportion.
+// Project returns the statistics that ANALYZE would compute at a later time. New rows are assumed to resemble today's,
+// with new keys, timestamps up to the horizon, and proportionally many new parents.
 func (s Statistics) Project(to Projection) Statistics {
 	p := &projector{from: s, to: to, tables: map[[2]string]*Table{}, moves: map[[3]string]*move{}}
 	for i := range s.Tables {
@@ -27,7 +27,6 @@ func (s Statistics) Project(to Projection) Statistics {
 	return out
 }
 
-// projector holds one projection.
 type projector struct {
 	from   Statistics
 	to     Projection
@@ -35,7 +34,7 @@ type projector struct {
 	moves  map[[3]string]*move
 }
 
-// rows are a table's now and then.
+// rows returns a table's current and projected row counts.
 func (p *projector) rows(t *Table) (now, then float64) {
 	now = math.Max(t.Size.Rows, 0)
 	if given, ok := p.to.Rows[t.Relation()]; ok && !t.Partitioned {
@@ -54,7 +53,7 @@ func (p *projector) rows(t *Table) (now, then float64) {
 	return now, now
 }
 
-// partitioned adds up the partitions.
+// partitioned sums the row counts of the partitions.
 func (p *projector) partitioned(t *Table) (now, then float64) {
 	for i := range p.from.Tables {
 		child := &p.from.Tables[i]
@@ -66,7 +65,7 @@ func (p *projector) partitioned(t *Table) (now, then float64) {
 	return now, then
 }
 
-// growth is by which factor the rows of a table grow.
+// growth returns the growth factor of a table's row count.
 func (p *projector) growth(t *Table) float64 {
 	now, then := p.rows(t)
 	if now == 0 {
@@ -106,7 +105,7 @@ func (p *projector) table(t *Table) Table {
 	return out
 }
 
-// only gives the tables with these names and those that they are partitions of.
+// only returns the named tables and their ancestors.
 func (s Statistics) only(names map[string]bool) []Table {
 	tables, wanted := map[[2]string]*Table{}, map[[2]string]bool{}
 	for i := range s.Tables {
@@ -130,7 +129,7 @@ func (s Statistics) only(names map[string]bool) []Table {
 	return out
 }
 
-// heap keeps the rows per page and the share of pages that are all visible.
+// heap projects a table's size, preserving the rows per page and the all-visible fraction.
 func heap(t *Table, now, then float64) Size {
 	if then == now {
 		return t.Size
@@ -142,8 +141,8 @@ func heap(t *Table, now, then float64) Size {
 	return out
 }
 
-// density is how many rows a full page has. The last page of a small table is partly empty, so that the width of the
-// rows tells more.
+// density returns the number of rows in a full page. For a small table the row width is the better guide, because its
+// last page is partly empty.
 func (t *Table) density(rows float64) float64 {
 	width := rowHeader
 	for _, c := range t.Columns {
@@ -168,10 +167,10 @@ func (t *Table) density(rows float64) float64 {
 
 const (
 	rowHeader    = 24.0
-	unknownWidth = 64.0 // of a table whose columns have no statistics
+	unknownWidth = 64.0 // row width of a table without column statistics
 )
 
-// indexSize projects an index by the room that its keys take, which depends on how many rows share one.
+// indexSize projects an index size from the space of its keys, which depends on the number of duplicates.
 func indexSize(t *Table, x *Index, then *Table, xThen *Index) Size {
 	now := float64(t.Size.Rows)
 	out := Size{Rows: x.Size.Rows}
@@ -192,8 +191,8 @@ func indexSize(t *Table, x *Index, then *Table, xThen *Index) Size {
 	return out
 }
 
-// Bloat returns the size of a B-tree index as a multiple of the size that it would have after REINDEX. It returns 1 for
-// other indexes, and for those that are too small to tell.
+// Bloat returns the size of a B-tree index as a multiple of its size after REINDEX. It returns 1 for other indexes and
+// for very small ones.
 func (t *Table) Bloat(x *Index) float64 {
 	if x.Method != "btree" || x.Size.Pages <= 10 || x.Size.Rows == 0 {
 		return 1
@@ -201,7 +200,7 @@ func (t *Table) Bloat(x *Index) float64 {
 	return float64(x.Size.Pages) / btreePages(t, x, x.Size.Rows)
 }
 
-// btreePages is the size of a newly built index: its first page, leaves filled to 90 %, and the levels above.
+// btreePages returns the size of a newly built index: the metapage, leaves filled to 90%, and the internal pages.
 func btreePages(t *Table, x *Index, rows float64) float64 {
 	if rows == 0 {
 		return 1
@@ -211,7 +210,7 @@ func btreePages(t *Table, x *Index, rows float64) float64 {
 	return 1 + leaves*(1+(align(8+width)+linePointerLen)/(0.7*pageSize))
 }
 
-// rowBytes is the average room that a row takes in an index.
+// rowBytes returns the average index space per row.
 func (t *Table) rowBytes(x *Index, rows, width float64) float64 {
 	distinct, common := t.keys(x, rows)
 	if common == nil { // several columns
@@ -227,7 +226,7 @@ func (t *Table) rowBytes(x *Index, rows, width float64) float64 {
 	return bytes + rest*leafBytes(width, rest*rows/others, x.Deduplicated)
 }
 
-// keys is how many distinct keys an index has, and the column if it has only one.
+// keys returns the number of distinct keys in an index, and the column of a single-column index.
 func (t *Table) keys(x *Index, rows float64) (distinct float64, only *Column) {
 	distinct = 1
 	var columns []*Column
@@ -262,7 +261,7 @@ func (t *Table) keyWidth(x *Index) float64 {
 	return width
 }
 
-// column finds the statistics of a column, with those of child tables if there are no others.
+// column returns a column's statistics. It uses inherited statistics only if there are no others.
 func (t *Table) column(name string) *Column {
 	var found *Column
 	for i := range t.Columns {

@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// ANALYZE reads a sample, from which it lists the most common values and estimates the number of distinct ones. What it
-// would find later is not what is there, but what this file computes.
+// ANALYZE derives the most common values and the distinct count from a sample, so its results differ from the true
+// distribution. This file models that sampling.
 
-// sampled is how many rows ANALYZE reads, and listed how many values it lists, at the default statistics target.
+// ANALYZE's sample size and MCV list length at the default statistics target.
 const (
 	sampled = 30000
 	listed  = 100
 )
 
-// keepCommon projects the most common values. Those of short-lived parents have company: for each hot parent of now there are as
-// many as the parents have multiplied by, and the list takes the hottest of all. The keys of new ones are not known, so
-// numbers between the new keys stand in for them.
+// keepCommon projects the most common values. For a foreign key to short-lived parents, the number of hot parents grows
+// with the parent table, and the list keeps the hottest. The keys of new parents are unknown, so evenly spaced values
+// in the new key range represent them.
 func (c *Column) keepCommon(now *Column, m *move) {
 	if m.lasting {
 		c.Common, c.CommonFreqs = slices.Clone(now.Common), slices.Clone(now.CommonFreqs)
@@ -30,7 +30,7 @@ func (c *Column) keepCommon(now *Column, m *move) {
 	}
 	s := scales[c.Type]
 	invent := m.parents && s.whole && !math.IsNaN(m.from)
-	var due float64 // places in the list that copies take
+	var due float64 // list entries allotted so far
 	step := (m.to - m.from) / float64(size+1)
 	for i, value := range now.Common {
 		if due+1 > float64(size) {
@@ -46,7 +46,7 @@ func (c *Column) keepCommon(now *Column, m *move) {
 	}
 }
 
-// addDays lists the last of the new days, which have equal shares, among the most common values.
+// addDays adds the latest new days, which have equal frequencies, to the most common values.
 func (c *Column) addDays(m *move) {
 	const day = 86400
 	days := math.Floor((m.to - m.from) / day)
@@ -71,7 +71,7 @@ func (c *Column) addDays(m *move) {
 	c.Common, c.CommonFreqs = c.Common[:n], c.CommonFreqs[:n]
 }
 
-// setDistinct stores a number of distinct values as ANALYZE does: as a share of the rows if it is large.
+// setDistinct stores a distinct count like ANALYZE: a large count becomes a negative fraction of the rows.
 func (c *Column) setDistinct(distinct, rows float64) {
 	c.Distinct = math.Round(distinct)
 	if distinct > 0.1*rows {
@@ -79,8 +79,8 @@ func (c *Column) setDistinct(distinct, rows float64) {
 	}
 }
 
-// estimate is how many distinct keys of parents ANALYZE would find: from a sample of a large table it finds too few
-// when some are much hotter than others. It has the estimator of Haas and Stokes (compute_scalar_stats in analyze.c).
+// estimate returns the distinct count that ANALYZE would estimate for a foreign key. ANALYZE underestimates skewed
+// columns of large tables. It uses the Haas and Stokes estimator (compute_scalar_stats in analyze.c).
 func (c *Column) estimate(now *Column, m *move, distinct, rows float64) float64 {
 	if !m.parents || rows <= sampled || len(now.CommonFreqs) == 0 {
 		return distinct
@@ -103,8 +103,8 @@ func (c *Column) estimate(now *Column, m *move, distinct, rows float64) float64 
 	return sampled * found / (sampled - once + once*sampled/rows)
 }
 
-// dropUncommon leaves out what ANALYZE would not tell from the other values: it wants a count in its sample that is two
-// standard deviations above the average (analyze_mcv_list in analyze.c).
+// dropUncommon removes the values that ANALYZE would not list as common. It requires a sample count two standard
+// deviations above the average (analyze_mcv_list in analyze.c).
 func (c *Column) dropUncommon(distinct, rows float64) {
 	sample := math.Min(rows, sampled)
 	if distinct <= float64(len(c.Common)) || sample == rows {

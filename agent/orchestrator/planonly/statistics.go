@@ -1,12 +1,12 @@
-// Package planonly makes a server without rows plan as the primary will at a later time. It reads the planner's
-// statistics of the primary, projects them, and gives them to the server, whose files become as large as they will be,
-// but consist of holes. It also finds the statements whose plans change until then, and when. The orchestrator creates
-// the server and says how many rows are expected; this package knows no forecasts.
+// Package planonly makes a server without rows produce the query plans that the primary will produce at a later time.
+// It reads the primary's planner statistics, projects them and installs them in the server, together with sparse
+// relation files of the projected size. It also finds which statements change their plans, and when. The orchestrator
+// creates the server and supplies the expected row counts; this package does not forecast.
 package planonly
 
 import (
 	"context"
-	_ "embed" // statements on catalogs
+	_ "embed" // for go:embed
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -15,21 +15,21 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Statistics are what the planner knows of a database. Their JSON is stable, so that they can be kept for a time when
-// the primary cannot be reached.
+// Statistics holds the planner statistics of a database. The JSON format is stable, because they are cached for use
+// while the primary is unreachable.
 type Statistics struct {
-	At time.Time `json:"at"` // when they were read, or the horizon that they were projected to
-	// Settings of the primary that decide about plans, such as random_page_cost, where they differ from the default.
+	At time.Time `json:"at"` // time of reading, or horizon of the projection
+	// Settings holds the primary's non-default planner settings, such as random_page_cost.
 	Settings map[string]string `json:"settings,omitempty"`
-	Tables   []Table           `json:"tables"` // by schema and name; also materialized views
+	Tables   []Table           `json:"tables"` // sorted by schema and name; includes materialized views
 }
 
-// Table is a table with all that the planner knows about it.
+// Table holds the planner statistics of a table.
 type Table struct {
 	Schema      string      `json:"schema"`
 	Name        string      `json:"name"`
 	Partitioned bool        `json:"partitioned,omitempty"`
-	Parent      *Reference  `json:"parent,omitempty"` // of a partition or an inheriting table; without columns
+	Parent      *Reference  `json:"parent,omitempty"` // partition or inheritance parent; without columns
 	Size        Size        `json:"size"`
 	ToastPages  int64       `json:"toast_pages,omitempty"` // as of the last VACUUM; the planner does not use them
 	Columns     []Column    `json:"columns,omitempty"`
@@ -38,33 +38,33 @@ type Table struct {
 	Extended    []Extended  `json:"extended,omitempty"`
 }
 
-// Relation is the table's name as forecasts write it.
+// Relation returns schema.table, the name used in forecasts.
 func (t *Table) Relation() string { return t.Schema + "." + t.Name }
 
-// Size is that of a table or index, in pages of 8 kB.
+// Size is the size of a table or index. Pages are 8 kB.
 type Size struct {
 	Pages      int64   `json:"pages"`
 	Rows       float64 `json:"rows"`
 	AllVisible int64   `json:"all_visible,omitempty"`
 }
 
-// Column are the statistics of a column, or of an expression of an index. Values are in PostgreSQL's text form.
+// Column holds the statistics of a column or an index expression. Values are in PostgreSQL's text format.
 type Column struct {
 	Name          string    `json:"name"`
-	Number        int       `json:"number"`              // in its index; 0 for a column of a table, which has a name
-	Inherited     bool      `json:"inherited,omitempty"` // they include the rows of child tables
-	Type          string    `json:"type"`                // a domain has the name of its base type
+	Number        int       `json:"number"`              // position in the index; 0 for a table column
+	Inherited     bool      `json:"inherited,omitempty"` // includes the rows of child tables
+	Type          string    `json:"type"`                // for a domain, the base type
 	NullFraction  float64   `json:"null_frac"`
 	Width         int       `json:"width"`
-	Distinct      float64   `json:"distinct"` // below zero: the negated share of the rows
+	Distinct      float64   `json:"distinct"` // if negative, the negated fraction of the rows
 	Correlation   *float64  `json:"correlation,omitempty"`
 	Common        []string  `json:"common,omitempty"` // most common values
 	CommonFreqs   []float64 `json:"common_freqs,omitempty"`
 	Histogram     []string  `json:"histogram,omitempty"`
-	Elements      []string  `json:"elements,omitempty"` // most common elements of arrays and texts for search
+	Elements      []string  `json:"elements,omitempty"` // most common elements of arrays and tsvectors
 	ElementFreqs  []float64 `json:"element_freqs,omitempty"`
 	ElementCounts []float64 `json:"element_counts,omitempty"`
-	// Lengths and bounds of ranges. PostgreSQL shows them from version 17 on.
+	// Range statistics, which pg_stats shows since PostgreSQL 17.
 	RangeLengths []float64 `json:"range_lengths,omitempty"`
 	RangeEmpty   float64   `json:"range_empty,omitempty"`
 	RangeBounds  []string  `json:"range_bounds,omitempty"`
@@ -77,10 +77,10 @@ type Index struct {
 	Method       string   `json:"method"`
 	Size         Size     `json:"size"`
 	Unique       bool     `json:"unique,omitempty"`
-	Columns      []string `json:"columns"`                // of its key; empty for expressions
-	Deduplicated bool     `json:"deduplicated,omitempty"` // a b-tree that stores equal keys once
+	Columns      []string `json:"columns"`                // key columns; "" for an expression
+	Deduplicated bool     `json:"deduplicated,omitempty"` // a B-tree with deduplication
 	Expressions  []Column `json:"expressions,omitempty"`
-	Uses         []string `json:"uses,omitempty"` // columns of an index with expressions
+	Uses         []string `json:"uses,omitempty"` // columns used by an expression index
 }
 
 // Reference is a foreign key.
@@ -91,9 +91,9 @@ type Reference struct {
 	ParentColumns []string `json:"parent_columns,omitempty"`
 }
 
-// Mask replaces a value before an instance has it. What it returns must be valid for the column's type; values of a
-// column for which it is not are left out. Equal values must stay equal. The value of an expression in an index is
-// masked as one of each column that the index uses.
+// Mask replaces a value before it reaches an instance. Equal values must stay equal. If a result is invalid for the
+// column's type, the list that contains it is omitted. A value of an index expression is masked once for each column
+// that the index uses.
 type Mask func(relation, column, value string) string
 
 var (
@@ -103,12 +103,13 @@ var (
 	settingsSQL string
 )
 
-// texts makes values readable for any server, and keeps the primary's users from putting functions in our way.
+// texts selects portable output formats, and a search_path that excludes functions created by the primary's users.
 const texts = `SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL IntervalStyle = 'postgres'; SET LOCAL TimeZone = 'UTC';
 SET LOCAL bytea_output = 'hex'; SET LOCAL extra_float_digits = 1; SET LOCAL search_path = pg_catalog, pg_temp`
 
-// Read reads the statistics of the connection's database: catalogs only, without a lock on any table. A role without
-// superuser gets those of columns that it may read, and extended statistics of tables that it owns. mask may be nil.
+// Read reads the statistics of the connection's database. It reads only catalogs and locks no user table. A
+// non-superuser gets the statistics of the columns that it may read, and the extended statistics of the tables that it
+// owns. mask may be nil.
 func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
 	var s Statistics
 	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
@@ -150,8 +151,7 @@ func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
 	return s, nil
 }
 
-// Mask masks the values of statistics that were read before. The connection's database must have the same types. mask
-// may be nil.
+// Mask masks previously read statistics. The connection's database must have the same types. mask may be nil.
 func (s *Statistics) Mask(ctx context.Context, conn *pgx.Conn, mask Mask) error {
 	if mask == nil {
 		return nil
@@ -168,7 +168,7 @@ func (s *Statistics) Mask(ctx context.Context, conn *pgx.Conn, mask Mask) error 
 	return nil
 }
 
-// readableBy leaves out what the view pg_stats of older servers lacks.
+// readableBy returns readSQL without the pg_stats columns that older servers lack.
 func readableBy(conn *pgx.Conn) string {
 	if major(conn) >= 17 {
 		return readSQL
@@ -177,7 +177,6 @@ func readableBy(conn *pgx.Conn) string {
 		"s.range_bounds_histogram", "NULL").Replace(readSQL)
 }
 
-// major is the server's major version.
 func major(conn *pgx.Conn) int {
 	var n int
 	_, _ = fmt.Sscanf(conn.PgConn().ParameterStatus("server_version"), "%d", &n) // 18.4, 19beta1

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// scale reads and writes values of types that have a distance between them: numbers, and times in seconds.
+// scale converts between float64 and the text of a numeric or date/time type. Times are in seconds.
 type scale struct {
-	layout string // of times
+	layout string // time layout; empty for numbers
 	whole  bool
-	limit  float64 // the largest whole number; keys may run out before a horizon
+	limit  float64 // integer maximum; keys may run out before the horizon
 }
 
 var scales = map[string]scale{
 	"smallint": {whole: true, limit: math.MaxInt16}, "integer": {whole: true, limit: math.MaxInt32},
-	"bigint":  {whole: true, limit: math.MaxInt64 - 1023}, // which is exact
+	"bigint":  {whole: true, limit: math.MaxInt64 - 1023}, // the largest that float64 represents exactly
 	"numeric": {}, "real": {}, "double precision": {}, "date": {layout: "2006-01-02"},
 	"timestamp without time zone": {layout: "2006-01-02 15:04:05.999999"},
 	"timestamp with time zone":    {layout: "2006-01-02 15:04:05.999999Z07"},
@@ -42,13 +42,13 @@ func (s scale) format(v float64) string {
 	return strconv.FormatFloat(v, 'f', -1, 64)
 }
 
-// stretch is a share of the rows with values evenly between two, or all of the same.
+// stretch is a fraction of the rows whose values are uniform in [from, to].
 type stretch struct{ from, to, share float64 }
 
-// distribution are the values of a column in order.
+// distribution describes the values of a column, in ascending order.
 type distribution []stretch
 
-// values gives the distribution of a column. It is empty for a type without distances, or without statistics.
+// values returns the distribution of a column. It is empty if the type has no scale or the column has no statistics.
 func (c *Column) values() distribution {
 	s, ok := scales[c.Type]
 	if !ok {
@@ -84,7 +84,6 @@ func (c *Column) values() distribution {
 	return all
 }
 
-// bounds are the lowest and the highest value.
 func (d distribution) bounds() (low, high float64) {
 	low, high = math.Inf(1), math.Inf(-1)
 	for _, s := range d {
@@ -93,7 +92,7 @@ func (d distribution) bounds() (low, high float64) {
 	return low, high
 }
 
-// youngest keeps that share of the rows with the highest values, and gives them a weight in all.
+// youngest keeps the given share of the rows with the highest values, and scales their total to weight.
 func (d distribution) youngest(share, weight float64) distribution {
 	var total float64
 	for _, s := range d {
@@ -118,7 +117,7 @@ func (d distribution) youngest(share, weight float64) distribution {
 	return out
 }
 
-// histogram gives the bounds of equal shares.
+// histogram returns the bounds of an equal-frequency histogram.
 func (d distribution) histogram(bounds int, s scale) []string {
 	var total float64
 	for _, x := range d {

@@ -12,10 +12,10 @@ import (
 // DrillRequest asks for a disaster drill.
 type DrillRequest struct {
 	Instance string
-	Params   map[string]string // of WITH
+	Params   map[string]string // the WITH list
 }
 
-// Drill crashes or restores a copy of an instance, under load, and returns the report that is kept.
+// Drill crashes a copy of an instance under load, or restores the database. It stores and returns the report.
 func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	d := &drill{Runner: r,
 		report: &Report{Kind: Drill, Instance: q.Instance, StartedAt: r.opts.Now().UTC()}}
@@ -25,7 +25,7 @@ func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	}
 	if d.source != "" && d.kind != "restore" {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"source\" needs kind = restore").
-			WithHint("It says what the database is restored from.")
+			WithHint("The parameter selects what the database is restored from.")
 	}
 	step, end := r.opts.Instances.Track("drill", q.Instance)
 	d.step = func(phase string) { step(phase, 0, 0, "") }
@@ -53,19 +53,18 @@ func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	return d.report, nil
 }
 
-// drill is one run.
+// drill holds the state of one drill.
 type drill struct {
 	*Runner
 	drillParameters
 	report *Report
 	step   func(phase string)
 
-	rto, lost time.Duration // what was measured; lost is the age of the oldest write that is missing
-	unmet     []string      // why it fails
-	unknown   []string      // what could not be checked
+	rto, lost time.Duration // lost is the age of the oldest missing write
+	unmet     []string      // reasons for failure
+	unknown   []string      // checks that could not be made
 }
 
-// add adds a line to the report.
 func (d *drill) add(s Step) {
 	d.report.Steps = append(d.report.Steps, s)
 	switch s.Verdict {
@@ -76,7 +75,7 @@ func (d *drill) add(s Step) {
 	}
 }
 
-// phase is a line of the report with nothing but a time, which is negative where it says nothing.
+// phase returns a report line that has only a duration. A negative duration means none.
 func phase(name string, took time.Duration) Step {
 	s := Step{Phase: name, Duration: -1, Waited: -1, Held: -1, Blocked: -1, LongestBlock: -1, Rewritten: -1, WAL: -1}
 	if took >= 0 {
@@ -85,14 +84,14 @@ func phase(name string, took time.Duration) Step {
 	return s
 }
 
-// check is a line of the report that judges.
+// check returns a report line with a verdict.
 func check(name, verdict, detail string) Step {
 	s := phase(name, -1)
 	s.Verdict, s.Detail = verdict, detail
 	return s
 }
 
-// judge sums up. What could not be checked is never a pass.
+// judge sets the overall verdict. A drill with an inconclusive check never passes.
 func (d *drill) judge() {
 	p := d.report
 	switch {
@@ -110,7 +109,7 @@ func (d *drill) judge() {
 	}
 }
 
-// short rounds a time as one says it.
+// short rounds a duration for display.
 func short(t time.Duration) string {
 	switch {
 	case t >= time.Minute:

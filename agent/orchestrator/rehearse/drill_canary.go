@@ -11,11 +11,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// canary writes one numbered row after another and notes which the server acknowledged.
+// canary continuously inserts numbered rows and records which ones the server acknowledged.
 type canary struct {
 	open   func(context.Context) (*pgx.Conn, error)
-	failed chan outage // the server is gone
-	back   chan outage // the first write behind that
+	failed chan outage // receives the first failure after the crash
+	back   chan outage // receives the first successful write after the crash
 
 	mu       sync.Mutex
 	acks     []ack
@@ -30,9 +30,9 @@ type ack struct {
 	took   time.Duration
 }
 
-// outage is what the canary saw of a crash.
+// outage is a crash as the canary observed it.
 type outage struct {
-	acks                     int // acknowledged before it
+	acks                     int // rows acknowledged before the crash
 	failed, connected, wrote time.Time
 }
 
@@ -40,9 +40,9 @@ const (
 	canaryTable = "CREATE SCHEMA foreshadow_drill CREATE TABLE canary (number bigint PRIMARY KEY)"
 	canaryWrite = "INSERT INTO foreshadow_drill.canary VALUES ($1)"
 	canaryRead  = "SELECT number FROM foreshadow_drill.canary"
-	// canaryPause leaves the server time for others.
+	// canaryPause limits the load that the canary causes.
 	canaryPause = time.Millisecond
-	// again is how soon a connection is tried again. No time is measured more exactly.
+	// again is the delay between connection attempts. It limits the precision of the measurements.
 	again = 3 * time.Millisecond
 )
 
@@ -50,7 +50,6 @@ func newCanary(open func(context.Context) (*pgx.Conn, error)) *canary {
 	return &canary{open: open, failed: make(chan outage, 1), back: make(chan outage, 1)}
 }
 
-// run writes until the context ends.
 func (c *canary) run(ctx context.Context) {
 	var conn *pgx.Conn
 	defer func() {
@@ -88,14 +87,14 @@ func (c *canary) acknowledge(number int64, began time.Time) {
 	}
 }
 
-// expect says that the server crashes now. What fails before has other reasons.
+// expect announces the crash. Earlier failures are not attributed to it.
 func (c *canary) expect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.expected = true
 }
 
-// fail notes the first failure of the crash. Rows that fail later were never acknowledged.
+// fail records the first failure after expect.
 func (c *canary) fail() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,7 +104,7 @@ func (c *canary) fail() {
 	}
 }
 
-// slowest is the latency that 95 of 100 writes keep in a stretch of time; ok is false if there are too few.
+// slowest returns the p95 write latency in a time range. ok is false if there are too few writes.
 func (c *canary) slowest(from, to time.Time) (p95 time.Duration, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,8 +124,8 @@ func (c *canary) slowest(from, to time.Time) (p95 time.Duration, ok bool) {
 	return took[len(took)*95/100], true
 }
 
-// missing compares the rows that were acknowledged before the crash with those that are there. It returns how many are
-// gone, their numbers, and when the first of them was acknowledged.
+// missing finds the rows that were acknowledged before the crash but are absent. It returns their count, their numbers,
+// and the time at which the first was acknowledged.
 func (c *canary) missing(ctx context.Context, conn *pgx.Conn) (n int, numbers string, since time.Time, err error) {
 	rows, err := conn.Query(ctx, canaryRead)
 	if err != nil {
@@ -151,7 +150,7 @@ func (c *canary) missing(ctx context.Context, conn *pgx.Conn) (n int, numbers st
 	return len(gone), ranges(gone), since, nil
 }
 
-// ranges writes ascending numbers as 3-7, 9; of many only the first.
+// ranges formats ascending numbers like "3-7, 9", truncated after 20 ranges.
 func ranges(numbers []int64) string {
 	var out []string
 	for i := 0; i < len(numbers); {
@@ -172,7 +171,7 @@ func ranges(numbers []int64) string {
 	return strings.Join(out, ", ")
 }
 
-// pause waits, and returns false when the context ends first.
+// pause sleeps for t and returns false if ctx ends first.
 func pause(ctx context.Context, t time.Duration) bool {
 	select {
 	case <-ctx.Done():

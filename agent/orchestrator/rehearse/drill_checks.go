@@ -2,7 +2,7 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // questions to the catalog
+	_ "embed" // for go:embed
 	"fmt"
 	"slices"
 	"strings"
@@ -20,10 +20,10 @@ var (
 	sequencesSQL string
 )
 
-// inventory is what a database has, to be compared with what it has after a disaster.
+// inventory records the contents of a database for comparison after a recovery.
 type inventory struct {
 	tables []table
-	behind []string // sequences that would give keys that are taken
+	behind []string // sequences that would generate duplicate keys
 }
 
 type table struct {
@@ -31,11 +31,11 @@ type table struct {
 	name     string
 	unlogged bool
 	rows     int64
-	writes   int64 // counted by the server
-	written  bool  // while the drill went on
+	writes   int64 // from the server's statistics
+	written  bool  // modified during the drill
 }
 
-// sequence gives a column its values.
+// sequence is a sequence and the column that uses it.
 type sequence struct{ Name, Table, Column string }
 
 // inventory counts the rows of all tables.
@@ -69,7 +69,7 @@ func tablesOf(ctx context.Context, conn *pgx.Conn) ([]table, error) {
 	})
 }
 
-// behind finds sequences whose next value is not above the highest key.
+// behind returns the sequences whose next value is not above the highest key.
 func behind(ctx context.Context, conn *pgx.Conn) (out []string, err error) {
 	rows, err := conn.Query(ctx, sequencesSQL)
 	if err != nil {
@@ -94,7 +94,7 @@ func behind(ctx context.Context, conn *pgx.Conn) (out []string, err error) {
 	return out, nil
 }
 
-// written notes which tables the load writes: the number of their rows changes until the crash.
+// written marks the tables that the load modifies, whose row counts may change until the crash.
 func (d *drill) written(ctx context.Context, server *local.Lease, before *inventory) error {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
@@ -113,7 +113,7 @@ func (d *drill) written(ctx context.Context, server *local.Lease, before *invent
 	return nil
 }
 
-// compare checks that a database is as it was, and sound.
+// compare checks the database against the earlier inventory, and checks its integrity.
 func (d *drill) compare(ctx context.Context, server *local.Lease, before *inventory) error {
 	after, err := d.inventory(ctx, server)
 	if ctx.Err() != nil {
@@ -128,7 +128,7 @@ func (d *drill) compare(ctx context.Context, server *local.Lease, before *invent
 	return d.sound(ctx, server)
 }
 
-// sound checks what PostgreSQL promises of any database.
+// sound validates constraints and indexes.
 func (d *drill) sound(ctx context.Context, server *local.Lease) error {
 	for _, step := range []func(context.Context, *local.Lease) Step{d.constraints, d.indexes} {
 		s := step(ctx, server)
@@ -154,7 +154,7 @@ func compareRows(before, after []table) Step {
 			unlogged = append(unlogged, b.name)
 		case b.written:
 			written++
-		case after[i].rows < b.rows: // the server counts what a session has written up to a second later
+		case after[i].rows < b.rows: // write statistics lag by up to a second
 			unclear = append(unclear, fmt.Sprintf("%s has %d rows in place of %d", b.name, after[i].rows, b.rows))
 		default:
 			written++

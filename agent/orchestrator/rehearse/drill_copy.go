@@ -6,14 +6,14 @@ import (
 	"foreshadow/agent/orchestrator/local"
 )
 
-// Close waits until what cancelled drills have left is removed.
+// Close waits until the servers of canceled drills are removed.
 func (r *Runner) Close() error {
 	r.removing.Wait()
 	return nil
 }
 
-// server gets a server for a drill. Once ctx ends it does not wait, neither for the server nor for the removal of its
-// files: whoever cancels a drill is answered at once.
+// server obtains a server for a drill. Once ctx ends, neither this call nor Release blocks, so that cancellation
+// returns immediately. Cleanup then continues in the background.
 func (d *drill) server(ctx context.Context, get func(context.Context) (*local.Lease, error)) (*local.Lease, error) {
 	type got struct {
 		lease *local.Lease
@@ -35,7 +35,7 @@ func (d *drill) server(ctx context.Context, get func(context.Context) (*local.Le
 				release()
 				return
 			}
-			_ = g.lease.Kill() // the removal tries again
+			_ = g.lease.Kill() // release retries on failure
 			d.removing.Go(release)
 		}
 		return g.lease, nil

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	calm     = 10 * time.Second // under load before the crash
-	settling = time.Minute      // how long the latency may take to return to normal
-	recovery = time.Hour        // most that a crashed server may take
+	calm     = 10 * time.Second // duration of the load before the crash
+	settling = time.Minute      // maximum wait for the latency to return to normal
+	recovery = time.Hour        // maximum wait for the first write after the crash
 )
 
-// crash kills a copy under load, and measures until it is as before.
+// crash kills a copy under load and measures its recovery.
 func (d *drill) crash(ctx context.Context) error {
 	d.step("copy")
 	server, err := d.server(ctx, func(ctx context.Context) (*local.Lease, error) {
@@ -58,8 +58,8 @@ func (d *drill) crash(ctx context.Context) error {
 	}
 	normal, ok := c.slowest(time.Now().Add(-calm), time.Now())
 	if !ok {
-		return sqlerr.New(sqlerr.ObjectNotInState, "the instance takes hardly any writes").
-			WithDetail("Less than 20 rows could be written in %s.", calm)
+		return sqlerr.New(sqlerr.ObjectNotInState, "the instance accepts too few writes for a drill").
+			WithDetail("Fewer than 20 rows could be written in %s.", calm)
 	}
 	if err := d.written(ctx, server, before); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (d *drill) connectCanary(ctx context.Context, server *local.Lease) (*pgx.Co
 	return conn, nil
 }
 
-// recover crashes the server, starts it again and waits for the first write. Its times add up to the RTO.
+// recover crashes the server, restarts it and waits for the first write. The measured phases add up to the RTO.
 func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (back outage,
 	crashed time.Time, err error) {
 	d.step("crash")
@@ -136,7 +136,7 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 			return back, crashed, err
 		}
 		s := phase("damage", -1)
-		s.Detail = fmt.Sprintf("%d bytes of the log were not flushed to disk, and are removed", power.lost)
+		s.Detail = fmt.Sprintf("%d bytes of WAL were not flushed to disk and were removed", power.lost)
 		d.add(s)
 	}
 	d.step("recovery")
@@ -165,7 +165,7 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 	return back, crashed, nil
 }
 
-// phases divides the start of a server by its log.
+// phases splits the startup time into phases according to the server log.
 func (d *drill) phases(log recovered, took time.Duration) {
 	d.add(phase("start", max(0, took-log.flush-log.redo-log.checkpoint)))
 	d.add(phase("flush files", log.flush))
@@ -175,7 +175,7 @@ func (d *drill) phases(log recovered, took time.Duration) {
 	d.add(phase("checkpoint", log.checkpoint))
 }
 
-// recoveryTime judges the RTO.
+// recoveryTime compares the RTO with the goal.
 func (d *drill) recoveryTime() Step {
 	s := phase("recovery time", d.rto)
 	if d.goal > 0 {
@@ -208,7 +208,7 @@ func (d *drill) warm(ctx context.Context, c *canary, back outage, normal time.Du
 	return nil
 }
 
-// point finds acknowledged writes that are missing.
+// point checks the recovery point: it reports acknowledged writes that are missing.
 func (d *drill) point(ctx context.Context, server *local.Lease, c *canary, crashed time.Time) error {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// date says from when on the recovery takes longer than the goal.
+// date estimates the date from which recovery will take longer than the goal.
 func (d *drill) date(ctx context.Context) {
 	p := d.report
 	if p.P50 = outgrown(*p, d.Reports(), d.goal); p.P50.IsZero() {
@@ -23,15 +23,16 @@ func (d *drill) date(ctx context.Context) {
 		p.P10, p.P90, err = d.around(ctx, source, p.P50)
 	}
 	switch {
-	case err != nil && ctx.Err() == nil && sqlerr.Code(err) != sqlerr.ObjectNotInState: // without a forecast
-		d.opts.Log.Warn("the early and the late date of a drill are not known", "error", err)
+	case err != nil && ctx.Err() == nil && sqlerr.Code(err) != sqlerr.ObjectNotInState: // ObjectNotInState means that there is no forecast
+		d.opts.Log.Warn("could not estimate the early and late dates of a drill", "error", err)
 	case !p.P10.IsZero():
 		p.Reason += fmt.Sprintf(" (if it grows fast, from %s)", p.P10.Format(time.DateOnly))
 	}
 }
 
-// around finds the early and the late date around a median one: when the p90 and the p10 of what makes the recovery
-// long reach what its median reaches on that date. They are zero where its growth is not known, or does not reach that.
+// around returns an early and a late date around the median date. They are the dates on which the p90 and p10 forecasts
+// of the dominant factor (load or data volume) reach its p50 value at the median date. A date is zero if the growth is
+// unknown or never reaches that value.
 func (d *drill) around(ctx context.Context, s Source, median time.Time) (early, late time.Time, err error) {
 	now := d.opts.Now()
 	if !median.After(now) {
@@ -47,7 +48,7 @@ func (d *drill) around(ctx context.Context, s Source, median time.Time) (early, 
 		return early, late, err
 	}
 	reached := workload.Reached(curve[then].P50, curve)
-	if early = reached.P10; early.After(median) { // by less than a point of the curve
+	if early = reached.P10; early.After(median) { // only by the resolution of the curve
 		early = median
 	}
 	if late = reached.P90; !late.IsZero() && late.Before(median) {
@@ -56,7 +57,7 @@ func (d *drill) around(ctx context.Context, s Source, median time.Time) (early, 
 	return early, late, nil
 }
 
-// took is the time of a phase in milliseconds.
+// took returns the duration of a phase in milliseconds.
 func (d *drill) took(phase string) float64 {
 	i := slices.IndexFunc(d.report.Steps, func(s Step) bool { return s.Phase == phase })
 	if i < 0 {
@@ -65,7 +66,7 @@ func (d *drill) took(phase string) float64 {
 	return d.report.Steps[i].Duration
 }
 
-// loadCurve is how the load grows, which writes the log that is redone.
+// loadCurve returns the growth of the load, which determines the amount of WAL to replay.
 func loadCurve(ctx context.Context, s Source, _, until time.Time) ([]workload.Growth, error) {
 	if s.Growth == nil {
 		return nil, nil
@@ -79,7 +80,7 @@ func loadCurve(ctx context.Context, s Source, _, until time.Time) ([]workload.Gr
 	return curve, err
 }
 
-// volumeCurve is how the bytes of all tables grow, which are flushed before anything is redone.
+// volumeCurve returns the growth of the data volume, which determines the time to sync files before redo.
 func volumeCurve(ctx context.Context, s Source, now, until time.Time) ([]workload.Growth, error) {
 	if s.Predictor == nil {
 		return nil, nil
@@ -102,13 +103,13 @@ func volumeCurve(ctx context.Context, s Source, now, until time.Time) ([]workloa
 	return curve, nil
 }
 
-// size is how long a recovery took at the size of a point in time.
+// size is a recovery time, measured with the database size of a given date.
 type size struct {
 	at   time.Time
 	took time.Duration
 }
 
-// sizeOf finds that in the report of a crash; ok is false for other reports.
+// sizeOf extracts the recovery time from the report of a crash drill. ok is false for other reports.
 func sizeOf(p Report) (s size, ok bool) {
 	if p.Kind != Drill || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Phase == "restore" }) {
 		return s, false
@@ -124,9 +125,9 @@ func sizeOf(p Report) (s size, ok bool) {
 	return s, true
 }
 
-// outgrown is when a recovery begins to take longer than the goal: on the line between a drill and the last one of the
-// same database at another size. It is zero unless one of them keeps the goal and the later one does not, since nothing
-// is known beyond them.
+// outgrown returns the date on which the recovery time exceeds the goal. It interpolates linearly between this drill
+// and the latest drill of the same database at another size. It never extrapolates: the result is zero unless the
+// earlier size meets the goal and the later one does not.
 func outgrown(p Report, earlier []Report, goal time.Duration) time.Time {
 	to, ok := sizeOf(p)
 	if !ok || goal == 0 {

@@ -2,7 +2,7 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // questions to the catalog and to indexes
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"strings"
@@ -16,7 +16,7 @@ import (
 //go:embed sql/drill_indexes.sql
 var indexesSQL string
 
-// index is one that outlives a crash, or one column of it.
+// index is an index of a logged table, or one column of such an index.
 type index struct {
 	OID            int64
 	Name           string
@@ -26,14 +26,14 @@ type index struct {
 	Owner          string // of the table
 	Unsafe         bool
 	Key, Predicate string
-	Operator       string // empty if none is known by which a value finds itself
-	Words          bool   // the operator takes a search for words
+	Operator       string // an operator that matches a value with itself; empty if none is known
+	Words          bool   // the operator takes a tsquery
 }
 
-// indexes checks that the rows of each table are in its indexes. amcheck does that for B-trees, and looks at every row.
-// The others it does not know. PostgreSQL logs their changes page by page as it does for B-trees, and what a crash
-// interrupts, such as a split, their searches cope with: nothing is left to do after the redo. So these are asked for
-// the rows that were written last, which lie on the pages that were redone.
+// indexes checks that each table's rows are present in its indexes. amcheck verifies every row of a B-tree but does not
+// support other index types. PostgreSQL logs those page by page too, and their searches tolerate interrupted operations
+// such as page splits, so they need no repair after redo. They are therefore searched only for the most recently
+// written rows, which lie on the replayed pages.
 func (d *drill) indexes(ctx context.Context, server *local.Lease) Step {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
@@ -82,7 +82,7 @@ func (d *drill) indexes(ctx context.Context, server *local.Lease) Step {
 	return s
 }
 
-// What an index is asked, with its table, predicate, key and operator, and the value that is searched for.
+// Query templates with placeholders for an index's table, predicate, key, operator and search value.
 var (
 	//go:embed sql/drill_latest.sql
 	latestSQL string
@@ -92,8 +92,9 @@ var (
 	wordsSQL string
 )
 
-// search asks an index for the rows that were written last, as their owner, and returns how many it does not find. All
-// other indexes of the table are out of use from then on: the server of a drill is thrown away.
+// search looks up the most recently written rows through an index, as the table owner, and returns the number not
+// found. It marks all other indexes of the table invalid, which is acceptable because the server is discarded after the
+// drill.
 func (x index) search(ctx context.Context, server *local.Lease, conn *pgx.Conn) (missing int, err error) {
 	switch {
 	case x.Unsafe:
@@ -142,7 +143,7 @@ func (x index) search(ctx context.Context, server *local.Lease, conn *pgx.Conn) 
 	return len(latest) - found, err
 }
 
-// findAmcheck returns the schema of the extension, which is created if need be; empty if this host lacks it.
+// findAmcheck returns the schema of amcheck, creating the extension if necessary, or "" if it is not installed.
 func findAmcheck(ctx context.Context, conn *pgx.Conn) (schema string) {
 	const find = "SELECT extnamespace::regnamespace::text FROM pg_extension WHERE extname = 'amcheck'"
 	if conn.QueryRow(ctx, find).Scan(&schema) == nil {

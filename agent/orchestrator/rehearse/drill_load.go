@@ -14,10 +14,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// drillLoad is longer than any drill, which ends the load itself.
+// drillLoad exceeds the length of any drill. The drill stops the load when it ends.
 const drillLoad = 24 * time.Hour
 
-// running is the load beside the canary.
+// running is the load that runs alongside the canary.
 type running struct {
 	begun, done chan struct{}
 	load        *projection
@@ -25,8 +25,8 @@ type running struct {
 	err         error
 }
 
-// startLoad runs the projected load, and statements of the user, until the context ends. An instance whose database has
-// no forecast yet is drilled without.
+// startLoad runs the projected load and the user's statements until ctx ends. If there is no forecast yet, the
+// projected load is omitted.
 func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*running, error) {
 	l := &running{begun: make(chan struct{}), done: make(chan struct{})}
 	source, err := d.opts.Source(server.Source)
@@ -63,7 +63,7 @@ func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*running, e
 	return l, nil
 }
 
-// wait returns the line of the report on the load, once it has ended.
+// wait waits for the load to end and returns its report line.
 func (l *running) wait() Step {
 	<-l.done
 	s := phase("load", -1)
@@ -75,7 +75,7 @@ func (l *running) wait() Step {
 	default:
 		s.Detail = fmt.Sprintf("%d calls, %d of them failed; %d statements could not run", l.report.Calls, l.report.Errors,
 			len(l.report.Skipped))
-		for _, q := range l.report.Statements { // what failed since the server was gone is no fault of the load
+		for _, q := range l.report.Statements { // ignore errors caused by the crash
 			maps.DeleteFunc(q.Errors, func(code string, _ int64) bool {
 				return strings.HasPrefix(code, "08") || strings.HasPrefix(code, "57P")
 			})

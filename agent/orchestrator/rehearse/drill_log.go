@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// serverLog reads what a server logs from now on.
+// serverLog reads the lines that a server logs after openLog.
 type serverLog struct {
 	path string
 	from int64
@@ -30,25 +30,24 @@ func (l serverLog) read() string {
 		return ""
 	}
 	defer f.Close()
-	if st, err := f.Stat(); err == nil && st.Size() >= l.from { // otherwise it began anew
+	if st, err := f.Stat(); err == nil && st.Size() >= l.from { // otherwise the file was truncated
 		_, _ = f.Seek(l.from, io.SeekStart)
 	}
 	text, _ := io.ReadAll(io.LimitReader(f, 8<<20))
 	return string(text)
 }
 
-// recovered is what a server logged of its recovery.
+// recovered holds the recovery phases from a server log.
 type recovered struct {
-	// Before it redoes changes, PostgreSQL flushes all files to disk; afterwards it writes a checkpoint.
+	// PostgreSQL syncs all files before redo and writes a checkpoint afterward.
 	flush, redo, checkpoint time.Duration
-	from, last              history.LSN // the first and the last record that was redone; zero if there was none
+	from, last              history.LSN // first and last replayed record; zero if none
 }
 
 var recoveryLine = regexp.MustCompile(`(?m)^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}) .*` +
 	`(database system was interrupted|redo starts|redo done|database system is ready)(?: at ([0-9A-F]+/[0-9A-F]+))?`)
 
-// recovery reads the log of a start. Its lines begin with their time, unless the server was told otherwise: then the
-// times are missing.
+// recovery parses the startup log. If log_line_prefix does not begin with a timestamp, the result is zero.
 func (l serverLog) recovery() (r recovered) {
 	var before time.Time
 	for _, m := range recoveryLine.FindAllStringSubmatch(l.read(), -1) {

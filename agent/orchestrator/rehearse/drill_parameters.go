@@ -8,15 +8,15 @@ import (
 	"foreshadow/sql/parameter"
 )
 
-// drillParameters are what WITH takes.
+// drillParameters holds the parameters of RUN DRILL.
 type drillParameters struct {
-	kind   string        // crash or restore; empty is crash
-	source string        // of a restore: backup or shadow; empty is backup
+	kind   string        // crash (default) or restore
+	source string        // for a restore: backup (default) or shadow
 	damage string        // none or wal
-	beside loadOptions   // the load, besides the canary
-	commit string        // synchronous_commit of the canary; empty is that of the database
-	goal   time.Duration // of the recovery; 0 is none
-	loss   time.Duration // of acknowledged writes that is allowed
+	beside loadOptions   // the load that runs alongside the canary
+	commit string        // the canary's synchronous_commit; defaults to the database's
+	goal   time.Duration // recovery time goal; 0 for none
+	loss   time.Duration // allowed loss of acknowledged writes
 }
 
 var drillList = parameter.List[drillParameters]{

@@ -13,20 +13,20 @@ import (
 	"foreshadow/sql/history"
 )
 
-// powerCut is where the log of a server ended on disk when it crashed. What lies behind was written, but only the
-// operating system's memory had it: a machine that loses power loses it. Data files need no such care, since PostgreSQL
-// flushes the log of a change before it writes the page.
+// powerCut simulates a power failure. It records the WAL flush position at the time of the crash; later WAL was only in
+// the operating system's cache and would be lost. Data files need no such treatment, because PostgreSQL flushes the WAL
+// for a change before it writes the page.
 type powerCut struct {
 	flushed  history.LSN
-	lost     int64 // bytes behind it
+	lost     int64 // unflushed bytes
 	timeline uint32
-	segment  int64 // size of a file of the log
+	segment  int64 // WAL segment size
 }
 
 const flushedSQL = `SELECT f::text, (pg_current_wal_insert_lsn() - f)::bigint, timeline_id,
   pg_size_bytes(current_setting('wal_segment_size')) FROM pg_control_checkpoint(), pg_current_wal_flush_lsn() f`
 
-// cutPower suspends the server and notes what is on disk. It stays suspended: Kill is next.
+// cutPower suspends the server and records its flush LSN. The server stays suspended, and the caller must kill it.
 func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
 	for range 10 {
 		p, err := askFrozen(ctx, server)
@@ -37,7 +37,7 @@ func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
 			return nil, ctx.Err()
 		}
 	}
-	return nil, errors.New("find out what the server has flushed: its processes hold locks whenever they are suspended")
+	return nil, errors.New("read the WAL flush LSN: suspended server processes held locks in every attempt")
 }
 
 func askFrozen(ctx context.Context, server *local.Lease) (*powerCut, error) {
@@ -51,7 +51,7 @@ func askFrozen(ctx context.Context, server *local.Lease) (*powerCut, error) {
 	ask := func(ctx context.Context) error {
 		return conn.QueryRow(ctx, flushedSQL).Scan(&lsn, &p.lost, &p.timeline, &p.segment)
 	}
-	if err := ask(ctx); err != nil { // so that the next time needs no catalog
+	if err := ask(ctx); err != nil { // warm the catalog caches before freezing
 		return nil, err
 	}
 	thaw := server.Freeze(int(conn.PgConn().PID()))
@@ -70,7 +70,7 @@ func askFrozen(ctx context.Context, server *local.Lease) (*powerCut, error) {
 
 var segmentName = regexp.MustCompile(`^[0-9A-F]{24}$`)
 
-// cut removes the log behind what was flushed from the files of a server that is not running.
+// cut removes the unflushed WAL from the files of a stopped server.
 func (p *powerCut) cut(dataDir string) error {
 	dir := filepath.Join(dataDir, "pg_wal")
 	files, err := os.ReadDir(dir)
@@ -83,13 +83,13 @@ func (p *powerCut) cut(dataDir string) error {
 		path := filepath.Join(dir, f.Name())
 		switch {
 		case !segmentName.MatchString(f.Name()) || f.Name() < last:
-		case f.Name() == last: // what follows becomes zeros
+		case f.Name() == last: // zero the rest of the segment
 			err = errors.Join(os.Truncate(path, int64(p.flushed)%p.segment), os.Truncate(path, p.segment))
-		default: // one that was begun, or an old one that waits for its next use
+		default: // a later or recycled segment
 			err = os.Remove(path)
 		}
 		if err != nil {
-			return fmt.Errorf("remove the log that was not flushed: %w", err)
+			return fmt.Errorf("remove unflushed WAL: %w", err)
 		}
 	}
 	return nil

@@ -12,39 +12,39 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Past is what the agent knows of the primary's past.
+// Past gives access to the primary's history as the agent captured it.
 type Past interface {
-	// Behind finds what was committed after a position, with at most so many transactions.
+	// Behind returns the transactions that committed after an LSN, listing no more than most of them.
 	Behind(ctx context.Context, at history.LSN, most int) (Behind, error)
-	// Counts are the rows that each table had at a position, by OID. Some tables may be left out.
+	// Counts returns each table's row count at an LSN, by OID. Some tables may be omitted.
 	Counts(ctx context.Context, at history.LSN) (map[uint32]int64, error)
 }
 
-// Behind is what a state lacks. All is zero if that is nothing.
+// Behind describes the transactions that a restored database lacks. It is zero if there are none.
 type Behind struct {
 	Count          int64
-	Restored, Last time.Time // when the last commit up to that state, and the last of all, took place; zero if not known
+	Restored, Last time.Time // times of the last restored commit and the last commit overall; zero if unknown
 	LastLSN        history.LSN
-	Transactions   []Transaction // the oldest first
+	Transactions   []Transaction // oldest first
 }
 
-// Transaction is one that a restored state lacks.
+// Transaction is a transaction that a restored database lacks.
 type Transaction struct {
 	LSN     history.LSN
 	XID     int64
 	At      time.Time
-	Changes string // how many of which kind, by table
+	Changes string // change counts by table and kind
 }
 
-// listed is how many lost transactions a report has.
+// listed is the maximum number of lost transactions in a report.
 const listed = 50
 
-// restore brings back the user's own backup, and measures what it takes and what is missing.
+// restore restores the user's backup and measures the recovery time and the data loss.
 func (d *drill) restore(ctx context.Context) error {
 	if d.opts.Restore == nil {
 		return sqlerr.New(sqlerr.ObjectNotInState, "no restore command is set").
 			WithHint("Set instances.restore-command in the agent's settings. " +
-				"It cannot be given in SQL, as it runs a program on the agent's host.")
+				"The command cannot be given in SQL, because it runs a program on the agent's host.")
 	}
 	d.step("restore")
 	began := time.Now()
@@ -85,14 +85,13 @@ func (d *drill) startRestored(ctx context.Context, server *local.Lease) (recover
 	}
 	log, started := l.recovery(), time.Since(began)
 	d.phases(log, started)
-	if err := server.Adopt(ctx); err != nil { // which no restore needs
+	if err := server.Adopt(ctx); err != nil { // not timed, because a real restore does not need it
 		return log, 0, fmt.Errorf("open the restored server: %w", err)
 	}
 	wrote, err := d.firstWrite(ctx, server)
 	return log, started + wrote, err
 }
 
-// firstWrite writes a row.
 func (d *drill) firstWrite(ctx context.Context, server *local.Lease) (time.Duration, error) {
 	began := time.Now()
 	conn, err := server.Connect(ctx, server.Name)
@@ -112,7 +111,7 @@ func (d *drill) firstWrite(ctx context.Context, server *local.Lease) (time.Durat
 	return wrote, nil
 }
 
-// judgeRestored compares the restored state with what the agent knows of the primary.
+// judgeRestored compares the restored database with the captured history.
 func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last history.LSN) error {
 	after, err := d.inventory(ctx, server)
 	if err != nil {
@@ -132,7 +131,7 @@ func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last his
 		return err
 	}
 	if identifier != source.SystemID || source.Past == nil {
-		d.add(check("lost writes", Unknown, "the backup is of another server than the primary"))
+		d.add(check("lost writes", Unknown, "the backup is not from this primary"))
 	} else if err := d.behind(ctx, source.Past, after, last+source.Raised); err != nil {
 		return err
 	}
@@ -140,7 +139,7 @@ func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last his
 	return d.sound(ctx, server)
 }
 
-// behind lists what was committed on the primary and is missing, and compares the rows of that time.
+// behind reports the committed transactions that are missing, and compares the row counts at the restored LSN.
 func (d *drill) behind(ctx context.Context, past Past, after *inventory, last history.LSN) error {
 	counts, unknown := past.Counts(ctx, last)
 	b, err := past.Behind(ctx, last, listed)
@@ -153,7 +152,7 @@ func (d *drill) behind(ctx context.Context, past Past, after *inventory, last hi
 	}
 	s := check("lost writes", Pass, "no transaction is missing")
 	if b.Count > 0 {
-		// The server was lost when the drill began. What was committed later is no loss.
+		// The simulated failure occurs at the start of the drill, so later commits do not count as lost.
 		d.lost = max(0, d.report.StartedAt.Sub(b.Transactions[0].At))
 		s = phase("lost writes", d.lost)
 		s.Verdict, s.WAL = Pass, int64(b.LastLSN-last)
@@ -166,7 +165,7 @@ func (d *drill) behind(ctx context.Context, past Past, after *inventory, last hi
 				b.Count)
 		case d.lost == 0:
 			s.Detail = fmt.Sprintf("all %d transactions that are missing were committed after the drill began", b.Count)
-		case d.loss == 0: // no backup has everything
+		case d.loss == 0: // some loss is normal for a backup
 			s.Verdict, s.Detail = Unknown, s.Detail+", and no max_loss says whether that is too much"
 		case d.lost > d.loss:
 			s.Verdict = Fail
@@ -186,7 +185,7 @@ func (d *drill) behind(ctx context.Context, past Past, after *inventory, last hi
 	return nil
 }
 
-// compareCounts holds the restored tables against those of the same moment.
+// compareCounts compares the restored row counts with the primary's at the same LSN.
 func compareCounts(tables []table, counts map[uint32]int64) Step {
 	var differ []string
 	same := 0
@@ -206,7 +205,7 @@ func compareCounts(tables []table, counts map[uint32]int64) Step {
 		slices.Sort(differ)
 		return check("rows", Fail, strings.Join(differ, "; "))
 	case same == 0:
-		return check("rows", Unknown, "the agent knows no table of that time")
+		return check("rows", Unknown, "the history has no tables at that LSN")
 	}
 	return check("rows", Pass, fmt.Sprintf("%d tables have as many rows as the primary had at that time", same))
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// laps are the times of phases that follow each other, and may come again.
+// laps accumulates the durations of consecutive phases, which may repeat.
 type laps struct {
 	mu    sync.Mutex
 	all   []Step
@@ -40,7 +40,7 @@ func (l *laps) enter(name string) {
 	}
 }
 
-// restoreShadow brings the database back from the agent's own history, as if there were no backup.
+// restoreShadow restores the database from the agent's history instead of a backup.
 func (d *drill) restoreShadow(ctx context.Context) error {
 	if d.opts.Rebuild == nil {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "this agent cannot restore a database from its history")
@@ -84,7 +84,7 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 		return err
 	}
 	if source.Past == nil {
-		d.add(check("lost writes", Unknown, "nothing is known of the primary's past"))
+		d.add(check("lost writes", Unknown, "no history of the primary is available"))
 	} else if err := renumber(ctx, server, source.Past, after); err != nil {
 		return err
 	} else if err := d.behind(ctx, source.Past, after, last); err != nil {
@@ -94,8 +94,8 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	return d.sound(ctx, server)
 }
 
-// renumber gives tables the OIDs that they have on the primary, by which its past knows them: a server that was built
-// from the schema has others.
+// renumber replaces the table OIDs in the inventory with the primary's, by which the history identifies tables. A
+// server built from a schema dump has different OIDs.
 func renumber(ctx context.Context, server *local.Lease, past Past, after *inventory) error {
 	named, ok := past.(interface{ Readable() []change.Relation })
 	if !ok {

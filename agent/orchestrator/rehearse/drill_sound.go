@@ -2,7 +2,7 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // a question to the catalog
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"strings"
@@ -17,14 +17,14 @@ import (
 //go:embed sql/drill_constraints.sql
 var constraintsSQL string
 
-// constraint is a foreign key or a check.
+// constraint is a foreign key or a check constraint.
 type constraint struct {
 	OID                int64
 	Table, Name, Owner string
 	Unsafe             bool
 }
 
-// constraints lets PostgreSQL validate all foreign keys and checks again, as the owners of their tables.
+// constraints revalidates all foreign keys and check constraints, as the owners of their tables.
 func (d *drill) constraints(ctx context.Context, server *local.Lease) Step {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
@@ -57,7 +57,7 @@ func (d *drill) constraints(ctx context.Context, server *local.Lease) Step {
 	return check("constraints", Pass, fmt.Sprintf("%d foreign keys and checks hold", len(all)))
 }
 
-// validate marks a constraint as not valid, which takes a superuser, and has its owner validate it.
+// validate marks a constraint as not valid, which requires a superuser, and then validates it as the table owner.
 func validate(ctx context.Context, server *local.Lease, conn *pgx.Conn, c constraint) error {
 	if c.Unsafe {
 		return errors.New("it calls a function, and the owner of the table is a superuser")
@@ -75,7 +75,6 @@ func validate(ctx context.Context, server *local.Lease, conn *pgx.Conn, c constr
 	return err
 }
 
-// connectOwner opens a session of a table's owner.
 func connectOwner(ctx context.Context, server *local.Lease, role string) (*pgx.Conn, error) {
 	if role == inside.Owner {
 		return server.Connect(ctx, server.Name)

@@ -3,7 +3,7 @@ package rehearse
 import (
 	"cmp"
 	"context"
-	_ "embed" // statements about sessions
+	_ "embed" // for go:embed
 	"fmt"
 	"math"
 	"time"
@@ -20,10 +20,10 @@ type LoadRequest struct {
 	Instance string
 	Tester   Tester
 	Duration time.Duration
-	Params   map[string]string // of WITH
+	Params   map[string]string // the WITH list
 }
 
-// longestLoad bounds a run: its reports come at the end.
+// longestLoad limits a run, because the report is written only at the end.
 const longestLoad = 7 * 24 * time.Hour
 
 // trial is one run of the projected load, or a search for the headroom.
@@ -38,7 +38,7 @@ type trial struct {
 	report  *Report
 }
 
-// Load runs the projected load on an instance and returns the report that is kept.
+// Load runs the projected load on an instance. It stores and returns the report.
 func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 	o, err := readLoadOptions(q.Params)
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 	step, ended := r.opts.Instances.Track("load", q.Instance)
 	t.step = step
 	if err = t.run(ctx, q.Duration); ctx.Err() != nil {
-		err = sqlerr.From(ctx.Err()) // a report of half a run would mislead
+		err = sqlerr.From(ctx.Err()) // a partial report would be misleading
 	}
 	ended(err)
 	if err != nil {
@@ -80,14 +80,14 @@ func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 	return t.report, r.keep(t.report)
 }
 
-// reserve keeps an instance for one load until end is called: the latencies of two at once would say nothing.
+// reserve reserves an instance for one load until end is called. Concurrent loads would distort each other's latencies.
 func (r *Runner) reserve(instance string) (end func(), err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.loaded[instance] {
 		return nil, sqlerr.New(sqlerr.ObjectInUse, "a load is already running on predictive instance %q", instance).
-			WithHint("Wait for its end, which foreshadow.operations shows, or cancel its statement. " +
-				"Statements of your own can run beside the projected load: WITH (statements = ...).")
+			WithHint("Wait for the load to finish (see foreshadow.operations), or cancel its statement. " +
+				"To run your own statements alongside the projected load, use WITH (statements = ...).")
 	}
 	r.loaded[instance] = true
 	return func() {
@@ -123,7 +123,7 @@ func (t *trial) run(ctx context.Context, duration time.Duration) (err error) {
 	return nil
 }
 
-// steps is how many a search for the headroom usually takes.
+// steps is the typical number of runs in a headroom search.
 const steps = 12
 
 func (t *trial) search(ctx context.Context, o workload.Options, duration time.Duration) error {
@@ -136,8 +136,8 @@ func (t *trial) search(ctx context.Context, o workload.Options, duration time.Du
 	return t.dates(ctx, h.Factor)
 }
 
-// workload is how the load runs: as the role that has the rights of all others, since several roles may send one
-// statement. Its progress counts seconds.
+// workload returns the options for running the load. All statements run as the tester's role, by default Approver,
+// because several roles may send the same statement. Progress is reported in seconds.
 func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 	begun := t.r.opts.Now()
 	o := workload.Options{Guard: workload.Guard{SocketDir: t.lease.SocketDir, Primary: t.source.SystemID,
@@ -160,7 +160,7 @@ func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 	return o, nil
 }
 
-// factor is how many times the forecast runs.
+// factor returns the multiplier for the forecast load.
 func (t *trial) factor() float64 { return cmp.Or(t.options.factor, t.lease.Load, 1) }
 
 //go:embed sql/free_connections.sql
@@ -170,7 +170,7 @@ func (t *trial) connect(ctx context.Context) (*pgx.Conn, error) {
 	return t.lease.ConnectForLoad(ctx, unprivileged(t.tester.Role), t.lease.Name)
 }
 
-// unprivileged replaces the instance's superuser, and no role at all, by Approver.
+// unprivileged returns Approver in place of the instance's superuser or an empty role.
 func unprivileged(role string) string {
 	if role == "" || role == inside.Owner {
 		return inside.Approver
@@ -178,7 +178,7 @@ func unprivileged(role string) string {
 	return role
 }
 
-// dates fills in when the forecast reaches the headroom.
+// dates sets the dates on which the forecast load reaches the headroom.
 func (t *trial) dates(ctx context.Context, headroom float64) error {
 	if t.source.Growth == nil || t.load.hour.IsZero() || headroom == 0 {
 		return nil

@@ -7,27 +7,28 @@ import (
 	"foreshadow/agent/orchestrator/workload"
 )
 
-// Fidelity says how closely a replayed load resembled the primary's. Shares are of the execution time that is forecast
-// for the primary, and -1 if only the user's own statements ran.
+// Fidelity describes how closely a replayed load resembled the primary's. The fractions refer to the primary's forecast
+// execution time, and are -1 if only the user's statements ran.
 type Fidelity struct {
 	Covered   float64 `json:"covered"`   // statements that had a successful call
-	Matched   float64 `json:"matched"`   // those of them whose rows per call were within a factor of two
-	Unplanned int64   `json:"unplanned"` // queries that could not be read or prepared
+	Matched   float64 `json:"matched"`   // covered statements with rows per call within a factor of two
+	Unplanned int64   `json:"unplanned"` // number of queries that could not be parsed or prepared
 
-	empty  float64 // statements that find rows on the primary, and hardly any here
-	broken float64 // queries that could not be prepared, or that only failed
+	empty  float64 // statements that find rows on the primary but almost none here
+	broken float64 // queries that could not be prepared or always failed
 }
 
-// Baseline is what a statement does on the primary.
+// Baseline holds a statement's metrics on the primary.
 type Baseline struct {
 	RowsPerCall float64 `json:"rows_per_call"`
 	TimeShare   float64 `json:"time_share"`
 }
 
-// heavy is the share of the primary's time from which statements that find nothing leave a run without a verdict.
+// heavy is the fraction of the primary's time at which statements that find no rows make a run inconclusive.
 const heavy = 0.1
 
-// baseline is nil for a statement that is not forecast. Calls stand in for time where no time is forecast.
+// baseline returns nil for a statement that is not in the forecast. Without a forecast of execution time, the share is
+// based on calls.
 func (p *projection) baseline(index int) *Baseline {
 	if index >= len(p.statements) || !p.statements[index].Measured {
 		return nil
@@ -45,8 +46,8 @@ func (p *projection) baseline(index int) *Baseline {
 	return &Baseline{s.Rows, s.Time / ms}
 }
 
-// compare reports whether successful calls returned as many rows as on the primary, within a factor of two, and whether
-// they found less than a tenth of at least two expected rows. Means below a quarter of a row count as equal.
+// compare compares the rows returned with the primary's. matched means within a factor of two; averages below a quarter
+// of a row count as equal. empty means less than a tenth of the expected rows, if at least two were expected.
 func (b *Baseline) compare(rows, calls int64) (matched, empty bool) {
 	here, there := max(float64(rows)/float64(calls), 0.25), max(b.RowsPerCall, 0.25)
 	expected := b.RowsPerCall * float64(calls)
@@ -54,7 +55,7 @@ func (b *Baseline) compare(rows, calls int64) (matched, empty bool) {
 	return matched, !matched && expected >= 2 && float64(rows) < expected/10
 }
 
-// fidelity compares runs of one load, taken together, with the primary.
+// fidelity compares the combined runs of one load with the primary.
 func (p *projection) fidelity(runs ...*workload.Report) *Fidelity {
 	f := &Fidelity{}
 	rows, succeeded, failed := map[int]int64{}, map[int]int64{}, map[int]bool{}
@@ -90,7 +91,7 @@ func (p *projection) fidelity(runs ...*workload.Report) *Fidelity {
 	return f
 }
 
-// doubt says why a run that kept its goal proves nothing. It is empty if the run can be trusted.
+// doubt returns the reason why a run that met its goal is inconclusive, or "".
 func (f *Fidelity) doubt() string {
 	switch {
 	case f.empty >= heavy:
@@ -114,7 +115,7 @@ func (f *Fidelity) String() string {
 	return fmt.Sprintf("%s; %d statements could not be planned", text, f.Unplanned)
 }
 
-// line is the report's line for a statement that ran.
+// line returns the report line for a statement that ran.
 func (p *projection) line(phase string, s workload.Result, notes ...string) Statement {
 	b, calls := p.baseline(s.Index), s.Calls-errorCount(s)
 	if b != nil && calls > 0 {
@@ -127,7 +128,7 @@ func (p *projection) line(phase string, s workload.Result, notes ...string) Stat
 		P95: inMS(s.P95), P99: inMS(s.P99), Plan: s.Plan, Note: joined(notes), Primary: b}
 }
 
-// skipped is the report's line for a statement that did not run.
+// skipped returns the report line for a statement that did not run.
 func (p *projection) skipped(phase string, s workload.Skipped) Statement {
 	return Statement{Phase: phase, Text: p.text(s), Note: "not run: " + s.Reason, Primary: p.baseline(s.Index)}
 }

@@ -13,12 +13,12 @@ import (
 
 // loadOptions are the parameters of RUN LOAD.
 type loadOptions struct {
-	hour        time.Time // whose load runs; zero is the busiest
-	factor      float64   // of all rates; 0 is the instance's own
+	hour        time.Time // hour to replay; zero for the busiest
+	factor      float64   // multiplier for all rates; 0 for the instance's default
 	quantile    float64
 	projected   bool                 // whether the forecast statements run
-	own         []workload.Statement // the user's
-	roles       []string             // whose forecast statements run; empty is all
+	own         []workload.Statement // statements given by the user
+	roles       []string             // replay only these roles; empty for all
 	headroom    bool
 	goal        workload.Goal
 	connections int
@@ -50,7 +50,7 @@ func readLoadOptions(params map[string]string) (loadOptions, error) {
 	_, factor := params["factor"]
 	switch {
 	case load && factor:
-		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameters \"load\" and \"factor\" say the same").
+		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameters \"load\" and \"factor\" are synonyms").
 			WithHint("Give one of them.")
 	case !o.projected && len(o.roles) > 0:
 		return o, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"roles\" conflicts with \"only_statements\"").
@@ -62,7 +62,7 @@ func readLoadOptions(params map[string]string) (loadOptions, error) {
 	return o, nil
 }
 
-// readHour reads a point in time, in UTC unless it has an offset.
+// readHour parses a timestamp, which is in UTC unless it has an offset.
 func readHour(o *loadOptions, v string) error {
 	if strings.EqualFold(v, "busiest") {
 		return nil
@@ -103,7 +103,7 @@ func readOnlyStatements(o *loadOptions, v string) error {
 	return err
 }
 
-// readStatements refuses what could not run in any instance.
+// readStatements parses the user's statements and rejects any that is not a single query or data modification.
 func readStatements(o *loadOptions, v string) (err error) {
 	const hint = "Give lines such as 5/s: SELECT * FROM orders WHERE id = $1."
 	if o.own, err = workload.ParseList(v); err != nil {

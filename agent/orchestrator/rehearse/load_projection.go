@@ -17,23 +17,24 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// projection is the load of one hour, as it is forecast.
+// projection is the forecast load of one hour.
 type projection struct {
-	hour        time.Time // zero if nothing of the forecast is in it
+	hour        time.Time // zero if the forecast is not used
 	statements  []workload.Statement
 	groups      []workload.Group
-	unknown     float64 // calls a second of statements without a text
-	unknownTime float64 // milliseconds that those take in a second
-	high        float64 // how many times the median its quantile is
+	unknown     float64 // calls per second of statements without a text
+	unknownTime float64 // their execution time in ms per second
+	high        float64 // ratio of the requested quantile to the median
 }
 
-// project reads the forecast load of an hour of the day before the horizon, or of the next 24 hours if that is over.
+// project returns the forecast load of the requested hour, or else of the busiest hour of the day before the horizon.
+// If the horizon has passed, it uses the next 24 hours.
 func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loadOptions) (*projection, error) {
 	now := r.opts.Now()
 	switch {
 	case !o.hour.IsZero():
 		if horizon = o.hour.Add(time.Hour); !horizon.After(now) {
-			return nil, parameter.Invalid("hour", o.hour.Format("2006-01-02 15:04"), "Give an hour that is not over.")
+			return nil, parameter.Invalid("hour", o.hour.Format("2006-01-02 15:04"), "Give the current hour or a future one.")
 		}
 	case !horizon.After(now):
 		horizon = now.Add(24 * time.Hour)
@@ -69,7 +70,7 @@ func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loa
 	if len(p.statements) == 0 {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "no load is forecast for this database").
 			WithDetail("Load is measured with the extension pg_stat_statements of the primary.").
-			WithHint("Wait for a forecast run, or give statements of your own and only_statements = on.")
+			WithHint("Wait for a forecast run, or use the statements parameter with only_statements = on.")
 	}
 	if p.high = 1; median > 0 {
 		p.high = total / median
@@ -84,7 +85,7 @@ func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loa
 	return p, nil
 }
 
-// restrict reduces the load of each statement to the share that some roles have had in pg_stat_statements.
+// restrict scales the load of each statement to the given roles' share in pg_stat_statements.
 func restrict(load []forecast.QueryLoad, s Source, roles []string) error {
 	var usage []forecast.RoleUsage
 	if s.Usage != nil {
@@ -127,17 +128,17 @@ func restrict(load []forecast.QueryLoad, s Source, roles []string) error {
 	return nil
 }
 
-// anonymous replaces the constants of a statement by parameters. pg_stat_statements does that too, but not for
-// statements that were prepared before it forgot them: these would bring values of the primary to a masked instance.
+// anonymous replaces the constants of a statement with parameters. pg_stat_statements does not normalize a statement
+// that was prepared before its entry was evicted, and such a text would leak values into a masked instance.
 func anonymous(text string) string {
 	s, err := statement.Parse(text)
 	if err != nil || s.Kind != statement.Read && s.Kind != statement.Write || s.Text == s.Command {
-		return text // which does not run
+		return text // such statements are never run
 	}
 	return s.Text
 }
 
-// text is what a report says of a statement that did not run. One that cannot be read is masked.
+// text returns the report text for a statement that did not run. An unparsable statement is masked.
 func (p *projection) text(s workload.Skipped) string {
 	if s.Text != "" || s.Index >= len(p.statements) {
 		return cmp.Or(s.Text, "?")
@@ -149,7 +150,6 @@ func (p *projection) text(s workload.Skipped) string {
 	return m.Statement(p.statements[s.Index].Text)
 }
 
-// busiest is the hour with the most calls.
 func busiest(load []forecast.QueryLoad) (hour time.Time) {
 	calls := map[int64]float64{}
 	for _, q := range load {
@@ -163,17 +163,18 @@ func busiest(load []forecast.QueryLoad) (hour time.Time) {
 	return hour
 }
 
-// controls says that a statement begins or ends transactions, which the groups stand for.
+// controls reports whether a statement is a transaction control statement. Groups replace those.
 func controls(text string) bool {
 	s, err := statement.Parse(text)
 	return err == nil && s.Kind == statement.Transaction
 }
 
-// mostGroups is how many kinds of transactions are told apart.
+// mostGroups is the maximum number of transaction kinds that are replayed.
 const mostGroups = 20
 
-// together finds the statements that write what was written in one transaction. Of several that write the same, the
-// most frequent one is taken. A group runs as often as its statements allow, by its share of all such writes.
+// together groups the statements whose writes were observed in one transaction. If several statements make the same
+// kind of write, the most frequent is used. A group's rate is the lowest of its statements' rates, each scaled by the
+// transaction's share of such writes.
 func together(statements []workload.Statement, written []forecast.Transactions) (out []workload.Group) {
 	writers := writers(statements)
 	all := map[string]int64{}
@@ -187,7 +188,7 @@ func together(statements []workload.Statement, written []forecast.Transactions) 
 		for _, w := range t.Writes {
 			i, known := writers[bare(w)]
 			if !known {
-				continue // by a trigger, or a statement that is not in the load
+				continue // written by a trigger or a statement outside the load
 			}
 			if !slices.Contains(g.Statements, i) {
 				g.Statements = append(g.Statements, i)
@@ -204,14 +205,14 @@ func together(statements []workload.Statement, written []forecast.Transactions) 
 	return out
 }
 
-// bare leaves the schema out of a change such as "insert public.orders", since most statements do not name it.
+// bare removes the schema from a change such as "insert public.orders", because most statements do not name it.
 func bare(write string) string {
 	change, table, _ := strings.Cut(write, " ")
 	_, name, _ := strings.Cut(table, ".")
 	return change + " " + name
 }
 
-// writers gives the most frequent statement for each kind of change to a table, such as "insert orders".
+// writers returns the most frequent statement for each kind of change to a table, such as "insert orders".
 func writers(statements []workload.Statement) map[string]int {
 	kinds := map[string][]string{"INSERT": {"insert"}, "UPDATE": {"update"}, "DELETE": {"delete"},
 		"MERGE": {"insert", "update", "delete"}}

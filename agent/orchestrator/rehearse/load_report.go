@@ -33,8 +33,8 @@ func (t *trial) judge(p *workload.Report) {
 	t.report.Reason += t.what()
 }
 
-// judgeHeadroom fills in the report of a search. Its statements are those at the highest factor that held, and at the
-// lowest that did not.
+// judgeHeadroom fills in the report of a headroom search. It lists individual statements only for the highest passing
+// factor and the lowest failing one.
 func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	t.report.Headroom = h.Factor
 	var held, broke bool
@@ -42,7 +42,7 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	for i, s := range slices.Backward(h.Steps) {
 		runs = append(runs, s.Report)
 		if i+1 < len(h.Steps) && h.Steps[i+1].Factor == s.Factor {
-			continue // it was tried again
+			continue // the step was repeated
 		}
 		verdict := "goal kept"
 		if s.Breach != nil {
@@ -72,7 +72,7 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	case h.Factor == 0:
 		t.report.Reason = fmt.Sprintf("even %.3g times the load is too much: %s", h.Broke.Factor, missed(h.Broke))
 	default:
-		t.report.Reason = fmt.Sprintf("it bears %.3g times the load; at %.3g times %s", h.Factor, h.Broke.Factor,
+		t.report.Reason = fmt.Sprintf("the instance sustains %.3g times the load; at %.3g times %s", h.Factor, h.Broke.Factor,
 			missed(h.Broke))
 	}
 	if len(runs) > 0 {
@@ -84,7 +84,7 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	t.report.Reason += t.what()
 }
 
-// what says which load it was, and how faithfully it was replayed.
+// what describes which load was replayed, and how faithfully.
 func (t *trial) what() (text string) {
 	if !t.load.hour.IsZero() {
 		text = fmt.Sprintf(" (load of %s UTC)", t.load.hour.UTC().Format("2006-01-02 15:04"))
@@ -107,7 +107,7 @@ func missed(b *workload.Breach) string {
 	return b.Reason + ": " + string(text)
 }
 
-// left is the share of the load that did not run, or only to an error: its latencies say nothing.
+// left returns the fraction of the load that was skipped or failed, and so has no meaningful latency.
 func (p *projection) left(r *workload.Report) float64 {
 	all, left := p.unknown, p.unknown
 	for _, s := range p.statements {
@@ -122,7 +122,6 @@ func (p *projection) left(r *workload.Report) float64 {
 	return left / all
 }
 
-// failing is the share of a statement's calls that ended with an error.
 func failing(s workload.Result) float64 { return float64(errorCount(s)) / float64(max(1, s.Calls)) }
 
 func errorCount(s workload.Result) (n int64) {
@@ -132,7 +131,7 @@ func errorCount(s workload.Result) (n int64) {
 	return n
 }
 
-// lines are a run's: one for all statements together, one for each, and one for each that could not run.
+// lines returns the report lines of a run: a total, and one line for each executed or skipped statement.
 func (t *trial) lines(p *workload.Report, verdict string) []Statement {
 	phase := phaseOf(p.Factor)
 	all := Statement{Phase: phase, Calls: p.Calls, Errors: p.Errors, P50: inMS(p.P50), P95: inMS(p.P95), P99: inMS(p.P99)}
@@ -153,7 +152,7 @@ func (t *trial) lines(p *workload.Report, verdict string) []Statement {
 	return out
 }
 
-// remarks are what the figures of a statement do not say.
+// remarks returns notes on a statement's result.
 func remarks(s workload.Result) string {
 	var notes []string
 	if s.Unfinished > 0 {
@@ -172,10 +171,10 @@ func remarks(s workload.Result) string {
 	return joined(notes)
 }
 
-// cost is what a run cost the server.
+// cost describes the server resources that a run used.
 func cost(s workload.Server) (notes []string) {
 	if s.CPU > 0 {
-		notes = append(notes, fmt.Sprintf("%.3g s of processor time", s.CPU.Seconds()))
+		notes = append(notes, fmt.Sprintf("%.3g s of CPU time", s.CPU.Seconds()))
 	}
 	notes = append(notes, fmt.Sprintf("%.3g MB of write-ahead log", float64(s.WAL)/(1<<20)))
 	if blocks := s.Hits + s.Reads; blocks > 0 {

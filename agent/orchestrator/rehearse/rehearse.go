@@ -1,6 +1,6 @@
-// Package rehearse tries out on predictive instances what the primary will meet: its projected load, the next release,
-// a crash. Each run ends with a report that outlives the instance. The SQL statements RUN LOAD, TEST RELEASE and RUN
-// DRILL come here. It never connects to the primary and decides on no approval.
+// Package rehearse runs tests on predictive instances: the projected load, a release's migration, and disaster drills.
+// It implements RUN LOAD, TEST RELEASE and RUN DRILL. Each run produces a report that outlives the instance. The
+// package never connects to the primary and does not decide on approvals.
 package rehearse
 
 import (
@@ -17,31 +17,31 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Instances are the predictive instances of this agent.
+// Instances gives access to the agent's predictive instances.
 type Instances interface {
-	// Use gives a ready instance itself.
+	// Use leases a ready instance.
 	Use(ctx context.Context, name string) (*inside.Lease, error)
-	// Copy gives a copy of one, on a server of its own that Release removes.
+	// Copy copies an instance to a separate server, which Release removes.
 	Copy(ctx context.Context, name string) (*local.Lease, error)
-	// SparingDisk does something and ends its context when the disk is nearly full. All work on a copy belongs in it.
+	// SparingDisk runs do and cancels its context when the disk is nearly full. All work on a copy must run under it.
 	SparingDisk(ctx context.Context, do func(context.Context) error) error
 	// Track shows work in foreshadow.operations.
 	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
 }
 
-// Source is the database that an instance was made of. Past, Growth, Written and Usage may be nil.
+// Source is the source database of an instance. Past, Growth, Written and Usage may be nil.
 type Source struct {
 	Predictor Predictor
-	SystemID  string // of the primary, which nothing may run against
-	Past      Past   // nil if nothing is known of it
-	// Raised is how much greater Past's positions are than the primary's own, whose log has gone back.
+	SystemID  string // of the primary, on which nothing may run
+	Past      Past   // nil without captured history
+	// Raised is the offset of Past's LSNs from the primary's. It is nonzero if the primary's LSN has moved backward.
 	Raised history.LSN
-	// Growth is how many times the load of the coming week is expected at the end of each day after from, at least up to
-	// a time; no days are no answer.
+	// Growth returns the expected load at the end of each day after from, at least until to, as a multiple of the
+	// coming week's load. days is empty if the growth is unknown.
 	Growth func(ctx context.Context, to time.Time) (from time.Time, days []forecast.Quantiles, err error)
-	// Written are the transactions since a time by what they wrote, the most frequent first.
+	// Written returns the transactions since a time, grouped by what they wrote, most frequent first.
 	Written func(ctx context.Context, since time.Time) ([]forecast.Transactions, error)
-	// Usage tells which roles send each statement.
+	// Usage returns the roles that send each statement.
 	Usage func() []forecast.RoleUsage
 }
 
@@ -52,29 +52,29 @@ type Predictor interface {
 
 // Options configures a Runner. Dir, Instances and Source are required.
 type Options struct {
-	Dir       string // of the reports
+	Dir       string // directory of the reports
 	Instances Instances
 	Source    func(name string) (Source, error)
-	// Restore runs the user's own restore command. It gives a server that is not started; nil if no command is set.
+	// Restore runs the configured restore command and returns a stopped server. It is nil if no command is set.
 	Restore func(ctx context.Context, instance string) (*local.Lease, error)
-	// Rebuild gives a running server with all rows that the agent's own history has of an instance's source, and up to
-	// which position they are. entered is told each phase as it begins. It may be nil.
+	// Rebuild builds a running server from the agent's history of an instance's source, and returns the LSN of its
+	// data. It calls entered at the start of each phase. Rebuild may be nil.
 	Rebuild func(ctx context.Context, instance string, entered func(phase string)) (*local.Lease, history.LSN, error)
 	Now     func() time.Time
 	Log     *slog.Logger
 }
 
-// Runner runs rehearsals and keeps their reports. Its methods may be called concurrently.
+// Runner runs rehearsals and stores their reports. It is safe for concurrent use.
 type Runner struct {
 	opts     Options
-	removing sync.WaitGroup // servers of drills that were cancelled
+	removing sync.WaitGroup // background cleanup of canceled drills
 
 	mu      sync.Mutex
-	reports []Report        // the oldest first
+	reports []Report        // oldest first
 	loaded  map[string]bool // instances on which a load runs
 }
 
-// New reads the reports of earlier runs.
+// New returns a Runner and loads the stored reports.
 func New(o Options) (*Runner, error) {
 	if o.Dir == "" || o.Instances == nil || o.Source == nil {
 		return nil, errors.New("rehearse: Dir, Instances and Source are required")

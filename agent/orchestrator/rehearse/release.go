@@ -21,17 +21,17 @@ import (
 // ReleaseRequest asks for a test of a migration.
 type ReleaseRequest struct {
 	Instance string
-	Role     string // that the migration runs as, never a superuser
+	Role     string // runs the migration; never a superuser
 	Tester   Tester
 	Script   string
-	Params   map[string]string // of WITH
+	Params   map[string]string // the WITH list
 }
 
-// settled is how long the load goes on when the migration has ended, so that calls that waited are answered.
+// settled is how long the load continues after the migration, so that blocked calls can complete.
 const settled = 300 * time.Millisecond
 
-// release is a test under way. Two copies of the instance take turns: the baseline stays as it is, the candidate gets
-// the migration. What differs between runs on the baseline is noise.
+// release holds the state of a release test. The load alternates between two copies of the instance: the unchanged
+// baseline, and the candidate, which is migrated. Differences between baseline runs measure the noise.
 type release struct {
 	options             releaseOptions
 	script              *risk.Script
@@ -39,23 +39,22 @@ type release struct {
 	source              Source
 	baseline, candidate *local.Lease
 	runs                []loadRun
-	refused             *pgconn.PgError      // what ended the migration
+	refused             *pgconn.PgError      // the error that aborted the migration
 	projection          *projection          // the load
-	calibration         workload.Calibration // shared by all runs of it
-	timed               []risk.Measured      // how fast this host works
+	calibration         workload.Calibration // shared by all runs
+	timed               []risk.Measured      // this host's measured speeds
 	report              *Report
 	runner              *Runner
 	step                func(phase string, done, total int64, unit string)
 }
 
-// loadRun is one run of the load.
 type loadRun struct {
 	phase    string
 	migrated bool
 	report   *workload.Report
 }
 
-// CheckRelease refuses what Release would refuse before it begins.
+// CheckRelease validates a request without running it.
 func CheckRelease(q ReleaseRequest) error {
 	if _, err := readReleaseOptions(q.Params); err != nil {
 		return err
@@ -64,7 +63,7 @@ func CheckRelease(q ReleaseRequest) error {
 	return err
 }
 
-// Release runs a migration on copies of an instance, under load, and returns the report that is kept.
+// Release runs a migration on a copy of an instance, under load. It stores and returns the report.
 func (r *Runner) Release(ctx context.Context, q ReleaseRequest) (*Report, error) {
 	options, err := readReleaseOptions(q.Params)
 	if err != nil {
@@ -121,7 +120,7 @@ func (t *release) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// project finds out which load runs. There may be none.
+// project determines the load to run, which may be empty.
 func (t *release) project(ctx context.Context) error {
 	t.projection = &projection{high: 1}
 	if t.options.load.projected {
@@ -137,7 +136,7 @@ func (t *release) project(ctx context.Context) error {
 	return nil
 }
 
-// before runs the load on both copies, each after a moment that fills its caches.
+// before warms the caches of both copies and then measures each.
 func (t *release) before(ctx context.Context) error {
 	for _, c := range []*local.Lease{t.baseline, t.candidate} {
 		if _, err := t.load(ctx, c, t.options.duration/4, false, nil); err != nil {
@@ -150,8 +149,8 @@ func (t *release) before(ctx context.Context) error {
 	return t.measure(ctx, "before", t.candidate, false)
 }
 
-// after lets the copies take turns until it is clear that no query got slower, at most confirmations times: other work
-// on the host does not last as long as a worse plan.
+// after measures the copies alternately until no query appears slower, for at most confirmations rounds. Interference
+// from other work on the host passes, whereas a worse plan persists.
 func (t *release) after(ctx context.Context) error {
 	const confirmations = 3
 	if t.refused != nil {
@@ -171,8 +170,8 @@ func (t *release) after(ctx context.Context) error {
 	return nil
 }
 
-// load runs the load on a copy. The new version's statements run beside the old ones when the migration is done, as
-// they do while a release is rolled out. begun, if given, is told when calls are under way.
+// load runs the load on a copy. After the migration, the new version's statements run alongside the old ones, as in a
+// rolling deployment. If begun is not nil, it is called once calls are running.
 func (t *release) load(ctx context.Context, c *local.Lease, d time.Duration, migrated bool,
 	begun func()) (*workload.Report, error) {
 	l := trial{r: t.runner, options: t.options.load, lease: c.Use(), source: t.source, load: t.projection,
@@ -207,7 +206,7 @@ func (t *release) measure(ctx context.Context, phase string, c *local.Lease, mig
 	return nil
 }
 
-// during runs the migration while the load goes on.
+// during runs the migration under load.
 func (t *release) during(ctx context.Context) error {
 	const longest = 30 * 24 * time.Hour
 	running, stop := context.WithCancel(ctx)
@@ -248,7 +247,7 @@ func (t *release) during(ctx context.Context) error {
 	return nil
 }
 
-// migrate runs the migration on the candidate. The load writes so many bytes of write-ahead log in a second besides.
+// migrate runs the migration on the candidate. idle is the WAL rate of the load alone, in bytes per second.
 func (t *release) migrate(ctx context.Context, idle float64) error {
 	c, parts := t.candidate, t.script.Parts()
 	t.step("migration", 0, int64(len(parts)), "statements")
@@ -266,7 +265,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	}
 	planned, err := works(ctx, t.script, conn)
 	if err != nil && ctx.Err() == nil {
-		t.runner.opts.Log.Warn("how much work a migration is cannot be told; nothing is learned from it", "error", err)
+		t.runner.opts.Log.Warn("could not estimate the work of a migration; its timings will not be used for calibration", "error", err)
 	}
 	disk := &diskWatch{}
 	lookAgain, err := disk.start(ctx, c.DataDir())
@@ -291,7 +290,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	return nil
 }
 
-// rate is how many calls of the load are due in a second.
+// rate returns the load's calls per second.
 func (t *release) rate() (sum float64) {
 	for _, s := range t.projection.statements {
 		sum += s.Rate
@@ -299,5 +298,6 @@ func (t *release) rate() (sum float64) {
 	return sum * cmp.Or(t.options.load.factor, t.candidate.Load, 1)
 }
 
-// sessions is how many the load has: enough for a tenth of a second a call, and never many, as each is a process.
+// sessions returns the number of sessions for the load. It allows 100 ms per call, within limits, because each session
+// is a process.
 func (t *release) sessions() int { return int(min(20, max(8, t.rate()/10))) }

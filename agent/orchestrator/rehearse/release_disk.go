@@ -9,13 +9,13 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// diskWatch finds out how much disk space tables, indexes and temporary files take while a migration runs.
+// diskWatch measures the disk space of tables, indexes and temporary files during a migration.
 type diskWatch struct {
 	dir                string
 	before, peak, last int64
 }
 
-// start looks until stop is called, which returns the first error.
+// start measures periodically until stop is called. stop returns the first error.
 func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() error, err error) {
 	w.dir = filepath.Join(dataDir, "base")
 	if err := w.look(); err != nil {
@@ -34,7 +34,7 @@ func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() erro
 	}, nil
 }
 
-// run leaves the host nine tenths of the time, however many files there are.
+// run spends at most a tenth of the time measuring, regardless of the number of files.
 func (w *diskWatch) run(ctx context.Context) error {
 	const often = 50 * time.Millisecond
 	for rest := often; pause(ctx, rest); {
@@ -53,7 +53,7 @@ func (w *diskWatch) look() (err error) {
 	return err
 }
 
-// needs sums up a migration. While a statement writes a table anew, both its old and its new files are there.
+// needs summarizes a migration's resource use. During a table rewrite, both the old and the new files exist.
 func (w *diskWatch) needs(steps []Step, replayRate float64) *Needs {
 	n := &Needs{DiskPeak: w.peak - w.before, DiskGrowth: w.last - w.before, ReplicaLag: -1}
 	var wal int64
@@ -67,7 +67,7 @@ func (w *diskWatch) needs(steps []Step, replayRate float64) *Needs {
 	return n
 }
 
-// String is for the reason of a verdict.
+// String formats the needs for the reason of a verdict.
 func (n *Needs) String() string {
 	text := "it takes " + risk.Bytes(float64(n.DiskPeak)) + " of disk at most"
 	if n.DiskGrowth > 0 {
