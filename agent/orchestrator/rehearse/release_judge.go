@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	enoughCalls = 10  // of a statement in each run, so that its median says something
-	slowerBy    = 1.1 // times as long
+	enoughCalls = 10  // calls per statement and run needed for a meaningful median
+	slowerBy    = 1.1 // minimum ratio for a slowdown
 	slowerMore  = time.Millisecond
 )
 
-// judge fills in the verdict, its reason and the lines about the load.
+// judge fills in the verdict, its reason and the statement lines.
 func (t *release) judge() {
 	p := t.report
 	for i := range p.Steps {
@@ -44,7 +44,7 @@ func (t *release) judge() {
 	}
 }
 
-// verdict gives the worst that was found, with the statement and the figure.
+// verdict returns the verdict for the most serious finding.
 func (t *release) verdict() (verdict, reason string) {
 	steps := t.report.Steps
 	if t.refused != nil {
@@ -90,19 +90,19 @@ func (t *release) verdict() (verdict, reason string) {
 	return Pass, "no call was blocked, and no query got slower"
 }
 
-// slowdown is how the median of a query changed.
+// slowdown is the change in a query's median latency.
 type slowdown struct {
 	text          string
 	before, after time.Duration
 }
 
-// slower are the queries that every run after the migration found slower than every run before it, by more than a tenth
-// and a millisecond, and by more than their medians are uncertain; the worst comes first.
+// slower returns the queries that were slower in every run after the migration than in every run before it, worst
+// first. The difference must exceed 10%, one millisecond, and the uncertainty of the medians.
 func (t *release) slower() []slowdown {
 	var out []slowdown
 	for i, s := range t.projection.statements {
 		c := slowdown{text: s.Text}
-		var high, low time.Duration // what the medians may be in truth, before and after
+		var high, low time.Duration // upper confidence bound before, lower bound after
 		known := t.each(i, func(r loadRun, q workload.Result) {
 			if !r.migrated {
 				c.before, high = max(c.before, q.P50), max(high, q.High)
@@ -121,7 +121,7 @@ func (t *release) slower() []slowdown {
 	return out
 }
 
-// judged is how many statements were called often enough.
+// judged returns the number of statements that were called often enough.
 func (t *release) judged() (n int) {
 	for i := range t.projection.statements {
 		if t.each(i, func(loadRun, workload.Result) {}) {
@@ -131,8 +131,8 @@ func (t *release) judged() (n int) {
 	return n
 }
 
-// each hands over what the runs beside that of the migration found of a statement. It is false when one of them says
-// nothing.
+// each calls f with a statement's result in each run before or after the migration. It returns false if any run has too
+// few calls.
 func (t *release) each(index int, f func(loadRun, workload.Result)) bool {
 	before, after := 0, 0
 	for _, r := range t.runs {
@@ -153,9 +153,9 @@ func (t *release) each(index int, f func(loadRun, workload.Result)) bool {
 	return before > 0 && after > 0
 }
 
-// broken words the first statement that ran before the migration, or that is new, and that the server refuses after it.
+// broken describes the first statement that fails after the migration and either worked before or is new.
 func (t *release) broken() string {
-	usual := map[int]float64{} // the highest share of calls that failed without the migration
+	usual := map[int]float64{} // highest failure rate without the migration
 	for _, r := range t.runs {
 		for _, q := range r.report.Statements {
 			if !r.migrated && r.phase != "during" && q.Calls > 0 {
@@ -182,8 +182,8 @@ func (t *release) broken() string {
 	return ""
 }
 
-// fails reports whether a statement fails clearly more often in every run after the migration than in any before it. Of
-// a new one, which has no other run, more than half of the calls must fail.
+// fails reports whether a statement fails clearly more often in every run after the migration than in any run before
+// it. For a new statement, more than half of the calls must fail.
 func (t *release) fails(index int, usual map[int]float64) bool {
 	const more = 0.05
 	limit := 0.5
@@ -205,7 +205,7 @@ func (t *release) fails(index int, usual map[int]float64) bool {
 	return true
 }
 
-// lines are how each statement did in each run.
+// lines returns a report line for each statement in each run.
 func (t *release) lines() (out []Statement) {
 	plans := map[int]string{}
 	for _, r := range t.runs {
@@ -232,7 +232,6 @@ func (t *release) lines() (out []Statement) {
 	return out
 }
 
-// errorCodes lists the errors of a statement.
 func errorCodes(q workload.Result) string {
 	var out []string
 	for code := range q.Errors {
@@ -242,7 +241,7 @@ func errorCodes(q workload.Result) string {
 	return strings.Join(out, ", ")
 }
 
-// oneLine is a statement in one line.
+// oneLine shortens a statement to one line.
 func oneLine(text string) string {
 	text = strings.Join(strings.Fields(text), " ")
 	if r := []rune(text); len(r) > 80 {
@@ -251,7 +250,7 @@ func oneLine(text string) string {
 	return text
 }
 
-// lasting words a time in milliseconds.
+// lasting formats a duration given in milliseconds.
 func lasting(ms float64) string {
 	switch {
 	case ms >= 10_000:

@@ -3,7 +3,7 @@ package rehearse
 import (
 	"cmp"
 	"context"
-	_ "embed" // statements that watch a migration
+	_ "embed" // for go:embed
 	"fmt"
 	"regexp"
 	"slices"
@@ -19,20 +19,21 @@ import (
 //go:embed sql/release_locks.sql
 var releaseLocksSQL string
 
-// lookEvery is how exact times of locks are. After each statement of a migration there is a look besides, so that no
-// lock is missed, however short the statement was.
+// lookEvery is the polling interval for locks, and so the precision of lock times. Locks are also polled after each
+// statement, so that short statements are not missed.
 const lookEvery = 10 * time.Millisecond
 
-// lockName is a lock on a table, by the mode as pg_locks has it. One on an index or a sequence has the kind before the
-// name.
+// lockName identifies a lock by relation and pg_locks mode. The names of indexes and sequences have their kind as a
+// prefix.
 type lockName struct{ relation, mode string }
 
-// onTable tells names of tables apart: those with a space are in quotes.
+// onTable reports whether the lock is on a table. The prefixes are unambiguous because table names with a space are
+// quoted.
 func (n lockName) onTable() bool {
 	return !strings.HasPrefix(n.relation, "index ") && !strings.HasPrefix(n.relation, "sequence ")
 }
 
-// stronger orders locks: by their modes, and of equal ones, that on a table and then the longest first.
+// stronger compares locks by mode, then prefers locks on tables, then locks held longer.
 func (l *lockTimes) stronger(than *lockTimes) int {
 	table := func(l *lockTimes) int { return map[bool]int{true: 1}[l.onTable()] }
 	return cmp.Or(cmp.Compare(lockMode(l.mode), lockMode(than.mode)), table(l)-table(than),
@@ -40,7 +41,7 @@ func (l *lockTimes) stronger(than *lockTimes) int {
 		cmp.Compare(than.relation, l.relation))
 }
 
-// lockTimes are those of one lock that the migration took or waited for.
+// lockTimes records one lock that the migration took or waited for.
 type lockTimes struct {
 	lockName
 	step          int
@@ -55,21 +56,21 @@ type blockedCall struct {
 	took time.Duration
 }
 
-// lockWatch looks at the locks of the session that runs a migration, and at whom they hold up.
+// lockWatch polls the locks of the migration's session and the sessions that they block.
 type lockWatch struct {
 	pid  uint32
-	full int // as many sessions of the load may wait before others cannot begin
+	full int // number of load sessions; if all wait, the load stalls
 
-	mu      sync.Mutex // guards conn and what follows
+	mu      sync.Mutex // guards conn and the fields below
 	conn    *pgx.Conn
 	step    int
-	at      time.Time // of the last look, by the server's clock
-	asked   time.Time // when that look began, by the agent's clock
+	at      time.Time // time of the last poll, by the server's clock
+	asked   time.Time // start of that poll, by the agent's clock
 	wal     int64
-	locks   map[lockName]*lockTimes // that the migration has or waits for now
+	locks   map[lockName]*lockTimes // currently held or awaited
 	past    []*lockTimes
-	told    int                     // how many of past release has returned
-	blocks  map[string]*blockedCall // by session and the time at which it began to wait
+	told    int                     // entries of past that release has returned
+	blocks  map[string]*blockedCall // by session and start of the wait
 	stalled map[int]time.Duration
 	err     error
 }
@@ -80,7 +81,7 @@ func newLockWatch(conn *pgx.Conn, pid uint32, full int) *lockWatch {
 		stalled: map[int]time.Duration{}}
 }
 
-// start looks until stop is called.
+// start polls until stop is called.
 func (w *lockWatch) start(ctx context.Context) (stop func()) {
 	running, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
@@ -104,7 +105,7 @@ func (w *lockWatch) run(ctx context.Context) {
 	}
 }
 
-// begin says that a step begins, and returns the position of the write-ahead log.
+// begin marks the start of a step and returns the WAL position.
 func (w *lockWatch) begin(ctx context.Context, step int) int64 {
 	w.mu.Lock()
 	w.step = step
@@ -112,7 +113,7 @@ func (w *lockWatch) begin(ctx context.Context, step int) int64 {
 	return w.look(ctx)
 }
 
-// lockRow is a line of sql/release_locks.sql.
+// lockRow is a row of sql/release_locks.sql.
 type lockRow struct {
 	pid      *int32
 	relation *string
@@ -123,7 +124,7 @@ type lockRow struct {
 	load     *bool
 }
 
-// look notes what there is now. The first error stays.
+// look polls the locks once and returns the WAL position. The first error is kept in w.err.
 func (w *lockWatch) look(ctx context.Context) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -161,7 +162,7 @@ func (w *lockWatch) fail(err error) {
 	}
 }
 
-// own notes the migration's locks. One that was not there at the last look was taken since.
+// own records the migration's locks. A new lock counts as taken at the previous poll.
 func (w *lockWatch) own(at time.Time, all []lockRow) {
 	seen := map[lockName]bool{}
 	for _, s := range all {
@@ -197,7 +198,7 @@ func (w *lockWatch) own(at time.Time, all []lockRow) {
 	}
 }
 
-// others notes the calls of the load that wait for the migration, also behind others that do.
+// others records the load's calls that wait for the migration, directly or behind other waiters.
 func (w *lockWatch) others(at time.Time, all []lockRow) {
 	held := map[int32]bool{int32(w.pid): true}
 	for grown := true; grown; {
@@ -226,7 +227,7 @@ func (w *lockWatch) others(at time.Time, all []lockRow) {
 	}
 }
 
-// culprit is the step that took the strongest lock on a table, or the one under way if it has none.
+// culprit returns the step that took the strongest lock on a table, or else the current step.
 func (w *lockWatch) culprit(relation string) int {
 	step, strongest := w.step, risk.NoLock
 	for name, l := range w.locks {
@@ -237,12 +238,12 @@ func (w *lockWatch) culprit(relation string) int {
 	return step
 }
 
-// release notes that a transaction has ended, which gives all locks back. It returns those of this transaction.
+// release records the end of a transaction and returns the locks that it held.
 func (w *lockWatch) release() []*lockTimes {
 	ended := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now := w.at.Add(max(0, ended.Sub(w.asked))) // the server's clock may show the instance's horizon
+	now := w.at.Add(max(0, ended.Sub(w.asked))) // the server's clock may be shifted to the horizon
 	for name, l := range w.locks {
 		l.until = now
 		w.past = append(w.past, l)
@@ -253,9 +254,9 @@ func (w *lockWatch) release() []*lockTimes {
 	return released
 }
 
-// writer is the step that took the strongest lock on a table whose file is new, or else the last one.
+// writer returns the step that rewrote a table: the one with the strongest lock on it, or else the last.
 func writer(locks []*lockTimes, table string, last int) int {
-	step, strongest := last, risk.RowExclusive // less does not replace a file
+	step, strongest := last, risk.RowExclusive // a rewrite needs a stronger lock
 	for _, l := range locks {
 		if l.relation == table && l.gained && lockMode(l.mode) > strongest {
 			step, strongest = l.step, lockMode(l.mode)
@@ -264,7 +265,8 @@ func writer(locks []*lockTimes, table string, last int) int {
 	return step
 }
 
-// fill adds what was seen to the steps. So many calls a second cannot begin while all sessions of the load wait.
+// fill adds the observations to the steps. rate is the number of calls per second that cannot start while all load
+// sessions wait.
 func (w *lockWatch) fill(steps []Step, rate float64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -2,7 +2,7 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // the statement that finds files
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"slices"
@@ -23,26 +23,25 @@ var releaseFilesSQL string
 // migration runs a script as a migration tool would, and measures each statement.
 type migration struct {
 	parts   []risk.Part
-	planned []risk.Work // of each part; empty if that is not known
-	whole   bool        // the tool puts the script into a transaction
+	planned []risk.Work // per part; empty if unknown
+	whole   bool        // wrap the script in one transaction
 	retries int
-	pause   time.Duration // before another try
+	pause   time.Duration // delay before a retry
 
 	conn  *pgx.Conn // runs the script
-	watch *pgx.Conn // the owner's, which asks between transactions
+	watch *pgx.Conn // owner's connection for queries between transactions
 	locks *lockWatch
-	idle  float64 // bytes of write-ahead log that the load writes in a second
+	idle  float64 // WAL bytes per second from the load alone
 	steps []Step
 	works []risk.Work // of each step
 	files map[uint32]tableFile
 }
 
-// retried are the errors after which migration tools try again: a lock that was not to be had, a deadlock, and a
-// transaction that met another.
+// retried lists the errors that migration tools retry: lock timeout, deadlock and serialization failure.
 var retried = []string{"55P03", "40P01", "40001"}
 
-// run runs the script. The error of a statement is refused; err is for what says nothing about the migration. A
-// transaction that fails for a lock is tried again from its beginning.
+// run runs the script. It returns a statement's error as refused, and errors unrelated to the migration as err. A
+// transaction that fails with a retryable error is restarted from its beginning.
 func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error) {
 	if m.files, err = tableFiles(ctx, m.watch); err != nil {
 		return nil, err
@@ -86,7 +85,7 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 
 func (m *migration) idleSession() bool { return m.conn.PgConn().TxStatus() == 'I' }
 
-// abandon rolls back what the script has left open, as the end of a tool's session does.
+// abandon rolls back any open transaction, as the end of a tool's session would.
 func (m *migration) abandon(ctx context.Context) error {
 	if m.conn.IsClosed() || m.idleSession() {
 		return m.settle(ctx)
@@ -94,8 +93,8 @@ func (m *migration) abandon(ctx context.Context) error {
 	return m.control(ctx, "ROLLBACK")
 }
 
-// statement runs one statement. PostgreSQL puts one that stands alone into a transaction of its own; so does this, to
-// see its locks before they are given back.
+// statement runs one statement. Outside a transaction it adds an explicit one, so that the locks can be observed before
+// they are released.
 func (m *migration) statement(ctx context.Context, part, tries int) error {
 	p := m.parts[part]
 	if p.Control {
@@ -136,7 +135,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	return nil
 }
 
-// control runs a statement about transactions, which is no step of its own.
+// control runs a transaction control statement, which is not reported as a step.
 func (m *migration) control(ctx context.Context, sql string) error {
 	if _, err := m.conn.Exec(ctx, sql, pgx.QueryExecModeSimpleProtocol); err != nil {
 		return err
@@ -147,7 +146,7 @@ func (m *migration) control(ctx context.Context, sql string) error {
 	return nil
 }
 
-// send runs a statement as text, or COPY with its rows.
+// send runs a statement, or a COPY with its data.
 func (m *migration) send(ctx context.Context, p risk.Part) error {
 	if p.Data != "" {
 		_, err := m.conn.PgConn().CopyFrom(ctx, strings.NewReader(p.Data), p.Text)
@@ -157,7 +156,7 @@ func (m *migration) send(ctx context.Context, p risk.Part) error {
 	return err
 }
 
-// settle follows the end of a transaction: its locks are free, and its new files can be seen.
+// settle runs after each transaction. It records the released locks and the rewritten files.
 func (m *migration) settle(ctx context.Context) error {
 	locks := m.locks.release()
 	now, err := tableFiles(ctx, m.watch)
@@ -173,7 +172,7 @@ func (m *migration) settle(ctx context.Context) error {
 	return nil
 }
 
-// blame notes an error with the last step. What COMMIT checks is its fault too.
+// blame attributes an error to the last step. That includes errors raised at COMMIT.
 func (m *migration) blame(e *pgconn.PgError) {
 	if len(m.steps) == 0 {
 		m.steps = append(m.steps, Step{Phase: "migration", Text: m.parts[0].Text})
@@ -182,7 +181,7 @@ func (m *migration) blame(e *pgconn.PgError) {
 	s.Verdict, s.Detail = Fail, refusal(e)
 }
 
-// refusal is an error without values of rows.
+// refusal formats an error without row values.
 func refusal(e *pgconn.PgError) string { return restore.Reason(e) + " (SQLSTATE " + e.Code + ")" }
 
 // tableFile is the file of a table or an index.
@@ -192,7 +191,7 @@ type tableFile struct {
 	size  int64
 }
 
-// tableFiles reads the files of all tables and indexes, by their object ids.
+// tableFiles returns the files of all tables and indexes, by OID.
 func tableFiles(ctx context.Context, conn *pgx.Conn) (map[uint32]tableFile, error) {
 	rows, err := conn.Query(ctx, releaseFilesSQL)
 	if err != nil {
@@ -208,14 +207,15 @@ func tableFiles(ctx context.Context, conn *pgx.Conn) (map[uint32]tableFile, erro
 	return out, err
 }
 
-// superuserChecks are the routines of PostgreSQL that demand a superuser, or a privilege that no role has on an instance.
+// superuserChecks lists the PostgreSQL routines that require a superuser, or a privilege that no role has on an
+// instance.
 var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigger AlterSystemSetConfigFile CreateRole
 	AlterRole CreatePublication CreateSubscription CreateForeignDataWrapper CreateTableSpace CreateProceduralLanguage
 	CreateAccessMethod DefineOpClass DefineOpFamily DefineType DoCopy set_config_option set_config_option_ext
 	set_config_with_handle`)
 
-// unjudged explains an error that says more about the instance or the test's role than about the migration. It returns ""
-// for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
+// unjudged explains an error that is caused by the instance or the test's role rather than by the migration. It returns
+// "" for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
 func unjudged(e *pgconn.PgError, role string) string {
 	switch {
 	case e.Code == "58P01", e.Code == sqlerr.FeatureNotSupported && strings.HasSuffix(e.Routine, "extension_control_file"):
@@ -223,7 +223,7 @@ func unjudged(e *pgconn.PgError, role string) string {
 	case e.Code != sqlerr.InsufficientPrivilege || e.Routine == "exec_stmt_raise":
 		return ""
 	case slices.Contains(superuserChecks, e.Routine):
-		return "nobody is a superuser on an instance"
+		return "instances have no superuser role for clients"
 	}
 	return fmt.Sprintf("the migration ran as role %q, which lacks this privilege on the instance", role)
 }

@@ -11,14 +11,14 @@ import (
 	"foreshadow/sql/parameter"
 )
 
-// releaseOptions are the parameters of TEST RELEASE, among them those that say which load runs.
+// releaseOptions holds the parameters of TEST RELEASE, including those of the load.
 type releaseOptions struct {
 	load        loadOptions
 	duration    time.Duration // of each run of the load
 	maxBlock    time.Duration
-	transaction string // on, off, or auto: as the script needs it
+	transaction string // on, off or auto
 	retries     int
-	after       []workload.Statement // what the new version sends besides
+	after       []workload.Statement // additional statements of the new version
 }
 
 var releaseParameters = parameter.List[releaseOptions]{
@@ -38,7 +38,7 @@ var releaseParameters = parameter.List[releaseOptions]{
 	{Name: "connections", Read: readLater},
 }
 
-// readLater leaves a parameter to those of RUN LOAD.
+// readLater accepts a parameter that readLoadOptions parses later.
 func readLater(*releaseOptions, string) error { return nil }
 
 func readReleaseOptions(params map[string]string) (releaseOptions, error) {
@@ -83,8 +83,8 @@ func readStatementsAfter(o *releaseOptions, v string) (err error) {
 	return nil
 }
 
-// whole says whether the script runs in one transaction. By default it does, unless it has transactions of its own or
-// statements that PostgreSQL refuses in one: tools are told so then.
+// whole reports whether the script runs in one transaction. By default it does, unless it contains transaction control
+// or statements that cannot run in a transaction block.
 func (o releaseOptions) whole(script []risk.Part) bool {
 	if o.transaction != "auto" {
 		return o.transaction == "on"

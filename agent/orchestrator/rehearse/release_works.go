@@ -2,7 +2,7 @@ package rehearse
 
 import (
 	"context"
-	_ "embed" // the statement that finds sizes
+	_ "embed" // for go:embed
 	"fmt"
 	"time"
 
@@ -14,10 +14,10 @@ import (
 //go:embed sql/release_tables.sql
 var releaseTablesSQL string
 
-// works tells how much work each statement of a script will be. The session is the one that runs it, since its path
-// decides what names stand for.
+// works estimates the work of each statement of a script. conn must be the session that runs the script, because its
+// search_path resolves the names.
 func works(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]risk.Work, error) {
-	rows, _ := conn.Query(ctx, releaseTablesSQL) // its error is also that of the rows
+	rows, _ := conn.Query(ctx, releaseTablesSQL) // ForEachRow returns the error
 	tables := map[string]risk.Table{}
 	var name string
 	var t risk.Table
@@ -45,7 +45,7 @@ func works(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]risk.Wor
 	return script.Works(c, tables), nil
 }
 
-// timed are the statements whose work is known, with the time that they took once they had their locks.
+// timed returns the statements whose work is known, with their durations excluding lock waits.
 func (m *migration) timed(now time.Time) (out []risk.Measured) {
 	for i, w := range m.works {
 		if s := m.steps[i]; w != (risk.Work{}) && s.Verdict == "" {

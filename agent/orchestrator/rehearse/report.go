@@ -12,7 +12,6 @@ import (
 	"time"
 )
 
-// kept is how long reports stay.
 const kept = 400 * 24 * time.Hour
 
 // Kinds of rehearsals.
@@ -22,87 +21,87 @@ const (
 	Drill   = "drill"
 )
 
-// Verdicts. Unknown says that nothing could be judged, which is never a pass.
+// Verdicts. Unknown means inconclusive and never counts as a pass.
 const (
 	Pass    = "pass"
 	Fail    = "fail"
 	Unknown = "unknown"
 )
 
-// Tester is a reading login that was granted the right to test. Its load runs as its own role: as Approver, its
-// statements, or a trigger that its migration creates, could read what the primary hides from it. The zero value stands
-// for a member of the accounts.
+// Tester is a read-only login that was granted the right to test. Its load runs under its own role. Under Approver, its
+// statements or a trigger created by its migration could read data that the primary hides from it. The zero value
+// represents a member of the approving accounts.
 type Tester struct {
 	Login string `json:"login"`
 	Role  string `json:"role"`
 }
 
-// Report is what a rehearsal came to. It has no constants and no values of parameters.
+// Report is the result of a rehearsal. It contains no constants or parameter values of the load.
 type Report struct {
 	ID        int64     `json:"id"`
 	Kind      string    `json:"kind"`
 	Instance  string    `json:"instance"`
 	Source    string    `json:"source"`
-	Horizon   time.Time `json:"horizon"` // zero for an instance of now or of the past
+	Horizon   time.Time `json:"horizon"` // zero unless the instance is of a future time
 	StartedAt time.Time `json:"started_at"`
 	EndedAt   time.Time `json:"ended_at"`
 	Tester    Tester    `json:"tester,omitzero"`
 	Verdict   string    `json:"verdict"`
 	Reason    string    `json:"reason"`
-	// Headroom is how many times the load an instance bears, 0 if that was not asked. P10, P50 and P90 are when the
-	// forecast reaches what the verdict speaks of.
+	// Headroom is the multiple of the load that the instance sustains, or 0 if it was not measured. P10, P50 and P90
+	// are the dates on which the forecast reaches the limit named in the verdict.
 	Headroom      float64     `json:"headroom,omitempty"`
 	P10, P50, P90 time.Time   `json:",omitzero"`
 	Statements    []Statement `json:"statements,omitempty"`
 	Steps         []Step      `json:"steps,omitempty"`
-	Needs         *Needs      `json:"needs,omitempty"`    // of a release; nil where nothing was measured
+	Needs         *Needs      `json:"needs,omitempty"`    // for a release; nil if not measured
 	Fidelity      *Fidelity   `json:"fidelity,omitempty"` // nil if no load ran
 }
 
-// Needs are what a migration takes besides time, in bytes of tables, indexes and temporary files.
+// Needs describes a migration's resource use. Disk figures are bytes of tables, indexes and temporary files.
 type Needs struct {
-	DiskPeak   int64   `json:"disk_peak"`   // most that there was beside those before it
-	DiskGrowth int64   `json:"disk_growth"` // what stays; negative if less is left than before
-	ReplicaLag float64 `json:"replica_lag"` // milliseconds in which a replica replays its log; -1 if that is not known
+	DiskPeak   int64   `json:"disk_peak"`   // peak increase
+	DiskGrowth int64   `json:"disk_growth"` // permanent increase; may be negative
+	ReplicaLag float64 `json:"replica_lag"` // ms that a replica needs to replay the WAL; -1 if unknown
 }
 
-// Statement is how one statement of the load did in a phase of the run. An empty text stands for all together.
+// Statement is the result of one load statement in one phase of a run. An empty Text denotes the total.
 type Statement struct {
 	Phase         string    `json:"phase"`
 	Text          string    `json:"text"`
 	Calls         int64     `json:"calls"`
 	Errors        int64     `json:"errors"`
 	Rows          int64     `json:"rows"`
-	P50, P95, P99 float64   // milliseconds from the time at which a call was due
+	P50, P95, P99 float64   // ms, measured from the call's scheduled time
 	Plan          string    `json:"plan,omitempty"`
 	Note          string    `json:"note,omitempty"`
 	Primary       *Baseline `json:"primary,omitempty"` // nil unless the statement is forecast
 }
 
-// Step is a statement of a migration, or a phase of a drill. Times are in milliseconds; what does not apply is -1.
+// Step is a statement of a migration or a phase of a drill. Times are in milliseconds. Fields that do not apply are -1.
 type Step struct {
 	Phase        string  `json:"phase"`
-	Text         string  `json:"text,omitempty"` // of the migration, as it was given
-	Lock         string  `json:"lock,omitempty"` // the strongest that it took, with its table
+	Text         string  `json:"text,omitempty"` // the migration's statement, verbatim
+	Lock         string  `json:"lock,omitempty"` // the strongest lock taken, with its table
 	Duration     float64 `json:"duration"`
 	Waited       float64 `json:"waited"` // for that lock
 	Held         float64 `json:"held"`
-	Blocked      int64   `json:"blocked"`       // calls of the load that waited for it
-	LongestBlock float64 `json:"longest_block"` // of one of them
+	Blocked      int64   `json:"blocked"`       // load calls that waited for the step
+	LongestBlock float64 `json:"longest_block"` // longest wait of such a call
 	Rewritten    int64   `json:"rewritten"`     // bytes
 	WAL          int64   `json:"wal"`           // bytes
 	Verdict      string  `json:"verdict,omitempty"`
 	Detail       string  `json:"detail,omitempty"`
 }
 
-// Reports returns all reports, the oldest first.
+// Reports returns all reports, oldest first.
 func (r *Runner) Reports() []Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.reports)
 }
 
-// keep numbers a report and writes it durably: temporary file, fsync, rename.
+// keep assigns an ID to a report and stores it.
 func (r *Runner) keep(p *Report) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -117,7 +116,7 @@ func (r *Runner) keep(p *Report) error {
 	return nil
 }
 
-// write replaces a file durably.
+// write replaces a file by writing a temporary file, syncing it and renaming it.
 func write(path string, content any) error {
 	raw, err := json.Marshal(content)
 	if err != nil {
@@ -138,7 +137,7 @@ func (r *Runner) path(id int64) string {
 	return filepath.Join(r.opts.Dir, strconv.FormatInt(id, 10)+".json")
 }
 
-// load reads the reports and removes old ones.
+// load reads the reports and deletes expired ones.
 func (r *Runner) load() error {
 	if err := os.MkdirAll(r.opts.Dir, 0o700); err != nil {
 		return err

@@ -12,14 +12,14 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// measuredFile keeps the work that rehearsals have timed, beside their reports. Package rates reads it, to correct the
-// durations that EXPLAIN RISK foretells.
+// measuredFile stores the timings from rehearsals, next to the reports. Package rates reads it to correct the durations
+// that EXPLAIN RISK predicts.
 const measuredFile = "measured"
 
-// keptMeasured is how many of the latest are enough for every kind of work.
+// keptMeasured is the number of timings retained, enough to cover every kind of work.
 const keptMeasured = 100
 
-// learn keeps what was timed. A rehearsal is no worse if that fails.
+// learn stores timings. A failure is only logged, because it does not affect the rehearsal.
 func (r *Runner) learn(timed ...risk.Measured) {
 	if len(timed) == 0 {
 		return
@@ -33,19 +33,19 @@ func (r *Runner) learn(timed ...risk.Measured) {
 		err = json.Unmarshal(text, &all)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.opts.Log.Warn("what rehearsals have timed cannot be read, and begins anew", "error", err)
+		r.opts.Log.Warn("could not read stored rehearsal timings; starting a new file", "error", err)
 		all = nil
 	}
 	all = append(all, timed...)
 	if err := write(path, all[max(0, len(all)-keptMeasured):]); err != nil {
-		r.opts.Log.Warn("durations of schema changes cannot be corrected", "error", err)
+		r.opts.Log.Warn("could not store rehearsal timings for schema change estimates", "error", err)
 	}
 }
 
-// redone is how much log the server of a drill has replayed after its crash, and in which time; ok is false where that
-// was too short to be told, or took the log from an archive.
+// redone returns the amount of WAL that a crash drill replayed and the time that it took. ok is false if the replay was
+// too short to measure, or if the drill was a restore.
 func redone(p Report) (bytes int64, took time.Duration, ok bool) {
-	const exact = 10 * time.Millisecond // the server's log has whole milliseconds
+	const exact = 10 * time.Millisecond // log timestamps have millisecond resolution
 	if _, crashed := sizeOf(p); !crashed {
 		return 0, 0, false
 	}
@@ -57,7 +57,7 @@ func redone(p Report) (bytes int64, took time.Duration, ok bool) {
 	return p.Steps[i].WAL, took, p.Steps[i].WAL > 0 && took >= exact
 }
 
-// learnReplay keeps how fast log was replayed.
+// learnReplay stores the WAL replay speed.
 func (d *drill) learnReplay() {
 	if bytes, took, ok := redone(*d.report); ok {
 		d.learn(risk.Measured{At: d.opts.Now().UTC(), Seconds: took.Seconds(),
@@ -65,7 +65,7 @@ func (d *drill) learnReplay() {
 	}
 }
 
-// replayRate is how many bytes of log one process replays in a second, by the latest drill that tells; zero without one.
+// replayRate returns the WAL replay speed in bytes per second from the latest usable drill, or 0.
 func (r *Runner) replayRate() float64 {
 	for _, p := range slices.Backward(r.Reports()) {
 		if bytes, took, ok := redone(p); ok {

@@ -2,14 +2,14 @@ package seed
 
 import (
 	"context"
-	_ "embed" // the ages of states
+	_ "embed" // for go:embed
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 )
 
-// planAging plans what happens to existing rows until the horizon, apart from their derived columns.
+// planAging plans the updates of existing rows until the horizon, except those of derived columns.
 func (p *planner) planAging(ctx context.Context) error {
 	for _, t := range p.shape.tables {
 		t.updates, t.settled = map[*column]string{}, map[*column]string{}
@@ -33,9 +33,9 @@ func (p *planner) planAging(ctx context.Context) error {
 	return nil
 }
 
-// planTouch replays the updates of the window. A row that is older than the window and was changed during it is changed
-// again, at the same point of the last period. The changes of younger rows are replayed on their copies, and a change
-// within a day of a row's creation is part of that creation.
+// planTouch replays the updates in the window. A row that is older than the window and was updated during it is updated
+// again, at the same offset in the last period. Updates of younger rows are replayed on their copies. An update within
+// a day of a row's creation counts as part of the creation.
 func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
 	start := p.end.Add(-p.lastShift)
 	if t.shifts != nil {
@@ -44,7 +44,7 @@ func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
 	again := fmt.Sprintf("%s > %s AND %[1]s <= %[3]s", c.at("t"), timestamp(start), timestamp(p.opts.To.Add(-p.lastShift)))
 	if t.time != nil && t.time != c {
 		again += fmt.Sprintf(" AND %s <= %s AND %s > %[1]s + interval '1 day'", t.time.at("t"), timestamp(start), c.at("t"))
-	} else if t.time == c && t.m > 0 { // the table has no other time, and these rows are its donors
+	} else if t.time == c && t.m > 0 { // c is the table's only time, so these rows are donors
 		return nil
 	}
 	var found bool
@@ -56,13 +56,13 @@ func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
 	return nil
 }
 
-// holdsState reports whether a column says how far a row has come. A column on which a partial key depends is left alone.
+// holdsState reports whether a column is a status column. Columns in the predicate of a partial key are excluded.
 func (t *table) holdsState(c *column) bool {
 	return has(c.name, "status", "state", "stage") && (textual(c) || c.enum || c.measure()) && t.updatable(c) &&
 		!slices.ContainsFunc(slices.Concat(t.keys, t.exclusions), func(k *key) bool { return strings.Contains(k.predicate, c.name) })
 }
 
-// holdsEvent reports whether a column is the time of something that happens to a row once, such as its shipment.
+// holdsEvent reports whether a column is the time of a one-time event, such as a shipment.
 func (t *table) holdsEvent(c *column) bool {
 	return c.past && !c.touch && !c.notNull && c != t.time && t.updatable(c)
 }
@@ -70,12 +70,12 @@ func (t *table) holdsEvent(c *column) bool {
 //go:embed sql/states.sql
 var statesSQL string
 
-// planSettling lets rows leave the states that only young rows have, such as that of an order that has not been shipped.
-// Such rows get the most common state of the old rows, with the times that rows in this state have.
+// planSettling moves rows out of states that only young rows have, such as "not shipped". These rows get the most
+// common state of old rows, and the event times that go with that state.
 func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 	var pending []string
 	var final *string
-	var seconds float64 // for which rows stay pending
+	var seconds float64 // how long rows stay pending
 	if err := p.db.QueryRow(ctx, fmt.Sprintf(statesSQL, quote(c.name), t.time.at("t"), p.sample(t), timestamp(p.end),
 		maxTallied)).Scan(&pending, &final, &seconds); err != nil || len(pending) == 0 || final == nil {
 		return err
@@ -92,7 +92,7 @@ func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 		if !t.holdsEvent(event) {
 			continue
 		}
-		var delay *float64 // if nearly all rows in the final state have this time
+		var delay *float64 // set if nearly all rows in the final state have this event
 		if err := p.db.scan(ctx, &delay, `SELECT CASE WHEN count(%[1]s) >= %[2]g * count(*) THEN percentile_disc(0.5)
 			WITHIN GROUP (ORDER BY date_part('epoch', %[1]s) - date_part('epoch', %[3]s)) END FROM %[4]s WHERE %[5]s = %[6]s`,
 			event.at("t"), almost, t.time.at("t"), p.sample(t), state, literal(*final)); err != nil {

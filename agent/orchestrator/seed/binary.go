@@ -87,7 +87,7 @@ func appendBinaryValue(buf []byte, c *result.Column, r int, oid uint32) ([]byte,
 	return nil, fmt.Errorf("unsupported encoding of type %d: kind %d", oid, c.Kind)
 }
 
-// textForm reports whether the binary form of a type is its text.
+// textForm reports whether a type's binary format is its text.
 func textForm(oid uint32) bool {
 	switch oid {
 	case types.Text, types.Varchar, types.BPChar, types.JSON, types.JSONB, types.Name:
@@ -117,7 +117,7 @@ func shortDate(v int64) int32 {
 	return int32(v)
 }
 
-// appendNumeric encodes a decimal text in groups of four digits.
+// appendNumeric encodes a decimal string in numeric's binary format, with groups of four digits.
 func appendNumeric(buf []byte, s string, scale int) []byte {
 	sign := uint16(0)
 	if s[0] == '-' {

@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // catalog queries
+	_ "embed" // for go:embed
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,7 +24,8 @@ var sizesSQL string
 //go:embed sql/constraints.sql
 var constraintsSQL string
 
-// finisher completes the database when all its rows are proven, and compares it with the source and the projection.
+// finisher completes the database after its constraints are validated, and compares it with the source and the
+// projection.
 type finisher struct {
 	db       *session
 	opts     Options
@@ -41,7 +42,7 @@ func (f *finisher) finish(ctx context.Context) error {
 		return err
 	}
 	f.progress.done.Store(f.progress.total.Load())
-	if _, err := f.db.admin.Exec(ctx, "SET search_path = pg_catalog"); err != nil { // so that names come with their schema
+	if _, err := f.db.admin.Exec(ctx, "SET search_path = pg_catalog"); err != nil { // so that names are schema-qualified
 		return err
 	}
 	if err := f.setSequences(ctx); err != nil {
@@ -56,10 +57,10 @@ func (f *finisher) finish(ctx context.Context) error {
 	return f.showAll(ctx)
 }
 
-// analyze gathers the statistics, also of materialized views; autovacuum will see to the catalogs.
+// analyze vacuums and analyzes tables and materialized views. The catalogs are left to autovacuum.
 func (f *finisher) analyze(ctx context.Context) error {
-	var tables []string // the largest first
-	var path string     // by which functions of indexes may look for tables
+	var tables []string // largest first
+	var path string     // index functions may depend on it
 	if err := f.db.admin.QueryRow(ctx, "SHOW search_path").Scan(&path); err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func (f *finisher) analyze(ctx context.Context) error {
 		return ctx.Err()
 	})
 	for i, err := range failed {
-		if err != nil { // an index's function fails
+		if err != nil { // an index function failed
 			f.report.Note(tables[i], "no statistics: "+restore.Failure{Err: err}.Reason())
 		}
 	}
@@ -91,7 +92,8 @@ func (f *finisher) analyze(ctx context.Context) error {
 //go:embed sql/show_all.sql
 var showAllSQL string
 
-// showAll lets the planner of a sample see all rows. It comes last, as VACUUM and ANALYZE find those that are there.
+// showAll scales the planner statistics of a sample to the full row counts. It must run last, because VACUUM and
+// ANALYZE would reset them.
 func (f *finisher) showAll(ctx context.Context) error {
 	type scale struct {
 		OID    uint32  `json:"oid"`
@@ -122,13 +124,13 @@ func (f *finisher) showAll(ctx context.Context) error {
 	return nil
 }
 
-// setSequences sets each sequence that fills columns to their highest value.
+// setSequences advances each sequence to the highest value in the columns that use it.
 func (f *finisher) setSequences(ctx context.Context) error {
 	type line struct {
 		Sequence, Table, Column string
 		Low, High, Step         int64
 	}
-	rows, _ := f.db.admin.Query(ctx, sequencesSQL) // its error is also that of the rows
+	rows, _ := f.db.admin.Query(ctx, sequencesSQL) // CollectRows returns the error
 	lines, err := pgx.CollectRows(rows, pgx.RowToStructByPos[line])
 	if err != nil {
 		return err
@@ -140,7 +142,7 @@ func (f *finisher) setSequences(ctx context.Context) error {
 			edge, further = "min", "<"
 		}
 		other := ""
-		if filled[l.Sequence] { // by another column too
+		if filled[l.Sequence] { // shared with another column
 			other = fmt.Sprintf(" AND v %s (SELECT last_value FROM %s)", further, l.Sequence)
 		}
 		tag, err := f.db.Exec(ctx,
@@ -148,16 +150,16 @@ func (f *finisher) setSequences(ctx context.Context) error {
 				"WHERE v IS NOT NULL%s",
 				literal(l.Sequence), l.Low, l.High, edge, l.Column, l.Table, other))
 		var e *pgconn.PgError
-		if err != nil && !(errors.As(err, &e) && e.Code[:2] == "42") { // a column that holds no numbers
+		if err != nil && !(errors.As(err, &e) && e.Code[:2] == "42") { // the column is not numeric
 			return err
 		}
-		filled[l.Sequence] = filled[l.Sequence] || tag.RowsAffected() > 0 // an empty table says nothing
+		filled[l.Sequence] = filled[l.Sequence] || tag.RowsAffected() > 0 // an empty table gives no value
 	}
 	return f.setCounters(ctx, filled)
 }
 
-// setCounters sets the sequences that fill no column, or one without values: they continue after the source's values,
-// leaving room for the new rows.
+// setCounters sets the sequences that no column with values uses. They continue after the source's values, with a gap
+// for the new rows.
 func (f *finisher) setCounters(ctx context.Context, filled map[string]bool) error {
 	var room int64
 	for _, t := range f.tables {
@@ -233,10 +235,10 @@ func (f *finisher) reportTable(t *table, size int64, p proofs) {
 // fanOutLimit is the largest table whose fan-outs are measured, because measuring is expensive.
 const fanOutLimit = 500_000
 
-// fanOut describes how the rows of a reference are distributed over the parents.
+// fanOut describes how the rows of a foreign key are distributed over the parents.
 type fanOut struct {
 	ref          *foreignKey
-	share, mean  float64 // of parents that have children, and how many those have
+	share, mean  float64 // fraction of parents with children; their mean number of children
 	parents, all int64
 }
 
@@ -252,7 +254,7 @@ func (f *finisher) measure(ctx context.Context, t *table, ref *foreignKey) (fanO
 	return out, err
 }
 
-// fanOutsBefore measures references of which both tables grow.
+// fanOutsBefore measures the foreign keys whose child and parent both grow.
 func (f *finisher) fanOutsBefore(ctx context.Context) error {
 	for _, t := range f.tables {
 		for _, ref := range t.fks {
@@ -269,7 +271,7 @@ func (f *finisher) fanOutsBefore(ctx context.Context) error {
 	return nil
 }
 
-// fanOutsAfter reports how the measured references changed.
+// fanOutsAfter reports how the measured fan-outs changed.
 func (f *finisher) fanOutsAfter(ctx context.Context, t *table) error {
 	for _, was := range t.fanOuts {
 		is, err := f.measure(ctx, t, was.ref)

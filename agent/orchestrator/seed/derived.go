@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // the sample of parents
+	_ "embed" // for go:embed
 	"fmt"
 	"math"
 	"slices"
@@ -11,42 +11,42 @@ import (
 	"foreshadow/sql/types"
 )
 
-// derived is a column that summarizes the rows that refer to its row: a counter, a sum or the time of the last one.
+// derived is a column that aggregates child rows: a count, a sum or the latest time.
 type derived struct {
 	column *column
 	child  *table
 	ref    *foreignKey
 	summary
-	bound   bool // the column is at least the summary, because other events set it too
-	partial bool // rows without children have values of their own
+	bound   bool // the summary is only a lower bound, because other events also set the column
+	partial bool // rows without children have independent values
 }
 
 // summary is an aggregate over the rows c of a child table.
 type summary struct {
 	sql, text string
-	via       *foreignKey // for a time that the child takes from its parent v
+	via       *foreignKey // set if the child's time comes from its parent v
 }
 
-// summaries are the candidates for the derived columns of a child's parents.
+// summaries holds the candidate aggregates for the derived columns of a child's parents.
 type summaries struct {
 	numbers []summary
 	times   []summary
 	tallies []tally
 }
 
-// tally is a column with few values. A counter may count some of these values, and a score may subtract others.
+// tally is a column with few distinct values. A counter may count some of the values, and a score may subtract others.
 type tally struct {
 	column *column
-	value  string   // the SQL of the value in row c
+	value  string   // SQL for the value in row c
 	values []string // as text
 }
 
 // Limits of the search for derived columns.
 const (
-	maxSummed     = 8  // columns of a child whose sums are tried
-	maxMultiplied = 5  // those whose products are tried
-	maxTallies    = 6  // columns of a child by which rows are counted
-	maxTallied    = 20 // values of such a column
+	maxSummed     = 8  // child columns whose sums are tried
+	maxMultiplied = 5  // columns whose products are tried
+	maxTallies    = 6  // child columns by which rows are counted
+	maxTallied    = 20 // distinct values in such a column
 )
 
 //go:embed sql/summaries.sql
@@ -82,7 +82,8 @@ func (p *planner) changes(t *table) bool {
 	return p.opts.Rewind || p.expires(t) || ok && target != max(t.n, t.total)
 }
 
-// updatable reports whether a column can change without affecting a key, a reference, the row's partition or row security.
+// updatable reports whether a column can change without affecting a key, a foreign key, the row's partition or row
+// security.
 func (t *table) updatable(c *column) bool {
 	return !c.generated && !c.inPolicy && !t.inKey(c.name) && t.reference(c.name) == nil &&
 		!strings.Contains(t.partitionKey, c.name)
@@ -118,7 +119,7 @@ func (t *table) summaries() *summaries {
 	return s
 }
 
-// readTallies finds the columns of a table that have few values. A nullable time counts as set or not set.
+// readTallies finds the columns with few distinct values. A nullable time counts as two values, set and not set.
 func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error {
 	for _, c := range t.columns {
 		found := tally{column: c, value: "c." + quote(c.name) + "::text"}
@@ -142,12 +143,12 @@ func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error
 	return nil
 }
 
-// count is the SQL of the number of rows that have one of the values.
+// count returns SQL that counts the rows with the given value.
 func (t tally) count(value string) string {
 	return fmt.Sprintf("count(*) FILTER (WHERE %s = %s)", t.value, literal(value))
 }
 
-// from is the FROM item of a child's rows c for a summary.
+// from returns the FROM item for a child's rows c.
 func (s summary) from(child *table) string {
 	if s.via == nil {
 		return child.from() + " c"
@@ -197,8 +198,9 @@ func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey
 	return nil
 }
 
-// addDerived accepts a candidate that holds for the parents with children, unless those without children contradict it:
-// the total of an order equals its refunds where it has any, but is not their sum. In a sample, parents lack their children.
+// addDerived accepts a candidate that matches the parents with children, unless the childless parents contradict it.
+// For example, an order's total may equal its refunds where there are any without being their sum. Samples are exempt,
+// because their parents may lack children.
 func (p *planner) addDerived(ctx context.Context, d *derived) error {
 	t, relation, value := d.ref.parent, "is", "t."+quote(d.column.name)
 	if d.column.measure() {
@@ -219,7 +221,7 @@ func (p *planner) addDerived(ctx context.Context, d *derived) error {
 	return nil
 }
 
-// sampleParents reads some parents that have children. It returns the values of each of their columns and of each
+// sampleParents reads a sample of the parents that have children. It returns the values of each column and each
 // aggregate, with NaN for NULL and seconds for times.
 func (p *planner) sampleParents(ctx context.Context, child *table, f *foreignKey, columns []*column, s summary,
 	aggregates []string) (stored, computed [][]float64, err error) {

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// minEvidence is the least number of rows that must speak for a derived column.
+// minEvidence is the minimum number of rows that must support a derived column.
 const minEvidence = 4
 
-// explain returns the summary that gives the stored values. computed has the values of the numbers, followed by the
-// counts of the tallies.
+// explain returns the summary that matches the stored values. computed holds the values of s.numbers, followed by the
+// counts of s.tallies.
 func (s *summaries) explain(stored []float64, computed [][]float64) (summary, bool) {
 	for i, candidate := range s.numbers {
 		if agrees(stored, computed[i]) {
@@ -30,14 +30,14 @@ func (s *summaries) explain(stored []float64, computed [][]float64) (summary, bo
 				sql.WriteString(" - " + t.count(t.values[i]))
 			}
 		}
-		// The text names no values: the report is shown to people who may not read the rows.
+		// The text contains no values, because readers of the report may lack access to the rows.
 		return summary{sql: "(0" + sql.String() + ")", text: "a count by " + t.column.name}, true
 	}
 	return summary{}, false
 }
 
-// agrees reports whether nearly all stored values equal the computed ones. The rows with the most common value prove
-// little, so the others must agree too.
+// agrees reports whether nearly all stored values equal the computed ones. Rows with the most common value are weak
+// evidence, so the other rows must agree too.
 func agrees(stored, computed []float64) bool {
 	counts := map[float64]int{}
 	var common float64
@@ -59,7 +59,7 @@ func agrees(stored, computed []float64) bool {
 	return othersEqual >= minEvidence && equal >= almost*float64(len(stored)) && othersEqual >= 0.9*others
 }
 
-// zero replaces NULL by 0.
+// zero replaces NaN, which represents NULL, with 0.
 func zero(v float64) float64 {
 	if math.IsNaN(v) {
 		return 0
@@ -67,8 +67,8 @@ func zero(v float64) float64 {
 	return v
 }
 
-// fitSigns chooses -1, 0 or 1 for each list of counts so that their sum comes close to the stored values. It changes
-// one sign at a time for as long as that reduces the error, and returns the signs and the sums.
+// fitSigns chooses -1, 0 or 1 for each list of counts so that the signed sum approximates the stored values. It
+// greedily changes one sign at a time, and returns the signs and the sums.
 func fitSigns(stored []float64, counts [][]float64) (signs, sums []float64) {
 	signs, sums = make([]float64, len(counts)), make([]float64, len(stored))
 	errorWith := func(k int, change float64) (total float64) {
@@ -96,8 +96,8 @@ func fitSigns(stored []float64, counts [][]float64) (signs, sums []float64) {
 	}
 }
 
-// followsTime reports whether stored times equal the latest times of the children, or are never before them and often
-// equal them.
+// followsTime compares stored times with the latest times of the children. exact means that they are equal. bound means
+// that they are often equal and almost never earlier.
 func followsTime(stored, latest []float64, resolution float64) (exact, bound bool) {
 	var equal, later float64
 	for i, v := range stored {

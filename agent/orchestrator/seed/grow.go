@@ -12,14 +12,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// grower adds and removes rows until each table has as many as are projected.
+// grower inserts and deletes rows until each table has its projected row count.
 type grower struct {
 	db       *session
 	opts     Options
 	shape    *shape
 	report   *Report
 	progress *progress
-	indexer  *indexer // gets the tables that are complete
+	indexer  *indexer // receives completed tables
 }
 
 // grow adds the projected rows, parents before children.
@@ -39,7 +39,7 @@ func (g *grower) grow(ctx context.Context) error {
 			g.indexer.queue <- t
 		}
 	}
-	for _, t := range slices.Backward(ordered) { // a summary may be made of summaries
+	for _, t := range slices.Backward(ordered) { // children first, because summaries can be nested
 		if t.updated() {
 			g.progress.step("grow", t.label())
 			if err := g.update(ctx, t); err != nil {
@@ -51,12 +51,12 @@ func (g *grower) grow(ctx context.Context) error {
 	return nil
 }
 
-// on is the join condition between parent and child.
+// on returns the join condition between parent and child.
 func (f *foreignKey) on(parent, child string) string {
 	return f.join(child, func(name string) string { return parent + "." + quote(name) })
 }
 
-// join compares the child's columns with the expressions that stand for the parent's columns.
+// join is like on, with a function that returns the SQL for each parent column.
 func (f *foreignKey) join(child string, parent func(column string) string) string {
 	var parts []string
 	for i, c := range f.columns {
@@ -65,7 +65,7 @@ func (f *foreignKey) join(child string, parent func(column string) string) strin
 	return strings.Join(parts, " AND ") + f.tagged(child)
 }
 
-// tagged is the further condition of a polymorphic reference, with a leading AND.
+// tagged returns the additional condition of a polymorphic reference, with a leading AND.
 func (f *foreignKey) tagged(child string) string {
 	if f.tag == "" {
 		return ""
@@ -99,14 +99,14 @@ func (g *grower) growTable(ctx context.Context, t *table) error {
 				reason)
 		}
 	}
-	if errors.As(err, &e) { // an error of one table must not stop the others
+	if errors.As(err, &e) { // an error in one table must not stop the others
 		g.report.note(t, CheckNote, "not grown: %s", restore.Reason(e))
 		t.failed, err = true, nil
 	}
 	return err
 }
 
-// insert adds the rows directly, or through a support table if their keys must be compared first.
+// insert inserts the rows directly, or through a staging table if their keys need repair.
 func (g *grower) insert(ctx context.Context, r copies) error {
 	t := r.t
 	names, values := r.columns()
@@ -132,8 +132,8 @@ func (g *grower) insert(ctx context.Context, r copies) error {
 		SELECT %[2]s FROM %s ORDER BY "fs$j"`, t.ident(), list, t.stageName))
 }
 
-// active returns the references that can move to new parents, in a fixed order. New parents that do not exist yet can
-// only be used if none of them can be left out.
+// active returns the references that can be redirected to new parents, in a fixed order. Parents that are not inserted
+// yet qualify only if none of them can be dropped later.
 func (t *table) active() []*foreignKey {
 	var out []*foreignKey
 	for _, f := range t.fks {
@@ -144,15 +144,14 @@ func (t *table) active() []*foreignKey {
 	return out
 }
 
-// computes reports whether a reference of a table to itself leads to keys that are computed even though the new rows go
-// through a support table.
+// computes reports whether a self-reference points to keys that can be computed, although the new rows are staged.
 func (t *table) computes(f *foreignKey) bool {
 	return f.parent == t && t.staged &&
 		!slices.ContainsFunc(f.refColumns, func(c string) bool { return t.fresh[c] == nil }) &&
 		!slices.ContainsFunc(t.keys, func(k *key) bool { return k.spare == nil && k.number == nil && t.dependent(k) })
 }
 
-// dependent reports whether a key is only unique by its references.
+// dependent reports whether a key's uniqueness depends on its foreign keys alone.
 func (t *table) dependent(k *key) bool {
 	own := func(c string) bool { return t.fresh[c] != nil }
 	refers := func(c string) bool { return t.reference(c) != nil }
@@ -162,8 +161,8 @@ func (t *table) dependent(k *key) bool {
 // shrinkRounds limits repeated deletes, which are needed when rows of a table reference each other.
 const shrinkRounds = 10
 
-// shrink deletes the oldest rows of tables that are projected smaller or renewed, children first. Referenced rows stay,
-// as they would on the primary; the report then shows the difference.
+// shrink deletes the oldest rows of tables that are projected to shrink or turn over, children first. Referenced rows
+// are kept, as on the primary, and the report shows the difference.
 func (g *grower) shrink(ctx context.Context) error {
 	ordered := g.shape.parentsFirst()
 	slices.Reverse(ordered)
@@ -183,7 +182,7 @@ func (g *grower) shrink(ctx context.Context) error {
 				break
 			}
 		}
-		if t.renewed > 0 { // the new ones take their room
+		if t.renewed > 0 { // so that new rows reuse the space
 			if _, err := g.db.admin.Exec(ctx, "VACUUM "+t.ident()); err != nil {
 				return fmt.Errorf("vacuum %s: %w", t.label(), err)
 			}
@@ -192,7 +191,7 @@ func (g *grower) shrink(ctx context.Context) error {
 	return nil
 }
 
-// deletion deletes the oldest unreferenced rows.
+// deletion returns SQL that deletes the oldest unreferenced rows.
 func (g *grower) deletion(t *table, excess int64) string {
 	var order, free []string
 	if t.time != nil {

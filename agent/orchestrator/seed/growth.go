@@ -13,63 +13,63 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// growth is the state of a table during a build. The table has n rows and gets m new ones, which are numbered
-// j = 1..m in the order of their times. Each new row is a copy of a recent row, its donor; see replay.go.
+// growth is the state of a table during a build. The table has n rows and gets m new ones, numbered j = 1..m in time
+// order. Each new row is a copy of a recent row, called its donor; see replay.go.
 type growth struct {
 	source    int64 // rows that were loaded
-	total     int64 // for a sample: rows at the seed position
-	all       int64 // for a sample: rows that an instance with all rows would have
-	sampled   bool  // not all of them are loaded
+	total     int64 // for a sample: source rows at the seed LSN
+	all       int64 // for a sample: rows that a full instance would have
+	sampled   bool  // only a sample is loaded
 	loaded    bool
-	chosen    int64       // rows of the sample itself, without those that others refer to
-	chosenXID int64       // the transactions before this one loaded them
-	chosenBy  *foreignKey // with all rows of the parents that it leads to; nil for a random choice
-	parents   []parents   // of its references
+	chosen    int64       // sampled rows, excluding parents added for foreign keys
+	chosenXID int64       // earlier transactions loaded the chosen rows
+	chosenBy  *foreignKey // the sample has all children of the sampled parents; nil for a random sample
+	parents   []parents   // per foreign key
 	n, m      int64
-	target    int64   // -1: as many as there are
-	time      *column // when a row was created
+	target    int64   // -1 keeps the row count
+	time      *column // the row's creation time
 	window
 	replay
 	turnover
 
 	fresh     map[string]*fresh // columns whose new value is a function of the donor's value and j
 	spans     map[string]*span  // columns whose values must not overlap
-	staggered bool              // a key relies on the time, so the copies of a donor are a microsecond apart
+	staggered bool              // a key includes the time, so copies of a donor are a microsecond apart
 	tight     []*key            // keys that copying alone cannot keep unique
-	staged    bool              // new rows go through a support table
+	staged    bool              // new rows go through a staging table
 	paths     map[string]path
 	lineages  map[string]*lineage // by column
-	members   map[string][]member // of JSON columns
-	pathKey   *column             // the key of which the paths are made
-	derived   []*derived          // columns that summarize the rows of other tables
-	updates   map[*column]string  // the SQL of times of the last change at the horizon, for row t
-	settled   map[*column]string  // the SQL of final states, and of the times that come with them
+	members   map[string][]member // by JSON column
+	pathKey   *column             // the key that the paths contain
+	derived   []*derived          // columns that aggregate other tables
+	updates   map[*column]string  // SQL for last-modified times at the horizon, for row t
+	settled   map[*column]string  // SQL for final states and their event times
 
 	planName, stageName, moveName string // support objects
 
-	firstXID int64 // rows from this transaction on are new
+	firstXID int64 // rows from this transaction onward are new
 	shrunk   bool  // rows were deleted
-	grown    bool  // its new rows exist
-	failed   bool  // its new rows could not be made
+	grown    bool  // new rows were inserted
+	failed   bool  // new rows could not be generated
 	fanOuts  []fanOut
-	lost     int64 // of m rows, those that found no place
-	actual   int64 // rows in the end
+	lost     int64 // new rows dropped because of key collisions
+	actual   int64 // final row count
 	oid      uint32
 }
 
-// fresh makes column values that are distinct for each j and from all existing ones.
+// fresh generates column values that differ for each j and from all existing values.
 type fresh struct {
 	column *column
 	base   int64  // for numbers: new value = base + j
-	date   string // for dates: the last one
-	last   string // for the kinds in renewed: likewise
-	random bool   // texts without an order, all of one length, such as tokens
-	kind   string // SQL text that makes its random values differ from those of other columns
-	blank  bool   // an empty text stays, since a partial key leaves it out
-	step   int    // for a path of steps of this length: the last one is renewed
+	date   string // for dates: the latest existing value
+	last   string // the same for the types in renewed
+	random bool   // unordered fixed-length texts, such as tokens
+	kind   string // SQL literal that seeds this column's random values
+	blank  bool   // keep empty strings, which a partial key excludes
+	step   int    // step length of a fixed-width path, whose last step is replaced
 }
 
-// planner decides how tables grow: to how many rows, and how the new ones get their keys and times.
+// planner decides how many rows each table gets, and how new rows get their keys and times.
 type planner struct {
 	db       *session
 	opts     Options
@@ -77,11 +77,11 @@ type planner struct {
 	report   *Report
 	progress *progress
 
-	end       time.Time // of the windows
+	end       time.Time // end of the windows
 	lastShift time.Duration
 }
 
-// inspect learns from the loaded rows what the schema does not say: which columns are times, references and summaries.
+// inspect infers from the loaded rows which columns are times, undeclared references and aggregates.
 func (p *planner) inspect(ctx context.Context) error {
 	p.progress.step("plan", "")
 	for i, t := range p.shape.tables {
@@ -108,8 +108,8 @@ func (p *planner) inspect(ctx context.Context) error {
 	return nil
 }
 
-// tolerate turns an error that is caused by a table's values or types into a note. The table then grows without the
-// knowledge that the failed query would have given.
+// tolerate turns an error caused by a table's values or types into a note. The table then grows without the result of
+// the failed query.
 func (p *planner) tolerate(t *table, err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) || e.Code[:2] != "22" && e.Code[:2] != "42" {
@@ -127,7 +127,7 @@ func (p *planner) count(context.Context) error {
 			t.target = n
 		}
 		t.all = t.total
-		if t.sampled && t.target >= 0 { // the same share of the projection
+		if t.sampled && t.target >= 0 { // the sample's share of the projection
 			t.all = t.target
 			t.target = int64(math.Round(float64(t.target) * float64(t.n) / float64(max(1, t.total))))
 		}
@@ -136,7 +136,7 @@ func (p *planner) count(context.Context) error {
 	return nil
 }
 
-// projected returns a figure of the forecast for a table, or the sum over its partitions if the table has none.
+// projected returns a table's entry in figures, or else the sum of its partitions' entries.
 func (p *planner) projected(figures map[string]int64, t *table) (sum int64, ok bool) {
 	if n, ok := figures[t.label()]; ok || !t.partitioned {
 		return n, ok
@@ -149,8 +149,8 @@ func (p *planner) projected(figures map[string]int64, t *table) (sum int64, ok b
 	return sum, ok
 }
 
-// plan decides how many rows each table gets and how their keys stay valid. It runs after shrinking, so counts are
-// final.
+// plan decides how many rows each table gets and how their keys stay valid. It runs after shrinking, when the counts
+// are final.
 func (p *planner) plan(ctx context.Context) error {
 	for _, t := range p.shape.tables {
 		t.m = max(0, t.target-t.n)
@@ -196,7 +196,7 @@ func (p *planner) eachGrowing(ctx context.Context, steps ...func(context.Context
 	return nil
 }
 
-// freeze finds the references that cannot lead to new parents. A column that two references share, such as a tenant,
+// freeze marks the references that cannot point to new parents. A column shared by two references, such as a tenant ID,
 // never changes.
 func (t *table) freeze() {
 	for _, f := range t.fks {
@@ -215,7 +215,6 @@ func (t *table) freeze() {
 	}
 }
 
-// reference returns the foreign key that contains a column, or nil.
 func (t *table) reference(column string) *foreignKey {
 	for _, f := range t.fks {
 		if slices.Contains(f.columns, column) {

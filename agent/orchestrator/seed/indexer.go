@@ -8,17 +8,17 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// indexer creates indexes and keys of tables that have all their rows, while others still grow. It takes only those
-// that call no functions of the schema. What fails, such as a key that new rows violate, is left for prove.
+// indexer creates the indexes and keys of completed tables while other tables still grow. It handles only indexes that
+// call no user-defined functions. Failures, such as a key that new rows violate, are left for prove.
 type indexer struct {
 	opts     Options
 	progress *progress
 	entries  map[*table][]restore.Entry
 	queue    chan *table
-	complete func()             // ends the queue
-	cancel   context.CancelFunc // nil until it has started
-	ended    chan struct{}      // closed when the work beside has
-	err      error              // its outcome
+	complete func()             // closes the queue
+	cancel   context.CancelFunc // nil before start
+	ended    chan struct{}      // closed when the background worker exits
+	err      error              // the worker's result
 
 	mu   sync.Mutex
 	made map[restore.Entry]bool
@@ -43,7 +43,7 @@ func newIndexer(o Options, sh *shape, work *progress) *indexer {
 	return x
 }
 
-// start begins to work on connections of its own, beside growing.
+// start starts a background worker with separate connections.
 func (x *indexer) start(ctx context.Context) {
 	ctx, x.cancel = context.WithCancel(ctx)
 	go func() {
@@ -57,7 +57,7 @@ func (x *indexer) start(ctx context.Context) {
 	}()
 }
 
-// work creates the indexes of the queued tables until the queue ends.
+// work creates the indexes of the queued tables until the queue is closed.
 func (x *indexer) work(ctx context.Context, db *session, each func(restore.Entry)) error {
 	r := restore.Run{Conn: db.admin.PgConn(), Ordinary: db.PgConn(), SearchPath: x.opts.SearchPath, Each: each}
 	for t := range x.queue {
@@ -71,7 +71,7 @@ func (x *indexer) work(ctx context.Context, db *session, each func(restore.Entry
 			x.made[e] = len(failed) == 0
 			x.mu.Unlock()
 		}
-		// the foreign keys are then checked by reading indexes alone
+		// This lets foreign key validation use index-only scans.
 		if _, err := db.admin.Exec(ctx, "VACUUM (FREEZE) "+t.ident()); err != nil {
 			return fmt.Errorf("vacuum %s: %w", t.label(), err)
 		}
@@ -79,7 +79,7 @@ func (x *indexer) work(ctx context.Context, db *session, each func(restore.Entry
 	return nil
 }
 
-// finish helps with the rest and waits. made then has the entries that need no further work.
+// finish works on the remaining tables and waits for the worker. Afterward, made marks the completed entries.
 func (x *indexer) finish(ctx context.Context, db *session) error {
 	x.complete()
 	err := x.work(ctx, db, func(e restore.Entry) { x.progress.step("indexes and constraints", e.Title()) })
@@ -92,7 +92,7 @@ func (x *indexer) finish(ctx context.Context, db *session) error {
 	return err
 }
 
-// stop ends the work if it has not finished.
+// stop cancels the worker and waits for it.
 func (x *indexer) stop() {
 	if x.cancel != nil {
 		x.cancel()

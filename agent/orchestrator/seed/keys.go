@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// planKeys keeps unique keys unique, the narrow ones first, because they make wider keys unique too.
+// planKeys plans how unique keys stay unique. Narrow keys come first, because they make wider keys unique too.
 func (p *planner) planKeys(ctx context.Context, t *table) error {
 	keys := slices.Clone(t.keys)
 	slices.SortStableFunc(keys, func(x, y *key) int { return len(x.columns) - len(y.columns) })
@@ -26,8 +26,8 @@ func (p *planner) planKeys(ctx context.Context, t *table) error {
 	return p.planLookups(ctx, t)
 }
 
-// planLookups gives new values to the indexed texts that no two rows share, such as tokens and addresses, even though no
-// constraint requires it. Otherwise a lookup would find a donor together with its copies.
+// planLookups generates new values for indexed text columns that are unique without a constraint, such as tokens and
+// addresses. Otherwise a lookup would return a donor and all its copies.
 func (p *planner) planLookups(ctx context.Context, t *table) error {
 	for _, name := range t.lookups {
 		c := t.column(name)
@@ -45,17 +45,17 @@ func (p *planner) planLookups(ctx context.Context, t *table) error {
 	return nil
 }
 
-// distinct reports whether a column has at least the given number of values, and no value twice.
+// distinct reports whether a column has no duplicates and at least the given number of values.
 func (p *planner) distinct(ctx context.Context, t *table, c *column, least int) (distinct bool, err error) {
 	err = p.db.scan(ctx, &distinct, "SELECT count(DISTINCT %s) = count(%[1]s) AND count(%[1]s) >= %[2]d FROM %[3]s",
 		quote(c.name), least, p.sample(t))
 	return distinct, err
 }
 
-// simple matches expressions that keep distinct values distinct.
+// simple matches index expressions that preserve uniqueness.
 var simple = regexp.MustCompile(`^(?:lower|upper)\([^(]*\)$|^(?:lower|upper)\(\([^()]*\)::text\)$`)
 
-// complex reports whether distinct column values may give equal index entries.
+// complex reports whether distinct column values may produce equal index entries.
 func (k *key) complex() bool {
 	return slices.ContainsFunc(k.terms, func(term string) bool {
 		return strings.Contains(term, "(") &&
@@ -74,7 +74,7 @@ func (p *planner) planKey(ctx context.Context, t *table, k *key) error {
 			refs = append(refs, f)
 		}
 	}
-	// A key with the creation time is unique because the new rows have new times.
+	// A key that includes the creation time is unique because new rows have new times.
 	dated := t.time != nil && slices.Contains(k.columns, t.time.name) && t.reference(t.time.name) == nil &&
 		(t.time.precise() || len(k.columns) > 1)
 	own := slices.DeleteFunc(slices.Clone(k.columns), func(name string) bool {
@@ -83,7 +83,7 @@ func (p *planner) planKey(ctx context.Context, t *table, k *key) error {
 	})
 	slices.SortStableFunc(own, func(x, y string) int { return preference(t.column(x)) - preference(t.column(y)) })
 	var c *column
-	var alone bool // the column is unique by itself, though no constraint says so
+	var alone bool // the column is unique even without a constraint
 	if len(own) > 0 {
 		c = t.column(own[0])
 	}
@@ -122,7 +122,8 @@ func (c *column) precise() bool {
 	return (c.base == types.Timestamp || c.base == types.TimestampTZ) && (c.typmod < 0 || c.typmod >= 6)
 }
 
-// renews reports whether another parent changes a key: a tenant that the key shares with its parent stays.
+// renews reports whether pointing f at a new parent changes key k. A tenant column shared with the parent does not
+// change.
 func (f *foreignKey) renews(k *key) bool {
 	for i, name := range f.columns {
 		if !slices.Contains(k.columns, name) {
@@ -136,9 +137,9 @@ func (f *foreignKey) renews(k *key) bool {
 	return false
 }
 
-// planText plans a text in a key with references. A text that is unique by itself gets new values. Others, such as
-// names of settings or tags, stay, because the references lead to new parents; collisions are repaired. Where the
-// parents stay and have most of these texts already, new rows need new ones.
+// planText plans a text column in a key that also has references. A text that is unique on its own gets new values.
+// Other texts, such as names of settings or tags, are kept, because the references point to new parents; collisions are
+// repaired. If the parents do not change and too few combinations are free, the text gets new values too.
 func (p *planner) planText(ctx context.Context, t *table, c *column, refs []*foreignKey, k *key) error {
 	var rows, distinct int64
 	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT count(%s), count(DISTINCT %[1]s) FROM %s", quote(c.name),
@@ -146,7 +147,7 @@ func (p *planner) planText(ctx context.Context, t *table, c *column, refs []*for
 	if err != nil {
 		return err
 	}
-	places, stay := float64(distinct), true // for rows below the parents that are there
+	places, stay := float64(distinct), true // possible combinations with the existing parents
 	for _, f := range refs {
 		places *= float64(f.parent.n)
 		stay = stay && !f.renews(k)

@@ -16,20 +16,20 @@ import (
 	"foreshadow/sql/types"
 )
 
-// relation is a captured table or partition, with the place of its rows here.
+// relation is a captured table or partition, with its target in the instance.
 type relation struct {
 	change.Relation
 	place target
 }
 
-// loader copies the source's rows as they were at one LSN.
+// loader copies the source's rows as of one LSN.
 type loader struct {
 	db       *session
 	opts     Options
 	shape    *shape
 	report   *Report
 	progress *progress
-	begun    map[string]bool // relations that have rows, by schema.name
+	begun    map[string]bool // relations that already have rows, by schema.name
 }
 
 // load copies every captured table, or a sample.
@@ -50,7 +50,8 @@ func (l *loader) load(ctx context.Context) error {
 	return l.noteLargeObjects(ctx)
 }
 
-// unloaded names the table in an error of its load, which may be nil. Of a failed request users see the message alone.
+// unloaded adds the table name to a load error, which may be nil. The name goes into the message, because users see
+// only that part for a failed request.
 func unloaded(table string, err error) error {
 	var e *sqlerr.Error
 	switch {
@@ -64,7 +65,7 @@ func unloaded(table string, err error) error {
 	return fmt.Errorf("load %s: %w", table, err)
 }
 
-// noteEmpty names the tables and partitions for which the source has no relation.
+// noteEmpty reports the tables and partitions that were not captured.
 func (l *loader) noteEmpty() {
 	had, whole := map[string]bool{}, map[*table]bool{}
 	for _, r := range l.opts.Relations {
@@ -81,7 +82,7 @@ func (l *loader) noteEmpty() {
 	}
 }
 
-// noteLargeObjects names the columns that may refer to large objects, which the source does not capture.
+// noteLargeObjects reports the columns that may refer to large objects, which are not captured.
 func (l *loader) noteLargeObjects(ctx context.Context) error {
 	for _, t := range l.shape.tables {
 		for _, c := range t.columns {
@@ -101,10 +102,9 @@ func (l *loader) noteLargeObjects(ctx context.Context) error {
 	return nil
 }
 
-// sampling reports whether only a part of the rows is loaded.
 func (l *loader) sampling() bool { return l.opts.Share > 0 && l.opts.Share < 1 }
 
-// expected is how many rows a table will have, before any is loaded.
+// expected estimates a table's final row count before loading.
 func (l *loader) expected(t *table) int64 {
 	rows, ok := l.opts.Targets[t.label()]
 	if !ok {
@@ -116,13 +116,12 @@ func (l *loader) expected(t *table) int64 {
 	return rows
 }
 
-// eachRelation visits the relations that have rows of their own. Tables that the schema no longer has are skipped,
-// with a note.
+// eachRelation visits the relations that store rows. Tables that are no longer in the schema are skipped with a note.
 func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) error {
 	for _, r := range l.opts.Relations {
 		place, ok := l.shape.loads[r.Schema+"."+r.Name]
 		if !ok {
-			view := false // which is refreshed later
+			view := false // materialized views are refreshed later
 			if err := l.db.scan(ctx, &view,
 				"SELECT EXISTS (SELECT FROM pg_matviews WHERE schemaname = %s AND matviewname = %s)",
 				literal(r.Schema), literal(r.Name)); err != nil {
@@ -143,7 +142,7 @@ func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) e
 	return nil
 }
 
-// partitionsCaptured reports whether a partitioned table is loaded by its partitions.
+// partitionsCaptured reports whether a partitioned table is loaded partition by partition.
 func (l *loader) partitionsCaptured(root *table) bool {
 	for _, r := range l.opts.Relations {
 		if p, ok := l.shape.loads[r.Schema+"."+r.Name]; ok && p.root == root && !p.whole {
@@ -153,7 +152,6 @@ func (l *loader) partitionsCaptured(root *table) bool {
 	return false
 }
 
-// loadOne copies all rows of one relation.
 func (l *loader) loadOne(ctx context.Context, r relation) error {
 	rows, err := l.opts.Store.Rows(ctx, r.OID, l.opts.LSN)
 	if err != nil {
@@ -162,8 +160,8 @@ func (l *loader) loadOne(ctx context.Context, r relation) error {
 	return l.copyRows(ctx, r, rows)
 }
 
-// copyRows writes rows of a relation. TRUNCATE in the same transaction as the first ones lets the server skip the WAL
-// and freeze them.
+// copyRows loads rows into a relation. The first COPY follows a TRUNCATE in the same transaction, which lets the server
+// skip WAL and freeze the rows.
 func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) error {
 	defer rows.Close()
 	place := r.place
@@ -205,7 +203,8 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 	return l.db.exec(ctx, "COMMIT")
 }
 
-// noteDefaults names the columns that the rows lack, as when one was added or renamed during the build.
+// noteDefaults reports the columns that the captured rows lack, for example because they were added or renamed during
+// the build.
 func (l *loader) noteDefaults(label string, place target, loaded []string) {
 	for _, name := range slices.Sorted(maps.Keys(place.columns)) {
 		if !place.columns[name].generated && !slices.Contains(loaded, quote(name)) {
@@ -214,12 +213,12 @@ func (l *loader) noteDefaults(label string, place target, loaded []string) {
 	}
 }
 
-// encoder converts batches to COPY's format while COPY reads.
+// encoder converts batches to COPY format on demand.
 type encoder struct {
 	ctx      context.Context
 	rows     result.Rows
 	fields   []result.Field
-	take     []int // places of the columns that the table has
+	take     []int // indexes of the fields that the table has
 	binary   bool
 	started  bool
 	first    *result.Batch // read ahead by peek
@@ -288,7 +287,7 @@ func (e *encoder) fill() {
 	e.progress(batch.Len)
 }
 
-// peek reads the first batch, because only it shows whether a column is sent as text.
+// peek reads the first batch, because only a batch shows whether a column arrives as text.
 func (e *encoder) peek() {
 	batch, err := e.rows.Next(e.ctx)
 	switch {

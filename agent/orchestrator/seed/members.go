@@ -2,13 +2,13 @@ package seed
 
 import (
 	"context"
-	_ "embed" // the query that finds members
+	_ "embed" // for go:embed
 	"fmt"
 	"slices"
 	"strings"
 )
 
-// member is a JSON member that repeats a column of its row, such as its key or a reference.
+// member is a JSON member that duplicates a column of its row, such as the key or a reference.
 type member struct {
 	path   []string
 	column *column
@@ -17,7 +17,7 @@ type member struct {
 //go:embed sql/members.sql
 var membersSQL string
 
-// readMembers finds the JSON members that must follow a column with new values.
+// readMembers finds the JSON members that must change along with a column.
 func (p *planner) readMembers(ctx context.Context, t *table) error {
 	t.members = map[string][]member{}
 	var followed []*column
@@ -43,7 +43,7 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 	return nil
 }
 
-// movedMembers is the SQL of a JSON column in a new row.
+// movedMembers returns SQL for a JSON column in a new row.
 func (r copies) movedMembers(c *column) string {
 	out := "d." + quote(c.name) + "::text"
 	for _, m := range r.t.members[c.name] {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// parentsFirst sorts tables by their references.
+// parentsFirst sorts the tables topologically by their references.
 func (sh *shape) parentsFirst() []*table {
 	var out []*table
 	done, waiting := map[*table]bool{}, slices.Clone(sh.tables)
@@ -25,7 +25,7 @@ func (sh *shape) parentsFirst() []*table {
 	return out
 }
 
-// awaited returns a parent that is not done, or nil. With required, references that may be NULL do not count.
+// awaited returns a parent that is not done, or nil. If required is set, nullable references are ignored.
 func (t *table) awaited(done map[*table]bool, required bool) *table {
 	for _, f := range t.fks {
 		if f.parent != t && !done[f.parent] && (!required || t.column(f.columns[0]).notNull) {
@@ -35,8 +35,8 @@ func (t *table) awaited(done map[*table]bool, required bool) *table {
 	return nil
 }
 
-// breakCycle follows the references of a waiting table into a cycle, and returns the table of the cycle that comes first:
-// one whose references may be NULL, and of several the smallest, since parents are usually fewer than their children.
+// breakCycle follows a waiting table's references to a cycle and returns the table to process first. It prefers a table
+// whose pending references are nullable, and then the smallest, because parents usually have fewer rows than children.
 func breakCycle(t *table, done map[*table]bool) *table {
 	var path []*table
 	for ; !slices.Contains(path, t); t = t.awaited(done, false) {

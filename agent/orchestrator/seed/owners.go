@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// ownership is how many rows of a table a reference would tie to new parents.
+// ownership measures how many rows of a table a reference would tie to new parents.
 type ownership struct {
 	refs    []*foreignKey // several for a polymorphic reference
 	filled  int64         // rows in which the reference is not NULL
 	rows    int64         // rows whose parent is a donor
-	parents int64         // these parents
+	parents int64         // number of those parents
 	donors  int64         // all donors of the parent tables
 	copies  float64       // new rows that the table would get by following these parents
 }
 
-// chooseOwners finds the reference that most of a table's donors have to donors of other tables: the order of a line,
-// not its product. A parent that grows much less than the table cannot own its rows.
+// chooseOwners finds the reference through which most of a table's donors point to donors of another table, for example
+// a line item's order rather than its product. A parent that grows much less than the table cannot own its rows.
 func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 	refs := slices.DeleteFunc(slices.Clone(t.fks), func(f *foreignKey) bool {
 		return f.frozen || f.parent == t || f.parent.donors == 0 || t.shifts != nil && !f.parent.dated
@@ -53,8 +53,9 @@ func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 	return nil
 }
 
-// findTenants marks the tables that a row shares with one of its other parents, as a task and its assignee share their
-// account. All rows of a new tenant are copied with it. Otherwise a copy could keep a parent of the donor's tenant.
+// findTenants marks tenant tables: parents that a row shares with another of its parents, as a task and its assignee
+// share an account. All rows of a tenant are copied with it. Otherwise a copy could reference a row of the donor's
+// tenant.
 func (p *planner) findTenants(ctx context.Context, t *table) error {
 	for _, own := range t.fks {
 		for _, f := range t.fks {

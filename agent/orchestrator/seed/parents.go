@@ -5,16 +5,17 @@ import (
 	"fmt"
 )
 
-// parents tells of a reference in a sample how many times more parents it has among all rows. The planner sees these.
+// parents holds the ratio of distinct parents in the full table to those in the sample, for one foreign key. It is used
+// to scale the planner statistics.
 type parents struct {
-	OID    uint32  `json:"oid"` // of the table that refers
+	OID    uint32  `json:"oid"` // the referencing table
 	Name   string  `json:"name"`
 	Factor float64 `json:"factor"`
 	Rows   float64 `json:"rows"`
-	Whole  bool    `json:"whole"` // they came with all rows that refer to them
+	Whole  bool    `json:"whole"` // the sample has all children of these parents
 }
 
-// countParents looks at the references of all tables before these grow, as copies of rows tell nothing new.
+// countParents examines all references before the tables grow, because copied rows add no information.
 func (s sample) countParents(ctx context.Context) error {
 	for _, t := range s.shape.tables {
 		for _, f := range t.fks {
@@ -31,9 +32,9 @@ func (s sample) countParents(ctx context.Context) error {
 	return nil
 }
 
-// parentsOf counts a reference's parents. Those that came with all their rows are in proportion to the rows. Otherwise
-// the parents that occur once tell how many were missed. That is the estimate by which ANALYZE judges from its own
-// sample (Haas and Stokes 1998, Duj1). Rows that were chosen together count as one.
+// parentsOf estimates the number of distinct parents. If the parents were sampled with all their children, it is
+// proportional to the rows. Otherwise it is estimated from the parents that occur once, as in ANALYZE (Haas and Stokes
+// 1998, Duj1). Rows that were sampled together count as one.
 func (s sample) parentsOf(ctx context.Context, t *table, f *foreignKey) (parents, error) {
 	p := parents{Name: f.columns[0], Factor: float64(t.total) / float64(t.source), Whole: f == t.chosenBy}
 	var found, once float64
@@ -49,7 +50,7 @@ func (s sample) parentsOf(ctx context.Context, t *table, f *foreignKey) (parents
 	return p, nil
 }
 
-// choices are the references by which a row was chosen: by its parent, which was by its own, and so on.
+// choices returns the chain of references through which a table's rows were sampled.
 func (t *table) choices() []*foreignKey {
 	var out []*foreignKey
 	for f := t.chosenBy; f != nil; f = f.parent.chosenBy {
@@ -58,7 +59,7 @@ func (t *table) choices() []*foreignKey {
 	return out
 }
 
-// choice is the SQL of what was chosen at random: the highest parent of a row, or the row itself.
+// choice returns SQL for the unit of random sampling: a row's topmost parent, or the row itself.
 func (t *table) choice() string {
 	out := "t0.tableoid::text || t0.ctid"
 	for i, f := range t.choices() {

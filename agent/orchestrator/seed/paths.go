@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // queries
+	_ "embed" // for go:embed
 	"fmt"
 	"slices"
 	"strings"
@@ -10,12 +10,12 @@ import (
 	"foreshadow/sql/types"
 )
 
-// path is a column that contains the row's key, such as 'INV-17' or a sort order, or the keys of rows above it in a
-// tree, such as '1/5/17', an ltree, an array, or a parent's key without a foreign key.
+// path describes a column that contains the row's key, such as 'INV-17' or a sort order, or the keys of its ancestors
+// in a tree, such as '1/5/17', an ltree, an array, or an undeclared parent key.
 type path struct {
-	own   bool // its last part is the row's own key, in nearly all rows
-	exact bool // in all of them
-	above bool // it holds keys of other rows of the table
+	own   bool // ends in the row's own key in nearly all rows
+	exact bool // ends in the row's own key in all rows
+	above bool // contains keys of other rows of the table
 }
 
 //go:embed sql/paths.sql
@@ -24,10 +24,10 @@ var pathsSQL string
 //go:embed sql/move_path.sql
 var movePathSQL string
 
-// almost is the share of rows that must match a path.
+// almost is the fraction of rows that must match for a pattern to be accepted.
 const almost = 0.95
 
-// readPaths finds the columns that are made of a table's key, which must have one column.
+// readPaths finds the columns that contain a table's single-column primary key.
 func (p *planner) readPaths(ctx context.Context, t *table) error {
 	t.paths = map[string]path{}
 	k := t.primaryKey()
@@ -56,7 +56,7 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 	return nil
 }
 
-// likelyPaths returns candidates: by name, or because a few rows end in their own key.
+// likelyPaths selects candidates by name, or because sampled rows end in their own key.
 func (p *planner) likelyPaths(ctx context.Context, t *table) ([]*column, error) {
 	var columns, likely []*column
 	var ends []string
@@ -75,7 +75,7 @@ func (p *planner) likelyPaths(ctx context.Context, t *table) ([]*column, error) 
 	for i := range shares {
 		into[i] = &shares[i]
 	}
-	// rows from the middle, since the first ones are full of small numbers that happen to be equal
+	// Sample from the middle, because the first rows have small numbers that match by chance.
 	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT %s FROM (SELECT * FROM %s OFFSET %d LIMIT 200) s",
 		strings.Join(ends, ", "), t.from(), max(0, t.n/2-100))).Scan(into...)
 	for i, c := range columns {
@@ -97,7 +97,7 @@ func parentName(name string) bool {
 	return has(name, "parent", "ancest", "path", "tree", "lineage", "root", "thread", "reply", "travers", "hierarch")
 }
 
-// partOf matches a key in a text: digits, or a UUID with any separators.
+// partOf returns a pattern that matches a key in a text: digits, or a UUID with optional separators.
 func partOf(k *column) string {
 	if k.base == types.UUID {
 		return "[0-9a-f]{8}[-_]?[0-9a-f]{4}[-_]?[0-9a-f]{4}[-_]?[0-9a-f]{4}[-_]?[0-9a-f]{12}"
@@ -105,7 +105,7 @@ func partOf(k *column) string {
 	return `\d+`
 }
 
-// movePaths creates the function that changes a path to the copies of its rows.
+// movePaths creates the SQL function that replaces the keys in a path with the keys of their copies.
 func (g *grower) movePaths(ctx context.Context, t *table) error {
 	if t.pathKey == nil || t.fresh[t.pathKey.name] == nil || !t.climbs() {
 		return nil
@@ -119,7 +119,8 @@ func (g *grower) movePaths(ctx context.Context, t *table) error {
 		fmt.Sprintf(movePathSQL, t.moveName, literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName, key, old))
 }
 
-// climbs reports whether parent keys in paths can move to copies. A reference of the table to itself must move too.
+// climbs reports whether ancestor keys in paths can be redirected to copies. All self-references must be redirected
+// too.
 func (t *table) climbs() bool {
 	for _, f := range t.fks {
 		if f.parent == t && !slices.Contains(t.active(), f) {
@@ -134,7 +135,7 @@ func (t *table) climbs() bool {
 	return false
 }
 
-// movedPath is the SQL of a path in a new row.
+// movedPath returns SQL for a path in a new row.
 func (r copies) movedPath(c *column) string {
 	t, p, own := r.t, r.t.paths[c.name], "d."+quote(c.name)
 	key := t.fresh[t.pathKey.name]
@@ -151,13 +152,13 @@ func (r copies) movedPath(c *column) string {
 	return own
 }
 
-// lineage is a column that holds the names of all rows above a row in its tree, such as '/home/ann/notes' or an ltree
-// of words. The new rows' are made from their parents' when their own names are final.
+// lineage is a column that holds the names of a row's ancestors, such as '/home/ann/notes' or an ltree of words. New
+// rows derive it from their parents once their own names are final.
 type lineage struct {
 	path, name *column
 	up         *foreignKey
 	separator  string
-	first      bool // a separator comes first
+	first      bool // the path begins with a separator
 }
 
 //go:embed sql/lineage.sql
@@ -166,8 +167,8 @@ var lineageSQL string
 //go:embed sql/follow_lineage.sql
 var followLineageSQL string
 
-// readLineages finds these columns in tables that refer to themselves. In their keys, the parent and the name take the
-// place of the path.
+// readLineages finds lineage columns in self-referencing tables. In unique keys, the parent and the name replace the
+// path.
 func (p *planner) readLineages(ctx context.Context, t *table) error {
 	i := slices.IndexFunc(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
 	if i < 0 {
@@ -198,7 +199,7 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 	return nil
 }
 
-// replaceIn replaces a path in keys by what makes it.
+// replaceIn replaces the path in keys with the parent and name columns.
 func (l *lineage) replaceIn(keys []*key) {
 	for _, k := range keys {
 		if len(k.columns) == 1 && k.columns[0] == l.path.name && !k.expression {
@@ -224,7 +225,7 @@ func (g *grower) followLineages(ctx context.Context, t *table) error {
 	return nil
 }
 
-// nestedNames are the usual names of the two borders of a nested set.
+// nestedNames lists common names for the left and right bounds of a nested set.
 var nestedNames = [][2]string{{"lft", "rgt"}, {"lft", "rght"}, {"_lft", "_rgt"}, {"left", "right"},
 	{"left_key", "right_key"}}
 
@@ -235,8 +236,8 @@ var (
 	numberNestedSQL string
 )
 
-// numberNested numbers the borders of nested sets anew, since a new row moves those of its neighbours, as it would on
-// the primary. It runs when no new row can be taken back any more.
+// numberNested renumbers nested sets, because each new row shifts the bounds of its neighbors. It runs after the last
+// point at which new rows can be rolled back.
 func (p *prover) numberNested(ctx context.Context) error {
 	for _, t := range p.shape.tables {
 		i := slices.IndexFunc(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })

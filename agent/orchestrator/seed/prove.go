@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // catalog queries
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"slices"
@@ -16,7 +16,8 @@ import (
 //go:embed sql/checks.sql
 var checksSQL string
 
-// prover creates what proves the rows: indexes, constraints and triggers. New rows that violate one are taken back.
+// prover creates the indexes, constraints and triggers, which validates the rows. New rows that cause a violation are
+// deleted.
 type prover struct {
 	db         *session
 	searchPath string
@@ -26,8 +27,8 @@ type prover struct {
 	indexer    *indexer
 }
 
-// setAside drops check constraints that call the schema's functions, which may read tables that are still empty. They
-// are created again with the indexes.
+// setAside drops the check constraints that call user-defined functions, which may read tables that are still empty.
+// They are recreated with the indexes.
 func (p *prover) setAside(ctx context.Context) error {
 	var label, table, name, definition string
 	var drop strings.Builder
@@ -42,7 +43,7 @@ func (p *prover) setAside(ctx context.Context) error {
 	return p.db.exec(ctx, drop.String())
 }
 
-// start comes before the first new row.
+// start must be called before the first new row is inserted.
 func (p *prover) start(ctx context.Context) error {
 	p.indexer.start(ctx)
 	first, err := p.db.nextXID(ctx)
@@ -54,7 +55,7 @@ func (p *prover) start(ctx context.Context) error {
 
 // restore runs entries of the dump and reports progress.
 func (p *prover) restore(ctx context.Context, phase string, entries []restore.Entry) ([]restore.Failure, error) {
-	rows, ordered := map[string]int64{}, map[string]bool{} // that foreign keys look at
+	rows, ordered := map[string]int64{}, map[string]bool{} // by foreign key: rows to validate, and whether it is indexed
 	for _, t := range p.shape.tables {
 		for _, f := range t.fks {
 			head := t.name + " " + f.name + "; Type: FK CONSTRAINT; Schema: " + t.schema
@@ -66,7 +67,7 @@ func (p *prover) restore(ctx context.Context, phase string, entries []restore.En
 		p.progress.done.Add(rows[before])
 		p.progress.step(phase, e.Title())
 		before = e.Head()
-		if merging != ordered[before] { // two indexes are compared five times faster than hashed
+		if merging != ordered[before] { // a merge join of two indexes is five times faster than a hash join
 			merging = !merging
 			_ = p.db.exec(ctx, fmt.Sprintf("SET enable_mergejoin = %t; SET enable_hashjoin = %t", merging, !merging))
 		}
@@ -79,7 +80,7 @@ func (p *prover) restore(ctx context.Context, phase string, entries []restore.En
 	return failed, err
 }
 
-// prove creates indexes and constraints. If new rows violate one, the table loses them again.
+// prove creates indexes and constraints. If a table's new rows violate one, they are deleted.
 func (p *prover) prove(ctx context.Context) error {
 	p.progress.step("indexes and constraints", "")
 	if err := p.db.exec(ctx, "DROP SCHEMA foreshadow_seed CASCADE"); err != nil {
@@ -116,7 +117,7 @@ func (p *prover) prove(ctx context.Context) error {
 	}
 }
 
-// owner is the table of which an entry makes an index or a check; nil for another one.
+// owner returns the table of an index or check constraint entry, or nil for other entries.
 func (p *prover) owner(e restore.Entry) *table {
 	if t := p.shape.owners[e.Name]; t != nil {
 		return t
@@ -124,15 +125,15 @@ func (p *prover) owner(e restore.Entry) *table {
 	return p.shape.owners[e.Head()]
 }
 
-// byValues reports whether an error may be about a row: one that is too long for an index, or on which an expression or
-// a function fails. Nothing is missing on this host then, and it has room.
+// byValues reports whether a failure may be caused by a row, for example one that is too long for an index or makes a
+// function fail. It excludes missing features and resource errors.
 func byValues(f restore.Failure) bool {
 	var e *pgconn.PgError
 	return errors.As(f.Err, &e) && !slices.Contains([]string{"0A", "42", "53", "57", "58", "XX"}, e.Code[:2])
 }
 
-// brokenByNew returns the table whose new rows may violate a constraint or break an index; nil if there are none or the
-// source's rows do. On the primary these have the index.
+// brokenByNew returns the table whose new rows may have caused a failure. It returns nil if the table has no new rows
+// or the source's rows are at fault. Source rows cannot break an index, because the primary has it.
 func (p *prover) brokenByNew(ctx context.Context, f restore.Failure) (*table, error) {
 	if t := p.owner(f.Entry); !f.Violation() && t != nil && t.grown && byValues(f) {
 		return t, nil
@@ -157,12 +158,12 @@ func (p *prover) brokenByNew(ctx context.Context, f restore.Failure) (*table, er
 	return t, nil
 }
 
-// isNew is the condition that a row of the table was added by growing.
+// isNew returns an SQL condition that matches generated rows.
 func (t *table) isNew(row string) string {
 	return fmt.Sprintf("%s.xmin::text::bigint >= %d", row, t.firstXID)
 }
 
-// orphan is the condition that row c references a missing row.
+// orphan returns an SQL condition that matches rows c whose parent is missing.
 func (f *foreignKey) orphan() string {
 	return fmt.Sprintf("%s IS NOT NULL%s AND NOT EXISTS (SELECT FROM %s p WHERE %s)", f.row("c"), f.tagged("c"),
 		f.parent.from(), f.on("p", "c"))
@@ -194,7 +195,7 @@ func (p *prover) takeBack(ctx context.Context, t *table) error {
 	return nil
 }
 
-// row is the row of a foreign key's columns. It IS NOT NULL if the key references something.
+// row returns a ROW expression of the foreign key's columns. It IS NOT NULL if the key references a row.
 func (f *foreignKey) row(table string) string {
 	parts := make([]string, len(f.columns))
 	for i, c := range f.columns {
@@ -203,10 +204,10 @@ func (f *foreignKey) row(table string) string {
 	return "ROW(" + strings.Join(parts, ", ") + ")"
 }
 
-// accept notes the constraints that the source's own rows violate. Foreign keys and checks then apply to later writes
-// only.
+// accept reports the constraints that the source's rows violate. Such foreign keys and check constraints are created as
+// NOT VALID.
 func (p *prover) accept(ctx context.Context, failed []restore.Failure) error {
-	var rest []restore.Entry // also what belongs to a constraint that now exists
+	var rest []restore.Entry // includes entries that depend on those constraints
 	for _, f := range failed {
 		definition, _, ok := strings.Cut(f.SQL, ";\n")
 		if ok && strings.HasSuffix(f.Kind, "CONSTRAINT") && p.db.exec(ctx, definition+" NOT VALID") == nil {
@@ -230,7 +231,7 @@ func (p *prover) accept(ctx context.Context, failed []restore.Failure) error {
 //go:embed sql/views.sql
 var viewsSQL string
 
-// refresh fills the materialized views in the order of their dependencies.
+// refresh refreshes the materialized views in dependency order.
 func (p *prover) refresh(ctx context.Context) error {
 	var entries []restore.Entry
 	var name string

@@ -9,14 +9,14 @@ import (
 	"foreshadow/sql/types"
 )
 
-// ranged reports whether a column has ranges that can be shifted.
+// ranged reports whether a column has a range type that can be shifted.
 func ranged(c *column) bool {
 	return slices.Contains([]string{"int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"},
 		c.baseName)
 }
 
-// rangeOf returns the column of an exclusion constraint that copies shift to avoid overlaps: a range, or a start
-// time; nil if there is none.
+// rangeOf returns the range or start time column of an exclusion constraint, which copies shift to avoid overlaps. It
+// returns nil if there is none.
 func (t *table) rangeOf(k *key) *column {
 	var begin *column
 	for _, name := range k.columns {
@@ -32,14 +32,14 @@ func (t *table) rangeOf(k *key) *column {
 	return begin
 }
 
-// span keeps ranges, or pairs of times, from overlapping. Each copy of a donor moves by another multiple of length, which
-// is the distance from the first donor to the end of all existing values, in days or in the range's unit.
+// span keeps ranges, or pairs of times, from overlapping. Each copy of a donor is shifted by a different multiple of
+// length: the distance from the first donor to the end of all existing values, in days or in the range's unit.
 type span struct {
 	columns []*column
 	length  int64
 }
 
-// planExclusions keeps the rows of exclusion constraints apart.
+// planExclusions plans a span for each exclusion constraint.
 func (p *planner) planExclusions(_ context.Context, t *table) error {
 	for _, k := range t.exclusions {
 		t.planSpan(k, t.rangeOf(k))
@@ -47,7 +47,7 @@ func (p *planner) planExclusions(_ context.Context, t *table) error {
 	return nil
 }
 
-// planSpan plans to move a range, or all times of a key, past the existing values. The key's references stay.
+// planSpan plans to shift a range, or all times in a key, past the existing values. The key's references are frozen.
 func (t *table) planSpan(k *key, c *column) {
 	s := &span{}
 	for _, name := range k.columns {
@@ -84,7 +84,7 @@ func (p *planner) readSpans(ctx context.Context, t *table) error {
 	return nil
 }
 
-// value is the SQL of a column of the span in a new row.
+// value returns SQL for a column of the span in a new row.
 func (s *span) value(t *table, c *column) string {
 	distance := fmt.Sprintf(`(d."fs$u" * %d + d."fs$period") * %d`, t.periods, s.length)
 	if ranged(c) {
@@ -93,7 +93,7 @@ func (s *span) value(t *table, c *column) string {
 	return fmt.Sprintf("(d.%s + %s * interval '1 day')::%s", quote(c.name), distance, c.typeName)
 }
 
-// renewed has the SQL of new values by type, from the row's number and the donor's value.
+// renewed holds, by type, SQL templates that derive a new value from the row number and the donor's value.
 var renewed = map[string]string{
 	"bytea":   "foreshadow_seed.renew(%[1]s::bytea, %[2]s, %[3]s)",
 	"inet":    "(inet %[4]s + %[3]s)",

@@ -9,7 +9,7 @@ import (
 	"unicode"
 )
 
-// tableNames finds the tables that have a primary key of one column, by their schemas and simplified names.
+// tableNames maps schema and simplified name to the tables with a single-column primary key.
 type tableNames map[[2]string]*table
 
 // simplified keeps the letters and digits of a name, in lower case.
@@ -37,11 +37,11 @@ var (
 	nameWord = regexp.MustCompile(`\p{Lu}?[\p{Ll}\d]+|\p{Lu}+`)
 	// idColumn matches the name of a reference and captures what it refers to.
 	idColumn = regexp.MustCompile(`^(.+?)(?:_id|_ID|Id|ID)$|^(parent)$`)
-	// userRoles are words for a reference to a user.
+	// userRoles lists words that usually denote a reference to a user.
 	userRoles = []string{"author", "owner", "creator", "assignee", "assignedto", "createdby", "updatedby", "sender", "actor"}
 )
 
-// find returns the table that a noun stands for. It tries the plural, and then the noun without its first words.
+// find returns the table that a noun refers to. It also tries plural forms, and the noun without its leading words.
 func (n tableNames) find(schema, noun string) *table {
 	for words := nameWord.FindAllString(noun, -1); len(words) > 0; words = words[1:] {
 		stem := simplified(strings.Join(words, ""))
@@ -54,8 +54,8 @@ func (n tableNames) find(schema, noun string) *table {
 	return nil
 }
 
-// inferReferences adds the references that no constraint declares, as in many applications built with an ORM. The name
-// of a column suggests its parent, and the rows must confirm it.
+// inferReferences adds undeclared foreign keys, which are common with ORMs. The column name suggests the parent, and
+// the rows must confirm it.
 func (p *planner) inferReferences(ctx context.Context, t *table, names tableNames) error {
 	for _, c := range t.columns {
 		m := idColumn.FindStringSubmatch(c.name)
@@ -110,7 +110,7 @@ func (p *planner) polymorphic(ctx context.Context, t *table, noun string, names 
 	return guesses, err
 }
 
-// confirm adds a guessed reference if nine in ten of its values are keys of the parent.
+// confirm adds a guessed reference if at least 90% of its values are keys of the parent.
 func (p *planner) confirm(ctx context.Context, t *table, c *column, f *foreignKey) error {
 	if f.parent == nil {
 		return nil
@@ -120,7 +120,7 @@ func (p *planner) confirm(ctx context.Context, t *table, c *column, f *foreignKe
 		return nil
 	}
 	f.name, f.inferred, f.columns, f.refColumns = c.name, true, []string{c.name}, []string{k.name}
-	var found float64 // applications write 0 and the empty string for no parent
+	var found float64 // applications use 0 or '' for no parent
 	if err := p.db.scan(ctx, &found, `SELECT coalesce(avg((p.%[1]s IS NOT NULL)::integer), 0)::float8
 		FROM (SELECT DISTINCT t.%[2]s AS value FROM %[3]s WHERE t.%[2]s::text NOT IN ('0', '')%[4]s) s
 		LEFT JOIN %[5]s p ON p.%[1]s = s.value`, quote(k.name), quote(c.name), p.sample(t), f.tagged("t"),

@@ -3,7 +3,7 @@ package seed
 import (
 	"cmp"
 	"context"
-	_ "embed" // statements
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"slices"
@@ -15,12 +15,12 @@ import (
 // repairRounds limits the search for free combinations. Each round resolves most of the remaining collisions.
 const repairRounds = 12
 
-// repairer makes the keys of a table's new rows unique while they are in their support table.
+// repairer makes the keys of a table's new rows unique while they are in the staging table.
 type repairer struct {
 	db         *session
 	t          *table
 	randomSeed int64
-	secured    bool // as of shape: no row gets another parent, to whose people it would show rows of others
+	secured    bool // row security is in use; reassigning a row could expose it to other users
 	report     *Report
 }
 
@@ -36,11 +36,12 @@ func (r *repairer) repair(ctx context.Context) error {
 	return r.dropOrphans(ctx)
 }
 
-// repairKey resolves collisions: a reference moves to another parent, chosen by the random seed, or the text beside it
-// is renewed. Rows without a free combination are left out and reported. With row security, only texts are renewed.
+// repairKey resolves collisions by pointing a reference at another parent, chosen with the random seed, or by
+// generating a new value for the key's text column. Rows without a free combination are dropped and reported. With row
+// security, only texts are changed.
 func (r *repairer) repairKey(ctx context.Context, k *key) error {
 	movable := movables(r.t, k)
-	// a title or file name can be another one, but a row of a large parent is rarely one of a small parent
+	// Prefer changing a title or file name: a row of a large parent rarely fits a small parent.
 	if r.secured || k.spare != nil && !k.words {
 		movable = nil
 	}
@@ -76,8 +77,8 @@ func (r *repairer) repairKey(ctx context.Context, k *key) error {
 //go:embed sql/renumber.sql
 var renumberSQL string
 
-// renumber gives colliding rows the next free numbers below their parents. It returns false if the type or a check
-// prevents that.
+// renumber gives colliding rows the next unused numbers within their parents. It returns false if the type or a check
+// constraint prevents that.
 func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
 	var others []string
 	for _, name := range k.columns {
@@ -89,7 +90,7 @@ func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
 		strings.Join(others, ", "))))
 }
 
-// succeeded reports whether an update was made. A value that is out of range or violates a check is not an error.
+// succeeded reports whether an update succeeded. Overflows and check violations return false without an error.
 func succeeded(err error) (bool, error) {
 	var e *pgconn.PgError
 	if errors.As(err, &e) && (e.Code == "22003" || e.Code == "23514") {
@@ -98,8 +99,8 @@ func succeeded(err error) (bool, error) {
 	return err == nil, err
 }
 
-// renewText gives colliding rows new texts. It returns false if the key has no text, if that may name a right, or if a
-// constraint prevents it.
+// renewText gives colliding rows new texts. It returns false if the key has no text, if the text may name a permission,
+// or if a constraint prevents the change.
 func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 	if k.spare == nil || r.secured && k.words {
 		return false, nil
@@ -109,8 +110,8 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 		WHERE n."fs$j" = c.j`, r.t.stageName, c, k.spare.value("n."+c, `n."fs$j"`))))
 }
 
-// giveUp sets a nullable column of the key to NULL or, without one, deletes the rows. With row security it always deletes
-// them, as policies often take NULL for everybody.
+// giveUp sets a nullable column of the key to NULL, or else deletes the rows. With row security it always deletes them,
+// because policies often treat NULL as visible to all.
 func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 	for _, name := range k.columns {
 		if c := r.t.column(name); !r.secured && !c.notNull && k.predicate == "" && !k.nulls &&
@@ -126,7 +127,7 @@ func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 		r.t.stageName))
 }
 
-// dropOrphans deletes new rows whose new parent in the same table has been left out.
+// dropOrphans deletes new rows whose new parent in the same table was dropped.
 func (r *repairer) dropOrphans(ctx context.Context) error {
 	for _, f := range r.t.fks {
 		for left := r.t.lost; f.parent == r.t && !f.inferred && left > 0; r.t.lost += left {
@@ -141,8 +142,8 @@ func (r *repairer) dropOrphans(ctx context.Context) error {
 	return nil
 }
 
-// movables returns the references that may take any parent: single columns that no other reference shares. The one
-// with the most parents comes first.
+// movables returns the references that may point to any parent: single columns that no other reference shares. The
+// reference with the most parents comes first.
 func movables(t *table, k *key) []*foreignKey {
 	var out []*foreignKey
 	for _, name := range k.columns {
@@ -156,7 +157,7 @@ func movables(t *table, k *key) []*foreignKey {
 	return out
 }
 
-// collisions lists new rows whose key exists in an old or an earlier new row.
+// collisions stores the new rows whose key duplicates an existing or earlier new row in foreshadow_seed.collisions.
 func (r *repairer) collisions(ctx context.Context, k *key) error {
 	var terms, names, known []string
 	for i, term := range k.terms {
@@ -179,8 +180,8 @@ func (r *repairer) collisions(ctx context.Context, k *key) error {
 		strings.Join(names, ", "), strings.Join(terms, ", "), r.t.stageName, where, r.t.from(), filter))
 }
 
-// move gives each colliding row another parent. A key of one reference takes the newest unused parents; a wider key
-// takes random parents, because most combinations are free.
+// move gives each colliding row another parent. A single-column key takes the newest unused parents. A wider key takes
+// random parents, because most combinations are free.
 func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int) error {
 	fk, ref := quote(f.columns[0]), quote(f.refColumns[0])
 	if len(k.columns) == 1 {

@@ -2,23 +2,23 @@ package seed
 
 import (
 	"context"
-	_ "embed" // statements
+	_ "embed" // for go:embed
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// replay describes a table's plan: the support table that says how many copies each donor gets in each period. Its
-// columns are rel and tid (the donor), period, shift, at (the time of the copies), copies, before (the number of new
-// rows before them) and the exposed keys. Children join it to find the new rows of their parents.
+// replay describes a table's plan, a support table with the number of copies of each donor in each period. Its columns
+// are rel and tid (the donor), period, shift, at (the time of the copies), copies, before (the number of earlier new
+// rows) and the exposed keys. Children join the plan to find their parents' new rows.
 type replay struct {
-	exposes   []string      // columns by which others look for a donor
-	owners    []*foreignKey // the reference whose parents decide how many copies a row gets; several if it is polymorphic
-	needed    bool          // every such parent has a child, so thinning must not take the first one
-	tenant    bool          // its rows are tenants, whose children are copied without thinning or thickening
-	tenantRef *foreignKey   // the reference to such a table; it is the first owner
-	dated     bool          // the copies keep the distances in time between the donors, by its own times or its owner's
+	exposes   []string      // key columns by which other tables find a donor
+	owners    []*foreignKey // the reference whose parent determines a row's copies; several if polymorphic
+	needed    bool          // every owner has a child, so thinning must keep the first
+	tenant    bool          // the rows are tenants, whose children are copied one to one
+	tenantRef *foreignKey   // the reference to a tenant table; always the first owner
+	dated     bool          // copies preserve the donors' spacing in time, by their own or their owner's times
 	periods   int
 	donors    int64 // in the last period; 0 until the table has a plan
 }
@@ -35,12 +35,12 @@ func (t *table) exposed(name string) string {
 	return "key_" + strconv.Itoa(slices.Index(t.exposes, name))
 }
 
-// isDonor is the condition that a row of a plan stands for row t.
+// isDonor returns the SQL condition that joins a plan row to its donor t.
 func isDonor(plan string) string {
 	return fmt.Sprintf("%s.tid = t.ctid AND %[1]s.rel = t.tableoid", plan)
 }
 
-// inPlan is the condition that a row of the parent's plan stands for the parent of row t.
+// inPlan returns the SQL condition that joins row t to its parent's plan row.
 func (f *foreignKey) inPlan(plan string) string {
 	return f.join("t", func(name string) string { return plan + "." + f.parent.exposed(name) })
 }
@@ -52,8 +52,8 @@ var (
 	familiesSQL string
 )
 
-// planReplay writes a table's plan. It prefers the table's own times, then those of the parents that own its rows.
-// Without either, the rows with the highest keys are spread evenly.
+// planReplay writes a table's plan. It uses the table's own times, or else those of the owning parents. Without either,
+// it spreads the rows with the highest keys evenly over time.
 func (p *planner) planReplay(ctx context.Context, t *table) error {
 	if err := p.chooseOwners(ctx, t); err != nil {
 		return err
@@ -75,9 +75,9 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 		switch {
 		case planned == t.m:
 			return nil
-		case t.owners != nil: // none of the parents of its donors has a copy
+		case t.owners != nil: // no parent of a donor has a copy
 			t.owners, t.tenantRef = nil, nil
-		case t.shifts != nil: // none of the copies falls before the horizon
+		case t.shifts != nil: // no copy falls before the horizon
 			t.shifts = nil
 		default:
 			return fmt.Errorf("planned %d new rows instead of %d", planned, t.m)
@@ -85,7 +85,7 @@ func (p *planner) planReplay(ctx context.Context, t *table) error {
 	}
 }
 
-// writePlan replaces a table's plan. With fixed, needed rows keep their numbers of copies even where others get more.
+// writePlan replaces a table's plan. If fixed is set, needed rows keep their copy counts even when other rows get more.
 func (p *planner) writePlan(ctx context.Context, t *table, candidates string, shares []float64, fixed bool) error {
 	list := make([]string, len(shares))
 	for i, share := range shares {
@@ -96,7 +96,7 @@ func (p *planner) writePlan(ctx context.Context, t *table, candidates string, sh
 		t.exposedList(func(name string) string { return t.exposed(name) })))
 }
 
-// exposedList returns an expression for each exposed column, each after a comma.
+// exposedList returns an expression for each exposed column, each with a leading comma.
 func (t *table) exposedList(expression func(name string) string) string {
 	var out strings.Builder
 	for _, name := range t.exposes {
@@ -105,7 +105,7 @@ func (t *table) exposedList(expression func(name string) string) string {
 	return out.String()
 }
 
-// candidates returns the query of the donors in each period, and the shares of the weeks into which it divides them.
+// candidates returns the query for the donors in each period, and each week's share of the new rows.
 func (p *planner) candidates(t *table) (query string, shares []float64) {
 	var joins strings.Builder
 	for i, f := range t.owners {
@@ -177,7 +177,7 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 		t.exposedList(func(name string) string { return "t." + quote(name) + " AS " + t.exposed(name) }), from), shares
 }
 
-// keyOrder is a total order of the rows t.
+// keyOrder returns an ORDER BY list that totally orders the rows t.
 func (t *table) keyOrder(direction string) string {
 	var by []string
 	if len(t.keys) > 0 {
@@ -188,8 +188,8 @@ func (t *table) keyOrder(direction string) string {
 	return strings.Join(append(by, "t.tableoid"+direction, "t.ctid"+direction), ", ")
 }
 
-// keepFamilies plans a table that refers to itself again, so that a row and the rows below it, such as a question and
-// its answers, get the same number of copies.
+// keepFamilies replans a self-referencing table so that a row and its descendants, such as a question and its answers,
+// get the same number of copies.
 func (p *planner) keepFamilies(ctx context.Context, t *table) error {
 	var ups []string
 	var joins strings.Builder

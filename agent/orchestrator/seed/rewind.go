@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// rewind takes the loaded rows back to Options.From. Rows created later are removed with the rows that depend on them.
-// Later times are cleared and derived columns are computed again. Other changes since then cannot be undone, because
-// the rows do not show them.
+// rewind reverts the loaded rows to the time Options.From. It deletes rows created later and their dependents, clears
+// later times and recomputes derived columns. Other changes leave no trace in the rows and cannot be reverted.
 func (g *grower) rewind(ctx context.Context) error {
 	if !g.opts.Rewind {
 		return nil
@@ -57,13 +56,13 @@ func (g *grower) rewind(ctx context.Context) error {
 	return nil
 }
 
-// guards reports whether a column may decide who sees rows, as the time of a deletion or revocation does. Rewinding it
-// could show rows that the primary hides.
+// guards reports whether a column may control row visibility, as a deletion or revocation time does. Rewinding it could
+// expose rows that the primary hides.
 func (g *grower) guards(c *column) bool {
 	return c.inPolicy || !c.touch && (c.inView || g.shape.secured)
 }
 
-// stateColumn returns a table's state column, if the table also has times that tell when a state was reached.
+// stateColumn returns a table's status column if the table also has event times, or nil.
 func (g *grower) stateColumn(t *table) *column {
 	i := slices.IndexFunc(t.columns, t.holdsState)
 	if i < 0 || g.guards(t.columns[i]) || !slices.ContainsFunc(t.columns, t.holdsEvent) {
@@ -72,7 +71,7 @@ func (g *grower) stateColumn(t *table) *column {
 	return t.columns[i]
 }
 
-// events is the SQL of a text that says which events of row t had happened until a time.
+// events returns SQL for a text that encodes which events of row t had occurred by a time.
 func (t *table) events(until time.Time) string {
 	var happened []string
 	for _, c := range t.columns {
@@ -83,7 +82,7 @@ func (t *table) events(until time.Time) string {
 	return "ARRAY[" + strings.Join(happened, ", ") + "]::text"
 }
 
-// saveStates records which states today's rows have after which events, such as "closed" once closed_at is set.
+// saveStates records which states occur with which events in today's rows, such as "closed" once closed_at is set.
 func (g *grower) saveStates(ctx context.Context, t *table) error {
 	c := g.stateColumn(t)
 	if c == nil {
@@ -94,7 +93,7 @@ func (g *grower) saveStates(ctx context.Context, t *table) error {
 		t.events(g.opts.LoadedAt.Add(day)), quote(c.name), t.from()))
 }
 
-// referenced lists the columns of a table that references lead to. It may be empty.
+// referenced lists the columns of a table that foreign keys refer to. The list may be empty.
 func (sh *shape) referenced(t *table) string {
 	var names []string
 	for _, child := range sh.tables {
@@ -109,7 +108,7 @@ func (sh *shape) referenced(t *table) string {
 	return strings.Join(names, ", ")
 }
 
-// remove deletes the rows c that meet a condition, and keeps their keys in the table's support table.
+// remove deletes the rows c that meet a condition, and saves their keys in the staging table.
 func (g *grower) remove(ctx context.Context, t *table, using, condition string) (bool, error) {
 	sql := fmt.Sprintf("DELETE FROM %s c%s WHERE %s", t.from(), using, condition)
 	if keys := g.shape.referenced(t); keys != "" {
@@ -123,9 +122,9 @@ func (g *grower) remove(ctx context.Context, t *table, using, condition string) 
 	return tag.RowsAffected() > 0, err
 }
 
-// detach handles the rows that refer to removed parents. In a row that is known to be older, the reference was set later.
-// It goes to the row's newest remaining child, as that to the last post of a topic does, or becomes NULL. Other rows were
-// created after their parents and are removed, unless many rows of the table do without a parent.
+// detach handles the rows that refer to deleted parents. If such a row is known to be older, its reference was set
+// later. The reference then moves to the row's newest remaining child, like a topic's last post, or becomes NULL. Other
+// rows were created after their parents and are deleted, unless many rows of the table have no parent.
 func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed bool, err error) {
 	c, parent := t.column(f.columns[len(f.columns)-1]), f.parent
 	update := func(value, join, condition string) error {
@@ -161,8 +160,8 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 	return removed, err
 }
 
-// rewindValues clears the times after Options.From, or sets them to the row's creation where they cannot be NULL. It
-// also closes the gaps that the removed rows have left.
+// rewindValues clears the times after Options.From, or resets them to the row's creation time if they cannot be NULL.
+// It also compacts the table after the deletions.
 func (g *grower) rewindValues(ctx context.Context, t *table) error {
 	if err := g.db.exec(ctx, "DROP TABLE "+t.stageName); err != nil {
 		return err
@@ -188,7 +187,7 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 			quote(c.name))
 	}
 	joins := t.recompute(values)
-	if c := g.stateColumn(t); c != nil { // a state that needs a later event gives way to the usual one without it
+	if c := g.stateColumn(t); c != nil { // replace a state that requires a later event with the usual earlier state
 		joins += fmt.Sprintf(" LEFT JOIN %s states ON states.events = %s", t.planName, t.events(g.opts.From))
 		values[c] = fmt.Sprintf("CASE WHEN t.%s::text <> ALL (array_remove(states.seen, NULL)) THEN states.usual::%s "+
 			"ELSE t.%[1]s END", quote(c.name), c.typeName)
