@@ -100,7 +100,7 @@ func TestCIJob(t *testing.T) {
 	j.write(t, "0003_next.up.sql", "ALTER TABLE salaries ADD note text")
 	j.start(t, "")(2, `must be owner of table salaries (SQLSTATE 42501); the migration ran as role "analyst"`)
 	j.write(t, "0003_next.up.sql", "ALTER SYSTEM SET work_mem = '5MB'")
-	j.start(t, "")(2, "nobody is a superuser")
+	j.start(t, "")(2, "instances have no superuser role")
 
 	d.value(t, "alice", "shop", "FREEZE")
 	refused("TEST RELEASE 'SELECT 1' ON weekly", "frozen")

@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // the missing parents
+	_ "embed" // for go:embed
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,21 +16,21 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Sampler is implemented by a Store that can leave rows out itself.
+// Sampler is implemented by a Store that can return a subset of a table's rows.
 type Sampler interface {
 	Count(ctx context.Context, oid uint32, asOf history.LSN) (int64, error)
 	Subset(ctx context.Context, oid uint32, asOf history.LSN, p history.Subset) (result.Rows, error)
 }
 
-// SmallTable is the number of rows up to which a table stays whole in a sample.
+// SmallTable is the row count up to which a sample includes the whole table.
 const SmallTable = 1000
 
-// keysAtOnce is how many keys the store is asked for together, which bounds the memory.
+// keysAtOnce limits the keys per store request, to bound memory use.
 const keysAtOnce = 100_000
 
-// loadSample loads a consistent part of the source. A table without a sampled parent gives the share that was asked
-// for, others the rows of the parents that were chosen. Then the rows that these refer to besides are loaded, without
-// children of their own, so that the sample stays near its share.
+// loadSample loads a referentially consistent sample of the source. A table without a sampled parent is sampled at the
+// requested share; other tables get the children of the sampled parents. Any other referenced rows are then loaded
+// without their children, so that the sample stays close to its share.
 func (l *loader) loadSample(ctx context.Context) error {
 	store, ok := l.opts.Store.(Sampler)
 	if !ok {
@@ -75,8 +75,8 @@ func (l *loader) loadSample(ctx context.Context) error {
 	return s.countParents(ctx)
 }
 
-// refersWithoutCase reports whether others refer to a table by names whose case does not matter. The store would not
-// find the rows that they mean.
+// refersWithoutCase reports whether a foreign key refers to a citext column of t. The store compares keys
+// case-sensitively and would miss such parents.
 func (sh *shape) refersWithoutCase(t *table) bool {
 	return slices.ContainsFunc(sh.tables, func(child *table) bool {
 		return slices.ContainsFunc(child.fks, func(f *foreignKey) bool {
@@ -88,7 +88,7 @@ func (sh *shape) refersWithoutCase(t *table) bool {
 	})
 }
 
-// textSettings are those in which the store reads keys.
+// textSettings selects the output formats in which the store expects keys.
 const textSettings = `SET TimeZone = 'UTC'; SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; 
 	SET bytea_output = 'hex'; SET extra_float_digits = 1; SET enable_nestloop = off`
 
@@ -99,7 +99,6 @@ type sample struct {
 	relations map[*table][]relation
 }
 
-// loadTable loads a table's part of the sample.
 func (s sample) loadTable(ctx context.Context, t *table) error {
 	owner := t.owner()
 	t.loaded, t.chosenBy = true, owner
@@ -137,7 +136,7 @@ func (s sample) loadTable(ctx context.Context, t *table) error {
 		texts("p", owner.refColumns), owner.parent.from(), owner.parent.chosenXID))
 }
 
-// owner is the reference by which a table is sampled: to the largest parent of which there is a sample already.
+// owner returns the reference through which a table is sampled: the one to its largest parent that is already sampled.
 func (t *table) owner() *foreignKey {
 	var best *foreignKey
 	for _, f := range t.fks {
@@ -148,7 +147,7 @@ func (t *table) owner() *foreignKey {
 	return best
 }
 
-// loadKeys loads the rows whose columns have the values that a query returns.
+// loadKeys loads the rows whose columns match the keys that a query returns.
 func (s sample) loadKeys(ctx context.Context, t *table, columns []string, query string) error {
 	rows, err := s.keys.Query(ctx, query)
 	if err != nil {
@@ -191,8 +190,7 @@ func (s sample) loadPart(ctx context.Context, r relation, p history.Subset) erro
 //go:embed sql/missing.sql
 var missingSQL string
 
-// complete loads the parents that rows of the sample refer to, and theirs, until none is missing. What the source
-// itself lacks stays missing.
+// complete loads missing parents repeatedly until nothing changes. Parents that the source lacks remain missing.
 func (s sample) complete(ctx context.Context) error {
 	for again := true; again; {
 		again = false
@@ -207,7 +205,7 @@ func (s sample) complete(ctx context.Context) error {
 	return nil
 }
 
-// addReferenced loads the missing rows of a table that the tables loaded so far refer to.
+// addReferenced loads the missing rows of t that loaded tables refer to.
 func (s sample) addReferenced(ctx context.Context, t *table) error {
 	for _, child := range s.shape.tables {
 		for _, f := range child.fks {
@@ -221,10 +219,10 @@ func (s sample) addReferenced(ctx context.Context, t *table) error {
 	return nil
 }
 
-// addParents loads the rows that a reference misses.
+// addParents loads the missing parents of one foreign key.
 func (s sample) addParents(ctx context.Context, child *table, f *foreignKey) error {
 	t := f.parent
-	for _, r := range s.relations[t] { // no TRUNCATE while the keys are read
+	for _, r := range s.relations[t] { // prevent TRUNCATE while the keys are being read
 		s.begun[r.Schema+"."+r.Name] = true
 	}
 	for again := true; again; {
@@ -233,7 +231,7 @@ func (s sample) addParents(ctx context.Context, child *table, f *foreignKey) err
 		if err != nil {
 			return fmt.Errorf("load parents for %s of %s: %w", f.name, child.label(), err)
 		}
-		again = child == t && t.source > before // the parents have parents
+		again = child == t && t.source > before // the parents may have parents too
 	}
 	return nil
 }
@@ -241,8 +239,8 @@ func (s sample) addParents(ctx context.Context, child *table, f *foreignKey) err
 //go:embed sql/thin_tree.sql
 var thinTreeSQL string
 
-// addAncestors completes a table's trees before its children are chosen. So many of the picked rows go again that the
-// rest has room for its ancestors in the table's share.
+// addAncestors completes the trees in a table before its children are sampled. It then drops enough sampled rows that
+// the remainder and their ancestors fit the table's share.
 func (s sample) addAncestors(ctx context.Context, t *table) error {
 	var up []*foreignKey
 	for _, f := range t.fks {
@@ -263,7 +261,8 @@ func (s sample) addAncestors(ctx context.Context, t *table) error {
 	return err
 }
 
-// texts is an array of columns as PostgreSQL writes them. A cast to text can differ from that, as for addresses.
+// texts returns SQL for an array of the columns' output text. A cast to text can differ from that, for example for
+// inet.
 func texts(row string, columns []string) string {
 	out := make([]string, len(columns))
 	for i, c := range columns {

@@ -1,11 +1,11 @@
-// Package seed fills an instance's database: it loads the source's rows at one LSN, adds rows up to the projected
-// counts and creates indexes and constraints, which prove that the result is valid. It never connects to the primary.
-// The same input and random seed give the same rows.
+// Package seed populates an instance's database. It loads the source's rows at one LSN, generates rows up to the
+// projected counts, and creates the indexes and constraints, which validates the result. It never connects to the
+// primary. The same input and random seed produce the same rows.
 package seed
 
 import (
 	"context"
-	_ "embed" // the support schema
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Server connects to the instance as superuser, and as the ordinary role that fills tables.
+// Server connects to the instance as the superuser or as the unprivileged role that loads tables.
 type Server interface {
 	Connect(ctx context.Context, database string) (*pgx.Conn, error)
 	ConnectToFill(ctx context.Context, database string) (*pgx.Conn, error)
@@ -30,31 +30,32 @@ type Store interface {
 	Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error)
 }
 
-// Options says what to build. Targets are projected rows by "schema.table"; other tables keep their rows.
+// Options specifies a build. Targets holds the projected row counts by "schema.table"; other tables keep their rows.
 type Options struct {
 	Server     Server
 	Database   string
-	SearchPath string // the database's own, by which functions may look for tables; empty for PostgreSQL's default
-	Post       string // the dump's post-data: indexes, constraints, triggers
+	SearchPath string // the database's search_path, for user-defined functions; empty for the default
+	Post       string // path of the post-data dump: indexes, constraints, triggers
 	Relations  []change.Relation
 	Store      Store
 	LSN        history.LSN
-	Share      float64 // of the rows and of the projection, for a sample; 0 and 1 are all. The Store must be a Sampler
+	Share      float64 // sample fraction, which requires a Sampler; 0 or 1 for all rows
 	Targets    map[string]int64
 	From, To   time.Time // new rows are dated after From, up to To
-	// LastWeek has the rows that the forecast expects in the week before To. Other tables grow at an even rate.
+	// LastWeek holds the new rows that the forecast expects in the week before To. Unlisted tables grow at a constant
+	// rate.
 	LastWeek map[string]int64
-	// Rewind says that the rows are those of LoadedAt, which is after From. Rows created since From are removed, and times
-	// and derived columns are set back.
+	// Rewind means that the loaded rows are as of LoadedAt, which is after From. Rows created since From are deleted,
+	// and times and derived columns are reverted.
 	Rewind   bool
 	LoadedAt time.Time
-	// TimedPolicies says that row security depends on the current time, so that a later time could grant access.
+	// TimedPolicies means that row security depends on the current time, so a later timestamp could grant access.
 	TimedPolicies bool
-	Storage       map[string]Storage // by "schema.table"; without it, tables and indexes are as compact as after a restore
+	Storage       map[string]Storage // by "schema.table"; if unset, tables and indexes have no bloat
 	RandomSeed    int64
-	Counters      map[string]int64 // how far sequences had counted, by "schema.sequence"; for those that fill no column
-	Expected      map[string]int64 // rows of tables without a target, for the progress
-	Expiring      map[string]bool  // tables of which most rows are deleted again
+	Counters      map[string]int64 // last values by "schema.sequence", for sequences that no column uses
+	Expected      map[string]int64 // row counts of tables without a target, for progress reporting
+	Expiring      map[string]bool  // tables in which most rows are eventually deleted
 	Progress      func(phase, object string, done, total int64)
 }
 
@@ -96,11 +97,10 @@ func (r *Report) note(t *table, check, format string, args ...any) {
 
 // session has two connections to the instance's database.
 type session struct {
-	*pgx.Conn           // fills tables, as an ordinary role
-	admin     *pgx.Conn // defines things, and computes nothing that the schema says
+	*pgx.Conn           // unprivileged; loads tables
+	admin     *pgx.Conn // superuser; runs DDL and must not run user-defined code
 }
 
-// connect opens both connections to a database.
 func connect(ctx context.Context, s Server, database string) (*session, error) {
 	admin, err := s.Connect(ctx, database)
 	if err != nil {
@@ -122,20 +122,20 @@ func (s *session) exec(ctx context.Context, sql string) error {
 	return restore.Exec(ctx, s.PgConn(), sql)
 }
 
-// scan reads one value. The arguments are written into the text.
+// scan reads one value. args are formatted into sql with fmt.Sprintf.
 func (s *session) scan(ctx context.Context, to any, sql string, args ...any) error {
 	return s.QueryRow(ctx, fmt.Sprintf(sql, args...)).Scan(to)
 }
 
-// nextXID returns a transaction ID that is above those of all earlier rows and below those of all later ones.
+// nextXID returns a transaction ID that is above the xmin of all existing rows and below that of all later ones.
 func (s *session) nextXID(ctx context.Context) (xid int64, err error) {
 	err = s.scan(ctx, &xid, "SELECT pg_current_xact_id()::text::bigint")
 	return xid, err
 }
 
-// each reads a query's rows into variables, one after the other.
+// each scans each row of a query into the variables and calls visit.
 func each(ctx context.Context, conn *pgx.Conn, sql string, into []any, visit func()) error {
-	rows, _ := conn.Query(ctx, sql) // its error is also that of the rows
+	rows, _ := conn.Query(ctx, sql) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, into, func() error { visit(); return nil })
 	return err
 }
@@ -143,7 +143,7 @@ func each(ctx context.Context, conn *pgx.Conn, sql string, into []any, visit fun
 //go:embed sql/support.sql
 var supportSQL string
 
-// Build loads, grows, indexes and checks. After an error the database must be removed.
+// Build loads, grows, indexes and checks the database. After an error the database must be removed.
 func Build(ctx context.Context, o Options) (Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(string, string, int64, int64) {}
@@ -184,8 +184,8 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	return *report, nil
 }
 
-// progress counts the rows that the steps of a build work through: each one once when it is loaded or made, once for
-// each index and foreign key, and once for the statistics. So the remaining time can be told in every phase.
+// progress measures a build in rows processed. Each row counts once when it is loaded or generated, once per index and
+// foreign key, and once for statistics, so the remaining time can be estimated in every phase.
 type progress struct {
 	report      func(phase, object string, done, total int64)
 	tables      []*table

@@ -14,16 +14,17 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// shapeDatabase holds the complete schema while its keys are read: the database with the rows has no indexes yet.
+// shapeDatabase is a temporary database with the complete schema. The keys are read from it because the real database
+// has no indexes yet.
 const shapeDatabase = "foreshadow_shape"
 
-// shape is the schema without partitions.
+// shape is the schema, with partitions grouped under their root tables.
 type shape struct {
-	tables []*table          // by name
-	loads  map[string]target // every table and partition by schema.name: where its rows are copied
+	tables []*table          // sorted by name
+	loads  map[string]target // COPY target of every table and partition, by schema.name
 	post   []restore.Entry   // indexes, constraints, triggers
-	owners map[string]*table // of the entries that make indexes and checks, by their heads
-	// secured says that some table has row security. Any reference may then decide who sees which rows.
+	owners map[string]*table // tables of index and check entries, by entry head
+	// secured is true if any table has row security. Any reference may then control row visibility.
 	secured bool
 }
 
@@ -31,7 +32,7 @@ type shape struct {
 type target struct {
 	root    *table
 	name    pgx.Identifier
-	whole   bool // a partitioned table itself
+	whole   bool // the partitioned table itself
 	columns map[string]*column
 	options []string // storage parameters
 	indexes []catalog.Index
@@ -42,15 +43,15 @@ type table struct {
 	schema, name string
 	partitioned  bool
 	partitionKey string
-	bounds       []string // of the partitions, as PostgreSQL writes them
+	bounds       []string // partition bounds, as PostgreSQL prints them
 	columns      []*column
 	keys         []*key
 	fks          []*foreignKey
 	exclusions   []*key
-	lookups      []string // columns that have an index of their own and no check
-	indexes      []string // how the entries of those begin in a dump that depend on nothing else
+	lookups      []string // columns with a single-column index and no check constraint
+	indexes      []string // dump entry heads of the indexes without dependencies
 
-	configuration bool // an extension's functions read it, so a sample keeps all its rows
+	configuration bool // an extension's configuration table, which is never sampled
 
 	growth
 }
@@ -63,12 +64,12 @@ type column struct {
 	enum             bool
 	notNull          bool
 	generated        bool
-	inPolicy, inView bool  // the column may decide who sees a row
-	past             bool  // a time that never lies in the future
-	touch            bool  // a past time that the application sets again and again, such as that of the last change
-	ahead            bool  // a time that reaches beyond today and is never NULL, such as that at which the row expires
-	pinned           bool  // a time that must not move, because row security may compare it with the clock
-	ticks            int64 // for a number that counts time since 1970: its units in a second
+	inPolicy, inView bool  // the column may control row visibility
+	past             bool  // a time that is never in the future
+	touch            bool  // a past time that is updated repeatedly, such as updated_at
+	ahead            bool  // a non-NULL time that can be in the future, such as expires_at
+	pinned           bool  // a time that must not change, because row security may compare it with the clock
+	ticks            int64 // for a Unix timestamp: units per second
 }
 
 // key is a unique index. Predicate is set for a partial one.
@@ -77,11 +78,11 @@ type key struct {
 	primary, expression bool
 	predicate           string
 	columns             []string
-	nulls               bool     // NULLs are equal
-	terms               []string // what is indexed: columns and expressions
-	spare               *fresh   // a text that may be renewed where its references have no free parent
-	words               bool     // that text is one of a few words, such as the names of settings
-	number              *column  // a number that counts the rows of each parent, such as the line of an order
+	nulls               bool     // NULLS NOT DISTINCT
+	terms               []string // indexed columns and expressions
+	spare               *fresh   // a text that may be changed if no free parent exists
+	words               bool     // that text has few distinct values, such as names of settings
+	number              *column  // a counter within each parent, such as an order's line number
 }
 
 // foreignKey is a reference to another table, declared or inferred.
@@ -93,19 +94,18 @@ type foreignKey struct {
 	indexed    bool // an index begins with the columns
 	inferred   bool // no constraint declares it
 
-	// A polymorphic reference applies to the rows whose column tag has the value tagValue.
+	// A polymorphic reference applies only to rows in which the column tag equals tagValue.
 	tag, tagValue string
 
-	shared []string // the columns that another reference of the table also has
+	shared []string // columns shared with another reference
 	frozen bool     // new rows keep the donor's parent
 }
 
-// label is the name in forecasts and reports.
 func (t *table) label() string { return t.schema + "." + t.name }
 
 func (t *table) ident() string { return pgx.Identifier{t.schema, t.name}.Sanitize() }
 
-// from excludes the rows of child tables.
+// from returns the table's FROM item, which excludes inheritance children.
 func (t *table) from() string {
 	if t.partitioned {
 		return t.ident()
@@ -126,8 +126,8 @@ func quote(name string) string { return pgx.Identifier{name}.Sanitize() }
 
 func literal(v string) string { return "'" + strings.ReplaceAll(v, "'", "''") + "'" }
 
-// readShape loads the complete schema into a temporary database and reads its keys. What fails there, without rows,
-// needs something that this host lacks; it is noted and left out.
+// readShape loads the complete schema into a temporary database and reads its keys. An entry that fails without rows
+// needs something that this host lacks, so it is reported and skipped.
 func readShape(ctx context.Context, o Options, report *Report) (*shape, error) {
 	var post []restore.Entry
 	if o.Post != "" {
@@ -135,14 +135,14 @@ func readShape(ctx context.Context, o Options, report *Report) (*shape, error) {
 		if err != nil {
 			return nil, err
 		}
-		post = restore.Entries(string(dump))[1:] // its settings are not those of this connection
+		post = restore.Entries(string(dump))[1:] // skip the dump's SET statements
 	}
 	admin, err := o.Server.Connect(ctx, "postgres")
 	if err != nil {
 		return nil, err
 	}
 	defer admin.Close(context.WithoutCancel(ctx))
-	strategy := " STRATEGY FILE_COPY" // a quarter of the work of writing a log of the copy; the only way before version 15
+	strategy := " STRATEGY FILE_COPY" // about four times faster than WAL_LOG; the only strategy before PostgreSQL 15
 	if strings.HasPrefix(admin.PgConn().ParameterStatus("server_version"), "14") {
 		strategy = ""
 	}
@@ -159,7 +159,7 @@ func readShape(ctx context.Context, o Options, report *Report) (*shape, error) {
 	return sh, nil
 }
 
-// scanCopy completes and reads the copy.
+// scanCopy restores the post-data entries into the temporary database and reads its catalog.
 func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *Report) (*shape, error) {
 	db, err := connect(ctx, o.Server, shapeDatabase)
 	if err != nil {
@@ -180,7 +180,7 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *Repo
 		}
 		report.Note(n.Object, n.Text)
 	}
-	// so that every name comes with its schema
+	// Make all names schema-qualified.
 	if _, err := db.admin.Exec(ctx, "SET search_path = pg_catalog"); err != nil {
 		return nil, err
 	}
@@ -232,7 +232,7 @@ func newShape(all []catalog.Table, post []restore.Entry) *shape {
 	return sh
 }
 
-// head is how the entry of an index begins in a dump.
+// head returns the header of an index's dump entry.
 func (p target) head(x catalog.Index) string {
 	if x.Constraint == "" {
 		return x.Name + "; Type: INDEX; Schema: " + p.name[0]
@@ -273,7 +273,7 @@ func (t *table) inKey(name string) bool {
 	})
 }
 
-// primaryKey returns the column of a primary key that has only one, or nil.
+// primaryKey returns the column of a single-column primary key, or nil.
 func (t *table) primaryKey() *column {
 	if len(t.keys) == 0 || !t.keys[0].primary || len(t.keys[0].columns) != 1 {
 		return nil
@@ -281,11 +281,11 @@ func (t *table) primaryKey() *column {
 	return t.column(t.keys[0].columns[0])
 }
 
-// upperBound matches the bounds of a partition by one column.
+// upperBound matches the bounds of a single-column range partition.
 var upperBound = regexp.MustCompile(`^FOR VALUES FROM \('([^']+)'\) TO \('([^']+)'\)$`)
 
-// lastRange returns the bounds of the last range partition. It is false if any value has a partition, or for other
-// kinds.
+// lastRange returns the bounds of the last range partition. ok is false if there is no upper limit or the table is not
+// range-partitioned.
 func (t *table) lastRange() (from, to string, ok bool) {
 	for _, b := range t.bounds {
 		if b == "DEFAULT" || strings.Contains(b, "MAXVALUE") {
@@ -298,7 +298,7 @@ func (t *table) lastRange() (from, to string, ok bool) {
 	return from, to, to != ""
 }
 
-// partitionColumn is the single column of a range partition key, otherwise empty.
+// partitionColumn returns the column of a single-column range partition key, or "".
 func (t *table) partitionColumn() string {
 	name, ok := strings.CutPrefix(t.partitionKey, "RANGE (")
 	if !ok || strings.ContainsAny(name, ",(") {

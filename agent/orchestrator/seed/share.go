@@ -9,8 +9,8 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// share does n jobs that are independent of each other, on the build's session and one beside it. The jobs begin in
-// their order. After an error no further one begins, and one under way is broken off.
+// share runs n independent jobs, in order, on the build's session and one additional session. After an error, no new
+// job starts and the running one is canceled.
 func (f *finisher) share(ctx context.Context, n int, do func(ctx context.Context, db *session, job int) error) error {
 	var begun atomic.Int64
 	working, ctx := errgroup.WithContext(ctx)
@@ -29,7 +29,7 @@ func (f *finisher) share(ctx context.Context, n int, do func(ctx context.Context
 				return err
 			}
 			defer beside.close(ctx)
-			// planning any query of a table runs the functions of its indexes, which may need the path
+			// Planning a query can run index functions, which may depend on search_path.
 			if err := restore.SetSearchPath(ctx, beside.PgConn(), f.opts.SearchPath); err != nil {
 				return err
 			}

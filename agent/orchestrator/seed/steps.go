@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // queries
+	_ "embed" // for go:embed
 	"fmt"
 	"math"
 )
@@ -14,15 +14,15 @@ var (
 	countChildrenSQL string
 )
 
-// stepped reports whether a table has the columns of a tree as django-treebeard keeps it: a path of steps of a fixed
-// length, and how many rows lie above and below.
+// stepped reports whether a table has the columns of a django-treebeard materialized path: a path of fixed-width steps,
+// depth and numchild.
 func (t *table) stepped(path *column) bool {
 	depth, children := t.column("depth"), t.column("numchild")
 	return textual(path) && path.baseName != "ltree" && depth != nil && numeric(depth) && children != nil &&
 		numeric(children)
 }
 
-// readSteps plans that a new row gets the donor's parent and a last step of its own, above all that exist.
+// readSteps plans paths in which a new row keeps the donor's parent and gets a new last step, above all existing ones.
 func (p *planner) readSteps(ctx context.Context, t *table, f *fresh) error {
 	if !t.stepped(f.column) {
 		return nil
@@ -39,7 +39,7 @@ func (p *planner) readSteps(ctx context.Context, t *table, f *fresh) error {
 	return nil
 }
 
-// countChildren corrects the numbers of children in trees that have grown.
+// countChildren recomputes numchild in trees that have grown.
 func (p *prover) countChildren(ctx context.Context) error {
 	for _, t := range p.shape.tables {
 		for _, f := range t.fresh {

@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // the correlation
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"maps"
@@ -18,17 +18,17 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Storage says how densely the primary stores a table or partition. A table that has lived has free space and dead rows,
-// and its indexes have been split, so both are larger than after a restore.
+// Storage describes how densely the primary stores a table or partition. Free space, dead rows and page splits make a
+// production table and its indexes larger than after a restore.
 type Storage struct {
 	RowsPerPage float64            // 0 if unknown
-	DeadShare   float64            // dead rows for each live one
-	Order       string             // the column that follows the physical order of the rows most closely, if any does
+	DeadShare   float64            // dead rows per live row
+	Order       string             // the column best correlated with the physical row order, if any
 	Correlation float64            // of that column
-	IndexBloat  map[string]float64 // by the index's name: its size as a multiple of that of a newly built index
+	IndexBloat  map[string]float64 // by index name: size relative to a newly built index
 }
 
-// storage gives tables and indexes the primary's density. It lowers their fillfactors for the duration of the build.
+// storage reproduces the primary's bloat by lowering the fillfactors of tables and indexes during the build.
 type storage struct {
 	db     *session
 	opts   Options
@@ -64,8 +64,8 @@ const defaultIndexFill = 90
 // fillfactor rounds to a value that PostgreSQL accepts.
 func fillfactor(percent float64) int { return int(math.Round(min(max(percent, 10), 100))) }
 
-// withFillfactor adds the parameter to the first statement of an entry. It leaves a statement unchanged if the place is
-// not certain.
+// withFillfactor adds a fillfactor to the first statement of an entry. It leaves the entry unchanged if the insertion
+// point is ambiguous.
 func withFillfactor(entry string, x catalog.Index, percent int) string {
 	for _, statement := range lexer.Statements(entry) {
 		end := len(strings.TrimRight(statement, "; \n"))
@@ -85,8 +85,8 @@ func withFillfactor(entry string, x catalog.Index, percent int) string {
 //go:embed sql/correlation.sql
 var correlationSQL string
 
-// sort restores the order of the primary's rows, which the shadow does not keep. The planner's costs and the pages that a
-// range of rows occupies depend on it. Without statistics, rows are taken to lie in the order of a numeric primary key.
+// sort restores the primary's physical row order, which the shadow does not keep. Planner costs and the pages read by a
+// range scan depend on it. Without statistics, rows are sorted by an integer primary key.
 func (g *grower) sort(ctx context.Context) error {
 	orders := map[*table]Storage{}
 	for _, name := range slices.Sorted(maps.Keys(g.opts.Storage)) {
@@ -117,7 +117,7 @@ func (g *grower) sort(ctx context.Context) error {
 	return nil
 }
 
-// spread leaves as much free space in the pages of each table as the primary has. New rows are stored likewise.
+// spread leaves as much free space in each table's pages as on the primary. The same fillfactor applies to new rows.
 func (s *storage) spread(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(s.opts.Storage)) {
 		place, wanted := s.shape.loads[name], s.opts.Storage[name].RowsPerPage
@@ -125,7 +125,7 @@ func (s *storage) spread(ctx context.Context) error {
 			slices.ContainsFunc(place.options, func(o string) bool { return strings.HasPrefix(o, "fillfactor=") }) {
 			continue
 		}
-		var density float64 // 0 for a table of a few pages, whose last page would count too much
+		var density float64 // 0 for small tables, where the last page would skew it
 		ident := place.name.Sanitize()
 		if err := s.db.scan(ctx, &density, `SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY %s) / (pages - 0.5)
 			ELSE 0 END FROM (SELECT pg_relation_size(%s) / current_setting('block_size')::float8 AS pages) s`,
@@ -135,7 +135,7 @@ func (s *storage) spread(ctx context.Context) error {
 		if density < 1.1*wanted {
 			continue
 		}
-		// a page takes whole rows, so it stays half a row below its fillfactor on average
+		// Pages hold whole rows, so on average they stay half a row below the fillfactor.
 		percent := fillfactor(100 * (wanted + 0.5) / (density + 0.5))
 		for _, sql := range []string{fmt.Sprintf("ALTER TABLE %s SET (fillfactor = %d)", ident, percent), "VACUUM FULL " + ident} {
 			if _, err := s.db.admin.Exec(ctx, sql); err != nil {
@@ -147,7 +147,7 @@ func (s *storage) spread(ctx context.Context) error {
 	return nil
 }
 
-// finish restores the fillfactors and adds the dead rows, by an UPDATE that is rolled back. It must follow the last
+// finish resets the fillfactors and creates dead rows with an UPDATE that is rolled back. It must run after the last
 // VACUUM.
 func (s *storage) finish(ctx context.Context) error {
 	for _, sql := range s.resets {

@@ -71,7 +71,6 @@ func appendTextValue(buf []byte, c *result.Column, r int, oid uint32) ([]byte, e
 	return nil, fmt.Errorf("unsupported column kind %d", c.Kind)
 }
 
-// appendEscaped escapes special characters of COPY.
 func appendEscaped(buf, v []byte) []byte {
 	for _, ch := range v {
 		switch ch {
@@ -90,7 +89,7 @@ func appendEscaped(buf, v []byte) []byte {
 	return buf
 }
 
-// appendFloat writes the shortest text that gives the same number.
+// appendFloat appends the shortest text that round-trips.
 func appendFloat(buf []byte, v float64, bits int) []byte {
 	switch {
 	case math.IsNaN(v):
@@ -103,7 +102,7 @@ func appendFloat(buf []byte, v float64, bits int) []byte {
 	return strconv.AppendFloat(buf, v, 'g', -1, bits)
 }
 
-// decimal writes an unscaled number with its scale.
+// decimal formats a decimal value with its scale.
 func decimal(c *result.Column, r int) string {
 	var v *big.Int
 	if c.Ints != nil {
@@ -124,7 +123,7 @@ func decimal(c *result.Column, r int) string {
 	return sign + s[:len(s)-c.Scale] + "." + s[len(s)-c.Scale:]
 }
 
-// epoch is PostgreSQL's.
+// epoch is the PostgreSQL epoch.
 var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func infinite(buf []byte, v int64) ([]byte, bool) {
@@ -165,7 +164,7 @@ func appendClock(buf []byte, us int64) []byte {
 	return buf
 }
 
-// appendInterval writes the time in hours, because version 14 reads no number of microseconds above 2^31.
+// appendInterval writes the time part in hours, because PostgreSQL 14 rejects more than 2^31 microseconds.
 func appendInterval(buf []byte, s result.Span) []byte {
 	if out, ok := infinite(buf, s.Micros); ok {
 		return out

@@ -11,10 +11,10 @@ import (
 	"foreshadow/sql/types"
 )
 
-// sampled is how many rows are read to learn what a column contains.
+// sampled is the number of rows read to infer a column's contents.
 const sampled = 100_000
 
-// sample is a FROM clause for a reproducible sample of a table, or all rows of a small one.
+// sample returns a FROM item for a repeatable sample of a table, or for all rows of a small table.
 func (p *planner) sample(t *table) string {
 	if t.n <= 2*sampled {
 		return t.from() + " t"
@@ -23,8 +23,8 @@ func (p *planner) sample(t *table) string {
 		p.opts.RandomSeed)
 }
 
-// readTimes chooses the creation time column by the rule of the forecasts. A partition key by time has priority,
-// because new rows need a partition. Without any, the time of the last change is used.
+// readTimes chooses the creation time column with the same rule as the forecasts. A time partition key takes
+// precedence, because new rows need a partition. The fallback is the last-modified time.
 func (p *planner) readTimes(ctx context.Context, t *table) error {
 	var columns []forecast.TimeColumn
 	loaded := p.opts.From
@@ -46,7 +46,7 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 		if err != nil {
 			return err
 		}
-		c.past = f.Future*1000 <= f.Rows-f.Nulls // a few times may be wrong
+		c.past = f.Future*1000 <= f.Rows-f.Nulls // tolerate a few wrong values
 		c.touch = c.past && has(c.name, "updat", "modif", "chang", "last", "seen", "touch", "sync")
 		c.ahead = !c.past && f.Nulls == 0
 		columns = append(columns, f)
@@ -64,13 +64,13 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 		}
 	}
 	t.time = t.column(name)
-	for _, c := range t.columns { // a policy may also read a column through a function, which leaves no dependency
+	for _, c := range t.columns { // a policy may also read a column through a function, which records no dependency
 		c.pinned = p.opts.TimedPolicies && (c.inPolicy || c != t.time && !c.touch)
 	}
 	return nil
 }
 
-// readTicks detects numbers that count time, by the rule of the forecasts.
+// readTicks detects Unix timestamps with the same rule as the forecasts.
 func (p *planner) readTicks(ctx context.Context, t *table, c *column) error {
 	if !slices.Contains([]uint32{types.Int4, types.Int8, types.Numeric, types.Float8}, c.base) ||
 		t.reference(c.name) != nil || !forecast.NamesTime(c.name) {
@@ -87,7 +87,7 @@ func (p *planner) readTicks(ctx context.Context, t *table, c *column) error {
 	return nil
 }
 
-// timestamp is the SQL of a column's value as timestamptz.
+// timestamp returns SQL that converts a value of the column to a timestamp.
 func (c *column) timestamp(v string) string {
 	if c.ticks == 0 {
 		return v
@@ -95,7 +95,6 @@ func (c *column) timestamp(v string) string {
 	return fmt.Sprintf("to_timestamp(CASE WHEN %s > 0 THEN %[1]s::float8 / %d END)", v, c.ticks)
 }
 
-// has reports whether a name contains one of the words.
 func has(name string, words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(name), w) })
 }
@@ -104,7 +103,7 @@ func timed(c *column) bool {
 	return slices.Contains([]uint32{types.Timestamp, types.TimestampTZ, types.Date}, c.base)
 }
 
-// now is the moment of a table's rows, with a margin for clock differences.
+// now returns SQL for the current time of a table's rows, plus a margin for clock skew.
 func (p *planner) now(t *table) string {
 	at := p.opts.From
 	if t.moved {
@@ -116,7 +115,8 @@ func (p *planner) now(t *table) string {
 // clockSkew is how far the primary's clock may be ahead of the agent's.
 const clockSkew = 5 * time.Minute
 
-// skew is how far a column's times may seem to lie in the future. A type without a time zone may hold local times.
+// skew returns how far a column's past times may appear to be in the future. A type without a time zone may hold local
+// times.
 func (c *column) skew() time.Duration {
 	if c.base == types.Timestamp || c.base == types.Date {
 		return 14 * time.Hour
@@ -124,18 +124,16 @@ func (c *column) skew() time.Duration {
 	return clockSkew
 }
 
-// timestamp is the SQL of a point in time.
 func timestamp(at time.Time) string { return "timestamptz " + literal(at.UTC().Format(timeFormat)) }
 
-// interval is the SQL of a duration.
 func interval(d time.Duration) string { return fmt.Sprintf("interval '%.0f seconds'", d.Seconds()) }
 
-// at is the SQL of the column's value in a row, as timestamptz.
+// at returns SQL for the column's value in a row, as timestamptz.
 func (c *column) at(row string) string {
 	return "(" + c.timestamp(row+"."+quote(c.name)) + ")::timestamptz"
 }
 
-// fromTimestamp is the SQL that converts a timestamp to the column's type.
+// fromTimestamp returns SQL that converts a timestamp to the column's type.
 func (c *column) fromTimestamp(at string) string {
 	if c.ticks > 0 {
 		at = fmt.Sprintf("extract(epoch FROM %s) * %d", at, c.ticks)
@@ -143,5 +141,4 @@ func (c *column) fromTimestamp(at string) string {
 	return "(" + at + ")::" + c.typeName
 }
 
-// timeFormat writes times in statements.
 const timeFormat = "2006-01-02 15:04:05.999999-07"

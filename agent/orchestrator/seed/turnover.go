@@ -2,7 +2,7 @@ package seed
 
 import (
 	"context"
-	_ "embed" // how long rows are kept
+	_ "embed" // for go:embed
 	"errors"
 	"fmt"
 	"math"
@@ -16,18 +16,18 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// turnover is how the rows of a table are replaced until the horizon if they expire: the primary deletes them again
-// while others come. Its number of rows tells nothing of that.
+// turnover describes how the rows of a table with expiring rows are replaced until the horizon. The primary deletes old
+// rows as new ones arrive, so the row count does not show this.
 type turnover struct {
-	rounds  float64 // how often all rows are replaced until then
-	renewed int64   // the oldest rows, which others replace
-	moved   bool    // or all rows have gone on in time, as none of today's is left then
-	still   bool    // but for those that are being moved now, whose keys alone go on
-	step    int64   // by how much their key has gone on
+	rounds  float64 // number of times that all rows are replaced
+	renewed int64   // number of oldest rows to replace
+	moved   bool    // all rows are shifted in time instead, because few of today's would remain
+	still   bool    // fallback for the current batch: shift only the keys
+	step    int64   // offset added to the key
 }
 
-// turnOver lets tables whose rows expire look as they will at the horizon. Where half of today's rows or more are left
-// by then, shrink and grow replace the others.
+// turnOver plans the state of tables with expiring rows at the horizon. If at least half of today's rows remain, shrink
+// and grow replace the rest. Otherwise all rows are shifted in time.
 func (p *planner) turnOver(ctx context.Context) error {
 	if !p.opts.To.After(p.opts.From) {
 		return nil
@@ -39,7 +39,7 @@ func (p *planner) turnOver(ctx context.Context) error {
 			continue
 		}
 		if err := p.readRounds(ctx, t); err != nil {
-			return fmt.Errorf("read how long %s keeps its rows: %w", t.label(), err)
+			return fmt.Errorf("estimate row lifetime of %s: %w", t.label(), err)
 		}
 		switch {
 		case t.rounds > 0.5:
@@ -60,14 +60,14 @@ func (p *planner) turnOver(ctx context.Context) error {
 	}
 	for _, t := range moving {
 		if err := p.moveOn(ctx, t); err != nil {
-			return fmt.Errorf("move rows of %s on: %w", t.label(), err)
+			return fmt.Errorf("shift rows of %s: %w", t.label(), err)
 		}
 		p.report.note(t, CheckNote, "its rows expire: those of today stand for those of the horizon, with later times")
 	}
 	return nil
 }
 
-// expires reports whether the primary deletes most rows of a table again.
+// expires reports whether the primary eventually deletes most rows of a table.
 func (p *planner) expires(t *table) bool {
 	for name, place := range p.shape.loads {
 		if place.root == t && p.opts.Expiring[name] {
@@ -77,7 +77,7 @@ func (p *planner) expires(t *table) bool {
 	return false
 }
 
-// clock is the column that tells how old the rows are: when they were created or, if nothing does, when they end.
+// clock returns the column that indicates a row's age: the creation time, or else an expiry time.
 func (t *table) clock() *column {
 	if t.time != nil && !t.time.touch {
 		return t.time
@@ -92,7 +92,7 @@ func (t *table) clock() *column {
 //go:embed sql/lifetime.sql
 var lifetimeSQL string
 
-// readRounds finds out how often a table's rows are replaced. One without times follows its parents.
+// readRounds determines how often a table's rows are replaced. A table without times follows its parents.
 func (p *planner) readRounds(ctx context.Context, t *table) error {
 	c := t.clock()
 	if c == nil {
@@ -111,7 +111,7 @@ func (p *planner) readRounds(ctx context.Context, t *table) error {
 	return nil
 }
 
-// canRenew reports whether grow can make rows with times up to the horizon.
+// canRenew reports whether grow can generate rows with times up to the horizon.
 func (p *planner) canRenew(t *table) bool {
 	if t.time == nil {
 		return t.clock() == nil && len(t.exclusions) == 0
@@ -121,13 +121,14 @@ func (p *planner) canRenew(t *table) bool {
 		(!partitioned || t.time.name != t.partitionColumn() || end > p.opts.To.UTC().Format(time.DateTime))
 }
 
-// canMove tries whether the youngest rows could be dated at the horizon: a check or a missing partition may prevent it.
+// canMove tests whether the youngest rows can be shifted to the horizon. A check constraint or a missing partition may
+// prevent it.
 func (p *planner) canMove(ctx context.Context, t *table) bool {
 	if t.clock() == nil && !slices.ContainsFunc(t.fks, func(f *foreignKey) bool { return f.parent.moved }) {
 		return false
 	}
 	for _, child := range p.shape.tables {
-		for _, f := range child.fks { // whose rows would have to go along
+		for _, f := range child.fks { // the child's rows would have to be shifted too
 			if f.parent == t && !p.expires(child) && slices.ContainsFunc(f.refColumns, func(c string) bool {
 				return timed(t.column(c)) || t.column(c).ticks > 0
 			}) {
@@ -151,8 +152,8 @@ func (p *planner) canMove(ctx context.Context, t *table) bool {
 	return t.moved
 }
 
-// planStep plans how far the key of a moved table goes on: by as many numbers as its rows have, in each round. It stays
-// if rows refer to it that do not move.
+// planStep plans the key offset of a shifted table: its key range times the number of rounds. The key is unchanged if
+// unshifted rows refer to it.
 func (p *planner) planStep(ctx context.Context, t *table) error {
 	k := t.counter()
 	if k == nil || k.name == t.partitionColumn() || slices.ContainsFunc(p.shape.tables, func(u *table) bool { return u.holds(t, k) }) {
@@ -179,7 +180,7 @@ func (p *planner) planStep(ctx context.Context, t *table) error {
 	return nil
 }
 
-// counter is a primary key that is one number.
+// counter returns the column of an integer primary key, or nil.
 func (t *table) counter() *column {
 	k := t.primaryKey()
 	if k == nil || t.reference(k.name) != nil || !integer(k) {
@@ -188,8 +189,8 @@ func (t *table) counter() *column {
 	return k
 }
 
-// holds reports whether the rows of a table refer to another one in a way that its key cannot go on: they stay
-// themselves, a column refers to two tables, or its name is all that tells of a reference.
+// holds reports whether t prevents shifting the key k of parent. That is the case if t is not shifted, if its column
+// refers to two tables, or if only a column name suggests the reference.
 func (t *table) holds(parent *table, k *column) bool {
 	for _, f := range t.fks {
 		shared := slices.ContainsFunc(f.columns, func(c string) bool { return t.reference(c) != f })
@@ -203,7 +204,7 @@ func (t *table) holds(parent *table, k *column) bool {
 	})
 }
 
-// later is the SQL of the columns of row d when it is dated at the horizon.
+// later returns the column names and the SQL values of row d, shifted to the horizon.
 func (p *planner) later(t *table) (names, values string) {
 	var columns, all []string
 	for _, c := range t.columns {
@@ -214,10 +215,10 @@ func (p *planner) later(t *table) (names, values string) {
 	return strings.Join(columns, ", "), strings.Join(all, ", ")
 }
 
-// laterValue is that of one column. A reference goes where the key goes.
+// laterValue returns the shifted value of one column. A foreign key is shifted like the key that it refers to.
 func (p *planner) laterValue(t *table, c *column) string {
 	own, typeName, ahead, still := "d."+quote(c.name), c.typeName, p.opts.To.Sub(p.opts.From), t.still
-	for range p.shape.tables { // tables may refer to each other in a circle
+	for range p.shape.tables { // bounded, because references may form a cycle
 		if f := t.reference(c.name); f != nil {
 			t, c = f.parent, f.parent.column(f.refColumns[slices.Index(f.columns, c.name)])
 		}
@@ -225,7 +226,7 @@ func (p *planner) laterValue(t *table, c *column) string {
 	if !t.moved || t.reference(c.name) != nil || still && c != t.counter() {
 		return own
 	}
-	if whole := ahead.Round(day); whole > 0 && (whole-ahead).Abs() <= time.Hour { // a day on which summer time begins or ends
+	if whole := ahead.Round(day); whole > 0 && (whole-ahead).Abs() <= time.Hour { // ignore a daylight saving time change
 		ahead = whole
 	}
 	days := int64(ahead / day)
@@ -235,9 +236,9 @@ func (p *planner) laterValue(t *table, c *column) string {
 		moved = fmt.Sprintf("%s + %d", own, t.step)
 	case c.pinned:
 		return own
-	case c.ticks > 0: // zero and less mean never
+	case c.ticks > 0: // values up to 0 mean never
 		moved = fmt.Sprintf("CASE WHEN %s > 0 THEN %[1]s + %d ELSE %[1]s END", own, int64(ahead.Seconds())*c.ticks)
-	case c.base == types.Date: // a birthday stays
+	case c.base == types.Date: // do not shift distant dates, such as birthdays
 		moved = fmt.Sprintf("CASE WHEN NOT isfinite(%[1]s) THEN %[1]s WHEN abs(%[1]s - date %[2]s) < 400 "+
 			"THEN %[1]s + %[3]d ELSE %[1]s END", own,
 			literal(p.opts.From.UTC().Format(time.DateOnly)), days)
@@ -251,14 +252,14 @@ func (p *planner) laterValue(t *table, c *column) string {
 	return "(" + moved + ")::" + typeName
 }
 
-// A table's rows are moved in so many parts, or more so that none is larger. Each takes the room that the one before
-// has left.
+// A table is shifted in at least moves batches of at most mostPages pages. Each batch reuses the space that the
+// previous one freed.
 const (
 	moves     = 16
 	mostPages = 1 << 15
 )
 
-// moveOn dates all rows of a table at the horizon. Where a value cannot be moved, some rows go on in their keys only.
+// moveOn shifts all rows of a table to the horizon. In a batch where that fails, only the keys are shifted.
 func (p *planner) moveOn(ctx context.Context, t *table) error {
 	p.progress.step("plan", t.label())
 	first, err := p.db.nextXID(ctx)

@@ -16,8 +16,8 @@ import (
 // updated reports whether rows of a table change after growth.
 func (t *table) updated() bool { return len(t.derived) > 0 || len(t.updates) > 0 || len(t.settled) > 0 }
 
-// update gives the rows of a table the values that they have at the horizon. Final states are given up first if they
-// violate a constraint, because the schema may tie them to other columns.
+// update gives a table's rows their values at the horizon. If that violates a constraint, it retries without the final
+// states, because the schema may tie them to other columns.
 func (g *grower) update(ctx context.Context, t *table) error {
 	values := maps.Clone(t.updates)
 	joins := t.recompute(values) + inPlace
@@ -32,8 +32,8 @@ func (g *grower) update(ctx context.Context, t *table) error {
 	return err
 }
 
-// recompute adds the expressions of the derived columns to values, and returns the joins that these need. A row is
-// only recomputed if it is new or its children have changed, so that rows which are inconsistent today stay as they are.
+// recompute adds the expressions for the derived columns to values, and returns the joins that they need. A row is
+// recomputed only if it is new or its children changed, so rows that are inconsistent today stay unchanged.
 func (t *table) recompute(values map[*column]string) string {
 	var joins strings.Builder
 	latest := map[*column][]string{}
@@ -77,7 +77,7 @@ func (t *table) recompute(values map[*column]string) string {
 	return joins.String()
 }
 
-// determined reports whether a column equals a summary of other rows.
+// determined reports whether a column exactly equals an aggregate of other rows.
 func (t *table) determined(c *column) bool {
 	return slices.ContainsFunc(t.derived, func(d *derived) bool { return d.column == c && !d.bound })
 }
@@ -93,7 +93,7 @@ func valueOf(values map[*column]string, c *column) string {
 // sharesRows reports whether two derived columns are aggregates over the same rows.
 func (d *derived) sharesRows(other *derived) bool { return d.ref == other.ref && d.via == other.via }
 
-// aggregate joins the rows t with all summaries over the same rows as d.
+// aggregate returns a join of the rows t with all summaries over the same rows as d.
 func (t *table) aggregate(d *derived, alias string) string {
 	var keys, sums []string
 	for _, name := range d.ref.columns {
@@ -109,12 +109,12 @@ func (t *table) aggregate(d *derived, alias string) string {
 		d.ref.untagged().on("t", alias))
 }
 
-// inPlace is the order in which the rows t are stored.
+// inPlace preserves the physical order of the rows t.
 const inPlace = " ORDER BY t.tableoid, t.ctid"
 
-// rewrite replaces a table's rows t by the same rows with new values in some columns; clauses has the joins and the order.
-// An UPDATE would move the rows and leave dead ones, whose number must follow the primary instead. If a new value violates
-// a constraint, rewrite changes nothing, notes the consequence and returns false.
+// rewrite recreates a table's rows t with new values in some columns. clauses holds the joins and the order. An UPDATE
+// would reorder the rows and leave dead rows, whose number must match the primary's instead. If a new value violates a
+// constraint, rewrite changes nothing, reports the consequence and returns false.
 func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]string, clauses, consequence string) (bool, error) {
 	var names, expressions []string
 	for _, c := range t.columns {
@@ -137,7 +137,7 @@ func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]strin
 	}
 	insert := fmt.Sprintf(`INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %[2]s FROM foreshadow_seed.rewritten WHERE`,
 		t.ident(), list)
-	// The first TRUNCATE frees the old file at once. The second one lets the INSERT skip the WAL.
+	// The first TRUNCATE frees the old file immediately. The second lets the INSERT skip WAL.
 	for _, sql := range []string{"TRUNCATE " + t.from(), fmt.Sprintf(`TRUNCATE %s; %s NOT "fs$new"`, t.from(), insert)} {
 		if err := g.db.exec(ctx, sql); err != nil {
 			return false, err

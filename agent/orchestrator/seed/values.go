@@ -9,14 +9,14 @@ import (
 	"foreshadow/sql/types"
 )
 
-// copies writes the SQL of a table's new rows.
+// copies generates the SQL for a table's new rows.
 type copies struct {
 	t        *table
-	active   []*foreignKey // references that lead to new parents
+	active   []*foreignKey // references that point to new parents
 	horizon  time.Time
-	dated    bool // the rows get new times; otherwise they keep those of their donors
-	censored bool // events that would follow the horizon are left out or moved before it
-	secured  bool // some table has row security, whose policies often read NULL as everybody
+	dated    bool // the rows get new times instead of their donors' times
+	censored bool // events after the horizon are omitted or moved before it
+	secured  bool // row security is in use, and policies often treat NULL as visible to all
 }
 
 // columns returns the columns to write with their values.
@@ -30,7 +30,7 @@ func (r copies) columns() (names, values []string) {
 	return names, values
 }
 
-// value is the SQL of a column in a new row.
+// value returns SQL for a column in a new row.
 func (r copies) value(c *column) string {
 	t, own := r.t, "d."+quote(c.name)
 	switch {
@@ -50,8 +50,8 @@ func (r copies) value(c *column) string {
 	return own
 }
 
-// newParent is the SQL of a column of a reference. The row refers to a copy of the donor's parent if there is one, and
-// to that parent itself otherwise.
+// newParent returns SQL for a foreign key column. The row refers to a copy of the donor's parent if there is one, and
+// otherwise to that parent itself.
 func (r copies) newParent(c *column) string {
 	own := "d." + quote(c.name)
 	var cases strings.Builder
@@ -66,7 +66,7 @@ func (r copies) newParent(c *column) string {
 			fmt.Fprintf(&cases, " WHEN %s IS NOT NULL THEN (%s)::%s", number,
 				f.parent.fresh[f.refColumns[n]].value(own, number), c.typeName)
 		}
-		// The reference was set later, as that to an accepted answer is, and the row that it led to has no copy.
+		// The reference was set later, like a question's accepted answer, and its target has no copy.
 		if r.censored && !r.secured && r.t.dated && f.parent.dated && !c.notNull && len(f.columns) == 1 {
 			fmt.Fprintf(&cases, ` WHEN d."fs$later%d" THEN NULL`, i)
 		}
@@ -77,7 +77,7 @@ func (r copies) newParent(c *column) string {
 	return "CASE" + cases.String() + " ELSE " + own + " END"
 }
 
-// newTime is the SQL of a time in a new row. All times of a row move by the same distance.
+// newTime returns SQL for a time in a new row. All times of a row are shifted by the same amount.
 func (r copies) newTime(c *column) string {
 	t, own, distance := r.t, "d."+quote(c.name), `d."fs$shift"`
 	if t.staggered {
@@ -85,10 +85,10 @@ func (r copies) newTime(c *column) string {
 	}
 	moved, moves := fmt.Sprintf("(%s + %s)::%s", own, distance, c.typeName), "isfinite("+own+")"
 	switch {
-	case c.ticks > 0: // zero and less mean never
+	case c.ticks > 0: // values up to 0 mean never
 		moved = fmt.Sprintf("(%s + extract(epoch FROM %s) * %d)::%s", own, distance, c.ticks, c.typeName)
 		moves = own + " > 0"
-	case c.base == types.Date && c != t.time: // a birthday stays, a due date moves along
+	case c.base == types.Date && c != t.time: // shift a due date, but not a birthday
 		moves = fmt.Sprintf(`%s BETWEEN d."fs$at" - %s - interval '400 days' AND d."fs$at" - %[2]s + interval '400 days'`,
 			own, distance)
 	}
@@ -100,12 +100,11 @@ func (r copies) newTime(c *column) string {
 	return fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", moves, moved, own)
 }
 
-// from is the FROM clause of the new rows as d, in the order of their numbers. They have the donor's columns and those
-// of donors, the number fs$u of the copy (from 0), the number fs$j of the new row, and for each reference i the number
-// fs$p of the new parent, or NULL.
+// from returns the FROM item d of the new rows, ordered by row number. It has the columns of the donors query, the copy
+// number fs$u (from 0), the row number fs$j, and for each reference i the number fs$p<i> of the new parent, or NULL.
 //
 // A row's other references follow the copy of its closest parent, so that a comment and its post get the same copy of
-// their project. OFFSET 0 keeps the planner from repeating an expression for each column that uses it.
+// their project. OFFSET 0 keeps the planner from evaluating an expression again for each column that uses it.
 func (r copies) from() string {
 	var closest []string
 	var numbers, stages strings.Builder
@@ -127,7 +126,7 @@ func (r copies) from() string {
 		}
 	}
 	order := ""
-	if r.t.staggered { // the rows are stored in the order of their times
+	if r.t.staggered { // store the rows in time order
 		order = ` ORDER BY d."fs$at", d."fs$u", "fs$j"`
 	}
 	return fmt.Sprintf(`(SELECT d.*, d."fs$before" + 1 + d."fs$u" AS "fs$j"%s
@@ -135,7 +134,7 @@ func (r copies) from() string {
 		numbers.String(), r.donors(), order, stages.String())
 }
 
-// donors is a query of the rows that get copies, with the columns of their own plan and of their parents' plans.
+// donors returns a query for the rows that get copies, with the columns of their plan and their parents' plans.
 func (r copies) donors() string {
 	t := r.t
 	var columns, joins strings.Builder
@@ -149,7 +148,7 @@ func (r copies) donors() string {
 			continue
 		}
 		fmt.Fprintf(&joins, " AND %s.period = %d", plan, f.parent.periods)
-		if f.parent != t && t.time != nil && f.parent.time != nil && !t.moved { // no row precedes its parent
+		if f.parent != t && t.time != nil && f.parent.time != nil && !t.moved { // a row must not precede its parent
 			fmt.Fprintf(&joins, " AND %s.at <= p.at", plan)
 		}
 	}

@@ -13,12 +13,12 @@ const (
 	week = 7 * day
 )
 
-// window is the part of the recent past that is replayed for a table. The rows created in (start, end] are repeated
-// once for each shift, and the copies that fall into (since, until] are candidates for new rows.
+// window is the recent period that is replayed for a table. The rows created in (start, end] are repeated once for each
+// shift, and the copies that fall into (since, until] are candidates for new rows.
 //
-// All tables have the same end and the same last shift, so that a row and its parent move together. The last shift is
-// a whole number of weeks, which keeps hours and weekdays, and it takes the end of the window to the horizon or up to
-// six days beyond. The youngest rows of the instance are therefore copies of the youngest rows of today.
+// All tables share the same end and last shift, so that a row and its parent move together. The last shift is a whole
+// number of weeks, which preserves hours and weekdays, and moves the end of the window to the horizon or up to six days
+// beyond. The youngest rows of the instance are therefore copies of today's youngest rows.
 type window struct {
 	since, until time.Time
 	start, end   time.Time
@@ -34,7 +34,7 @@ func (p *planner) planWindows(ctx context.Context) error {
 		if t.time == nil || t.moved {
 			return nil
 		}
-		var low, high *time.Time // a few very old rows do not make a long history
+		var low, high *time.Time // low is a percentile, to ignore a few very old rows
 		err := p.db.QueryRow(ctx, fmt.Sprintf(`SELECT percentile_disc(0.02) WITHIN GROUP (ORDER BY at), max(at)
 			FROM (SELECT %s AS at FROM %s) s WHERE isfinite(at) AND at <= %s`,
 			t.time.at("t"), p.sample(t), p.now(t))).Scan(&low, &high)
@@ -52,7 +52,7 @@ func (p *planner) planWindows(ctx context.Context) error {
 		return err
 	}
 	end := p.opts.From
-	if end.Sub(latest) > week && end.Sub(latest) < 20*365*day { // a database that has been idle, such as an old copy
+	if end.Sub(latest) > week && end.Sub(latest) < 20*365*day { // an idle database, such as an old copy
 		end = latest
 	}
 	last := (p.opts.To.Sub(end) + week - 1) / week * week
@@ -73,7 +73,7 @@ func (p *planner) planWindows(ctx context.Context) error {
 	})
 }
 
-// wholePeriod rounds down to a day or to 1, 2, 4, ... weeks, so that tables of similar age get the same period. It
+// wholePeriod rounds down to one day or to 1, 2, 4, ... weeks, so that tables of similar age get the same period. It
 // returns 0 for less than a day.
 func wholePeriod(d time.Duration) time.Duration {
 	if d < week {
@@ -86,7 +86,8 @@ func wholePeriod(d time.Duration) time.Duration {
 	return period
 }
 
-// planWindow sets a table's window, unless it is empty or has far more rows than the table needs, as after an import.
+// planWindow sets a table's window, unless the window is empty or has far more rows than needed, as after a bulk
+// import.
 func (p *planner) planWindow(ctx context.Context, t *table, length time.Duration) error {
 	if length == 0 {
 		return nil
@@ -105,12 +106,12 @@ func (p *planner) planWindow(ctx context.Context, t *table, length time.Duration
 	return err
 }
 
-// inWindow is the condition that row t was created in the window.
+// inWindow returns the SQL condition that row t was created in the window.
 func (t *table) inWindow() string {
 	return fmt.Sprintf("%s > %s AND %[1]s <= %[3]s", t.time.at("t"), timestamp(t.start), timestamp(t.end))
 }
 
-// planPeriod sets the time range of a table's new rows: until the horizon, but inside existing partitions.
+// planPeriod sets the time range of a table's new rows: up to the horizon, but within existing partitions.
 func (p *planner) planPeriod(ctx context.Context, t *table) error {
 	t.since, t.until = p.opts.From.UTC(), p.opts.To.UTC()
 	if t.time == nil || t.time.ticks > 0 || t.time.name != t.partitionColumn() {
@@ -134,8 +135,8 @@ func (p *planner) planPeriod(ctx context.Context, t *table) error {
 	return nil
 }
 
-// weeklyShares divides the new rows among the weeks of a period, the last week first. The rate changes linearly, so
-// that the last week gets the given share; 0 means an even rate. No week gets less than a fifth of the mean rate.
+// weeklyShares divides the new rows among the weeks of a period, last week first. The rate changes linearly so that the
+// last week gets the given share; 0 means a constant rate. No week gets less than a fifth of the mean rate.
 func weeklyShares(period time.Duration, lastWeek float64) []float64 {
 	weeks := max(float64(period)/float64(week), 1e-9)
 	var slope float64
@@ -152,7 +153,7 @@ func weeklyShares(period time.Duration, lastWeek float64) []float64 {
 
 // lastWeek returns the share of a table's new rows that the forecast expects in the last week, or 0.
 func (p *planner) lastWeek(t *table) float64 {
-	if t.renewed > 0 || !t.until.Equal(p.opts.To) { // the forecast describes other rows than the new ones
+	if t.renewed > 0 || !t.until.Equal(p.opts.To) { // the forecast does not describe these new rows
 		return 0
 	}
 	rows, _ := p.projected(p.opts.LastWeek, t)

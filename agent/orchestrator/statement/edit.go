@@ -11,15 +11,16 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// editor changes one text, so that PREPARE accepts it and infers the right types.
+// editor edits a statement text so that PREPARE accepts it and infers the right types.
 type editor struct {
 	text   string
 	tokens []*pg.ScanToken // without comments
-	ahead  time.Duration   // by which what reads the clock is moved
+	ahead  time.Duration   // offset added to clock functions
 	edits  []edit
 }
 
-// edit replaces a part of the text. The text is edited, not printed from its tree, since that prints some trees wrongly.
+// edit replaces a range of the text. The text is edited rather than deparsed, because the deparser prints some trees
+// incorrectly.
 type edit struct {
 	from, to int
 	text     string
@@ -27,14 +28,14 @@ type edit struct {
 
 func (x *editor) replace(from, to int, text string) { x.edits = append(x.edits, edit{from, to, text}) }
 
-// edited applies the edits. At one place, they come in the order in which they were made.
+// edited applies the edits. Edits at the same offset are applied in the order in which they were added.
 func (x *editor) edited() string {
 	slices.SortStableFunc(x.edits, func(a, b edit) int { return cmp.Or(a.from-b.from, a.to-b.to) })
 	var out strings.Builder
 	at := 0
 	for _, e := range x.edits {
 		if e.from < at {
-			continue // within a part that was replaced
+			continue // inside a replaced range
 		}
 		out.WriteString(x.text[at:e.from])
 		out.WriteString(e.text)
@@ -44,13 +45,13 @@ func (x *editor) edited() string {
 	return out.String()
 }
 
-// token is the index of the first token at or after a place.
+// token returns the index of the first token at or after an offset.
 func (x *editor) token(at int) int {
 	i, _ := slices.BinarySearchFunc(x.tokens, at, func(t *pg.ScanToken, at int) int { return int(t.Start) - at })
 	return i
 }
 
-// word is the text of a token, empty beyond the end.
+// word returns the text of token i, or "" past the end.
 func (x *editor) word(i int) string {
 	if i >= len(x.tokens) {
 		return ""
@@ -58,7 +59,7 @@ func (x *editor) word(i int) string {
 	return x.text[x.tokens[i].Start:x.tokens[i].End]
 }
 
-// find is the index of the next token of a kind from i on that stands in no parentheses, len(tokens) if there is none.
+// find returns the index of the next token of a kind outside parentheses, starting at i, or len(tokens).
 func (x *editor) find(i int, kind pg.Token) int {
 	for depth := 0; i < len(x.tokens); i++ {
 		switch t := x.tokens[i].Token; {
@@ -73,7 +74,7 @@ func (x *editor) find(i int, kind pg.Token) int {
 	return i
 }
 
-// after is the text that follows the first token of a kind.
+// after returns the text that follows the first token of a kind.
 func (x *editor) after(kind pg.Token) string {
 	if i := x.find(0, kind); i < len(x.tokens) {
 		return x.text[x.tokens[i].End:]
@@ -81,8 +82,8 @@ func (x *editor) after(kind pg.Token) string {
 	return ""
 }
 
-// readable is a text with parameters for constants, without comments and superfluous white space. If that fails, it is
-// the command alone.
+// readable replaces constants with parameters and removes comments and extra white space. On failure it returns only
+// the command.
 func readable(text, command string) string {
 	text, err := pgquery.Normalize(text)
 	if err != nil {
@@ -100,7 +101,7 @@ func readable(text, command string) string {
 		}
 		part := text[t.Start:t.End]
 		if t.Token == pg.Token_SCONST || t.Token == pg.Token_USCONST {
-			part = "'...'" // of a utility statement
+			part = "'...'" // a constant in a utility statement
 		}
 		if i > 0 && int(t.Start) > end && out.Len() > 0 && part != ")" {
 			out.WriteByte(' ')
@@ -111,7 +112,7 @@ func readable(text, command string) string {
 	return strings.TrimRight(out.String(), "; ")
 }
 
-// cast gives a parameter a type.
+// cast adds a cast to a parameter.
 func (x *editor) cast(p *pg.ParamRef, typ string) {
 	end := x.end(p)
 	if !strings.HasPrefix(x.text[end:], "::") {
@@ -119,10 +120,10 @@ func (x *editor) cast(p *pg.ParamRef, typ string) {
 	}
 }
 
-// end is where a parameter ends in the text.
+// end returns the end offset of a parameter.
 func (x *editor) end(p *pg.ParamRef) int { return int(x.tokens[x.token(int(p.Location))].End) }
 
-// separate puts a space behind parameters that stand for a constant right before a word: 'x'AND became $1AND.
+// separate inserts a space between a parameter and a following keyword, because normalization turns 'x'AND into $1AND.
 func (x *editor) separate() {
 	for i, t := range x.tokens[:max(0, len(x.tokens)-1)] {
 		next := x.tokens[i+1]
@@ -132,7 +133,7 @@ func (x *editor) separate() {
 	}
 }
 
-// literal turns a typed constant, date $1, into $1::date.
+// literal rewrites a typed constant, such as date $1, to $1::date.
 func (x *editor) literal(c *pg.TypeCast) {
 	p := c.Arg.GetParamRef()
 	if p == nil || c.TypeName.Location < 0 || c.TypeName.Location > p.Location {
@@ -143,7 +144,7 @@ func (x *editor) literal(c *pg.TypeCast) {
 	x.replace(from, to, x.text[p.Location:to]+"::"+typ)
 }
 
-// extract turns extract($1 from x) into a call of the function that it stands for.
+// extract rewrites extract($1 from x) as a plain function call.
 func (x *editor) extract(f *pg.FuncCall) {
 	if f.Funcformat != pg.CoercionForm_COERCE_SQL_SYNTAX || name(f.Funcname) != "extract" || f.Args[0].GetParamRef() == nil {
 		return
@@ -153,7 +154,7 @@ func (x *editor) extract(f *pg.FuncCall) {
 	x.replace(len(strings.TrimRight(x.text[:from.Start], " ")), int(from.End), ",")
 }
 
-// anyOf turns x IN ($1), which version 18 writes for lists of any length, into x = ANY ($1).
+// anyOf rewrites x IN ($1), which PostgreSQL 18 uses for lists of any length, to x = ANY ($1).
 func (x *editor) anyOf(e *pg.A_Expr) {
 	first, operator := x.token(int(e.Location)), "= ANY"
 	last := first
@@ -163,7 +164,7 @@ func (x *editor) anyOf(e *pg.A_Expr) {
 	x.replace(int(x.tokens[first].Start), int(x.tokens[last].End), operator)
 }
 
-// array turns ARRAY[$1], which version 18 writes for arrays of any length, into $1.
+// array rewrites ARRAY[$1], which PostgreSQL 18 uses for arrays of any length, to $1.
 func (x *editor) array(a *pg.A_ArrayExpr) {
 	from := x.token(int(a.Location))
 	to := x.find(from+2, pg.Token_ASCII_93)
@@ -171,5 +172,4 @@ func (x *editor) array(a *pg.A_ArrayExpr) {
 	x.replace(int(x.tokens[from].Start), int(x.tokens[to].End), x.text[p.Location:x.end(p)])
 }
 
-// quote makes a name an identifier.
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -11,18 +11,18 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// reader finds out what the parameters of one text are for.
+// reader determines how the parameters of one statement are used.
 type reader struct {
 	sql       *editor
-	version   int32 // of the parser, which its printer wants to see
+	version   int32 // parser version, required by the deparser
 	params    map[int32]*Parameter
 	nullTests []nullTest
-	negated   bool      // within an odd number of NOT
-	around    []operand // the expressions that enclose the current one, the outermost first
+	negated   bool      // inside an odd number of NOTs
+	around    []operand // enclosing expressions, outermost first
 	out       Statement
 }
 
-// use is what an expression's value serves for.
+// use describes how an expression's value is used.
 type use struct {
 	place      Place
 	operator   string
@@ -41,7 +41,6 @@ func (r *reader) each(nodes []*pg.Node, sc *scope) {
 	}
 }
 
-// expr reads an expression.
 func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 	if node == nil {
 		return
@@ -87,7 +86,7 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 			r.nullTests = append(r.nullTests, nullTest{p, n.NullTest, sc})
 		}
 		r.expr(n.NullTest.Arg, sc, use{})
-	case *pg.Node_RowExpr: // of a comparison, only its parts are read
+	case *pg.Node_RowExpr: // row comparisons are handled in plain
 		for _, a := range n.RowExpr.Args {
 			if p := a.GetParamRef(); p != nil {
 				r.sql.cast(p, "text")
@@ -101,7 +100,7 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 	}
 }
 
-// inside reads the expressions that a node of another kind holds.
+// inside visits the expressions nested in any other kind of node.
 func (r *reader) inside(m protoreflect.Message, sc *scope) {
 	for _, c := range children(m) {
 		if n, ok := c.Interface().(*pg.Node); ok {
@@ -112,7 +111,7 @@ func (r *reader) inside(m protoreflect.Message, sc *scope) {
 	}
 }
 
-// children are the messages that a message holds, in the order of its fields.
+// children returns the nested messages of m in field order.
 func children(m protoreflect.Message) (out []protoreflect.Message) {
 	for i, fields := 0, m.Descriptor().Fields(); i < fields.Len(); i++ {
 		fd := fields.Get(i)
@@ -130,10 +129,11 @@ func children(m protoreflect.Message) (out []protoreflect.Message) {
 	return out
 }
 
-// mirrored are the comparisons with their sides exchanged.
+// mirrored maps each comparison operator to its commutator.
 var mirrored = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "=", "<>": "<>"}
 
-// operation reads a comparison, of which each side is the use of the other one, or arithmetic.
+// operation visits a comparison or an arithmetic expression. In a comparison, each side determines the use of the
+// other.
 func (r *reader) operation(e *pg.A_Expr, sc *scope, u use) {
 	op := name(e.Name)
 	switch e.Kind {
@@ -163,7 +163,7 @@ func (r *reader) operation(e *pg.A_Expr, sc *scope, u use) {
 	}
 }
 
-// plain reads x op y.
+// plain visits x op y.
 func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	if e.Kind == pg.A_Expr_Kind_AEXPR_DISTINCT {
 		op = "<>"
@@ -206,7 +206,7 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	r.expr(e.Rexpr, sc, u)
 }
 
-// in reads x IN (...), also of rows.
+// in visits x IN (...), including row comparisons.
 func (r *reader) in(e *pg.A_Expr, sc *scope) {
 	r.expr(e.Lexpr, sc, use{})
 	items := e.Rexpr.GetList().Items
@@ -230,7 +230,7 @@ func (r *reader) in(e *pg.A_Expr, sc *scope) {
 	}
 }
 
-// compared is the use of what is compared with an expression.
+// compared returns the use of a value that is compared with the expression with.
 func (r *reader) compared(with *pg.Node, sc *scope, place Place, operator string) use {
 	u := use{place: place, operator: operator}
 	refs, free := columns(with)
@@ -254,7 +254,8 @@ func (r *reader) compared(with *pg.Node, sc *scope, place Place, operator string
 	return u
 }
 
-// columns gives the columns in an expression, and whether it is free of what only the whole statement can compute.
+// columns returns the column references in an expression, and whether it is free of parameters, subqueries, aggregates
+// and window functions.
 func columns(node *pg.Node) (refs []*pg.ColumnRef, free bool) {
 	free = true
 	var visit func(m protoreflect.Message)
@@ -277,7 +278,7 @@ func columns(node *pg.Node) (refs []*pg.ColumnRef, free bool) {
 	return refs, free
 }
 
-// elements reads ARRAY[...]. Its parameters are of use only where the array's type is known.
+// elements visits ARRAY[...]. Its parameters get a use only if the array's type is known.
 func (r *reader) elements(a *pg.A_ArrayExpr, sc *scope, u use) {
 	if u.list && len(a.Elements) == 1 && bare(a.Elements[0]) {
 		r.sql.array(a)
@@ -295,7 +296,7 @@ func (r *reader) elements(a *pg.A_ArrayExpr, sc *scope, u use) {
 	}
 }
 
-// subquery reads EXISTS (...), x IN (SELECT ...) and the like.
+// subquery visits EXISTS (...), x IN (SELECT ...) and similar forms.
 func (r *reader) subquery(l *pg.SubLink, sc *scope) {
 	d := r.query(l.Subselect, sc, nil)
 	if l.Testexpr == nil {
@@ -315,7 +316,7 @@ func (r *reader) subquery(l *pg.SubLink, sc *scope) {
 	}
 }
 
-// name is the last part of a name.
+// name returns the last part of a qualified name.
 func name(parts []*pg.Node) string {
 	if len(parts) == 0 {
 		return ""

@@ -13,7 +13,7 @@ type operand struct {
 	scope *scope
 }
 
-// parameter notes the use of a parameter, unless it has one that tells more.
+// parameter records the use of a parameter, unless a more informative use is already known.
 func (r *reader) parameter(p *pg.ParamRef, u use) {
 	old := r.params[p.Number]
 	if old != nil && (old.Place == Wildcard || old.Place != Part && old.Column != "" || old.Ordinal > 0) {
@@ -31,7 +31,8 @@ func (r *reader) parameter(p *pg.ParamRef, u use) {
 		Distance: u.distance, Negated: r.negated != negative, InArray: u.inArray}
 }
 
-// beside gives a parameter that is not compared with a column the first column of the closest expression around it.
+// beside associates a parameter that is not compared with a column with the first column of the closest enclosing
+// expression.
 func (r *reader) beside(u use) use {
 	for _, o := range slices.Backward(r.around) {
 		refs, _ := columns(o.node)
@@ -51,7 +52,7 @@ func (r *reader) beside(u use) use {
 	return u
 }
 
-// wildcards notes the ends of a pattern that is concatenated, as in '%' || $1 || '%' and in $1 || '%'.
+// wildcards marks the ends of a concatenated pattern, as in '%' || $1 || '%' and $1 || '%'.
 func (r *reader) wildcards(parts []*pg.Node) {
 	for i, n := range parts {
 		if bare(n) && (i > 0 && i == len(parts)-1 || i == 0 && len(parts) > 2) {

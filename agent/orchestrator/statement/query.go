@@ -6,28 +6,28 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// scope is what the names of one query level mean.
+// scope holds the names that are visible at one query level.
 type scope struct {
 	outer   *scope
 	sources []source
 	ctes    map[string]*derived
 }
 
-// source is one item of FROM: a relation, or a query within.
+// source is one FROM item: a relation or a subquery.
 type source struct {
 	name     string
 	relation int // index in Statement.Relations
 	derived  *derived
 }
 
-// derived is a query whose columns have names: a subquery, or one of WITH.
+// derived is a subquery or CTE with named columns.
 type derived struct {
 	scope   *scope
 	targets []*pg.Node
 	aliases []*pg.Node
 }
 
-// query reads a statement, or a part of one. The values of its result rows are used as uses say.
+// query visits a statement or subquery. uses gives the use of each result column.
 func (r *reader) query(node *pg.Node, outer *scope, uses []use) *derived {
 	switch n := node.Node.(type) {
 	case *pg.Node_SelectStmt:
@@ -54,13 +54,12 @@ func (r *reader) query(node *pg.Node, outer *scope, uses []use) *derived {
 	return &derived{scope: &scope{outer: outer}}
 }
 
-// returning reads the columns that a change gives back.
 func (r *reader) returning(list []*pg.Node, sc *scope) *derived {
 	r.each(list, sc)
 	return &derived{scope: sc, targets: list}
 }
 
-// level opens a query level with the queries of its WITH.
+// level opens a scope and adds the CTEs of its WITH clause.
 func (r *reader) level(with *pg.WithClause, outer *scope) *scope {
 	sc := &scope{outer: outer, ctes: map[string]*derived{}}
 	for _, n := range with.GetCtes() {
@@ -87,7 +86,7 @@ func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 	for i, n := range s.TargetList {
 		target := n.GetResTarget()
 		if target.Name == "" && clock(target.Val) != "" {
-			continue // moved, it would have no name for the query around it
+			continue // shifting it would change the column name that the outer query sees
 		}
 		r.expr(target.Val, sc, at(uses, i))
 	}
@@ -106,7 +105,7 @@ func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 	return out
 }
 
-// at is the use of the result column i, none if it has none.
+// at returns the use of result column i, or the zero value.
 func at(uses []use, i int) use {
 	if i < len(uses) {
 		return uses[i]
@@ -117,7 +116,7 @@ func at(uses []use, i int) use {
 func (r *reader) insert(s *pg.InsertStmt, outer *scope) *derived {
 	sc := r.level(s.WithClause, outer)
 	target := r.relation(s.Relation, sc, true)
-	const most = 1600 // columns that a table can have
+	const most = 1600 // maximum number of columns in a table
 	var uses []use
 	for _, c := range s.Cols {
 		uses = append(uses, use{place: Insert, column: column{name: c.GetResTarget().Name, relations: []int{target}}})
@@ -126,7 +125,7 @@ func (r *reader) insert(s *pg.InsertStmt, outer *scope) *derived {
 		uses = append(uses, use{place: Insert, ordinal: i, column: column{relations: []int{target}}})
 	}
 	if s.SelectStmt != nil {
-		inner := &scope{outer: &scope{ctes: sc.ctes, outer: outer}} // the new row's columns have no meaning yet
+		inner := &scope{outer: &scope{ctes: sc.ctes, outer: outer}} // the target's columns are not visible here
 		r.query(s.SelectStmt, inner, uses)
 	}
 	if c := s.OnConflictClause; c != nil {
@@ -158,7 +157,7 @@ func (r *reader) merge(s *pg.MergeStmt, outer *scope) *derived {
 	return r.returning(s.ReturningList, sc)
 }
 
-// assignments reads SET a = ..., (b, c) = (...).
+// assignments visits SET a = ..., (b, c) = (...).
 func (r *reader) assignments(targets []*pg.Node, sc *scope, relation int) {
 	for _, n := range targets {
 		t := n.GetResTarget()
@@ -179,7 +178,7 @@ func (r *reader) assignments(targets []*pg.Node, sc *scope, relation int) {
 	}
 }
 
-// from reads the items of FROM into a scope. It gives the conditions of joins, which may use all of them.
+// from adds FROM items to a scope. It returns the join conditions, which may refer to any item.
 func (r *reader) from(items []*pg.Node, sc *scope) []*pg.Node {
 	var quals []*pg.Node
 	for _, item := range items {
@@ -204,7 +203,7 @@ func (r *reader) from(items []*pg.Node, sc *scope) []*pg.Node {
 	return quals
 }
 
-// relation adds a table to a scope, and gives its index.
+// relation adds a table to a scope and returns its index.
 func (r *reader) relation(v *pg.RangeVar, sc *scope, written bool) int {
 	name := v.Relname
 	if v.Alias != nil {
@@ -221,13 +220,13 @@ func (r *reader) relation(v *pg.RangeVar, sc *scope, written bool) int {
 	return len(r.out.Relations) - 1
 }
 
-// column is a column's name in the relations that may have it.
+// column is a column name with the relations that may contain it.
 type column struct {
 	name      string
 	relations []int
 }
 
-// referred is the column that an expression is, if it is one.
+// referred resolves n if it is a plain column reference.
 func (sc *scope) referred(n *pg.Node) column {
 	if ref := n.GetColumnRef(); ref != nil {
 		return sc.resolve(ref.Fields)
@@ -235,15 +234,15 @@ func (sc *scope) referred(n *pg.Node) column {
 	return column{}
 }
 
-// join notes that two columns are equal, if both belong to relations that the text tells. Rows that are to have no
-// partner, as with NOT EXISTS, are not joined.
+// join records an equality between columns of two known relations. Negated conditions, such as NOT EXISTS, are not
+// joins.
 func (r *reader) join(a, b column) {
 	if !r.negated && len(a.relations) == 1 && len(b.relations) == 1 && a.relations[0] != b.relations[0] {
 		r.out.Joins = append(r.out.Joins, Join{a.relations[0], b.relations[0], a.name, b.name})
 	}
 }
 
-// using notes the columns of JOIN ... USING, which joins the last relation to the one before.
+// using records JOIN ... USING as a join between the last two relations.
 func (r *reader) using(j *pg.JoinExpr, sc *scope) {
 	if n := len(sc.sources); n >= 2 && sc.sources[n-1].derived == nil && sc.sources[n-2].derived == nil {
 		for _, c := range j.UsingClause {
@@ -253,8 +252,7 @@ func (r *reader) using(j *pg.JoinExpr, sc *scope) {
 	}
 }
 
-// resolve finds what a name in a query means. Without the catalog, a plain name may belong to each relation of its
-// level.
+// resolve resolves a column reference. Without a catalog, an unqualified name may belong to any relation of its level.
 func (sc *scope) resolve(fields []*pg.Node) column {
 	for s := sc; s != nil; s = s.outer {
 		if found := s.here(fields); found.name != "" {
@@ -264,7 +262,7 @@ func (sc *scope) resolve(fields []*pg.Node) column {
 	return column{}
 }
 
-// here finds what a name means at one level.
+// here resolves a column reference at one level.
 func (sc *scope) here(fields []*pg.Node) column {
 	var found column
 	name := fields[len(fields)-1].GetString_().GetSval()
@@ -283,8 +281,8 @@ func (sc *scope) here(fields []*pg.Node) column {
 	return found
 }
 
-// resolve finds the column of a relation that a query passes on under a name. It looks at the query's own level only:
-// outside, the name could be that of this very query.
+// resolve returns the base column behind an output column of the query. It ignores outer levels, where the name could
+// refer to this query itself.
 func (d *derived) resolve(name string) column {
 	for i, n := range d.targets {
 		ref := n.GetResTarget().GetVal().GetColumnRef()

@@ -1,6 +1,6 @@
-// Package statement reads the texts of pg_stat_statements, in which $1, $2 stand for constants. It makes them
-// acceptable to PREPARE, and tells what each parameter is for, so that predictive instances can run and explain them.
-// It knows no server: what only a catalog can tell is left to its callers.
+// Package statement parses the normalized query texts of pg_stat_statements, in which $1, $2 replace constants. It
+// rewrites them so that PREPARE accepts them and determines how each parameter is used, so that predictive instances
+// can run and explain them. It does not connect to a server; callers do all catalog lookups.
 package statement
 
 import (
@@ -18,26 +18,26 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// Kind says how a statement can be run.
+// Kind classifies a statement by how it can be run.
 type Kind int
 
 const (
 	Read        Kind = iota // SELECT; it may lock rows, or call functions that write
 	Write                   // INSERT, UPDATE, DELETE, MERGE, also within WITH
-	Transaction             // BEGIN, COMMIT, SAVEPOINT and the like
-	Session                 // SET, DISCARD, DEALLOCATE and the like: it concerns its own session only
-	Utility                 // all else that PREPARE does not accept
+	Transaction             // BEGIN, COMMIT, SAVEPOINT and similar
+	Session                 // SET, DISCARD, DEALLOCATE and similar, which affect only the session
+	Utility                 // everything else that PREPARE does not accept
 )
 
 func (k Kind) String() string {
 	return [...]string{"read", "write", "transaction", "session", "utility"}[k]
 }
 
-// Place is where in a statement a parameter stands.
+// Place is the role of a parameter in a statement.
 type Place int
 
 const (
-	Other    Place = iota // the text does not tell
+	Other    Place = iota // unknown
 	Equal                 // = column
 	Range                 // <, <=, > or >= column; BETWEEN gives two of them
 	Pattern               // LIKE, ILIKE, SIMILAR TO, ~ and their negations
@@ -46,9 +46,9 @@ const (
 	Offset                // OFFSET
 	Insert                // a value of a new row
 	Set                   // a new value of a column
-	Field                 // a field of a time, such as 'month', for extract or date_trunc
-	Part                  // a part of the column's value, such as a key, an element or a word, or an operand beside the column
-	Wildcard              // the first or last of the strings that are concatenated to a pattern
+	Field                 // a date/time field, such as 'month', for extract or date_trunc
+	Part                  // part of the column's value (key, element, word), or an operand next to the column
+	Wildcard              // the first or last string of a concatenated pattern
 )
 
 func (p Place) String() string {
@@ -56,76 +56,76 @@ func (p Place) String() string {
 		"wildcard"}[p]
 }
 
-// Relation is one mention of a table or view. A table that is joined to itself has two.
+// Relation is one reference to a table or view. A self-join has two.
 type Relation struct {
-	Schema  string // empty where the text has none: search_path decides
+	Schema  string // empty if unqualified
 	Name    string
 	Written bool
 }
 
-// Parameter is what the text tells about $Number. A parameter that is used twice has the use that tells more.
+// Parameter describes the use of $Number. If a parameter is used twice, the more informative use applies.
 type Parameter struct {
 	Number   int
 	Place    Place
-	Operator string // of Equal, Range and Pattern, as if the column stood on its left side: <, >=, LIKE, !~*; of Part: @>, ->>
-	// Column is what it is compared with or stored into; empty if that is not known. Relations has the indexes in
-	// Statement.Relations of those that may have this column: one where the text tells, else all in question.
+	Operator string // as if the column were on the left: <, >=, LIKE, !~*; for Part: @>, ->>
+	// Column is the column that the parameter is compared with or stored into, or "" if unknown. Relations holds the
+	// indexes in Statement.Relations of all relations that may contain the column.
 	Column    string
 	Relations []int
-	// Expression over Column is compared, such as lower(email); empty for the column itself.
+	// Expression is the compared expression over Column, such as lower(email). It is empty for the plain column.
 	Expression string
-	// Ordinal is the place in the table, from 1, where an INSERT has no list of columns.
+	// Ordinal is the one-based column position in an INSERT without a column list.
 	Ordinal int
-	// Element counts the elements of IN (...) and the rows of VALUES, from 0. Of a key in a document it is the depth.
+	// Element is the zero-based index in IN (...) or the row in VALUES. For a JSON key it is the depth.
 	Element int
-	// List is set where an array is wanted.
+	// List is set if the parameter is an array.
 	List bool
-	// Distance is the operator where the value is not compared or stored itself, but added to something or subtracted:
-	// - in created > now() - $1 and in stock = stock - $1.
+	// Distance is the arithmetic operator if the value is an offset rather than the compared or stored value itself. It
+	// is "-" in created > now() - $1 and in stock = stock - $1.
 	Distance string
-	// Negated is set where rows are found that do not have the value: behind <>, NOT IN, NOT LIKE, or within NOT (...).
+	// Negated is set if the condition selects rows without the value: <>, NOT IN, NOT LIKE or NOT (...).
 	Negated bool
 	// Optional is set if the parameter is tested for NULL, InArray if it is an element of ARRAY[...].
 	Optional, InArray bool
 }
 
-// Join is the condition that a column of one relation equals that of another one. Both are indexes in
-// Statement.Relations.
+// Join is an equality between columns of two relations. Left and Right are indexes in Statement.Relations.
 type Join struct {
 	Left, Right             int
 	LeftColumn, RightColumn string
 }
 
-// Statement is a text that was understood.
+// Statement is a parsed query text.
 type Statement struct {
-	// Text is for people and reports: without constants and comments.
+	// Text is the form for display, without constants and comments.
 	Text string
 	// SQL is accepted by PREPARE on PostgreSQL 14 to 18 if Kind is Read or Write. Its parameters have the numbers of
 	// the original text.
 	SQL        string
 	Kind       Kind
-	Command    string // SELECT, INSERT, SET; behind WITH it is that of the main statement
+	Command    string // such as SELECT, INSERT or SET; after WITH, the main statement's
 	Relations  []Relation
 	Joins      []Join
-	Parameters []Parameter // by number
+	Parameters []Parameter // sorted by number
 	Upsert     bool        // INSERT ... ON CONFLICT
-	Aggregate  bool        // it returns one row of aggregates, whether or not it finds any
+	Aggregate  bool        // always returns one row of aggregates
 }
 
-// ErrCut is the error of a text that does not go on to its end.
+// ErrCut is returned for a truncated text.
 var ErrCut = errors.New("the statement's text was cut off (track_activity_query_size limits it)")
 
-// ErrHidden is the error of a text that the role that read pg_stat_statements may not see.
+// ErrHidden is returned for a text that pg_stat_statements hid for lack of privileges.
 var ErrHidden = errors.New("the statement's text is hidden (the role that reads it needs pg_read_all_stats)")
 
-// glued finds a parameter that stands for a constant right behind a word: ELSE'x' becomes ELSE$1.
+// glued matches a parameter directly after a keyword. Normalization turns ELSE'x' into ELSE$1.
 var glued = regexp.MustCompile(`(?i)\b(select|when|then|else|and|or|not|in|like|ilike|between|by|limit|offset|returning)(\$\d)`)
 
-// Parse reads one statement. PREPARE and DECLARE CURSOR give the statement within. The errors hold no part of the text.
+// Parse parses one statement. For PREPARE and DECLARE CURSOR it returns the inner statement. Errors contain no part of
+// the text.
 func Parse(text string) (Statement, error) { return ParseAhead(text, 0) }
 
-// ParseAhead reads a statement that is to run as if the server's clock were ahead: now() - $1 becomes
-// (now() + '90 days') - $1. A predictive instance has rows up to its horizon, and is to be asked for the newest of them.
+// ParseAhead is like Parse, but shifts clock functions forward: now() - $1 becomes (now() + '90 days') - $1. This makes
+// a statement find the newest rows of a predictive instance, which are dated up to its horizon.
 func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	if strings.TrimSpace(text) == "<insufficient privilege>" {
 		return Statement{}, ErrHidden
@@ -162,7 +162,6 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	return (&reader{sql: sql, version: tree.Version, params: map[int32]*Parameter{}}).read(node)
 }
 
-// read gives what is known of a parsed statement.
 func (r *reader) read(node *pg.Node) (Statement, error) {
 	r.out.Kind, r.out.Command = kind(node)
 	if r.out.Command == "" {
@@ -194,7 +193,7 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 	return r.out, nil
 }
 
-// kind tells statements apart. The command is empty where it is the first word.
+// kind classifies a statement. An empty command means that it is the first word of the text.
 func kind(node *pg.Node) (Kind, string) {
 	switch n := node.Node.(type) {
 	case *pg.Node_SelectStmt:
@@ -220,18 +219,18 @@ func kind(node *pg.Node) (Kind, string) {
 	return Utility, ""
 }
 
-// cut reports whether a text ends too early: in the middle of a sentence, or where a limit in bytes ends it, which
-// could leave an UPDATE without its WHERE.
+// cut reports whether a text is truncated. Its syntax may be incomplete, or its length may equal a typical byte limit,
+// which could leave an UPDATE without its WHERE.
 func cut(text string, err error) bool {
 	var e *parser.Error
 	if errors.As(err, &e) {
 		return strings.HasSuffix(e.Message, "at end of input") || strings.HasPrefix(e.Message, "unterminated ")
 	}
-	const smallest = 1024 // the default of track_activity_query_size; one byte of it ends the string
+	const smallest = 1024 // default of track_activity_query_size, including the terminator
 	return len(text) >= smallest-1 && bits.OnesCount(uint(len(text)+1)) == 1
 }
 
-// anonymous removes what PostgreSQL's parser quotes, which may be a constant.
+// anonymous removes the quoted text, which may be a constant, from a parser error.
 func anonymous(err error) error {
 	message, _, _ := strings.Cut(err.Error(), ` at or near "`)
 	message, _, _ = strings.Cut(message, `: "`)

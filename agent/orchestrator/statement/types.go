@@ -8,15 +8,15 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// A constant has a type, the parameter that stands for it has none. Where PREPARE could not infer one, or infers a wrong
-// one, it is written into the text here.
+// A constant has a type, but the parameter that replaces it has none. This file adds casts where PREPARE would infer no
+// type or the wrong one.
 
 var (
 	aggregates = []string{"count", "sum", "avg", "min", "max", "array_agg", "string_agg", "json_agg", "jsonb_agg",
 		"json_object_agg", "jsonb_object_agg", "bool_and", "bool_or", "every", "stddev", "variance"}
-	// numeric take numbers of several types.
+	// numeric lists functions that are overloaded for several numeric types.
 	numeric = []string{"count", "sum", "avg", "min", "max", "generate_series", "abs", "mod"}
-	// variadic take values of any type.
+	// variadic lists functions that accept any type.
 	variadic = []string{"json_build_object", "jsonb_build_object", "json_build_array", "jsonb_build_array", "concat",
 		"concat_ws", "format", "to_json", "to_jsonb", "array_agg", "json_agg", "jsonb_agg", "json_object_agg",
 		"jsonb_object_agg", "num_nulls", "num_nonnulls", "unnest"}
@@ -25,7 +25,7 @@ var (
 
 func bare(n *pg.Node) bool { return n.GetParamRef() != nil }
 
-// typeArithmetic gives parameters a type where both sides are constants, or where a time needs an interval.
+// typeArithmetic adds casts where both operands are parameters, or where a time needs an interval.
 func (x *editor) typeArithmetic(e *pg.A_Expr, op string) {
 	left, right := e.Lexpr.GetParamRef(), e.Rexpr.GetParamRef()
 	switch {
@@ -47,7 +47,7 @@ func (x *editor) typeArithmetic(e *pg.A_Expr, op string) {
 	}
 }
 
-// clock is date or timestamp for an expression that reads the clock, else empty.
+// clock returns "date" or "timestamp" for an expression that reads the clock, and "" otherwise.
 func clock(n *pg.Node) string {
 	if f := n.GetFuncCall(); f != nil && len(f.Args) == 0 && slices.Contains(clocks, name(f.Funcname)) {
 		return "timestamp"
@@ -64,7 +64,7 @@ func clock(n *pg.Node) string {
 	return ""
 }
 
-// clock moves what reads the clock ahead.
+// clock shifts a clock function by x.ahead.
 func (x *editor) clock(n *pg.Node, at int) {
 	kind := clock(n)
 	if kind == "" || x.ahead == 0 {
@@ -85,7 +85,7 @@ func (x *editor) clock(n *pg.Node, at int) {
 	x.replace(int(x.tokens[last].End), int(x.tokens[last].End), by)
 }
 
-// temporal is date or timestamp for an expression that is evidently one.
+// temporal returns "date" or "timestamp" if an expression evidently has that type.
 func temporal(n *pg.Node) string {
 	if kind := clock(n); kind != "" {
 		return kind
@@ -104,7 +104,6 @@ func temporal(n *pg.Node) string {
 	return ""
 }
 
-// call reads a function call.
 func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	r.sql.extract(f)
 	function := name(f.Funcname)
@@ -120,7 +119,7 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 		case function == "unnest":
 			inner, inner.list = u, true
 		case len(f.Args) == 1 && !slices.Contains(aggregates, function):
-			inner, inner.expression = u, "" // lower($1): what the function gets, not what it gives
+			inner, inner.expression = u, "" // in lower($1), the parameter is the function's input
 		}
 		r.expr(a, sc, inner)
 	}
@@ -131,7 +130,7 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	}
 }
 
-// typeArguments gives parameters a type where a function takes several.
+// typeArguments adds casts to the parameters of overloaded functions.
 func (x *editor) typeArguments(f *pg.FuncCall, function string) {
 	if len(f.Args) == 0 {
 		return
@@ -156,7 +155,7 @@ func (x *editor) typeArguments(f *pg.FuncCall, function string) {
 	}
 }
 
-// typeCase makes the result of CASE a number if all its results are constants.
+// typeCase makes a CASE expression an integer if all its results are parameters.
 func (x *editor) typeCase(c *pg.CaseExpr) {
 	for _, n := range c.Args {
 		if !bare(n.GetCaseWhen().Result) {
@@ -168,7 +167,7 @@ func (x *editor) typeCase(c *pg.CaseExpr) {
 	}
 }
 
-// typeCounters types the constants of a recursive query that its later parts count on: 0 AS depth.
+// typeCounters casts the initial values of counters in a recursive query, such as 0 AS depth.
 func (x *editor) typeCounters(s *pg.SelectStmt) {
 	parts := union(s)
 	for i, n := range parts[len(parts)-1] {
@@ -183,7 +182,7 @@ func (x *editor) typeCounters(s *pg.SelectStmt) {
 	}
 }
 
-// union gives the result columns of each part of a UNION.
+// union returns the target list of each branch of a UNION.
 func union(s *pg.SelectStmt) [][]*pg.Node {
 	if s.GetLarg() == nil {
 		return [][]*pg.Node{s.GetTargetList()}
@@ -191,7 +190,7 @@ func union(s *pg.SelectStmt) [][]*pg.Node {
 	return append(union(s.Larg), union(s.Rarg)...)
 }
 
-// cases reads CASE: its results serve what it serves itself.
+// cases visits a CASE expression. Its results inherit its use.
 func (r *reader) cases(c *pg.CaseExpr, sc *scope, u use) {
 	r.expr(c.Arg, sc, use{})
 	for _, n := range c.Args {
@@ -212,9 +211,8 @@ type nullTest struct {
 	scope *scope
 }
 
-// typeNullTests gives a type to parameters that are tested for NULL before they are compared, as in
-// $1 IS NULL OR x = $1. The type is that of the column, which only the server knows: a comparison that the planner
-// removes tells it.
+// typeNullTests handles parameters that are tested for NULL before they are compared, as in $1 IS NULL OR x = $1. Only
+// the server knows the column's type, so a comparison is added that fixes the type and that the planner then removes.
 func (r *reader) typeNullTests() {
 	for _, n := range r.nullTests {
 		p := r.params[n.param.Number]
@@ -236,7 +234,7 @@ func (r *reader) typeNullTests() {
 	}
 }
 
-// spell writes a relation's column as the text at this level can, empty if it cannot.
+// spell returns a qualified reference to a relation's column that is valid in this scope, or "".
 func (sc *scope) spell(column string, relation int) string {
 	for s := sc; s != nil; s = s.outer {
 		for _, src := range s.sources {

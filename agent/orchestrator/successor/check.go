@@ -13,13 +13,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Bounds of the checked list.
+// Thresholds of the readiness checklist.
 const (
 	mostLag     = 16 << 20
 	longestHold = 15 * time.Second
 )
 
-// configureEvery is how often the primary's settings and logins are read.
+// configureEvery is the interval at which the primary's settings and authentication files are read.
 const configureEvery = time.Minute
 
 //go:embed standby.sql
@@ -35,18 +35,18 @@ func (l *list) add(item string, ok bool, found, needed string) {
 	l.items = append(l.items, Status{Item: item, OK: ok, Found: found, Needed: needed, CheckedAt: l.at})
 }
 
-// check bounds what a successor costs the primary, keeps it running and like the primary, and renews its list. conn leads
-// to the primary, nil where that is away.
+// check limits a successor's impact on the primary, keeps it running and configured like the primary, and updates its
+// checklist. conn is a connection to the primary, or nil if the primary is unreachable.
 func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error {
 	l := &list{at: k.opts.Now().UTC()}
 	v, err := k.view(ctx, conn, s.record.Config.Burden.Slot)
 	if err == nil {
 		why := ""
 		if !v.slot {
-			why = fmt.Sprintf("The primary has not kept all log for it: that was more than successor.wal-keep (%s) or its own "+
+			why = fmt.Sprintf("The primary did not retain all WAL for the successor: it exceeded successor.wal-keep (%s) or the primary's "+
 				"max_slot_wal_keep_size.", pretty(s.record.Config.Burden.WALKeep))
 		} else if free, e := freeDisk(s.control.Dir()); e == nil && free < k.reserve {
-			why = fmt.Sprintf("Only %s were free on its disk.", pretty(free))
+			why = fmt.Sprintf("Only %s were free on the successor's disk.", pretty(free))
 		} else if err = k.inspect(ctx, conn, s, v, l); errors.As(err, new(lost)) {
 			why = err.Error()
 		}
@@ -55,10 +55,10 @@ func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error 
 			if err == nil && s.record.Follower == nil {
 				return nil
 			}
-			l.add("streaming", false, why, "a standby made anew")
+			l.add("streaming", false, why, "a rebuilt standby")
 		}
 	}
-	if errors.Is(ctx.Err(), context.Canceled) { // the agent stops
+	if errors.Is(ctx.Err(), context.Canceled) { // the agent is stopping
 		return nil
 	}
 	if err != nil {
@@ -67,18 +67,18 @@ func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error 
 	return errors.Join(err, k.publish(s, l))
 }
 
-// lost is why a standby cannot go on.
+// lost is the reason why a standby cannot continue.
 type lost string
 
 func (l lost) Error() string { return string(l) }
 
-// view is how the primary sees a successor.
+// view is the state of a successor as seen from the primary.
 type view struct {
 	line  int         // the primary's timeline
-	end   history.LSN // of its log
-	slot  bool        // it is there and has all log that the successor needs
-	kept  int64       // bytes of log for it
-	state string      // of the connection
+	end   history.LSN // the primary's current WAL position
+	slot  bool        // the slot exists and retains all WAL that the successor needs
+	kept  int64       // bytes of WAL retained by the slot
+	state string      // state of the replication connection
 }
 
 func (k *Keeper) view(ctx context.Context, conn *pgx.Conn, slot string) (v view, err error) {
@@ -90,12 +90,12 @@ func (k *Keeper) view(ctx context.Context, conn *pgx.Conn, slot string) (v view,
 		v.end, err = history.ParseLSN(end)
 	}
 	if err != nil {
-		return v, fmt.Errorf("ask the primary about its successor: %w", err)
+		return v, fmt.Errorf("read replication state from the primary: %w", err)
 	}
 	return v, nil
 }
 
-// inspect checks item by item. An error means that one could not be checked.
+// inspect evaluates the checklist. It returns an error if an item could not be checked.
 func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v view, l *list) error {
 	managed := s.record.Follower == nil
 	var err error
@@ -130,10 +130,10 @@ func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v vi
 	return nil
 }
 
-// settled is how long a successor has to be unready before people are told: a burst of writes passes.
+// settled is how long a successor must be unready before a notice is sent, so that a burst of writes causes none.
 const settled = 5 * time.Minute
 
-// publish shows a list, and tells people when its verdict is another one.
+// publish makes a checklist visible and sends a notice if the verdict changed.
 func (k *Keeper) publish(s *successor, l *list) error {
 	state := Ready
 	var lacks []string
@@ -157,7 +157,7 @@ func (k *Keeper) publish(s *successor, l *list) error {
 	case state == s.told:
 	case state == Ready:
 		s.told = state
-		k.opts.Tell(name, "Successor "+name+" is ready", "Every check is met. SWITCH OVER TO "+name+" leads over to it.")
+		k.opts.Tell(name, "Successor "+name+" is ready", "All checks pass. SWITCH OVER TO "+name+" makes it the primary.")
 	case s.told == Ready && l.at.Sub(s.changed) >= settled:
 		s.told = state
 		k.opts.Tell(name, "Successor "+name+" is not ready any more", strings.Join(lacks, "\n"))
@@ -165,7 +165,7 @@ func (k *Keeper) publish(s *successor, l *list) error {
 	return nil
 }
 
-// maintain gives a successor the primary's settings, and starts it if it does not run.
+// maintain copies the primary's settings to a successor, and starts it if it is not running.
 func (k *Keeper) maintain(ctx context.Context, conn *pgx.Conn, s *successor) (err error) {
 	if k.opts.Now().Sub(s.configured) >= configureEvery {
 		var changed bool
@@ -182,43 +182,44 @@ func (k *Keeper) maintain(ctx context.Context, conn *pgx.Conn, s *successor) (er
 	return err
 }
 
-// keepFollowing gives an old primary the agent's present password, by which it follows.
+// keepFollowing gives a former primary the agent's current password for replication.
 func (k *Keeper) keepFollowing(ctx context.Context, s *successor) error {
 	if file := s.record.Follower.Pass; file != "" {
 		if _, err := renew(s.control, file, k.password()); err != nil {
 			return err
 		}
 	}
-	if k.owns(s) && s.ended() { // it was the primary for a while, and nobody else starts it
+	if k.owns(s) && s.ended() { // a former successor, which no service manager starts
 		return k.start(ctx, s)
 	}
 	return nil
 }
 
-// follows compares both servers: what each says alone would also look well while the connection is broken. It says
-// whether the successor waits for a restart. While its replay is paused, it may receive as much log as keep.
+// follows checks replication on both servers, because either one alone can look healthy while the connection is broken.
+// It reports whether the successor needs a restart. While replay is paused, the successor may accumulate up to keep
+// bytes of WAL.
 func (k *Keeper) follows(ctx context.Context, conn, own *pgx.Conn, keep int64, v view, l *list) (restart bool, err error) {
 	var standby, paused bool
 	var line int
 	var received string
 	var oldest float64
 	if err := own.QueryRow(ctx, standbySQL).Scan(&standby, &line, &received, &paused, &oldest, &restart); err != nil {
-		return false, fmt.Errorf("ask the successor for its state: %w", err)
+		return false, fmt.Errorf("read replication state from the successor: %w", err)
 	}
 	l.add("streaming", standby && received == "streaming" && v.state == "streaming",
 		fmt.Sprintf("primary: %s, successor: %s", v.state, received), "streaming on both")
 	at, err := replayed(ctx, own)
-	if err == nil && at > v.end { // the primary has gone on since, or the two have parted
+	if err == nil && at > v.end { // the primary has advanced since, or the servers have diverged
 		v, err = k.view(ctx, conn, "")
 	}
 	if err != nil {
 		return false, err
 	}
 	if at > v.end || line > v.line {
-		return false, lost("It has parted from the primary.")
+		return false, lost("The successor has diverged from the primary.")
 	}
 	if paused && int64(v.end-at) > keep {
-		return false, lost(fmt.Sprintf("Its replay is paused, and it would have to keep more log than successor.wal-keep (%s).", pretty(keep)))
+		return false, lost(fmt.Sprintf("The successor's replay is paused, and it would have to keep more WAL than successor.wal-keep (%s).", pretty(keep)))
 	}
 	l.add("lag", v.end-at <= mostLag, pretty(int64(v.end-at)), "at most "+pretty(mostLag))
 	held := time.Duration(oldest * float64(time.Second)).Round(time.Second)
@@ -233,7 +234,7 @@ func (k *Keeper) follows(ctx context.Context, conn, own *pgx.Conn, keep int64, v
 	return restart, nil
 }
 
-// compareSettings compares what a standby must not have lower.
+// compareSettings checks the settings that a hot standby must not set lower than the primary.
 func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *list) error {
 	theirs, err := atLeast(ctx, conn)
 	if err != nil {
@@ -250,7 +251,7 @@ func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *
 		}
 	}
 	if len(low) > 0 {
-		s.configured = time.Time{} // the next check gives it the new ones
+		s.configured = time.Time{} // reconfigure at the next check
 		l.add("settings", false, strings.Join(low, ", "), "at least "+strings.Join(want, ", "))
 		return nil
 	}
@@ -258,14 +259,14 @@ func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *
 	return nil
 }
 
-// readiness checks what does not depend on the primary at this moment: the cache, the disk, and a rehearsal. It says
-// whether the cache is cold.
+// readiness checks the cache, the disk and the last rehearsal, none of which needs the primary. It reports whether the
+// cache is cold.
 func (k *Keeper) readiness(s *successor, l *list) (cold bool) {
 	c := s.record.Config
 	share, known, err := s.warmth(s.twins.hot)
 	want := fmt.Sprintf("%.0f %% of the primary's hot pages in memory", 100*warmShare)
 	switch {
-	case s.record.Follower != nil: // it was the primary until lately
+	case s.record.Follower != nil: // a former primary already has a warm cache
 	case !c.Machine.Prewarm:
 		l.add("cache", false, "this host lacks the library pg_prewarm", want)
 	case err != nil || !known:

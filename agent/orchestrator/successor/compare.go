@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// compareEvery is how often every database is compared, which costs a session on each.
+// compareEvery is the interval of the per-database comparison, which opens a session in each database.
 const compareEvery = 10 * time.Minute
 
-// twins are the facts that are compared less often.
+// twins caches the results of the per-database comparison.
 type twins struct {
 	at                     time.Time
 	extensions, collations Status
@@ -21,7 +21,7 @@ type twins struct {
 	size                   int64 // of the primary's databases
 }
 
-// compare holds extensions and collations of every database against the primary's.
+// compare compares the extensions and collations of every database with the primary's.
 func (k *Keeper) compare(ctx context.Context, s *successor, l *list) error {
 	if now := k.opts.Now(); now.Sub(s.twins.at) >= compareEvery {
 		t := twins{at: now}
@@ -54,7 +54,7 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *list) error {
 			return err
 		}
 		if t.hot, err = k.hot(ctx, s.record.Config); err != nil {
-			k.opts.Log.Warn("what is hot on the primary could not be read", "successor", s.record.Config.Name, "error", err)
+			k.opts.Log.Warn("could not read the primary's hot pages", "successor", s.record.Config.Name, "error", err)
 			t.hot = s.twins.hot
 		}
 		t.extensions = same("extensions", missing, "the primary's extensions in its versions")

@@ -10,16 +10,16 @@ import (
 // Request asks for a plan.
 type Request struct {
 	Name    string
-	Source  string            // the database whose statement it was; a successor has all of the primary's
+	Source  string            // the database in which the statement ran; a successor copies all databases
 	Horizon time.Duration     // from now; 0 plans for today's size
-	Params  map[string]string // of WITH
-	Now     time.Time         // zero = the clock
+	Params  map[string]string // the WITH list
+	Now     time.Time         // zero means the current time
 }
 
-// Config is the plan of a successor: what is approved and built. It is hashed, so its JSON is canonical: fixed field
-// order, sorted lists, whole numbers, UTC seconds.
+// Config is the plan of a successor, which is approved and then built. It is hashed, so its JSON is canonical: fixed
+// field order, sorted lists, whole numbers, UTC seconds.
 type Config struct {
-	Role      string    `json:"role"` // always "successor", which no other plan has
+	Role      string    `json:"role"` // always "successor"; distinguishes it from other plans
 	Name      string    `json:"name"`
 	Source    string    `json:"source"`
 	PlannedAt time.Time `json:"planned_at"`
@@ -32,14 +32,14 @@ type Config struct {
 	Notes     []string  `json:"notes"`
 }
 
-// Identity is the primary that is copied.
+// Identity identifies the primary that is copied.
 type Identity struct {
 	SystemID string `json:"system_id"`
 	Version  string `json:"version"`
 	Where    string `json:"where"` // host, port and role, without a password
 }
 
-// Size is in bytes. Needed is the disk for the data at the horizon with the log and a reserve.
+// Size holds sizes in bytes. Needed is the disk space for the data at the horizon, plus WAL and a reserve.
 type Size struct {
 	Now       int64   `json:"now_bytes"`
 	AtHorizon int64   `json:"at_horizon_bytes"`
@@ -48,11 +48,11 @@ type Size struct {
 	Free      int64   `json:"free_bytes"`
 }
 
-// Burden is what a successor costs the primary at most.
+// Burden limits a successor's impact on the primary.
 type Burden struct {
 	Slot        string `json:"slot"`
 	WALKeep     int64  `json:"wal_keep_bytes"`
-	Rate        int64  `json:"rate_bytes_per_second"` // 0 = without bound
+	Rate        int64  `json:"rate_bytes_per_second"` // 0 means unlimited
 	Connections int    `json:"connections"`
 }
 
@@ -67,11 +67,11 @@ func ParseConfig(plan string) (Config, error) {
 	return c, nil
 }
 
-// Machine is how the server will run. Settings are those that differ from the primary's.
+// Machine describes how the server will run. Settings holds the values that differ from the primary's.
 type Machine struct {
 	Dir      string            `json:"dir"`
-	Listen   string            `json:"listen"`  // until it takes over
-	Prewarm  bool              `json:"prewarm"` // its cache can be filled before it takes over
+	Listen   string            `json:"listen"`  // until the switchover
+	Prewarm  bool              `json:"prewarm"` // pg_prewarm is available
 	CPU      int               `json:"cpu"`
 	Memory   int64             `json:"memory_bytes"`
 	Settings map[string]string `json:"settings"`

@@ -13,8 +13,8 @@ import (
 
 const settingsHeader = "# As on the primary when this was written. Foreshadow keeps it so until this server takes over.\n"
 
-// configure gives a successor the primary's present settings, logins and certificates, and says whether they were other
-// ones before. What only a start reads waits for one.
+// configure copies the primary's current settings, authentication files and certificates to a successor, and reports
+// whether anything changed. Some settings take effect only after a restart.
 func (k *Keeper) configure(ctx context.Context, conn *pgx.Conn, s *successor) (changed bool, err error) {
 	c := s.record.Config
 	p, err := k.readPrimary(ctx, conn, c.Burden.Slot)
@@ -58,7 +58,7 @@ func (k *Keeper) configure(ctx context.Context, conn *pgx.Conn, s *successor) (c
 	return changed, nil
 }
 
-// renew gives a file of a server another content, and says whether it had another one.
+// renew writes a server's file if its content differs, and reports whether it did.
 func renew(c *postgres.Control, name string, content []byte) (changed bool, err error) {
 	if old, err := c.ReadFile(name); err == nil && bytes.Equal(old, content) {
 		return false, nil

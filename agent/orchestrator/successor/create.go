@@ -16,8 +16,8 @@ import (
 )
 
 // Create builds an approved plan and returns when the standby has caught up with the primary. It is idempotent by hash:
-// a second call waits for the first, and one after a kill of the agent begins anew. After an error or a cancelled
-// context neither files nor a slot are left.
+// a second call waits for the first, and a call after an agent crash restarts the build. An error or cancellation
+// leaves neither files nor a slot.
 func (k *Keeper) Create(ctx context.Context, c Config, hash string, request int64) error {
 	if c.Role != "successor" || !instanceName.MatchString(c.Name) {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "not a plan of a successor: %q", c.Name)
@@ -34,10 +34,10 @@ func (k *Keeper) Create(ctx context.Context, c Config, hash string, request int6
 	return k.construct(building, s)
 }
 
-// errStopping ends builds when the agent stops. Its next start begins them anew.
+// errStopping cancels builds at shutdown. They restart with the agent.
 var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")
 
-// claim reserves the name for this hash. mine is false if somebody builds it, or it stands.
+// claim reserves the name. mine is false if a successor with this hash is already building or built.
 func (k *Keeper) claim(c Config, hash string, request int64, cancel context.CancelCauseFunc) (
 	s *successor, mine bool, err error) {
 	k.mu.Lock()
@@ -63,7 +63,7 @@ func (k *Keeper) claim(c Config, hash string, request int64, cancel context.Canc
 	return s, true, nil
 }
 
-// await waits for the build under way, and returns its outcome. One by an earlier process has succeeded.
+// await waits for the running build and returns its result. It returns nil for a successor built by an earlier process.
 func (k *Keeper) await(ctx context.Context, s *successor) error {
 	k.mu.Lock()
 	done := s.done
@@ -81,8 +81,8 @@ func (k *Keeper) await(ctx context.Context, s *successor) error {
 	}
 }
 
-// construct runs a build that was claimed. One that fails leaves nothing, but that of a successor which has stood before
-// is tried again later.
+// construct runs a claimed build and cleans up after a failure. A failed rebuild of an existing successor is retried
+// later.
 func (k *Keeper) construct(ctx context.Context, s *successor) error {
 	k.building.Lock()
 	defer k.building.Unlock()
@@ -103,7 +103,7 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 			s.failures = min(s.failures+1, 10)
 		}
 		if left := clear(clearing, s); left != nil {
-			k.opts.Log.Warn("what is left of a successor is removed later", "successor", name, "error", left)
+			k.opts.Log.Warn("could not clean up a successor; will retry later", "successor", name, "error", left)
 		}
 	} else {
 		s.failures = 0
@@ -116,7 +116,7 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 	return err
 }
 
-// show lists how far a build is.
+// show publishes the progress of a build.
 func (k *Keeper) show(s *successor, phase string, done, total int64) {
 	found := phase
 	if total > 0 {
@@ -127,21 +127,20 @@ func (k *Keeper) show(s *successor, phase string, done, total int64) {
 	s.items = []Status{{Item: "build", Found: found, Needed: "a complete copy", CheckedAt: k.opts.Now().UTC()}}
 }
 
-// A failed build of a successor that has to be built anew is tried again after a pause, which doubles each time: it copies
-// all data of the primary.
+// A failed rebuild is retried with exponential backoff, because each attempt copies all data from the primary.
 const (
 	retryBuild   = 5 * time.Minute
 	longestPause = 12 * time.Hour
 )
 
-// build makes a standby of the primary.
+// build creates a standby of the primary.
 func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int64, int64, string)) error {
 	c := s.record.Config
-	s.twins, s.configured = twins{}, time.Time{} // of the one before
+	s.twins, s.configured = twins{}, time.Time{} // discard the state of the previous build
 	if err := s.control.MakeDir(k.folder(c.Name)); err != nil {
 		return err
 	}
-	if err := k.update(s, func(r *record) { r.State = Building }); err != nil { // before there is anything to clean up
+	if err := k.update(s, func(r *record) { r.State = Building }); err != nil { // record the build before creating anything
 		return err
 	}
 	if err := k.clear(ctx, s); err != nil {
@@ -160,7 +159,7 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	if id, err := k.identify(ctx); err != nil || id != c.Of.SystemID {
-		return cmp.Or(err, error(sqlerr.New(sqlerr.ObjectNotInState, "the primary is another one than that of the plan")))
+		return cmp.Or(err, error(sqlerr.New(sqlerr.ObjectNotInState, "the primary is not the one in the plan")))
 	}
 	if p, err := k.readPrimary(ctx, conn, c.Burden.Slot); err != nil || p.tablespaces != "" {
 		return cmp.Or(err, p.refuseTablespaces())
@@ -176,7 +175,7 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 			return err
 		}
 		hot, err := k.hot(ctx, c)
-		if err != nil { // it is filled when the successor is compared
+		if err != nil { // the cache is warmed after the next comparison
 			k.opts.Log.Warn("a successor starts with an empty cache", "successor", c.Name, "error", err)
 		}
 		step("start", 0, 0, "")
@@ -187,7 +186,8 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	})
 }
 
-// makeSlot makes the slot of a successor. One that is there is another agent's, since ours was dropped before.
+// makeSlot creates a successor's slot. An existing slot belongs to another agent, because this agent's slot was dropped
+// earlier.
 func (k *Keeper) makeSlot(ctx context.Context, conn *pgx.Conn, s *successor) error {
 	if err := k.update(s, func(r *record) { r.Slot = true }); err != nil {
 		return err
@@ -202,7 +202,7 @@ func (k *Keeper) makeSlot(ctx context.Context, conn *pgx.Conn, s *successor) err
 	return nil
 }
 
-// copy fills the data directory. The log that is written meanwhile comes along, so that the primary need not keep it.
+// copy runs pg_basebackup. WAL is streamed during the backup, so that the primary need not retain it.
 func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	c := s.record.Config
 	if err := s.control.WriteFile(k.passwordFile(c.Name), k.password()); err != nil {
@@ -210,29 +210,30 @@ func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	}
 	args := []string{"--pgdata=" + s.control.Dir(), "--dbname=" + k.primaryConnInfo(c), "--no-password", "--format=plain",
 		"--wal-method=stream", "--slot=" + c.Burden.Slot, "--no-manifest", "--checkpoint=spread"}
-	if rate := c.Burden.Rate >> 10; rate > 0 && rate <= 1<<20 { // a greater one is none to pg_basebackup
+	if rate := c.Burden.Rate >> 10; rate > 0 && rate <= 1<<20 { // pg_basebackup accepts no higher limit
 		args = append(args, fmt.Sprintf("--max-rate=%d", max(rate, 32)))
 	}
 	if err := s.control.Run(ctx, k.folder(c.Name), "pg_basebackup", nil, args...); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(s.control.Dir() + "/log"); err != nil { // the primary's
+	if err := os.RemoveAll(s.control.Dir() + "/log"); err != nil { // the primary's server logs
 		return err
 	}
 	if err := s.control.AllowTablespaces(false); err != nil {
 		return err
 	}
-	// Settings of ALTER SYSTEM are among those that configure reads, and would win over its own here.
+	// configure already includes the ALTER SYSTEM settings, and this file would override its values.
 	if err := s.control.WriteFile("postgresql.auto.conf", nil); err != nil {
 		return err
 	}
 	return s.control.WriteFile(standbySignal, nil)
 }
 
-// standbySignal is a file that PostgreSQL removes when a standby becomes a primary.
+// standbySignal is the file that PostgreSQL removes on promotion.
 const standbySignal = "standby.signal"
 
-// bounded shows the progress of a build, and ends it when the primary would have to keep too much log for it.
+// bounded runs work and reports its progress. It cancels the work if the primary would retain too much WAL or the disk
+// is nearly full.
 func (k *Keeper) bounded(ctx context.Context, c Config, step func(string, int64, int64, string),
 	work func(context.Context) error) error {
 	conn, err := session(ctx, k.opts.DSN)
@@ -263,18 +264,18 @@ func (k *Keeper) bounded(ctx context.Context, c Config, step func(string, int64,
 		}
 		if free, err := freeDisk(k.opts.Dir); err == nil && free < k.reserve {
 			cancel(sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", pretty(free), k.opts.Dir).
-				WithHint("Name a folder on a larger disk in successor.dir."))
+				WithHint("Set successor.dir to a directory on a larger disk."))
 			return firstOf(<-result, working)
 		}
 		if kept > c.Burden.WALKeep {
-			cancel(sqlerr.New(sqlerr.ConfigurationLimit, "the primary would keep more than %s of log for it", pretty(c.Burden.WALKeep)).
+			cancel(sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor", pretty(c.Burden.WALKeep)).
 				WithHint("Raise successor.wal-keep or successor.rate, or build it at a quieter time."))
 			return firstOf(<-result, working)
 		}
 	}
 }
 
-// firstOf is the reason why work was cancelled, if it failed.
+// firstOf returns the cause of the cancellation if canceled work failed, and err otherwise.
 func firstOf(err error, ctx context.Context) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -282,7 +283,7 @@ func firstOf(err error, ctx context.Context) error {
 	return err
 }
 
-// catchUp waits until the standby has replayed what the primary had when it was started.
+// catchUp waits until the standby has replayed the primary's WAL up to the position at the time of the call.
 func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step func(string, int64, int64, string)) error {
 	goal, err := k.view(ctx, conn, s.record.Config.Burden.Slot)
 	if err != nil {
@@ -293,7 +294,7 @@ func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step
 		if !s.control.Running() {
 			return fmt.Errorf("the successor's server ended: %s", s.control.LogTail(10))
 		}
-		if own, err := k.open(ctx, s); err == nil { // it refuses until it is consistent
+		if own, err := k.open(ctx, s); err == nil { // connections fail until the standby is consistent
 			at, err := replayed(ctx, own)
 			_ = own.Close(context.WithoutCancel(ctx))
 			if err != nil {

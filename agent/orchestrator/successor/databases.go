@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// eachDatabase visits all databases of the primary that the agent may connect to, but no templates: while we were in one,
-// nobody could create a database. One that refuses the connection, or was just dropped, is passed over.
+// eachDatabase visits the primary's databases that the agent may connect to. It skips templates, because a connection
+// to one blocks CREATE DATABASE. It also skips databases that reject the connection or were just dropped.
 func (k *Keeper) eachDatabase(ctx context.Context, visit func(name string, conn *pgx.Conn) error) error {
 	conn, err := session(ctx, k.opts.DSN)
 	if err != nil {
@@ -31,7 +31,7 @@ func (k *Keeper) eachDatabase(ctx context.Context, visit func(name string, conn 
 	for _, name := range names {
 		conn, err := session(ctx, conninfo.With(k.opts.DSN, "dbname", name))
 		if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {
-			k.opts.Log.Warn("a database refuses the agent, so that a successor is not compared with it", "database", name,
+			k.opts.Log.Warn("could not connect to a database; it is not compared with the successor", "database", name,
 				"error", refusal.Message)
 			continue
 		}

@@ -19,11 +19,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// certificates are the settings that name files of TLS and Kerberos.
+// certificates lists the settings that name TLS and Kerberos files.
 var certificates = []string{"ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file",
 	"krb_server_keyfile"}
 
-// outside returns a file's path when it does not lie in the primary's data directory.
+// outside returns path if it is outside the primary's data directory.
 func (p *primary) outside(path string) (string, bool) {
 	if path == "" || !filepath.IsAbs(path) || strings.HasPrefix(path, p.dataDir+"/") {
 		return "", false
@@ -31,7 +31,7 @@ func (p *primary) outside(path string) (string, bool) {
 	return path, true
 }
 
-// read returns a file of the primary: from this host's disk where it runs here, or else as the primary sends it.
+// read returns a file of the primary, from the local disk if possible and otherwise through SQL.
 func (k *Keeper) read(ctx context.Context, conn *pgx.Conn, p primary, path string) ([]byte, error) {
 	text, err := p.readFile(ctx, path)
 	if err == nil {
@@ -48,20 +48,20 @@ func (k *Keeper) read(ctx context.Context, conn *pgx.Conn, p primary, path strin
 	return text, nil
 }
 
-// login lets the agent in to a successor by the name of its OS user, and nobody else. It comes before the lines of the primary.
+// These lines admit only the agent's OS user, by peer authentication. They precede the primary's lines.
 const (
 	loginMap  = "foreshadow"
 	loginLine = "# The agent, known by its OS user.\nlocal all,replication %s peer map=" + loginMap + "\n"
 )
 
-// access has the files that say who may log in, by name: the primary's lines after the agent's own. What cannot be read
-// of the primary is what the backup brought along.
+// access returns pg_hba.conf and pg_ident.conf by name, with the agent's lines followed by the primary's. If a file
+// cannot be read from the primary, the copy from the base backup is used.
 func (k *Keeper) access(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control) (map[string][]byte, error) {
 	own := map[string]string{
 		"pg_hba.conf":   fmt.Sprintf(loginLine, quote(k.role)),
 		"pg_ident.conf": fmt.Sprintf("%s %s %s\n", loginMap, quote(k.me), quote(k.role)),
 	}
-	if os.Geteuid() == 0 { // the servers run as another user, and an old primary follows by the agent's role
+	if os.Geteuid() == 0 { // the servers run as another OS user, and a former primary replicates as the agent's role
 		own["pg_ident.conf"] += fmt.Sprintf("%s %s %s\n", loginMap, quote(cmp.Or(k.opts.OSUser, "postgres")), quote(k.role))
 	}
 	out := map[string][]byte{}
@@ -82,24 +82,25 @@ func (k *Keeper) access(ctx context.Context, conn *pgx.Conn, p primary, control 
 	return out, nil
 }
 
-// includes matches lines that read other files, which would have to come along too, and be renewed: who is removed from one
-// of them on the primary must not get in here.
+// includes matches lines that include other files. Those files would have to be copied and kept current too, so that a
+// user who is removed on the primary cannot log in to the successor.
 var includes = regexp.MustCompile(`(?m)^\s*(include(_if_exists|_dir)?\s|[^#\n]*(^|[\s,])@)`)
 
 func refuseIncludes(path string, text []byte) error {
 	if !includes.Match(text) {
 		return nil
 	}
-	return sqlerr.New(sqlerr.FeatureNotSupported, "file %q of the primary includes others, which a successor cannot have yet", path).
-		WithHint("Put their lines into it.")
+	return sqlerr.New(sqlerr.FeatureNotSupported, "file %q of the primary includes other files, which successors do not support", path).
+		WithHint("Copy the included lines into the file.")
 }
 
-// quote writes a word of pg_hba.conf so that it stands for itself.
+// quote quotes a pg_hba.conf token so that it is not read as a keyword.
 func quote(word string) string { return `"` + strings.ReplaceAll(word, `"`, `""`) + `"` }
 
-// secure makes settings name TLS files that the successor can read: the primary's own where both run here, so that a
-// renewed certificate counts for both, or else copies in the data directory, which it returns by name. Files of the
-// primary's data directory are always copied, since that one may be gone some day.
+// secure points the TLS settings to files that the successor can read, and returns the files to copy by name. If both
+// servers are on this host, they share the primary's files, so a renewed certificate applies to both. Otherwise the
+// files are copied to the data directory. Files in the primary's data directory are always copied, because that
+// directory may be removed later.
 func (k *Keeper) secure(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control, settings map[string]string) (
 	map[string][]byte, error) {
 	files := map[string][]byte{}
@@ -113,10 +114,10 @@ func (k *Keeper) secure(ctx context.Context, conn *pgx.Conn, p primary, control 
 		switch {
 		case !outside:
 			text, err := p.readFile(ctx, filepath.Join(p.dataDir, file))
-			if err != nil { // the backup has brought it along
+			if err != nil { // the base backup contains it
 				continue
 			}
-			if strings.Contains(file, "/") { // the server's OS user could have made a link of the folder
+			if strings.Contains(file, "/") { // the server's OS user could have replaced the directory with a symlink
 				settings[name] = "foreshadow_" + name
 			}
 			files[settings[name]] = text
@@ -132,11 +133,11 @@ func (k *Keeper) secure(ctx context.Context, conn *pgx.Conn, p primary, control 
 	return files, nil
 }
 
-// usual are the files in the data directory that count where no setting names others.
+// usual holds PostgreSQL's default file names.
 var usual = map[string]string{"ssl_cert_file": "server.crt", "ssl_key_file": "server.key"}
 
-// readFile reads a file of a primary on this host with the rights of its OS user, to whom its data directory belongs.
-// Whoever may change its settings, or make links there, must not have root read for him.
+// readFile reads a file of a local primary as the OS user that owns its data directory. Reading as root would expose
+// any file to a user who can change the primary's settings or create symlinks there.
 func (p *primary) readFile(ctx context.Context, path string) ([]byte, error) {
 	if !p.here {
 		return nil, fs.ErrNotExist

@@ -17,10 +17,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// need is something that a database uses of its host: an extension, a locale, or a collation of its own making.
+// need is a dependency of a database on its host: an extension, a locale or a user-defined collation.
 type need struct{ kind, name string }
 
-// versions has those of needs. What a host does not have is missing, or has an empty version.
+// versions maps dependencies to their versions. A dependency that a host lacks is absent or has an empty version.
 type versions map[need]string
 
 //go:embed used.sql
@@ -47,9 +47,9 @@ func readVersions(ctx context.Context, conn *pgx.Conn, sql string) (versions, er
 	return all, err
 }
 
-// checkHost refuses a successor that this host's binaries, locales or extensions could not run. It asks them in a small
-// server of its own, before anything is copied: text that another version of a collation orders differently would be
-// missed in indexes, silently. The plan gets what else the host lacks.
+// checkHost returns an error if this host's binaries, locales or extensions cannot run the successor. It queries a
+// small temporary server before anything is copied. A different collation version would make indexes miss rows
+// silently. Less serious differences are added to the plan.
 func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, settings map[string]string, c *Config) error {
 	var cpu, layout, ownCPU, ownLayout string
 	if err := conn.QueryRow(ctx, layoutSQL).Scan(&cpu, &layout); err != nil {
@@ -80,7 +80,7 @@ func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, setti
 			WithDetail("The primary runs on %s (%s), this host on %s (%s).", cpu, layout, ownCPU, ownLayout).
 			WithHint("Use a host with the same architecture and PostgreSQL built alike.")
 	}
-	if _, err := own.Exec(ctx, "SELECT pg_import_system_collations('pg_catalog')"); err != nil { // new since initdb
+	if _, err := own.Exec(ctx, "SELECT pg_import_system_collations('pg_catalog')"); err != nil { // locales installed since initdb
 		return err
 	}
 	has, err := readVersions(ctx, own, hostSQL)
@@ -102,7 +102,7 @@ func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, setti
 	return err
 }
 
-// checkHugePages refuses a successor that would not start, as the host has no huge pages left for what the primary insists on.
+// checkHugePages returns an error if the primary requires huge pages and this host has too few for the successor.
 func (k *Keeper) checkHugePages(ctx context.Context, p primary, buffers string) error {
 	if p.hugePages != "on" {
 		return nil
@@ -131,7 +131,7 @@ func (k *Keeper) probe(ctx context.Context, p primary, settings map[string]strin
 	}
 	if major != p.major {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "the primary runs PostgreSQL %d, but this host has %d", p.major, major).
-			WithHint("Install PostgreSQL %d on this host and name its folder in server.pg-bin.", p.major)
+			WithHint("Install PostgreSQL %d on this host and set server.pg-bin to its directory.", p.major)
 	}
 	dir, err := os.MkdirTemp(k.opts.Dir, probePrefix)
 	if err != nil {
@@ -153,9 +153,9 @@ func (k *Keeper) probe(ctx context.Context, p primary, settings map[string]strin
 
 const probePrefix = "probe-"
 
-// findBackup refuses a host without the program that copies the primary: one of the same major or a newer one.
+// findBackup returns an error unless pg_basebackup of the same or a newer major version is installed.
 func findBackup(ctx context.Context, server *postgres.Server) error {
-	said, _ := server.Command(ctx, "pg_basebackup", "--version").Output() // nothing, where it is not installed
+	said, _ := server.Command(ctx, "pg_basebackup", "--version").Output() // empty if it is not installed
 	_, version, _ := strings.Cut(string(said), "(PostgreSQL) ")
 	major := 0
 	_, _ = fmt.Sscan(version, &major) // also 18beta1
@@ -166,14 +166,13 @@ func findBackup(ctx context.Context, server *postgres.Server) error {
 	return nil
 }
 
-// sorted gives the needs in a fixed order.
 func (v versions) sorted() []need {
 	return slices.SortedFunc(maps.Keys(v), func(a, b need) int {
 		return cmp.Or(strings.Compare(a.kind, b.kind), strings.Compare(a.name, b.name))
 	})
 }
 
-// lack returns an error for the first need that a host does not have, or has in another version.
+// lack returns an error for the first dependency that the host lacks or has in another version.
 func (v versions) lack(used versions) error {
 	for _, n := range used.sorted() {
 		is, there := v[n]
@@ -194,7 +193,7 @@ func (v versions) lack(used versions) error {
 	return nil
 }
 
-// findLibraries refuses a server that would not start for want of a library to preload.
+// findLibraries returns an error if a library to preload is not installed.
 func findLibraries(ctx context.Context, own *pgx.Conn, preload string) error {
 	var dir string
 	if err := own.QueryRow(ctx, "SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'").Scan(&dir); err != nil {
@@ -213,7 +212,7 @@ func findLibraries(ctx context.Context, own *pgx.Conn, preload string) error {
 	return nil
 }
 
-// libraries splits a value such as shared_preload_libraries.
+// libraries splits a list such as shared_preload_libraries.
 func libraries(list string) []string {
 	var out []string
 	for name := range strings.SplitSeq(list, ",") {

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// equip plans memory, processors and connections: at least the primary's, and more as its data grow.
+// equip plans memory, CPUs and connections: at least the primary's values, and more as the data grows.
 func (k *Keeper) equip(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w wanted,
 	then []forecast.PredictedState) error {
 	memory, _, err := machine.Memory("/")
@@ -31,7 +31,7 @@ func (k *Keeper) equip(ctx context.Context, conn *pgx.Conn, c *Config, p primary
 	}
 	if buffers > memory.Available() {
 		return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for successor %q", c.Name).
-			WithDetail("Its shared_buffers would have %s; %s are available on this host.", pretty(buffers), pretty(memory.Available())).
+			WithDetail("The successor's shared_buffers would be %s; %s are available on this host.", pretty(buffers), pretty(memory.Available())).
 			WithHint("Give a smaller memory, or lower shared_buffers on the primary.")
 	}
 	if m.Settings, err = atLeast(ctx, conn); err != nil {
@@ -56,7 +56,7 @@ func (k *Keeper) equip(ctx context.Context, conn *pgx.Conn, c *Config, p primary
 	return k.checkHugePages(ctx, p, m.Settings["shared_buffers"])
 }
 
-// note says what approvers should know.
+// note adds notes for the approvers to the plan.
 func (k *Keeper) note(c *Config, p primary, database string) {
 	add := func(is bool, text string) {
 		if is {
@@ -74,7 +74,7 @@ func (k *Keeper) note(c *Config, p primary, database string) {
 	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
 }
 
-// atLeast has the primary's values of the settings that a hot standby must not have lower.
+// atLeast reads the settings that a hot standby must not set lower than the primary.
 func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
 	rows, err := conn.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name = ANY ($1)", needed)
 	if err != nil {

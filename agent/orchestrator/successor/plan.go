@@ -180,7 +180,7 @@ func (k *Keeper) size(ctx context.Context, c *Config, p primary, w wanted) (then
 	if c.Size.Needed > c.Size.Free {
 		return nil, sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
 			WithDetail("It needs %s by its horizon; %s are free in %s.", pretty(c.Size.Needed), pretty(c.Size.Free), k.opts.Dir).
-			WithHint("Name a folder on a larger disk in successor.dir.")
+			WithHint("Set successor.dir to a directory on a larger disk.")
 	}
 	return then, nil
 }
