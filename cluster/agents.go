@@ -11,24 +11,23 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// How an agent stands in the cluster.
+// Membership states of an agent.
 const (
 	Voting  = "voting"
-	Joining = "joining" // it is expected, or copies the history
+	Joining = "joining" // not yet connected, or still copying the log
 	Leaving = "leaving"
 )
 
-// ClusterMember is a row of foreshadow.cluster_members. Reached is false when the agent did not say how far it has
-// applied.
+// ClusterMember is a row of foreshadow.cluster_members. Reached is false if the agent did not answer.
 type ClusterMember struct {
 	raftnode.Member
 	AppliedIndex uint64
 	Reached      bool
 	Standing     string
-	Version      int // of its state machine
+	Version      int // state machine version
 }
 
-// ClusterMembers gives the agents and asks each how far it has applied, for half a second at most.
+// ClusterMembers lists the agents and asks each for its applied index, with a timeout of 500 ms.
 func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
 	answers := n.link.askAll(ctx, question{Ask: askIndex}, 500*time.Millisecond)
 	decided := look(n.fsm, (*state.State).Agents)
@@ -47,7 +46,6 @@ func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
 	return out, nil
 }
 
-// member finds an agent of the cluster.
 func (l *link) member(id string) (raftnode.Member, bool) {
 	members := l.raft.Members()
 	i := slices.IndexFunc(members, func(m raftnode.Member) bool { return m.ID == id })
@@ -57,7 +55,7 @@ func (l *link) member(id string) (raftnode.Member, bool) {
 	return members[i], true
 }
 
-// others gives the agents to ask: those of the cluster or, as long as this one knows of none, those of its settings.
+// others returns the other cluster members or, if none are known yet, the other configured peers.
 func (l *link) others() (ids []string) {
 	for _, m := range l.raft.Members() {
 		ids = append(ids, m.ID)
@@ -70,7 +68,7 @@ func (l *link) others() (ids []string) {
 	return slices.DeleteFunc(ids, func(id string) bool { return id == l.id })
 }
 
-// checkAgents refuses a request about agents that could not be carried out.
+// checkAgents rejects a membership request that could not be executed.
 func (n *Node) checkAgents(p state.Propose) error {
 	id := p.Args[state.ArgAgent]
 	m, in := n.link.member(id)
@@ -81,10 +79,10 @@ func (n *Node) checkAgents(p state.Propose) error {
 		return sqlerr.New(sqlerr.DuplicateObject, "agent %q is in the cluster already", id)
 	case p.Kind == state.AddAgent && !raftnode.ValidName(id):
 		return sqlerr.New(sqlerr.InvalidName, "%q is not the name of an agent", id).
-			WithHint("It has letters, digits, dots, dashes and underscores.")
+			WithHint("Use only letters, digits, dots, dashes and underscores.")
 	case p.Kind == state.AddAgent && n.opts.TLS == nil:
-		return sqlerr.New(sqlerr.ObjectNotInState, "this agent cannot talk to others").
-			WithHint("Give it certificates and name the agents in cluster.peers; foreshadow init makes both.")
+		return sqlerr.New(sqlerr.ObjectNotInState, "this agent is not configured to connect to other agents").
+			WithHint("Configure certificates and list the agents in cluster.peers; foreshadow init does both.")
 	case p.Kind != state.AddAgent && !in:
 		return sqlerr.New(sqlerr.UndefinedObject, "agent %q is not in the cluster", id).
 			WithHint("foreshadow.cluster_members lists the agents.")
@@ -94,7 +92,6 @@ func (n *Node) checkAgents(p state.Propose) error {
 	return nil
 }
 
-// voters counts the agents that vote.
 func (l *link) voters() (n int) {
 	for _, m := range l.raft.Members() {
 		if m.Voter {
@@ -104,7 +101,7 @@ func (l *link) voters() (n int) {
 	return n
 }
 
-// keepAgents brings the agents of the cluster to what was decided, while this agent leads, until ctx ends.
+// keepAgents applies approved membership changes while this agent is the leader, until ctx ends.
 func (l *link) keepAgents(ctx context.Context) {
 	said := ""
 	every(ctx, 250*time.Millisecond, func() {
@@ -116,14 +113,14 @@ func (l *link) keepAgents(ctx context.Context) {
 			problem = err.Error()
 		}
 		if problem != "" && problem != said && ctx.Err() == nil {
-			l.log.Info("a change of the agents has to wait", "error", problem)
+			l.log.Info("a membership change is postponed", "error", problem)
 		}
 		said = problem
 	})
 }
 
-// placeAgents carries out what both accounts have decided about agents, as far as it can be done now. One that votes
-// alone also takes in those that its settings name: its operator decides alone anyway.
+// placeAgents applies the approved membership changes that are possible now. A sole voter also adds its configured
+// peers without approval, because its operator already controls the whole cluster.
 func (l *link) placeAgents(ctx context.Context) error {
 	decided := look(l.fsm, (*state.State).Agents)
 	var errs []error
@@ -144,21 +141,21 @@ func (l *link) placeAgents(ctx context.Context) error {
 		if in || slices.ContainsFunc(decided, func(a state.Agent) bool { return a.ID == p.ID }) {
 			continue
 		}
-		l.log.Info("an agent of the settings joins the cluster", "agent", p.ID)
+		l.log.Info("adding a configured peer to the cluster", "agent", p.ID)
 		errs = append(errs, l.raft.Place(ctx, raftnode.Peer{ID: p.ID}))
 	}
 	return errors.Join(errs...)
 }
 
-// drop takes an agent out, if the others can go on without it: a majority of them must answer.
+// drop removes an agent, provided that a majority of the remaining voters answers.
 func (l *link) drop(ctx context.Context, id string) error {
 	if !l.most(l.askAll(ctx, question{Ask: askIndex}, 500*time.Millisecond), id) {
-		return sqlerr.New(sqlerr.ObjectNotInState, "without agent %q too few of the others answer", id)
+		return sqlerr.New(sqlerr.ObjectNotInState, "cannot drop agent %q: too few of the other agents are reachable", id)
 	}
 	return l.raft.Drop(ctx, id)
 }
 
-// most says whether most of the agents that vote have answered, if one of them did not count.
+// most reports whether a majority of the voters has answered, not counting the agent named by without.
 func (l *link) most(answers map[string]answer, without string) bool {
 	voters, there := 0, 0
 	for _, m := range l.raft.Members() {

@@ -11,11 +11,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// auditPatience is how long VERIFY AUDIT waits for the other agents.
 const auditPatience = 10 * time.Second
 
-// VerifyAudit recomputes the audit chain and every request's hash, those of the archive too, and asks each other agent
-// for its hash at the same place. The others do not read their archives for it.
+// VerifyAudit recomputes the audit chain and all request hashes, including the archive, and compares the chain with
+// each other agent's hash at the same entry. The other agents do not verify their archives.
 func (n *Node) VerifyAudit(ctx context.Context) (state.AuditReport, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return state.AuditReport{}, err
@@ -59,7 +58,7 @@ func (n *Node) VerifyAudit(ctx context.Context) (state.AuditReport, error) {
 	return r, nil
 }
 
-// sameHistory says whether another agent's last entry is this agent's entry of that number.
+// sameHistory reports whether another agent's audit hash matches the local entry with the same number.
 func (n *Node) sameHistory(s *state.State, a answer) bool {
 	if a.Seq == 0 {
 		return a.Hash == ""
@@ -71,8 +70,8 @@ func (n *Node) sameHistory(s *state.State, a answer) bool {
 	return hash == a.Hash && hash != ""
 }
 
-// auditAt gives this agent's hash at an entry, or at its last one when it has fewer. The hashes of what is in the state
-// are recomputed.
+// auditAt returns the hash of audit entry seq, or of the last entry if the log is shorter. It first verifies the
+// entries that are not archived.
 func (l *link) auditAt(seq uint64) answer {
 	s := look(l.fsm, (*state.State).Copy)
 	v := s.Verify()

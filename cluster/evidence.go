@@ -9,10 +9,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Snapshots gives the requests that made the snapshots which are held, on every agent.
+// Snapshots returns the requests that created the retained snapshots of all agents.
 func (v views) Snapshots() []state.Request { return look(v.fsm, (*state.State).Snapshots) }
 
-// All gives every request, by number, and the whole audit log, from the archive too.
+// All returns all requests in ID order and the complete audit log, including the archive.
 func (v views) All(ctx context.Context) (requests []state.Request, log []state.AuditEntry, err error) {
 	s := look(v.fsm, (*state.State).Copy)
 	var pages []*state.Page
@@ -34,7 +34,7 @@ func (v views) All(ctx context.Context) (requests []state.Request, log []state.A
 // AuditEntries is the number of the last audit entry.
 func (v views) AuditEntries() uint64 { return look(v.fsm, (*state.State).Entries) }
 
-// AuditAfter gives audit entries that follow a number, some at a time.
+// AuditAfter returns the next batch of audit entries after seq.
 func (v views) AuditAfter(seq uint64) (next []state.AuditEntry, err error) {
 	archived := false
 	v.fsm.read(func(s *state.State) {
@@ -48,8 +48,8 @@ func (v views) AuditAfter(seq uint64) (next []state.AuditEntry, err error) {
 	return next, nil
 }
 
-// Attest enters the manifest of an export in the audit log and gives the log up to that entry, which is its last. log is
-// what All gave before, so that the archive is not read again.
+// Attest records an export's manifest in the audit log and returns the log up to and including that entry. Pass an
+// earlier result of All as log, so that the archive is not read again.
 func (n *Node) Attest(ctx context.Context, c state.Attest, log []state.AuditEntry) ([]state.AuditEntry, error) {
 	c.Agent = n.id
 	if _, err := n.link.submit(ctx, &c); err != nil {

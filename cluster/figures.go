@@ -6,21 +6,21 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Figures is what monitoring wants to know of an agent's part of the cluster.
+// Figures holds the cluster metrics of one agent.
 type Figures struct {
-	Open         int       // requests that wait for approvals or for their agent
-	Oldest       time.Time // when the first of them was proposed; zero if there is none
+	Open         int       // requests waiting for approval or execution
+	Oldest       time.Time // proposal time of the oldest open request, or zero
 	Archived     uint64    // decided requests in the archive
-	ArchiveWhole bool      // this agent has all of it
-	DiskFull     bool      // so that this agent can decide nothing
+	ArchiveWhole bool      // this agent has every archive page
+	DiskFull     bool      // this agent cannot commit decisions
 
 	Leading bool
-	Term    uint64        // which rises with each election
-	Silence time.Duration // since the leader was last heard of; 0 on the leader itself
-	Agents  int           // of the cluster, that vote
+	Term    uint64        // Raft term
+	Silence time.Duration // since the last contact with the leader; 0 on the leader
+	Agents  int           // number of voters
 }
 
-// Figures gives them as they are now.
+// Figures returns the current metrics.
 func (n *Node) Figures() (f Figures) {
 	var old state.Mark
 	var oldest state.Millis

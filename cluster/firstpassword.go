@@ -12,11 +12,12 @@ import (
 	"foreshadow/pgwire/auth"
 )
 
-// firstPassword gives the half of a first password that an approver is told, and the verifier of the whole if it is his
-// account's to bring. The half of the account that the member belongs to is drawn here and kept nowhere. The other one
-// follows from the request's nonce, which no user sees, so that the verifier of both together can be made whoever
-// approves first. Nobody but the member learns both halves, unless he is given the other's; and who has the first half
-// could at most pass for somebody of his own account.
+// firstPassword returns the half of an initial password that the approver may see. If the approver is in the new
+// member's account, it also returns the verifier of the whole password.
+//
+// The first half goes to the member's own account; it is generated here and never stored. The second half is derived
+// from the request's nonce, which no user sees, so the verifier can be computed in either order of approval. Each
+// approver sees only one half. An approver who obtained both could impersonate only a member of their own account.
 func (n *Node) firstPassword(r *state.Request, by string) (half, verifier string) {
 	second := "-" + secondHalf(r)
 	if m, _ := n.Member(by); m.Account != r.Args[state.ArgAccount] {
@@ -26,7 +27,7 @@ func (n *Node) firstPassword(r *state.Request, by string) (half, verifier string
 	return first, auth.Verifier(first + second)
 }
 
-// halfSize is how many characters of five bits a half has.
+// halfSize is the length of each half in base32 characters.
 const halfSize = 12
 
 func secondHalf(r *state.Request) string {
@@ -35,7 +36,7 @@ func secondHalf(r *state.Request) string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(h.Sum(nil))[:halfSize])
 }
 
-// SetUp says whether the cluster has had its Bootstrap, as the leader knows it.
+// SetUp reports whether the cluster has been bootstrapped, according to the leader.
 func (n *Node) SetUp(ctx context.Context) (bool, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return false, err

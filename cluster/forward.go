@@ -15,26 +15,25 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// What one agent asks another.
+// RPCs between agents.
 const (
-	askApply = "apply" // commit this command; the leader only
-	askRead  = "read"  // an index that holds everything committed until now; the leader only
-	askIndex = "index" // how far have you applied
-	askAudit = "audit" // the hash of your audit entry number Seq
-	askPage  = "page"  // your page number Seq of the archive, from Offset on
+	askApply = "apply" // commit a command (leader only)
+	askRead  = "read"  // return a read index (leader only)
+	askIndex = "index" // return the applied index and status
+	askAudit = "audit" // return the hash of audit entry Seq
+	askPage  = "page"  // return archive page Seq, starting at Offset
 )
 
-// question is a message to another agent.
 type question struct {
 	Ask   string `json:"ask"`
 	Entry []byte `json:"entry,omitempty"`
 	Seq   uint64 `json:"seq,omitempty"`
 
 	Offset int  `json:"offset,omitempty"`
-	Relay  bool `json:"relay,omitempty"` // who asks cannot reach the leader: ask it yourself
+	Relay  bool `json:"relay,omitempty"` // the sender cannot reach the leader; forward the request
 }
 
-// answer is what comes back. Problem is one of the words below; Text goes with problemBad.
+// answer is the reply to an RPC. Problem is one of the constants below; Text explains problemBad.
 type answer struct {
 	Index   uint64        `json:"index,omitempty"`
 	Outcome state.Outcome `json:"outcome"`
@@ -42,55 +41,54 @@ type answer struct {
 	Hash    string        `json:"hash,omitempty"`
 	Problem string        `json:"problem,omitempty"`
 	Text    string        `json:"text,omitempty"`
-	Piece   []byte        `json:"piece,omitempty"` // of a page
+	Piece   []byte        `json:"piece,omitempty"` // part of an archive page
 
-	// What agents of release 1 do not say.
-	Version int          `json:"version,omitempty"` // of the state machine
+	// Agents of release 1 do not send the following fields.
+	Version int          `json:"version,omitempty"` // state machine version
 	Clock   state.Millis `json:"clock,omitempty"`
 	Leader  string       `json:"leader,omitempty"`
-	Joining bool         `json:"joining,omitempty"` // it casts no vote yet
+	Joining bool         `json:"joining,omitempty"` // the responder does not vote yet
 
-	Place    string `json:"place,omitempty"`    // where the cluster has the agent that asks
-	Stranger bool   `json:"stranger,omitempty"` // the cluster does not have it
+	Place    string `json:"place,omitempty"`    // the sender's registered address
+	Stranger bool   `json:"stranger,omitempty"` // the sender is not a member
 }
 
-// Problems of an answer.
 const (
-	problemNotLeader = "not_leader" // nothing was done
-	problemUnknown   = "unknown"    // it may have been done
-	problemFull      = "full"       // nothing was done: the leader's disk is full
-	problemBad       = "bad"        // nothing was done and nothing will be
+	problemNotLeader = "not_leader" // not applied
+	problemUnknown   = "unknown"    // possibly applied
+	problemFull      = "full"       // not applied: the leader's disk is full
+	problemBad       = "bad"        // not applied; do not retry
 )
 
-// errBad is a command that no leader will ever take.
+// errBad marks a command that must not be retried.
 var errBad = errors.New("the command was refused")
 
-// attempt bounds one try to reach the leader, so that one that hangs is not waited for when another has taken over.
+// attempt is the timeout of one call to the leader, so that a hung leader does not delay a retry with its successor.
 const attempt = 5 * time.Second
 
-// patience is how long an answer of the leader is waited for when the asking context has no deadline.
+// patience is the total time to wait for the leader when the context has no deadline.
 const patience = 10 * time.Second
 
-// caller is a command that only one agent may send.
+// caller is implemented by commands that only one specific agent may send.
 type caller interface{ Caller() string }
 
-// link takes questions to the agent that leads, wherever it is, and answers those of the other agents.
+// link forwards RPCs to the current leader and serves the RPCs of other agents.
 type link struct {
-	id     string // this agent's
+	id     string
 	peers  []raftnode.Peer
 	clock  func() time.Time
 	log    *slog.Logger
 	fsm    *replica
 	raft   *raftnode.Node
-	opened chan struct{} // closed when raft is set: peers may ask before New has returned
+	opened chan struct{} // closed once raft is set; RPCs can arrive before New returns
 
-	version int // of this agent's state machine
+	version int // state machine version
 	pace    pace
-	strays  atomic.Bool // this agent's clock is wrong
+	strays  atomic.Bool // the local clock disagrees with the other agents
 }
 
-// submit commits a command wherever the leader is, once, however often it has to be sent: all tries carry one operation
-// id. When it returns, this agent has applied it. A refusal of the state machine comes back as *sqlerr.Error.
+// submit commits a command through the leader and waits until this agent has applied it. All retries carry the same
+// operation ID, so the command is applied once. A refusal is returned as *sqlerr.Error.
 func (l *link) submit(ctx context.Context, c state.Command) (state.Outcome, error) {
 	if err := l.understood(ctx, c); err != nil {
 		return state.Outcome{}, err
@@ -112,8 +110,8 @@ func (l *link) barrier(ctx context.Context) error {
 	return err
 }
 
-// askLeader asks whoever leads, again and again until ctx ends, and waits until this agent has applied what the answer
-// stands on.
+// askLeader retries an RPC to the leader until it succeeds or ctx ends, and then waits until this agent has applied the
+// index in the reply.
 func (l *link) askLeader(ctx context.Context, q question) (answer, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -141,12 +139,12 @@ func (l *link) askLeader(ctx context.Context, q question) (answer, error) {
 		case errors.Is(err, raftnode.ErrUnknown):
 			unknown = true
 		}
-		l.log.Debug("a question to the leader is asked again", "ask", q.Ask, "error", err)
+		l.log.Debug("retrying a request to the leader", "ask", q.Ask, "error", err)
 		select {
 		case <-change:
 		case <-time.After(pause):
 		case <-ctx.Done():
-			if full && !unknown { // nor did another agent take over
+			if full && !unknown { // no other agent took over
 				return a, errFull
 			}
 			return a, l.noAnswer(ctx, unknown && q.Ask == askApply)
@@ -154,25 +152,23 @@ func (l *link) askLeader(ctx context.Context, q question) (answer, error) {
 	}
 }
 
-// errFull is the error while no agent with space on its disk leads.
-var errFull = sqlerr.New(sqlerr.DiskFull, "nothing can be decided: the disk of the agent that leads is full").
-	WithHint("Free space below its data-dir. Reading goes on meanwhile.")
+var errFull = sqlerr.New(sqlerr.DiskFull, "nothing can be decided: the leader's disk is full").
+	WithHint("Free space in that agent's data-dir. Queries are not affected.")
 
-// behind is the error when the leader has answered, and this agent did not get as far in time.
+// behind returns the error for a reply whose index this agent did not apply in time.
 func (l *link) behind(ctx context.Context, q question) error {
 	switch {
 	case q.Ask == askRead:
 		return l.noAnswer(ctx, false)
 	case l.raft.Full():
-		return sqlerr.New(sqlerr.TransactionUnknown, "the decision was made, but this agent cannot follow it: its disk is full").
-			WithHint("Free space below its data-dir, and do not repeat the statement.")
+		return sqlerr.New(sqlerr.TransactionUnknown, "the decision was made, but this agent cannot apply it: its disk is full").
+			WithHint("Free space in its data-dir, and do not repeat the statement.")
 	}
 	return sqlerr.New(sqlerr.TransactionUnknown, "the decision was made, but this agent has not received it in time").
 		WithHint("Look at foreshadow.requests, and do not repeat the statement.")
 }
 
-// noAnswer is the error of a wait that ended: cancelled by the user, or no leader; and whether the command may still
-// take effect.
+// noAnswer returns the error for a canceled or timed-out RPC. If unknown is set, the command may still take effect.
 func (l *link) noAnswer(ctx context.Context, unknown bool) error {
 	if errors.Is(ctx.Err(), context.Canceled) && !unknown {
 		return sqlerr.From(ctx.Err())
@@ -185,7 +181,7 @@ func (l *link) noAnswer(ctx context.Context, unknown bool) error {
 	return l.unreached()
 }
 
-// askOnce asks the leader this agent knows of, itself perhaps.
+// askOnce sends one RPC to the known leader, which may be this agent.
 func (l *link) askOnce(ctx context.Context, q question) (answer, error) {
 	var a answer
 	leader := l.raft.Leader()
@@ -218,7 +214,7 @@ func (l *link) askOnce(ctx context.Context, q question) (answer, error) {
 	return a, fmt.Errorf("%w: %s", errBad, a.Text)
 }
 
-// detour asks the leader through another agent. This one hears the leader, and so learns of what it decides.
+// detour reaches the leader through another agent. This agent still receives the leader's log entries.
 func (l *link) detour(ctx context.Context, leader string, q question) (answer, error) {
 	q.Relay = true
 	for _, id := range l.others() {
@@ -233,8 +229,8 @@ func (l *link) detour(ctx context.Context, leader string, q question) (answer, e
 	return answer{}, raftnode.ErrNotLeader
 }
 
-// relay asks the leader for another agent. What only that agent itself may say is not passed on: the leader could not
-// tell who says it.
+// relay forwards another agent's RPC to the leader. Commands that are tied to their sender are not forwarded, because
+// the leader could not authenticate the sender.
 func (l *link) relay(ctx context.Context, q question) answer {
 	leader := l.raft.Leader()
 	if e, err := state.Decode(q.Entry); q.Ask == askApply && err == nil {
@@ -271,7 +267,7 @@ func (l *link) ask(ctx context.Context, id string, q question) (answer, error) {
 	return a, nil
 }
 
-// answer serves another agent.
+// answer decodes and serves an RPC from another agent.
 func (l *link) answer(ctx context.Context, from string, b []byte) []byte {
 	var q question
 	a := answer{Problem: problemBad, Text: "the question cannot be read"}
@@ -290,12 +286,12 @@ func (l *link) answer(ctx context.Context, from string, b []byte) []byte {
 	return out
 }
 
-// lead answers a question on this agent.
+// lead executes an RPC locally.
 func (l *link) lead(ctx context.Context, from string, q question) answer {
 	m, in := l.member(from)
 	switch {
 	case in || from == l.id || q.Ask == askIndex:
-	case !l.raft.Leading(): // an agent that has just lost its disk knows nobody
+	case !l.raft.Leading(): // an agent that has just lost its disk knows no members
 		return answer{Problem: problemNotLeader}
 	default:
 		return answer{Problem: problemBad, Text: fmt.Sprintf("agent %q is not in the cluster", from)}
@@ -334,7 +330,6 @@ func (l *link) lead(ctx context.Context, from string, q question) answer {
 	return answer{Problem: problemBad, Text: "unknown question " + q.Ask}
 }
 
-// problemOf names an error of raftnode for an answer.
 func problemOf(err error) string {
 	switch {
 	case err == nil:
@@ -347,8 +342,8 @@ func problemOf(err error) string {
 	return problemUnknown
 }
 
-// commit stamps a command with the time and commits it, if this agent leads. A replicated time that is far behind,
-// because nothing was written for long, is first brought up in the steps that the state machine allows.
+// commit timestamps a command and commits it, if this agent is the leader. After a long idle period it first advances
+// the replicated clock in steps of at most state.MaxJump.
 func (l *link) commit(ctx context.Context, e state.Envelope) (state.Result, uint64, error) {
 	if !l.raft.Leading() {
 		return state.Result{}, 0, raftnode.ErrNotLeader
@@ -381,14 +376,14 @@ func (l *link) write(ctx context.Context, e state.Envelope) (state.Result, uint6
 	return res.(state.Result), index, nil
 }
 
-// keepTime writes the leader's time into the log when something is due by it, until ctx ends.
+// keepTime commits a Tick whenever an expiry is due and this agent is the leader, until ctx ends.
 func (l *link) keepTime(ctx context.Context) {
 	due := func(now state.Millis) bool { return look(l.fsm, func(s *state.State) bool { return s.Due(now) }) }
 	every(ctx, 250*time.Millisecond, func() {
 		if !l.raft.Leading() || !due(l.now()) {
 			return
 		}
-		if now, err := l.stamp(ctx); err != nil || !due(now) { // by the others' clocks too
+		if now, err := l.stamp(ctx); err != nil || !due(now) { // confirm with the other agents' clocks
 			return
 		}
 		if _, _, err := l.commit(ctx, state.Envelope{Command: &state.Tick{}}); err != nil && ctx.Err() == nil {
@@ -397,7 +392,7 @@ func (l *link) keepTime(ctx context.Context) {
 	})
 }
 
-// askAll asks every agent at once, this one included, and gives the answers that came within a time.
+// askAll sends an RPC to all agents in parallel, including this one, and returns the replies that arrive in time.
 func (l *link) askAll(ctx context.Context, q question, within time.Duration) map[string]answer {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -417,7 +412,6 @@ func (l *link) askAll(ctx context.Context, q question, within time.Duration) map
 	return out
 }
 
-// refused turns a refusal into the error the user sees; nil stays nil.
 func refused(r *state.Refusal) error {
 	if r == nil {
 		return nil

@@ -7,13 +7,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Each decision names the login that makes it, which pgwire has authenticated. Its account and person are looked up in
-// the replicated state, never taken from the session. "" is the operator of this agent (its own settings and commands),
-// which may decide nothing.
+// Each decision names its login, which pgwire has authenticated. The login's account and person come from the
+// replicated state, never from the session. The empty login is this agent's operator (settings and command line), who
+// cannot make decisions.
 
-// Propose opens a request. Nothing else happens until one member of each account has approved its hash. The plan comes
-// with the versions that it was computed from (see Versions): if they have changed, the proposal is refused. An empty
-// target agent is this one.
+// Propose opens a request, which runs only after one member of each account has approved its hash. The proposal is
+// refused if the versions that its plan was computed from (see Versions) have changed. An empty target agent means this
+// agent.
 func (n *Node) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	if !p.Kind.Known() {
 		return state.Request{}, sqlerr.New(sqlerr.FeatureNotSupported, "%s is not a governed statement", p.Kind)
@@ -37,7 +37,7 @@ func (n *Node) Propose(ctx context.Context, p state.Propose) (state.Request, err
 	return n.Request(out.Request)
 }
 
-// decide submits a decision about a request and gives the request as it stands then.
+// decide submits a decision and returns the updated request.
 func (n *Node) decide(ctx context.Context, id uint64, c state.Command) (state.Request, error) {
 	if _, err := n.link.submit(ctx, c); err != nil {
 		return state.Request{}, err
@@ -45,8 +45,8 @@ func (n *Node) decide(ctx context.Context, id uint64, c state.Command) (state.Re
 	return n.Request(id)
 }
 
-// Approve gives the approval of the caller's account, on the hash the caller was shown. The second one, of the other
-// account and another person, lets the target agent begin.
+// Approve records the approval of the caller's account for the hash that the caller was shown. The target agent starts
+// after a second approval by a different person in the other account.
 func (n *Node) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
 	if hash == "" {
 		return state.Request{}, sqlerr.New(sqlerr.ObjectNotInState, "an approval needs the hash of the request").
@@ -55,17 +55,17 @@ func (n *Node) Approve(ctx context.Context, by string, id uint64, hash string) (
 	return n.approve(ctx, state.Approve{By: by, ID: id, Hash: hash}, nil)
 }
 
-// ApproveSigned is Approve with a signature of what ToSign gives.
+// ApproveSigned is Approve with a signature of the text returned by ToSign.
 func (n *Node) ApproveSigned(
 	ctx context.Context, by string, id uint64, hash, signature string,
 ) (state.Request, error) {
 	return n.approve(ctx, state.Approve{By: by, ID: id, Hash: hash}, &signature)
 }
 
-// approve submits an approval. One that gives a member a first password tells the caller one half of it.
+// approve submits an approval. If the request creates an initial password, the result contains one half of it.
 func (n *Node) approve(ctx context.Context, a state.Approve, signature *string) (state.Request, error) {
 	r, err := n.Request(a.ID)
-	if err != nil { // it may be too new for this agent
+	if err != nil { // this agent may not have applied it yet
 		r, err = n.Show(ctx, a.ID)
 	}
 	if err != nil {
@@ -91,8 +91,8 @@ func (n *Node) approve(ctx context.Context, a state.Approve, signature *string) 
 	return r, err
 }
 
-// Reject ends a request; one member of either account is enough. If an instance is being built for it, the build is
-// stopped: the request fails as soon as nothing of it is left.
+// Reject ends a request; one member of either account is enough. A running instance build is stopped, and the request
+// fails once the build has been cleaned up.
 func (n *Node) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
 	r, err := n.decide(ctx, id, &state.Reject{By: by, ID: id, Reason: reason})
 	if sqlerr.Code(err) == sqlerr.ObjectNotInState && n.working(id) {
@@ -101,60 +101,56 @@ func (n *Node) Reject(ctx context.Context, by string, id uint64, reason string) 
 	return r, err
 }
 
-// working says whether an agent is at work on a request, as far as this one knows.
 func (n *Node) working(id uint64) bool {
 	r, err := n.Request(id)
 	return err == nil && (r.Phase == state.Executing || r.Phase == state.Indeterminate)
 }
 
-// Revoke takes the caller's own approval back, until the work has begun.
+// Revoke withdraws the caller's approval, unless execution has begun.
 func (n *Node) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
 	return n.decide(ctx, id, &state.Revoke{By: by, ID: id})
 }
 
-// Withdraw ends the caller's own request, until the work has begun. Work that was claimed runs to its end; to undo it
-// is a request of its own.
+// Withdraw ends the caller's own request, unless execution has begun. Undoing claimed work takes a new request.
 func (n *Node) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
 	return n.decide(ctx, id, &state.Withdraw{By: by, ID: id})
 }
 
-// Freeze stops every proposal, approval and claim on every agent; one member of either account is enough. Without a
-// majority of the agents nothing can be claimed anyway.
+// Freeze blocks all proposals, approvals and claims on every agent; one member of either account is enough. Like a
+// claim, it needs a majority of the agents.
 func (n *Node) Freeze(ctx context.Context, by, reason string) error {
 	_, err := n.link.submit(ctx, &state.Freeze{By: by, Reason: reason})
 	return err
 }
 
-// Deactivate forbids new predictive instances of a source of this agent at once; one member of either account is
-// enough.
+// Deactivate immediately forbids new predictive instances of one of this agent's sources; one member of either account
+// is enough.
 func (n *Node) Deactivate(ctx context.Context, by, source string) error {
 	_, err := n.link.submit(ctx, &state.Deactivate{By: by, Agent: n.id, Source: source})
 	return err
 }
 
-// PausePolicy stops a policy of this agent at once, and what it has approved but not begun; one member of either account
-// is enough.
+// PausePolicy immediately stops a policy of this agent, including requests that it has approved but not started; one
+// member of either account is enough.
 func (n *Node) PausePolicy(ctx context.Context, by, name, reason string) error {
 	_, err := n.link.submit(ctx, &state.PausePolicy{By: by, Agent: n.id, Name: name, Reason: reason})
 	return err
 }
 
-// ApproveByPolicy approves a request of this agent with the standing approval of a policy, which is named by the request
-// that made or last altered it. A refusal leaves the request to people.
+// ApproveByPolicy approves a request using a policy's standing approval. The policy is identified by the request that
+// created or last altered it. After a refusal, members can still approve the request.
 func (n *Node) ApproveByPolicy(ctx context.Context, id uint64, hash string, policy uint64) (state.Request, error) {
 	return n.decide(ctx, id, &state.ApproveByPolicy{Agent: n.id, ID: id, Hash: hash, Policy: policy})
 }
 
-// EndInstance records that an instance of this agent is gone without a request: its lifetime was over, or its data was
-// lost.
+// EndInstance records that an instance of this agent has expired or lost its data.
 func (n *Node) EndInstance(ctx context.Context, name, reason string) error {
 	_, err := n.link.submit(ctx, &state.EndInstance{Agent: n.id, Name: name, Reason: reason})
 	return err
 }
 
-// Bootstrap sets the cluster up, once in its life: with two accounts and at least one member of each, who must be
-// different people, and with reading logins, which have no account. It reports whether this call did: any agent may
-// call it at every start.
+// Bootstrap initializes the cluster with two accounts, their members (at least one each, and different people) and the
+// read-only logins. It reports whether this call did the initialization; any agent may call it at every start.
 func (n *Node) Bootstrap(ctx context.Context, c state.Bootstrap) (bool, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return false, err
@@ -170,8 +166,7 @@ func (n *Node) Bootstrap(ctx context.Context, c state.Bootstrap) (bool, error) {
 	return err == nil, err
 }
 
-// Show gives a request as it stands on the leader at the time of the call. Approvers must be shown a request by it, and
-// approve the hash it gave.
+// Show returns a request with a linearizable read. Approvers must be shown this result and approve its hash.
 func (n *Node) Show(ctx context.Context, id uint64) (state.Request, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return state.Request{}, err
@@ -179,8 +174,8 @@ func (n *Node) Show(ctx context.Context, id uint64) (state.Request, error) {
 	return n.Request(id)
 }
 
-// Verifier gives a login's SCRAM verifier, "" when there is no such login or it has none. It needs no leader, except to
-// say of a login that it is unknown while the agent has not read yet what was committed before its start.
+// Verifier returns a login's SCRAM verifier, or "" if the login or verifier does not exist. It needs a leader only for
+// an unknown login, and only until the agent has caught up after its start.
 func (n *Node) Verifier(ctx context.Context, login string) (string, error) {
 	if _, known := n.Member(login); !known && !n.current.Load() {
 		if err := n.link.barrier(ctx); err != nil {
@@ -191,20 +186,19 @@ func (n *Node) Verifier(ctx context.Context, login string) (string, error) {
 	return look(n.fsm, func(s *state.State) string { m, _ := s.Member(login); return m.Verifier }), nil
 }
 
-// SetVerifier changes a login's password verifier (PostgreSQL's text form). A login may change its own; the operator
-// that of a reading login, and the first one of a member.
+// SetVerifier changes a login's password verifier (in PostgreSQL's text form). A login may change its own. The operator
+// may set that of a read-only login, and a member's first verifier.
 func (n *Node) SetVerifier(ctx context.Context, by, login, verifier string) error {
 	_, err := n.link.submit(ctx, &state.SetVerifier{By: by, Login: login, Verifier: verifier})
 	return err
 }
 
-// SetReader adds or changes a reading login; an empty verifier keeps the one it has. One of a host is entered before
-// its first proposal.
+// SetReader adds or changes a read-only login; an empty verifier keeps the current one. A login that belongs to a host
+// is registered before its first proposal.
 func (n *Node) SetReader(ctx context.Context, m state.Member) error {
 	_, err := n.link.submit(ctx, &state.SetReader{Login: m.Login, Person: m.Person, Role: m.Role, Verifier: m.Verifier})
 	return err
 }
 
-// Leader is the id of the agent that leads as far as this one knows, or "". Health may show it; liveness must not
-// depend on it.
+// Leader returns the ID of the known leader, or "". Liveness checks must not depend on it.
 func (n *Node) Leader() string { return n.link.raft.Leader() }

@@ -10,25 +10,23 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// keeper keeps the replicated state small. While this agent leads, it has old decisions moved into the archive.
-// Whether it leads or not, it copies from the others what its own archive lacks.
+// keeper keeps the replicated state small. On the leader it archives old decisions. On every agent it copies missing
+// archive pages from the other agents.
 type keeper struct {
 	link  *link
 	pages *archive.Store
-	write time.Time // when the next command may be written
-	copy  time.Time // when the next page may be copied
-	saved uint64    // index of the last entry in the last snapshot written here
+	write time.Time // earliest time for the next command
+	copy  time.Time // earliest time for the next page copy
+	saved uint64    // last index covered by a local snapshot
 }
 
-// tryAgain is the pause after a command that was not accepted, perhaps because an agent does not know it yet, and after
-// a page that no agent had.
+// tryAgain is the delay after a rejected command (an older agent may not support it) or a failed page copy.
 const tryAgain = 2 * time.Second
 
-// snapshotEvery is how old a snapshot may be when something was decided since.
 const snapshotEvery = 10 * time.Minute
 
-// run works until ctx ends, and leaves a snapshot then. An agent that starts without a leader knows only what is in its
-// snapshot: without one nobody could log in, not even to read.
+// run works until ctx ends and then writes a snapshot. An agent that restarts without a leader has only its snapshot,
+// and needs it to authenticate even read-only logins.
 func (k *keeper) run(ctx context.Context) {
 	next := time.Now().Add(snapshotEvery)
 	defer k.snapshot()
@@ -36,7 +34,7 @@ func (k *keeper) run(ctx context.Context) {
 		if k.link.raft.Leading() && time.Now().After(k.write) {
 			if err := k.shrink(ctx); err != nil && ctx.Err() == nil {
 				k.write = time.Now().Add(tryAgain)
-				k.link.log.Debug("old decisions stay in the state for now", "error", err)
+				k.link.log.Debug("could not archive old decisions", "error", err)
 			}
 		}
 		if time.Now().After(next) {
@@ -48,13 +46,12 @@ func (k *keeper) run(ctx context.Context) {
 		}
 		if err := k.fill(ctx); err != nil && ctx.Err() == nil {
 			k.copy = time.Now().Add(tryAgain)
-			k.link.log.Debug("the archive is not whole yet", "error", err)
+			k.link.log.Debug("the archive is still incomplete", "error", err)
 		}
 	})
 }
 
-// snapshot writes one unless nothing was decided since the last: the library would write the same again, and drop an
-// older one for it.
+// snapshot writes a snapshot if the state has changed. A duplicate would make Raft discard an older snapshot.
 func (k *keeper) snapshot() {
 	index := k.link.fsm.Index()
 	if index == k.saved {
@@ -67,7 +64,7 @@ func (k *keeper) snapshot() {
 	k.saved = index
 }
 
-// shrink writes the commands of which the state machine says that they are due, one page at a time.
+// shrink submits the archiving commands that are due, one page at a time.
 func (k *keeper) shrink(ctx context.Context) error {
 	for ctx.Err() == nil {
 		c := look(k.link.fsm, (*state.State).Upkeep)
@@ -81,8 +78,8 @@ func (k *keeper) shrink(ctx context.Context) error {
 	return nil
 }
 
-// fill copies missing pages from the other agents, the last one first: the state has the hashes at which that one ends,
-// and each page has those at which the one before it does.
+// fill copies missing pages from the other agents, newest first. The state holds the final hashes of the newest page,
+// and each page holds those of its predecessor.
 func (k *keeper) fill(ctx context.Context) error {
 	for ctx.Err() == nil {
 		n, to := k.pages.Gap(look(k.link.fsm, (*state.State).Archived))
@@ -100,7 +97,7 @@ func (k *keeper) fill(ctx context.Context) error {
 	return nil
 }
 
-// copyPage asks one agent after the other for a page that ends as it should.
+// copyPage tries each agent in turn until one returns a page that matches the mark.
 func (k *keeper) copyPage(ctx context.Context, n uint64, to state.Mark) (*state.Page, error) {
 	errs := []error{fmt.Errorf("page %d of the archive: no other agent has it", n)}
 	for _, id := range k.link.others() {
@@ -116,10 +113,9 @@ func (k *keeper) copyPage(ctx context.Context, n uint64, to state.Mark) (*state.
 	return nil, errors.Join(errs...)
 }
 
-// pieceSize is how much of a page goes into one answer.
+// pieceSize is the maximum number of page bytes in one reply.
 const pieceSize = 1 << 20
 
-// copyFrom reads a page from another agent, piece by piece.
 func (k *keeper) copyFrom(ctx context.Context, id string, n uint64) (*state.Page, error) {
 	var text []byte
 	for {
@@ -137,7 +133,7 @@ func (k *keeper) copyFrom(ctx context.Context, id string, n uint64) (*state.Page
 	}
 }
 
-// piece answers another agent that copies a page.
+// piece serves askPage.
 func (l *link) piece(n uint64, offset int) answer {
 	text, err := l.fsm.pages.Text(n)
 	if err != nil {
@@ -147,15 +143,15 @@ func (l *link) piece(n uint64, offset int) answer {
 	return answer{Piece: text[:min(pieceSize, len(text))]}
 }
 
-// admit refuses what could be large before every agent writes it. What this agent has applied may be old, and its clock
-// too: a refusal counts only when it stands after the time was written.
+// admit rejects a potentially large command before it is replicated. The local state and clock may be stale, so a
+// refusal is checked again after committing a Tick.
 func (l *link) admit(ctx context.Context, e state.Envelope) *state.Refusal {
 	refusal := func() *state.Refusal { return look(l.fsm, func(s *state.State) *state.Refusal { return s.Admit(e) }) }
 	if refusal() == nil {
 		return nil
 	}
 	if _, _, err := l.commit(ctx, state.Envelope{Command: &state.Tick{}}); err != nil {
-		return nil // the command itself will not get further
+		return nil // the command's own commit will fail too
 	}
 	return refusal()
 }

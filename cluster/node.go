@@ -1,8 +1,9 @@
-// Package cluster is the governance layer of the agents: requests that two accounts approve, replicated with Raft,
-// audited, and carried out once, by the agent they are for. The SQL engine proposes and approves through a Node; the
-// orchestrator and the models carry out through an Executor; pgwire asks it for password verifiers. What the rules are
-// stands in package state, how entries are replicated in package raftnode. It must not decide anything itself: every
-// rule is checked inside the replicated log.
+// Package cluster is the governance layer. Requests are approved by two accounts, replicated with Raft, audited, and
+// executed once by their target agent.
+//
+// The SQL engine proposes and approves through a Node, pgwire reads password verifiers from it, and an Executor does
+// the approved work. This package enforces no rules itself: package state checks them when it applies the log, which
+// package raftnode replicates.
 package cluster
 
 import (
@@ -21,42 +22,42 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Executor carries out approved requests for this agent. Execute is called only after a committed claim, whose fence
-// stands in the request, and again under the same fence after a restart: it must be idempotent by request hash. A nil
-// error means done, and the receipt is kept; an error means that nothing of it is left, and the request fails; an error
-// that is ErrUndecided means that it cannot tell yet, and it is called again. When ctx ends because the agent stops,
-// whatever it returns is ignored.
+// Executor executes approved requests for this agent. Execute is called after a committed claim, whose fencing token is
+// in the request, and again with the same token after a restart. It must be idempotent per request hash.
+//
+// On success the receipt is stored. An error means that the work was fully undone, and fails the request. ErrUndecided
+// means that the outcome is not yet known, and causes a retry. The result is ignored if the agent is stopping.
 type Executor interface {
 	Execute(ctx context.Context, r state.Request) (receipt string, err error)
 }
 
-// Options says who the agent is, where its peers are, and who does the work.
+// Options configures a Node.
 type Options struct {
-	ID     string // the agent's id, for ever
-	Listen string // address to listen on; "" is the agent's own in Peers
-	// every agent, this one included; empty for a cluster of one, which needs neither port nor certificates
+	ID     string // permanent agent ID
+	Listen string // listen address; "" means this agent's address in Peers
+	// Peers lists all agents, including this one. It is empty for a single agent, which needs no port or certificates.
 	Peers     []raftnode.Peer
 	TLS       *raftnode.TLS // required with peers
-	Dir       string        // the replicated log and its snapshots
-	Executor  Executor      // nil: this agent carries nothing out
+	Dir       string        // holds the Raft log and snapshots
+	Executor  Executor      // if nil, this agent executes no requests
 	Log       *slog.Logger
-	Clock     func() time.Time // nil is time.Now; only the leader's matters
-	Heartbeat time.Duration    // between agents; 0 is raftnode's
+	Clock     func() time.Time // default time.Now
+	Heartbeat time.Duration    // 0 means raftnode's default
 	Fatal     func(error)      // ends the process; nil logs and exits
 
-	version int                  // of the state machine, as the others are told; tests give an earlier one
-	uptime  func() time.Duration // of this agent; tests let time pass
+	version int                  // advertised state machine version; for tests
+	uptime  func() time.Duration // for tests
 }
 
-// Node is one agent's part of the cluster: what it submits for its users, and the views of its copy.
+// Node is one agent's interface to the cluster. It submits commands and reads the local replica.
 type Node struct {
 	views
 	opts    Options
 	link    *link
-	current atomic.Bool // all that was committed before the start is applied
+	current atomic.Bool // all entries committed before the start are applied
 }
 
-// New opens the agent's part of the cluster and takes part from then on; Run does the agent's own work.
+// New opens the local replica and starts taking part in Raft. Run starts the background work.
 func New(o Options) (*Node, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -91,8 +92,8 @@ func New(o Options) (*Node, error) {
 	return &Node{views: views{id: o.ID, fsm: fsm}, opts: o, link: l}, nil
 }
 
-// Run expires what is over while this agent leads, and carries out what is for this agent, until ctx ends. Then it
-// waits for the executor to return.
+// Run expires and archives requests while this agent is the leader, and executes this agent's requests. When ctx ends,
+// it waits for the executor to return.
 func (n *Node) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	work.Go(func() { n.link.keepTime(ctx) })
@@ -107,7 +108,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return nil
 }
 
-// Close hands leadership over and leaves. Call it after Run has returned.
+// Close transfers leadership and shuts the node down. Call it after Run has returned.
 func (n *Node) Close() error {
 	if err := n.link.raft.Close(); err != nil {
 		return fmt.Errorf("close the cluster: %w", err)
@@ -115,7 +116,7 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// randomID is 128 random bits in hex: a nonce, an operation id or a cluster id.
+// randomID returns 128 random bits in hex.
 func randomID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails

@@ -11,26 +11,25 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// ErrUndecided is returned (wrapped) by an Executor that can tell neither that the work is done nor that nothing of it
-// is left. It is called again under the same fence.
+// ErrUndecided is returned, wrapped, by an Executor that cannot yet tell whether the work succeeded or was undone. The
+// Executor is called again with the same fencing token.
 var ErrUndecided = errors.New("the outcome of the work is not decided")
 
-// Pauses of a worker: between looks when nothing changed, and after a claim that was refused or an undecided execution.
+// The worker's poll interval, and its delay after a refused claim or an undecided execution.
 const (
 	lookAgain = 2 * time.Second
 	calmDown  = time.Second
 )
 
-// worker has this agent's requests carried out.
+// worker executes this agent's requests.
 type worker struct {
 	node *Node
 	work sync.WaitGroup
-	mu   sync.Mutex           // of next
-	next map[uint64]time.Time // when a request may be looked at again; zero while it is worked on
+	mu   sync.Mutex           // guards next
+	next map[uint64]time.Time // earliest retry per request; zero while it runs
 }
 
-// run looks for requests after every change: approved ones are claimed, claimed ones are carried out, those of an
-// earlier life of the agent too.
+// run claims approved requests and executes claimed ones, including those claimed before a restart.
 func (w *worker) run(ctx context.Context) {
 	defer w.work.Wait()
 	t := time.NewTicker(lookAgain)
@@ -41,7 +40,7 @@ func (w *worker) run(ctx context.Context) {
 				w.carryOut(ctx, r)
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				w.next[r.ID] = time.Now().Add(calmDown) // most have reached their end by then
+				w.next[r.ID] = time.Now().Add(calmDown) // most requests are finished by then
 			})
 		}
 		select {
@@ -53,7 +52,7 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// due gives the requests to begin with now and marks them as taken.
+// due returns the requests to start now and marks them as running.
 func (w *worker) due() (out []state.Request) {
 	all := look(w.node.fsm, func(s *state.State) []state.Request { return s.Work(w.node.id) })
 	w.mu.Lock()
@@ -67,8 +66,8 @@ func (w *worker) due() (out []state.Request) {
 	return out
 }
 
-// carryOut claims a request and has it executed. Whatever it learned before is read again from the leader: a copy that
-// lags could hold a request as claimed that was done, and undone by another, long ago.
+// carryOut claims and executes a request. It rereads the request through the leader, because a lagging replica could
+// show as claimed a request that was completed, and undone by another request, long ago.
 func (w *worker) carryOut(ctx context.Context, r state.Request) {
 	n := w.node
 	log := n.opts.Log.With("request", r.ID, "kind", r.Title())
@@ -83,17 +82,17 @@ func (w *worker) carryOut(ctx context.Context, r state.Request) {
 		return
 	}
 	if refusal := look(n.fsm, func(s *state.State) *state.Refusal { return s.Proven(&r) }); refusal != nil {
-		log.Error("a claimed request is not proven to be approved and is not executed", "error", refusal)
+		log.Error("refusing to execute a claimed request whose approvals cannot be verified", "error", refusal)
 		return
 	}
 	log.Info("a request is carried out", "fence", r.Fence, "again", r.Phase == state.Indeterminate)
 	hold := state.Hold{ID: r.ID, Fence: r.Fence, Agent: n.id}
 	receipt, err := w.execute(ctx, r, hold)
 	if ctx.Err() != nil {
-		return // the agent stops; the next start goes on under the same fence
+		return // shutting down; the next start resumes with the same fence
 	}
 	if errors.Is(err, ErrUndecided) {
-		log.Warn("the outcome of a request is not decided yet and is looked at again", "error", err)
+		log.Warn("the outcome of a request is not known yet; retrying", "error", err)
 		return
 	}
 	var c state.Command = &state.Complete{Hold: hold, Receipt: receipt}
@@ -104,17 +103,15 @@ func (w *worker) carryOut(ctx context.Context, r state.Request) {
 	w.report(ctx, c)
 }
 
-// stopped says who asked for the end of a build, and why; "" if nobody did.
+// stopped returns who stopped a build and why, or "" if it was not stopped.
 func (n *Node) stopped(id uint64) string {
 	r, _ := n.Request(id)
 	return r.Stopped
 }
 
-// lookForStop is how often a worker looks whether its build is to be stopped.
 const lookForStop = 250 * time.Millisecond
 
-// execute runs the executor, keeps the claim alive meanwhile, and ends the executor's context when the build is to be
-// stopped.
+// execute runs the executor while renewing the lease, and cancels it if the build is stopped.
 func (w *worker) execute(ctx context.Context, r state.Request, hold state.Hold) (string, error) {
 	alive, cancel := context.WithCancel(ctx)
 	var renewing sync.WaitGroup
@@ -122,7 +119,7 @@ func (w *worker) execute(ctx context.Context, r state.Request, hold state.Hold) 
 	defer cancel()
 	renewing.Go(func() {
 		every(alive, state.LeaseTTL.Duration()/4, func() {
-			_, _ = w.node.link.submit(alive, &state.Renew{Hold: hold}) // the next one comes soon
+			_, _ = w.node.link.submit(alive, &state.Renew{Hold: hold}) // retried at the next tick
 		})
 	})
 	working, stop := context.WithCancel(ctx)
@@ -137,7 +134,7 @@ func (w *worker) execute(ctx context.Context, r state.Request, hold state.Hold) 
 	return w.node.opts.Executor.Execute(working, r)
 }
 
-// every does something again and again until ctx ends.
+// every calls do periodically until ctx ends.
 func every(ctx context.Context, pause time.Duration, do func()) {
 	t := time.NewTicker(pause)
 	defer t.Stop()
@@ -151,7 +148,7 @@ func every(ctx context.Context, pause time.Duration, do func()) {
 	}
 }
 
-// report tells the cluster how it ended, as long as it takes.
+// report submits the result of a request, retrying transient errors.
 func (w *worker) report(ctx context.Context, c state.Command) {
 	for ctx.Err() == nil {
 		_, err := w.node.link.submit(ctx, c)
@@ -159,9 +156,9 @@ func (w *worker) report(ctx context.Context, c state.Command) {
 		case "":
 			return
 		case sqlerr.CannotConnectNow, sqlerr.TransactionUnknown, sqlerr.QueryCanceled:
-			w.node.opts.Log.Warn("the end of a request is reported again", "error", err)
+			w.node.opts.Log.Warn("retrying to record the result of a request", "error", err)
 		default:
-			w.node.opts.Log.Error("the end of a request was not accepted", "error", err)
+			w.node.opts.Log.Error("could not record the result of a request", "error", err)
 			return
 		}
 	}

@@ -14,21 +14,21 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Recovery says with what a cluster goes on, or would.
+// Recovery describes the replica that a cluster is recovered from.
 type Recovery struct {
-	Agent   string   // whose copy it is
+	Agent   string   // owner of the replica
 	Lost    []string // the other agents of the cluster
-	Last    uint64   // index of the copy's last entry: of several copies, take the one with the highest
-	Entries uint64   // of the audit log
+	Last    uint64   // last log index; recover from the replica with the highest
+	Entries uint64   // number of audit entries
 	Until   time.Time
 }
 
-// Recover lets a cluster go on with the copy of one agent, after a majority was lost for good. The agent must not run,
-// and becomes the only one. The copy's entries all count, also those that were never acknowledged, so what was open is
-// ended, and governance is frozen until both accounts have looked. Without write it only says what there is.
+// Recover turns one stopped agent's replica into a single-agent cluster after the majority is permanently lost. All of
+// the replica's entries are applied, even uncommitted ones, so open requests are ended and governance is frozen until
+// both accounts unfreeze it. If write is false, Recover only inspects the replica.
 func Recover(dir string, now time.Time, write bool) (Recovery, error) {
 	folder := filepath.Join(dir, "archive")
-	if !write { // the pages that the log makes again are not kept
+	if !write { // discard the pages that replaying the log creates
 		var err error
 		if folder, err = os.MkdirTemp("", "foreshadow-recover-"); err != nil {
 			return Recovery{}, fmt.Errorf("recover the cluster: %w", err)
@@ -38,7 +38,7 @@ func Recover(dir string, now time.Time, write bool) (Recovery, error) {
 	fsm := newReplica(nil, slog.New(slog.DiscardHandler))
 	c, err := raftnode.Recover(dir, fsm, func(c raftnode.Copy) (_ []byte, err error) {
 		if write && len(c.Agents) == 1 {
-			return nil, fmt.Errorf("agent %q decides alone already", c.ID)
+			return nil, fmt.Errorf("agent %q is already the only agent", c.ID)
 		}
 		if fsm.pages, err = archive.Open(folder); err != nil {
 			return nil, err

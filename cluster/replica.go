@@ -9,14 +9,14 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// replica is this agent's copy of the replicated state: the state machine behind a lock, as raftnode wants it.
+// replica wraps the state machine in a lock and implements raftnode.FSM.
 type replica struct {
-	mu       sync.RWMutex // of the state and the watchers
+	mu       sync.RWMutex // guards s and watchers
 	s        *state.State
-	pages    *archive.Store // what has left the state
+	pages    *archive.Store // archived decisions
 	log      *slog.Logger
 	watchers map[chan state.Event]bool // true: an event was dropped
-	changed  chan struct{}             // has something in it after requests changed
+	changed  chan struct{}             // signaled when requests change
 }
 
 func newReplica(pages *archive.Store, log *slog.Logger) *replica {
@@ -24,7 +24,7 @@ func newReplica(pages *archive.Store, log *slog.Logger) *replica {
 		changed: make(chan struct{}, 1)}
 }
 
-// Apply runs one entry and tells the watchers.
+// Apply applies one log entry and notifies the watchers.
 func (r *replica) Apply(index uint64, entry []byte) (any, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -34,7 +34,7 @@ func (r *replica) Apply(index uint64, entry []byte) (any, error) {
 	}
 	if res.Page != nil {
 		if err := r.pages.Put(res.Page); err != nil { // it stays in memory until the next snapshot
-			r.log.Warn("a page of the archive could not be written and is tried again", "error", err)
+			r.log.Warn("could not write an archive page; will retry", "error", err)
 		}
 	}
 	for _, id := range res.Changed {
@@ -47,7 +47,6 @@ func (r *replica) Apply(index uint64, entry []byte) (any, error) {
 	return res, nil
 }
 
-// nudge says that requests changed.
 func (r *replica) nudge() {
 	select {
 	case r.changed <- struct{}{}:
@@ -55,7 +54,7 @@ func (r *replica) nudge() {
 	}
 }
 
-// tell sends an event to every watcher that has room.
+// tell sends an event to every watcher whose buffer is not full.
 func (r *replica) tell(req state.Request) {
 	for ch, missed := range r.watchers {
 		select {
@@ -67,8 +66,8 @@ func (r *replica) tell(req state.Request) {
 	}
 }
 
-// Snapshot fixes the state. Its bytes are given only when the archive is safe on disk: the entries that its pages were
-// made from may then go.
+// Snapshot copies the state. The returned function syncs the archive before it encodes the copy, because Raft may then
+// discard the log entries that the pages were built from.
 func (r *replica) Snapshot() (func() ([]byte, error), error) {
 	s := look(r, (*state.State).Copy)
 	return func() ([]byte, error) {
@@ -79,7 +78,7 @@ func (r *replica) Snapshot() (func() ([]byte, error), error) {
 	}, nil
 }
 
-// Restore replaces the state, after its audit chain and hashes were verified.
+// Restore verifies a snapshot's audit chain and hashes, and replaces the state with it.
 func (r *replica) Restore(b []byte) error {
 	s, err := state.Restore(b)
 	if err != nil {
@@ -102,17 +101,17 @@ func (r *replica) Index() uint64 {
 	return r.s.Index()
 }
 
-// History names the history that the state belongs to.
+// History returns the ID of the history that the state belongs to.
 func (r *replica) History() string { return look(r, (*state.State).History) }
 
-// read looks at the state; f must not keep it.
+// read calls f under the read lock; f must not retain the state.
 func (r *replica) read(f func(*state.State)) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	f(r.s)
 }
 
-// look gives what f reads from a copy; f must not keep the state.
+// look is like replica.read, but returns the result of f.
 func look[T any](r *replica, f func(*state.State) T) T {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

@@ -10,20 +10,20 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// tolerance is how far an agent's clock may be from the others'.
+// tolerance is the maximum accepted clock skew between agents.
 const tolerance = state.Millis(5000)
 
-// pace carries the replicated time on where it is ahead of the clocks, because an agent with a wrong clock led once:
-// then requests still end in time.
+// pace extrapolates the replicated time. Requests therefore still expire on schedule after a leader with a wrong clock
+// has moved the replicated time into the future.
 type pace struct {
-	uptime func() time.Duration // goes on evenly, whatever is done to the clock
+	uptime func() time.Duration // monotonic
 
 	mu   sync.Mutex
 	seen state.Millis  // the replicated time
-	at   time.Duration // when it was seen first
+	at   time.Duration // uptime when seen was first observed
 }
 
-// on gives the replicated time as it would be now.
+// on returns the replicated time plus the time elapsed since it was first observed.
 func (p *pace) on(replicated state.Millis) state.Millis {
 	if replicated == 0 { // nothing was written yet
 		return 0
@@ -37,17 +37,17 @@ func (p *pace) on(replicated state.Millis) state.Millis {
 	return replicated + state.Millis((now - p.at).Milliseconds())
 }
 
-// now is the time by this agent's clock, which never lies before the replicated one.
+// now returns the later of the local clock and the extrapolated replicated time.
 func (l *link) now() state.Millis {
 	return max(state.At(l.clock()), l.pace.on(look(l.fsm, (*state.State).Clock)))
 }
 
-// Now is the time by which what both accounts have decided ends.
+// Now returns the time against which approved decisions expire.
 func (n *Node) Now() time.Time { return n.link.now().Time() }
 
-// stamp is the time that this agent may write as leader. Where its clock would move the replicated time on by more than
-// the tolerance, the others' clocks are asked too: one clock that is wrong must not spoil the time of all. So most
-// agents have to answer; on a busy machine that may take longer than the half second that one which is lost may cost.
+// stamp returns the timestamp that the leader may write. If the local clock would advance the replicated time by more
+// than the tolerance, stamp uses the median of a majority of the agents' clocks, so that one wrong clock cannot corrupt
+// the time. The timeout starts at 500 ms, to limit the cost of a dead agent, and doubles for busy machines.
 func (l *link) stamp(ctx context.Context) (state.Millis, error) {
 	now, before := l.now(), look(l.fsm, (*state.State).Clock)
 	if before != 0 && now <= before+tolerance {
@@ -64,9 +64,8 @@ func (l *link) stamp(ctx context.Context) (state.Millis, error) {
 	}
 }
 
-// median is the time by the agents' clocks that can be asked within a time; of two, by the one that is behind. This
-// agent's own counts as one of them, and is taken as it is where it is near enough. Most says whether a majority of
-// those that vote has answered.
+// median returns the median of the clocks of the agents that answer in time (the earlier one, for an even count).
+// Clocks within the tolerance count as equal to the local clock. The second result reports whether a majority answered.
 func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis, most bool) {
 	before := state.At(l.clock())
 	answers := l.askAll(ctx, question{Ask: askIndex}, within)
@@ -74,7 +73,7 @@ func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis
 	clocks := []state.Millis{own}
 	for id, a := range answers {
 		switch {
-		case id == l.id || a.Clock == 0: // an agent of release 1 does not say
+		case id == l.id || a.Clock == 0: // release 1 sends no clock
 		case a.Clock >= before-tolerance && a.Clock <= own+tolerance:
 			clocks = append(clocks, own)
 		default:
@@ -90,8 +89,8 @@ func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis
 	return m, l.most(answers, "")
 }
 
-// Ahead is how far the replicated time is ahead of the agents' clocks: more than a moment after an agent with a wrong
-// clock has led.
+// Ahead returns how far the replicated time is ahead of the agents' clocks, or 0 if it is within the tolerance. It is
+// positive only after a leader had a wrong clock.
 func (n *Node) Ahead(ctx context.Context) time.Duration {
 	median, _ := n.link.median(ctx, 500*time.Millisecond)
 	ahead := n.link.now() - median

@@ -7,18 +7,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// unreached is the error of a decision that reached no leader. What is wrong, and what helps, stands with the others:
-// they may have a leader.
+// unreached returns the error for a command that reached no leader. It queries the other agents to find the cause.
 func (l *link) unreached() error {
 	fail := func(hint, format string, args ...any) error {
 		return sqlerr.New(sqlerr.CannotConnectNow, format+", so nothing can be decided here", args...).WithHint("%s", hint)
 	}
 	switch {
 	case l.raft.Expired():
-		return fail("Renew it, or that of its CA. A restart is not needed.",
-			"the certificate that proves this agent to the others has ended")
+		return fail("Renew the certificate or its CA certificate. A restart is not needed.",
+			"this agent's cluster certificate has expired")
 	case l.raft.Full():
-		return fail("Free space below its data-dir. Reading goes on meanwhile.", "the disk of this agent is full")
+		return fail("Free space in that agent's data-dir. Queries are not affected.", "the disk of this agent is full")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -34,7 +33,7 @@ func (l *link) unreached() error {
 		leader = a.Leader
 		hint = "Decide on another agent, such as \"" + id + "\", until the two reach one another again."
 		if a.Stranger {
-			return fail("If it is to take part again, ALTER CLUSTER ADD AGENT on another agent takes it in.",
+			return fail("To add it again, run ALTER CLUSTER ADD AGENT on another agent.",
 				"this agent was taken out of the cluster")
 		}
 	}
@@ -43,18 +42,18 @@ func (l *link) unreached() error {
 	case leader != "" && !reached:
 		return fail(hint, "this agent cannot reach agent %q, which leads", leader)
 	case reached && !led:
-		return fail("If it was moved, ALTER CLUSTER ALTER AGENT ... ADDRESS on another agent tells them where it is.",
-			"the other agents do not reach this one at %q, where the cluster has it", answers[leader].Place)
+		return fail("If its address has changed, run ALTER CLUSTER ALTER AGENT ... ADDRESS on another agent.",
+			"the other agents do not reach this one at its registered address %q", answers[leader].Place)
 	}
 	return sqlerr.New(sqlerr.CannotConnectNow, "the agents have no leader at the moment, so nothing can be decided").
 		WithHint("A majority of the agents must run and reach one another; see foreshadow.cluster_members.")
 }
 
-// keepWatch says in the log, once, why nothing can be decided here, if that lasts.
+// keepWatch logs the cause, once, when this agent has had no leader for some time.
 func (l *link) keepWatch(ctx context.Context) {
 	said, since := "", l.pace.uptime()
 	every(ctx, time.Second, func() {
-		if l.raft.Leader() != "" || l.raft.Joining() { // who joins says for himself what he waits for
+		if l.raft.Leader() != "" || l.raft.Joining() { // a joining agent logs its own status
 			said, since = "", l.pace.uptime()
 			return
 		}

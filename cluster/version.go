@@ -7,14 +7,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// understood refuses a command that an agent of the cluster does not know: it would stop there. Once the first command
-// of a version stands in the log, nobody is asked any more.
+// understood rejects a command that some agent does not support, because that agent would stop at it. The check is
+// skipped once the log contains a command of the same version.
 func (l *link) understood(ctx context.Context, c state.Command) error {
 	need := state.VersionOf(c)
 	if need <= look(l.fsm, (*state.State).Version) {
 		return nil
 	}
-	leaves := "" // an agent that was lost need not know how it is dropped
+	leaves := "" // an unreachable agent need not support the command that drops it
 	if p, ok := c.(*state.Propose); ok && p.Kind == state.DropAgent {
 		leaves = p.Args[state.ArgAgent]
 	}

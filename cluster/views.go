@@ -9,17 +9,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// views read this agent's copy, which may lag behind by what is on its way.
+// views reads the local replica, which may lag behind the leader.
 type views struct {
-	id  string // the agent's
+	id  string
 	fsm *replica
 }
 
-// viewedPages is how far the views go back into the archive, some thousands of decisions: they hold in memory what they
-// show.
+// viewedPages limits the views, which are built in memory, to the last few thousand archived decisions.
 const viewedPages = 32
 
-// Request gives a request as this agent knows it, however old it is.
+// Request returns a request from the local state or the archive.
 func (v views) Request(id uint64) (r state.Request, err error) {
 	archived := false
 	v.fsm.read(func(s *state.State) {
@@ -37,10 +36,10 @@ func (v views) Request(id uint64) (r state.Request, err error) {
 	return r, nil
 }
 
-// Recent gives the requests that are not in the archive, by number. All that are not decided are among them.
+// Recent returns the unarchived requests in ID order. They include all open requests.
 func (v views) Recent() []state.Request { return look(v.fsm, (*state.State).Requests) }
 
-// Requests gives the requests, by number, as far back as the views go.
+// Requests returns the requests in ID order, including the most recent archive pages.
 func (v views) Requests() []state.Request {
 	var recent []state.Request
 	var old state.Mark
@@ -56,19 +55,19 @@ func (v views) Requests() []state.Request {
 	return out
 }
 
-// Missing names the accounts that have still to approve a request, "" if none.
+// Missing names the accounts that have yet to approve a request, or returns "".
 func (v views) Missing(id uint64) string {
 	return look(v.fsm, func(s *state.State) string { return s.Missing(id) })
 }
 
-// Approval is a row of foreshadow.approvals. Signed is what its signature was made for, "" without one.
+// Approval is a row of foreshadow.approvals. Signed is the signed text, or "" for an unsigned approval.
 type Approval struct {
 	RequestID uint64
 	state.Approval
 	Signed string
 }
 
-// Approvals gives every approval, revoked ones included.
+// Approvals returns all approvals, including revoked ones.
 func (v views) Approvals() (out []Approval) {
 	requests := v.Requests()
 	v.fsm.read(func(s *state.State) {
@@ -85,16 +84,17 @@ func (v views) Approvals() (out []Approval) {
 	return out
 }
 
-// Keys gives the keys of approvers, dropped ones included.
+// Keys returns the approvers' keys, including dropped ones.
 func (v views) Keys() []state.Key { return look(v.fsm, (*state.State).Keys) }
 
 // SignaturesRequired reports whether every approval must be signed.
 func (v views) SignaturesRequired() bool { return look(v.fsm, (*state.State).SignaturesRequired) }
 
-// KeyList names the keys that count, as a request to require signatures has to.
+// KeyList lists the active keys in the form that a request to require signatures must contain.
 func (v views) KeyList() string { return look(v.fsm, (*state.State).KeyList) }
 
-// ToSign gives the line that a login signs to approve a request, and the type of its newest key; "" when it cannot.
+// ToSign returns the line that a login signs to approve a request, and the type of the login's newest key. Both are
+// empty if the login cannot sign.
 func (v views) ToSign(id uint64, login string) (line, keyType string) {
 	v.fsm.read(func(s *state.State) { line, keyType = s.ToSign(id, login) })
 	return line, keyType
@@ -106,7 +106,7 @@ type AccountView struct {
 	Members int
 }
 
-// Accounts gives the two accounts; none before Bootstrap.
+// Accounts returns the two accounts, or none before Bootstrap.
 func (v views) Accounts() (out []AccountView) {
 	v.fsm.read(func(s *state.State) {
 		for _, a := range s.Accounts() {
@@ -116,7 +116,7 @@ func (v views) Accounts() (out []AccountView) {
 	return out
 }
 
-// Members gives every login without its verifier; reading logins have no account.
+// Members returns all logins without their verifiers. Read-only logins have no account.
 func (v views) Members() []state.Member {
 	out := look(v.fsm, (*state.State).Members)
 	for i := range out {
@@ -125,14 +125,14 @@ func (v views) Members() []state.Member {
 	return out
 }
 
-// Member gives one login without its verifier, and whether it is enrolled.
+// Member returns a login without its verifier, and whether it exists.
 func (v views) Member(login string) (m state.Member, ok bool) {
 	v.fsm.read(func(s *state.State) { m, ok = s.Member(login) })
 	m.Verifier = ""
 	return m, ok
 }
 
-// Decider gives a login that is a member of an account and has a password as one, without its verifier.
+// Decider is like Member, but finds only account members that have a password.
 func (v views) Decider(login string) (m state.Member, ok bool) {
 	v.fsm.read(func(s *state.State) { m, ok = s.Member(login) })
 	ok = ok && m.Account != "" && m.Verifier != ""
@@ -140,7 +140,7 @@ func (v views) Decider(login string) (m state.Member, ok bool) {
 	return m, ok
 }
 
-// Audit gives the audit entries, as far back as the views go.
+// Audit returns the audit entries, including the most recent archive pages.
 func (v views) Audit() (out []state.AuditEntry) {
 	var recent []state.AuditEntry
 	var old state.Mark
@@ -151,12 +151,12 @@ func (v views) Audit() (out []state.AuditEntry) {
 	return append(out, recent...)
 }
 
-// Model gives the replicated model of a source of this agent.
+// Model returns the replicated model of one of this agent's sources.
 func (v views) Model(source string) state.Model {
 	return look(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
 }
 
-// ModelKind is the kind of request that sets parameters of a model of this agent.
+// ModelKind returns the kind of request that sets the parameters of a source's model.
 func (v views) ModelKind(source string) state.Kind {
 	if v.Model(source).Initialized {
 		return state.AlterModel
@@ -164,24 +164,23 @@ func (v views) ModelKind(source string) state.Kind {
 	return state.InitializeModel
 }
 
-// TestGrants gives the reading logins of this agent that may test on its instances.
+// TestGrants returns the read-only logins that may test on this agent's instances.
 func (v views) TestGrants() []state.TestGrant {
 	return look(v.fsm, func(s *state.State) []state.TestGrant { return s.TestGrants(v.id) })
 }
 
-// MaskingRules gives the decisions about masking the columns of a source of this agent, oldest first. primary is its
-// system identifier.
+// MaskingRules returns the masking rules of a source, oldest first. primary is the source's system identifier.
 func (v views) MaskingRules(primary, source string) []state.MaskingRule {
 	return look(v.fsm, func(s *state.State) []state.MaskingRule { return s.MaskingRules(v.id, primary, source) })
 }
 
-// Instances gives what was approved into being, on every agent; those that ended included.
+// Instances returns the approved instances of all agents, including ended ones.
 func (v views) Instances() []state.Instance { return look(v.fsm, (*state.State).Instances) }
 
-// Policies gives the policies of every agent, by agent and name.
+// Policies returns the policies of all agents, ordered by agent and name.
 func (v views) Policies() []state.Policy { return look(v.fsm, (*state.State).Policies) }
 
-// Policy gives a policy of this agent.
+// Policy returns a policy of this agent.
 func (v views) Policy(name string) (p state.Policy, ok bool) {
 	all := v.Policies()
 	i := slices.IndexFunc(all, func(p state.Policy) bool {
@@ -193,7 +192,7 @@ func (v views) Policy(name string) (p state.Policy, ok bool) {
 	return all[i], true
 }
 
-// Versions gives the current base versions of what a request of this agent's would stand on.
+// Versions returns the current versions of the objects that a request of this agent would depend on.
 func (v views) Versions(k state.Kind, t state.Target) map[string]uint64 {
 	t.Agent = v.id
 	return look(v.fsm, func(s *state.State) map[string]uint64 { return s.Versions(k, t) })
@@ -211,6 +210,6 @@ func (v views) ClusterID() string { return look(v.fsm, (*state.State).Cluster) }
 // ID is this agent's id.
 func (v views) ID() string { return v.id }
 
-// Watch gives the requests that change from now on, until ctx ends; then the channel is closed. After a start it also
-// gives changes that are replayed from the log.
+// Watch returns a channel of request changes that is closed when ctx ends. After a restart it also delivers the changes
+// replayed from the log.
 func (v views) Watch(ctx context.Context) <-chan state.Event { return v.fsm.watch(ctx) }

@@ -1,4 +1,5 @@
-// Package deploy holds what a site installs. The command setup knows from it the settings that nobody has changed yet.
+// Package deploy holds the files that a site installs. The setup command uses it to recognize an unmodified settings
+// file.
 package deploy
 
 import _ "embed"

@@ -13,18 +13,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// maxDelay is how much longer than StartupTimeout a client may take when its source is being slowed down.
+// maxDelay is the time added to StartupTimeout for throttling delays.
 const maxDelay = 10 * time.Second
 
-// Witness may be implemented by a Handler. Refused is told of each client that could not prove to be the user.
+// Witness may be implemented by a Handler. Refused is called for each failed authentication.
 type Witness interface {
 	Refused(user, remote string)
 }
 
 func (c *conn) refused() { c.server.refused(c.startup.User, c.startup.Remote) }
 
-// authenticate runs a SCRAM exchange. A wrong password and an unknown user end in the same words after the same
-// messages.
+// authenticate runs a SCRAM exchange. A wrong password and an unknown user produce identical messages.
 func (c *conn) authenticate(ctx context.Context) error {
 	user, source := c.startup.User, auth.Source(c.startup.Remote)
 	if err := c.slowDown(ctx, source); err != nil {
@@ -57,7 +56,7 @@ func (c *conn) authenticate(ctx context.Context) error {
 	return err
 }
 
-// slowDown waits as long as earlier failures from the same source demand.
+// slowDown applies the throttling delay for earlier failures from the same source.
 func (c *conn) slowDown(ctx context.Context, source string) error {
 	wait, ok := c.server.throttle.Wait(source, c.startup.User, time.Now())
 	if !ok {
@@ -105,7 +104,7 @@ func (c *conn) exchange(user, verifier string) error {
 	return nil
 }
 
-// saslBody sends what is waiting and reads the body of the client's answer.
+// saslBody flushes the output and reads the body of the client's response.
 func (c *conn) saslBody() ([]byte, error) {
 	if err := c.out.flush(); err != nil {
 		return nil, err

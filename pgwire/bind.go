@@ -11,7 +11,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// bind makes a portal of a statement and values for its parameters.
 func (c *client) bind(ctx context.Context, body []byte) error {
 	var m pgproto3.Bind
 	if err := m.Decode(bytes.Clone(body)); err != nil { // the values outlive the message
@@ -29,7 +28,7 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 	if err != nil {
 		return err
 	}
-	// Whether a portal that SQL knows is still there, the session says when it gives the name.
+	// For a portal that is also a cursor, the session checks the name when it opens the cursor.
 	if old, taken := c.portals[m.DestinationPortal]; taken && m.DestinationPortal != "" && old.name == "" {
 		return sqlerr.New("42P03", "cursor %q already exists", m.DestinationPortal)
 	}
@@ -57,7 +56,7 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 	return nil
 }
 
-// name lets SQL know of a portal that returns rows.
+// name registers a portal that returns rows as a cursor of the session.
 func (c *client) name(ctx context.Context, p *portal, name string) error {
 	cursors, ok := c.sess.(session.Cursors)
 	if !ok || name == "" || p.fields == nil || p.copies() {
@@ -70,7 +69,6 @@ func (c *client) name(ctx context.Context, p *portal, name string) error {
 	return nil
 }
 
-// bindParams pairs the values with their formats and checks both counts.
 func bindParams(m *pgproto3.Bind, want int) ([]session.Param, error) {
 	formats, n := m.ParameterFormatCodes, len(m.Parameters)
 	if len(formats) > 1 && len(formats) != n {
@@ -85,7 +83,7 @@ func bindParams(m *pgproto3.Bind, want int) ([]session.Param, error) {
 	for i, v := range m.Parameters {
 		params[i].Value = v
 		if len(formats) > 0 {
-			params[i].Format = formats[min(i, len(formats)-1)] // one is for all
+			params[i].Format = formats[min(i, len(formats)-1)] // a single format applies to all
 		}
 		if f := params[i].Format; f != 0 && f != 1 {
 			return nil, sqlerr.New(sqlerr.InvalidParameterValue, "unsupported format code: %d", f)

@@ -8,9 +8,9 @@ import (
 	"sync"
 )
 
-// work is what is done for a client, as a context that a cancel request ends. It stays ended until the error that
-// follows from that, so that no request is lost between two steps of a statement. As in PostgreSQL, a request has no
-// effect while the client is to speak, and one that comes with an error does not end what cleans up after it.
+// work holds the context that a cancel request cancels. The context stays canceled until the resulting error is
+// reported, so a request that arrives between two steps of a statement is not lost. As in PostgreSQL, a request has no
+// effect while the server waits for the client, and does not interrupt the cleanup after an error.
 type work struct {
 	mu      sync.Mutex
 	ctx     context.Context
@@ -18,7 +18,7 @@ type work struct {
 	resting bool
 }
 
-// context gives the context of what is done from now on, within that of the connection.
+// context marks the connection as busy and returns the current context, derived from ctx.
 func (w *work) context(ctx context.Context) context.Context {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -29,7 +29,7 @@ func (w *work) context(ctx context.Context) context.Context {
 	return w.ctx
 }
 
-// rest begins the time in which the client is to speak, and drops a request that has come before.
+// rest marks the connection as waiting for the client and discards any pending cancellation.
 func (w *work) rest() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -39,13 +39,13 @@ func (w *work) rest() {
 	}
 }
 
-// renewed is context without the requests that have come before.
+// renewed is like context, but discards any pending cancellation.
 func (w *work) renewed(ctx context.Context) context.Context {
 	w.rest()
 	return w.context(ctx)
 }
 
-// proxied says that another server does the work.
+// proxied directs cancel requests to the server behind a proxied connection.
 func (w *work) proxied(ctx context.Context, cancel func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -60,8 +60,8 @@ func (w *work) cancel() {
 	}
 }
 
-// register gives the connection its cancel key. Ids are random, so that a key of another process is of no use here, and
-// larger than those of processes, so that pg_cancel_backend() can tell them from the mirror's.
+// register assigns the connection's process ID and cancel key. IDs are random, so that keys from another agent process
+// do not match. They are larger than real PIDs, so that pg_cancel_backend() can distinguish them from the mirror's.
 func (s *Server) register(c *conn) {
 	var id [4]byte
 	s.mu.Lock()
@@ -74,7 +74,7 @@ func (s *Server) register(c *conn) {
 	s.keys[c.id] = c
 }
 
-// cancelRequest interrupts what another connection does, if its key is right. There is never an answer.
+// cancelRequest cancels another connection's statement if the key matches. It never sends a response.
 func (c *conn) cancelRequest(body []byte) {
 	if len(body) < 12 {
 		return

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Certifier may be implemented by a Handler. Certificate gives a name that the certificate of a login's client must
-// have, "" for none, and whether it then needs no password.
+// Certifier may be implemented by a Handler. Certificate returns the name that a login's client certificate must
+// contain ("" for none), and whether the certificate replaces the password.
 type Certifier interface {
 	Certificate(user string) (name string, alone bool)
 }
 
-// certified says whether the client's certificate is enough. Where it must have one and has not, the verifier that is
-// left is nobody's, so that the client cannot tell this from a wrong password.
+// certified reports whether the client's certificate is sufficient, and returns the verifier to use otherwise. If a
+// required certificate is missing, the verifier is empty, so that the failure looks like a wrong password.
 func (c *conn) certified(user, verifier string) (enough bool, left string) {
 	h, ok := c.server.o.Handler.(Certifier)
 	if !ok {
@@ -29,7 +29,7 @@ func (c *conn) certified(user, verifier string) (enough bool, left string) {
 	return alone, verifier
 }
 
-// namesOf are the names that an authority has confirmed: the subject's common name and the alternative ones.
+// namesOf returns the common name and alternative names of a verified chain's leaf.
 func namesOf(chain []*x509.Certificate) []string {
 	if len(chain) == 0 {
 		return nil

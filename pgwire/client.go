@@ -16,7 +16,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// client answers the messages of one client with its session. Everything but notified runs on the connection's
+// client serves the messages of an authenticated connection. All methods except notified run on the connection's
 // goroutine.
 type client struct {
 	in    *reader
@@ -27,20 +27,20 @@ type client struct {
 	sess  session.Session
 
 	options *Options
-	began   time.Time // when the statement at work was received
-	trace   trace     // that it belongs to
+	began   time.Time // when the current statement was received
+	trace   trace     // of the current statement
 
 	statements map[string]*statement
 	portals    map[string]*portal
 	skipping   bool // after an error, until Sync
 
-	charset  *charset.Charset  // that it has begun with
-	reported map[string]string // the parameters as the client knows them
+	charset  *charset.Charset  // the encoding at startup
+	reported map[string]string // last ParameterStatus values sent
 	set      *encode.Settings
 	setFor   [3]string
 
 	mu   sync.Mutex // guards idle, and out while it is set
-	idle bool       // nothing is read, run or written, and no transaction is open
+	idle bool       // waiting for a message, outside a transaction
 }
 
 func newClient(c *conn, sess session.Session) *client {
@@ -50,7 +50,6 @@ func newClient(c *conn, sess session.Session) *client {
 		charset: c.out.charset}
 }
 
-// loop reads and answers messages of at most limit bytes.
 func (c *client) loop(ctx context.Context, limit int) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -63,7 +62,7 @@ func (c *client) loop(ctx context.Context, limit int) error {
 			err = gone
 		}
 		if why := c.ended.Load(); err == nil && why != nil {
-			err = why // what came at the same moment, or before, is not done any more
+			err = why // do not process messages that are already buffered
 		}
 		if err != nil {
 			return err
@@ -74,8 +73,8 @@ func (c *client) loop(ctx context.Context, limit int) error {
 	}
 }
 
-// handle answers one message. What a message's own function returns is told to the client, and the connection goes on;
-// handle returns what ends it.
+// handle serves one message. It reports statement errors to the client, and returns only errors that end the
+// connection.
 func (c *client) handle(ctx context.Context, kind byte, body []byte) error {
 	if c.skipping && kind != 'S' && kind != 'X' {
 		return nil
@@ -98,16 +97,16 @@ func (c *client) handle(ctx context.Context, kind byte, body []byte) error {
 		err = c.closeObject(body)
 	case 'H':
 		return c.out.flush()
-	case 'S': // what was skipped after an error is over
+	case 'S':
 		c.skipping = false
 		return c.finish(ctx)
 	case 'X':
 		return errDone
-	case 'F': // the protocol's own way of calling functions, which no driver has used for decades
+	case 'F': // fast-path function call
 		c.failed(ctx, sqlerr.New(sqlerr.FeatureNotSupported, "function calls by protocol message are not supported").
 			WithHint("Call the function in a SELECT."))
 		return c.finish(ctx)
-	case 'd', 'c', 'f': // the rest of a COPY that failed, as PostgreSQL ignores it
+	case 'd', 'c', 'f': // remainder of a failed COPY; PostgreSQL ignores it too
 		return nil
 	default:
 		return sqlerr.New(sqlerr.ProtocolViolation, "invalid frontend message type %d", kind)
@@ -120,10 +119,10 @@ func (c *client) handle(ctx context.Context, kind byte, body []byte) error {
 	}
 	c.skipping = true
 	c.failed(ctx, err)
-	return c.out.flush() // a client may send no Sync before it has seen the error, and a Flush of its own is skipped
+	return c.out.flush() // the client may wait for the error, and its Flush would be skipped
 }
 
-// split reads a query string, which is in the client's encoding.
+// split decodes a query string from the client's encoding and splits it into statements.
 func (c *client) split(ctx context.Context, query string) ([]session.Text, error) {
 	text, err := c.out.charset.Decode([]byte(query))
 	if err != nil {
@@ -135,7 +134,7 @@ func (c *client) split(ctx context.Context, query string) ([]session.Text, error
 	return c.sess.Parse(ctx, string(text))
 }
 
-// finish ends the implicit transaction, and portals with it, and tells the client that it may go on.
+// finish ends the implicit transaction and its portals, and sends ReadyForQuery.
 func (c *client) finish(ctx context.Context) error {
 	ctx = c.work.renewed(ctx)
 	if err := c.sess.Sync(ctx); final(err) {
@@ -156,7 +155,6 @@ func (c *client) finish(ctx context.Context) error {
 	return c.ready()
 }
 
-// ready ends a round: everything is sent, and it is the client's turn.
 func (c *client) ready() error {
 	c.work.rest()
 	tx := c.sess.TxStatus()
@@ -176,7 +174,6 @@ func (c *client) close() {
 	}
 }
 
-// malformed is PostgreSQL's answer to a body that does not fit its message type.
 func malformed(name string) error {
 	return sqlerr.New(sqlerr.ProtocolViolation, "invalid message format").
 		WithDetail("A message of type %s could not be read.", name)

@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// closeObject forgets a statement or a portal. One that does not exist is closed already.
+// closeObject serves a Close message. Closing an unknown name is not an error.
 func (c *client) closeObject(body []byte) error {
 	var m pgproto3.Close
 	if err := m.Decode(body); err != nil {

@@ -18,11 +18,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// conn is one connection, from accept to close: how it is encrypted, who is at its other end, and what ends it. Only
-// work is used by other goroutines.
+// conn manages a connection's encryption, authentication and termination. Other goroutines may only cancel or end it.
 type conn struct {
 	server *Server
-	nc     net.Conn // TLS once that is negotiated
+	nc     net.Conn // the TLS connection, once negotiated
 	raw    net.Conn
 	in     *reader
 	out    *writer
@@ -35,11 +34,11 @@ type conn struct {
 	names   []string // of the client's certificate
 	startup session.Startup
 	work    work
-	client  *client                      // nil until it has proved who it is
-	ended   atomic.Pointer[sqlerr.Error] // why others have ended it
+	client  *client                      // nil until authenticated
+	ended   atomic.Pointer[sqlerr.Error] // why another goroutine ended the connection
 }
 
-// errDone ends a connection without a word.
+// errDone ends a connection without an error message.
 var errDone = errors.New("connection is done")
 
 // past is a deadline that ends a read at once.
@@ -50,7 +49,6 @@ func newConn(s *Server, nc net.Conn) *conn {
 		log: s.o.Log}
 }
 
-// serve is the life of a connection.
 func (c *conn) serve(ctx context.Context) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -67,7 +65,7 @@ func (c *conn) serve(ctx context.Context) {
 	c.farewell(err)
 }
 
-// open gets a session for a client that has proved who it is and tells the client that it may begin.
+// open creates the session of an authenticated client and sends the first ReadyForQuery.
 func (c *conn) open(ctx context.Context) error {
 	c.startup.PID, c.startup.Signal = c.id, c.signal
 	sess, err := c.server.o.Handler.Connect(ctx, c.startup)
@@ -97,7 +95,7 @@ func (c *conn) open(ctx context.Context) error {
 	return c.client.ready()
 }
 
-// farewell tells the client why the connection ends, where there is something to tell and somebody to hear it.
+// farewell sends the reason for closing as a FATAL error, if there is one and the connection is still writable.
 func (c *conn) farewell(err error) {
 	if err == nil || errors.Is(err, errDone) || c.out.err != nil {
 		return
@@ -128,8 +126,7 @@ func (c *conn) farewell(err error) {
 	}
 }
 
-// linger reads for a moment what the client still sends: closing with unread input would make the system drop the last
-// message.
+// linger briefly drains the input. Closing a socket with unread input could make the kernel drop the last message.
 func (c *conn) linger() {
 	half, ok := c.nc.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil {
@@ -139,9 +136,8 @@ func (c *conn) linger() {
 	_, _ = io.CopyN(io.Discard, c.raw, 1<<20)
 }
 
-// readBefore sets the time by which the client must have sent what is read next; zero means any time. There is no more of
-// it once the server drains or the login has ended: both are said before the reads are ended, so that their deadline
-// stands.
+// readBefore sets the read deadline; zero means none. It rechecks draining and ended afterward, because a concurrent
+// shutdown sets them before it expires the deadline, and that deadline must not be overwritten.
 func (c *conn) readBefore(t time.Time) {
 	_ = c.raw.SetReadDeadline(t)
 	if c.server.draining.Load() || c.ended.Load() != nil {

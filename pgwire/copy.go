@@ -13,8 +13,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// copyOut sends a COPY TO STDOUT. Its rows are payloads ready to be sent; a first field of type bytea says that their
-// format is binary.
+// copyOut serves COPY TO STDOUT. Each row is an encoded payload. A first field of type bytea indicates binary format.
 func (p *portal) copyOut(ctx context.Context, out *writer) error {
 	head := &pgproto3.CopyOutResponse{ColumnFormatCodes: make([]uint16, len(p.fields))}
 	if len(p.fields) > 0 && p.fields[0].TypeOID == types.Bytea {

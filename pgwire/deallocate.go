@@ -11,12 +11,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// deallocation is DEALLOCATE of one name. Beside SET client_encoding it is all that is looked at here: in PostgreSQL it
-// also closes statements that were prepared by a Parse message, whose names are the connection's, and psycopg 3 relies
-// on that.
+// deallocation matches DEALLOCATE of one name. As in PostgreSQL, it must also close statements created by a Parse
+// message, which this package tracks; psycopg 3 relies on that.
 var deallocation = regexp.MustCompile(`(?i)^DEALLOCATE\s+(?:PREPARE\s+)?(?:"((?:[^"]|"")+)"|([a-z_][a-z0-9_$]*))$`)
 
-// prepare has the session prepare a statement, but for DEALLOCATE of one that was prepared by a Parse message.
+// prepare passes a statement to the session, unless it deallocates a statement created by a Parse message.
 func (c *client) prepare(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {
 	if m := deallocation.FindStringSubmatch(strings.TrimSpace(t.SQL)); m != nil && c.sess.TxStatus() != 'E' {
 		name := strings.ReplaceAll(m[1], `""`, `"`)
@@ -30,7 +29,7 @@ func (c *client) prepare(ctx context.Context, t session.Text, oids []uint32) (se
 	return c.sess.Prepare(ctx, t, oids)
 }
 
-// deallocate is such a statement, its portal and its rows, of which there are none.
+// deallocate implements such a DEALLOCATE as a statement, a portal and an empty result.
 type deallocate struct {
 	c    *client
 	name string

@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// describe tells the types of a statement's parameters and results, or of a portal's results. Nothing is run for that.
+// describe serves a Describe message without executing anything.
 func (c *client) describe(ctx context.Context, body []byte) error {
 	var m pgproto3.Describe
 	if err := m.Decode(body); err != nil {
@@ -47,7 +47,7 @@ func (c *client) describe(ctx context.Context, body []byte) error {
 	return nil
 }
 
-// rowDescription announces columns; without formats, all are text.
+// rowDescription describes the columns. If formats is nil, all are text.
 func rowDescription(fields []result.Field, formats []int16) *pgproto3.RowDescription {
 	d := &pgproto3.RowDescription{Fields: make([]pgproto3.FieldDescription, len(fields))}
 	for i, f := range fields {

@@ -10,16 +10,15 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// A session always reads and writes UTF-8. For a client of another encoding the connection translates both ways, so SET
-// client_encoding is looked at here, in the form in which libpq sends it. What a session is told in any other way, it
-// answers for itself.
+// Sessions always use UTF-8, and the connection converts for clients with other encodings. setEncoding therefore
+// intercepts SET client_encoding in the form that libpq sends. The session handles any other way of changing it.
 
 var setEncoding = regexp.MustCompile(
 	`(?i)^\s*SET\s+(?:SESSION\s+)?(?:NAMES\s|client_encoding\s*(?:=|\sTO\s))\s*(?:'([^']+)'|([a-z0-9_]+))\s*$`)
 
 var resetEncoding = regexp.MustCompile(`(?i)^\s*RESET\s+(?:client_encoding|ALL)\s*$`)
 
-// recoding is what a statement that has run does to the client's encoding.
+// recoding is the change of client encoding that takes effect once a statement has run.
 type recoding struct {
 	to    *charset.Charset
 	asked bool
@@ -31,7 +30,8 @@ func (c *client) recode(r recoding) {
 	}
 }
 
-// recodes says what a statement does to the client's encoding. Where that is one to translate to, the session gets UTF-8.
+// recodes returns a statement's effect on the client encoding. If the encoding needs conversion, it rewrites the
+// statement to set UTF8.
 func (c *client) recodes(t *session.Text) recoding {
 	if resetEncoding.MatchString(t.SQL) {
 		return recoding{c.charset, true}
@@ -50,7 +50,7 @@ func (c *client) recodes(t *session.Text) recoding {
 	return recoding{to, true}
 }
 
-// encodingName is what the client is told of its encoding, where the session has another or the same.
+// encodingName returns the client_encoding to report, given the session's value.
 func (c *client) encodingName(ofSession string) string {
 	if ofSession != "UTF8" {
 		c.out.charset = nil
@@ -61,7 +61,7 @@ func (c *client) encodingName(ofSession string) string {
 	return ofSession
 }
 
-// decodeParams translates the text among the values of a Bind message.
+// decodeParams converts the text values of a Bind message to UTF-8.
 func (c *client) decodeParams(params []session.Param, types []uint32) (err error) {
 	if c.out.charset == nil {
 		return nil

@@ -2,13 +2,12 @@ package pgwire
 
 import "foreshadow/sql/sqlerr"
 
-// Why others end a connection.
 var (
 	errEnded      = sqlerr.New(sqlerr.AdminShutdown, "terminating connection because its login has changed")
 	errTerminated = sqlerr.New(sqlerr.AdminShutdown, "terminating connection due to administrator command")
 )
 
-// End ends the connections of a user whose login has changed or is gone, also amid a statement.
+// End terminates the connections of a user whose login was changed or dropped, even during a statement.
 func (s *Server) End(user string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -25,7 +24,7 @@ func (c *conn) end(why *sqlerr.Error) {
 	c.work.cancel()
 }
 
-// signal is what pg_cancel_backend() and pg_terminate_backend() do to a connection.
+// signal implements pg_cancel_backend() and pg_terminate_backend().
 func (c *conn) signal(ends bool) {
 	if ends {
 		c.end(errTerminated)

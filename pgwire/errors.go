@@ -11,15 +11,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// final says that an error has ended the session. The connection ends with it, as in PostgreSQL: a pool would go on with
-// one that only answers with errors.
+// final reports whether an error has ended the session. The connection then closes, as in PostgreSQL, so that pools do
+// not keep using it.
 func final(err error) bool {
 	var e *sqlerr.Error
 	return errors.As(err, &e) && e.Severity == "FATAL"
 }
 
-// failed reports an error and puts an open transaction into its failed state, also when the error is the protocol's
-// own.
+// failed reports an error and aborts the open transaction, even for a protocol-level error.
 func (c *client) failed(ctx context.Context, err error) {
 	ctx = c.work.renewed(ctx)
 	if f, ok := c.sess.(session.Failer); ok {
@@ -27,7 +26,7 @@ func (c *client) failed(ctx context.Context, err error) {
 			c.log.Warn("cannot fail a transaction", "error", err)
 		}
 	}
-	for _, p := range c.portals { // what was running ends with its transaction
+	for _, p := range c.portals { // running portals end with the transaction
 		if p.rows != nil && p.name == "" {
 			p.stop(c)
 			p.aborted = true
@@ -42,7 +41,6 @@ func (c *client) failed(ctx context.Context, err error) {
 	c.out.send(errorResponse(e))
 }
 
-// sendNotices writes what the session has to say besides results.
 func (c *client) sendNotices() {
 	for _, n := range c.sess.Notices() {
 		notice := pgproto3.NoticeResponse(*errorResponse(n))
@@ -50,7 +48,7 @@ func (c *client) sendNotices() {
 	}
 }
 
-// errorResponse has every field of an error. Its position counts from the beginning of the whole query string already.
+// errorResponse converts an error, whose position is already relative to the whole query string.
 func errorResponse(e *sqlerr.Error) *pgproto3.ErrorResponse {
 	severity := e.Severity
 	if severity == "" {
@@ -64,7 +62,6 @@ func errorResponse(e *sqlerr.Error) *pgproto3.ErrorResponse {
 	}
 }
 
-// code replaces what is not a SQLSTATE.
 func code(s string) string {
 	if len(s) != 5 {
 		return sqlerr.Internal

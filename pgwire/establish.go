@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// The codes that stand where a startup message has its protocol version.
+// Request codes that replace the protocol version in a startup message.
 const (
 	codeCancel = 80877102
 	codeSSL    = 80877103
@@ -32,7 +32,7 @@ func (c *conn) establish(ctx context.Context) error {
 	if err := c.admit(m); err != nil {
 		return err
 	}
-	c.server.register(c) // before its login is looked at, so that End misses nobody
+	c.server.register(c) // before authentication, so that End misses no connection
 	if err := c.authenticate(early); err != nil {
 		return err
 	}
@@ -43,14 +43,13 @@ func (c *conn) establish(ctx context.Context) error {
 	return c.open(ctx)
 }
 
-// negotiate reads until a startup message has come: encryption requests first, or a cancel request, which ends the
-// connection.
+// negotiate handles encryption and cancel requests until a startup message arrives.
 func (c *conn) negotiate(ctx context.Context) (*startupMessage, error) {
 	b, err := c.in.first()
 	if err != nil {
 		return nil, errDone // a port scan or a health check
 	}
-	if b == 0x16 { // a TLS handshake without asking first
+	if b == 0x16 { // direct TLS handshake, without SSLRequest
 		if err := c.startTLS(ctx, true); err != nil {
 			return nil, err
 		}
@@ -81,8 +80,7 @@ func (c *conn) negotiate(ctx context.Context) (*startupMessage, error) {
 	}
 }
 
-// answer answers a request for encryption: after N the client goes on in plain text or leaves. Bytes sent ahead of the
-// encryption are refused, as somebody may have put them there.
+// answer responds to an encryption request. It rejects already buffered input, which an attacker could have injected.
 func (c *conn) answer(request string, with byte) error {
 	if c.in.buffered() > 0 {
 		return sqlerr.New(sqlerr.ProtocolViolation, "received unencrypted data after %s encryption request", request).
@@ -94,7 +92,7 @@ func (c *conn) answer(request string, with byte) error {
 	return nil
 }
 
-// checkPlain refuses a connection in plain text from anywhere that could be listened to.
+// checkPlain allows unencrypted connections only on Unix sockets and, with AllowPlain, on loopback.
 func (c *conn) checkPlain() error {
 	if c.startup.TLS || c.server.unix {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// execute runs a portal, or goes on with one that was suspended. It never sends a RowDescription.
+// execute runs or resumes a portal. It never sends a RowDescription.
 func (c *client) execute(ctx context.Context, body []byte) error {
 	var m pgproto3.Execute
 	if err := m.Decode(body); err != nil {

@@ -9,11 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// goneEvery is how often a connection is asked whether its client is still there while a statement runs.
 const goneEvery = time.Second
 
-// whenGone calls f once the client has gone, which would otherwise be noticed at the next write only. stop ends the
-// watch.
+// whenGone calls f when the client disconnects, which would otherwise go unnoticed until the next write.
 func whenGone(nc net.Conn, f func()) (stop func()) {
 	socket, ok := nc.(syscall.Conn)
 	if !ok {
@@ -42,8 +40,7 @@ func whenGone(nc net.Conn, f func()) (stop func()) {
 	return func() { close(done); watch.Wait() }
 }
 
-// hungUp asks the kernel, as PostgreSQL does for client_connection_check_interval: what the client sent before may
-// still wait to be read.
+// hungUp polls for a disconnect, even with unread input, like PostgreSQL's client_connection_check_interval.
 func hungUp(raw syscall.RawConn) bool {
 	gone := false
 	err := raw.Control(func(fd uintptr) {

@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// traceparent is W3C's name of a request that is traced, as sqlcommenter writes it into a comment of the statement.
+// traceparent matches the W3C trace context that sqlcommenter adds to a statement as a comment.
 var traceparent = regexp.MustCompile(`traceparent='[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}'`)
 
-// trace is the request of an application that a statement belongs to; empty if it does not say.
 type trace struct{ id, span string }
 
 func traceOf(sql string) (t trace) {
 	if strings.Contains(sql, "traceparent=") {
 		if m := traceparent.FindStringSubmatch(sql); m != nil {
-			t = trace{strings.Clone(m[1]), strings.Clone(m[2])} // the text can be large, and the statement stay for long
+			t = trace{strings.Clone(m[1]), strings.Clone(m[2])} // do not keep a large query text alive
 		}
 	}
 	return t
 }
 
-// measure tells how the statement at work has ended. A slow one is logged without its text, which can hold users' data.
+// measure reports a statement's duration and SQLSTATE. Slow statements are logged without their text, which may contain
+// user data.
 func (c *client) measure(code string) {
 	took := time.Since(c.began)
 	c.options.Ran(took, code)

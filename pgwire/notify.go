@@ -11,8 +11,8 @@ import (
 	"foreshadow/sql/session"
 )
 
-// notified is called, from another goroutine, when the session has notifications. A client that waits for nothing gets
-// them at once, any other when its transaction has ended.
+// notified is called from another goroutine when the session has notifications. An idle client gets them immediately,
+// any other at the end of its transaction.
 func (c *client) notified() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,19 +35,19 @@ func (c *client) sendNotifications() {
 	}
 }
 
-// setIdle says whether the client has its ReadyForQuery outside a transaction and has sent nothing since. While it is
-// so, only notified writes. It returns the error of a write, which ends the connection.
+// setIdle records whether the client is idle outside a transaction. While it is, only notified writes to the
+// connection. A returned write error ends the connection.
 func (c *client) setIdle(idle bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.idle = idle; idle {
-		c.sendNotifications() // those that came while ReadyForQuery was being written
+		c.sendNotifications() // those that arrived while ReadyForQuery was written
 		return c.out.flush()
 	}
 	return c.out.err
 }
 
-// sendStatus reports the parameters that are new or have changed since they were last reported.
+// sendStatus sends ParameterStatus for new and changed parameters.
 func (c *client) sendStatus() {
 	status := c.sess.Status()
 	for _, name := range slices.Sorted(maps.Keys(status)) {
@@ -63,7 +63,7 @@ func (c *client) sendStatus() {
 	}
 }
 
-// settings gives the parameters that change how values are written, as they are now.
+// settings returns the current output formatting parameters.
 func (c *client) settings(ctx context.Context) (*encode.Settings, error) {
 	status := c.sess.Status()
 	if s, ok := c.sess.(session.Setting); ok {

@@ -1,7 +1,6 @@
-// Package pgwire serves the PostgreSQL protocol, version 3: it listens, proves who a client is, reads messages, calls a
-// session and writes what comes back. The process starts it; the SQL engine is behind its Handler interface. It must
-// not know SQL, nor DuckDB, nor the mirror. The two exceptions are DEALLOCATE of a name that only the protocol knows, and
-// SET client_encoding.
+// Package pgwire serves version 3 of the PostgreSQL protocol. It accepts and authenticates connections, and passes
+// their messages to the sessions of a Handler. It does not interpret SQL, except for DEALLOCATE of protocol-level
+// statements and SET client_encoding, and does not depend on DuckDB or the mirror.
 package pgwire
 
 import (
@@ -15,45 +14,43 @@ import (
 	"foreshadow/sql/session"
 )
 
-// Handler is what a connection needs from the rest of the agent. Its methods are called by many connections at once.
+// Handler connects the server to the rest of the agent. Its methods are called concurrently.
 type Handler interface {
-	// Verifier gives a login's stored verifier in PostgreSQL's form; "" means that there is no such login.
+	// Verifier returns a login's verifier in PostgreSQL's format, or "" if the login does not exist.
 	Verifier(ctx context.Context, user string) (verifier string, err error)
-	// Connect opens a session for a client that has proved who it is. Its errors end the connection.
+	// Connect opens a session for an authenticated client. An error ends the connection.
 	Connect(ctx context.Context, s session.Startup) (session.Session, error)
 }
 
-// Options of a Server. Limits of 0 have defaults.
+// Options configures a Server. Zero limits select the defaults.
 type Options struct {
-	// Addr is host:port, or the path of a unix socket, which may be a folder: then the socket is .s.PGSQL.5432 in it, as
-	// clients expect.
+	// Addr is host:port or the path of a Unix socket. For a directory, the socket is .s.PGSQL.5432 in it.
 	Addr string
-	// TLS is required, except on a unix socket or with AllowPlain. Its certificate is the first one, or what
-	// GetCertificate returns.
+	// TLS is required, except on a Unix socket or with AllowPlain. The server uses GetCertificate or the first
+	// certificate.
 	TLS *tls.Config
 	// AllowPlain lets clients on the loopback interface connect without TLS.
 	AllowPlain bool
 	Handler    Handler
 	Log        *slog.Logger
-	// Ran is told how long a statement took, from its message on, and its SQLSTATE: 00000 if it did not fail. It must not
-	// wait.
+	// Ran receives each statement's duration and SQLSTATE (00000 on success). It must not block.
 	Ran func(took time.Duration, code string)
-	// Slow is how long a statement takes at least that is logged, with the trace that its comment names; 0: none is.
+	// Slow is the duration from which statements are logged, with their trace IDs. 0 disables logging.
 	Slow time.Duration
 
-	// Secret makes up the salts of users who do not exist; it should be the same after a restart. nil: random.
+	// Secret derives the salts of unknown users and should survive restarts. If nil, it is random.
 	Secret []byte
-	// Iterations is what users who do not exist seem to have; it must be what real verifiers have. 0: auth.Iterations.
+	// Iterations is reported for unknown users and must match real verifiers. The default is auth.Iterations.
 	Iterations int
 
-	MaxConnections int           // authenticated or not; 0: 200
-	MaxMessage     int           // bytes of one message after authentication; 0: 16 MiB
-	StartupTimeout time.Duration // from accept to the proved password; 0: 30 s
-	WriteTimeout   time.Duration // how long a client may take to accept 64 KiB; 0: 10 min
-	DrainTimeout   time.Duration // how long running statements may go on at stop; 0: 5 s
+	MaxConnections int           // default 200
+	MaxMessage     int           // bytes per message after authentication; default 16 MiB
+	StartupTimeout time.Duration // from accept to authentication; default 30 s
+	WriteTimeout   time.Duration // per 64 KiB written; default 10 min
+	DrainTimeout   time.Duration // grace period for statements at shutdown; default 5 s
 }
 
-// The limits that are no option: PostgreSQL has the first one too.
+// Fixed limits. maxStartup is the same as in PostgreSQL.
 const (
 	maxStartup    = 10_000
 	maxBeforeAuth = 8_000
@@ -61,7 +58,6 @@ const (
 	readChunk     = 64 << 10
 )
 
-// withDefaults checks the options and fills in what is 0.
 func (o Options) withDefaults() (Options, error) {
 	if o.Handler == nil {
 		return o, errors.New("pgwire needs a handler")

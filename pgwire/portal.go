@@ -15,14 +15,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// portal is a bound statement and how far its rows have been sent. A limited Execute leaves it in the middle of a
-// batch.
+// portal is a bound statement and its read position. An Execute with a row limit can leave it in the middle of a batch.
 type portal struct {
 	session   session.Portal // nil for an empty query
-	statement *statement     // nil in a simple query, where the caller holds it
+	statement *statement     // nil in a simple query, where the caller owns it
 	fields    []result.Field
 	formats   []int16
-	name      string // if the session knows it too and reads the rows by it: FETCH may have read some between two Executes
+	name      string // cursor name, if any; FETCH may consume rows between Executes
 
 	rows      result.Rows
 	encoder   *encode.Encoder
@@ -33,10 +32,8 @@ type portal struct {
 	aborted   bool
 }
 
-// copies says that the statement is COPY TO STDOUT.
 func (p *portal) copies() bool { return p.session != nil && p.session.Copy() }
 
-// close releases the rows and the statement.
 func (p *portal) close(c *client) {
 	p.stop(c)
 	if p.session != nil {
@@ -59,7 +56,7 @@ func (p *portal) stop(c *client) {
 	p.rows, p.batch = nil, nil
 }
 
-// findPortal looks up a name that a client sent. PostgreSQL's clients know a cursor of SQL as a portal, too.
+// findPortal looks up a portal by name. As in PostgreSQL, SQL cursors are portals too.
 func (c *client) findPortal(ctx context.Context, name string) (*portal, error) {
 	if p, ok := c.portals[name]; ok {
 		return p, nil
@@ -72,7 +69,6 @@ func (c *client) findPortal(ctx context.Context, name string) (*portal, error) {
 	return nil, sqlerr.New(sqlerr.InvalidCursorName, "portal %q does not exist", name)
 }
 
-// dropPortal forgets a name; it need not exist.
 func (c *client) dropPortal(name string) {
 	if p, ok := c.portals[name]; ok {
 		delete(c.portals, name)
@@ -86,7 +82,7 @@ func (c *client) dropPortals() {
 	}
 }
 
-// start starts a portal that has not been. The rows of one that the session knows by its name are asked for each time.
+// start starts a portal if necessary. For a cursor it fetches the next rows on every call.
 func (c *client) start(ctx context.Context, p *portal, limit int64) (err error) {
 	switch {
 	case p.name != "":
@@ -100,16 +96,16 @@ func (c *client) start(ctx context.Context, p *portal, limit int64) (err error) 
 		p.encoder, err = encode.New(p.fields, p.formats, func() (*encode.Settings, error) { return c.settings(ctx) })
 	}
 	if err == nil {
-		p.encoder.Apart = c.out.charset == nil // what is left out is sent as it is
+		p.encoder.Apart = c.out.charset == nil // values written separately are not converted
 		p.encoder.Charset = c.out.charset
 	}
-	if p.copies() { // which columns it has is known only now
+	if p.copies() { // the columns are known only now
 		p.fields = p.session.Fields()
 	}
 	return err
 }
 
-// run starts a portal or goes on with it. It sends at most limit rows, or all for 0, and then says how it ended.
+// run starts or resumes a portal and sends at most limit rows (0 means all).
 func (c *client) run(ctx context.Context, p *portal, limit int64) (suspended bool, err error) {
 	if err := c.start(ctx, p, limit); err != nil {
 		return false, err
@@ -135,7 +131,6 @@ func (c *client) run(ctx context.Context, p *portal, limit int64) (suspended boo
 	return false, nil
 }
 
-// sendRows sends rows until the limit or the end.
 func (p *portal) sendRows(ctx context.Context, out *writer, limit int64) (sent int64, err error) {
 	out.room()
 	for limit == 0 || sent < limit {
@@ -183,7 +178,7 @@ func (p *portal) more(ctx context.Context) (err error) {
 	return p.encoder.Batch(p.batch)
 }
 
-// complete sends the notices and the tag of a statement that has come to its end.
+// complete sends a finished statement's notices and command tag.
 func (c *client) complete(p *portal, sent int64) {
 	tag := p.rows.Tag()
 	if p.suspended && strings.HasPrefix(tag, "SELECT ") {

@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/session"
 )
 
-// proxy joins the client with a server that is past its own startup, byte for byte, until either side ends.
+// proxy copies bytes between the client and an already connected server until either side closes.
 func (c *conn) proxy(ctx context.Context, p *session.Proxy) error {
 	c.out.room()
 	c.out.buf = append(c.out.buf, p.Start...)
@@ -33,7 +33,7 @@ func (c *conn) proxy(ctx context.Context, p *session.Proxy) error {
 	return errDone
 }
 
-// endWrites tells the server that the client has gone, and closes the connection if that cannot be said.
+// endWrites half-closes the server connection if possible, and closes it otherwise.
 func endWrites(nc net.Conn) {
 	if half, ok := nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_ = nc.SetReadDeadline(time.Now().Add(5 * time.Second))

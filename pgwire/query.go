@@ -13,7 +13,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// query answers a simple query: all its statements, in one implicit transaction unless they say otherwise.
+// query serves a simple query. Its statements share one implicit transaction unless they control transactions
+// themselves.
 func (c *client) query(ctx context.Context, body []byte) error {
 	err := malformed("Query")
 	if text, rest, ok := bytes.Cut(body, []byte{0}); ok && len(rest) == 0 {
@@ -33,10 +34,9 @@ func (c *client) query(ctx context.Context, body []byte) error {
 	return c.finish(ctx)
 }
 
-// simpleTries is how often a statement of a simple query is prepared at most, if the schema changes each time before it runs.
+// simpleTries limits the attempts at a statement whose result type changes between preparing and running.
 const simpleTries = 5
 
-// runAll runs the statements of a query string until one fails.
 func (c *client) runAll(ctx context.Context, query string) error {
 	c.trace = traceOf(query)
 	texts, err := c.split(ctx, query)
@@ -56,14 +56,14 @@ func (c *client) runAll(ctx context.Context, query string) error {
 	return nil
 }
 
-// simple prepares, binds and runs one statement, with all results as text but for those of a binary cursor.
+// simple prepares, binds and runs one statement. Results are text, except from a binary cursor.
 func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 	recoding := c.recodes(&t)
 	prepared, err := c.prepare(ctx, t, nil)
 	if err != nil {
 		return err
 	}
-	c.sendNotices() // those of reading it come before its rows
+	c.sendNotices() // parse notices precede the rows
 	s := &statement{session: prepared, users: 1}
 	defer s.release(c)
 	if len(prepared.Params()) > 0 {
@@ -83,11 +83,11 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 		return err
 	}
 	err = c.start(ctx, p, 0)
-	// one without rows, such as CREATE TABLE AS, has done something by then
+	// A statement without rows, such as CREATE TABLE AS, may already have had an effect and is not retried.
 	if errors.Is(err, session.ErrResultType) && tries > 1 && (p.fields != nil || p.copies()) {
 		return c.simple(ctx, t, tries-1)
 	}
-	if err != nil { // which has no row description in PostgreSQL either
+	if err != nil { // PostgreSQL sends no row description either
 		return err
 	}
 	if p.fields != nil && !p.copies() {

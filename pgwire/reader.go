@@ -9,13 +9,12 @@ import (
 	"net"
 )
 
-// errTooLong is a length field beyond the limit; the stream cannot be followed any further.
+// errTooLong is fatal, because the message is not read and the stream loses its framing.
 var errTooLong = errors.New("message is longer than allowed")
 
-// errLength is a length field that cannot be one.
 var errLength = errors.New("invalid message length")
 
-// reader cuts a client's stream into messages. It allocates as bytes arrive, not as lengths are claimed.
+// reader splits a client's stream into messages. It allocates as bytes arrive, not according to the claimed length.
 type reader struct {
 	r    *bufio.Reader
 	body []byte
@@ -23,10 +22,9 @@ type reader struct {
 
 func newReader(nc net.Conn) *reader { return &reader{r: bufio.NewReaderSize(nc, 8<<10)} }
 
-// buffered is how many bytes have arrived that nobody has read.
 func (r *reader) buffered() int { return r.r.Buffered() }
 
-// first looks at the very first byte of a connection without taking it.
+// first peeks at the connection's first byte.
 func (r *reader) first() (byte, error) {
 	b, err := r.r.Peek(1)
 	if err != nil {
@@ -54,7 +52,7 @@ func (r *reader) next(limit int) (kind byte, body []byte, err error) {
 	return head[0], body, err
 }
 
-// take reads a body whose length field, counting itself, is given.
+// take reads a message body. length includes the length field itself.
 func (r *reader) take(length uint32, limit, least int) ([]byte, error) {
 	if int32(length) < int32(least) {
 		return nil, errLength
@@ -64,7 +62,7 @@ func (r *reader) take(length uint32, limit, least int) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %d bytes", errTooLong, n)
 	}
 	if cap(r.body) > readChunk {
-		r.body = nil // one large message must not hold its memory for as long as the connection lives
+		r.body = nil // release the memory of a large message
 	}
 	body := r.body[:0]
 	for len(body) < n {

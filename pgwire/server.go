@@ -26,10 +26,10 @@ type Server struct {
 	throttle *auth.Throttle
 
 	mu       sync.Mutex
-	conns    map[*conn]struct{} // all that are open
-	keys     map[uint32]*conn   // by process id, those that can be cancelled
+	conns    map[*conn]struct{} // all open connections
+	keys     map[uint32]*conn   // cancelable connections, by process ID
 	draining atomic.Bool
-	live     atomic.Int64 // signed in
+	live     atomic.Int64 // authenticated connections
 	done     sync.WaitGroup
 }
 
@@ -59,7 +59,6 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// socketPath is the socket file for a path that may be a folder.
 func socketPath(path string) string {
 	if st, err := os.Stat(path); err == nil && st.IsDir() {
 		return filepath.Join(path, ".s.PGSQL.5432")
@@ -67,7 +66,7 @@ func socketPath(path string) string {
 	return path
 }
 
-// removeStale removes a socket that a dead process left; one that answers is somebody else's.
+// removeStale removes a socket left by a dead process. It fails if the socket is in use.
 func removeStale(path string) error {
 	if _, err := os.Stat(path); err != nil {
 		return nil
@@ -84,7 +83,7 @@ func removeStale(path string) error {
 // Addr is where the server listens.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
-// Close stops listening. A server that was run has done so already, which is no error.
+// Close stops listening. It may be called after Run has returned.
 func (s *Server) Close() error {
 	if err := s.listener.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 		return fmt.Errorf("close listener: %w", err)
@@ -92,8 +91,8 @@ func (s *Server) Close() error {
 	return nil
 }
 
-// Run serves until ctx is done, and then stops in two steps: idle connections end at once, running statements have
-// until DrainTimeout, then they are cancelled. When it returns, no goroutine of the server is left.
+// Run serves until ctx ends. Idle connections then close immediately, and running statements are canceled after
+// DrainTimeout. Run returns when all its goroutines have exited.
 func (s *Server) Run(ctx context.Context) error {
 	base, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -108,7 +107,6 @@ func (s *Server) Run(ctx context.Context) error {
 	return err
 }
 
-// accept starts a goroutine for each connection until the listener is closed.
 func (s *Server) accept(ctx context.Context) error {
 	for {
 		nc, err := s.listener.Accept()
@@ -133,8 +131,8 @@ func (s *Server) accept(ctx context.Context) error {
 	}
 }
 
-// add keeps a connection for drain. Twice the limit may be open, so that cancel requests and a clear refusal still get
-// through.
+// add registers a connection. About twice the limit may be open, so that cancel requests and "too many clients" errors
+// still get through.
 func (s *Server) add(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,11 +174,11 @@ func (s *Server) drain(cancel context.CancelFunc) {
 	left := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
 	for _, c := range left {
-		_ = c.raw.SetDeadline(time.Now().Add(time.Second)) // for a last message
+		_ = c.raw.SetDeadline(time.Now().Add(time.Second)) // time for a final message
 		c.work.cancel()
 	}
 	<-finished
 }
 
-// Connections is how many clients have signed in.
+// Connections returns the number of authenticated clients.
 func (s *Server) Connections() int { return int(s.live.Load()) }

@@ -8,11 +8,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// SignIn proves who a user is by a password that came through another door than the protocol, such as a form: by the
-// same verifiers, with the same delays after failures and the same record of them. It gives what ByPassword gives.
+// SignIn checks a password received outside the protocol, such as from a web form, with the same verifiers, throttling
+// and reporting of failures. It returns the verifier, like ByPassword.
 func (s *Server) SignIn(ctx context.Context, user, password, remote string) (verifier string, err error) {
 	log := s.o.Log.With("user", user, "remote", remote)
-	source := "form " + auth.Source(remote) // behind a proxy all have one address, which local clients of the protocol have too
+	source := "form " + auth.Source(remote) // separate key: a proxy shares its address with local clients
 	wait, ok := s.throttle.Wait(source, user, time.Now())
 	if !ok {
 		log.Warn("too many failed passwords")
@@ -37,8 +37,7 @@ func (s *Server) SignIn(ctx context.Context, user, password, remote string) (ver
 	return verifier, nil
 }
 
-// ByPassword gives the verifier of a login that may sign in by its password alone, and "" for all others. It changes
-// with the password.
+// ByPassword returns the verifier of a login that needs only a password, and "" for any other login.
 func (s *Server) ByPassword(ctx context.Context, user string) (verifier string, err error) {
 	if verifier, err = s.o.Handler.Verifier(ctx, user); err != nil {
 		s.o.Log.Error("cannot look up a login", "error", err)
@@ -55,7 +54,6 @@ func (s *Server) ByPassword(ctx context.Context, user string) (verifier string, 
 var errTooManyFailed = sqlerr.New(sqlerr.InvalidAuthorization, "too many failed passwords from this address").
 	WithHint("Try again in some minutes.")
 
-// refused tells the handler of somebody who could not prove to be the user.
 func (s *Server) refused(user, remote string) {
 	if w, ok := s.o.Handler.(Witness); ok {
 		w.Refused(user, remote)

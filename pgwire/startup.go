@@ -11,20 +11,18 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// newestMinor is the newest minor version of protocol 3 that is spoken here: 3.2 has longer cancel keys.
+// newestMinor is the newest supported minor protocol version. Version 3.2 has longer cancel keys.
 const newestMinor = 2
 
-// protocol3 is what a version number of protocol 3 is without its minor version.
 const protocol3 = 3 << 16
 
-// startupMessage is the client's first message.
 type startupMessage struct {
 	minor   uint32
 	params  map[string]string
-	unknown []string // protocol options, _pq_.*, of which there are none here, in the client's order
+	unknown []string // _pq_.* options in the client's order; none is supported
 }
 
-// parseStartup reads protocol version 3 of any minor version.
+// parseStartup accepts any minor version of protocol 3.
 func parseStartup(body []byte) (*startupMessage, error) {
 	version := binary.BigEndian.Uint32(body)
 	if version>>16 != 3 {
@@ -51,15 +49,15 @@ func parseStartup(body []byte) (*startupMessage, error) {
 	}
 }
 
-// reservedPlaces are beyond MaxConnections, for logins that must get in when others have taken all places.
+// reservedPlaces is the number of connection slots beyond MaxConnections for privileged logins.
 const reservedPlaces = 3
 
-// Reserver may be implemented by a Handler. Reserved says whether a login may take a reserved place.
+// Reserver may be implemented by a Handler. Reserved reports whether a login may use a reserved connection slot.
 type Reserver interface{ Reserved(user string) bool }
 
 var errTooMany = sqlerr.New(sqlerr.TooManyConnections, "sorry, too many clients already")
 
-// takePlace takes one for a client that has signed in: who has not could keep others out.
+// takePlace takes a connection slot. It runs after authentication, so that anonymous clients cannot exhaust the slots.
 func (c *conn) takePlace() error {
 	s, places := c.server, c.server.o.MaxConnections
 	if r, ok := s.o.Handler.(Reserver); ok && r.Reserved(c.startup.User) {
@@ -75,7 +73,7 @@ func (c *conn) takePlace() error {
 	return nil
 }
 
-// full says whether nobody could take a place.
+// full reports whether all slots, including the reserved ones, are in use.
 func (s *Server) full() bool {
 	places := s.o.MaxConnections
 	if _, ok := s.o.Handler.(Reserver); ok {
@@ -84,10 +82,10 @@ func (s *Server) full() bool {
 	return s.live.Load() >= int64(places)
 }
 
-// admit checks the startup message and whether there can be room for one more client.
+// admit validates the startup message and rejects the client early if the server is full.
 func (c *conn) admit(m *startupMessage) error {
 	if m.minor > newestMinor || len(m.unknown) > 0 {
-		// The whole version number, as PostgreSQL sends it, and never a newer one than was asked for: libpq refuses both.
+		// Send the full version number, as PostgreSQL does, and never one newer than requested; libpq requires both.
 		c.out.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: protocol3 | min(m.minor, newestMinor),
 			UnrecognizedOptions: m.unknown})
 	}

@@ -7,10 +7,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// statement is a prepared statement. It is closed when its name is gone and no portal uses it any more.
+// statement is a reference-counted prepared statement.
 type statement struct {
 	session session.Statement // nil for an empty query
-	users   int               // its name, its portals, and who works with it
+	users   int               // references: its name, its portals and current callers
 	trace   trace
 
 	recoding recoding
@@ -33,7 +33,7 @@ func (s *statement) params() []uint32 {
 	return s.session.Params()
 }
 
-// useStatement looks up a name that a client sent, which may be that of a PREPARE. The caller releases the statement.
+// useStatement looks up a statement created by Parse or by PREPARE. The caller must release it.
 func (c *client) useStatement(ctx context.Context, name string) (*statement, error) {
 	s, known := c.statements[name]
 	if !known && name == "" {
@@ -58,7 +58,7 @@ func unprepared(name string) error {
 		WithRoutine("FetchPreparedStatement")
 }
 
-// parsed gives the session a statement that was prepared by a Parse message, or nil.
+// parsed returns a statement created by a Parse message, or nil.
 func (c *client) parsed(name string) session.Statement {
 	if s, ok := c.statements[name]; ok {
 		return s.session
@@ -66,7 +66,6 @@ func (c *client) parsed(name string) session.Statement {
 	return nil
 }
 
-// dropStatement forgets a name; it need not exist.
 func (c *client) dropStatement(name string) {
 	if s, ok := c.statements[name]; ok {
 		delete(c.statements, name)

@@ -10,7 +10,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// alpn is the protocol name that PostgreSQL registered.
 const alpn = "postgresql"
 
 func (c *conn) sslRequest(ctx context.Context) error {
@@ -23,8 +22,8 @@ func (c *conn) sslRequest(ctx context.Context) error {
 	return c.startTLS(ctx, false)
 }
 
-// startTLS does the handshake. A direct one, without SSLRequest, must name the protocol, so that a client of another
-// one cannot be talked into speaking to us.
+// startTLS performs the handshake. A direct handshake, without SSLRequest, must use ALPN to prevent cross-protocol
+// attacks.
 func (c *conn) startTLS(ctx context.Context, direct bool) error {
 	if c.server.o.TLS == nil {
 		return errDone
@@ -50,8 +49,8 @@ func (c *conn) startTLS(ctx context.Context, direct bool) error {
 	return nil
 }
 
-// recordCertificate copies a configuration so that the certificate this handshake presents is known. Tickets are off,
-// because a resumed handshake presents none.
+// recordCertificate returns a configuration that records the presented certificate for channel binding. It disables
+// session tickets, because a resumed handshake presents no certificate.
 func recordCertificate(base *tls.Config, presented **tls.Certificate) *tls.Config {
 	config := base.Clone()
 	config.SessionTicketsDisabled = true
@@ -70,7 +69,7 @@ func recordCertificate(base *tls.Config, presented **tls.Certificate) *tls.Confi
 	return config
 }
 
-// startedConn is a connection of which some bytes have been read ahead.
+// startedConn is a connection with buffered input.
 type startedConn struct {
 	net.Conn
 	r *bufio.Reader

@@ -11,14 +11,13 @@ import (
 	"foreshadow/pgwire/charset"
 )
 
-// buffers are lent to connections that have something to say, so that idle ones hold none.
+// buffers holds output buffers, so that idle connections keep none.
 var buffers = sync.Pool{New: func() any {
 	b := make([]byte, 0, flushSize+8<<10)
 	return &b
 }}
 
-// writer collects messages and writes them in large pieces. The first error stays: a connection that cannot be written
-// to is over.
+// writer buffers outgoing messages. Its first error is permanent.
 type writer struct {
 	nc      net.Conn
 	charset *charset.Charset // of the client; nil for UTF-8
@@ -28,7 +27,7 @@ type writer struct {
 	err     error
 }
 
-// room makes sure that there is a buffer.
+// room acquires a buffer if the writer has none.
 func (w *writer) room() {
 	if w.lent == nil {
 		w.lent = buffers.Get().(*[]byte)
@@ -49,7 +48,7 @@ func (w *writer) send(m pgproto3.BackendMessage) {
 	w.buf = buf
 }
 
-// translate puts the text of a message into the client's encoding.
+// translate converts a message's text to the client's encoding.
 func (w *writer) translate(m pgproto3.BackendMessage) {
 	if w.charset == nil {
 		return
@@ -71,7 +70,7 @@ func (w *writer) translate(m pgproto3.BackendMessage) {
 	}
 }
 
-// spill writes when enough has been collected.
+// spill writes the buffer if it is full.
 func (w *writer) spill() error {
 	if len(w.buf) < flushSize {
 		return w.err
@@ -79,7 +78,7 @@ func (w *writer) spill() error {
 	return w.write()
 }
 
-// write writes what has been collected and keeps the buffer.
+// write writes the buffered bytes and keeps the buffer.
 func (w *writer) write() error {
 	if w.err != nil || len(w.buf) == 0 {
 		return w.err
@@ -88,14 +87,14 @@ func (w *writer) write() error {
 		return err
 	}
 	w.buf = w.buf[:0]
-	if cap(w.buf) > 1<<20 { // a huge row went through; do not keep its size
+	if cap(w.buf) > 1<<20 { // drop a buffer that a huge row has grown
 		w.lent, w.buf = nil, nil
 		w.room()
 	}
 	return nil
 }
 
-// pass writes something that is not collected.
+// pass writes p directly, bypassing the buffer.
 func (w *writer) pass(p []byte) error {
 	if w.err = w.nc.SetWriteDeadline(time.Now().Add(w.timeout)); w.err != nil {
 		return w.err
@@ -106,7 +105,7 @@ func (w *writer) pass(p []byte) error {
 	return w.err
 }
 
-// flush writes everything and gives the buffer back.
+// flush writes the buffered bytes and returns the buffer to the pool.
 func (w *writer) flush() error {
 	err := w.write()
 	if w.lent != nil && cap(w.buf) <= 1<<20 {

@@ -1,6 +1,5 @@
-// Package archive keeps old decisions on an agent's disk: the pages that have left the replicated state, one file each,
-// which is written once. The cluster package calls it. It must not decide what belongs into a page: the replicated log
-// does, so that every agent has the same ones.
+// Package archive stores old decisions on disk, one immutable file per page. The replicated log determines the contents
+// of each page, so all agents have identical pages.
 package archive
 
 import (
@@ -16,24 +15,24 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// ErrMissing means that a page is not here yet: another agent has it.
+// ErrMissing means that a page has not yet been copied from another agent.
 var ErrMissing = errors.New("this agent is still copying the archive from the others")
 
-// Store is the folder of one agent's pages. All methods may be called at any time.
+// Store is the directory of one agent's pages. It is safe for concurrent use.
 type Store struct {
 	dir string
 
-	syncing sync.Mutex // held by Sync as a whole: loose pages may be dropped only once they are safe
+	syncing sync.Mutex // serializes Sync, which trims loose only after syncing
 	mu      sync.Mutex
 	heads   map[uint64]state.PageHead
-	waiting map[uint64][]byte // pages that could not be written yet, because the disk is full
-	loose   []uint64          // pages that may still be lost in a power cut
+	waiting map[uint64][]byte // pages not yet written because the disk is full
+	loose   []uint64          // pages written but not yet synced
 }
 
-// Open finds the pages in a folder, which it makes if it is not there.
+// Open indexes the pages in dir, creating dir if necessary.
 func Open(dir string) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the folder of the archive: %w", err)
+		return nil, fmt.Errorf("create the archive directory: %w", err)
 	}
 	s := &Store{dir: dir, heads: map[uint64]state.PageHead{}, waiting: map[uint64][]byte{}}
 	files, err := os.ReadDir(dir)
@@ -44,7 +43,7 @@ func Open(dir string) (*Store, error) {
 		path := filepath.Join(dir, f.Name())
 		h, err := head(path)
 		if err != nil || s.path(h.To.Pages) != path {
-			continue // no page, or cut short by a crash: the log has it, or another agent
+			continue // not a page, or truncated; the log or another agent has it
 		}
 		s.heads[h.To.Pages] = h
 	}
@@ -64,8 +63,7 @@ func (s *Store) path(page uint64) string {
 	return filepath.Join(s.dir, fmt.Sprintf("page-%08d.jsonl", page))
 }
 
-// Put keeps a page; one that is there already is replaced. When the disk refuses it, the page stays in memory, and Sync
-// tries again.
+// Put stores or replaces a page. If the write fails, the page stays in memory and Sync retries.
 func (s *Store) Put(p *state.Page) error {
 	text, err := p.Encode()
 	if err != nil {
@@ -79,7 +77,7 @@ func (s *Store) Put(p *state.Page) error {
 	return s.write(n)
 }
 
-// write brings a waiting page to its file. Nobody sees half a file. The caller holds the lock.
+// write atomically writes a waiting page to its file. The caller holds s.mu.
 func (s *Store) write(n uint64) error {
 	part := s.path(n) + ".part"
 	err := os.WriteFile(part, s.waiting[n], 0o600)
@@ -94,7 +92,7 @@ func (s *Store) write(n uint64) error {
 	return nil
 }
 
-// Sync returns when every page is safe from a power cut. Until then, the log must keep what the pages were made from.
+// Sync makes all pages durable. Until it returns, the log must retain the entries that the pages were built from.
 func (s *Store) Sync() error {
 	s.syncing.Lock()
 	defer s.syncing.Unlock()
@@ -136,7 +134,7 @@ func syncFile(path string) error {
 	return nil
 }
 
-// Text gives a page as it is kept.
+// Text returns the encoded form of a page.
 func (s *Store) Text(n uint64) ([]byte, error) {
 	s.mu.Lock()
 	text, waits := s.waiting[n]
@@ -155,8 +153,7 @@ func (s *Store) Text(n uint64) ([]byte, error) {
 	return b, nil
 }
 
-// Page reads a page. One that is gone or has lost its end, as after a power cut, counts as missing from then on, so
-// that it is copied from another agent.
+// Page reads a page. A deleted or truncated page is marked as missing, so that it is copied from another agent.
 func (s *Store) Page(n uint64) (*state.Page, error) {
 	b, err := s.Text(n)
 	broken := errors.Is(err, fs.ErrNotExist)
@@ -173,8 +170,7 @@ func (s *Store) Page(n uint64) (*state.Page, error) {
 	return p, err
 }
 
-// Latest reads the last pages before a mark, so many at most, and gives them in their order. It leaves out those that
-// are missing.
+// Latest returns up to most pages that precede a mark, oldest first. Missing pages are skipped.
 func (s *Store) Latest(to state.Mark, most uint64) (pages []*state.Page) {
 	for n := to.Pages - min(to.Pages, most) + 1; n <= to.Pages; n++ {
 		if p, err := s.Page(n); err == nil {
@@ -200,7 +196,7 @@ func (s *Store) Request(id uint64) (state.Request, error) {
 	return state.Request{}, fmt.Errorf("request %d: %w", id, ErrMissing)
 }
 
-// EntryHash gives the hash of an audit entry.
+// EntryHash returns the hash of an audit entry.
 func (s *Store) EntryHash(seq uint64) (string, error) {
 	entries, err := s.Entries(seq)
 	if err != nil {
@@ -209,7 +205,7 @@ func (s *Store) EntryHash(seq uint64) (string, error) {
 	return entries[0].Hash, nil
 }
 
-// Entries gives an audit entry and those that follow it in its page.
+// Entries returns audit entry seq and the entries that follow it in the same page.
 func (s *Store) Entries(seq uint64) ([]state.AuditEntry, error) {
 	pages := s.where(func(h state.PageHead) bool { return h.From.Entries < seq && seq <= h.To.Entries })
 	if len(pages) == 0 {
@@ -222,7 +218,6 @@ func (s *Store) Entries(seq uint64) ([]state.AuditEntry, error) {
 	return p.Entries[seq-p.From.Entries-1:], nil
 }
 
-// where gives the numbers of the pages whose heads fit.
 func (s *Store) where(fits func(state.PageHead) bool) (pages []uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -235,8 +230,8 @@ func (s *Store) where(fits func(state.PageHead) bool) (pages []uint64) {
 	return pages
 }
 
-// Gap finds the last page before a mark that is missing, or is not the one that the pages after it go on from, and the
-// mark at which it has to end. It gives 0 when all are there.
+// Gap returns the number and expected end mark of the last page before to that is missing or does not chain to its
+// successor. The number is 0 if the archive is complete.
 func (s *Store) Gap(to state.Mark) (uint64, state.Mark) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -250,12 +245,12 @@ func (s *Store) Gap(to state.Mark) (uint64, state.Mark) {
 	return 0, to
 }
 
-// Verify computes every hash of the archive again, from a mark back to the first decision.
+// Verify recomputes every hash in the archive, from a mark back to the first decision.
 func (s *Store) Verify(ctx context.Context, to state.Mark) error {
 	return s.Read(ctx, to, func(*state.Page) {})
 }
 
-// Read gives every page before a mark, the last one first, each after its hashes were computed again.
+// Read verifies each page before a mark and passes it to each, newest first.
 func (s *Store) Read(ctx context.Context, to state.Mark, each func(*state.Page)) error {
 	for to.Pages > 0 {
 		if err := ctx.Err(); err != nil {

@@ -1,6 +1,5 @@
-// Package person tells whether two names are meant for one person, however they are spelled. Whoever enters members
-// asks it. It must not be asked when a replicated command is applied: its tables change with Unicode, and agents of
-// different versions would disagree.
+// Package person reports whether two spellings of a name may refer to the same person. Do not call it while applying a
+// replicated command: its results depend on the Unicode version, so agents could disagree.
 package person
 
 import (
@@ -11,33 +10,32 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// lookAlikes are letters that are drawn like others: those of Greek and Cyrillic, the digits, and i, which is a large l
-// when it is a capital.
+// lookAlikes maps Greek and Cyrillic letters and digits to the Latin letters that they resemble. It maps i to l because
+// a capital I resembles l.
 var lookAlikes = strings.NewReplacer(
 	"α", "a", "а", "a", "β", "b", "в", "b", "ь", "b", "с", "c", "ϲ", "c", "ԁ", "d", "е", "e", "ε", "e", "һ", "h", "η", "n",
 	"і", "l", "ι", "l", "ӏ", "l", "ı", "l", "i", "l", "1", "l", "ј", "j", "к", "k", "κ", "k", "м", "m", "ν", "v",
 	"н", "h", "ո", "n", "ο", "o", "о", "o", "օ", "o", "0", "o", "ρ", "p", "р", "p", "ԛ", "q", "г", "r", "ѕ", "s",
 	"τ", "t", "т", "t", "υ", "u", "ѵ", "v", "ԝ", "w", "ω", "w", "χ", "x", "х", "x", "γ", "y", "у", "y", "ү", "y")
 
-// capitals are the letters of Greek whose capitals are drawn like those of other letters than the small ones are.
+// capitals maps the Greek letters whose upper and lower case resemble different Latin letters.
 var capitals = strings.NewReplacer("η", "h", "ζ", "z", "μ", "m", "ν", "n", "υ", "y")
 
-// strokes are letters that are often written without what distinguishes them, and that Unicode does not take apart.
+// strokes maps letters that Unicode does not decompose to their common plain spelling.
 var strokes = strings.NewReplacer("ø", "o", "ł", "l", "đ", "d", "ħ", "h", "ŧ", "t", "æ", "ae", "œ", "oe")
 
-// Key is the same for all spellings of a name: in capitals or not, with accents or without, with spaces, dots, hyphens
-// or nothing between the words, and with letters of another script that look alike. It is empty for a name without
-// letters and digits.
+// Key normalizes a name by ignoring case, accents, punctuation, spaces and look-alike letters of other scripts. It
+// returns "" for a name without letters or digits.
 func Key(name string) string { return lookAlikes.Replace(letters(name)) }
 
-// Same says whether two names may be one person's, because they look alike in small letters or in capitals.
+// Same reports whether two names look alike in lower or upper case.
 func Same(a, b string) bool {
 	a, b = letters(a), letters(b)
 	return lookAlikes.Replace(a) == lookAlikes.Replace(b) ||
 		lookAlikes.Replace(capitals.Replace(a)) == lookAlikes.Replace(capitals.Replace(b))
 }
 
-// letters leaves only what tells names apart.
+// letters folds case and keeps only letters, digits and significant vowel marks.
 func letters(name string) string {
 	name = cases.Fold().String(norm.NFKD.String(name))
 	return strokes.Replace(strings.Map(func(r rune) rune {
@@ -48,8 +46,8 @@ func letters(name string) string {
 	}, name))
 }
 
-// vowel tells marks without which a name is another one, as in Hindi and Thai, from accents, and from the vowels that
-// Arabic and Hebrew leave out.
+// vowel reports whether r is a mark that distinguishes names, as in Hindi and Thai. Accents and the optional vowels of
+// Arabic and Hebrew do not.
 func vowel(r rune) bool {
 	return unicode.Is(unicode.Other_Alphabetic, r) && !unicode.In(r, unicode.Inherited, unicode.Arabic, unicode.Hebrew)
 }

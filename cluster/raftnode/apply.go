@@ -9,15 +9,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrNotLeader means that nothing was done: another node leads, or none does.
+// ErrNotLeader means that nothing was done because this node is not the leader.
 var ErrNotLeader = errors.New("this agent does not lead the cluster")
 
-// ErrUnknown means that it is not known whether the entry was or will be committed. Ask again with the same operation
-// id.
+// ErrUnknown means that the entry may or may not be committed. Retry with the same operation ID.
 var ErrUnknown = errors.New("the outcome is not known")
 
-// Apply commits an entry on the leader and returns what the FSM answered, and the entry's index.
-// Its error is ErrNotLeader or ErrFull, or one that is ErrUnknown.
+// Apply commits an entry on the leader and returns the FSM's result and the entry's index. Errors match ErrNotLeader,
+// ErrFull or ErrUnknown.
 func (n *Node) Apply(ctx context.Context, entry []byte) (any, uint64, error) {
 	f := n.raft.Apply(entry, 2*time.Second)
 	if err := await(ctx, f); err != nil {
@@ -29,8 +28,8 @@ func (n *Node) Apply(ctx context.Context, entry []byte) (any, uint64, error) {
 	return f.Response(), f.Index(), nil
 }
 
-// ReadIndex gives, on the leader, an index that holds everything committed before the call. It commits a barrier, which
-// also proves that the node still leads; a linearizable read then waits for the index where it is read.
+// ReadIndex returns an index that covers everything committed before the call. It commits a barrier, which also proves
+// that this node is still the leader. A linearizable read waits until its replica has applied that index.
 func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	if err := await(ctx, n.raft.Barrier(2*time.Second)); err != nil {
 		return 0, classify(err)
@@ -38,7 +37,7 @@ func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	return n.fsm.fsm.Index(), nil
 }
 
-// await waits for a future no longer than ctx. The library answers every future at the latest when the node stops.
+// await waits for a future or until ctx ends. The goroutine cannot leak: Raft resolves all futures at shutdown.
 func await(ctx context.Context, f raft.Future) error {
 	ch := make(chan error, 1)
 	go func() { ch <- f.Error() }()
@@ -50,7 +49,6 @@ func await(ctx context.Context, f raft.Future) error {
 	}
 }
 
-// classify sorts the library's errors into the kinds that matter to a caller.
 func classify(err error) error {
 	switch {
 	case err == nil:
@@ -64,27 +62,27 @@ func classify(err error) error {
 	return fmt.Errorf("%w: %w", ErrUnknown, err)
 }
 
-// Full reports whether this node's disk had no space at the last write, so that it cannot decide.
+// Full reports whether the last write failed because the disk was full.
 func (n *Node) Full() bool { return n.store.full.Load() }
 
 // WaitApplied waits until this node has applied everything up to an index.
 func (n *Node) WaitApplied(ctx context.Context, index uint64) error { return n.fsm.wait(ctx, index) }
 
-// Call asks another agent; its Handler answers. An error that is ErrUnknown came after the question may have been read.
+// Call sends a request to another agent's Handler. ErrUnknown means that the agent may have received the request.
 func (n *Node) Call(ctx context.Context, id string, request []byte) ([]byte, error) {
 	return n.net.call(ctx, id, streamCall, request)
 }
 
-// Leading reports whether this node believes that it leads.
+// Leading reports whether this node considers itself the leader.
 func (n *Node) Leading() bool { return n.raft.State() == raft.Leader }
 
-// Leader is the id of the node that leads as far as this one knows, or "".
+// Leader returns the ID of the known leader, or "".
 func (n *Node) Leader() string {
 	_, id := n.raft.LeaderWithID()
 	return string(id)
 }
 
-// Standing says whether this node believes that it leads, in which term, and how long it has not heard of the leader.
+// Standing returns whether this node is the leader, the term, and the time since the last contact with the leader.
 func (n *Node) Standing() (leading bool, term uint64, silence time.Duration) {
 	leading, term = n.Leading(), n.raft.CurrentTerm()
 	if last := n.raft.LastContact(); !leading && !last.IsZero() {
@@ -93,11 +91,11 @@ func (n *Node) Standing() (leading bool, term uint64, silence time.Duration) {
 	return leading, term, silence
 }
 
-// LeaderChange gives a channel that is closed when this node next learns that another one leads, or none.
+// LeaderChange returns a channel that is closed at the next change or loss of the leader.
 func (n *Node) LeaderChange() <-chan struct{} { return n.leads.heard() }
 
-// Under gives a context that ends as soon as another node is known to lead than the one given, which may be gone
-// without a word and leave every question unanswered.
+// Under returns a context that is canceled when a different node becomes the leader. It ends calls to a leader that has
+// disappeared without closing its connections.
 func (n *Node) Under(ctx context.Context, leader string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
@@ -116,7 +114,7 @@ func (n *Node) Under(ctx context.Context, leader string) (context.Context, conte
 	return ctx, cancel
 }
 
-// Snapshot writes a snapshot now; Raft does it by itself after so many entries.
+// Snapshot writes a snapshot now. Raft also writes them automatically.
 func (n *Node) Snapshot() error {
 	if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return fmt.Errorf("write a snapshot: %w", err)

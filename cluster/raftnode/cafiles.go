@@ -11,33 +11,33 @@ import (
 	"path/filepath"
 )
 
-// The files of a CA in its folder. The key is needed only to issue certificates and belongs on no agent's host.
+// File names of a CA. The key is needed only to issue certificates and should not be kept on an agent's host.
 const (
 	caCertName = "ca.crt"
 	caKeyName  = "ca.key"
 )
 
-// ValidName says whether a text can be an agent's id or a cluster's name.
+// ValidName reports whether s is a valid agent ID or cluster name.
 func ValidName(s string) bool { return name.MatchString(s) }
 
-// ErrOtherCluster is the answer to opening the CA of one cluster for another.
-var ErrOtherCluster = errors.New("the CA is another cluster's")
+// ErrOtherCluster means that the CA belongs to a different cluster.
+var ErrOtherCluster = errors.New("the CA belongs to another cluster")
 
-// Save writes the CA's certificate and key into a folder, for OpenCA. It never replaces a file: a lost CA key is a
-// cluster to set up anew.
+// Save writes the CA's certificate and key to dir. It never overwrites a file, because losing the CA key means setting
+// up the cluster again.
 func (c *CA) Save(dir string) error {
 	key, err := x509.MarshalPKCS8PrivateKey(c.key)
 	if err != nil {
 		return fmt.Errorf("encode the CA's key: %w", err)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the CA's folder: %w", err)
+		return fmt.Errorf("create the CA directory: %w", err)
 	}
 	files := []pemFile{{caKeyName, "PRIVATE KEY", key}, {caCertName, "CERTIFICATE", c.cert.Raw}}
 	for _, f := range files {
-		if _, err := os.Lstat(filepath.Join(dir, f.path)); err == nil { // the other one is kept elsewhere, perhaps
-			return fmt.Errorf("%s holds %s already, but not the whole CA: bring back the other file of the pair, "+
-				"or take another folder", dir, f.path)
+		if _, err := os.Lstat(filepath.Join(dir, f.path)); err == nil { // the other file may be kept elsewhere
+			return fmt.Errorf("%s holds %s already, but not the whole CA: restore the other file of the pair, "+
+				"or use another directory", dir, f.path)
 		}
 	}
 	for _, f := range files {
@@ -49,7 +49,7 @@ func (c *CA) Save(dir string) error {
 	return nil
 }
 
-// writeNew writes a file that must not exist yet and that only its owner can read.
+// writeNew creates and syncs a file with mode 0600. It fails if the file exists.
 func writeNew(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -61,8 +61,7 @@ func writeNew(path string, text []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// OpenCA reads a CA that Save wrote. A folder without one gives os.ErrNotExist, a CA of another cluster
-// ErrOtherCluster.
+// OpenCA reads a CA written by Save. It returns os.ErrNotExist if there is none, or ErrOtherCluster.
 func OpenCA(dir, cluster string) (*CA, error) {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, caCertName), filepath.Join(dir, caKeyName))
 	if err != nil {
@@ -70,7 +69,7 @@ func OpenCA(dir, cluster string) (*CA, error) {
 	}
 	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("read the CA: the files in %s were not written for one", dir)
+		return nil, fmt.Errorf("read the CA: the files in %s are not a CA certificate and key", dir)
 	}
 	if got := pair.Leaf.Subject.CommonName; got != caSubject(cluster) {
 		return nil, fmt.Errorf("%w: %s holds the CA of %q", ErrOtherCluster, dir, got)
@@ -78,5 +77,4 @@ func OpenCA(dir, cluster string) (*CA, error) {
 	return &CA{cluster: cluster, cert: pair.Leaf, key: key}, nil
 }
 
-// caSubject names a cluster's CA in its certificate.
 func caSubject(cluster string) string { return "Foreshadow cluster " + cluster }

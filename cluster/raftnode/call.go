@@ -7,8 +7,7 @@ import (
 	"io"
 )
 
-// call asks another agent and waits for its answer, no longer than ctx. Once the question may have been read, what was
-// asked may have been done.
+// call sends a request to another agent and waits for the reply. Errors after the dial match ErrUnknown.
 func (n *network) call(ctx context.Context, id string, kind byte, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

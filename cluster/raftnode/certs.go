@@ -16,15 +16,15 @@ import (
 	"time"
 )
 
-// CA signs the certificates of one cluster's agents. It is made for trying out and for tests, and by `foreshadow init`;
-// in production any CA will do that puts the URI of package TLS into its certificates.
+// CA signs the agents' certificates for `foreshadow init` and tests. Production can use any CA that issues certificates
+// with the URI described at TLS.
 type CA struct {
 	cluster string
 	cert    *x509.Certificate
 	key     *ecdsa.PrivateKey
 }
 
-// NewCA makes a cluster's CA, valid for ten years from now.
+// NewCA creates a cluster's CA, valid for ten years.
 func NewCA(cluster string, now time.Time) (*CA, error) {
 	if err := checkCluster(cluster); err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 	return &CA{cluster: cluster, cert: cert, key: key}, nil
 }
 
-// sign makes a key and its certificate, signed by a CA or, without one, by itself.
+// sign generates a key and its certificate. The certificate is self-signed if by is nil.
 func sign(t *x509.Certificate, by *CA) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -57,8 +57,8 @@ func sign(t *x509.Certificate, by *CA) (*x509.Certificate, *ecdsa.PrivateKey, er
 	return cert, key, err
 }
 
-// Issue writes a new certificate for an agent into a folder, as ca.crt, agent.crt and agent.key, and says where they
-// are. Hosts are extra names and addresses for clients that check them; agents check the identity only.
+// Issue writes ca.crt, agent.crt and agent.key for an agent to dir and returns their paths. hosts are additional names
+// and addresses for clients; other agents check only the identity URI.
 func (c *CA) Issue(dir, id string, now time.Time, hosts ...string) (*TLS, error) {
 	if err := checkName("agent id", id); err != nil {
 		return nil, err
@@ -94,16 +94,14 @@ func (c *CA) Issue(dir, id string, now time.Time, hosts ...string) (*TLS, error)
 	})
 }
 
-// pemFile is one file to write.
 type pemFile struct {
 	path, kind string
 	der        []byte
 }
 
-// writePEM writes files that only their owner can read.
 func writePEM(dir string, files []pemFile) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the certificate folder: %w", err)
+		return fmt.Errorf("create the certificate directory: %w", err)
 	}
 	for _, f := range files {
 		if err := os.WriteFile(f.path, pem.EncodeToMemory(&pem.Block{Type: f.kind, Bytes: f.der}), 0o600); err != nil {
@@ -113,7 +111,6 @@ func writePEM(dir string, files []pemFile) error {
 	return nil
 }
 
-// serial is a random serial number of 126 bits.
 func serial() *big.Int {
 	n, _ := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 126)) // crypto/rand never fails
 	return n

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// CertificateEnd gives the time at which the first certificate in a file ends.
+// CertificateEnd returns the earliest expiry time of the certificates in a file.
 func CertificateEnd(file string) (time.Time, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -34,14 +34,14 @@ func CertificateEnd(file string) (time.Time, error) {
 	return end, nil
 }
 
-// Expired says whether the other agents refuse this one because its certificate, or its CA's, has ended.
+// Expired reports whether this agent's certificate or its CA certificate has expired.
 func (n *Node) Expired() bool {
 	return n.opts.TLS != nil && n.opts.TLS.ended(n.opts.TLS.check(n.opts.ID))
 }
 
-// ended says whether a certificate was refused for its dates alone, or for those of its CA. Such an agent may run: it
-// reaches no other one, but those who ask it for data need no other one. Certificates are read at each handshake, so
-// that it takes part again as soon as they are renewed.
+// ended reports whether a certificate was rejected only because it or its CA has expired. Such an agent may still run,
+// because queries need no other agent. Certificates are read at each handshake, so the agent rejoins as soon as they
+// are renewed.
 func (t *TLS) ended(refusal error) bool {
 	var invalid x509.CertificateInvalidError
 	if errors.As(refusal, &invalid) {

@@ -9,36 +9,36 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// FSM is what the entries are applied to. The node calls Apply, Snapshot and Restore from one goroutine at a time;
-// Index at any time.
+// FSM is the replicated state machine. Calls to Apply, Snapshot and Restore are serialized; Index may be called
+// concurrently.
 type FSM interface {
-	// Apply runs one committed entry. An error means that the node must not go on.
+	// Apply applies one committed entry. An error is fatal to the node.
 	Apply(index uint64, entry []byte) (any, error)
-	// Snapshot fixes the state at once, since nothing is applied meanwhile. What it returns gives the bytes, and is
-	// called while entries are applied again.
+	// Snapshot must capture the state quickly, because it blocks Apply. The returned function encodes the state and
+	// runs concurrently with Apply.
 	Snapshot() (func() ([]byte, error), error)
 	Restore(snapshot []byte) error
 	// Index is the index of the last entry applied, also after Restore.
 	Index() uint64
-	// History names what the entries belong to, "" as long as nothing does. Nodes of different histories never meet.
+	// History identifies the cluster history, or is "" before there is one. Nodes with different histories refuse to
+	// connect.
 	History() string
 }
 
-// fsmAdapter is the library's view of an FSM. After an error it applies nothing more and gives no snapshot.
+// fsmAdapter adapts an FSM to raft.FSM. After an error it refuses further entries and snapshots.
 type fsmAdapter struct {
 	fsm     FSM
 	fatal   func(error)
 	halted  error
-	learn   func(history string) // called when the history has another name
+	learn   func(history string) // called when the history ID changes
 	history string
-	applied bell // the index has moved
+	applied bell // signaled when the applied index advances
 }
 
 func newFSMAdapter(f FSM, fatal func(error), learn func(history string)) *fsmAdapter {
 	return &fsmAdapter{fsm: f, fatal: fatal, learn: learn}
 }
 
-// moved tells everybody who has to know that the state has changed.
 func (a *fsmAdapter) moved() {
 	if h := a.fsm.History(); h != a.history {
 		a.history = h
@@ -47,7 +47,7 @@ func (a *fsmAdapter) moved() {
 	a.applied.ring()
 }
 
-// Apply runs one entry, or ends the process.
+// Apply applies one entry. An error ends the process.
 func (a *fsmAdapter) Apply(l *raft.Log) any {
 	if a.halted != nil {
 		return a.halted
@@ -62,7 +62,6 @@ func (a *fsmAdapter) Apply(l *raft.Log) any {
 	return res
 }
 
-// Snapshot fixes the state while nothing is applied.
 func (a *fsmAdapter) Snapshot() (raft.FSMSnapshot, error) {
 	if a.halted != nil {
 		return nil, a.halted
@@ -84,13 +83,13 @@ func (a *fsmAdapter) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// bell tells everybody who waits that something has changed.
+// bell broadcasts a change to all waiting goroutines.
 type bell struct {
 	mu   sync.Mutex
-	next chan struct{} // closed by the next ring; nil while nobody waits
+	next chan struct{} // closed by the next ring; nil without waiters
 }
 
-// heard gives a channel that the next ring closes. Take it before looking at what may change.
+// heard returns a channel that the next ring closes. Call it before checking the condition.
 func (b *bell) heard() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,7 +108,7 @@ func (b *bell) ring() {
 	}
 }
 
-// wait returns when everything up to an index is applied.
+// wait blocks until index has been applied.
 func (a *fsmAdapter) wait(ctx context.Context, index uint64) error {
 	for {
 		moved := a.applied.heard()
@@ -124,7 +123,7 @@ func (a *fsmAdapter) wait(ctx context.Context, index uint64) error {
 	}
 }
 
-// snapshot is a fixed state on its way to the disk.
+// snapshot implements raft.FSMSnapshot.
 type snapshot func() ([]byte, error)
 
 func (s snapshot) Persist(sink raft.SnapshotSink) error {

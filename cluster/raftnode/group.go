@@ -18,7 +18,7 @@ type Member struct {
 	Voter, Leader, Self bool
 }
 
-// Members gives the group as the log has it.
+// Members returns the servers of the current Raft configuration.
 func (n *Node) Members() []Member {
 	leader := n.Leader()
 	var out []Member
@@ -33,8 +33,8 @@ func (n *Node) Members() []Member {
 	return out
 }
 
-// Place adds an agent to the group, where it votes once it has caught up, or gives one that is in it another address.
-// The leader only. An address of "" stands in every agent's settings.
+// Place adds an agent as a nonvoter, to be promoted once it has caught up, or changes a member's address. It runs only
+// on the leader. An empty address means that every agent has the address in its settings.
 func (n *Node) Place(ctx context.Context, p Peer) error {
 	address := raft.ServerAddress(p.ID)
 	if p.Addr != "" {
@@ -45,11 +45,12 @@ func (n *Node) Place(ctx context.Context, p Peer) error {
 			return nil
 		}
 	}
-	// For one that votes already this changes nothing but the address.
+	// For an existing voter, AddNonvoter changes only the address.
 	return classify(await(ctx, n.raft.AddNonvoter(raft.ServerID(p.ID), address, 0, patience)))
 }
 
-// Drop takes an agent out of the group. The leader only; it hands leadership over before it drops itself.
+// Drop removes an agent from the group. It runs only on the leader, which transfers leadership before it can be dropped
+// itself.
 func (n *Node) Drop(ctx context.Context, id string) error {
 	if id == n.opts.ID {
 		return classify(await(ctx, n.raft.LeadershipTransfer()))
@@ -57,39 +58,38 @@ func (n *Node) Drop(ctx context.Context, id string) error {
 	return classify(await(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, patience)))
 }
 
-// patience is how long the library may take to begin with something.
+// patience is the timeout for enqueuing a Raft operation.
 const patience = 2 * time.Second
 
-// What a node asks another about the group.
+// Membership RPCs. All of them return the node's status.
 const (
-	askStanding = "standing" // where do you stand
-	askCommit   = "commit"   // and, if you lead, up to where is the log committed now
-	askVote     = "vote"     // and, if you lead, let me vote: I have caught up
+	askStanding = "standing" // status only
+	askCommit   = "commit"   // the leader adds its commit index
+	askVote     = "vote"     // the leader promotes the sender, which has caught up
 )
 
-// standing is a node's answer.
+// standing is a node's reply to a membership RPC.
 type standing struct {
 	Term   uint64   `json:"term"`
-	Last   uint64   `json:"last"` // index of its last log entry
+	Last   uint64   `json:"last"` // last log index
 	Leader string   `json:"leader,omitempty"`
-	Group  []string `json:"group"`            // the agents as its log has them, or its settings as long as it has none
-	Known  bool     `json:"known,omitempty"`  // who asks is one of them
-	Commit uint64   `json:"commit,omitempty"` // answers askCommit
-	Run    string   `json:"run,omitempty"`    // names this run of the node's process
+	Group  []string `json:"group"`            // members from the log, or from the settings if it is empty
+	Known  bool     `json:"known,omitempty"`  // the sender is in Group
+	Commit uint64   `json:"commit,omitempty"` // reply to askCommit
+	Run    string   `json:"run,omitempty"`    // random ID of this process
 
-	Founders map[string]string `json:"founders,omitempty"` // the runs of all nodes that founded the group together
+	Founders map[string]string `json:"founders,omitempty"` // process IDs of the nodes that bootstrapped the group
 }
 
-// founded says whether the node has no history yet, but belongs to a group of these agents that is just beginning, or
-// would.
+// founded reports whether the node has no history beyond, at most, the bootstrap of exactly this group.
 func (s standing) founded(group []string) bool {
 	return s.Last <= 1 && s.Term <= 1 && slices.Equal(s.Group, group)
 }
 
-// hasHistory says whether the node knows of something that others may have decided.
+// hasHistory reports whether the node's log may contain decisions.
 func (s standing) hasHistory(group []string) bool { return s.Last > 0 && !s.founded(group) }
 
-// answerGroup answers another node.
+// answerGroup serves membership RPCs.
 func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []byte {
 	var ask string
 	if json.Unmarshal(question, &ask) != nil {
@@ -121,7 +121,7 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 			err = n.promote(ctx, from)
 		}
 		if err != nil {
-			n.opts.Log.Info("an agent that joins has to ask again", "agent", from, "ask", ask, "error", err)
+			n.opts.Log.Info("could not serve a joining agent; it will retry", "agent", from, "ask", ask, "error", err)
 		}
 	}
 	b, err := json.Marshal(s)
@@ -131,7 +131,6 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 	return b
 }
 
-// promote lets an agent vote that has caught up.
 func (n *Node) promote(ctx context.Context, id string) error {
 	for _, s := range n.net.servers() {
 		if string(s.ID) == id {
@@ -141,7 +140,7 @@ func (n *Node) promote(ctx context.Context, id string) error {
 	return errors.New("it is not in the cluster")
 }
 
-// settled gives the agents that the settings name, by id.
+// settled returns the sorted IDs of the configured peers.
 func (n *Node) settled() (ids []string) {
 	for _, p := range n.opts.Peers {
 		ids = append(ids, p.ID)
@@ -150,7 +149,6 @@ func (n *Node) settled() (ids []string) {
 	return ids
 }
 
-// askGroup asks one node where it stands.
 func (n *Node) askGroup(ctx context.Context, id, ask string) (s standing, err error) {
 	q, err := json.Marshal(ask)
 	if err != nil {
@@ -166,7 +164,7 @@ func (n *Node) askGroup(ctx context.Context, id, ask string) (s standing, err er
 	return s, nil
 }
 
-// survey asks every other node that is known, and gives the answers that come in time, and why the others did not.
+// survey asks all other known nodes for their status, and returns the replies and the errors by node.
 func (n *Node) survey(ctx context.Context) (map[string]standing, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*n.opts.Heartbeat)
 	defer cancel()

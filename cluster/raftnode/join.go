@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// settle makes a voter of a node that is none yet, whenever that is: it may be dropped and added again. One with an empty
-// log founds the group, if every other node says that it is as empty, or joins the group that there is: it copies the
-// log first and votes only then. An agent whose disk was lost is such a node too, and has forgotten for whom it voted.
+// settle makes this node a voter, and does so again if it is dropped and re-added. A node with an empty log bootstraps
+// the group if all other nodes are empty too. Otherwise it copies the log before it votes, because it may have lost its
+// disk and with it the record of its earlier votes.
 func (n *Node) settle(ctx context.Context) {
 	if !n.fresh || !n.found(ctx) {
 		n.net.takesLog.Store(true)
@@ -28,18 +28,19 @@ func (n *Node) settle(ctx context.Context) {
 	}
 }
 
-// found begins a new group when every node of the settings is without a history. It returns false when one has one.
+// found bootstraps a new group once all configured peers report that they have no history. It returns false if one of
+// them has.
 func (n *Node) found(ctx context.Context) bool {
 	group := n.settled()
 	alone := len(group) == 1 && n.opts.TLS != nil
-	if alone && !sleep(ctx, 4*n.opts.Heartbeat) { // agents that have taken this one in call it meanwhile
+	if alone && !sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
 		return false
 	}
 	said := ""
 	for {
 		heard, silent := n.survey(ctx)
 		if founders := n.waitedFor(heard); founders != nil {
-			n.founders.Store(&founders) // as they were then: one of them may have lost its disk since
+			n.founders.Store(&founders) // the original list: a founder may have lost its disk since
 			return n.bootstrap(ctx)
 		}
 		var waiting []string
@@ -56,7 +57,7 @@ func (n *Node) found(ctx context.Context) bool {
 			waiting = append(waiting, fmt.Sprintf("%s (%v)", id, silent[id]))
 		}
 		if id := n.net.unnamed.Load(); alone && id != nil {
-			waiting = append(waiting, *id+" (its cluster has this agent: name its agents in cluster.peers)")
+			waiting = append(waiting, *id+" (this agent is a member of its cluster: list that cluster's agents in cluster.peers)")
 		}
 		if len(waiting) == 0 && ctx.Err() == nil {
 			founders := map[string]string{n.opts.ID: n.run}
@@ -76,9 +77,8 @@ func (n *Node) found(ctx context.Context) bool {
 	}
 }
 
-// waitedFor gives the founders of the group where another node has founded it with this very run of this one, which was
-// slower and may meet a history by now. It has never voted, nor lost anything since, so it need not copy the others first:
-// it votes at once, also when the leader is lost in these first seconds.
+// waitedFor returns the founders if another node has already bootstrapped the group with this very process. This node
+// has then never voted or lost data, so it may vote without catching up, even if the leader fails in the first seconds.
 func (n *Node) waitedFor(heard map[string]standing) map[string]string {
 	for _, s := range heard {
 		if s.Founders[n.opts.ID] == n.run {
@@ -88,9 +88,9 @@ func (n *Node) waitedFor(heard map[string]standing) map[string]string {
 	return nil
 }
 
-// bootstrap writes the first configuration into the empty log, as soon as there is space: the same on every node, as the
-// settings name the whole group. A server's Raft address is its id; the network layer knows where ids live, so that
-// addresses may change without Raft. It returns false when ctx ended.
+// bootstrap writes the initial configuration, which is identical on all nodes, waiting for disk space if necessary. A
+// server's Raft address is its ID; the network layer resolves IDs, so that addresses can change without Raft. It
+// returns false if ctx has ended.
 func (n *Node) bootstrap(ctx context.Context) bool {
 	var c raft.Configuration
 	for _, p := range n.opts.Peers {
@@ -112,7 +112,7 @@ func (n *Node) bootstrap(ctx context.Context) bool {
 	return true
 }
 
-// voteAfter lets this node vote in terms after one, as soon as there is space to write that down.
+// voteAfter allows voting in terms after term, waiting for disk space to record that.
 func (n *Node) voteAfter(ctx context.Context, term uint64) error {
 	err := n.store.abstain(term)
 	for errors.Is(err, ErrFull) && sleep(ctx, spaceAgain) {
@@ -121,8 +121,8 @@ func (n *Node) voteAfter(ctx context.Context, term uint64) error {
 	return err
 }
 
-// catchUp waits until this node has all that was committed, and lets it vote again, in later terms only. Elections of
-// an earlier life, in which it may have voted, are over before it begins.
+// catchUp waits until this node has applied all committed entries, and then allows voting in later terms only. It first
+// waits out any election in which the node may have voted before it lost its disk.
 func (n *Node) catchUp(ctx context.Context) {
 	if !sleep(ctx, 2*n.opts.Heartbeat) {
 		return
@@ -138,7 +138,7 @@ func (n *Node) catchUp(ctx context.Context) {
 	}
 }
 
-// becomeVoter asks until this node is a voter.
+// becomeVoter asks the leader for promotion until this node is a voter.
 func (n *Node) becomeVoter(ctx context.Context) {
 	votes := func() bool {
 		return slices.ContainsFunc(n.Members(), func(m Member) bool { return m.Self && m.Voter })
@@ -148,7 +148,7 @@ func (n *Node) becomeVoter(ctx context.Context) {
 	}
 }
 
-// persist asks whoever leads until the answer will do, or ctx ends.
+// persist repeats an RPC to the current leader until enough accepts the reply or ctx ends.
 func (n *Node) persist(ctx context.Context, ask string, enough func(standing) bool) standing {
 	said := ""
 	for pause := n.opts.Heartbeat / 8; ; pause = min(2*pause, 5*time.Second) {
@@ -159,7 +159,7 @@ func (n *Node) persist(ctx context.Context, ask string, enough func(standing) bo
 				leader = s.Leader
 			}
 		}
-		problem := "none of the others leads; if they are lost for good, foreshadow recover goes on with one copy"
+		problem := "no other agent is the leader; if they are permanently lost, use foreshadow recover"
 		if leader != "" {
 			s, err := n.askGroup(ctx, leader, ask)
 			switch {
@@ -170,12 +170,12 @@ func (n *Node) persist(ctx context.Context, ask string, enough func(standing) bo
 			case !s.Known:
 				problem = "the cluster does not have this agent: ALTER CLUSTER ADD AGENT adds it"
 			default:
-				problem = "" // it has only to wait
+				problem = "" // just wait
 			}
 		}
 		for _, err := range silent {
 			if errors.Is(err, ErrOtherHistory) {
-				problem = err.Error() + ": move this agent's cluster folder away, and it copies the other history"
+				problem = err.Error() + ": move this agent's cluster directory away so that it copies the other history"
 			}
 		}
 		if problem != "" && problem != said && ctx.Err() == nil {
@@ -188,7 +188,7 @@ func (n *Node) persist(ctx context.Context, ask string, enough func(standing) bo
 	}
 }
 
-// sleep waits; it returns false when ctx ended.
+// sleep returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -19,17 +19,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Handler answers what another agent asked by Call. From is the id its certificate proves.
+// Handler serves another agent's Call. from is the agent ID in the peer's certificate.
 type Handler func(ctx context.Context, from string, request []byte) []byte
 
-// The first byte of a connection says what it carries.
+// The first byte of a connection selects the stream type.
 const (
 	streamRaft  = 'R'
 	streamCall  = 'F'
-	streamGroup = 'G' // questions about the group, which the nodes answer themselves
+	streamGroup = 'G' // membership RPCs, served by the node itself
 )
 
-// Limits of the network: the time to say who one is, connections that have not yet, and the size of one message.
+// Network limits. maxHandshakes bounds the connections that are not yet authenticated.
 const (
 	handshakeTimeout = 10 * time.Second
 	maxHandshakes    = 64
@@ -37,36 +37,36 @@ const (
 	callTimeout      = 60 * time.Second
 )
 
-// network listens for the other agents and dials them. It is the library's stream layer: Raft's server addresses are
-// agents' ids.
+// network accepts and dials connections between agents. It implements raft.StreamLayer, with agent IDs as server
+// addresses.
 type network struct {
 	id       string
-	peers    map[string]string // id to address, as text, as the settings have it
+	peers    map[string]string // configured address by agent ID
 	tls      *TLS
-	handlers map[byte]Handler // by the kind of stream
+	handlers map[byte]Handler // by stream type
 	log      *slog.Logger
-	group    atomic.Pointer[raft.Raft] // knows the agents that were added since; nil before it has started
-	history  atomic.Pointer[string]    // the one that this agent's log belongs to; nil for none
-	takesLog atomic.Bool               // Raft's streams are accepted
-	unnamed  atomic.Pointer[string]    // an agent that called, and that neither the settings nor the group name
+	group    atomic.Pointer[raft.Raft] // source of the current membership; nil before Raft starts
+	history  atomic.Pointer[string]    // history ID of the local log, or nil
+	takesLog atomic.Bool               // whether Raft streams are accepted
+	unnamed  atomic.Pointer[string]    // a caller that is neither configured nor a member
 
 	ln     net.Listener // nil in a group of one
 	raft   chan net.Conn
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
-	mu     sync.Mutex // of conns
+	mu     sync.Mutex // guards conns
 	conns  map[net.Conn]struct{}
 }
 
-// idAddr is an agent's id in the place of a network address.
+// idAddr is an agent ID as a net.Addr.
 type idAddr string
 
 func (idAddr) Network() string { return "agent" }
 
 func (a idAddr) String() string { return string(a) }
 
-// listen opens the port, unless the node is alone. Nobody is answered before serve runs.
+// listen opens the port, unless the node is alone. Connections are not accepted until serve runs.
 func listen(o Options) (*network, error) {
 	n := &network{
 		id: o.ID, peers: map[string]string{}, tls: o.TLS, handlers: map[byte]Handler{streamCall: o.Handler}, log: o.Log,
@@ -80,7 +80,7 @@ func listen(o Options) (*network, error) {
 		return n, nil
 	}
 	if err := o.TLS.check(o.ID); o.TLS.ended(err) {
-		o.Log.Error("the agents' certificates are not valid any more: this agent reads and decides nothing", "error", err)
+		o.Log.Error("the cluster certificates have expired: this agent serves queries but cannot make decisions", "error", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,6 @@ func listen(o Options) (*network, error) {
 	return n, nil
 }
 
-// servers gives the agents of the group as the log has them.
 func (n *network) servers() []raft.Server {
 	if r := n.group.Load(); r != nil {
 		return r.GetConfiguration().Configuration().Servers
@@ -104,7 +103,7 @@ func (n *network) servers() []raft.Server {
 	return nil
 }
 
-// agents gives the ids of every agent that the settings or the group name, this one included.
+// agents returns the IDs of all configured peers and group members, including this agent.
 func (n *network) agents() []string {
 	ids := slices.Collect(maps.Keys(n.peers))
 	for _, s := range n.servers() {
@@ -114,8 +113,8 @@ func (n *network) agents() []string {
 	return slices.Compact(ids)
 }
 
-// addresses gives where an agent may be: where the group has it, when it was added or moved while the group ran, and
-// then where the settings have it.
+// addresses returns an agent's address from the Raft configuration, if it was added or moved at run time, followed by
+// its configured address.
 func (n *network) addresses(id string) (out []string) {
 	for _, s := range n.servers() {
 		if _, addr, ok := strings.Cut(string(s.Address), "="); ok && string(s.ID) == id {
@@ -128,7 +127,7 @@ func (n *network) addresses(id string) (out []string) {
 	return out
 }
 
-// serve accepts until the listener is closed; each connection says who it is in its own goroutine.
+// serve accepts connections until the listener is closed.
 func (n *network) serve() {
 	slots := make(chan struct{}, maxHandshakes)
 	for {
@@ -137,7 +136,7 @@ func (n *network) serve() {
 			return
 		}
 		if err != nil {
-			n.log.Warn("accepting a connection of another agent was retried", "error", err)
+			n.log.Warn("could not accept a connection from another agent; retrying", "error", err)
 			select {
 			case <-time.After(100 * time.Millisecond):
 			case <-n.ctx.Done():
@@ -154,7 +153,7 @@ func (n *network) serve() {
 	}
 }
 
-// greet does the handshake, reads the first byte, and hands the connection on.
+// greet authenticates a connection and dispatches it by stream type.
 func (n *network) greet(raw net.Conn, release func()) {
 	c, from, kind, err := n.handshake(raw)
 	release()
@@ -166,7 +165,7 @@ func (n *network) greet(raw net.Conn, release func()) {
 	switch {
 	case kind != streamRaft:
 		n.answer(c, from, n.handlers[kind])
-	// one that the settings name no more must not lead: it could not be asked to decide
+	// An agent without a known address must not become the leader: commands could not be forwarded to it.
 	case n.takesLog.Load() && len(n.addresses(from)) > 0:
 		select {
 		case n.raft <- c:
@@ -177,7 +176,7 @@ func (n *network) greet(raw net.Conn, release func()) {
 	_ = c.Close()
 }
 
-// handshake proves who the other side is.
+// handshake authenticates the peer and reads the stream type.
 func (n *network) handshake(raw net.Conn) (net.Conn, string, byte, error) {
 	c := n.track(raw)
 	agents := n.agents()
@@ -227,8 +226,7 @@ func (n *network) answer(c net.Conn, from string, h Handler) {
 	}
 }
 
-// dial opens a stream of one kind to another agent, at the first address where it answers. Its name is resolved now,
-// every time.
+// dial opens a stream to another agent, trying its addresses in order. Host names are resolved on every call.
 func (n *network) dial(ctx context.Context, id string, kind byte) (net.Conn, error) {
 	addresses := n.addresses(id)
 	if len(addresses) == 0 || n.tls == nil {
@@ -250,7 +248,7 @@ func (n *network) dial(ctx context.Context, id string, kind byte) (net.Conn, err
 	return nil, errors.Join(errs...)
 }
 
-// dialAt opens a stream to an agent at an address, where another one is refused.
+// dialAt connects to one address and verifies that the peer is agent id.
 func (n *network) dialAt(ctx context.Context, id, addr string, kind byte) (net.Conn, error) {
 	conf, err := n.tls.config(x509.ExtKeyUsageServerAuth, n.tls.only(id), n.history.Load())
 	if err != nil {
@@ -278,7 +276,7 @@ func (n *network) dialAt(ctx context.Context, id, addr string, kind byte) (net.C
 	return t, nil
 }
 
-// Dial opens a Raft stream; part of the library's stream layer.
+// Dial implements raft.StreamLayer.
 func (n *network) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(n.ctx, timeout)
 	defer cancel()
@@ -286,7 +284,7 @@ func (n *network) Dial(address raft.ServerAddress, timeout time.Duration) (net.C
 	return n.dial(ctx, id, streamRaft)
 }
 
-// Accept gives the library its next Raft stream.
+// Accept implements raft.StreamLayer.
 func (n *network) Accept() (net.Conn, error) {
 	select {
 	case c := <-n.raft:
@@ -298,7 +296,7 @@ func (n *network) Accept() (net.Conn, error) {
 
 func (n *network) Addr() net.Addr { return idAddr(n.id) }
 
-// Close stops listening and ends every connection; part of the library's stream layer.
+// Close stops listening and closes all connections.
 func (n *network) Close() error {
 	n.cancel()
 	var err error
@@ -314,21 +312,21 @@ func (n *network) Close() error {
 	return err
 }
 
-// stop closes and waits for the network's goroutines.
+// stop closes the network and waits for its goroutines.
 func (n *network) stop() {
-	_ = n.Close() // a listener closed twice
+	_ = n.Close() // Raft may have closed it already
 	n.wg.Wait()
 }
 
-// tracked is a connection that the network ends when it is closed.
+// tracked is a connection that is closed together with the network.
 type tracked struct {
 	net.Conn
 	n     *network
-	ended *time.Timer // nil until both sides are known
+	ended *time.Timer // nil until the handshake completes
 }
 
-// endWith ends the connection with the first of some certificates to end. A leader whose certificate has ended must lose
-// the others: it cannot ask them for the time, and they would go on to follow it.
+// endWith closes the connection when the first of the certificates expires. Otherwise a leader with an expired
+// certificate would keep its followers, but be unable to open the connections it needs to read their clocks.
 func (t *tracked) endWith(certificates ...*x509.Certificate) {
 	first := slices.MinFunc(certificates, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 	t.n.mu.Lock()
@@ -336,7 +334,6 @@ func (t *tracked) endWith(certificates ...*x509.Certificate) {
 	t.ended = time.AfterFunc(time.Until(first.NotAfter), func() { _ = t.Close() })
 }
 
-// Close ends the connection and forgets it.
 func (t *tracked) Close() error {
 	t.n.mu.Lock()
 	delete(t.n.conns, t.Conn)
@@ -347,7 +344,7 @@ func (t *tracked) Close() error {
 	return t.Conn.Close()
 }
 
-// track registers a connection; after Close it is ended at once.
+// track registers a connection, or closes it if the network is closed.
 func (n *network) track(c net.Conn) *tracked {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -1,7 +1,6 @@
-// Package raftnode is one member of the Raft group: hashicorp/raft with its log on bbolt, its own TLS 1.3 streams
-// between agents, and streams on which agents ask one another. The cluster package calls it; it is the only owner of
-// hashicorp/raft and knows nothing of what the entries mean. It must not go on after a log write that failed or hangs:
-// that ends the process.
+// Package raftnode runs one member of the Raft group: hashicorp/raft with a bbolt log, TLS 1.3 streams, and RPCs
+// between agents. It is the only package that imports hashicorp/raft, and it does not interpret log entries. A log
+// write that fails or hangs ends the process.
 package raftnode
 
 import (
@@ -22,26 +21,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Peer is one agent of the group. Addr is a host name or address with a port; it stays text and is resolved each time
-// it is dialled.
+// Peer is one agent of the group. Addr is host:port, and is resolved at each dial.
 type Peer struct {
 	ID   string
 	Addr string
 }
 
-// Options says who the node is and where its peers are.
+// Options configures a Node.
 type Options struct {
 	ID     string
-	Listen string // address to listen on; "" is the node's own address in Peers
-	// the whole group, this node included; empty is a group of one, which needs neither address nor TLS
+	Listen string // listen address; "" means this node's address in Peers
+	// Peers lists the whole group, including this node. It is empty for a single node, which needs no address or TLS.
 	Peers         []Peer
 	Dir           string // log, votes and snapshots
 	TLS           *TLS   // required when there are other peers
 	FSM           FSM
-	Handler       Handler // answers Call of other agents; may be nil
+	Handler       Handler // serves other agents' Call; may be nil
 	Log           *slog.Logger
-	Heartbeat     time.Duration // after so long without one there is an election; 0 is 750 ms, or 100 ms without TLS
-	SnapshotEvery uint64        // entries between snapshots; 0 is 1024
+	Heartbeat     time.Duration // election timeout; default 750 ms, or 100 ms without TLS
+	SnapshotEvery uint64        // entries between snapshots; default 1024
 	Fatal         func(error)   // ends the process and should not return; nil logs and exits
 }
 
@@ -53,29 +51,28 @@ type Node struct {
 	fsm   *fsmAdapter
 	net   *network
 	trans *raft.NetworkTransport
-	fresh bool   // its log was empty when it started
-	leads bell   // another leader is known, or none
-	run   string // names this run of the process
+	fresh bool   // the log was empty at startup
+	leads bell   // signaled when the leader changes
+	run   string // random ID of this process
 
-	founders atomic.Pointer[map[string]string] // node to run, of those that founded the group with this run
+	founders atomic.Pointer[map[string]string] // process ID by node, if this process co-founded the group
 	stop     context.CancelFunc
-	work     sync.WaitGroup // settles the node
+	work     sync.WaitGroup // runs settle
 	close    sync.Once
 	done     error
 }
 
-// name is what ids and cluster names may look like: they stand in certificates and file names.
+// name matches agent IDs and cluster names, which appear in certificates and file names.
 var name = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-// checkName refuses other ids and names.
 func checkName(what, s string) error {
 	if !name.MatchString(s) {
-		return fmt.Errorf("%s %q is not of letters, digits, dots, dashes and underscores", what, s)
+		return fmt.Errorf("%s %q may contain only letters, digits, dots, dashes and underscores", what, s)
 	}
 	return nil
 }
 
-// New opens the node's disk, listens, and takes part in the group from then on.
+// New opens the node's storage, starts listening and joins the group.
 func New(o Options) (*Node, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -90,20 +87,20 @@ func New(o Options) (*Node, error) {
 	return n, nil
 }
 
-// check fills the defaults and refuses options that cannot work.
+// check fills in defaults and validates the options.
 func (o *Options) check() error {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if o.Fatal == nil {
 		o.Fatal = func(err error) {
-			o.Log.Error("the agent ends: its replicated state cannot be trusted any more", "error", err)
+			o.Log.Error("exiting: the replicated state can no longer be trusted", "error", err)
 			os.Exit(70)
 		}
 	}
 	if o.Heartbeat == 0 {
 		o.Heartbeat = 750 * time.Millisecond
-		if o.TLS == nil { // nobody can ever join
+		if o.TLS == nil { // no other node can ever join
 			o.Heartbeat = 100 * time.Millisecond
 		}
 	}
@@ -116,7 +113,7 @@ func (o *Options) check() error {
 	seen := map[string]bool{}
 	for _, p := range o.Peers {
 		if !name.MatchString(p.ID) || seen[p.ID] {
-			return fmt.Errorf("agent id %q is given twice or is not of letters, digits, dots, dashes and underscores", p.ID)
+			return fmt.Errorf("agent id %q is given twice or contains characters other than letters, digits, dots, dashes and underscores", p.ID)
 		}
 		if p.Addr == "" && len(o.Peers) > 1 {
 			return fmt.Errorf("agent %q has no address", p.ID)
@@ -132,7 +129,7 @@ func (o *Options) check() error {
 	return nil
 }
 
-// open does the work of New; Close undoes any part of it.
+// open does the work of New. Close cleans up after a partial failure.
 func (n *Node) open() error {
 	o := n.opts
 	if err := claimDir(o.Dir, o.ID); err != nil {
@@ -153,7 +150,7 @@ func (n *Node) open() error {
 	}
 	n.trans = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: n.net, MaxPool: 2, Timeout: 10 * time.Second, Logger: logger,
-		MaxRPCsInFlight: 1, // no pipeline: it wedges after a follower's disk stalls
+		MaxRPCsInFlight: 1, // pipelining deadlocks after a follower's disk stalls
 	})
 	has, err := raft.HasExistingState(store, store, snaps)
 	if err != nil {
@@ -184,7 +181,7 @@ func (n *Node) open() error {
 	return n.meet()
 }
 
-// meet lets the other agents in.
+// meet starts accepting connections from other agents.
 func (n *Node) meet() error {
 	n.net.group.Store(n.raft)
 	n.net.handlers[streamGroup] = n.answerGroup
@@ -198,8 +195,7 @@ func (n *Node) meet() error {
 	return nil
 }
 
-// checkGroup refuses settings that leave out so many agents of the group that this one could not decide with the others:
-// it could not reach them.
+// checkGroup rejects settings that omit so many members that this node could not reach a majority.
 func (n *Node) checkGroup() error {
 	var lost, unnamed []string
 	voters, reached := 0, 0
@@ -221,7 +217,7 @@ func (n *Node) checkGroup() error {
 	if len(lost) > 0 && reached <= voters/2 {
 		return fmt.Errorf("the cluster has agents that the settings of this one do not name: %s. Name them in cluster.peers, "+
 			"with certificates. To take them out, use ALTER CLUSTER DROP AGENT while a majority runs, or foreshadow recover "+
-			"when it is lost for good", strings.Join(lost, ", "))
+			"if the majority is permanently lost", strings.Join(lost, ", "))
 	}
 	if len(unnamed) > 0 {
 		n.opts.Log.Warn("cluster.peers does not name all agents of the cluster: this one cannot reach them, or will not find "+
@@ -230,7 +226,7 @@ func (n *Node) checkGroup() error {
 	return nil
 }
 
-// learn keeps the name of the history that this agent's log belongs to.
+// learn stores the history ID of the local log.
 func (n *Node) learn(history string) {
 	if n.store.Set(keyHistory, []byte(history)) == nil { // otherwise the process ends
 		n.belong(history)
@@ -239,11 +235,11 @@ func (n *Node) learn(history string) {
 
 func (n *Node) belong(history string) { n.net.history.Store(&history) }
 
-// raftConfig sets what differs from the library's defaults. Pre-vote is on by default.
+// raftConfig overrides Raft's defaults. Pre-vote is on by default.
 //
-// The library notices a lost leader after one to three heartbeat timeouts, on each node at random. All that are left
-// must have noticed before one is elected. A leader that hears nobody gives up after one timeout: earlier would only
-// make it give way on a busy machine, and nothing that it says in that time counts without a majority.
+// Each follower detects a lost leader after a random one to three heartbeat timeouts, and all remaining followers must
+// have done so before an election succeeds. An isolated leader steps down after one timeout. A shorter lease would only
+// cause needless elections on busy machines, since the leader cannot commit without a majority.
 func (o *Options) raftConfig(logger hclog.Logger) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(o.ID)
@@ -252,18 +248,18 @@ func (o *Options) raftConfig(logger hclog.Logger) *raft.Config {
 	c.SnapshotThreshold = o.SnapshotEvery
 	c.TrailingLogs = 4 * o.SnapshotEvery
 	c.SnapshotInterval = 30 * time.Second
-	c.ShutdownOnRemove = false // an agent that was dropped can still be read
+	c.ShutdownOnRemove = false // a dropped agent still serves reads
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = o.Heartbeat, o.Heartbeat, o.Heartbeat
 	return c
 }
 
-// claimDir makes the folder and keeps the agent's id in it: a disk that was given to another agent is refused.
+// claimDir creates the directory and records the agent's ID in it. It rejects another agent's directory.
 func claimDir(dir, id string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the cluster folder: %w", err)
+		return fmt.Errorf("create the cluster directory: %w", err)
 	}
 	if err := os.Chmod(dir, 0o700); err != nil { // log and snapshots hold password verifiers
-		return fmt.Errorf("protect the cluster folder: %w", err)
+		return fmt.Errorf("protect the cluster directory: %w", err)
 	}
 	owner, err := ownerOf(dir)
 	switch {
@@ -272,15 +268,14 @@ func claimDir(dir, id string) error {
 	case err != nil:
 		return fmt.Errorf("read the agent's id: %w", err)
 	case owner != id:
-		return fmt.Errorf("the cluster folder %q belongs to agent %q, not %q", dir, owner, id)
+		return fmt.Errorf("the cluster directory %q belongs to agent %q, not %q", dir, owner, id)
 	}
 	return nil
 }
 
-// idFile is the file in an agent's folder with its id.
 const idFile = "agent-id"
 
-// ownerOf reads to which agent a folder belongs. An empty file, as a power cut can leave it, is as good as none.
+// ownerOf returns the ID of the agent that owns dir. An empty file, left by a power failure, counts as missing.
 func ownerOf(dir string) (id string, err error) {
 	b, err := os.ReadFile(filepath.Join(dir, idFile))
 	if id = strings.TrimSpace(string(b)); err == nil && id == "" {
@@ -289,7 +284,7 @@ func ownerOf(dir string) (id string, err error) {
 	return id, err
 }
 
-// ownBy writes the file so that a power cut leaves all of it or nothing.
+// ownBy writes the ID file atomically and durably.
 func ownBy(dir, id string) error {
 	path := filepath.Join(dir, idFile)
 	if err := os.Remove(path + ".new"); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -309,19 +304,18 @@ func ownBy(dir, id string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// Close hands leadership over, within 3 seconds, and stops. It may be called more than once.
+// Close transfers leadership, waiting at most 3 seconds, and stops the node. It may be called more than once.
 func (n *Node) Close() error {
 	n.close.Do(func() { n.done = n.shutdown(true) })
 	return n.done
 }
 
-// Abandon stops as abruptly as a crash: tests of what survives use it.
+// Abandon stops the node without transferring leadership, to simulate a crash in tests.
 func (n *Node) Abandon() {
 	n.close.Do(func() { n.done = n.shutdown(false) })
 }
 
-// shutdown stops everything in the order in which it depends on one another. Without handover it is as abrupt as a
-// crash.
+// shutdown stops the components in dependency order.
 func (n *Node) shutdown(handover bool) error {
 	n.stop()
 	if n.store != nil {
@@ -332,7 +326,7 @@ func (n *Node) shutdown(handover bool) error {
 	if n.raft != nil {
 		if handover && len(n.Members()) > 1 && n.raft.State() == raft.Leader {
 			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-			_ = await(ctx, n.raft.LeadershipTransfer()) // nobody to hand over to is no reason not to stop
+			_ = await(ctx, n.raft.LeadershipTransfer()) // stop even if there is no successor
 			cancel()
 		}
 		errs = append(errs, n.raft.Shutdown().Error())

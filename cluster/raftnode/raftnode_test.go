@@ -290,13 +290,13 @@ func TestRefusedAtStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, o := range map[string]Options{
-		"is not the agent expected": {ID: "a", Peers: g.peers, TLS: g.tls["b"], Dir: t.TempDir()},
-		"belongs to agent":          {ID: "b", Peers: g.peers, TLS: g.tls["b"], Dir: g.dirs["b"]},
-		"over TLS only":             {ID: "a", Peers: g.peers, Dir: t.TempDir()},
-		"not among the peers":       {ID: "x", Peers: g.peers, TLS: g.tls["a"], Dir: t.TempDir()},
-		"has no address":            {ID: "a", Peers: []Peer{{ID: "a"}, {ID: "b"}}, Dir: t.TempDir()},
-		"open the raft log":         {ID: "a", Dir: damaged},
-		"is given twice or is not":  {ID: "a b", Dir: t.TempDir()},
+		"is not the agent expected":  {ID: "a", Peers: g.peers, TLS: g.tls["b"], Dir: t.TempDir()},
+		"belongs to agent":           {ID: "b", Peers: g.peers, TLS: g.tls["b"], Dir: g.dirs["b"]},
+		"over TLS only":              {ID: "a", Peers: g.peers, Dir: t.TempDir()},
+		"not among the peers":        {ID: "x", Peers: g.peers, TLS: g.tls["a"], Dir: t.TempDir()},
+		"has no address":             {ID: "a", Peers: []Peer{{ID: "a"}, {ID: "b"}}, Dir: t.TempDir()},
+		"open the raft log":          {ID: "a", Dir: damaged},
+		"is given twice or contains": {ID: "a b", Dir: t.TempDir()},
 	} {
 		o.FSM = &listFSM{}
 		n, err := New(o)

@@ -8,19 +8,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Copy is what an agent that is not running holds of its group.
+// Copy describes the log of a stopped agent.
 type Copy struct {
 	ID     string
-	Agents []string // of the group
-	Last   uint64   // index of its last entry
+	Agents []string // group members
+	Last   uint64   // last log index
 }
 
-// Recover makes an agent that is not running the only one of its group, with all entries of its log, also those that
-// were never committed, and one more: the last word. Without write it changes nothing, and only brings the FSM to that
-// state. The others have to come back with empty folders.
+// Recover makes a stopped agent the only member of its group. It applies all log entries, even uncommitted ones,
+// followed by the entry that lastWord returns. If write is false, only the FSM changes. The other agents must rejoin
+// with empty directories.
 func Recover(dir string, f FSM, lastWord func(c Copy) ([]byte, error), write bool) (c Copy, err error) {
 	if c.ID, err = ownerOf(dir); err != nil {
-		return c, fmt.Errorf("read the cluster folder: %w", err)
+		return c, fmt.Errorf("read the cluster directory: %w", err)
 	}
 	var halted error
 	fatal := func(err error) { halted = err }
@@ -42,18 +42,17 @@ func Recover(dir string, f FSM, lastWord func(c Copy) ([]byte, error), write boo
 		return c, err
 	}
 	o := Options{ID: c.ID, Heartbeat: patience}
-	_, trans := raft.NewInmemTransport(raft.ServerAddress(c.ID)) // names servers in the snapshot, nothing else
+	_, trans := raft.NewInmemTransport(raft.ServerAddress(c.ID)) // only encodes server names in the snapshot
 	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(c.ID), Address: raft.ServerAddress(c.ID)}}}
 	adapter := newFSMAdapter(f, fatal, func(string) {})
 	err = raft.RecoverCluster(o.raftConfig(logger), adapter, over, store, over, trans, alone)
 	if err = errors.Join(halted, err); err != nil || !write {
 		return c, err
 	}
-	return c, store.abstain(0) // nobody is left to catch up with
+	return c, store.abstain(0) // there is no other node to catch up with
 }
 
-// rewriting shows the library a log that ends with one entry more. Without write it keeps what the library writes from
-// the disk.
+// rewriting presents the log to Raft with one extra entry at the end. It discards Raft's writes unless write is set.
 type rewriting struct {
 	raft.LogStore
 	raft.SnapshotStore
@@ -90,7 +89,7 @@ func (r *rewriting) survey(c *Copy) error {
 		c.Agents = append(c.Agents, string(s.ID))
 	}
 	if c.Last = r.last.Index; c.Last == 0 {
-		return errors.New("this agent has no history to go on with")
+		return errors.New("this agent has no history to recover from")
 	}
 	r.last.Index++
 	return nil
@@ -113,7 +112,6 @@ func (r *rewriting) DeleteRange(from, to uint64) error {
 	return r.LogStore.DeleteRange(from, to)
 }
 
-// Create begins a snapshot.
 func (r *rewriting) Create(
 	v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, trans raft.Transport,
 ) (raft.SnapshotSink, error) {

@@ -16,38 +16,36 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// logStore is what a store of the log and the votes has to do.
 type logStore interface {
 	raft.LogStore
 	raft.StableStore
 	Close() error
 }
 
-// writeDeadline is how long a write of the log may take.
 const writeDeadline = 10 * time.Second
 
-// guardedStore ends the process when a write fails or takes longer than its deadline. Returning an error instead and
-// going on would let the abandoned write land later, over an entry of the next leader with the same index. Reads go to
-// the store itself: the library compares their errors by text.
+// guardedStore ends the process when a write fails or exceeds its deadline. If the node continued, the abandoned write
+// could later overwrite the next leader's entry at the same index. Reads are not wrapped, because Raft compares their
+// errors by text.
 //
-// A full disk is no such failure: nothing of the write is left. A log entry is refused, whereupon a leader gives way;
-// votes and terms, without which the library cannot go on, wait for space.
+// A full disk is not fatal, because the write leaves nothing behind. Log entries are rejected, which makes a leader
+// step down. Votes and terms, which Raft cannot do without, wait for space.
 type guardedStore struct {
 	logStore
 	deadline time.Duration
 	fatal    func(error)
 	dead     atomic.Bool
-	full     atomic.Bool   // the last write found no space
-	cut      atomic.Bool   // the log was shortened, or is to begin, and the entries for that place are not written yet
-	closed   chan struct{} // ends the waiting for space
-	mute     atomic.Uint64 // no vote is cast in terms up to this one
+	full     atomic.Bool   // the last write found the disk full
+	cut      atomic.Bool   // the log was truncated or is new; the next append must succeed
+	closed   chan struct{} // ends waits for disk space
+	mute     atomic.Uint64 // no votes in terms up to this one
 }
 
-// ErrFull means that the disk is full: nothing was done.
+// ErrFull means that nothing was done because the disk is full.
 var ErrFull = errors.New("the disk of this agent is full")
 
-// isFull recognizes a disk, or a quota, without space. When bbolt cannot make its file longer, it keeps only the text of
-// the system's error.
+// isFull detects a full disk or quota. It must compare text, because bbolt does not wrap the error when it fails to
+// grow its file.
 func isFull(err error) bool {
 	for _, full := range []error{syscall.ENOSPC, syscall.EDQUOT} {
 		if errors.Is(err, full) || err != nil && strings.HasSuffix(err.Error(), ": "+full.Error()) {
@@ -57,11 +55,10 @@ func isFull(err error) bool {
 	return false
 }
 
-// spaceAgain is the pause between looks for space.
 const spaceAgain = time.Second
 
-// wait writes as soon as there is space. When the node stops before, the goroutine of the library ends here: with an
-// error it would panic, and with none it would count on a vote that was never written.
+// wait retries a write until there is space. If the node stops first, wait exits Raft's goroutine: Raft would panic on
+// an error, and on success it would rely on a vote that was never written.
 func (g *guardedStore) wait(what string, f func() error) error {
 	for {
 		err := g.write(what, f)
@@ -76,24 +73,24 @@ func (g *guardedStore) wait(what string, f func() error) error {
 	}
 }
 
-// What the store keeps beside what the library does.
+// Keys in the stable store.
 var (
 	keyMute     = []byte("ForeshadowMute")
 	keyHistory  = []byte("ForeshadowHistory")
-	keyVoteTerm = []byte("LastVoteTerm") // the library's: it writes this before it casts a vote, for itself too
-	keyTerm     = []byte("CurrentTerm")  // the library's
+	keyVoteTerm = []byte("LastVoteTerm") // written by Raft before every vote, even for itself
+	keyTerm     = []byte("CurrentTerm")  // written by Raft
 )
 
 // everyTerm keeps an agent from voting until it has caught up.
 const everyTerm = math.MaxUint64
 
-// errMute is the answer to a vote that may not be cast; the library then does not cast it.
+// errMute fails the write of a vote, which keeps Raft from casting it.
 var errMute = errors.New("this agent does not vote until it has caught up with the others")
 
-// errDead is the answer to every write after a fatal one, should the process still be there.
+// errDead is returned for every write after a fatal one.
 var errDead = errors.New("the raft log is closed after a write that failed or hung")
 
-// openStore opens the log file. A corrupt file makes bbolt panic: that becomes an error that says what to do.
+// openStore opens the log file, and converts bbolt's panic on a corrupt file into an error.
 func openStore(path string, fatal func(error)) (s *guardedStore, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -114,7 +111,7 @@ func openStore(path string, fatal func(error)) (s *guardedStore, err error) {
 	return s, nil
 }
 
-// abstain keeps this agent from voting in terms up to one, also after a restart. It does not wait for space.
+// abstain durably forbids voting in terms up to upTo. It does not wait for disk space.
 func (g *guardedStore) abstain(upTo uint64) error {
 	err := g.write("write a raft term", func() error { return g.logStore.SetUint64(keyMute, upTo) })
 	if err != nil {
@@ -124,8 +121,8 @@ func (g *guardedStore) abstain(upTo uint64) error {
 	return nil
 }
 
-// founded says whether a store that has something in it has more than the first half of a founding: its term, without
-// the entry that belongs to it. That half is taken back. Nobody votes in term 1, so nothing is forgotten.
+// founded reports whether a non-empty store holds more than an interrupted bootstrap (term 1 without its log entry). It
+// rolls back an interrupted bootstrap, which is safe because no votes are cast in term 1.
 func (g *guardedStore) founded() (bool, error) {
 	term, err := g.GetUint64(keyTerm)
 	last, lastErr := g.LastIndex()
@@ -135,10 +132,10 @@ func (g *guardedStore) founded() (bool, error) {
 	return false, g.write("write a raft term", func() error { return g.logStore.SetUint64(keyTerm, 0) })
 }
 
-// Joining reports whether this node still copies what the others have, and so casts no vote.
+// Joining reports whether this node is still catching up and therefore does not vote.
 func (n *Node) Joining() bool { return n.store.mute.Load() == everyTerm }
 
-// write runs one write in the caller's goroutine while a timer watches it: a write is never left behind.
+// write runs f in the caller's goroutine, so that it is never abandoned, with a timer that enforces the deadline.
 func (g *guardedStore) write(what string, f func() error) error {
 	if g.dead.Load() {
 		return errDead
@@ -161,7 +158,6 @@ func (g *guardedStore) write(what string, f func() error) error {
 	return nil
 }
 
-// die reports the first failure.
 func (g *guardedStore) die(err error) {
 	if !g.dead.Swap(true) {
 		g.fatal(err)
@@ -170,7 +166,7 @@ func (g *guardedStore) die(err error) {
 
 func (g *guardedStore) StoreLog(log *raft.Log) error { return g.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs waits for space where the log was shortened before: the library still takes it for as long as it was.
+// StoreLogs waits for disk space after a truncation, because Raft still assumes the old log length.
 func (g *guardedStore) StoreLogs(logs []*raft.Log) error {
 	write := g.write
 	if g.cut.Load() {
@@ -191,7 +187,7 @@ func (g *guardedStore) DeleteRange(from, to uint64) error {
 	return err
 }
 
-// Set writes only what is new, as SetUint64 does.
+// Set skips unchanged values, like SetUint64.
 func (g *guardedStore) Set(key, val []byte) error {
 	if old, err := g.Get(key); err == nil && bytes.Equal(old, val) && len(val) > 0 {
 		return nil
@@ -199,7 +195,7 @@ func (g *guardedStore) Set(key, val []byte) error {
 	return g.wait("write a raft vote", func() error { return g.logStore.Set(key, val) })
 }
 
-// SetUint64 writes only what is new: the library repeats the term at each start, which must not need space.
+// SetUint64 skips unchanged values. Raft rewrites the term at each start, which must work on a full disk.
 func (g *guardedStore) SetUint64(key []byte, val uint64) error {
 	if bytes.Equal(key, keyVoteTerm) && val <= g.mute.Load() {
 		return errMute

@@ -10,9 +10,8 @@ import (
 	"strings"
 )
 
-// TLS names the files of an agent's certificate. They are read at every handshake, so that they can be replaced while
-// the agent runs. The certificate must carry the URI spiffe://<Cluster>/agent/<id>: that, and not a host name, says who
-// the peer is.
+// TLS names an agent's certificate files. They are read at every handshake, so they can be replaced at run time. The
+// peer is identified by the certificate's URI, spiffe://<Cluster>/agent/<id>, not by a host name.
 type TLS struct {
 	Cluster  string
 	CertFile string
@@ -20,12 +19,11 @@ type TLS struct {
 	CAFile   string
 }
 
-// identity is the URI a certificate of an agent carries.
 func identity(cluster, id string) *url.URL {
 	return &url.URL{Scheme: "spiffe", Host: cluster, Path: "/agent/" + id}
 }
 
-// checkCluster refuses a cluster's name that cannot stand in such a URI as its host.
+// checkCluster rejects names that are not valid as the host of an identity URI.
 func checkCluster(s string) error {
 	if strings.Contains(s, "..") || strings.HasSuffix(s, ".") {
 		return fmt.Errorf("cluster name %q has a dot at its end, or two in a row", s)
@@ -33,7 +31,7 @@ func checkCluster(s string) error {
 	return checkName("cluster name", s)
 }
 
-// only accepts the URI of one agent.
+// only returns a matcher for one agent's URI.
 func (t *TLS) only(id string) func(uri string) bool {
 	return func(uri string) bool { return uri == identity(t.Cluster, id).String() }
 }
@@ -54,7 +52,7 @@ func (t *TLS) load() (tls.Certificate, *x509.CertPool, error) {
 	return cert, pool, nil
 }
 
-// check loads the files once and refuses a certificate that is not this agent's.
+// check verifies that the files hold a valid certificate for agent id.
 func (t *TLS) check(id string) error {
 	if err := checkCluster(t.Cluster); err != nil {
 		return err
@@ -69,17 +67,16 @@ func (t *TLS) check(id string) error {
 	return verify(cert.Leaf, nil, pool, x509.ExtKeyUsageAny, t.only(id))
 }
 
-// The protocols that the two sides of a stream may settle on, besides the one that names their common history. Agents
-// of release 1 settle on none.
+// ALPN protocols that are negotiated when the two sides share no history ID. Agents of release 1 do not use ALPN.
 const (
 	protocolJoin  = "foreshadow"       // one side has no history yet
-	protocolOther = "foreshadow/other" // both have one, and not the same
+	protocolOther = "foreshadow/other" // the histories differ
 )
 
-// ErrOtherHistory is the end of a stream between agents whose logs have nothing to do with one another.
+// ErrOtherHistory rejects a connection between agents with unrelated logs.
 var ErrOtherHistory = errors.New("the agent belongs to another cluster, or to this one before it was recovered")
 
-// protocols are what a side offers, best first. History is nil for an agent that has none.
+// protocols returns the ALPN protocols in order of preference. history is nil for an agent without one.
 func protocols(history *string) []string {
 	if history == nil {
 		return []string{protocolJoin}
@@ -87,9 +84,8 @@ func protocols(history *string) []string {
 	return []string{"foreshadow/history/" + *history, protocolOther, protocolJoin}
 }
 
-// config is TLS 1.3 with both sides' certificates, where the other side must be an agent that is accepted. The check
-// stands in VerifyConnection, which also runs on resumed connections and replaces the library's host name check (hence
-// InsecureSkipVerify) by one against the agent's identity.
+// config returns a mutual TLS 1.3 configuration. VerifyConnection, which also runs on resumed connections, checks the
+// peer's identity URI in place of the host name (hence InsecureSkipVerify).
 func (t *TLS) config(usage x509.ExtKeyUsage, accept func(uri string) bool, history *string) (*tls.Config, error) {
 	cert, pool, err := t.load()
 	if err != nil {
@@ -132,7 +128,7 @@ func verify(
 	return fmt.Errorf("verify an agent's certificate: it carries %v, which is not the agent expected", leaf.URIs)
 }
 
-// peerOf finds the agent a certificate's URI names, or "".
+// peerOf returns the agent that a certificate URI names, or "".
 func (t *TLS) peerOf(uri string, agents []string) string {
 	for _, id := range agents {
 		if t.only(id)(uri) {

@@ -1,6 +1,6 @@
-// Package signature reads public keys as OpenSSH writes them and verifies what "ssh-keygen -Y sign" makes with them.
-// Package state calls it on every agent, for the same entry of the log: so it has no clock, randomness or settings, and
-// it refuses whatever one version of a library takes and another does not.
+// Package signature parses OpenSSH public keys and verifies signatures made by "ssh-keygen -Y sign". The replicated
+// state machine calls it, so it must be deterministic: it uses no clock, randomness or settings, and rejects any input
+// that library versions treat differently.
 package signature
 
 import (
@@ -17,13 +17,12 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// The limits of RSA keys, in bits. Below the first they are weak; above the second they only cost time.
+// Limits of RSA key sizes, in bits. Smaller keys are weak; larger ones only cost time.
 const (
 	leastRSA = 3072
 	mostRSA  = 8192
 )
 
-// types are the kinds of keys that may sign.
 var types = []string{
 	ssh.KeyAlgoED25519, ssh.KeyAlgoSKED25519, ssh.KeyAlgoSKECDSA256, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384,
 	ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSA,
@@ -32,7 +31,7 @@ var types = []string{
 // Key is a public key that may sign.
 type Key struct{ public ssh.PublicKey }
 
-// ParseKey reads the line of a .pub file: type, base64 and perhaps a comment.
+// ParseKey parses a line of a .pub file: type, base64 text and an optional comment.
 func ParseKey(line string) (Key, error) {
 	fields := strings.Fields(line)
 	if len(fields) < 2 {
@@ -52,7 +51,7 @@ func ParseKey(line string) (Key, error) {
 	return k, err
 }
 
-// readKey reads a key's bytes, of which there is one form only.
+// readKey parses a key's bytes and requires their canonical encoding.
 func readKey(blob []byte) (Key, error) {
 	public, err := ssh.ParsePublicKey(blob)
 	if err != nil || !bytes.Equal(public.Marshal(), blob) {
@@ -77,18 +76,18 @@ func (k Key) rsa() (*rsa.PublicKey, bool) {
 	return r, ok
 }
 
-// Type is the word in front of the key, such as ssh-ed25519.
+// Type returns the key type, such as ssh-ed25519.
 func (k Key) Type() string { return k.public.Type() }
 
-// String is the key as in a .pub file, without a comment: two keys are the same if and only if these are.
+// String returns the key as in a .pub file, without a comment. Two keys are equal exactly if their strings are.
 func (k Key) String() string {
 	return k.Type() + " " + base64.StdEncoding.EncodeToString(k.public.Marshal())
 }
 
-// Fingerprint is what "ssh-keygen -l" shows.
+// Fingerprint returns the fingerprint that "ssh-keygen -l" shows.
 func (k Key) Fingerprint() string { return ssh.FingerprintSHA256(k.public) }
 
-// The first and last line of a signature, and the bytes that both it and what is signed begin with.
+// The armor lines of a signature.
 const (
 	first = "-----BEGIN SSH SIGNATURE-----"
 	last  = "-----END SSH SIGNATURE-----"
@@ -96,11 +95,11 @@ const (
 
 var magic = [6]byte([]byte("SSHSIG"))
 
-// maxSize bounds the text of a signature; that of the longest RSA key has 3 kB.
+// maxSize limits the text of a signature. The largest RSA key needs 3 kB.
 const maxSize = 8 << 10
 
-// Verify checks a signature of a message for a namespace and gives the key that made it: whose that is, the caller has
-// to know. The format is OpenSSH's PROTOCOL.sshsig.
+// Verify checks a signature in OpenSSH's PROTOCOL.sshsig format and returns the signing key. The caller must check who
+// owns that key.
 func Verify(armored, namespace, message string) (Key, error) {
 	if len(armored) > maxSize {
 		return Key{}, fmt.Errorf("it has %d bytes, more than %d", len(armored), maxSize)
@@ -148,10 +147,10 @@ func digestOf(hash, message string) ([]byte, error) {
 	return nil, fmt.Errorf("it uses the unknown hash %q", hash)
 }
 
-// userPresent is the flag by which a security key says that it was touched.
+// userPresent is the flag that a security key sets when it was touched.
 const userPresent = 1
 
-// verify checks the form of a raw signature, which versions of libraries judge differently, and then the signature.
+// verify checks a raw signature. It validates the format itself, because library versions differ in strictness.
 func (k Key) verify(signed, raw []byte) error {
 	var s ssh.Signature
 	if ssh.Unmarshal(raw, &s) != nil {

@@ -1,6 +1,6 @@
 package state
 
-// Approve gives one account's approval to a request, on the hash the approver was shown.
+// Approve records one account's approval of a request, for the hash that the approver was shown.
 type Approve struct {
 	By   string `json:"by"`
 	ID   uint64 `json:"id"`
@@ -9,8 +9,8 @@ type Approve struct {
 
 func (c *Approve) apply(x *step) (uint64, *Refusal) { return x.approve(c, "") }
 
-// approve counts persons and accounts, never logins: a second approval by the same person or the same account is
-// refused. So is a signature that is not by a key of this login, over this very approval.
+// approve counts people and accounts, not logins: a second approval by the same person or account is refused. A
+// signature must be made with this login's key and cover exactly this approval.
 func (x *step) approve(c *Approve, signature string) (uint64, *Refusal) {
 	m, r, refusal := x.deciding(c.By, "approve requests", c.ID)
 	if refusal != nil {
@@ -41,7 +41,6 @@ func (x *step) approve(c *Approve, signature string) (uint64, *Refusal) {
 	return r.ID, nil
 }
 
-// mayApprove refuses requests that are not waiting for this member's approval.
 func (x *step) mayApprove(r *Request, m *Member) *Refusal {
 	if r.Phase != Pending {
 		return notPending(r)
@@ -62,7 +61,6 @@ func (x *step) mayApprove(r *Request, m *Member) *Refusal {
 	return kinds[r.Kind].check(x.d, r)
 }
 
-// notPending says why a decision comes too late.
 func notPending(r *Request) *Refusal {
 	f := refuse(codeNotInState, "request %d is %s", r.ID, r.Phase)
 	if r.Phase.Final() {
@@ -71,7 +69,7 @@ func notPending(r *Request) *Refusal {
 	return f
 }
 
-// other names the account that is not this one.
+// other returns the name of the other account.
 func (d *data) other(account string) string {
 	if d.Accounts[0].Name == account {
 		return d.Accounts[1].Name
@@ -79,7 +77,7 @@ func (d *data) other(account string) string {
 	return d.Accounts[0].Name
 }
 
-// twoPeople checks that a request has standing approvals by both accounts, by two people, on its hash.
+// twoPeople checks that two people from different accounts have unrevoked approvals of the request's hash.
 func twoPeople(r *Request) *Refusal {
 	standing := r.Standing()
 	if len(standing) != 2 {
@@ -93,9 +91,8 @@ func twoPeople(r *Request) *Refusal {
 	return nil
 }
 
-// quorum checks that a request has what it takes: approvals by two people, each by a login that is still a member of
-// its account, signed where they must be; or the standing approval of a policy. It is asked when an approval is given and
-// again inside the claim.
+// quorum checks that a request is approved, either by a policy or by two people who are still members of their
+// accounts, with signatures if required. It runs at each approval and again at the claim.
 func (d *data) quorum(r *Request) *Refusal {
 	if r.Policy != 0 {
 		return d.letsPass(r.Policy, r)
@@ -112,8 +109,7 @@ func (d *data) quorum(r *Request) *Refusal {
 	return d.proven(r)
 }
 
-// executeHere runs a request whose effect lies in the replicated state itself. Claim and completion are this very log
-// entry.
+// executeHere claims and executes, within the current log entry, a request that affects only the replicated state.
 func (x *step) executeHere(r *Request) {
 	r.Fence = x.index
 	x.move(r, Executing, "cluster", "CLAIM", "by the replicated state itself")

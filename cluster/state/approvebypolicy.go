@@ -2,20 +2,19 @@ package state
 
 import "fmt"
 
-// ApproveByPolicy approves a request with the standing approval of a policy: the two accounts have approved before what
-// it may do. Whether the request is within that is decided here, by every agent; one that is not goes on waiting for
-// people. The agent of both submits it.
+// ApproveByPolicy approves a request using a policy's standing approval. The policy's agent submits it, and every
+// replica checks that the request is within the policy's limits. A request that exceeds them stays pending.
 type ApproveByPolicy struct {
 	Agent  string `json:"agent"`
 	ID     uint64 `json:"id"`
 	Hash   string `json:"hash"`
-	Policy uint64 `json:"policy"` // the request that made or last altered it
+	Policy uint64 `json:"policy"` // the request that created or last altered the policy
 }
 
-// Caller is the agent that must have sent the command.
+// Caller returns the only agent that may send the command.
 func (c *ApproveByPolicy) Caller() string { return c.Agent }
 
-// apply counts the run, which is used up also if a person stops it before it begins.
+// apply counts the run against the policy, even if the request is later stopped before it starts.
 func (c *ApproveByPolicy) apply(x *step) (uint64, *Refusal) {
 	r, refusal := x.request(c.ID)
 	switch {

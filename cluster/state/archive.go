@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Archive moves the decided requests up to a number, and the audit entries up to another, out of the state into a page
-// of the archive, which each agent keeps beside it. The leader writes it when Upkeep says so. Nothing moves twice.
+// Archive moves decided requests up to ID Requests, and audit entries up to number Entries, from the state into an
+// archive page. The leader submits it when Upkeep returns it. It is idempotent.
 type Archive struct {
 	Requests uint64 `json:"requests"`
 	Entries  uint64 `json:"entries"`
 }
 
-// apply takes them out in their order. What still matters stays; see over.
+// apply archives the items in order, except for requests that are still needed (see over).
 func (c *Archive) apply(x *step) (uint64, *Refusal) {
 	from := x.d.archived()
 	p := &Page{PageHead: PageHead{Cluster: x.d.Cluster, From: from}}
@@ -38,15 +38,15 @@ func (c *Archive) apply(x *step) (uint64, *Refusal) {
 	}
 	p.To = p.end()
 	x.d.Archived, x.d.Requests, x.d.Audit = &p.To, rest, x.d.Audit[n:]
-	if len(x.d.Audit) < 1<<16 { // let the memory of the others go; a longer rest is about to be moved too
+	if len(x.d.Audit) < 1<<16 { // free the archived entries, unless more are about to follow
 		x.d.Audit = slices.Clone(x.d.Audit)
 	}
 	x.page = p
 	return 0, nil
 }
 
-// over tells requests that nothing depends on any more: neither open, nor at work, nor of unknown outcome, nor that of
-// a snapshot which is held, nor that of a policy which is in force or has approved one of those.
+// over returns a predicate for requests that can be archived. These are finished, and define neither a retained
+// snapshot, nor a policy that is in force or has approved a request that must stay.
 func (d *data) over() func(*Request) bool {
 	held := d.held()
 	done := func(r *Request) bool { return r.Phase.Final() && held[snapshotKey(r.Target)] != r }
@@ -62,7 +62,7 @@ func (d *data) over() func(*Request) bool {
 	return func(r *Request) bool { return done(r) && !policies[r.ID] }
 }
 
-// Mark is a place in the archive: how much is before it, and the hash of the last request and of the last audit entry.
+// Mark is a position in the archive: the counts before it, and the hashes of the last request and audit entry.
 type Mark struct {
 	Pages    uint64 `json:"pages"`
 	Requests uint64 `json:"requests"`
@@ -71,7 +71,7 @@ type Mark struct {
 	Audited  string `json:"audited"`
 }
 
-// PageHead says where in the archive a page lies. First and Last are the lowest and the highest number of its requests.
+// PageHead locates a page in the archive. First and Last are its lowest and highest request IDs.
 type PageHead struct {
 	Cluster string `json:"cluster"`
 	From    Mark   `json:"from"`
@@ -80,8 +80,8 @@ type PageHead struct {
 	Last    uint64 `json:"last,omitempty"`
 }
 
-// Page is a part of the archive: requests that were decided, and audit entries. What leads from one Mark to the next
-// are two chains of hashes, so that a page can be checked by the one after it, wherever it came from.
+// Page holds archived requests and audit entries. Two hash chains link its From and To marks, so a page from any source
+// can be verified against its successor.
 type Page struct {
 	PageHead
 	Requests []*Request
@@ -102,7 +102,7 @@ func (p *Page) end() Mark {
 	return m
 }
 
-// Check computes the page's hashes again and compares them with the Mark at which it has to end.
+// Check recomputes the page's hashes and compares the result with the expected end mark.
 func (p *Page) Check(to Mark) error {
 	if bad, err := verifyAfter(p.From.Entries, p.From.Audited, p.Entries); err != nil {
 		return fmt.Errorf("page %d of the archive: audit entry %d: %w", to.Pages, bad, err)
@@ -118,8 +118,8 @@ func (p *Page) Check(to Mark) error {
 	return nil
 }
 
-// outcomeSum hashes a decided request as it ended, and the one before it. The request's own hash covers what was asked
-// for; this one also who approved it, and what became of it.
+// outcomeSum chains a decided request to the previous hash. Unlike the request's own hash, it also covers the approvals
+// and the outcome.
 func (r *Request) outcomeSum(prev string) string {
 	var c canon
 	c.text("foreshadow/outcome/v1")
@@ -137,7 +137,7 @@ func (r *Request) outcomeSum(prev string) string {
 		if a.Revoked {
 			c.text("revoked")
 		}
-		if a.Signature != "" { // over a line that follows from what is hashed here
+		if a.Signature != "" { // the signed text is derived from the fields hashed here
 			for _, s := range []string{"signed", a.Key, a.Signature} {
 				c.text(s)
 			}
@@ -161,13 +161,13 @@ func (r *Request) outcomeSum(prev string) string {
 	return c.sum()
 }
 
-// Limits of what the state keeps of decided requests, and of audit entries, in bytes; and of a page of each.
+// Approximate size limits for the state and for one page. Requests and audit entries are counted separately.
 const (
 	keptBytes = 512 << 10
 	pageBytes = 512 << 10
 )
 
-// Upkeep gives the command that the leader has to write now so that the state stays small, nil if there is none.
+// Upkeep returns the next maintenance command that the leader should submit, or nil.
 func (s *State) Upkeep() Command {
 	switch {
 	case s.d.Cluster == "":
@@ -181,8 +181,7 @@ func (s *State) Upkeep() Command {
 	return nil
 }
 
-// excess is the command that moves the oldest of what is over into the archive, one page; empty while the state holds
-// no more than it should.
+// excess returns the command that archives the oldest page, or the zero value if the state is small enough.
 func (s *State) excess() (c Archive) {
 	over := s.d.over()
 	var decided []*Request
@@ -200,7 +199,7 @@ func (s *State) excess() (c Archive) {
 	return c
 }
 
-// excess says how many of the first items make a page that need not be kept.
+// excess returns how many leading items to archive as one page, or 0.
 func excess[T any](items []T, size func(T) int) int {
 	total := 0
 	for _, item := range items {
@@ -218,7 +217,7 @@ func excess[T any](items []T, size func(T) int) int {
 	return 0
 }
 
-// size is about what a request takes.
+// size estimates a request's size in bytes.
 func (r *Request) size() int {
 	n := 600 + len(r.Statement) + len(r.Plan) + 300*len(r.Approvals) + len(r.Message)
 	for k, v := range r.Args {
@@ -227,7 +226,7 @@ func (r *Request) size() int {
 	return n
 }
 
-// Open says how many requests wait for approvals or for their agent.
+// Open returns the number of requests waiting for approval or execution, and the earliest proposal time.
 func (s *State) Open() (n int, oldest Millis) {
 	for _, r := range s.d.Requests {
 		if !r.Phase.Open() {
@@ -240,7 +239,6 @@ func (s *State) Open() (n int, oldest Millis) {
 	return n, oldest
 }
 
-// archived is where the archive ends and the state goes on.
 func (d *data) archived() Mark {
 	if d.Archived == nil {
 		return Mark{}
@@ -248,13 +246,13 @@ func (d *data) archived() Mark {
 	return *d.Archived
 }
 
-// Archived is where the archive ends and the state goes on.
+// Archived returns the mark at which the archive ends.
 func (s *State) Archived() Mark { return s.d.archived() }
 
-// proposed is how many requests there have ever been; they are numbered from 1.
+// proposed returns the total number of requests. IDs start at 1.
 func (d *data) proposed() uint64 { return d.archived().Requests + uint64(len(d.Requests)) }
 
-// find gives a request that is in the state, or nil.
+// find returns an unarchived request, or nil.
 func (d *data) find(id uint64) *Request {
 	i, ok := slices.BinarySearchFunc(d.Requests, id, func(r *Request, id uint64) int { return int(r.ID) - int(id) })
 	if !ok {

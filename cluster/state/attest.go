@@ -5,28 +5,27 @@ import (
 	"strings"
 )
 
-// Attest enters in the audit log what an agent is about to sign: the manifest of an export.
+// Attest records in the audit log the manifest of an export that an agent is about to sign.
 type Attest struct {
 	Agent    string `json:"agent"`
-	By       string `json:"by"`                // who exports
-	Request  uint64 `json:"request,omitempty"` // that made the snapshot; 0 for the audit log itself
+	By       string `json:"by"`                // the exporting login
+	Request  uint64 `json:"request,omitempty"` // the snapshot's request; 0 for an audit export
 	Manifest string `json:"manifest"`          // SHA-256 in lower-case hex
-	Key      string `json:"key"`               // with which the export can be verified
+	Key      string `json:"key"`               // public key that verifies the export
 }
 
-// The actions under which exports stand in the audit log.
+// Audit log actions of exports.
 const (
 	ExportSnapshot = "EXPORT SNAPSHOT"
 	ExportAudit    = "EXPORT AUDIT"
 )
 
-// Caller is the agent that must have sent the command.
+// Caller returns the only agent that may send the command.
 func (c *Attest) Caller() string { return c.Agent }
 
-// Detail is the text of the audit entry. It has nothing in it that a user named.
+// Detail returns the text of the audit entry, which contains no user-chosen names.
 func (c *Attest) Detail() string { return "manifest " + c.Manifest + " key " + c.Key }
 
-// apply changes nothing but the audit log.
 func (c *Attest) apply(x *step) (uint64, *Refusal) {
 	if _, refusal := x.decider(c.By, "export evidence"); refusal != nil {
 		return 0, refusal
@@ -51,5 +50,5 @@ func (c *Attest) apply(x *step) (uint64, *Refusal) {
 	return c.Request, nil
 }
 
-// Intact says whether an entry has the hash of what stands in it. VerifyChain checks a whole log.
+// Intact reports whether an entry matches its hash. VerifyChain checks a whole log.
 func (e *AuditEntry) Intact() bool { return e.Hash == e.sum() }

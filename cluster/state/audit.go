@@ -2,8 +2,7 @@ package state
 
 import "fmt"
 
-// AuditEntry is one link of the audit chain: who did what at which log index. Hash covers every field and the hash
-// before it.
+// AuditEntry is one link of the audit chain. Hash covers all other fields, including the previous hash.
 type AuditEntry struct {
 	Seq     uint64 `json:"seq"`
 	Index   uint64 `json:"index"`
@@ -16,19 +15,17 @@ type AuditEntry struct {
 	Hash    string `json:"hash"`
 }
 
-// AuditReport is the answer to VERIFY AUDIT: the chain of one agent recomputed, and the other agents' chains compared
-// with it.
+// AuditReport is the result of VERIFY AUDIT, which recomputes one agent's chain and compares it with the others.
 type AuditReport struct {
 	Entries uint64
 	Head    string // hash of the last entry
-	OK      bool   // nothing wrong was found; it says nothing of agents that are Silent
-	Message string // what is wrong, or who agrees
+	OK      bool   // no problem was found; Silent agents were not checked
+	Message string // the problem, or a summary
 	Agree   []string
 	Differ  []string
-	Silent  []string // agents that could not be asked
+	Silent  []string // agents that did not answer
 }
 
-// sum computes what Hash has to be.
 func (e *AuditEntry) sum() string {
 	var c canon
 	c.text("foreshadow/audit/v1")
@@ -43,7 +40,6 @@ func (e *AuditEntry) sum() string {
 	return c.sum()
 }
 
-// audit appends an entry to the chain.
 func (x *step) audit(actor, action string, request uint64, detail string) {
 	e := AuditEntry{
 		Seq: x.d.archived().Entries + uint64(len(x.d.Audit)) + 1, Index: x.index, At: x.d.Clock, Actor: actor,
@@ -56,11 +52,11 @@ func (x *step) audit(actor, action string, request uint64, detail string) {
 	x.d.Audit = append(x.d.Audit, e)
 }
 
-// VerifyChain checks a run of entries from the first: numbers without a gap, each hash right and chained to the one
-// before. It returns the sequence number of the first wrong entry, and why; 0 means the chain holds.
+// VerifyChain checks the numbering, hashes and links of an audit log that starts at entry 1. It returns the number of
+// the first bad entry and the reason, or 0 and nil.
 func VerifyChain(entries []AuditEntry) (uint64, error) { return verifyAfter(0, "", entries) }
 
-// verifyAfter checks a run of entries that goes on after an entry with its hash.
+// verifyAfter is VerifyChain for the entries that follow entry seq, whose hash is prev.
 func verifyAfter(seq uint64, prev string, entries []AuditEntry) (uint64, error) {
 	for i := range entries {
 		e := &entries[i]
@@ -81,7 +77,7 @@ func verifyAfter(seq uint64, prev string, entries []AuditEntry) (uint64, error) 
 // Entries is the number of the last entry.
 func (s *State) Entries() uint64 { return s.d.archived().Entries + uint64(len(s.d.Audit)) }
 
-// EntryHash gives the hash of an entry that is in the state, or of the last one in the archive.
+// EntryHash returns the hash of an unarchived entry or of the last archived one.
 func (s *State) EntryHash(seq uint64) (hash string, known bool) {
 	old := s.d.archived()
 	switch {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Bootstrap sets up the cluster once: its id, the two accounts and the first logins.
+// Bootstrap initializes the cluster with its ID, the two accounts and the first logins.
 type Bootstrap struct {
 	Cluster           string    `json:"cluster"`
 	Accounts          [2]string `json:"accounts"`
@@ -13,7 +13,6 @@ type Bootstrap struct {
 	RequireActivation bool      `json:"require_activation,omitempty"` // instances need an executed ACTIVATE first
 }
 
-// apply enrols everybody or nobody.
 func (c *Bootstrap) apply(x *step) (uint64, *Refusal) {
 	if x.d.Cluster != "" {
 		return 0, refuse(codeDuplicate, "the cluster is set up already")
@@ -40,7 +39,7 @@ func (c *Bootstrap) apply(x *step) (uint64, *Refusal) {
 	return 0, nil
 }
 
-// check refuses accounts that are not two, logins twice, and a person in both accounts.
+// check requires two distinct accounts, unique logins, and no person in both accounts.
 func (c *Bootstrap) check() *Refusal {
 	if c.Cluster == "" || c.Accounts[0] == "" || c.Accounts[1] == "" || c.Accounts[0] == c.Accounts[1] {
 		return refuse(codeInvalid, "a cluster needs an id and two different accounts")
@@ -70,7 +69,7 @@ func (c *Bootstrap) check() *Refusal {
 	return nil
 }
 
-// checkLogin refuses names that PostgreSQL could not have as a role, or that could deceive a reader.
+// checkLogin rejects names that are invalid as PostgreSQL roles or could mislead a reader.
 func checkLogin(login, person string) *Refusal {
 	for _, name := range []string{login, person} {
 		if name == "" || len(name) > 63 || strings.ContainsFunc(name, func(r rune) bool {
@@ -83,7 +82,7 @@ func checkLogin(login, person string) *Refusal {
 	return nil
 }
 
-// checkPerson refuses a person who already has a login in the other account: two accounts are two people.
+// checkPerson rejects a person who already has a login in the other account.
 func checkPerson(members map[string]*Member, person, account string) *Refusal {
 	if account == "" {
 		return nil

@@ -6,8 +6,7 @@ import (
 	"encoding/hex"
 )
 
-// canon builds the canonical bytes of a thing: every field with its length before it, so that no two things share their
-// bytes.
+// canon builds an unambiguous encoding for hashing by prefixing each string with its length.
 type canon struct{ b []byte }
 
 func (c *canon) text(s string) {
@@ -17,14 +16,12 @@ func (c *canon) text(s string) {
 
 func (c *canon) number(n uint64) { c.b = binary.BigEndian.AppendUint64(c.b, n) }
 
-// sum is the SHA-256 of what was added, in lower-case hex.
 func (c *canon) sum() string {
 	h := sha256.Sum256(c.b)
 	return hex.EncodeToString(h[:])
 }
 
-// Canonical gives the bytes an approval stands for: everything that decides what will be done, by whom, on what basis
-// and until when.
+// Canonical returns the bytes that an approval covers: the action, target, plan, base versions and expiry.
 func (r *Request) Canonical(cluster string) []byte {
 	var c canon
 	c.text("foreshadow/request/v1")
@@ -52,7 +49,7 @@ func (r *Request) Canonical(cluster string) []byte {
 	return c.b
 }
 
-// HashOf computes a request's hash anew from its content; the executing agent compares it before it acts.
+// HashOf recomputes a request's hash. The executing agent checks it before it acts.
 func HashOf(r *Request, cluster string) string {
 	c := canon{b: r.Canonical(cluster)}
 	return c.sum()

@@ -2,17 +2,16 @@ package state
 
 import "slices"
 
-// Claim is the point at which an approved request begins: the target agent takes it, once, and its log index is the
-// fence that every effect carries. Everything is checked here, inside the log, never by reading first.
+// Claim starts the execution of an approved request on its target agent. It succeeds once, and its log index becomes
+// the fencing token of every effect. All conditions are checked when the command is applied, not by an earlier read.
 type Claim struct {
 	ID    uint64 `json:"id"`
 	Agent string `json:"agent"`
 }
 
-// Caller is the agent that must have sent the command.
+// Caller returns the only agent that may send the command.
 func (c *Claim) Caller() string { return c.Agent }
 
-// apply lets one claim through, ever.
 func (c *Claim) apply(x *step) (uint64, *Refusal) {
 	r, refusal := x.request(c.ID)
 	if refusal != nil {
@@ -43,12 +42,11 @@ func (c *Claim) apply(x *step) (uint64, *Refusal) {
 	return r.ID, nil
 }
 
-// sharesObject says whether two requests must not be at work at the same time.
+// sharesObject reports whether two requests must not execute concurrently.
 func (r *Request) sharesObject(o *Request) bool {
 	return slices.ContainsFunc(r.objects(), func(key string) bool { return slices.Contains(o.objects(), key) })
 }
 
-// objects are what a request works on.
 func (r *Request) objects() []string {
 	rule := kinds[r.Kind]
 	if rule.also == nil {

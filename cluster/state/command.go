@@ -11,16 +11,15 @@ import (
 	"slices"
 )
 
-// Command is a replicated command: a sealed set, one file each.
+// Command is a replicated command. The set is closed, with one file per command.
 //
 // sumtype:decl
 type Command interface {
-	// apply checks everything first and then changes the state; a refusal leaves the state as it was.
+	// apply validates before it modifies, so a refusal leaves the state unchanged.
 	apply(*step) (request uint64, refusal *Refusal)
 }
 
-// commands has each command at its number, which is written into the log and never used again for another. A number
-// that is missing here stops the node.
+// commands maps the numbers stored in the log to commands. Never reuse a number. An unknown number stops the node.
 var commands = []Command{
 	1: &Bootstrap{}, 2: &SetVerifier{}, 3: &SetReader{}, 4: &Propose{}, 5: &Approve{}, 6: &Reject{}, 7: &Revoke{},
 	8: &Withdraw{}, 9: &Freeze{}, 10: &Deactivate{}, 11: &Claim{}, 12: &Renew{}, 13: &Complete{}, 14: &Fail{},
@@ -38,7 +37,7 @@ func numberOf(c Command) uint16 {
 	return uint16(slices.IndexFunc(commands, func(o Command) bool { return reflect.TypeOf(o) == reflect.TypeOf(c) }))
 }
 
-// newCommand makes an empty command of a number; nil if it is not known.
+// newCommand returns an empty command, or nil for an unknown number.
 func newCommand(number uint16) Command {
 	if int(number) >= len(commands) || commands[number] == nil {
 		return nil
@@ -46,17 +45,17 @@ func newCommand(number uint16) Command {
 	return reflect.New(reflect.TypeOf(commands[number]).Elem()).Interface().(Command)
 }
 
-// Envelope is a command with what travels with it: the operation id for repeats, and the time the leader stamped.
+// Envelope is a command with its operation ID, which deduplicates retries, and the leader's timestamp.
 type Envelope struct {
 	Op      string
 	Stamp   Millis
 	Command Command
 }
 
-// wireFormat is the first byte of every entry; another one stops the node.
+// wireFormat is the first byte of every entry. Any other value stops the node.
 const wireFormat = 1
 
-// Encode writes an envelope: format, command number, stamp, operation id, then the command as JSON.
+// Encode serializes an envelope: format, command number, timestamp, operation ID, and the command as JSON.
 func Encode(e Envelope) ([]byte, error) {
 	n := numberOf(e.Command)
 	body, err := json.Marshal(e.Command)
@@ -73,8 +72,8 @@ func Encode(e Envelope) ([]byte, error) {
 	return append(b, body...), nil
 }
 
-// Decode reads what Encode wrote. An unknown format, number or field is an error: skipping it would make replicas
-// differ.
+// Decode parses an envelope. An unknown format, command or field is an error, because skipping it would make replicas
+// diverge.
 func Decode(b []byte) (Envelope, error) {
 	if len(b) < 12 {
 		return Envelope{}, errors.New("the entry is cut short")

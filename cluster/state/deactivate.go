@@ -1,13 +1,13 @@
 package state
 
-// Deactivate forbids new predictive instances of one source at once. Either account may; ACTIVATE needs both again.
+// Deactivate immediately forbids new predictive instances of one source. One account is enough; ACTIVATE needs both.
 type Deactivate struct {
 	By     string `json:"by"`
 	Agent  string `json:"agent"`
 	Source string `json:"source"`
 }
 
-// apply makes every open request that builds on the activation stale.
+// apply makes the open requests that depend on the activation stale.
 func (c *Deactivate) apply(x *step) (uint64, *Refusal) {
 	m, refusal := x.decider(c.By, "deactivate predictive instances")
 	if refusal != nil {

@@ -1,6 +1,6 @@
-// Package state is the pure state machine of governance: accounts, logins, requests, approvals, claims, the audit chain
-// and the few replicated values the product needs. Every agent applies the same commands in the same order and holds
-// the same bytes. The cluster package calls it. It must not use a clock, randomness, map order, the network, the disk
-// or anything but the standard library and package signature: the leader stamps time into the commands, and whoever
-// proposes brings the nonce.
+// Package state is the deterministic state machine of governance: accounts, logins, requests, approvals, claims and the
+// audit chain. Every agent applies the same commands in the same order and reaches the same state.
+//
+// The package must not depend on a clock, randomness, map order, the network or the disk, and imports only the standard
+// library and package signature. The leader supplies timestamps, and the proposer supplies nonces.
 package state

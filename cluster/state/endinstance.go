@@ -1,17 +1,16 @@
 package state
 
-// EndInstance records that an instance is gone without a request of its own: its approved lifetime was over, or its
-// data was lost. The agent that holds it reports it.
+// EndInstance is an agent's report that one of its instances has expired or lost its data.
 type EndInstance struct {
 	Agent  string `json:"agent"`
 	Name   string `json:"name"`
 	Reason string `json:"reason"`
 }
 
-// Caller is the agent that must have sent the command.
+// Caller returns the only agent that may send the command.
 func (c *EndInstance) Caller() string { return c.Agent }
 
-// apply raises the instance's version: open requests about it become stale. Reporting it again changes nothing.
+// apply makes the open requests for the instance stale. It is idempotent.
 func (c *EndInstance) apply(x *step) (uint64, *Refusal) {
 	t := Target{Agent: c.Agent, Name: c.Name}
 	in, ok := x.d.Instances[instanceKey(t)]

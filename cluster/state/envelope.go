@@ -10,20 +10,20 @@ import (
 
 // Arguments of CreatePolicy and AlterPolicy that the state machine reads. Numbers are decimal.
 const (
-	ArgEnds      = "ends"      // when its standing approval ends, in milliseconds since 1970
-	ArgRuns      = "runs"      // how many runs it approves
-	ArgInstances = "instances" // how many of its instances may exist at a time
+	ArgEnds      = "ends"      // expiry of the standing approval, in Unix milliseconds
+	ArgRuns      = "runs"      // maximum number of runs
+	ArgInstances = "instances" // maximum number of concurrent instances
 	ArgMaxSize   = "max_size"  // of an instance, in bytes
 	ArgLifetime  = "lifetime"  // of an instance, in milliseconds
-	ArgFidelity  = "fidelity"  // of an instance; "" is what the statement says
-	ArgAction    = "action"    // the kind of the statement that it approves; "" for none
+	ArgFidelity  = "fidelity"  // of an instance; "" defers to the statement
+	ArgAction    = "action"    // kind of the approved statement, or ""
 	ArgDo        = "do"        // the statement
 )
 
-// longestPolicy is 90 days, and one more because the clocks of agents differ.
+// longestPolicy is 90 days, plus one for clock skew.
 const longestPolicy Millis = 91 * day
 
-// envelope is what the two accounts have approved together with a policy: runs within it need nobody.
+// envelope holds the limits that both accounts approved with a policy. Runs within them need no further approval.
 type envelope struct {
 	ends              Millis
 	runs, instances   int
@@ -32,7 +32,7 @@ type envelope struct {
 	action            Kind
 }
 
-// envelopeOf reads an envelope. What is missing or wrong allows nothing.
+// envelopeOf parses a policy's limits. Missing or invalid numbers become 0, which allows nothing.
 func envelopeOf(r *Request) envelope {
 	number := func(arg string) int64 {
 		n, err := strconv.ParseInt(r.Args[arg], 10, 64)
@@ -46,10 +46,9 @@ func envelopeOf(r *Request) envelope {
 		fidelity: r.Args[ArgFidelity], do: statement(r.Args[ArgDo]), action: Kind(r.Args[ArgAction])}
 }
 
-// statement is the text of a statement as requests have it.
 func statement(text string) string { return strings.Trim(text, "; \t\r\n") }
 
-// outside says why a time is not one for which the envelope can allow anything, "" if it is.
+// outside returns why the envelope is not valid at now, or "".
 func (e envelope) outside(now Millis) string {
 	switch {
 	case e.ends <= now:
@@ -60,7 +59,7 @@ func (e envelope) outside(now Millis) string {
 	return ""
 }
 
-// checkEnvelope refuses a policy whose standing approval would allow nothing, or too much.
+// checkEnvelope rejects a policy whose standing approval would allow nothing, or too much.
 func checkEnvelope(r *Request, now Millis) *Refusal {
 	e := envelopeOf(r)
 	no := func(why string) *Refusal {
@@ -82,8 +81,8 @@ func checkEnvelope(r *Request, now Millis) *Refusal {
 	return nil
 }
 
-// Covers says why a request is not what a policy's request allows, nil if it is. It reads only what the hashes of the
-// two cover, so that whoever has both can judge.
+// Covers returns nil if policy request p allows request r. It reads only hashed fields, so an external verifier can
+// repeat the check.
 func Covers(p, r *Request) *Refusal {
 	e := envelopeOf(p)
 	within := kinds[e.action].within
@@ -98,14 +97,14 @@ func Covers(p, r *Request) *Refusal {
 	return within(e, p, r)
 }
 
-// beyond says why a policy does not approve a request, which people may still do.
+// beyond returns the refusal for a request that exceeds a policy's limits.
 func beyond(p *Request, format string, args ...any) *Refusal {
 	return refuse(codePrivilege, "predictive policy %q does not approve this: "+format,
 		append([]any{p.Target.Name}, args...)...).
 		hint("Both accounts can still approve the request, or alter the policy.")
 }
 
-// instancePlan is what the plan of an instance says about the limits: a part of the orchestrator's configuration.
+// instancePlan is the part of the orchestrator's plan that a policy limits.
 type instancePlan struct {
 	TTLSeconds int64  `json:"ttl_seconds"`
 	Role       string `json:"role"`
@@ -120,11 +119,11 @@ type instancePlan struct {
 	} `json:"masking"`
 }
 
-// unmasked finds the parameter by which a statement asks for the real values.
+// unmasked matches the statement parameter that turns masking off.
 var unmasked = regexp.MustCompile(`(?i)\bmasking\s*=?\s*'?off\b`)
 
-// withinInstance compares the plan of an instance with the envelope. A successor holds the whole primary and is made to
-// become it, so people decide on each.
+// withinInstance compares an instance's plan with the envelope. Successors always need manual approval, because they
+// hold all of the primary's data and can replace it.
 func withinInstance(e envelope, p, r *Request) *Refusal {
 	var plan instancePlan
 	if json.Unmarshal([]byte(r.Plan), &plan) != nil {
@@ -149,5 +148,5 @@ func withinInstance(e envelope, p, r *Request) *Refusal {
 	return nil
 }
 
-// withinSnapshot has nothing to add: a snapshot has neither size nor lifetime, and its statement names its tables.
+// withinSnapshot accepts any snapshot: it has no size or lifetime, and the approved statement names its tables.
 func withinSnapshot(envelope, *Request, *Request) *Refusal { return nil }

@@ -1,13 +1,13 @@
 package state
 
-// Freeze stops every proposal, approval and claim at once, until both accounts approve UNFREEZE. Either account may,
-// and again while frozen: that makes an UNFREEZE that is already waiting stale.
+// Freeze immediately blocks all proposals, approvals and claims until both accounts approve UNFREEZE. One account is
+// enough. Freezing again makes a pending UNFREEZE stale.
 type Freeze struct {
 	By     string `json:"by"`
 	Reason string `json:"reason,omitempty"`
 }
 
-// apply freezes; work that was claimed before goes on.
+// apply does not affect requests that are already claimed.
 func (c *Freeze) apply(x *step) (uint64, *Refusal) {
 	m, refusal := x.decider(c.By, "freeze governance")
 	if refusal != nil {

@@ -1,16 +1,15 @@
 package state
 
-// Hold says that an agent works on a request that it claimed under a fence. What the agent reports of it begins so.
+// Hold identifies an agent's claim on a request. It is embedded in the commands that report on the claim.
 type Hold struct {
 	ID    uint64 `json:"id"`
 	Fence uint64 `json:"fence"`
 	Agent string `json:"agent"`
 }
 
-// Caller is the agent that must have sent the command.
+// Caller returns the only agent that may send the command.
 func (h Hold) Caller() string { return h.Agent }
 
-// request finds what the agent holds.
 func (h Hold) request(x *step) (*Request, *Refusal) {
 	r, refusal := x.request(h.ID)
 	if refusal == nil && (r.Fence == 0 || r.Fence != h.Fence || r.Target.Agent != h.Agent) {
@@ -19,7 +18,7 @@ func (h Hold) request(x *step) (*Request, *Refusal) {
 	return r, refusal
 }
 
-// end moves the request to its last phase, after an effect. Reporting the end again changes nothing.
+// end applies an effect and moves the request to a final phase. It is idempotent.
 func (h Hold) end(x *step, to Phase, action, detail string, effect func(*Request)) (uint64, *Refusal) {
 	r, refusal := h.request(x)
 	switch {

@@ -2,7 +2,7 @@ package state
 
 import "slices"
 
-// checkAddMember wants an account that exists, a login without one, and a person who does not stand in the other.
+// checkAddMember requires an existing account, a login without one, and a person who is not in the other account.
 func checkAddMember(d *data, r *Request) *Refusal {
 	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
 	if refusal := d.checkAccount(account); refusal != nil {
@@ -18,7 +18,8 @@ func checkAddMember(d *data, r *Request) *Refusal {
 	return checkPerson(d.Members, person, account)
 }
 
-// personOf is the person an AddMember request is about: as given, or as the reading login says, or the login itself.
+// personOf returns the person of an AddMember request: the argument, else the existing login's person, else the login
+// name.
 func (d *data) personOf(r *Request) string {
 	if p := r.Args[ArgPerson]; p != "" {
 		return p
@@ -29,7 +30,6 @@ func (d *data) personOf(r *Request) string {
 	return r.Args[ArgLogin]
 }
 
-// checkAccount refuses accounts that are not one of the two.
 func (d *data) checkAccount(name string) *Refusal {
 	if slices.ContainsFunc(d.Accounts, func(a Account) bool { return a.Name == name }) {
 		return nil
@@ -38,7 +38,7 @@ func (d *data) checkAccount(name string) *Refusal {
 		hint("The accounts are %s and %s.", d.Accounts[0].Name, d.Accounts[1].Name)
 }
 
-// addMember gives a login an account. A new login has no password until the operator sets its first one.
+// addMember adds a login to an account. A new login has no password until the operator sets one.
 func addMember(x *step, r *Request) string {
 	login := r.Args[ArgLogin]
 	m := Member{Login: login, Role: r.Args[ArgRole]}
@@ -57,7 +57,6 @@ func addMember(x *step, r *Request) string {
 	return "login " + login + " is a member of account " + m.Account
 }
 
-// checkDropMember wants a member of that account who is not the last one.
 func checkDropMember(d *data, r *Request) *Refusal {
 	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
 	if refusal := d.checkAccount(account); refusal != nil {
@@ -83,7 +82,7 @@ func (d *data) membersOf(account string) int {
 	return n
 }
 
-// dropMember takes the account away; the login can still read.
+// dropMember turns a member into a read-only login.
 func dropMember(x *step, r *Request) string {
 	m := x.d.Members[r.Args[ArgLogin]]
 	account := m.Account
@@ -93,7 +92,7 @@ func dropMember(x *step, r *Request) string {
 	return "login " + m.Login + " is no longer a member of account " + account
 }
 
-// newEpoch raises an account's epoch: approvals that were waiting do not survive a change of the members.
+// newEpoch increments an account's epoch, so that pending approvals do not survive a membership change.
 func (x *step) newEpoch(account string) {
 	x.bump(accountKey(account))
 	for i := range x.d.Accounts {

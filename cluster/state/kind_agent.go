@@ -2,7 +2,7 @@ package state
 
 import "strings"
 
-// Agent is an agent whose place in the cluster was decided by a request. The agents of the first settings have none.
+// Agent records a membership change made by a request. The initially configured agents have no such record.
 type Agent struct {
 	ID      string `json:"id"`
 	Address string `json:"address,omitempty"` // host:port
@@ -10,13 +10,12 @@ type Agent struct {
 	Request uint64 `json:"request"`
 }
 
-// agentsKey is raised by every change of the agents.
 const agentsKey = "agents"
 
 func onAgents(*Request) []string { return []string{agentsKey} }
 
-// checkAgent wants a name and, unless the agent leaves, an address. Whether the cluster has the agent is known where
-// the request is planned: the replicated state does not hold the agents of the first settings.
+// checkAgent requires a name and, except for a drop, an address. Membership is checked before the proposal, because the
+// state does not contain the initially configured agents.
 func checkAgent(_ *data, r *Request) *Refusal {
 	if r.Args[ArgAgent] == "" || strings.ContainsAny(r.Args[ArgAgent], "= /") {
 		return refuse(codeInvalidName, "%q is not the name of an agent", r.Args[ArgAgent])
@@ -27,7 +26,7 @@ func checkAgent(_ *data, r *Request) *Refusal {
 	return nil
 }
 
-// placeAgent records where an agent belongs; the agent that leads sees to it.
+// placeAgent records a membership change, which the leader then applies to Raft.
 func placeAgent(x *step, r *Request) string {
 	if x.d.Agents == nil {
 		x.d.Agents = map[string]*Agent{}
@@ -41,5 +40,5 @@ func placeAgent(x *step, r *Request) string {
 	return "agent " + a.ID + " is expected at " + a.Address
 }
 
-// Agents gives the agents whose place was decided by a request, by name.
+// Agents returns the recorded membership changes, ordered by agent.
 func (s *State) Agents() []Agent { return values(s.d.Agents) }

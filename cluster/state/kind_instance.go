@@ -1,6 +1,5 @@
 package state
 
-// checkCreate wants a free name and a source whose instances nobody deactivated.
 func checkCreate(d *data, r *Request) *Refusal {
 	if r.Target.Name == "" {
 		return refuse(codeInvalidName, "a predictive instance needs a name")
@@ -23,7 +22,7 @@ func checkInstance(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// createInstance makes the instance known; its generation goes on from an earlier one of the same name.
+// createInstance records an instance. Its generation continues that of an earlier instance with the same name.
 func createInstance(x *step, r *Request) string {
 	key := instanceKey(r.Target)
 	x.bump(key)
@@ -37,7 +36,6 @@ func createInstance(x *step, r *Request) string {
 	return ""
 }
 
-// alterInstance raises the generation.
 func alterInstance(x *step, r *Request) string {
 	key := instanceKey(r.Target)
 	x.bump(key)
@@ -47,7 +45,6 @@ func alterInstance(x *step, r *Request) string {
 	return ""
 }
 
-// dropInstance forgets the instance and keeps its generation.
 func dropInstance(x *step, r *Request) string {
 	if in, ok := x.d.Instances[instanceKey(r.Target)]; ok {
 		x.endInstance(in)

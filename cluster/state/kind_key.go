@@ -6,17 +6,16 @@ import (
 	"foreshadow/cluster/signature"
 )
 
-// Key is a public key by which a login signs its approvals. It stays on record when it is dropped, as its signatures
-// do.
+// Key is a public key with which a login signs approvals. Dropped keys stay on record, like their signatures.
 type Key struct {
 	Login   string `json:"login"`
 	Person  string `json:"person"`
 	Public  string `json:"public"`            // type and base64, as in a .pub file
-	Request uint64 `json:"request"`           // that registered it
+	Request uint64 `json:"request"`           // the request that registered the key
 	Dropped uint64 `json:"dropped,omitempty"` // log index
 }
 
-// Fingerprint is what ssh-keygen -l shows.
+// Fingerprint returns the fingerprint that ssh-keygen -l shows.
 func (k *Key) Fingerprint() string {
 	key, err := signature.ParseKey(k.Public)
 	if err != nil {
@@ -25,19 +24,19 @@ func (k *Key) Fingerprint() string {
 	return key.Fingerprint()
 }
 
-// keysKey is the version of the keys and of whether they must be used.
+// keysKey versions the keys and the requirement to sign.
 const keysKey = "keys"
 
 func onKeys(*Request) []string { return []string{keysKey} }
 
-// Keys gives every key, dropped ones included, in the order in which they were registered.
+// Keys returns all keys, including dropped ones, in order of registration.
 func (s *State) Keys() []Key { return append([]Key(nil), s.d.Keys...) }
 
 // SignaturesRequired reports whether every approval must be signed.
 func (s *State) SignaturesRequired() bool { return s.d.SignedSince != 0 }
 
-// KeyList names the keys that count. Who approves REQUIRE SIGNATURES approves this list, from which on every other key
-// takes signatures of these.
+// KeyList lists the active keys. Approving REQUIRE SIGNATURES approves this list; adding any later key needs signatures
+// made with these keys.
 func (s *State) KeyList() string { return s.d.keyList() }
 
 func (d *data) keyList() string {
@@ -50,7 +49,6 @@ func (d *data) keyList() string {
 	return strings.Join(out, ", ")
 }
 
-// checkHolder wants a member of the account.
 func (d *data) checkHolder(r *Request) *Refusal {
 	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
 	if refusal := d.checkAccount(account); refusal != nil {
@@ -62,7 +60,7 @@ func (d *data) checkHolder(r *Request) *Refusal {
 	return nil
 }
 
-// checkAddKey wants a key that may sign and that was never another person's: one key is one person.
+// checkAddKey requires a supported key that has never belonged to another person.
 func checkAddKey(d *data, r *Request) *Refusal {
 	if refusal := d.checkHolder(r); refusal != nil {
 		return refusal
@@ -86,14 +84,14 @@ func checkAddKey(d *data, r *Request) *Refusal {
 }
 
 func addKey(x *step, r *Request) string {
-	key, _ := signature.ParseKey(r.Args[ArgKey]) // checked just before
+	key, _ := signature.ParseKey(r.Args[ArgKey]) // validated by checkAddKey
 	login := r.Args[ArgLogin]
 	x.d.Keys = append(x.d.Keys, Key{Login: login, Person: x.d.Members[login].Person, Public: key.String(), Request: r.ID})
 	x.bump(keysKey)
 	return "key " + key.Fingerprint() + " of " + login + " is registered"
 }
 
-// key finds a key that a login has now, by its fingerprint or as it was registered.
+// key finds a login's active key by fingerprint or public key.
 func (d *data) key(login, name string) *Key {
 	if key, err := signature.ParseKey(name); err == nil {
 		name = key.Fingerprint()
@@ -118,7 +116,7 @@ func checkDropKey(d *data, r *Request) *Refusal {
 	return d.checkSigners(r.Args[ArgAccount], func(other *Key) bool { return other == k })
 }
 
-// dropKey takes approvals with it that the key has signed, where the work has not begun.
+// dropKey also invalidates the key's approvals of requests that have not started.
 func dropKey(x *step, r *Request) string {
 	k := x.d.key(r.Args[ArgLogin], r.Args[ArgKey])
 	k.Dropped = x.index
@@ -127,7 +125,6 @@ func dropKey(x *step, r *Request) string {
 	return "key " + k.Fingerprint() + " of " + k.Login + " is no longer valid"
 }
 
-// dropKeysOf drops the keys of a login that leaves its account.
 func (x *step) dropKeysOf(login string) {
 	for i := range x.d.Keys {
 		if k := &x.d.Keys[i]; k.Login == login && k.Dropped == 0 {
@@ -137,7 +134,7 @@ func (x *step) dropKeysOf(login string) {
 	}
 }
 
-// canSign reports whether an account has a key, some left out.
+// canSign reports whether an account has an active key that without does not exclude.
 func (d *data) canSign(account string, without func(*Key) bool) bool {
 	for i := range d.Keys {
 		if k := &d.Keys[i]; k.Dropped == 0 && d.Members[k.Login].Account == account && !without(k) {
@@ -147,7 +144,8 @@ func (d *data) canSign(account string, without func(*Key) bool) bool {
 	return false
 }
 
-// checkSigners refuses to take an account its last keys while signatures are required: nothing could be decided again.
+// checkSigners refuses to remove an account's last key while signatures are required, since that would block all
+// decisions.
 func (d *data) checkSigners(account string, without func(*Key) bool) *Refusal {
 	if d.SignedSince == 0 || d.canSign(account, without) {
 		return nil
@@ -156,7 +154,7 @@ func (d *data) checkSigners(account string, without func(*Key) bool) *Refusal {
 		hint("Add another key first.")
 }
 
-// checkRequireSignatures wants both accounts to have keys, and the request to name them all.
+// checkRequireSignatures requires keys in both accounts, and a request that lists all of them.
 func checkRequireSignatures(d *data, r *Request) *Refusal {
 	if d.SignedSince != 0 {
 		return refuse(codeNotInState, "approvals must already be signed")

@@ -1,6 +1,6 @@
 package state
 
-// known finds a source's model without making one.
+// known returns a source's model without creating it.
 func (d *data) known(t Target) Model {
 	if m, ok := d.Models[modelKey(t)]; ok {
 		return *m
@@ -8,7 +8,7 @@ func (d *data) known(t Target) Model {
 	return Model{Agent: t.Agent, Source: t.Source}
 }
 
-// model finds or makes a source's model.
+// model returns a source's model, creating it if necessary.
 func (x *step) model(t Target) *Model {
 	m, ok := x.d.Models[modelKey(t)]
 	if !ok {
@@ -34,7 +34,7 @@ func checkAlterModel(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// setParams merges the arguments into the model's parameters; INITIALIZE does it on an empty model.
+// setParams merges the arguments into the model's parameters.
 func setParams(x *step, r *Request) string {
 	m := x.model(r.Target)
 	m.Initialized = true

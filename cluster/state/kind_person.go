@@ -2,15 +2,14 @@ package state
 
 import "strings"
 
-// firstPasswordTTL is how long a first password opens anything.
 const firstPasswordTTL Millis = 7 * 24 * 3600_000
 
-// FirstPassword says whether a kind ends with a first password, of which each of the two who approve is told one half.
+// FirstPassword reports whether the kind creates an initial password, of which each approver receives one half.
 func (k Kind) FirstPassword() bool { return k == AddPerson || k == ResetPassword }
 
-// checkAddPerson wants a login that is no member, and a person, named by who proposes, who does not stand in the other
-// account. Spellings are told apart in full by the agent that proposes, and members that change make the request stale;
-// here stands what every version of the state machine computes alike.
+// checkAddPerson requires a login that is not a member and a person who is not in the other account. Names are compared
+// only by ASCII case here, which all versions compute alike. The proposing agent does the full Unicode comparison, and
+// a later membership change makes the request stale.
 func checkAddPerson(d *data, r *Request) *Refusal {
 	account, login, person := r.Args[ArgAccount], r.Args[ArgLogin], r.Args[ArgPerson]
 	if refusal := d.checkAccount(account); refusal != nil {
@@ -19,7 +18,7 @@ func checkAddPerson(d *data, r *Request) *Refusal {
 	if refusal := checkLogin(login, person); refusal != nil {
 		return refusal
 	}
-	if strings.Contains(login, " ") { // the names of reading logins have the agent's after one
+	if strings.Contains(login, " ") { // in read-only logins, a space precedes the agent's name
 		return refuse(codeInvalidName, "login %q has a space in it", login)
 	}
 	if m, ok := d.Members[login]; ok && m.Account != "" {
@@ -34,7 +33,7 @@ func checkAddPerson(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// SamePerson refuses a person who has a login in the other account.
+// SamePerson returns the refusal for a person who has a login in the other account.
 func SamePerson(person string, m Member) *Refusal {
 	return refuse(codePrivilege, "%q is %q, who is a member of account %s as %q", person, m.Person, m.Account, m.Login).
 		hint("The two accounts must be held by different people. Give two people of one name their full names.")
@@ -49,7 +48,7 @@ func asciiLower(s string) string {
 	}, s)
 }
 
-// addPerson makes a new member. What the login was before, such as a member who was dropped, leaves nothing behind.
+// addPerson creates a member, discarding any earlier state of the login.
 func addPerson(x *step, r *Request) string {
 	m := &Member{Login: r.Args[ArgLogin], Account: r.Args[ArgAccount], Person: r.Args[ArgPerson], Role: r.Args[ArgRole]}
 	x.d.Members[m.Login] = m
@@ -57,7 +56,6 @@ func addPerson(x *step, r *Request) string {
 	return "login " + m.Login + " of " + m.Person + " is a member of account " + m.Account
 }
 
-// checkResetPassword wants a member of that account.
 func checkResetPassword(d *data, r *Request) *Refusal {
 	account, login := r.Args[ArgAccount], r.Args[ArgLogin]
 	if refusal := d.checkAccount(account); refusal != nil {
@@ -75,15 +73,16 @@ func resetPassword(x *step, r *Request) string {
 	return "login " + m.Login + " has a new first password"
 }
 
-// giveFirstPassword makes the password of the request the member's. The account's epoch rises, so that nothing stands
-// that somebody may have approved with the old one.
+// giveFirstPassword sets the member's initial password. It increments the account's epoch to invalidate approvals made
+// with the old password.
 func (x *step) giveFirstPassword(m *Member, r *Request) {
 	m.Verifier, m.Until = r.Code, x.d.Clock+firstPasswordTTL
 	r.Code = ""
 	x.newEpoch(m.Account)
 }
 
-// unproven refuses decisions of a member who still has the first password: its halves have been in other hands.
+// unproven refuses decisions by a member who still has the initial password, because the approvers have seen its
+// halves.
 func (m *Member) unproven() *Refusal {
 	if m.Until == 0 {
 		return nil

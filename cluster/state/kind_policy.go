@@ -1,6 +1,6 @@
 package state
 
-// pauseKey is raised by every PAUSE.
+// pauseKey is incremented by every PAUSE.
 func pauseKey(t Target) string { return "pause/" + t.Agent + "/" + t.Name }
 
 func onPolicy(r *Request) []string { return []string{policyKey(r.Target)} }
@@ -28,7 +28,7 @@ func checkPolicy(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// checkAlterPolicy wants the whole envelope, also of what stays as it was.
+// checkAlterPolicy requires the complete envelope, including unchanged limits.
 func checkAlterPolicy(d *data, r *Request) *Refusal {
 	if refusal := checkPolicy(d, r); refusal != nil {
 		return refusal
@@ -36,7 +36,7 @@ func checkAlterPolicy(d *data, r *Request) *Refusal {
 	return checkEnvelope(r, d.Clock)
 }
 
-// setPolicy puts a new text in force, for which runs are counted anew. A policy that is paused stays so.
+// setPolicy installs a policy's definition and resets its run count. A paused policy stays paused.
 func setPolicy(x *step, r *Request) string {
 	key := policyKey(r.Target)
 	p := x.d.Policies[key]

@@ -2,7 +2,6 @@ package state
 
 import "strconv"
 
-// checkResolve wants an indeterminate request and a clear outcome.
 func checkResolve(d *data, r *Request) *Refusal {
 	id, err := strconv.ParseUint(r.Args[ArgRequest], 10, 64)
 	if err != nil || id == 0 || id > d.proposed() {
@@ -21,9 +20,9 @@ func checkResolve(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// resolve ends an indeterminate request by the decision of both accounts.
+// resolve ends an indeterminate request with the outcome that both accounts approved.
 func resolve(x *step, r *Request) string {
-	id, _ := strconv.ParseUint(r.Args[ArgRequest], 10, 64) // checked just before
+	id, _ := strconv.ParseUint(r.Args[ArgRequest], 10, 64) // validated by checkResolve
 	o := x.d.find(id)
 	detail := "resolved by request " + strconv.FormatUint(r.ID, 10)
 	if r.Args[ArgOutcome] == "failed" {

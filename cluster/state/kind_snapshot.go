@@ -1,13 +1,12 @@
 package state
 
-// Snapshots have no table of their own in the state: which ones are held follows from the requests that were carried
-// out. So agents that know no snapshots can read the state until the first one is made. The request of one that is held
-// never leaves the state for the archive.
+// Retained snapshots are derived from the executed requests, not stored separately, so older agents can read the state
+// until the first snapshot is created. The request of a retained snapshot is never archived.
 
 func snapshotKey(t Target) string    { return "snapshot/" + t.Agent + "/" + t.Name }
 func onSnapshot(r *Request) []string { return []string{snapshotKey(r.Target)} }
 
-// held gives the requests that made the snapshots which are held, by the snapshots' keys.
+// held returns the creating requests of the retained snapshots, by snapshot key.
 func (d *data) held() map[string]*Request {
 	made := map[string]*Request{}
 	for _, r := range d.Requests {
@@ -22,7 +21,6 @@ func (d *data) held() map[string]*Request {
 	return made
 }
 
-// snapshot finds the request that made a snapshot which is held; nil if there is none of that name.
 func (d *data) snapshot(t Target) *Request { return d.held()[snapshotKey(t)] }
 
 func checkCreateSnapshot(d *data, r *Request) *Refusal {
@@ -43,13 +41,13 @@ func checkSnapshot(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// changeSnapshot makes other requests about the same name stale.
+// changeSnapshot makes other requests for the same name stale.
 func changeSnapshot(x *step, r *Request) string {
 	x.bump(snapshotKey(r.Target))
 	return ""
 }
 
-// Snapshots gives the requests that made the snapshots which are held, by number.
+// Snapshots returns the creating requests of the retained snapshots, in ID order.
 func (s *State) Snapshots() (out []Request) {
 	held := s.d.held()
 	for _, r := range s.d.Requests {

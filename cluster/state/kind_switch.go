@@ -1,18 +1,18 @@
 package state
 
-// ArgStandby names the standby that the old primary becomes by a SwitchOver; "" if it does not.
+// ArgStandby names the standby that the old primary becomes in a SwitchOver, or is "".
 const ArgStandby = "standby"
 
-// ArgManager names who else carries out a SwitchOver, such as Patroni, to a server of its own; "" for the agent.
+// ArgManager names the external manager, such as Patroni, that performs a SwitchOver; "" means the agent.
 const ArgManager = "manager"
 
-// primaryKey is the version of which server is the primary beside an agent.
+// primaryKey versions the identity of an agent's primary.
 func primaryKey(t Target) string { return "primary/" + t.Agent }
 
 func onSwitch(r *Request) []string { return []string{instanceKey(r.Target), primaryKey(r.Target)} }
 
-// checkSwitchOver wants a successor that was approved into being, and a free name for the old primary, which may get
-// that of the successor. A manager knows its own servers.
+// checkSwitchOver requires an existing successor and a free name for the old primary, which may take the successor's
+// name. An external manager's servers are not checked.
 func checkSwitchOver(d *data, r *Request) *Refusal {
 	if r.Args[ArgManager] != "" {
 		return nil
@@ -27,8 +27,8 @@ func checkSwitchOver(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// switchOver takes the successor out of the predictive instances: as the primary, nothing may drop it any more. Every
-// other request to switch over was planned with the old primary, and becomes stale.
+// switchOver removes the successor from the predictive instances, so that the new primary cannot be dropped. Other
+// switchover requests were planned for the old primary and become stale.
 func switchOver(x *step, r *Request) string {
 	x.bump(primaryKey(r.Target))
 	if r.Args[ArgManager] != "" {

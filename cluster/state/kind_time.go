@@ -5,7 +5,6 @@ import (
 	"time"
 )
 
-// back is how far a ResetTime request sets the time back.
 func back(r *Request) Millis {
 	n, _ := strconv.ParseInt(r.Args[ArgBack], 10, 64)
 	return Millis(n)
@@ -18,8 +17,8 @@ func checkTime(d *data, r *Request) *Refusal {
 	return nil
 }
 
-// resetTime sets the replicated time back, the only way in which it ever goes back. Requests that were open then have
-// their end in the wrong time, which their hashes cover: they are stale.
+// resetTime is the only operation that moves the replicated time backward. Open requests become stale, because their
+// hashes cover expiry times that are now wrong.
 func resetTime(x *step, r *Request) string {
 	x.d.Clock -= back(r)
 	for _, o := range x.d.Requests {
@@ -30,7 +29,7 @@ func resetTime(x *step, r *Request) string {
 			o.Lease = x.d.Clock + LeaseTTL
 		}
 	}
-	for id, o := range x.d.Ops { // the change does not depend on the order
+	for id, o := range x.d.Ops { // the result is independent of map order
 		o.At = min(o.At, x.d.Clock)
 		x.d.Ops[id] = o
 	}

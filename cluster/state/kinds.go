@@ -21,7 +21,7 @@ const (
 	DropAgent         Kind = "ALTER CLUSTER DROP AGENT"
 	MoveAgent         Kind = "ALTER CLUSTER ALTER AGENT"
 	ResetTime         Kind = "ALTER CLUSTER RESET TIME"
-	AddPerson         Kind = "ALTER ACCOUNT ADD MEMBER PERSON" // AddMember of release 1 did not ask who it is
+	AddPerson         Kind = "ALTER ACCOUNT ADD MEMBER PERSON" // release 1's AddMember did not require a person
 	ResetPassword     Kind = "ALTER ACCOUNT RESET PASSWORD"
 	AddKey            Kind = "ALTER ACCOUNT ADD KEY"
 	DropKey           Kind = "ALTER ACCOUNT DROP KEY"
@@ -36,12 +36,12 @@ const (
 	SwitchOver        Kind = "SWITCH OVER" // to the successor that the target names
 )
 
-// Names of arguments that the state machine itself reads.
+// Names of the arguments that the state machine reads.
 const (
 	ArgAccount = "account" // AddMember, DropMember, AddPerson, ResetPassword
 	ArgLogin   = "login"   // AddMember, DropMember, AddPerson, ResetPassword
-	ArgPerson  = "person"  // AddPerson; AddMember, the login unless given
-	ArgRole    = "role"    // AddPerson; AddMember, which keeps the one a reading login has
+	ArgPerson  = "person"  // AddPerson; AddMember (default: the login)
+	ArgRole    = "role"    // AddPerson; AddMember (default: the login's current role)
 	ArgRequest = "request" // ResolveRequest
 	ArgOutcome = "outcome" // ResolveRequest: executed or failed
 	ArgAgent   = "agent"   // AddAgent, DropAgent, MoveAgent
@@ -51,27 +51,25 @@ const (
 	ArgKeys    = "keys"    // RequireSignatures: State.KeyList
 )
 
-// The activation of a source, once somebody decided about it.
+// Explicit activation states of a source.
 const (
 	active   = "active"
 	inactive = "inactive"
 )
 
-// kindRule says what one kind of request stands on, when it may be proposed, approved and claimed, and what it leaves
-// behind.
+// kindRule defines the dependencies, preconditions and effect of one kind of request.
 type kindRule struct {
-	internal bool // its effect lies in the replicated state; no agent claims it
-	signed   bool // its approvals must be signed, whatever those of others need
+	internal bool // affects only the replicated state; no agent claims it
+	signed   bool // always needs signed approvals
 	object   func(Target) string
-	also     func(Target) string // another object that it works on
+	also     func(Target) string // a second object that the request locks
 	base     func(*Request) []string
 	check    func(*data, *Request) *Refusal
 	effect   func(*step, *Request) string // returns the receipt of an internal kind
-	// within compares a request with the envelope of a policy; nil if no policy can approve the kind.
+	// within checks a request against a policy's envelope. It is nil if policies cannot approve the kind.
 	within func(e envelope, policy, r *Request) *Refusal
 }
 
-// kinds is the table of governed kinds: a new one is one row.
 var kinds map[Kind]kindRule
 
 func init() { // not a literal: the effects refer back to the table
@@ -112,27 +110,27 @@ func init() { // not a literal: the effects refer back to the table
 	}
 }
 
-// Known reports whether this version of the state machine has the kind. A caller asks before it proposes: in the log an
-// unknown kind stops the node, as an unknown command does.
+// Known reports whether this version supports the kind. Check it before proposing: an unknown kind in the log stops the
+// node.
 func (k Kind) Known() bool {
 	_, ok := kinds[k]
 	return ok
 }
 
-// Internal reports whether the replicated state executes the kind itself, so that the request needs no agent.
+// Internal reports whether the state machine executes the kind itself, without a target agent.
 func (k Kind) Internal() bool { return kinds[k].internal }
 
-// The keys of base versions. The part before the first slash says what it is.
+// Keys of base versions. The part before the first slash is the object type.
 func modelKey(t Target) string      { return "model/" + t.Agent + "/" + t.Source }
 func activationKey(t Target) string { return "activation/" + t.Agent + "/" + t.Source }
 func instanceKey(t Target) string   { return "instance/" + t.Agent + "/" + t.Name }
 func accountKey(name string) string { return "account/" + name }
 func noObject(Target) string        { return "" }
 
-// freezeKey is raised by every FREEZE and UNFREEZE.
+// freezeKey is incremented by every FREEZE and UNFREEZE.
 const freezeKey = "freeze"
 
-// bases are the words for base versions, by the part of their keys before the first slash.
+// bases describes each object type of a base version key.
 var bases = map[string]string{
 	"model": "the predictive model of ", "activation": "the activation of ", "instance": "predictive instance ",
 	"account": "the membership of account ", freezeKey: "the freeze",
@@ -143,7 +141,6 @@ var bases = map[string]string{
 	"primary": "the primary of agent ",
 }
 
-// describeBase names a base version for people.
 func describeBase(key string) string {
 	what, rest, _ := strings.Cut(key, "/")
 	if words, ok := bases[what]; ok {
@@ -152,7 +149,7 @@ func describeBase(key string) string {
 	return key
 }
 
-// What the kinds stand on.
+// The base versions that each kind depends on.
 func onModel(r *Request) []string      { return []string{modelKey(r.Target)} }
 func onActivation(r *Request) []string { return []string{activationKey(r.Target)} }
 func onInstance(r *Request) []string   { return []string{instanceKey(r.Target)} }

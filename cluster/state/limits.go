@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// LimitLogins puts the limits for each login in force: what it may have open, and how much it may write in a day.
-// Before, there were limits for all logins together, so that some could use up what others need. The leader writes it
-// once every agent knows it.
+// LimitLogins enables per-login limits on open requests and bytes written per day. They replace global limits, which
+// one login could exhaust. The leader submits it once every agent supports it.
 type LimitLogins struct{}
 
 func (c *LimitLogins) apply(x *step) (uint64, *Refusal) {
@@ -16,27 +15,26 @@ func (c *LimitLogins) apply(x *step) (uint64, *Refusal) {
 	return 0, nil
 }
 
-// What a login may write in a day, in bytes. Whatever it writes stays on the disks of all agents.
+// Daily write allowances in bytes. Everything written stays on every agent's disk.
 const (
 	readerAllowance = 4 << 20
 	memberAllowance = 64 << 20
-	commandCost     = 1 << 10 // of a command, besides its text: audit entries, hashes, approvals
+	commandCost     = 1 << 10 // overhead per command: audit entries, hashes, approvals
 	day             = 24 * 3600 * 1000
 )
 
-// Operation ids are kept so long, and so many of them, once logins are limited.
+// Retention of operation IDs after LimitLogins.
 const (
 	opsKeptLimited = 3600 * 1000 // milliseconds
 	maxOps         = 20_000
 )
 
-// spending is what a login has used of its allowance, which comes back evenly over the day.
+// spending is the used part of a login's allowance, which refills evenly over a day.
 type spending struct {
 	Bytes int64  `json:"bytes"`
 	At    Millis `json:"at"`
 }
 
-// allowance is what a login may write in a day.
 func (d *data) allowance(login string) int64 {
 	if m, ok := d.Members[login]; ok && m.Account != "" {
 		return memberAllowance
@@ -44,13 +42,12 @@ func (d *data) allowance(login string) int64 {
 	return readerAllowance
 }
 
-// spent is what a login has used by now.
 func (d *data) spent(login string) int64 {
 	s := d.Spent[login]
 	return max(0, s.Bytes-d.allowance(login)*min(int64(d.Clock-s.At), day)/day)
 }
 
-// checkAllowance refuses a command whose text would be more than its login may still write today.
+// checkAllowance rejects a command that exceeds the login's remaining allowance.
 func (x *step) checkAllowance(login string, text int) *Refusal {
 	most := x.d.allowance(login)
 	if !x.d.Limited || x.d.spent(login)+int64(text)+commandCost <= most {
@@ -60,7 +57,6 @@ func (x *step) checkAllowance(login string, text int) *Refusal {
 		hint("The allowance comes back evenly over the day. Members of the accounts have a larger one.")
 }
 
-// spend takes a command's text from its login's allowance.
 func (x *step) spend(login string, text int) {
 	if !x.d.Limited {
 		return
@@ -72,9 +68,9 @@ func (x *step) spend(login string, text int) {
 	x.d.Spent[login] = spending{Bytes: x.d.spent(login) + int64(text) + commandCost, At: x.d.Clock}
 }
 
-// checkShare keeps a flood of requests from tiring the approvers, and from taking the place of what members propose:
-// only reading logins share a limit. UNFREEZE has a place of its own, whatever else its proposer has open or wrote, and
-// so has the run of a policy, for which nobody is asked.
+// checkShare limits open requests per login, and for all read-only logins together, so that a flood can neither
+// overwhelm approvers nor block members. UNFREEZE is counted separately and exempt from a member's allowance. Policy
+// runs, which need no approver, are not counted.
 func (x *step) checkShare(c *Propose) *Refusal {
 	reader := x.d.Members[c.By].Account == ""
 	own, readers := 0, 0
@@ -102,8 +98,8 @@ func (x *step) checkShare(c *Propose) *Refusal {
 	return x.checkAllowance(c.By, c.size())
 }
 
-// Admit says why a command would be refused that could be large, so that it need not be written into every agent's log
-// first. The caller has applied everything that was committed. Whatever is admitted is checked again when it is applied.
+// Admit prechecks a potentially large command, so that a refused one is not written to every agent's log. The caller
+// must have applied all committed entries. Apply repeats the checks.
 func (s *State) Admit(e Envelope) *Refusal {
 	if _, known := s.d.Ops[e.Op]; known || s.d.Cluster == "" {
 		return nil
@@ -144,19 +140,18 @@ func (s *State) Admit(e Envelope) *Refusal {
 	return nil
 }
 
-// recentOp is an operation id with its time. They are kept in the order of time, to find those that are over.
+// recentOp is an entry in the time-ordered list used to expire operation IDs.
 type recentOp struct {
 	at Millis
 	id string
 }
 
-// remember keeps the outcome of an operation id.
 func (d *data) remember(id string, out Outcome) {
 	d.Ops[id] = op{At: d.Clock, Outcome: out}
 	d.recent = append(d.recent, recentOp{d.Clock, id})
 }
 
-// orderOps finds the order of a restored state's operation ids.
+// orderOps rebuilds d.recent after a restore.
 func (d *data) orderOps() {
 	for id, o := range d.Ops {
 		d.recent = append(d.recent, recentOp{o.At, id})
@@ -169,8 +164,8 @@ func (d *data) orderOps() {
 	})
 }
 
-// forgetOps drops the operation ids that are over. Those of one moment go together, so that the order among them, which
-// a snapshot does not hold, does not matter.
+// forgetOps drops expired operation IDs. IDs with the same timestamp expire together, because snapshots do not preserve
+// their order.
 func (d *data) forgetOps() {
 	last := d.Clock - opsKept - 1
 	if d.Limited {

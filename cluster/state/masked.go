@@ -2,12 +2,12 @@ package state
 
 import "encoding/json"
 
-// ArgMasked has what Masked gives of the plan that people saw with a policy. The rules of a column can change without
-// them, by a label on the primary, and nobody looks at the plan of a run.
+// ArgMasked holds Masked of the plan that approvers saw with a policy. A label on the primary can change a column's
+// masking later, and the plans of policy runs are not reviewed.
 const ArgMasked = "masked"
 
-// Masked says how the plan of an instance masks columns: the method of each, and "strict" if all texts are. Columns that
-// are declared harmless are left out.
+// Masked returns the masking method of each column in an instance's plan, omitting columns declared harmless. In strict
+// mode it adds the entry "all".
 func Masked(plan string) map[string]string {
 	var p struct {
 		Masking struct {
@@ -38,8 +38,8 @@ func Masked(plan string) map[string]string {
 	return out
 }
 
-// bared finds a column that a plan does not mask as a policy's request has it, "" if there is none. What cannot be read
-// is one.
+// bared returns a column that plan masks differently than policy request r approved, or "". Unreadable input counts as
+// a difference.
 func bared(r *Request, plan string) string {
 	if r.Args[ArgMasked] == "" {
 		return ""

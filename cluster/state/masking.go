@@ -30,20 +30,20 @@ const ruleSet = `"upgrade this agent to read the masking rules"`
 type MaskingRule struct {
 	Column    string `json:"column"`           // schema.table.column when it was decided
 	Statement string `json:"rule,omitempty"`   // empty removes the column's rule
-	Table     uint32 `json:"table,omitempty"`  // the table's OID; 0 if it is not known
+	Table     uint32 `json:"table,omitempty"`  // the table's OID, or 0 if unknown
 	Number    int16  `json:"number,omitempty"` // the column's attnum
 
 	Request   uint64 `json:"-"`
 	Elsewhere bool   `json:"-"` // decided for another primary that has a database of the same name
 }
 
-// MaskingTarget is what a request for the rule of a column acts on.
+// MaskingTarget returns the target of a request for a column's rule.
 func MaskingTarget(source, column string) Target {
 	return Target{Source: maskingPrefix + column + " in " + source, Name: column}
 }
 
-// SetMaskingRules makes a proposal for a database set rules. If replace is true, a single rule overwrites the one that
-// is stored under its column's name, where earlier versions find it. Otherwise the rules get a model of their own.
+// SetMaskingRules makes a proposal set masking rules. If replace is true, a single rule overwrites the one stored under
+// its column's name, where earlier versions find it. Otherwise the rules are stored in a separate model.
 func (c *Propose) SetMaskingRules(rules []MaskingRule, replace bool) error {
 	list, err := json.Marshal(rules)
 	if err != nil {
@@ -104,7 +104,7 @@ func (s *State) MaskingRules(agent, primary, source string) []MaskingRule {
 	return out
 }
 
-// primaryOf is the system identifier that a rule was decided for, "" if it is not known.
+// primaryOf returns the system identifier that a rule was approved for, or "" if unknown.
 func (s *State) primaryOf(m *Model) string {
 	if r := s.d.find(m.Request); r != nil {
 		return r.Target.SystemID
@@ -112,7 +112,7 @@ func (s *State) primaryOf(m *Model) string {
 	return m.Params[ArgPrimary]
 }
 
-// Title is the statement that the request stands for.
+// Title returns the name of the SQL statement that the request represents.
 func (r *Request) Title() string {
 	if role, ok := r.Args[ArgTestRole]; ok && role == "" {
 		return "REVOKE TEST"

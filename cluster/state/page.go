@@ -7,7 +7,7 @@ import (
 	"io"
 )
 
-// Encode writes a page as lines of JSON: its head, then each request, then each audit entry.
+// Encode serializes a page as JSON lines: the header, the requests, then the audit entries.
 func (p *Page) Encode() ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -25,7 +25,7 @@ func (p *Page) Encode() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// ReadPageHead reads the head only, from the beginning of what Encode wrote.
+// ReadPageHead reads only the header of an encoded page.
 func ReadPageHead(r io.Reader) (h PageHead, err error) {
 	if err = json.NewDecoder(r).Decode(&h); err != nil {
 		return h, fmt.Errorf("read the head of a page of the archive: %w", err)
@@ -33,7 +33,7 @@ func ReadPageHead(r io.Reader) (h PageHead, err error) {
 	return h, nil
 }
 
-// DecodePage reads what Encode wrote. It does not check the hashes.
+// DecodePage parses an encoded page without verifying its hashes.
 func DecodePage(b []byte) (*Page, error) {
 	p := &Page{}
 	dec := json.NewDecoder(bytes.NewReader(b))

@@ -1,6 +1,6 @@
 package state
 
-// PausePolicy stops a policy at once. Either account may; RESUME PREDICTIVE POLICY needs both.
+// PausePolicy immediately stops a policy. One account is enough; RESUME PREDICTIVE POLICY needs both.
 type PausePolicy struct {
 	By     string `json:"by"`
 	Agent  string `json:"agent"`
@@ -8,7 +8,7 @@ type PausePolicy struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// apply may come again: that makes a RESUME that is already waiting stale.
+// apply makes a pending RESUME stale, even if the policy is already paused.
 func (c *PausePolicy) apply(x *step) (uint64, *Refusal) {
 	m, refusal := x.decider(c.By, "pause policies")
 	if refusal != nil {

@@ -2,20 +2,20 @@ package state
 
 import "cmp"
 
-// Policy is what two accounts let an agent do by itself. Its request has the envelope; see envelope.
+// Policy is a standing approval of automatic runs. Its request defines the limits; see envelope.
 type Policy struct {
-	Request  Request // that made or last altered it
+	Request  Request // the request that created or last altered the policy
 	Paused   bool
 	PausedBy string // a login
 	Reason   string
 
-	// What is used of the envelope: runs approved since that request, and instances that exist or are about to.
+	// Runs counts the runs approved since Request; Instances counts existing and upcoming instances.
 	Runs, Instances int
 
-	Waits string // why its next run would wait for people, as far as that is known before; "" if it need not
+	Waits string // why the next run would need manual approval, if known
 }
 
-// policy is the part of a Policy that its request does not have.
+// policy is the stored form of a Policy.
 type policy struct {
 	Request  uint64 `json:"request"`
 	Runs     int    `json:"runs,omitempty"`
@@ -26,7 +26,7 @@ type policy struct {
 
 func policyKey(t Target) string { return "policy/" + t.Agent + "/" + t.Name }
 
-// Policies gives the policies that there are, by agent and name.
+// Policies returns all policies, ordered by agent and name.
 func (s *State) Policies() (out []Policy) {
 	for _, key := range sortedKeys(s.d.Policies) {
 		p := s.d.Policies[key]

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// Propose opens a request. Any enrolled login may; proposing is not approving.
+// Propose opens a request. Any login may propose; proposing does not count as an approval.
 type Propose struct {
 	By        string            `json:"by"`
 	Kind      Kind              `json:"kind"`
@@ -16,10 +16,9 @@ type Propose struct {
 	Plan      string            `json:"plan"` // JSON text
 	Base      map[string]uint64 `json:"base,omitempty"`
 	TTL       Millis            `json:"ttl,omitempty"` // 0: one day
-	Nonce     string            `json:"nonce"`         // 128 random bits in hex, from the node that proposes
+	Nonce     string            `json:"nonce"`         // 128 random bits in hex, from the proposing node
 }
 
-// apply opens the request.
 func (c *Propose) apply(x *step) (uint64, *Refusal) {
 	r, refusal := c.check(x)
 	if refusal != nil {
@@ -32,7 +31,7 @@ func (c *Propose) apply(x *step) (uint64, *Refusal) {
 	return r.ID, nil
 }
 
-// check looks at the limits and the kind's own rule, pins the base versions, and changes nothing.
+// check validates the proposal and builds the request without changing the state.
 func (c *Propose) check(x *step) (*Request, *Refusal) {
 	if _, refusal := x.member(c.By); refusal != nil {
 		return nil, refusal
@@ -58,7 +57,6 @@ func (c *Propose) check(x *step) (*Request, *Refusal) {
 	return r, x.pinBase(r, rule, c.Base)
 }
 
-// size is the length of the request's texts.
 func (c *Propose) size() int {
 	n := len(c.Statement) + len(c.Plan)
 	for k, v := range c.Args {
@@ -67,7 +65,7 @@ func (c *Propose) size() int {
 	return n
 }
 
-// describe names what a request is about in one line for the audit log.
+// describe summarizes a request in one line for the audit log.
 func (r *Request) describe() string {
 	s := string(r.Kind)
 	if t := r.Target.String(); t != "" {
@@ -81,7 +79,6 @@ func (r *Request) describe() string {
 	return s
 }
 
-// request builds the request without its base and hash.
 func (c *Propose) request(x *step) *Request {
 	ttl := c.TTL
 	if ttl == 0 {
@@ -93,7 +90,7 @@ func (c *Propose) request(x *step) *Request {
 	}
 }
 
-// checkForm refuses what could not be hashed, shown or claimed.
+// checkForm rejects proposals that could not be hashed, displayed or claimed.
 func (c *Propose) checkForm(rule kindRule) *Refusal {
 	size := c.size()
 	valid := utf8.ValidString(c.Statement) && utf8.ValidString(c.Plan)
@@ -117,7 +114,7 @@ func (c *Propose) checkForm(rule kindRule) *Refusal {
 	return nil
 }
 
-// checkLimits keeps a flood of requests from tiring the approvers, as long as LimitLogins is not in force.
+// checkLimits enforces the limits on open requests that apply before LimitLogins.
 func (x *step) checkLimits(c *Propose) *Refusal {
 	open, own := 0, 0
 	for _, r := range x.d.Requests {
@@ -139,8 +136,8 @@ func (x *step) checkLimits(c *Propose) *Refusal {
 		hint("Decide or withdraw some of them first.")
 }
 
-// pinBase writes the versions the request stands on: what its kind needs, the epochs of both accounts, and what the
-// plan was based on.
+// pinBase records the versions that the request depends on: those of its kind, both accounts' epochs, and those given
+// with the plan.
 func (x *step) pinBase(r *Request, rule kindRule, given map[string]uint64) *Refusal {
 	r.Base = map[string]uint64{}
 	for _, key := range rule.base(r) {
@@ -158,7 +155,6 @@ func (x *step) pinBase(r *Request, rule kindRule, given map[string]uint64) *Refu
 	return nil
 }
 
-// frozen is the refusal while governance is frozen.
 func (x *step) frozen() *Refusal {
 	return refuse(codeNotInState, "governance is frozen: %s", x.d.FreezeReason).
 		hint("UNFREEZE lifts it when both accounts approve.")

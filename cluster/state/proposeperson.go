@@ -3,7 +3,7 @@ package state
 // ProposePerson is Propose for the kinds that release 1 does not know.
 type ProposePerson struct{ Propose }
 
-// Command gives the command that carries a proposal into the log.
+// Command returns the command that carries the proposal in the log.
 func (c *Propose) Command() Command {
 	if c.Kind.FirstPassword() {
 		return &ProposePerson{*c}

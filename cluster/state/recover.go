@@ -2,15 +2,13 @@ package state
 
 import "strconv"
 
-// Recover begins the cluster anew from the copy of one agent, after so many others were lost that nothing could be
-// decided any more. It is written only while no agent runs. The copy may lack the last decisions, and entries become
-// part of it that were never acknowledged: so nothing that was open is done, and all stands still until both accounts
-// have looked.
+// Recover restarts the cluster from one agent's replica after the majority was lost. It is written only while the agent
+// is stopped. The replica may lack recent decisions and include uncommitted ones, so all open requests end and
+// governance is frozen until both accounts unfreeze it.
 type Recover struct {
 	Agent string `json:"agent"`
 }
 
-// apply ends the open requests, pauses the policies and freezes.
 func (c *Recover) apply(x *step) (uint64, *Refusal) {
 	x.d.Recoveries++
 	for _, r := range x.d.Requests {
@@ -18,7 +16,7 @@ func (c *Recover) apply(x *step) (uint64, *Refusal) {
 			x.move(r, Stale, "operator", "STALE", "the cluster was recovered from the copy of agent "+c.Agent)
 		}
 	}
-	for _, p := range x.d.Policies { // somebody may have paused them
+	for _, p := range x.d.Policies { // a PAUSE may have been lost
 		p.Paused, p.PausedBy, p.Reason = true, "operator", "the cluster was recovered from the copy of agent "+c.Agent
 	}
 	x.d.Frozen = true
@@ -29,13 +27,13 @@ func (c *Recover) apply(x *step) (uint64, *Refusal) {
 	return 0, nil
 }
 
-// History names the history that this state belongs to: the cluster's id, and once it was recovered the last recovery,
-// as two copies may both have been. Agents of different histories must not replicate to one another. "" before Bootstrap.
+// History returns the cluster ID plus an ID of the last recovery, which distinguishes replicas that were recovered
+// separately. Agents with different histories must not replicate to each other. It is "" before Bootstrap.
 func (s *State) History() string {
 	switch {
 	case s.d.Recovered != "":
 		return s.d.Cluster + "." + s.d.Recovered
-	case s.d.Recoveries > 0: // by a build that only counted them
+	case s.d.Recoveries > 0: // older builds only counted recoveries
 		return s.d.Cluster + "." + strconv.FormatUint(s.d.Recoveries, 10)
 	}
 	return s.d.Cluster

@@ -2,7 +2,7 @@ package state
 
 import "fmt"
 
-// The SQLSTATEs of refusals; package sqlerr has the same, which this package does without.
+// SQLSTATEs of refusals. They duplicate those of package sqlerr, which this package must not import.
 const (
 	codeNotSetUp     = "57P03" // cannot_connect_now
 	codeNotInState   = "55000" // object_not_in_prerequisite_state
@@ -15,7 +15,7 @@ const (
 	codeInvalidName  = "42602" // invalid_name
 )
 
-// Refusal is the typed answer to a command that changed nothing: a SQLSTATE, a message and what the user can do.
+// Refusal is the result of a rejected command, which leaves the state unchanged.
 type Refusal struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
@@ -24,23 +24,20 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Message + " (SQLSTATE " + r.Code + ")" }
 
-// refuse makes a refusal without a hint.
 func refuse(code, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// hint adds what the user can do.
 func (r *Refusal) hint(format string, args ...any) *Refusal {
 	r.Hint = fmt.Sprintf(format, args...)
 	return r
 }
 
-// Halt is the error that stops a node: an entry it cannot understand, or state it cannot trust. Going on would make
-// replicas differ.
+// Halt is the error that stops a node at an entry it cannot decode or a state it cannot trust. Continuing would make
+// replicas diverge.
 type Halt struct {
 	Index  uint64
 	Reason string
 }
 
-// Error says where and why the node has to stop.
 func (h *Halt) Error() string { return fmt.Sprintf("stop at log index %d: %s", h.Index, h.Reason) }

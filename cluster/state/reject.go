@@ -1,6 +1,6 @@
 package state
 
-// Reject ends a request that was not claimed yet. One member of either account is enough: one person can stop.
+// Reject ends an unclaimed request. One member of either account is enough.
 type Reject struct {
 	By     string `json:"by"`
 	ID     uint64 `json:"id"`

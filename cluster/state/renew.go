@@ -1,10 +1,9 @@
 package state
 
-// Renew says that the agent that claimed a request is still at work. Without it the request becomes INDETERMINATE when
-// the lease is over.
+// Renew extends the lease of a claimed request. The request becomes INDETERMINATE if the lease expires.
 type Renew struct{ Hold }
 
-// apply moves the lease; it is not a transition and has no audit entry.
+// apply writes no audit entry, because the phase does not change.
 func (c *Renew) apply(x *step) (uint64, *Refusal) {
 	r, refusal := c.request(x)
 	if refusal == nil && r.Phase == Executing {

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Millis is a moment in milliseconds since 1970, UTC: an integer, so that every replica has the same bytes.
+// Millis is a Unix time in milliseconds. An integer encodes identically on every replica.
 type Millis int64
 
-// Time gives the moment as a time.Time in UTC; zero stays the zero time.
+// Time converts m to a UTC time. Zero becomes the zero time.
 func (m Millis) Time() time.Time {
 	if m == 0 {
 		return time.Time{}
@@ -17,17 +17,17 @@ func (m Millis) Time() time.Time {
 	return time.UnixMilli(int64(m)).UTC()
 }
 
-// Duration reads the number as a length of time.
+// Duration interprets m as a duration.
 func (m Millis) Duration() time.Duration { return time.Duration(m) * time.Millisecond }
 
-// At turns a time into Millis.
+// At converts a time to Millis.
 func At(t time.Time) Millis { return Millis(t.UnixMilli()) }
 
-// Phase is where a request stands.
+// Phase is the status of a request.
 type Phase string
 
-// The phases. The last six are final, except that Indeterminate may still be resolved under the same fence or by a dual
-// decision.
+// The last six phases are final. An Indeterminate request is resolved by its agent, with the same fence, or by both
+// accounts.
 const (
 	Pending       Phase = "PENDING"
 	Approved      Phase = "APPROVED"
@@ -41,7 +41,7 @@ const (
 	Stale         Phase = "STALE"
 )
 
-// Final reports whether nothing can change any more.
+// Final reports whether the request has ended.
 func (p Phase) Final() bool {
 	switch p {
 	case Executed, Failed, Rejected, Withdrawn, Expired, Stale:
@@ -50,7 +50,7 @@ func (p Phase) Final() bool {
 	return false
 }
 
-// Open reports whether the request still waits for a decision or for its claim.
+// Open reports whether the request is waiting for approval or for its claim.
 func (p Phase) Open() bool { return p == Pending || p == Approved }
 
 // Target names what a request acts on. Agent is the only agent that may claim it; SystemID is the primary's system
@@ -62,7 +62,7 @@ type Target struct {
 	Name     string `json:"name,omitempty"` // of a predictive instance
 }
 
-// String names the target for people: the instance or the source, at its agent.
+// String returns the instance or source name, followed by @agent.
 func (t Target) String() string {
 	what := t.Source
 	if t.Name != "" {
@@ -77,7 +77,7 @@ func (t Target) String() string {
 	return what + "@" + t.Agent
 }
 
-// Approval is one approval, kept also when it was revoked. Index is the log index it was given at.
+// Approval is one approval, which is kept even if revoked. Index is its log index.
 type Approval struct {
 	Account string `json:"account"`
 	Login   string `json:"login"`
@@ -87,11 +87,11 @@ type Approval struct {
 	Index   uint64 `json:"index"`
 	Revoked bool   `json:"revoked,omitempty"`
 
-	Key       string `json:"key,omitempty"`       // fingerprint of the key that signed it
-	Signature string `json:"signature,omitempty"` // as ssh-keygen writes it
+	Key       string `json:"key,omitempty"`       // fingerprint of the signing key
+	Signature string `json:"signature,omitempty"` // in ssh-keygen's format
 }
 
-// Request is one governed request. What the hash covers never changes after it was proposed.
+// Request is a governed request. The fields covered by Hash are immutable.
 type Request struct {
 	ID         uint64            `json:"id"`
 	Kind       Kind              `json:"kind"`
@@ -109,26 +109,26 @@ type Request struct {
 	Phase     Phase      `json:"phase"`
 	Approvals []Approval `json:"approvals,omitempty"`
 	Fence     uint64     `json:"fence,omitempty"` // log index of the claim
-	Lease     Millis     `json:"lease,omitempty"` // when the claim's agent counts as lost
-	Changes   uint64     `json:"changes"`         // one for each transition, and so for each audit entry
+	Lease     Millis     `json:"lease,omitempty"` // when the claim's lease expires
+	Changes   uint64     `json:"changes"`         // number of changes, each with an audit entry
 	ChangedAt Millis     `json:"changed_at"`
-	Message   string     `json:"message,omitempty"` // the receipt, or why it ended
-	Stopped   string     `json:"stopped,omitempty"` // who asked its agent to give up, and why
+	Message   string     `json:"message,omitempty"` // the receipt, or why the request ended
+	Stopped   string     `json:"stopped,omitempty"` // who stopped the build, and why
 
-	Policy uint64 `json:"policy,omitempty"` // the request of the policy that has approved it, in place of two people
+	Policy uint64 `json:"policy,omitempty"` // the request of the approving policy, if any
 
-	Code string `json:"code,omitempty"` // verifier of the first password that the request gives
-	Half string `json:"-"`              // of that password: what its approver is told, once
+	Code string `json:"code,omitempty"` // verifier of the initial password
+	Half string `json:"-"`              // the approver's half of that password, shown once
 }
 
-// Event is a request that changed, as it stands after the change. Missed means that the watcher was too slow and events
-// before this one were dropped: it should read what it needs.
+// Event holds a request after a change. Missed means that earlier events were dropped because the watcher was too slow;
+// the watcher should reread the state.
 type Event struct {
 	Request Request
 	Missed  bool
 }
 
-// Standing lists the approvals that count: those not revoked.
+// Standing returns the approvals that are not revoked.
 func (r *Request) Standing() []Approval {
 	var out []Approval
 	for _, a := range r.Approvals {
@@ -139,7 +139,7 @@ func (r *Request) Standing() []Approval {
 	return out
 }
 
-// clone copies a request so that a reader never shares memory with the state machine.
+// clone returns a deep copy, so that readers share no memory with the state machine.
 func (r *Request) clone() Request {
 	c := *r
 	c.Approvals = slices.Clone(r.Approvals)
@@ -148,5 +148,5 @@ func (r *Request) clone() Request {
 	return c
 }
 
-// sortedKeys gives a map's keys in byte order: the only order in which the state machine walks a map.
+// sortedKeys makes iteration over a map deterministic.
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,12 +1,11 @@
 package state
 
-// Revoke takes back the caller's own approval while the request is not claimed.
+// Revoke withdraws the caller's approval of an unclaimed request.
 type Revoke struct {
 	By string `json:"by"`
 	ID uint64 `json:"id"`
 }
 
-// apply marks the approval as revoked and keeps it for the record.
 func (c *Revoke) apply(x *step) (uint64, *Refusal) {
 	m, r, refusal := x.deciding(c.By, "revoke approvals", c.ID)
 	if refusal != nil {

@@ -1,16 +1,14 @@
 package state
 
-// SetReader adds, changes or drops a reading login: one without an account, which decides nothing. The operator of an
-// agent does it.
+// SetReader lets an agent's operator add, change or drop a read-only login, which has no account.
 type SetReader struct {
 	Login    string `json:"login"`
 	Person   string `json:"person"`
 	Role     string `json:"role,omitempty"`
-	Verifier string `json:"verifier,omitempty"` // "" keeps the one it has
+	Verifier string `json:"verifier,omitempty"` // "" keeps the current verifier
 	Drop     bool   `json:"drop,omitempty"`
 }
 
-// apply never touches a member of an account.
 func (c *SetReader) apply(x *step) (uint64, *Refusal) {
 	m, exists := x.d.Members[c.Login]
 	switch {

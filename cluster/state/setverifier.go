@@ -2,16 +2,15 @@ package state
 
 import "strings"
 
-// SetVerifier changes a login's password verifier. A login may change its own; the operator of an agent may set that of
-// a reading login, and that of a member only while it has none: whoever could reset both accounts' passwords would be
-// both accounts.
+// SetVerifier changes a login's password verifier. A login may change its own. The operator may set that of a read-only
+// login, but only the first one of a member; otherwise the operator could act as both accounts.
 type SetVerifier struct {
 	By       string `json:"by,omitempty"` // the login; "" is the operator
 	Login    string `json:"login"`
 	Verifier string `json:"verifier"`
 }
 
-// apply replaces the verifier; the audit entry never holds it.
+// apply keeps the verifier out of the audit entry.
 func (c *SetVerifier) apply(x *step) (uint64, *Refusal) {
 	m, ok := x.d.Members[c.Login]
 	if !ok {
@@ -30,7 +29,7 @@ func (c *SetVerifier) apply(x *step) (uint64, *Refusal) {
 	if refusal := checkVerifier(c.Verifier); refusal != nil {
 		return 0, refusal
 	}
-	if c.By != "" { // each change stays in the audit log
+	if c.By != "" { // each change grows the audit log
 		if refusal := x.checkAllowance(c.By, len(c.Verifier)); refusal != nil {
 			return 0, refusal
 		}
@@ -41,7 +40,6 @@ func (c *SetVerifier) apply(x *step) (uint64, *Refusal) {
 	return 0, nil
 }
 
-// checkVerifier accepts PostgreSQL's text form of a SCRAM verifier only.
 func checkVerifier(v string) *Refusal {
 	if !strings.HasPrefix(v, "SCRAM-SHA-256$") || strings.Count(v, "$") != 2 || len(v) > 1024 {
 		return refuse(codeInvalid, "the password verifier is not of the form "+
@@ -50,7 +48,6 @@ func checkVerifier(v string) *Refusal {
 	return nil
 }
 
-// actorName is how the audit log names who did it; the operator of an agent has no login.
 func actorName(login string) string {
 	if login == "" {
 		return "operator"

@@ -1,10 +1,9 @@
 package state
 
-// SignedApprove is an Approve that the approver has signed with a key of his own, so that nobody else can have given
-// it: neither who runs an agent nor another agent.
+// SignedApprove is an Approve signed with the approver's key, so that neither an operator nor an agent can forge it.
 type SignedApprove struct {
 	Approve
-	Signature string `json:"signature"` // as ssh-keygen writes it
+	Signature string `json:"signature"` // in ssh-keygen's format
 }
 
 func (c *SignedApprove) apply(x *step) (uint64, *Refusal) {

@@ -7,11 +7,11 @@ import (
 	"foreshadow/cluster/signature"
 )
 
-// Namespace is what approvals are signed for, so that nothing signed for another program is one.
+// Namespace is the signature namespace of approvals. It prevents the reuse of signatures made for other programs.
 const Namespace = "foreshadow-approval@v1"
 
-// line is what an approval signs, after those given before it. It fits one approval only: since it counts those of the
-// account, nobody can give one again that its giver has revoked.
+// line returns the text that an approval signs. It includes the count of the account's earlier approvals, so that a
+// revoked approval cannot be replayed.
 func (r *Request) line(cluster, account string, before []Approval) string {
 	n := 1
 	for _, a := range before {
@@ -23,8 +23,7 @@ func (r *Request) line(cluster, account string, before []Approval) string {
 		cluster, r.ID, url.QueryEscape(account), n, HashOf(r, cluster))
 }
 
-// ApprovalDetail is what the audit log says of the approval at a place of its request. Whoever reads it can verify a
-// signature.
+// ApprovalDetail returns the audit log text of approval number place, which is enough to verify its signature.
 func (r *Request) ApprovalDetail(cluster string, place int) string {
 	a := &r.Approvals[place]
 	detail := "account " + a.Account + " person " + a.Person + " hash " + r.Hash
@@ -34,8 +33,8 @@ func (r *Request) ApprovalDetail(cluster string, place int) string {
 	return detail
 }
 
-// signer refuses an approval that does not count because of its signature, or for want of one, and names the key that
-// signed it. What changed after the request was claimed no longer matters.
+// signer verifies an approval's signature, if one is given or required, and returns the key's fingerprint. Changes made
+// after the request was claimed are ignored.
 func (d *data) signer(r *Request, a *Approval, before []Approval) (fingerprint string, refusal *Refusal) {
 	past := func(index uint64) bool { return index != 0 && (r.Fence == 0 || index < r.Fence) }
 	if a.Signature == "" {
@@ -60,7 +59,7 @@ func (d *data) signer(r *Request, a *Approval, before []Approval) (fingerprint s
 		hint("Sign with a key that foreshadow.keys lists, or propose ALTER ACCOUNT %s ADD KEY.", a.Account)
 }
 
-// proven checks that a request fits its hash, and the signatures of its approvals.
+// proven verifies a request's hash and the signatures of its approvals.
 func (d *data) proven(r *Request) *Refusal {
 	if HashOf(r, d.Cluster) != r.Hash {
 		return refuse(codeNotInState, "request %d does not match its hash", r.ID)
@@ -75,9 +74,8 @@ func (d *data) proven(r *Request) *Refusal {
 	return nil
 }
 
-// Proven is what an agent asks before it acts upon a request that it holds, whoever told it that the request is
-// claimed: that two people of two accounts have approved these very bytes, and signed them if they had to; or a policy
-// that allows them.
+// Proven is the agent's last check before it executes a claimed request. The request's exact contents must have been
+// approved by two people in two accounts, with signatures if required, or be allowed by a policy that was.
 func (s *State) Proven(r *Request) *Refusal {
 	if r.Policy == 0 {
 		if refusal := twoPeople(r); refusal != nil {
@@ -98,7 +96,7 @@ func (s *State) Proven(r *Request) *Refusal {
 	return s.d.proven(r)
 }
 
-// endUnproven ends open requests with an approval that counts no longer.
+// endUnproven ends the open requests that have an approval which is no longer valid.
 func (x *step) endUnproven() {
 	for _, r := range x.d.Requests {
 		if !r.Phase.Open() {
@@ -110,8 +108,8 @@ func (x *step) endUnproven() {
 	}
 }
 
-// ToSign gives the line that a login has to sign to approve a request, and the type of its newest key. Both are "" when
-// it cannot.
+// ToSign returns the line that a login must sign to approve a request, and the type of the login's newest key. Both are
+// empty if the login cannot sign.
 func (s *State) ToSign(id uint64, login string) (line, keyType string) {
 	x := step{d: &s.d}
 	m, r, refusal := x.deciding(login, "approve requests", id)
@@ -126,7 +124,7 @@ func (s *State) ToSign(id uint64, login string) (line, keyType string) {
 	return line, keyType
 }
 
-// Signed gives the line that the approval at a place of its request stands for, signed or not.
+// Signed returns the text that approval number place signs, or would sign.
 func (s *State) Signed(r *Request, place int) string {
 	return r.line(s.d.Cluster, r.Approvals[place].Account, r.Approvals[:place])
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Copy gives the state as it is now: commands that are applied later do not change it. It takes a moment only, so that
-// nothing waits while the copy's Snapshot is made. The copy is not for applying commands.
+// Copy returns a read-only copy that later commands do not affect. Copying is fast, so that encoding a snapshot does
+// not block the state machine.
 func (s *State) Copy() *State {
 	d := s.d
 	d.recent = nil
@@ -20,16 +20,15 @@ func (s *State) Copy() *State {
 	}
 	d.Accounts, d.Requests = slices.Clone(d.Accounts), slices.Clone(d.Requests)
 	for i, r := range d.Requests {
-		c := *r // its maps never change
+		c := *r // its maps are immutable
 		c.Approvals = slices.Clone(r.Approvals)
 		d.Requests[i] = &c
 	}
 	d.Versions, d.Ops, d.Spent = maps.Clone(d.Versions), maps.Clone(d.Ops), maps.Clone(d.Spent)
 	d.Agents, d.Keys = maps.Clone(d.Agents), slices.Clone(d.Keys)
-	return &State{d: d} // audit entries never change
+	return &State{d: d} // audit entries are immutable
 }
 
-// copied copies a map and what its values point to.
 func copied[V any](m map[string]*V) map[string]*V {
 	out := make(map[string]*V, len(m))
 	for k, v := range m {
@@ -39,7 +38,7 @@ func copied[V any](m map[string]*V) map[string]*V {
 	return out
 }
 
-// Snapshot gives the whole state as bytes: the same state always gives the same bytes.
+// Snapshot encodes the state deterministically.
 func (s *State) Snapshot() ([]byte, error) {
 	b, err := json.Marshal(&s.d)
 	if err != nil {
@@ -48,8 +47,8 @@ func (s *State) Snapshot() ([]byte, error) {
 	return b, nil
 }
 
-// Restore reads a snapshot. It trusts nothing: an unknown field, a broken audit chain or a request that does not match
-// its hash is an error.
+// Restore decodes and verifies a snapshot. It rejects unknown fields, a broken audit chain and requests that do not
+// match their hashes.
 func Restore(b []byte) (*State, error) {
 	s := New()
 	s.d.Format = 0
@@ -76,8 +75,8 @@ type Verification struct {
 	Err      error
 }
 
-// Verify recomputes the audit chain from where the archive ends, and the hash of every request in the state. The request
-// of a policy must be there as long as anything depends on it.
+// Verify recomputes the unarchived audit chain and request hashes. It also checks that every policy request that is
+// still needed is present.
 func (s *State) Verify() Verification {
 	from := s.d.archived()
 	v := Verification{Entries: s.Entries(), Head: from.Audited}

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// The standing approval of a policy counts as long as approvals would that the same two people had given just now: they
-// are still members, and their keys still theirs. Other changes of members leave it in force.
+// A policy's standing approval is valid while its two approvers are still members and still own their keys. Other
+// membership changes do not affect it.
 
-// letsPass says why a policy does not approve a request, nil if it does. id is the request that made or last altered the
-// policy. It does not look at the number of runs, of which this may be the last.
+// letsPass returns nil if the policy defined by request id approves r. It does not check the run count, which may
+// already include r.
 func (d *data) letsPass(id uint64, r *Request) *Refusal {
 	made := d.find(id)
 	if made == nil || made.Kind != CreatePolicy && made.Kind != AlterPolicy {
@@ -27,7 +27,7 @@ func (d *data) letsPass(id uint64, r *Request) *Refusal {
 	return nil
 }
 
-// runs reports whether a proposal is the run of a policy that approves it, and the only one that is open.
+// runs reports whether a proposal is a run that a policy would approve, with no identical request open.
 func (x *step) runs(c *Propose) bool {
 	run := c.request(x)
 	for _, r := range x.d.Requests {
@@ -44,7 +44,7 @@ func (x *step) runs(c *Propose) bool {
 	return false
 }
 
-// resting says why a policy approves nothing at the moment, "" if it does.
+// resting returns why a policy currently approves nothing, or "".
 func (d *data) resting(made *Request) string {
 	p := d.Policies[policyKey(made.Target)]
 	switch {
@@ -62,15 +62,15 @@ func (d *data) resting(made *Request) string {
 	return ""
 }
 
-// judgedFor gives the request of a policy as if it had been approved for a run that was claimed at a fence, 0 if it was
-// not yet.
+// judgedFor returns a copy of a policy's request with a run's fence (0 if unclaimed), so that its signatures are
+// checked as of that claim.
 func judgedFor(made *Request, fence uint64) *Request {
 	r := *made
 	r.Fence = fence
 	return &r
 }
 
-// usedUp says that a policy has no run left, "" if it has.
+// usedUp returns a message if the policy has no runs left, or "".
 func (p *policy) usedUp(e envelope) string {
 	if e.action == "" || p.Runs < e.runs {
 		return ""
@@ -78,7 +78,7 @@ func (p *policy) usedUp(e envelope) string {
 	return fmt.Sprintf("its %d runs are used up", e.runs)
 }
 
-// instancesOf counts the instances of a policy, with those that are about to be built, but for one request.
+// instancesOf counts a policy's existing and upcoming instances, excluding the request but.
 func (d *data) instancesOf(policy Target, but *Request) (n int) {
 	for _, in := range d.Instances {
 		if in.Exists && in.Agent == policy.Agent && in.Policy == policy.Name {
@@ -94,8 +94,8 @@ func (d *data) instancesOf(policy Target, but *Request) (n int) {
 	return n
 }
 
-// sweepPolicies has requests wait for people whose policy approves them no longer. It runs after every command, so who
-// pauses a policy also stops what it was about to do.
+// sweepPolicies returns requests to PENDING when their policy no longer approves them. It runs after every command, so
+// pausing a policy also stops its unclaimed runs.
 func (x *step) sweepPolicies() {
 	for _, r := range x.d.Requests {
 		if r.Phase != Approved || r.Policy == 0 {

@@ -2,40 +2,38 @@ package state
 
 import "slices"
 
-// The limits of the state machine. They are part of its behaviour: changing one is a new command, never a setting of
-// one node.
+// These limits are part of the replicated behavior. Changing one requires a new command, not a per-node setting.
 const (
-	maxOpen        = 50                 // open requests in all
+	maxOpen        = 50                 // open requests in total
 	maxPerProposer = 10                 // open requests of one login
 	maxText        = 1 << 20            // bytes of a statement, plan or all arguments
-	maxReason      = 4 << 10            // bytes of a reason or receipt; longer ones are cut
+	maxReason      = 4 << 10            // bytes of a reason or receipt; longer ones are truncated
 	minTTL         = 1000               // milliseconds
 	defaultTTL     = 24 * 3600 * 1000   // milliseconds
 	maxTTL         = 30 * 24 * 3600_000 // milliseconds
-	opsKept        = 24 * 3600 * 1000   // how long operation ids are remembered, in milliseconds
+	opsKept        = 24 * 3600 * 1000   // retention of operation IDs, in milliseconds
 )
 
-// What the leader and the executing agent have to know of the limits.
+// Limits that the leader and the executing agent also use.
 const (
-	LeaseTTL Millis = 60 * 1000        // a claim's agent counts as lost after this silence
-	MaxJump  Millis = 24 * 3600 * 1000 // how far one stamp may move the clock
+	LeaseTTL Millis = 60 * 1000        // lease of a claim
+	MaxJump  Millis = 24 * 3600 * 1000 // maximum clock advance per entry
 )
 
-// Account is one of the two accounts. Epoch rises with every change of its members and makes open requests stale.
+// Account is one of the two accounts. Epoch increases with every membership change, which makes open requests stale.
 type Account struct {
 	Name  string `json:"name"`
 	Epoch uint64 `json:"epoch"`
 }
 
-// Member is one login. Account is empty for reading logins; Person is the human behind it; Role is the PostgreSQL role
-// it reads with.
+// Member is a login. Account is empty for read-only logins. Person names its owner, and Role its PostgreSQL role.
 type Member struct {
 	Login    string `json:"login"`
 	Account  string `json:"account,omitempty"`
 	Person   string `json:"person"`
 	Role     string `json:"role,omitempty"`
 	Verifier string `json:"verifier,omitempty"` // SCRAM verifier: a secret, never shown in a view
-	Until    Millis `json:"until,omitempty"`    // the verifier is that of a first password, which opens nothing later
+	Until    Millis `json:"until,omitempty"`    // expiry of an initial password, otherwise 0
 }
 
 // Model is the replicated part of one source's predictive model.
@@ -48,7 +46,7 @@ type Model struct {
 	Request     uint64            `json:"request,omitempty"` // the request that set the parameters
 }
 
-// Instance is what governance knows of a predictive instance: that it was approved into being, and by which request.
+// Instance is the governance record of a predictive instance.
 type Instance struct {
 	Agent      string `json:"agent"`
 	Name       string `json:"name"`
@@ -56,17 +54,17 @@ type Instance struct {
 	Exists     bool   `json:"exists"`
 	Generation uint64 `json:"generation"`
 	Request    uint64 `json:"request,omitempty"`
-	Policy     string `json:"policy,omitempty"` // whose standing approval it was built by
+	Policy     string `json:"policy,omitempty"` // the policy that approved it, if any
 }
 
-// op remembers the outcome of an operation id, so that a repeated command is answered, not done again.
+// op stores the outcome of an operation ID, so that a retried command is not applied twice.
 type op struct {
 	At      Millis  `json:"at"`
 	Outcome Outcome `json:"outcome"`
 }
 
-// data is the whole replicated state, and its JSON the snapshot: maps have string keys, which encoding/json writes in
-// order.
+// data is the replicated state. Its JSON is the snapshot, which is deterministic because encoding/json sorts string
+// keys.
 type data struct {
 	Format            int                  `json:"format"`
 	Index             uint64               `json:"index"` // log index of the last command applied
@@ -77,34 +75,34 @@ type data struct {
 	FreezeReason      string               `json:"freeze_reason,omitempty"`
 	Accounts          []Account            `json:"accounts,omitempty"` // two, sorted by name
 	Members           map[string]*Member   `json:"members"`
-	Requests          []*Request           `json:"requests,omitempty"` // by number; those in the archive are missing
+	Requests          []*Request           `json:"requests,omitempty"` // unarchived requests, in ID order
 	Models            map[string]*Model    `json:"models"`
 	Instances         map[string]*Instance `json:"instances"`
-	Versions          map[string]uint64    `json:"versions"` // what requests may be based on; see kinds.go for the keys
+	Versions          map[string]uint64    `json:"versions"` // base versions; see kinds.go for the keys
 	Audit             []AuditEntry         `json:"audit,omitempty"`
 	Ops               map[string]op        `json:"ops"`
 
-	// What version 1 did not know, and refuses to read: empty until an entry of a later version was applied.
+	// Version 1 rejects the following fields, so they stay empty until an entry of a later version is applied.
 	Version     int               `json:"version,omitempty"`
 	Recoveries  uint64            `json:"recoveries,omitempty"`
-	Recovered   string            `json:"recovered,omitempty"` // names the last recovery by its audit entry's hash
+	Recovered   string            `json:"recovered,omitempty"` // audit hash of the last recovery
 	Agents      map[string]*Agent `json:"agents,omitempty"`
 	Keys        []Key             `json:"keys,omitempty"`
-	SignedSince uint64            `json:"signed_since,omitempty"` // log index; 0: approvals need no signature
+	SignedSince uint64            `json:"signed_since,omitempty"` // log index; 0 if signatures are optional
 
 	Limited  bool                `json:"limited,omitempty"`  // by LimitLogins
 	Spent    map[string]spending `json:"spent,omitempty"`    // by login
-	Archived *Mark               `json:"archived,omitempty"` // where the archive ends; nil while there is none
+	Archived *Mark               `json:"archived,omitempty"` // end of the archive; nil if it is empty
 
-	Policies map[string]*policy `json:"policies,omitempty"` // what version 2 did not know
+	Policies map[string]*policy `json:"policies,omitempty"` // since version 3
 
-	recent []recentOp // the keys of Ops, by their time
+	recent []recentOp // keys of Ops, in time order
 }
 
-// State is the state machine. It is not safe for concurrent use; the caller holds a lock.
+// State is the state machine. It is not safe for concurrent use.
 type State struct{ d data }
 
-// New makes the empty state, before Bootstrap.
+// New returns the empty state, before Bootstrap.
 func New() *State {
 	return &State{d: data{
 		Format: 1, Members: map[string]*Member{}, Models: map[string]*Model{}, Instances: map[string]*Instance{},
@@ -112,21 +110,21 @@ func New() *State {
 	}}
 }
 
-// Outcome is what a command led to: the request it is about, or why nothing was changed.
+// Outcome is the replicated result of a command: the affected request, or a refusal.
 type Outcome struct {
 	Request uint64   `json:"request,omitempty"`
 	Refusal *Refusal `json:"refusal,omitempty"`
 }
 
-// Result is an Outcome with what the node that applied it wants to know.
+// Result adds information for the local node to an Outcome.
 type Result struct {
 	Outcome
-	Duplicate bool     // the operation id was known: the outcome is that of the first time
-	Changed   []uint64 // requests that changed, in the order of their numbers
-	Page      *Page    // what has left the state for the archive: the node must keep it
+	Duplicate bool     // the operation ID was known; Outcome is the original one
+	Changed   []uint64 // IDs of changed requests, sorted
+	Page      *Page    // a new archive page, which the node must store
 }
 
-// step is one command being applied.
+// step is the context for applying one command.
 type step struct {
 	d       *data
 	index   uint64
@@ -134,7 +132,7 @@ type step struct {
 	page    *Page
 }
 
-// Apply runs one encoded command at its log index. The error is a *Halt: the node must stop and apply nothing more.
+// Apply applies one encoded command at its log index. Any error is a *Halt, after which the node must stop.
 func (s *State) Apply(index uint64, entry []byte) (Result, error) {
 	env, err := Decode(entry)
 	if err != nil {
@@ -168,7 +166,6 @@ func (s *State) Apply(index uint64, entry []byte) (Result, error) {
 	return res, nil
 }
 
-// run applies one command that was not applied before.
 func (x *step) run(c Command) Outcome {
 	if x.d.Cluster == "" {
 		switch c.(type) {
@@ -182,8 +179,8 @@ func (x *step) run(c Command) Outcome {
 	return Outcome{Request: id, Refusal: refusal}
 }
 
-// advance moves the clock to the leader's stamp: never back, and never further than MaxJump at once. Then it ends what
-// is over.
+// advance moves the clock forward to the leader's timestamp, by at most MaxJump, and expires requests, leases and
+// operation IDs.
 func (x *step) advance(stamp Millis) {
 	d := x.d
 	switch {
@@ -218,7 +215,7 @@ func (x *step) sweepStale() {
 	}
 }
 
-// changedBase names the first base version that is no longer current, or "".
+// changedBase returns the key of the first outdated base version, or "".
 func (d *data) changedBase(r *Request) string {
 	for _, key := range sortedKeys(r.Base) {
 		if d.Versions[key] != r.Base[key] {
@@ -228,13 +225,13 @@ func (d *data) changedBase(r *Request) string {
 	return ""
 }
 
-// move is the only way a request changes its phase: with its audit entry.
+// move is the only function that changes a request's phase. It writes the audit entry.
 func (x *step) move(r *Request, to Phase, actor, action, detail string) {
 	r.Phase = to
 	if to != Executing {
 		r.Lease = 0
 	}
-	if to == Pending { // for people
+	if to == Pending { // needs manual approval again
 		r.Policy = 0
 	}
 	if to != Pending && to != Approved && to != Executing {
@@ -243,7 +240,7 @@ func (x *step) move(r *Request, to Phase, actor, action, detail string) {
 	x.touch(r, actor, action, detail)
 }
 
-// touch records a change of a request that may leave its phase as it is, with its audit entry.
+// touch records a change to a request and writes its audit entry.
 func (x *step) touch(r *Request, actor, action, detail string) {
 	r.Changes++
 	r.ChangedAt = x.d.Clock
@@ -251,7 +248,7 @@ func (x *step) touch(r *Request, actor, action, detail string) {
 	x.audit(actor, action, r.ID, detail)
 }
 
-// bump raises a base version; open requests that stand on it become stale at the end of the step.
+// bump increments a base version. Open requests that depend on it become stale at the end of the step.
 func (x *step) bump(key string) { x.d.Versions[key]++ }
 
 func (x *step) request(id uint64) (*Request, *Refusal) {
@@ -274,7 +271,7 @@ func (x *step) member(login string) (*Member, *Refusal) {
 	return m, nil
 }
 
-// decider finds a login that belongs to one of the two accounts.
+// decider returns a login that is allowed to make decisions.
 func (x *step) decider(login, what string) (*Member, *Refusal) {
 	m, refusal := x.member(login)
 	if refusal != nil {
@@ -287,7 +284,6 @@ func (x *step) decider(login, what string) (*Member, *Refusal) {
 	return m, m.unproven()
 }
 
-// deciding finds who decides and the request that is decided on.
 func (x *step) deciding(login, what string, id uint64) (*Member, *Request, *Refusal) {
 	m, refusal := x.decider(login, what)
 	if refusal != nil {
@@ -297,13 +293,13 @@ func (x *step) deciding(login, what string, id uint64) (*Member, *Request, *Refu
 	return m, r, refusal
 }
 
-// cut bounds a text that others wrote.
+// cut truncates a text to maxReason bytes.
 func cut(s string) string {
 	if len(s) <= maxReason {
 		return s
 	}
 	end := maxReason
-	for end > 0 && s[end]&0xC0 == 0x80 { // not inside a character
+	for end > 0 && s[end]&0xC0 == 0x80 { // stay on a UTF-8 boundary
 		end--
 	}
 	return s[:end]

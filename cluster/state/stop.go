@@ -1,14 +1,13 @@
 package state
 
-// Stop asks the agent that builds a predictive instance to give up. Either account may: one person can stop. The request
-// stays EXECUTING until the agent reports that nothing of the instance is left, or that it was ready before.
+// Stop asks an agent to abort building a predictive instance. One account is enough. The request stays EXECUTING until
+// the agent reports that the instance was removed or was already complete.
 type Stop struct {
 	By     string `json:"by"`
 	ID     uint64 `json:"id"`
 	Reason string `json:"reason,omitempty"`
 }
 
-// apply says so in the request. Asking again changes nothing.
 func (c *Stop) apply(x *step) (uint64, *Refusal) {
 	m, r, refusal := x.deciding(c.By, "stop requests", c.ID)
 	if refusal != nil {

@@ -5,13 +5,13 @@ import "fmt"
 // The right to test is stored like a masking rule, as the parameters of a model whose source does not exist. Agents of
 // earlier versions replicate it and ignore it.
 
-// Arguments of a request that grants or revokes the right to test, beside ArgSource and ArgLogin.
+// Arguments of a request that grants or revokes the right to test, in addition to ArgSource and ArgLogin.
 const (
 	ArgTestRole = "test_role" // the login's role when the right was granted; empty revokes the right
 	ArgInstance = "instance"
 )
 
-// TestGrant lets a reading login of one agent run release tests and loads on any instance of one name.
+// TestGrant lets a read-only login of one agent run release tests and load tests on any instance with a given name.
 type TestGrant struct {
 	Source, Instance, Login, Role string
 	Request                       uint64

@@ -2,32 +2,30 @@ package state
 
 import "slices"
 
-// Version is the version of this state machine. An agent stops at an entry of a later one, so an entry of a version is
-// written only when every agent has said that it knows that version. A command or kind that the last release did not
-// know needs the next version.
+// Version is the version of this state machine. An agent stops at an entry of a later version, so such an entry is
+// written only when every agent reports support for it. A command or kind that the last release lacks needs a new
+// version.
 const Version = 5
 
-// The numbers of the first commands that each version brought.
+// The first command number of each version.
 const (
 	firstOfTwo   = 17
 	firstOfThree = 38
 	firstOfFour  = 40
 )
 
-// kindsOfOne are the kinds of requests that version 1 knew.
 var kindsOfOne = []Kind{
 	InitializeModel, AlterModel, ActivateInstances, CreateInstance, AlterInstance, DropInstance, Unfreeze, AddMember,
 	DropMember, ResolveRequest,
 }
 
-// kindsOfThree are the kinds of requests that version 2 did not know.
 var kindsOfThree = []Kind{CreatePolicy, AlterPolicy, DropPolicy, ResumePolicy, SwitchOver}
 
-// VersionOf gives the version that an agent must have to understand a command.
+// VersionOf returns the lowest version that supports a command.
 func VersionOf(c Command) int {
 	p, proposes := c.(*Propose)
 	switch n := numberOf(c); {
-	case proposes && p.Kind == SwitchOver && p.Args[ArgManager] != "": // which an earlier version would refuse
+	case proposes && p.Kind == SwitchOver && p.Args[ArgManager] != "": // earlier versions would refuse it
 		return 5
 	case n >= firstOfFour:
 		return 4
@@ -39,5 +37,5 @@ func VersionOf(c Command) int {
 	return 1
 }
 
-// Version is the highest version that an entry of the log has needed. Every agent knows it, or has stopped there.
+// Version returns the highest version that any applied entry has required.
 func (s *State) Version() int { return max(1, s.d.Version) }

@@ -12,13 +12,13 @@ func (s *State) Index() uint64 { return s.d.Index }
 // Clock is the replicated time.
 func (s *State) Clock() Millis { return s.d.Clock }
 
-// Cluster is the cluster's id; "" before Bootstrap.
+// Cluster returns the cluster's ID, or "" before Bootstrap.
 func (s *State) Cluster() string { return s.d.Cluster }
 
 // Frozen reports whether governance is frozen, and why.
 func (s *State) Frozen() (reason string, frozen bool) { return s.d.FreezeReason, s.d.Frozen }
 
-// Request gives one request that is in the state; see InArchive.
+// Request returns an unarchived request; see InArchive.
 func (s *State) Request(id uint64) (Request, *Refusal) {
 	x := step{d: &s.d}
 	r, refusal := x.request(id)
@@ -28,12 +28,12 @@ func (s *State) Request(id uint64) (Request, *Refusal) {
 	return r.clone(), nil
 }
 
-// InArchive reports whether a request has left the state for the archive.
+// InArchive reports whether a request has been archived.
 func (s *State) InArchive(id uint64) bool {
 	return id > 0 && id <= s.d.proposed() && s.d.find(id) == nil
 }
 
-// Requests gives every request that is in the state, in the order of its number.
+// Requests returns the unarchived requests in ID order.
 func (s *State) Requests() []Request {
 	out := make([]Request, 0, len(s.d.Requests))
 	for _, r := range s.d.Requests {
@@ -42,8 +42,7 @@ func (s *State) Requests() []Request {
 	return out
 }
 
-// Work gives the requests an agent has to act on: approved ones to claim, and claimed ones whose end it has not
-// reported.
+// Work returns an agent's approved requests, and its claimed requests that have no result yet.
 func (s *State) Work(agent string) []Request {
 	var out []Request
 	for _, r := range s.d.Requests {
@@ -57,7 +56,7 @@ func (s *State) Work(agent string) []Request {
 	return out
 }
 
-// Missing says which accounts have still to approve, as the view shows it; "" when none has to.
+// Missing names the accounts that have yet to approve a request, or returns "".
 func (s *State) Missing(id uint64) string {
 	r := s.d.find(id)
 	if r == nil || r.Phase != Pending {
@@ -72,16 +71,16 @@ func (s *State) Missing(id uint64) string {
 	return strings.Join(missing, ", ")
 }
 
-// Accounts gives the two accounts, by name.
+// Accounts returns the two accounts, sorted by name.
 func (s *State) Accounts() []Account { return slices.Clone(s.d.Accounts) }
 
 // MembersOf counts the members of an account.
 func (s *State) MembersOf(account string) int { return s.d.membersOf(account) }
 
-// Members gives every login, by name, with its verifier: the caller must not show that.
+// Members returns all logins, sorted by name. The caller must not expose their verifiers.
 func (s *State) Members() []Member { return values(s.d.Members) }
 
-// Member gives one login.
+// Member returns one login.
 func (s *State) Member(login string) (Member, bool) {
 	if m, ok := s.d.Members[login]; ok {
 		return *m, true
@@ -89,7 +88,7 @@ func (s *State) Member(login string) (Member, bool) {
 	return Member{}, false
 }
 
-// Audit gives the entries after a sequence number that are in the state.
+// Audit returns the unarchived entries after a sequence number.
 func (s *State) Audit(after uint64) []AuditEntry {
 	after -= min(after, s.d.archived().Entries)
 	if after >= uint64(len(s.d.Audit)) {
@@ -98,17 +97,17 @@ func (s *State) Audit(after uint64) []AuditEntry {
 	return slices.Clone(s.d.Audit[after:])
 }
 
-// Model gives the replicated model of one source; the zero model when nothing was decided yet.
+// Model returns the replicated model of a source, or an uninitialized model if there is none.
 func (s *State) Model(agent, source string) Model {
 	m := s.d.known(Target{Agent: agent, Source: source})
 	m.Params = maps.Clone(m.Params)
 	return m
 }
 
-// Instances gives what governance knows of instances, those that ended included.
+// Instances returns all instances, including ended ones.
 func (s *State) Instances() []Instance { return values(s.d.Instances) }
 
-// values copies the values of a map, by their keys.
+// values returns copies of a map's values in key order.
 func values[V any](m map[string]*V) (out []V) {
 	for _, k := range sortedKeys(m) {
 		out = append(out, *m[k])
@@ -116,8 +115,8 @@ func values[V any](m map[string]*V) (out []V) {
 	return out
 }
 
-// Versions gives the base versions of what a request of a kind stands on, for those who compute plans. Of the kinds that
-// no agent carries out, only those about a policy, which has a name, have a plan that could be outdated.
+// Versions returns the base versions that a new request's plan would depend on. Of the internal kinds, only those that
+// name a policy have a plan that can become outdated.
 func (s *State) Versions(k Kind, t Target) map[string]uint64 {
 	if k.Internal() && t.Name == "" {
 		return nil
@@ -134,7 +133,7 @@ func (m Model) Active(required bool) bool {
 	return m.Activation == active || (m.Activation == "" && !required)
 }
 
-// Due reports whether the leader has to write its time: something ends at or before now.
+// Due reports whether a request or lease expires by now, so that the leader must commit a Tick.
 func (s *State) Due(now Millis) bool {
 	for _, r := range s.d.Requests {
 		if (r.Phase.Open() && now >= r.ExpiresAt) || (r.Phase == Executing && now >= r.Lease) {

@@ -1,6 +1,6 @@
 package state
 
-// Vouch is Approve by the account whose member gets a first password. It brings the password's verifier.
+// Vouch is an Approve by the account whose member gets an initial password. It carries the password's verifier.
 type Vouch struct {
 	Approve
 	Verifier string `json:"verifier"`
@@ -8,7 +8,8 @@ type Vouch struct {
 
 func (c *Vouch) apply(x *step) (uint64, *Refusal) { return x.vouch(c, "") }
 
-// vouch lets only that account bring it: whoever knows the password gains nothing then that he does not have.
+// vouch accepts the verifier only from the member's own account, so an approver who knows the password gains no new
+// power.
 func (x *step) vouch(c *Vouch, signature string) (uint64, *Refusal) {
 	m, r, refusal := x.deciding(c.By, "approve requests", c.ID)
 	if refusal != nil {
@@ -21,7 +22,7 @@ func (x *step) vouch(c *Vouch, signature string) (uint64, *Refusal) {
 		return c.ID, refusal
 	}
 	before := r.Code
-	r.Code = c.Verifier // before the approval, which may be the second
+	r.Code = c.Verifier // set first: the approval may execute the request
 	id, refusal := x.approve(&c.Approve, signature)
 	if refusal != nil {
 		r.Code = before

@@ -1,7 +1,7 @@
 package state
 
-// Withdraw ends a request by its proposer, until it is claimed. After the claim the work is under way and can only be
-// undone by a request of its own, for example DROP PREDICTIVE INSTANCE.
+// Withdraw lets the proposer end an unclaimed request. Undoing claimed work takes a new request, such as DROP
+// PREDICTIVE INSTANCE.
 type Withdraw struct {
 	By string `json:"by"`
 	ID uint64 `json:"id"`

@@ -1,5 +1,4 @@
-// Package evidence holds the program with which anybody can verify an export without the agent. A copy of it goes into
-// each export.
+// Package evidence holds the program that verifies an export without the agent. Each export includes a copy.
 package evidence
 
 import _ "embed"

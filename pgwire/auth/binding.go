@@ -11,11 +11,11 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// Binding is the tls-server-end-point value of one connection; the zero value means that there is none.
+// Binding is a connection's tls-server-end-point channel binding. The zero value means none.
 type Binding struct{ hash []byte }
 
-// BindingOf hashes the leaf certificate that this very connection presented, by its own signature's hash (RFC 5929).
-// A certificate without one, such as Ed25519, gives no binding: libpq could not compute it either.
+// BindingOf hashes the presented leaf certificate with its signature's hash function (RFC 5929). A certificate without
+// one, such as Ed25519, has no binding; libpq could not compute it either.
 func BindingOf(cert *tls.Certificate) (Binding, error) {
 	if cert == nil || len(cert.Certificate) == 0 {
 		return Binding{}, nil

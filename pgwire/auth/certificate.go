@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// SelfSigned makes a certificate for trying out, in PEM, with its key. It is ECDSA P-256 with SHA-256, because psql
-// cannot bind a channel to an Ed25519 certificate. Hosts are names or addresses.
+// SelfSigned returns a PEM certificate and key for trial use, valid for the given host names or addresses. It uses
+// ECDSA P-256 with SHA-256, because psql cannot use channel binding with Ed25519.
 func SelfSigned(hosts []string, from, until time.Time) (cert, key []byte, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

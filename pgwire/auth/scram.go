@@ -17,8 +17,7 @@ const (
 	Plus  = "SCRAM-SHA-256-PLUS"
 )
 
-// The two ways in which an exchange fails. Which one it was may be logged, and ErrProtocol may be told to the client;
-// ErrPassword also stands for a user who does not exist.
+// Errors of an exchange. ErrProtocol may be shown to the client. ErrPassword also covers an unknown user.
 var (
 	ErrPassword = errors.New("password authentication failed")
 	ErrProtocol = errors.New("malformed SCRAM message")
@@ -30,9 +29,9 @@ type Server struct {
 	iterations int
 }
 
-// NewServer makes a server. The secret makes up salts for users who do not exist: the same user must get the same salt
-// every time, so it should outlive the process; an empty one is replaced by a random one. iterations is what some such
-// users seem to have; 0 means Iterations. It must be what real users have, or it would tell them apart.
+// NewServer returns a server. secret derives the salts of unknown users, which must be stable, so it should outlive the
+// process; if empty, it is random. iterations is reported for some unknown users and must match real verifiers, or it
+// would reveal which users exist; 0 means Iterations.
 func NewServer(secret []byte, iterations int) *Server {
 	if len(secret) == 0 {
 		secret = make([]byte, keySize)
@@ -46,7 +45,7 @@ func NewServer(secret []byte, iterations int) *Server {
 	return &Server{secret: secret, iterations: iterations}
 }
 
-// Mechanisms lists what is offered on a connection, the stronger first.
+// Mechanisms lists the mechanisms offered on a connection, strongest first.
 func Mechanisms(b Binding) []string {
 	if b.usable() {
 		return []string{Plus, Plain}
@@ -54,15 +53,14 @@ func Mechanisms(b Binding) []string {
 	return []string{Plain}
 }
 
-// Exchange is one client's attempt.
+// Exchange is one authentication attempt.
 type Exchange struct {
 	conversation *scram.ServerConversation
 	known, plus  bool
 }
 
-// Start begins an exchange for the user of the startup message; the name inside the SCRAM messages is not looked at,
-// since psql leaves it empty. An empty verifier is a user who does not exist: the exchange runs to its end and fails
-// there.
+// Start begins an exchange for the user in the startup message. The name in the SCRAM messages is ignored, since psql
+// leaves it empty. An empty verifier means an unknown user, whose exchange fails only at the end.
 func (s *Server) Start(mechanism, user, verifier string, b Binding) (*Exchange, error) {
 	x := &Exchange{known: verifier != "", plus: mechanism == Plus}
 	if mechanism != Plain && (mechanism != Plus || !b.usable()) {
@@ -90,8 +88,8 @@ func (s *Server) Start(mechanism, user, verifier string, b Binding) (*Exchange, 
 	return x, nil
 }
 
-// pretend makes credentials for a user who does not exist; nobody has the password that they belong to. Half of them
-// seem to have changed it, or to have a random one.
+// pretend derives credentials that match no password for an unknown user. Half of such users get the lower iteration
+// count, like real users with a changed or random password.
 func (s *Server) pretend(user string) scram.StoredCredentials {
 	iterations := s.iterations
 	if s.derived("changed", user)[0]%2 == 1 {
@@ -137,10 +135,10 @@ func (x *Exchange) Final(message []byte) ([]byte, error) {
 	return nil, fmt.Errorf("%w: final message", ErrProtocol)
 }
 
-// Bound says that the exchange is tied to this connection's certificate.
+// Bound reports whether the exchange uses channel binding.
 func (x *Exchange) Bound() bool { return x.plus }
 
-// reason turns the library's e=... answer into words; it never carries what the client sent.
+// reason extracts the library's e=... error, which never contains client input.
 func reason(answer string) string {
 	if r, ok := strings.CutPrefix(answer, "e="); ok {
 		return r

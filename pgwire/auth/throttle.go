@@ -7,10 +7,9 @@ import (
 	"time"
 )
 
-// How failed passwords slow their source down. A user's failures from one source count together and are forgotten after
-// a success; the failures of a source as a whole are not, so that trying many users, or owning one, does not help. They do
-// not count for users who have proved themselves from there: one stale password must not keep out all who share its
-// address.
+// Failed passwords are counted per user and source, and per source. A success resets only the first count, so trying
+// many users or owning one login does not help an attacker. The source's count does not apply to users who have
+// authenticated from it, so one stale password cannot lock out a shared address.
 const (
 	freeForUser   = 3
 	freeForSource = 20
@@ -20,26 +19,26 @@ const (
 	mostKeys      = 8192
 )
 
-// Throttle slows down guessing. Accounts are never locked: that would let a stranger keep their owner out.
+// Throttle slows down password guessing. It never locks a login, because an attacker could then lock out its owner.
 type Throttle struct {
 	mu   sync.Mutex
 	keys map[[sha256.Size]byte]*failures
 
-	proved map[[sha256.Size]byte]bool // users by source, who have had the right password from there
+	proved map[[sha256.Size]byte]bool // source and user pairs that have authenticated
 }
 
-// failures of one key; the next attempt may begin at free.
+// failures counts the failures of one key. free is the earliest time of the next attempt.
 type failures struct {
 	count      int
 	last, free time.Time
 }
 
-// NewThrottle makes an empty one.
+// NewThrottle returns an empty Throttle.
 func NewThrottle() *Throttle {
 	return &Throttle{keys: map[[sha256.Size]byte]*failures{}, proved: map[[sha256.Size]byte]bool{}}
 }
 
-// Source names where a client comes from: an IPv4 address, the /64 of an IPv6 address, or anything else as it is.
+// Source returns a client's throttling key: an IPv4 address, the /64 of an IPv6 address, or remote unchanged.
 func Source(remote string) string {
 	ap, err := netip.ParseAddrPort(remote)
 	if err != nil {
@@ -58,8 +57,8 @@ func keysOf(source, user string) (forUser, forSource [sha256.Size]byte) {
 	return sha256.Sum256([]byte(source + "\x00" + user)), sha256.Sum256([]byte(source))
 }
 
-// Wait reserves the next moment at which this source may try a password for this user, and says how long that is from
-// now. Attempts made at the same time queue up behind each other; ok is false when the queue is too long to wait in.
+// Wait reserves the next password attempt for this source and user, and returns the delay until then. Concurrent
+// attempts are queued; ok is false if the queue is too long.
 func (t *Throttle) Wait(source, user string, now time.Time) (d time.Duration, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -116,7 +115,7 @@ func (t *Throttle) Failed(source, user string, now time.Time) {
 	}
 }
 
-// Succeeded forgets a user's failures from this source.
+// Succeeded resets a user's failures from this source.
 func (t *Throttle) Succeeded(source, user string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,7 +127,7 @@ func (t *Throttle) Succeeded(source, user string) {
 	t.proved[byUser] = true
 }
 
-// makeRoom keeps the memory bounded: first what is old goes, then the oldest.
+// makeRoom bounds memory by evicting expired keys, or else the oldest key.
 func (t *Throttle) makeRoom(now time.Time) {
 	if len(t.keys) < mostKeys {
 		return

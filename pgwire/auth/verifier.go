@@ -1,6 +1,5 @@
-// Package auth proves who a client is: SCRAM-SHA-256 and SCRAM-SHA-256-PLUS over PostgreSQL's SASL messages, with
-// PostgreSQL's stored verifiers. pgwire runs its exchanges; whoever keeps credentials makes verifiers with it.
-// It must never keep, log or return a password, and must not let a client tell an unknown user from a wrong password.
+// Package auth implements SCRAM-SHA-256 and SCRAM-SHA-256-PLUS authentication with PostgreSQL's verifier format. It
+// must never store, log or return a password, or let a client distinguish an unknown user from a wrong password.
 package auth
 
 import (
@@ -17,14 +16,14 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Iterations is how often a password that somebody chose is hashed, and fewIterations is PostgreSQL's number, which libpq
-// takes for psql's \password. The client pays for them, once for each connection: libpq 1 to 5 µs for each.
+// Iterations is the iteration count for user-chosen passwords. fewIterations is PostgreSQL's default, which psql's
+// \password uses. Each iteration costs libpq 1 to 5 µs per connection.
 const (
 	Iterations    = 65_536
 	fewIterations = 4096
 )
 
-// The bounds of what a verifier may say; a stored one outside them is damaged.
+// Bounds of a valid verifier.
 const (
 	minIterations = 1
 	maxIterations = 10_000_000
@@ -32,11 +31,10 @@ const (
 	keySize       = 32
 )
 
-// Verifier makes the text that PostgreSQL would store for a password, with a fresh salt.
+// Verifier returns a password's verifier in PostgreSQL's format, with a new salt.
 func Verifier(password string) string { return VerifierWith(password, newSalt(), Iterations) }
 
-// VerifierOfRandom is Verifier for a password of at least 128 random bits. Many iterations would only make its owner wait:
-// nobody can guess it.
+// VerifierOfRandom is Verifier for a password of at least 128 random bits, which needs fewer iterations.
 func VerifierOfRandom(password string) string {
 	return VerifierWith(password, newSalt(), fewIterations)
 }
@@ -44,26 +42,26 @@ func VerifierOfRandom(password string) string {
 func newSalt() []byte {
 	salt := make([]byte, saltSize)
 	if _, err := rand.Read(salt); err != nil {
-		panic(err) // crypto/rand never returns an error; a system without randomness must not go on
+		panic(err) // crypto/rand never fails
 	}
 	return salt
 }
 
-// VerifierWith makes a verifier with a salt and a number of iterations of the caller's choice.
+// VerifierWith returns a verifier with the given salt and iteration count.
 func VerifierWith(password string, salt []byte, iterations int) string {
 	stored, err := derive(password, salt, iterations)
 	if err != nil {
-		panic(err) // an unprepared client without options has no error to give
+		panic(err) // cannot fail without SASLprep or options
 	}
 	return format(stored)
 }
 
-// mapped is SASLprep as PostgreSQL does it up to normalization: what is both a space and nothing (U+200B) becomes a
-// space, and characters are looked at before they are normalized.
+// mapped is PostgreSQL's SASLprep without the normalization step. U+200B, which is in both mapping tables, becomes a
+// space, and characters are checked before normalization.
 var mapped = stringprep.Profile{Mappings: []stringprep.Mapping{spaces(), stringprep.TableB1},
 	Prohibits: stringprep.SASLprep.Prohibits, CheckBiDi: true}
 
-// spaces maps the spaces that are not ASCII's to the one that is.
+// spaces maps non-ASCII spaces to the ASCII space.
 func spaces() stringprep.Mapping {
 	m := stringprep.Mapping{}
 	for _, r := range stringprep.TableC1_2 {
@@ -74,7 +72,7 @@ func spaces() stringprep.Mapping {
 	return m
 }
 
-// prepared is the password that is hashed: one that SASLprep refuses, or leaves nothing of, is used as it is.
+// prepared applies SASLprep. A password that SASLprep rejects or reduces to nothing is used unchanged.
 func prepared(password string) string {
 	if p, err := mapped.Prepare(password); err == nil && p != "" {
 		return norm.NFKC.String(p)
@@ -82,7 +80,6 @@ func prepared(password string) string {
 	return password
 }
 
-// derive computes the keys.
 func derive(password string, salt []byte, iterations int) (scram.StoredCredentials, error) {
 	client, err := scram.SHA256.NewClientUnprepped("", prepared(password), "")
 	if err != nil {
@@ -99,10 +96,9 @@ func format(c scram.StoredCredentials) string {
 		b64(c.ServerKey)
 }
 
-// errVerifier has no detail on purpose: the text that it is about is a secret.
+// errVerifier omits the verifier, which is a secret.
 var errVerifier = errors.New("a stored verifier is not of the form SCRAM-SHA-256$iterations:salt$key:key")
 
-// parse reads a verifier.
 func parse(verifier string) (scram.StoredCredentials, error) {
 	var c scram.StoredCredentials
 	parts := strings.Split(verifier, "$")
@@ -130,13 +126,13 @@ func parse(verifier string) (scram.StoredCredentials, error) {
 	return c, nil
 }
 
-// Valid says whether a text is a verifier, so that a damaged one is found when it is stored.
+// Valid reports whether a text is a well-formed verifier.
 func Valid(verifier string) bool {
 	_, err := parse(verifier)
 	return err == nil
 }
 
-// Opens says whether a password belongs to a verifier: an empty one must not be stored.
+// Opens reports whether a password matches a verifier. Callers use it to reject empty passwords.
 func Opens(verifier, password string) bool {
 	c, err := parse(verifier)
 	if err != nil {
@@ -146,7 +142,8 @@ func Opens(verifier, password string) bool {
 	return err == nil && subtle.ConstantTimeCompare(same.StoredKey, c.StoredKey) == 1
 }
 
-// Opens says whether a password is a user's. A user who does not exist, with an empty verifier, takes as long.
+// Opens reports whether a password matches a user's verifier. It takes equally long for an unknown user, whose verifier
+// is empty.
 func (s *Server) Opens(user, verifier, password string) bool {
 	c, err := parse(verifier)
 	if err != nil {

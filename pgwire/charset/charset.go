@@ -1,5 +1,5 @@
-// Package charset translates between UTF-8, in which the agent keeps all text, and the encodings that clients ask for by
-// client_encoding. It must not know the protocol.
+// Package charset converts between UTF-8, which the agent uses internally, and client encodings. It does not depend on
+// the protocol.
 package charset
 
 import (
@@ -20,13 +20,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Charset is one encoding but UTF-8. A nil one stands for UTF-8 and changes nothing.
+// Charset is an encoding other than UTF-8. A nil Charset means UTF-8 and converts nothing.
 type Charset struct {
 	Name string // as PostgreSQL reports it
 	enc  encoding.Encoding
 }
 
-// all has PostgreSQL's name of each encoding first, then its other ones without punctuation and in lower case.
+// all lists each encoding's PostgreSQL name, followed by its normalized aliases.
 var all = []struct {
 	names string
 	enc   encoding.Encoding
@@ -48,7 +48,7 @@ var all = []struct {
 	{"GB18030", simplifiedchinese.GB18030}, {"BIG5 win950 windows950", traditionalchinese.Big5},
 }
 
-// Find gives the encoding of a name, in any of PostgreSQL's spellings; nil if there is none but UTF-8.
+// Find returns the encoding with any of PostgreSQL's spellings of name, or nil for UTF-8 and unknown names.
 func Find(name string) *Charset {
 	name = plain(name)
 	for _, c := range all {
@@ -60,7 +60,7 @@ func Find(name string) *Charset {
 	return nil
 }
 
-// plain is a name without its punctuation, by which PostgreSQL compares.
+// plain normalizes an encoding name as PostgreSQL does.
 func plain(name string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) {
@@ -74,7 +74,7 @@ func ascii(b []byte) bool {
 	return bytes.IndexFunc(b, func(r rune) bool { return r >= utf8.RuneSelf }) < 0
 }
 
-// Decode gives a client's text as UTF-8.
+// Decode converts client text to UTF-8.
 func (c *Charset) Decode(b []byte) ([]byte, error) {
 	if c == nil || ascii(b) {
 		return b, nil
@@ -86,7 +86,7 @@ func (c *Charset) Decode(b []byte) ([]byte, error) {
 	return out, nil
 }
 
-// Encode gives text as the client reads it.
+// Encode converts UTF-8 to the client's encoding.
 func (c *Charset) Encode(b []byte) ([]byte, error) {
 	if c == nil || ascii(b) {
 		return b, nil
@@ -104,8 +104,8 @@ func (c *Charset) Encode(b []byte) ([]byte, error) {
 	return nil, fmt.Errorf("write text in %s: %w", c.Name, err)
 }
 
-// String is Encode for what must be sent whatever it holds, such as an error's words: other characters become question
-// marks.
+// String is like Encode, but replaces unconvertible characters with question marks. It is for text that must always be
+// sent, such as errors.
 func (c *Charset) String(s string) string {
 	if c == nil || ascii([]byte(s)) {
 		return s

@@ -13,10 +13,9 @@ import (
 // maxDimensions is PostgreSQL's limit.
 const maxDimensions = 6
 
-// dimension of an array: how many elements, and the index of the first.
 type dimension struct{ length, lower int32 }
 
-// arrayReader walks over PostgreSQL's text of an array.
+// arrayReader parses PostgreSQL's text format of an array.
 type arrayReader struct {
 	text   []byte
 	pos    int
@@ -24,12 +23,11 @@ type arrayReader struct {
 	values [][]byte
 }
 
-// notPostgres is the error for text that PostgreSQL would not have written.
 func notPostgres(what string) error {
 	return sqlerr.New(sqlerr.Internal, "a %s is not written as PostgreSQL writes it", what)
 }
 
-// appendArray writes the text of an array in binary, keeping dimensions and lower bounds.
+// appendArray converts an array from text to binary format, keeping dimensions and lower bounds.
 func appendArray(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte, error) {
 	r := &arrayReader{text: text}
 	if err := r.read(); err != nil {
@@ -60,7 +58,6 @@ func appendArray(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte
 	return dst, nil
 }
 
-// appendSized writes a value after its length.
 func appendSized(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, error) {
 	at := len(dst)
 	out, err := appendBinary(m, append(dst, 0, 0, 0, 0), oid, text)
@@ -71,7 +68,7 @@ func appendSized(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, er
 	return out, nil
 }
 
-// read takes the bounds, if they are written, and then the elements.
+// read parses the optional bounds and the elements.
 func (r *arrayReader) read() error {
 	var lowers []int32
 	if len(r.text) > 0 && r.text[0] == '[' {
@@ -104,7 +101,6 @@ func (r *arrayReader) read() error {
 	return nil
 }
 
-// next takes a byte, or 0 at the end.
 func (r *arrayReader) next() byte {
 	if r.pos >= len(r.text) {
 		return 0
@@ -155,7 +151,6 @@ func (r *arrayReader) level(depth int) error {
 	}
 }
 
-// element reads one value, quoted or not.
 func (r *arrayReader) element() error {
 	if r.peek() == '"' {
 		v, err := r.quoted()

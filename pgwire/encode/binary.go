@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// The OIDs of types that have a binary form here and no row in sql/types.
+// OIDs of types with a binary format that sql/types does not list.
 const (
 	oidChar       = 18
 	oidXID        = 28
@@ -22,7 +22,7 @@ const (
 	oidPgNodeTree = 194
 )
 
-// pickBinary chooses the binary form of a kind for the announced type.
+// pickBinary selects the binary encoder for a column kind and declared type.
 func pickBinary(kind result.Kind, f result.Field) (appendFunc, error) {
 	if kind == result.Text {
 		return pickBinaryText(f)
@@ -57,7 +57,7 @@ func pickBinary(kind result.Kind, f result.Field) (appendFunc, error) {
 	return nil, noBinary(f)
 }
 
-// Binary says whether values of a column can be written in binary format, in whichever kind they come.
+// Binary reports whether a column's type can be written in binary format from some kind.
 func Binary(f result.Field) bool {
 	for kind := result.Text; kind < result.Encoded; kind++ {
 		if _, err := pickBinary(kind, f); err == nil {
@@ -67,14 +67,12 @@ func Binary(f result.Field) bool {
 	return false
 }
 
-// noBinary refuses a binary column rather than put other bytes into it.
 func noBinary(f result.Field) error {
 	return sqlerr.New(sqlerr.FeatureNotSupported, "column %q of type %d cannot be sent in binary format",
 		f.Name, f.TypeOID).
 		WithHint("Ask for this column in text format, or cast it to text.")
 }
 
-// pickBinaryInt chooses the width of an integer.
 func pickBinaryInt(oid uint32) appendFunc {
 	switch oid {
 	case types.Int8, types.LSN, oidXID8:
@@ -134,7 +132,7 @@ func binaryFloat8(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, erro
 	return binary.BigEndian.AppendUint64(dst, math.Float64bits(c.Floats[i])), nil
 }
 
-// binaryDate writes days; the infinities are the ends of the 32-bit range there.
+// binaryDate maps the infinities to the ends of the 32-bit range.
 func binaryDate(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	v := min(max(c.Ints[i], math.MinInt32), math.MaxInt32)
 	return binary.BigEndian.AppendUint32(dst, uint32(int32(v))), nil

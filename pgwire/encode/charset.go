@@ -8,17 +8,17 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Types whose binary form is text, and such as have no text in it.
+// Types whose binary format is text, and types whose binary format contains no text.
 var (
 	textual = []uint32{types.Text, types.Varchar, types.BPChar, types.Name, types.JSON, types.JSONB, types.Unknown}
 	numeric = []uint32{types.Bool, types.Bytea, types.Int2, types.Int4, types.Int8, types.OID, types.Float4, types.Float8,
 		types.Numeric, types.Date, types.Time, types.Timestamp, types.TimestampTZ, types.Interval, types.UUID, types.LSN}
 )
 
-// IsText says that a value of this type is text in the binary format too.
+// IsText reports whether a type's binary format is text.
 func IsText(oid uint32) bool { return slices.Contains(textual, oid) }
 
-// translate puts a value that begins at from, and ends dst, into the client's encoding.
+// translate converts the value in dst[from:] to the client's encoding.
 func (e *Encoder) translate(dst []byte, from, column int) ([]byte, error) {
 	f := e.fields[column]
 	switch {

@@ -12,7 +12,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// sameBytes says that a type's binary form is its text.
+// sameBytes reports whether a type's binary and text formats are identical.
 func sameBytes(oid uint32) bool {
 	switch oid {
 	case types.Text, types.Varchar, types.BPChar, types.Name, types.Unknown, types.JSON, types.XML, oidChar, oidCString,
@@ -22,10 +22,10 @@ func sameBytes(oid uint32) bool {
 	return false
 }
 
-// versioned says that a type's binary form is its text after a version byte of 1.
+// versioned reports whether a type's binary format is a version byte of 1 followed by its text.
 func versioned(oid uint32) bool { return oid == types.JSONB || oid == oidJSONPath }
 
-// pickBinaryText chooses how PostgreSQL's text of a type becomes its binary form.
+// pickBinaryText selects the conversion from a type's text format to its binary format.
 func pickBinaryText(f result.Field) (appendFunc, error) {
 	oid := f.TypeOID
 	if sameBytes(oid) || f.Enum {
@@ -50,11 +50,10 @@ func pickBinaryText(f result.Field) (appendFunc, error) {
 	}, nil
 }
 
-// shared is only read: it says which types pgtype knows.
+// shared is read-only and used only to look up types.
 var shared = pgtype.NewMap()
 
-// codecKnows says whether pgtype can write a type in binary exactly. Types whose codec would lose something are left
-// out.
+// codecKnows reports whether pgtype converts a type to binary format without loss.
 func codecKnows(oid uint32) bool {
 	t, ok := shared.TypeForOID(oid)
 	if !ok || oid == oidPgNodeTree {
@@ -63,13 +62,13 @@ func codecKnows(oid uint32) bool {
 	switch codec := t.Codec.(type) {
 	case *pgtype.ArrayCodec:
 		return codecKnows(codec.ElementType.OID)
-	case *pgtype.MultirangeCodec: // whose text it does not read
+	case *pgtype.MultirangeCodec: // pgtype cannot parse the text format
 		return false
 	}
 	return t.Codec.FormatSupported(pgtype.BinaryFormatCode)
 }
 
-// recode moves a value from one format to the other through pgtype's own types.
+// recode converts a value between formats using pgtype.
 func recode(m *pgtype.Map, oid uint32, from, to int16, src, dst []byte) ([]byte, error) {
 	t, ok := m.TypeForOID(oid)
 	if !ok {
@@ -89,7 +88,7 @@ func recode(m *pgtype.Map, oid uint32, from, to int16, src, dst []byte) ([]byte,
 	return out, nil
 }
 
-// scanned reads a value. The types of time have their own Go types, because a plain time cannot be infinite.
+// scanned decodes a value. Dates and timestamps use pgtype's types, because time.Time cannot be infinite.
 func scanned(m *pgtype.Map, t *pgtype.Type, format int16, src []byte) (any, error) {
 	switch t.OID {
 	case types.Date:
@@ -108,7 +107,7 @@ func scanned(m *pgtype.Map, t *pgtype.Type, format int16, src []byte) (any, erro
 	return t.Codec.DecodeValue(m, t.OID, format, src)
 }
 
-// appendTimeTZ writes a time with its offset; PostgreSQL counts that in seconds to the west.
+// appendTimeTZ writes a time and its offset, which PostgreSQL stores as seconds west of UTC.
 func appendTimeTZ(dst, text []byte) ([]byte, error) {
 	micros, west, ok := parseTimeTZ(string(text))
 	if !ok {

@@ -10,7 +10,7 @@ import (
 const (
 	microsPerSecond = 1_000_000
 	microsPerDay    = 86_400 * microsPerSecond
-	epochUnix       = 946_684_800 // 2000-01-01, where PostgreSQL's times begin, in Unix seconds
+	epochUnix       = 946_684_800 // PostgreSQL's epoch, 2000-01-01, in Unix seconds
 	epochDays       = 10_957      // the same in days
 )
 
@@ -43,7 +43,6 @@ func floorDiv(a, b int64) int64 {
 	return q
 }
 
-// appendPadded writes a number with at least width digits.
 func appendPadded(dst []byte, v, width int) []byte {
 	for limit := pow10(width - 1); limit > v && limit > 1; limit /= 10 {
 		dst = append(dst, '0')
@@ -59,10 +58,8 @@ func pow10(n int) int {
 	return p
 }
 
-// append2 writes two digits.
 func append2(dst []byte, v int) []byte { return append(dst, byte('0'+v/10), byte('0'+v%10)) }
 
-// appendInfinity handles the two ends of time; ok is false for any other value.
 func appendInfinity(dst []byte, v int64) (out []byte, ok bool) {
 	switch v {
 	case math.MaxInt64:
@@ -81,7 +78,6 @@ func textDate(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	return e.set.appendDate(dst, year, month, day), nil
 }
 
-// appendDate writes a date on its own, in the session's style.
 func (s *Settings) appendDate(dst []byte, year int64, month, day int) []byte {
 	shown, bc := displayYear(year)
 	switch s.style {
@@ -115,7 +111,7 @@ func appendParts(dst []byte, first, second, year int, sep byte) []byte {
 	return appendPadded(dst, year, 4)
 }
 
-// displayYear turns the astronomical year into the one that is written, which has no year 0.
+// displayYear converts an astronomical year to AD or BC, which have no year 0.
 func displayYear(year int64) (shown int, bc bool) {
 	if year > 0 {
 		return int(year), false
@@ -142,7 +138,7 @@ func appendClock(dst []byte, micros int64) []byte {
 	return appendFraction(append2(dst, int(seconds%60)), fraction)
 }
 
-// appendFraction writes the microseconds of a second, without zeros at the end.
+// appendFraction writes fractional seconds without trailing zeros.
 func appendFraction(dst []byte, micros int64) []byte {
 	if micros == 0 {
 		return dst
@@ -171,7 +167,7 @@ func textTimestampTZ(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, e
 	return e.set.appendMoment(dst, v+int64(offset)*microsPerSecond, true, offset, abbrev), nil
 }
 
-// appendMoment writes a local date and time in the session's style, with its zone when zoned.
+// appendMoment writes a local timestamp in the session's DateStyle, with its zone if zoned is set.
 func (s *Settings) appendMoment(dst []byte, micros int64, zoned bool, offset int, abbrev string) []byte {
 	days := floorDiv(micros, microsPerDay)
 	clock := micros - days*microsPerDay
@@ -203,7 +199,7 @@ func (s *Settings) appendMoment(dst []byte, micros int64, zoned bool, offset int
 	return appendBC(dst, bc)
 }
 
-// appendPostgres writes the style of old: Wed Dec 17 07:37:16 1997 PST.
+// appendPostgres writes the Postgres DateStyle: Wed Dec 17 07:37:16 1997 PST.
 func (s *Settings) appendPostgres(dst []byte, days, clock int64, zoned bool, abbrev string) []byte {
 	year, month, day := civil(days)
 	shown, _ := displayYear(year)

@@ -1,6 +1,5 @@
-// Package encode turns columnar batches into DataRow messages, in PostgreSQL's text and binary formats, and bound
-// parameters into PostgreSQL's text. pgwire writes results with it; the SQL engine reads parameters with it.
-// It must not read or write connections, and it must not guess: a value it cannot write exactly is an error.
+// Package encode converts columnar batches to DataRow messages in text and binary format, and bound parameters to text.
+// It does no I/O. A value that cannot be written exactly is an error.
 package encode
 
 import (
@@ -19,9 +18,9 @@ import (
 // appendFunc appends the value in row i of a column, without its length.
 type appendFunc func(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error)
 
-// Encoder writes the rows of one result. It belongs to one goroutine.
+// Encoder encodes the rows of one result. It is not safe for concurrent use.
 type Encoder struct {
-	Apart   bool             // AppendRow leaves huge values to Complete
+	Apart   bool             // AppendRow defers huge values to Complete
 	Charset *charset.Charset // of the client; nil for UTF-8
 
 	fields   []result.Field
@@ -34,22 +33,22 @@ type Encoder struct {
 	funcs []appendFunc
 	types *pgtype.Map
 
-	left []left // of the last row
-	size int    // of these values, as they are sent
+	left []left // deferred values of the last row
+	size int    // their encoded size
 }
 
-// huge is the size from which a value is left out, so that no buffer ever holds it.
+// huge is the size from which a value is streamed instead of buffered.
 const huge = 1 << 20
 
-// left is a value that AppendRow has left out at an offset. It may be sent in hexadecimal digits.
+// left is a deferred value and its offset in the buffer. digits means that it is sent in hex.
 type left struct {
 	at     int
 	value  []byte
 	digits bool
 }
 
-// New makes an encoder for rows of these fields. formats is as in a Bind message: none means text, one holds for
-// every column. settings is asked once, when the first value needs it.
+// New returns an encoder. formats is as in a Bind message: none means text, and one applies to all columns. settings is
+// called once, when first needed.
 func New(fields []result.Field, formats []int16, settings func() (*Settings, error)) (*Encoder, error) {
 	all, err := Formats(formats, len(fields))
 	if err != nil {
@@ -81,7 +80,7 @@ func Formats(formats []int16, n int) ([]int16, error) {
 	return all, nil
 }
 
-// Batch looks at the kinds of a batch's columns. It must be called before the rows of a batch are appended.
+// Batch selects the encoders for a batch's columns. Call it before AppendRow.
 func (e *Encoder) Batch(b *result.Batch) error {
 	if len(b.Columns) != len(e.fields) {
 		return sqlerr.New(sqlerr.Internal, "a batch has %d columns where %d were announced", len(b.Columns), len(e.fields))
@@ -104,7 +103,6 @@ func (e *Encoder) Batch(b *result.Batch) error {
 	return nil
 }
 
-// pick chooses the function for a column once, so that writing a value needs no decision.
 func (e *Encoder) pick(kind result.Kind, f result.Field, format int16) (appendFunc, error) {
 	if kind == result.Encoded {
 		return encoded, nil
@@ -122,7 +120,7 @@ func (e *Encoder) pick(kind result.Kind, f result.Field, format int16) (appendFu
 	return pickText(kind, f)
 }
 
-// AppendRow appends row i of the batch as a whole DataRow message.
+// AppendRow appends row i of the batch as a DataRow message.
 func (e *Encoder) AppendRow(dst []byte, b *result.Batch, i int) ([]byte, error) {
 	start := len(dst)
 	e.left, e.size = e.left[:0], 0
@@ -155,7 +153,7 @@ func (e *Encoder) AppendRow(dst []byte, b *result.Batch, i int) ([]byte, error) 
 	return dst, nil
 }
 
-// leave leaves a value out of a row, if it is huge and the caller can do without.
+// leave defers a huge value to Complete, if e.Apart is set, and reports whether it did.
 func (e *Encoder) leave(dst, value []byte, digits bool) bool {
 	if !e.Apart || len(value) < huge {
 		return false
@@ -168,8 +166,8 @@ func (e *Encoder) leave(dst, value []byte, digits bool) bool {
 	return true
 }
 
-// Complete is called after AppendRow. If that has left something out, it writes all of buf with the values in their places,
-// in pieces, and gives buf back empty.
+// Complete must follow AppendRow. If values were deferred, it writes buf with the values inserted, in chunks, and
+// returns an empty buf.
 func (e *Encoder) Complete(buf []byte, write func([]byte) error) ([]byte, error) {
 	if len(e.left) == 0 {
 		return buf, nil
@@ -194,7 +192,7 @@ func (e *Encoder) Complete(buf []byte, write func([]byte) error) ([]byte, error)
 	return buf[:0], write(buf[from:])
 }
 
-// encoded passes on a value that is in the wire format already.
+// encoded appends a value that is already in wire format.
 func encoded(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	if e.leave(dst, c.Bytes[i], false) {
 		return dst, nil

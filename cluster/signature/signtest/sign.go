@@ -12,7 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Key gives the key of a name, which is always the same.
+// Key returns a key derived deterministically from name.
 func Key(name string) ssh.Signer {
 	seed := sha256.Sum256([]byte(name))
 	k, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(seed[:]))
@@ -22,12 +22,12 @@ func Key(name string) ssh.Signer {
 	return k
 }
 
-// Public is a key's line in a .pub file.
+// Public returns a key's line in a .pub file.
 func Public(k ssh.Signer) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(k.PublicKey())))
 }
 
-// Sign makes the text that "ssh-keygen -Y sign" writes.
+// Sign returns a signature in the format of "ssh-keygen -Y sign".
 func Sign(k ssh.Signer, namespace, message string) string {
 	magic := [6]byte([]byte("SSHSIG"))
 	digest := sha512.Sum512([]byte(message))
