@@ -9,13 +9,13 @@ import (
 	"foreshadow/sql/result"
 )
 
-// floatFormat is what differs between the two sizes of floats.
+// floatFormat holds the parameters of float4 or float8.
 type floatFormat struct {
 	bits     int
-	limit    int     // decimal exponents from here on are written in scientific notation
-	mantissa int     // bits of it, without the hidden one
-	least    int     // exponent of the unit of the smallest numbers
-	lo, hi   float64 // the range in which a short decimal can lie exactly between two neighbours
+	limit    int     // smallest decimal exponent that uses scientific notation
+	mantissa int     // mantissa bits, without the hidden bit
+	least    int     // binary exponent of the smallest subnormal
+	lo, hi   float64 // range in which a short decimal can be halfway between floats
 }
 
 var (
@@ -31,10 +31,9 @@ func textFloat8(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error)
 	return appendFloat(dst, c.Floats[i], float8), nil
 }
 
-// appendFloat writes the shortest text that reads back as the same value, as PostgreSQL 12 and later do: in fixed
-// notation while the decimal exponent is at least -4 and below the limit. Go and PostgreSQL find the same digits but
-// for two cases: PostgreSQL does not take a decimal that lies exactly between two floats, and it rounds to an even
-// digit where two are equally near.
+// appendFloat writes the shortest text that round-trips, as PostgreSQL 12 and later do. It uses fixed notation for
+// decimal exponents from -4 up to the limit. Go's digits differ from PostgreSQL's in two cases: PostgreSQL rejects a
+// decimal that is exactly halfway between two floats, and it breaks ties toward an even digit.
 func appendFloat(dst []byte, v float64, f *floatFormat) []byte {
 	switch {
 	case math.IsNaN(v):
@@ -58,7 +57,7 @@ func appendFloat(dst []byte, v float64, f *floatFormat) []byte {
 	return layout(dst, digits, exp, f.limit)
 }
 
-// scientific gives Go's shortest digits and the decimal exponent of the first.
+// scientific returns Go's shortest digits and the decimal exponent of the first digit.
 func scientific(buf []byte, v float64, f *floatFormat) (digits []byte, exp int) {
 	buf = strconv.AppendFloat(buf, v, 'e', -1, f.bits)
 	e := len(buf) - 1
@@ -79,28 +78,27 @@ func scientific(buf []byte, v float64, f *floatFormat) (digits []byte, exp int) 
 	return digits, exp
 }
 
-// split gives v as m * 2^e with the exponent of its unit.
+// split decomposes v into m * 2^e, where 2^e is the unit in the last place.
 func split(v float64, f *floatFormat) (m uint64, e int) {
 	frac, exp := math.Frexp(v)
 	e = max(exp-f.mantissa-1, f.least)
 	return uint64(math.Ldexp(frac, exp-e)), e
 }
 
-// halfway says that the exact value of v has one digit more than the n shown; that digit is a 5 then.
+// halfway reports whether the exact value of v has n+1 digits, in which case the last one is 5.
 func halfway(v float64, n, exp int, f *floatFormat) bool {
 	m, e := split(v, f)
 	e += bits.TrailingZeros64(m)
 	return e < 0 && -e+exp+1 == n+1
 }
 
-// exactShortest finds the digits with exact arithmetic: the fewest that lie strictly between v's neighbours' midpoints,
-// the nearest of those, and an even last digit between two that are equally near. n and exp come from the fast way and
-// are lower bounds.
+// exactShortest uses exact arithmetic to find the shortest decimal strictly between the midpoints to v's neighbors,
+// choosing the nearest and breaking ties toward even. n and exp come from the fast path and are lower bounds.
 func exactShortest(v float64, n, exp int, f *floatFormat) ([]byte, int) {
 	m, e := split(v, f)
 	below := uint64(2)
 	if m == 1<<f.mantissa && e > f.least {
-		below = 1 // the neighbour below a power of two is half as far away
+		below = 1 // the neighbor below a power of two is half as far away
 	}
 	for ; ; n++ {
 		unit := exp - n + 1 // candidates are whole multiples of 10^unit
@@ -128,7 +126,8 @@ func exactShortest(v float64, n, exp int, f *floatFormat) ([]byte, int) {
 	}
 }
 
-// nearest gives the whole multiple of scale nearest to value and strictly between low and high, or nil.
+// nearest returns the multiplier of the multiple of scale that is nearest to value and strictly between low and high,
+// or nil.
 func nearest(value, low, high, scale *big.Int) *big.Int {
 	down := new(big.Int).Quo(value, scale)
 	up := new(big.Int).Add(down, big.NewInt(1))
@@ -150,7 +149,7 @@ func nearest(value, low, high, scale *big.Int) *big.Int {
 	return up
 }
 
-// layout writes digits, the first of which stands for 10^exp.
+// layout formats digits whose first digit has weight 10^exp.
 func layout(dst, digits []byte, exp, limit int) []byte {
 	switch {
 	case exp < -4 || exp >= limit:

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// The OIDs of network addresses; the two differ in a flag and in whether a full mask is written.
+// OIDs of the network address types.
 const (
 	oidCIDR = 650
 	oidInet = 869
 )
 
-// appendInet writes family, mask length, the cidr flag, the address' length and the address.
+// appendInet writes the family, mask length, cidr flag, address length and address.
 func appendInet(dst, text []byte, cidr byte) ([]byte, error) {
 	host, mask, _ := strings.Cut(string(text), "/")
 	addr, err := netip.ParseAddr(host)

@@ -7,12 +7,12 @@ import (
 	"foreshadow/sql/result"
 )
 
-// span is an interval broken into the fields that are written; each has its own sign.
+// span is an interval split into signed output fields.
 type span struct {
 	year, mon, day    int64
 	hour, min, sec    int64
 	fraction          int64 // microseconds, with the sign of the time
-	started, negative bool  // of what was written so far
+	started, negative bool  // state of the output so far
 }
 
 func textInterval(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -47,7 +47,7 @@ func appendInterval(dst []byte, v result.Span, style intervalStyle) []byte {
 func (s *span) timeIsZero() bool     { return s.hour == 0 && s.min == 0 && s.sec == 0 && s.fraction == 0 }
 func (s *span) timeIsNegative() bool { return s.hour < 0 || s.min < 0 || s.sec < 0 || s.fraction < 0 }
 
-// seconds writes the seconds without their sign, with two digits before the point if fill.
+// seconds writes the unsigned seconds, padded to two digits if fill is set.
 func (s *span) seconds(dst []byte, fill bool) []byte {
 	width := 1
 	if fill {
@@ -76,7 +76,7 @@ func (s *span) postgres(dst []byte) []byte {
 	return s.seconds(dst, true)
 }
 
-// postgresPart writes one part; a positive one after a negative one has a plus sign.
+// postgresPart writes one field. A positive field after a negative one gets a plus sign.
 func (s *span) postgresPart(dst []byte, v int64, unit string) []byte {
 	if v == 0 {
 		return dst
@@ -91,7 +91,6 @@ func (s *span) postgresPart(dst []byte, v int64, unit string) []byte {
 	return appendUnit(dst, v, unit)
 }
 
-// appendUnit writes a count and its unit, with an s unless the count is 1.
 func appendUnit(dst []byte, v int64, unit string) []byte {
 	dst = append(append(strconv.AppendInt(dst, v, 10), ' '), unit...)
 	if v != 1 {
@@ -130,7 +129,7 @@ func (s *span) verbose(dst []byte) []byte {
 	return dst
 }
 
-// verbosePart writes one part; the first decides whether the whole is "ago", and later signs are relative to that.
+// verbosePart writes one field. The first field's sign determines "ago", and later signs are relative to it.
 func (s *span) verbosePart(dst []byte, v int64, unit string) []byte {
 	if v == 0 {
 		return dst
@@ -198,7 +197,7 @@ func (s *span) standard(dst []byte) []byte {
 	return s.standardClock(dst)
 }
 
-// standardMixed writes all three parts, each with its sign, for what the SQL standard has no literal.
+// standardMixed writes all three signed parts, for intervals that have no SQL-standard literal.
 func (s *span) standardMixed(dst []byte) []byte {
 	dst = append(dst, signOf(s.year < 0 || s.mon < 0))
 	dst = append(strconv.AppendInt(dst, abs(s.year), 10), '-')

@@ -16,7 +16,7 @@ const (
 	numericInf      = 0xD000
 	numericMinusInf = 0xF000
 
-	specialScale = 0x20 // what PostgreSQL happens to send as the scale of an infinity
+	specialScale = 0x20 // the scale that PostgreSQL sends for an infinity
 )
 
 func textDecimal(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -63,7 +63,7 @@ func binaryIntNumeric(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, 
 	return appendNumeric(dst, strconv.AppendInt(buf[:0], c.Ints[i], 10))
 }
 
-// appendNumeric writes PostgreSQL's text of a numeric in its binary form: groups of four digits around the point.
+// appendNumeric converts a numeric from text to binary format, which uses base-10000 digits.
 func appendNumeric(dst, text []byte) ([]byte, error) {
 	switch string(text) {
 	case "NaN":
@@ -103,7 +103,6 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// appendGroups writes the digits of both sides of the point as words of four digits each.
 func appendGroups(dst, whole, frac []byte) []byte {
 	for len(whole) > 0 {
 		n := (len(whole)-1)%4 + 1
@@ -118,7 +117,7 @@ func appendGroups(dst, whole, frac []byte) []byte {
 	return dst
 }
 
-// group reads digits as a number of width digits; missing ones at the end are zeros.
+// group parses digits as a number, padded on the right with zeros to width digits.
 func group(digits []byte, width int) uint16 {
 	var v uint16
 	for k := range width {

@@ -13,7 +13,6 @@ const (
 	rangeHighInf = 0x10
 )
 
-// appendRange writes the text of a range in binary.
 func appendRange(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte, error) {
 	if string(text) == "empty" {
 		return append(dst, rangeEmpty), nil
@@ -55,7 +54,7 @@ func appendRange(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte
 	return dst, nil
 }
 
-// bound reads one bound; nil means that there is none.
+// bound parses one bound, and returns nil if it is omitted.
 func (r *arrayReader) bound() ([]byte, error) {
 	var v []byte
 	for r.pos < len(r.text) && r.peek() != ',' {

@@ -12,8 +12,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// appendBinary writes PostgreSQL's text of any value in the binary form of its type: scalars, arrays and ranges of
-// them.
+// appendBinary converts a scalar, array or range from text to binary format.
 func appendBinary(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, error) {
 	if fn := textFunc(oid); fn != nil {
 		return fn(dst, text)
@@ -29,7 +28,7 @@ func appendBinary(m *pgtype.Map, dst []byte, oid uint32, text []byte) ([]byte, e
 	return recode(m, oid, pgtype.TextFormatCode, pgtype.BinaryFormatCode, text, dst)
 }
 
-// textFunc gives the function of a type that needs no codec of pgtype.
+// textFunc returns the converter of a type that does not need pgtype, or nil.
 func textFunc(oid uint32) func(dst, text []byte) ([]byte, error) {
 	switch {
 	case sameBytes(oid):
@@ -60,13 +59,12 @@ func textFunc(oid uint32) func(dst, text []byte) ([]byte, error) {
 	return nil
 }
 
-// appendMoney writes the number of the smallest units, of which lc_monetary = C shows the last two behind a point.
+// appendMoney converts money from the format of lc_monetary = C to a count of cents.
 func appendMoney(dst, text []byte) ([]byte, error) {
 	digits := strings.NewReplacer("$", "", ",", "", ".", "").Replace(string(text))
 	return appendDigits(dst, []byte(digits), types.Int8)
 }
 
-// appendDigits writes an integer of the type's width.
 func appendDigits(dst, text []byte, oid uint32) ([]byte, error) {
 	switch oid {
 	case oidXID8:
@@ -96,7 +94,6 @@ func appendDigits(dst, text []byte, oid uint32) ([]byte, error) {
 	return binary.BigEndian.AppendUint16(dst, uint16(v)), nil
 }
 
-// appendFloatBits writes a float; Go reads NaN and Infinity as PostgreSQL writes them.
 func appendFloatBits(dst, text []byte, oid uint32) ([]byte, error) {
 	size := 64
 	if oid == types.Float4 {
@@ -115,7 +112,7 @@ func appendFloatBits(dst, text []byte, oid uint32) ([]byte, error) {
 	}
 	bits := math.Float64bits(v)
 	if math.IsNaN(v) {
-		bits = 0x7ff8000000000000 // Go's own NaN has one bit more
+		bits = 0x7ff8000000000000 // Go's NaN has an extra bit set
 	}
 	return binary.BigEndian.AppendUint64(dst, bits), nil
 }
@@ -130,7 +127,7 @@ func appendBool(dst, text []byte) ([]byte, error) {
 	return dst, notPostgres("boolean")
 }
 
-// appendBytea reads the hexadecimal form; the older one is never asked for here.
+// appendBytea accepts only the hex format.
 func appendBytea(dst, text []byte) ([]byte, error) {
 	if len(text) < 2 || text[0] != '\\' || text[1] != 'x' {
 		return dst, notPostgres("bytea")

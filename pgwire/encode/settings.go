@@ -6,12 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	_ "time/tzdata" // zones must be known on hosts without a zone database
+	_ "time/tzdata" // for hosts without a time zone database
 
 	"foreshadow/sql/sqlerr"
 )
 
-// dateStyle is the first word of PostgreSQL's DateStyle.
 type dateStyle uint8
 
 const (
@@ -21,7 +20,6 @@ const (
 	stylePostgres
 )
 
-// intervalStyle is PostgreSQL's IntervalStyle.
 type intervalStyle uint8
 
 const (
@@ -31,18 +29,18 @@ const (
 	intervalISO
 )
 
-// Settings are a session's parameters that change how values are written as text.
+// Settings holds the session parameters that affect text output.
 type Settings struct {
 	Location *time.Location
 	style    dateStyle
 	dayFirst bool
 	interval intervalStyle
-	// Before PostgreSQL 17, the least and the greatest interval are ordinary values.
+	// Before PostgreSQL 17, the smallest and largest intervals are ordinary values.
 	finiteIntervals bool
 }
 
-// ParseSettings reads TimeZone, DateStyle and IntervalStyle out of a session's reported parameters; a missing one has
-// PostgreSQL's default, with UTC as the zone. An unknown value is an error, since a guess would show wrong times.
+// ParseSettings reads TimeZone, DateStyle and IntervalStyle from a session's reported parameters. Missing ones get
+// PostgreSQL's defaults, and UTC. An unknown value is an error, since guessing could display wrong times.
 func ParseSettings(status map[string]string) (*Settings, error) {
 	s := &Settings{Location: time.UTC}
 	var major int
@@ -73,7 +71,6 @@ func ParseSettings(status map[string]string) (*Settings, error) {
 	return s, nil
 }
 
-// parseDateStyle reads "ISO, MDY" and its kin.
 func (s *Settings) parseDateStyle(v string) error {
 	for word := range strings.SplitSeq(v, ",") {
 		switch strings.ToUpper(strings.TrimSpace(word)) {
@@ -93,7 +90,7 @@ func (s *Settings) parseDateStyle(v string) error {
 	return nil
 }
 
-// location finds a zone by PostgreSQL's name for it, which is one of the zone database or a fixed offset.
+// location resolves a zone database name or a fixed offset.
 func location(name string) (*time.Location, error) {
 	if name != "Local" {
 		if loc, err := time.LoadLocation(name); err == nil {
@@ -109,9 +106,8 @@ func location(name string) (*time.Location, error) {
 
 var posixZone = regexp.MustCompile(`^(<[^>]+>|[A-Za-z]*)([+-]?)(\d{1,3})(?::(\d\d?))?(?::(\d\d?))?$`)
 
-// FixedZone gives the seconds east of UTC of a zone in the POSIX form without summer time, such as GMT-02:00 or
-// <+03>-03, whose own offset counts to the west. ok is false for any other name, and for one that the zone database
-// has.
+// FixedZone returns the seconds east of UTC of a POSIX zone without daylight saving time, such as GMT-02:00 or <+03>-03
+// (POSIX offsets count westward). ok is false for any other name, and for names in the zone database.
 func FixedZone(name string) (east int, ok bool) {
 	m := posixZone.FindStringSubmatch(name)
 	if m == nil {
@@ -121,7 +117,7 @@ func FixedZone(name string) (east int, ok bool) {
 		return 0, false
 	}
 	for i, unit := range []int{3600, 60, 1} {
-		n, _ := strconv.Atoi(m[3+i]) // digits, or nothing
+		n, _ := strconv.Atoi(m[3+i]) // digits or empty
 		east -= n * unit
 	}
 	if m[2] == "-" {
@@ -130,7 +126,7 @@ func FixedZone(name string) (east int, ok bool) {
 	return east, true
 }
 
-// zone finds the offset of moments in one location and remembers the span in which the last one holds.
+// zone caches the period in which the last looked-up offset is valid.
 type zone struct {
 	loc    *time.Location
 	lo, hi int64 // Unix seconds: lo <= t < hi
@@ -138,7 +134,7 @@ type zone struct {
 	abbrev string
 }
 
-// at gives the seconds east of UTC at a Unix time, and the zone's abbreviation then.
+// at returns the offset east of UTC and the abbreviation at a Unix time.
 func (z *zone) at(unix int64) (int, string) {
 	if unix >= z.lo && unix < z.hi {
 		return z.offset, z.abbrev

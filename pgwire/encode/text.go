@@ -9,7 +9,6 @@ import (
 	"foreshadow/sql/types"
 )
 
-// pickText chooses the text form of a kind.
 func pickText(kind result.Kind, f result.Field) (appendFunc, error) {
 	switch kind {
 	case result.Text:
@@ -62,7 +61,6 @@ func textLSN(_ *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
 	return appendLSN(dst, uint64(c.Ints[i])), nil
 }
 
-// appendLSN writes a WAL position as its two halves in upper-case hexadecimal.
 func appendLSN(dst []byte, v uint64) []byte {
 	dst = append(appendUpperHex(dst, uint32(v>>32)), '/')
 	return appendUpperHex(dst, uint32(v))

@@ -14,23 +14,23 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// Client is one end of a connection under test.
+// Client is a protocol client for tests.
 type Client struct {
 	Conn     net.Conn
 	Frontend *pgproto3.Frontend
 	Key      *pgproto3.BackendKeyData
 }
 
-// Login is how a client introduces itself.
+// Login holds a client's startup parameters and password.
 type Login struct {
 	Minor    uint32
 	Params   map[string]string
 	Password string
 }
 
-// NewClient speaks over a connection, encrypted or not.
+// NewClient wraps a plain or TLS connection.
 func NewClient(nc net.Conn) *Client {
-	_ = nc.SetDeadline(time.Now().Add(30 * time.Second)) // a test that hangs must end
+	_ = nc.SetDeadline(time.Now().Add(30 * time.Second)) // end a hung test
 	return &Client{Conn: nc, Frontend: pgproto3.NewFrontend(nc, nc)}
 }
 
@@ -50,11 +50,11 @@ func AskTLS(nc net.Conn) (*Client, error) {
 	if answer[0] != 'S' {
 		return nil, fmt.Errorf("the server answers %c to an SSLRequest", answer[0])
 	}
-	tc := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}) // certificates are not what is tested with it
+	tc := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}) // these tests do not check certificates
 	return NewClient(tc), tc.Handshake()
 }
 
-// Start goes through startup and password, and returns every message, as text, up to ReadyForQuery or the end.
+// Start performs startup and authentication, and returns all messages as text, up to ReadyForQuery or EOF.
 func (c *Client) Start(l Login) ([]string, error) {
 	start := &pgproto3.StartupMessage{ProtocolVersion: 3<<16 | l.Minor, Parameters: l.Params}
 	c.Frontend.Send(start)
@@ -96,8 +96,8 @@ func (c *Client) Start(l Login) ([]string, error) {
 	})
 }
 
-// Send sends messages in text form, one a line, and reads until every round has ended, or until a message that begins
-// so.
+// Send sends messages in text form, one per line. It reads until the last expected ReadyForQuery, or a message with the
+// prefix until.
 func (c *Client) Send(lines, until string) ([]string, error) {
 	var out []byte
 	rounds := 0
@@ -124,8 +124,7 @@ func (c *Client) Send(lines, until string) ([]string, error) {
 	})
 }
 
-// Read collects messages, as text, until done says so. The end of the connection is the end of the messages, and
-// io.EOF.
+// Read collects messages as text until done returns true. It returns io.EOF if the connection closes first.
 func (c *Client) Read(done func(pgproto3.BackendMessage) (bool, error)) ([]string, error) {
 	var all []string
 	for {

@@ -41,10 +41,9 @@ type statement struct {
 	offset  int
 }
 
-// most bounds what a command may ask for, so that a fuzzer's numbers do no harm.
+// most limits command arguments, to keep fuzzing cheap.
 const most = 1_000_000
 
-// arg is a number among the words.
 func (st *statement) arg(i int) int {
 	if i >= len(st.words) {
 		return 0
@@ -53,7 +52,7 @@ func (st *statement) arg(i int) int {
 	return min(max(n, 0), most)
 }
 
-// position is an error's place in the whole query string; 0 stays none.
+// position returns an error position relative to the whole query string; 0 means none.
 func (st *statement) position(i int) int {
 	if n := st.arg(i); n > 0 {
 		return n + st.offset
@@ -61,14 +60,12 @@ func (st *statement) position(i int) int {
 	return 0
 }
 
-// Params are the parameters' types.
 func (st *statement) Params() []uint32 { return st.params }
 
 func field(name string, oid uint32) result.Field {
 	return result.Field{Name: name, TypeOID: oid, TypeSize: types.Of(oid, -1).Size, TypMod: -1}
 }
 
-// Fields are known before a statement runs.
 func (st *statement) Fields() []result.Field {
 	switch st.words[0] {
 	case "rows", "late":
@@ -88,26 +85,22 @@ func (st *statement) Fields() []result.Field {
 	return nil
 }
 
-// Bind keeps the parameters.
 func (st *statement) Bind(_ context.Context, params []session.Param, formats []int16) (session.Portal, error) {
 	st.session.engine.Live.Add(1)
 	return &portal{statement: st, params: params, formats: formats}, nil
 }
 
-// Close counts.
 func (st *statement) Close() error {
 	st.session.engine.Live.Add(-1)
 	return nil
 }
 
-// portal is a bound command.
 type portal struct {
 	*statement
 	params  []session.Param
 	formats []int16
 }
 
-// Fields of a COPY are known to the portal only.
 func (p *portal) Fields() []result.Field {
 	if p.Copy() {
 		return []result.Field{field("t", types.Text)}
@@ -115,16 +108,13 @@ func (p *portal) Fields() []result.Field {
 	return p.statement.Fields()
 }
 
-// Copy is true for copy.
 func (p *portal) Copy() bool { return p.words[0] == "copy" }
 
-// Close counts.
 func (p *portal) Close() error {
 	p.session.engine.Live.Add(-1)
 	return nil
 }
 
-// Rows runs the command.
 func (p *portal) Rows(ctx context.Context) (result.Rows, error) {
 	r := &rows{portal: p, tag: strings.ToUpper(p.words[0])}
 	switch p.words[0] {
@@ -148,7 +138,7 @@ func (p *portal) Rows(ctx context.Context) (result.Rows, error) {
 	return r, nil
 }
 
-// command does what has no rows.
+// command runs the commands that return no rows.
 func (p *portal) command(ctx context.Context) error {
 	s := p.session
 	switch p.words[0] {
@@ -191,7 +181,6 @@ func (p *portal) command(ctx context.Context) error {
 	return nil
 }
 
-// rows makes batches.
 type rows struct {
 	*portal
 	left, sent int
@@ -199,16 +188,12 @@ type rows struct {
 	batch      result.Batch
 }
 
-// Fields are the statement's.
 func (r *rows) Fields() []result.Field { return r.statement.Fields() }
 
-// Tag is the command tag.
 func (r *rows) Tag() string { return r.tag }
 
-// Close has nothing to release.
 func (r *rows) Close() error { return nil }
 
-// Next makes the next batch.
 func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -235,7 +220,6 @@ func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
 	return r.numbers(min(size, r.left)), nil
 }
 
-// echo gives the parameters back.
 func (r *rows) echo() (*result.Batch, error) {
 	b := &result.Batch{Len: 1}
 	for i, p := range r.params {
@@ -250,7 +234,6 @@ func (r *rows) echo() (*result.Batch, error) {
 	return b, nil
 }
 
-// numbers fills a batch of the one column that these commands have.
 func (r *rows) numbers(n int) *result.Batch {
 	c := result.Column{Kind: result.Int, Ints: r.ints(n)}
 	switch r.words[0] {
@@ -274,7 +257,7 @@ func (r *rows) numbers(n int) *result.Batch {
 	return &r.batch
 }
 
-// ints reuses the slice of the batch before, as real producers do.
+// ints reuses the previous batch's slice, as real producers do.
 func (r *rows) ints(n int) []int64 {
 	var ints []int64
 	if len(r.batch.Columns) > 0 {
@@ -286,7 +269,6 @@ func (r *rows) ints(n int) []int64 {
 	return ints
 }
 
-// kinds is a row with a value of each kind, and a row of NULLs.
 func kinds() ([]result.Field, *result.Batch) {
 	var fields []result.Field
 	b := &result.Batch{Len: 2}

@@ -1,6 +1,5 @@
-// Package wiretest holds what tests of the protocol share: a scripted engine that needs no database, the text form of
-// messages that golden files use, and a client that goes through the startup. Only tests use it; it must not grow SQL
-// of its own.
+// Package wiretest supports protocol tests with a scripted engine that needs no database, a text form of messages for
+// golden files, and a client. It must not interpret SQL.
 package wiretest
 
 import (
@@ -17,15 +16,15 @@ import (
 // Engine is a pgwire.Handler whose sessions understand a handful of commands in place of SQL; see commands.go.
 type Engine struct {
 	Verifiers map[string]string
-	// Open makes the session; nil means a scripted one.
+	// Open creates sessions. If it is nil, they are scripted.
 	Open func(context.Context, session.Startup) (session.Session, error)
 	Call func()
 
 	mu       sync.Mutex
 	Startups []session.Startup
 	sessions map[*Session]bool
-	Live     atomic.Int64 // sessions, statements and portals that are not closed
-	Waiting  atomic.Int64 // sessions in a wait
+	Live     atomic.Int64 // open sessions, statements and portals
+	Waiting  atomic.Int64 // sessions running the wait command
 }
 
 // Verifier looks a login up.
@@ -58,7 +57,6 @@ func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Sessio
 	return opened, nil
 }
 
-// tell sends a notification to every session.
 func (e *Engine) tell(payload string) {
 	var notify []func()
 	e.mu.Lock()
@@ -74,7 +72,7 @@ func (e *Engine) tell(payload string) {
 	}
 }
 
-// LastStartup is what the newest session was told about its client.
+// LastStartup returns the startup parameters of the newest session.
 func (e *Engine) LastStartup() session.Startup {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -96,14 +94,14 @@ type Session struct {
 
 var _ session.Notifier = (*Session)(nil)
 
-// OnNotify keeps whom to tell.
+// OnNotify registers the notification callback.
 func (s *Session) OnNotify(f func()) {
 	s.engine.mu.Lock()
 	defer s.engine.mu.Unlock()
 	s.notify = f
 }
 
-// Notifications takes them away.
+// Notifications returns and clears the pending notifications.
 func (s *Session) Notifications() []session.Notification {
 	s.engine.mu.Lock()
 	defer s.engine.mu.Unlock()
@@ -112,7 +110,7 @@ func (s *Session) Notifications() []session.Notification {
 	return out
 }
 
-// Status is what set has changed.
+// Status returns a copy of the reported parameters.
 func (s *Session) Status() map[string]string {
 	m := map[string]string{}
 	for k, v := range s.status {
@@ -140,7 +138,7 @@ func (s *Session) Parse(_ context.Context, sql string) ([]session.Text, error) {
 // Sync ends the implicit transaction.
 func (s *Session) Sync(context.Context) error { return nil }
 
-// Fail puts an open block into its failed state.
+// Fail aborts an open transaction block.
 func (s *Session) Fail(context.Context) error {
 	if s.tx == 'T' {
 		s.tx = 'E'
@@ -148,20 +146,20 @@ func (s *Session) Fail(context.Context) error {
 	return nil
 }
 
-// TxStatus is what begin, commit and errors have made of it.
+// TxStatus returns the transaction status.
 func (s *Session) TxStatus() byte { return s.tx }
 
-// Notices takes them away.
+// Notices returns and clears the pending notices.
 func (s *Session) Notices() []*sqlerr.Error {
 	n := s.notices
 	s.notices = nil
 	return n
 }
 
-// Proxy is nil: scripted sessions are not on an instance.
+// Proxy returns nil.
 func (s *Session) Proxy() *session.Proxy { return nil }
 
-// Close counts.
+// Close unregisters the session.
 func (s *Session) Close() error {
 	s.engine.mu.Lock()
 	delete(s.engine.sessions, s)
@@ -170,7 +168,7 @@ func (s *Session) Close() error {
 	return nil
 }
 
-// Prepare reads the command.
+// Prepare parses a command.
 func (s *Session) Prepare(_ context.Context, t session.Text, oids []uint32) (session.Statement, error) {
 	words := strings.Fields(t.SQL)
 	if s.tx == 'E' && words[0] != "rollback" {

@@ -107,7 +107,7 @@ func encodeBind(words []string) ([]byte, error) {
 	return m.Encode(nil)
 }
 
-// Format writes a server message as one line. What is random in it is left out.
+// Format renders a server message as one line, omitting random values.
 func Format(m pgproto3.BackendMessage) string {
 	name := strings.TrimPrefix(fmt.Sprintf("%T", m), "*pgproto3.")
 	switch m := m.(type) {
@@ -138,7 +138,7 @@ func Format(m pgproto3.BackendMessage) string {
 		return name + describeError(&e)
 	case *pgproto3.NotificationResponse:
 		return fmt.Sprintf("%s %s %q", name, m.Channel, m.Payload)
-	case *pgproto3.NegotiateProtocolVersion: // its options in the alphabet's order, as the client writes its own in any
+	case *pgproto3.NegotiateProtocolVersion: // sorted, because the client sends options in any order
 		return fmt.Sprintf("%s %d.%d %v", name, m.NewestMinorProtocol>>16, m.NewestMinorProtocol&0xffff,
 			slices.Sorted(slices.Values(m.UnrecognizedOptions)))
 	}

@@ -7,7 +7,7 @@ type AlterAccount struct {
 	Add     bool
 	Member  string
 	Person  string // of ADD
-	Role    string // of ADD; "" is that of the login's name
+	Role    string // of ADD; defaults to the login's name
 	Reset   bool
 }
 

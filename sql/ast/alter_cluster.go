@@ -7,10 +7,10 @@ type AlterCluster struct {
 	Address string
 }
 
-// ClusterChange is what a statement changes about the cluster.
+// ClusterChange is the action of an AlterCluster.
 type ClusterChange int
 
-// The changes.
+// Actions of ALTER CLUSTER.
 const (
 	AddAgent ClusterChange = iota
 	MoveAgent

@@ -1,7 +1,7 @@
 package ast
 
-// AlterPolicy is ALTER PREDICTIVE POLICY name [WHEN condition | EVERY 'cron' [TIME ZONE 'zone']] [SET (...)]
-// [DO statement]. It is governed. What is left out stays as it is.
+// AlterPolicy is ALTER PREDICTIVE POLICY name [WHEN condition | EVERY 'cron' [TIME ZONE 'zone']] [SET (...)] [DO
+// statement]. It is governed. Omitted clauses are unchanged.
 type AlterPolicy struct {
 	Name     string
 	When     *Condition
@@ -9,8 +9,8 @@ type AlterPolicy struct {
 	TimeZone string
 	Params   Params
 	Do       string
-	Action   Statement // what Do says; nil for NOTIFY
-	Notice   string    // the text that NOTIFY sends, if it names one
+	Action   Statement // Do, parsed; nil for NOTIFY
+	Notice   string    // optional text of NOTIFY
 }
 
 func (AlterPolicy) statement() {}

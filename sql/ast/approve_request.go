@@ -1,11 +1,11 @@
 package ast
 
-// ApproveRequest is APPROVE REQUEST n [HASH '...'] [SIGNATURE '...']. Without a hash it approves what this session was
-// shown.
+// ApproveRequest is APPROVE REQUEST n [HASH '...'] [SIGNATURE '...']. The default hash is the one last shown to this
+// session.
 type ApproveRequest struct {
 	ID        uint64
 	Hash      string
-	Signed    bool // the signature may be empty, when the program that should have made it failed
+	Signed    bool // set even if Signature is empty because signing failed
 	Signature string
 }
 

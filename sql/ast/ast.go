@@ -1,5 +1,5 @@
-// Package ast holds the statements that a session can run, one file each. parse produces them, engine executes them.
-// The set is closed: a switch over Statement must name every case.
+// Package ast defines the statements that a session can run, one per file. Package parse produces them and package
+// engine executes them. The set is closed: a switch over Statement must name every case.
 package ast
 
 // Statement is one parsed statement.
@@ -8,14 +8,13 @@ type Statement interface{ statement() }
 // Postgres is a statement of PostgreSQL's own grammar, kept as its text.
 type Postgres struct {
 	Text string // without the closing semicolon
-	// Offset is where Text starts in the query string, in characters, so that positions in errors point into what the
-	// client sent.
+	// Offset is the character position of Text in the query string, used for error positions.
 	Offset int
 }
 
 func (Postgres) statement() {}
 
-// Empty is a query string with nothing in it.
+// Empty is an empty query string.
 type Empty struct{}
 
 func (Empty) statement() {}

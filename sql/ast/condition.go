@@ -1,7 +1,7 @@
 package ast
 
-// Condition is when a policy acts, as written; a part that was left out is "". All of it is about the time up to Within
-// from now.
+// Condition is the trigger of a policy, as written; omitted parts are "". It applies to the period from now until
+// Within has passed.
 //
 //	limit         LIMIT 'kind' [OF 'object'] REACHED: Value is the limit's kind
 //	volume        VOLUME ('table' [, 'measure']) > 'value'

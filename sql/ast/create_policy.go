@@ -1,7 +1,7 @@
 package ast
 
-// CreatePolicy is CREATE PREDICTIVE POLICY [IF NOT EXISTS] name WHEN condition | EVERY 'cron' [TIME ZONE 'zone']
-// [WITH (...)] DO statement. It is governed: both accounts approve Do to the letter, so it is kept as written.
+// CreatePolicy is CREATE PREDICTIVE POLICY [IF NOT EXISTS] name WHEN condition | EVERY 'cron' [TIME ZONE 'zone'] [WITH
+// (...)] DO statement. It is governed. Do is kept verbatim, because both accounts approve its exact text.
 type CreatePolicy struct {
 	Name        string
 	IfNotExists bool
@@ -10,8 +10,8 @@ type CreatePolicy struct {
 	TimeZone    string
 	Params      Params
 	Do          string
-	Action      Statement // what Do says; nil for NOTIFY
-	Notice      string    // the text that NOTIFY sends, if it names one
+	Action      Statement // Do, parsed; nil for NOTIFY
+	Notice      string    // optional text of NOTIFY
 }
 
 func (CreatePolicy) statement() {}

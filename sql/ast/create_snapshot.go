@@ -4,7 +4,7 @@ package ast
 type CreateSnapshot struct {
 	Name   string
 	AsOf   string
-	Tables [][]string // each a table, with its schema if one was given; none means all
+	Tables [][]string // optionally schema-qualified names; empty means all
 }
 
 func (CreateSnapshot) statement() {}

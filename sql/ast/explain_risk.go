@@ -1,8 +1,7 @@
 package ast
 
-// ExplainRisk is EXPLAIN RISK ddl [AT HORIZON interval]: what a schema change would do to the running database. The
-// change is a statement, or a script of several as a string constant. Offset is where it starts in the statement, in
-// characters.
+// ExplainRisk is EXPLAIN RISK ddl [AT HORIZON interval], which estimates the impact of a schema change. DDL is one
+// statement, or a script given as a string constant. Offset is its character position in the statement.
 type ExplainRisk struct {
 	DDL     string
 	Offset  int

@@ -1,6 +1,6 @@
 package ast
 
-// ExportAudit is EXPORT AUDIT TO 'folder'.
+// ExportAudit is EXPORT AUDIT TO 'directory'.
 type ExportAudit struct{ Folder string }
 
 func (ExportAudit) statement() {}

@@ -1,6 +1,6 @@
 package ast
 
-// ExportSnapshot is EXPORT SNAPSHOT name TO 'folder'.
+// ExportSnapshot is EXPORT SNAPSHOT name TO 'directory'.
 type ExportSnapshot struct{ Name, Folder string }
 
 func (ExportSnapshot) statement() {}

@@ -2,7 +2,7 @@ package ast
 
 // InitializeModel is INITIALIZE PREDICTIVE MODEL [FOR SOURCE s] [WITH (...)]. It is governed.
 type InitializeModel struct {
-	Source string // "" = the source of the connection
+	Source string // "" means the connection's source
 	Params Params
 }
 

@@ -6,8 +6,8 @@ type MaskColumn struct{ Rules []MaskRule }
 
 // MaskRule is one element of a MaskColumn.
 type MaskRule struct {
-	Column    []string // as written, without its schema where none was given
-	Method    string   // "" leaves the choice to the column's type
+	Column    []string // as written; the schema is optional
+	Method    string   // "" selects a method by the column's type
 	Arguments []string
 	Remove    bool
 }

@@ -1,23 +1,23 @@
 package ast
 
-// PeriodKind tells a point in time from the two kinds of intervals.
+// PeriodKind distinguishes a point in time from the two kinds of intervals.
 type PeriodKind uint8
 
-// The kinds. Between has its end within, FromTo has not.
+// Between includes its end; FromTo excludes it.
 const (
 	AsOf PeriodKind = iota
 	Between
 	FromTo
 )
 
-// Period is what FOR SYSTEM_TIME or VERSIONS says of a table: the texts of constant expressions. AsOf has only To; in
-// an interval an empty text is MINVALUE or MAXVALUE.
+// Period is a table's FOR SYSTEM_TIME or VERSIONS clause, with constant expressions as text. AsOf has only To. In an
+// interval, an empty text means MINVALUE or MAXVALUE.
 type Period struct {
 	Kind     PeriodKind
 	From, To string
 }
 
-// Expressions are the texts that must be computed.
+// Expressions returns the expressions that must be evaluated.
 func (p Period) Expressions() []string {
 	var out []string
 	for _, e := range []string{p.From, p.To} {

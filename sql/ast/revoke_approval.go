@@ -1,6 +1,6 @@
 package ast
 
-// RevokeApproval is REVOKE APPROVAL OF REQUEST n: the caller takes back the approval that he gave.
+// RevokeApproval is REVOKE APPROVAL OF REQUEST n, which withdraws the caller's approval.
 type RevokeApproval struct{ ID uint64 }
 
 func (RevokeApproval) statement() {}

@@ -1,6 +1,6 @@
 package ast
 
-// VerifyAudit is VERIFY AUDIT: the chain of hashes is computed again.
+// VerifyAudit is VERIFY AUDIT, which recomputes the hash chain.
 type VerifyAudit struct{}
 
 func (VerifyAudit) statement() {}

@@ -1,6 +1,6 @@
-// Package catalog defines schema foreshadow: the relations and functions that the agent adds to the source's own,
-// each in one place. The mirror creates them from SQL, so that PostgreSQL itself describes them to every tool; the
-// engine checks arguments by them. It says nothing of how they are answered.
+// Package catalog defines the relations and functions of schema foreshadow, but does not implement them. They are
+// created in the mirror, so that PostgreSQL itself describes them to client tools. The engine uses the definitions to
+// validate arguments.
 package catalog
 
 import (
@@ -12,13 +12,13 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Relation is a table in PostgreSQL's eyes. It has no rows on the mirror.
+// Relation is created as an empty table in the mirror.
 type Relation struct {
 	Name, Comment string
 	Columns       []Column
 }
 
-// Column is a column of a relation or of what a function returns. Type is PostgreSQL's name.
+// Column is a column of a relation or function result. Type is the PostgreSQL type name.
 type Column struct{ Name, Type, Comment string }
 
 // Function is a table function. On the mirror it returns no rows.
@@ -28,14 +28,14 @@ type Function struct {
 	Columns       []Column
 }
 
-// Param is a parameter with its default, as SQL has it; without one it must be given. Numbers lie between Min and Max.
-// An interval is positive and at most Max days long.
+// Param is a function parameter. Default is SQL text; without it the argument is required. Numbers must be between Min
+// and Max. Intervals must be positive and at most Max days.
 type Param struct {
 	Name, Type, Default string
 	Min, Max            float64
 }
 
-// Check refuses a value that is out of bounds; that of an interval is given in days.
+// Check rejects an out-of-range value. Intervals are given in days.
 func (p Param) Check(v float64) error {
 	switch {
 	case p.Type != "interval" && !(v >= p.Min && v <= p.Max):
@@ -49,8 +49,7 @@ func (p Param) Check(v float64) error {
 	return nil
 }
 
-// Args are the arguments of a call by the names of their parameters, within the bounds and with the defaults. What is
-// NULL is missing.
+// Args holds a call's validated arguments by parameter name, with defaults applied. NULL arguments are absent.
 type Args struct {
 	Texts     map[string]string
 	Numbers   map[string]float64
@@ -58,7 +57,7 @@ type Args struct {
 	Notice    func(text string) // sends the caller a notice; may be nil
 }
 
-// AnyTime is the type of a parameter that takes a time, a position, or the text of one: there is a function for each.
+// AnyTime is the type of a parameter that accepts a timestamp, an LSN, or either as text. Each gets an overload.
 const AnyTime = "text, timestamptz, pg_lsn"
 
 var oids = map[string]uint32{
@@ -67,17 +66,17 @@ var oids = map[string]uint32{
 	"timestamptz": types.TimestampTZ, "interval": types.Interval,
 }
 
-// OID is that of the column's type.
+// OID returns the OID of the column's type.
 func (c Column) OID() uint32 { return oids[c.Type] }
 
-// OID is that of the parameter's type, 0 for AnyTime.
+// OID returns the OID of the parameter's type, or 0 for AnyTime.
 func (p Param) OID() uint32 { return oids[p.Type] }
 
 func relation(name, comment string, lines ...string) Relation {
 	return Relation{name, comment, columns(lines...)}
 }
 
-// columns reads lines as in CREATE TABLE: "name type, name type", or one column with its comment behind " -- ".
+// columns parses lines of the form "name type, name type" or "name type -- comment".
 func columns(lines ...string) (out []Column) {
 	for _, line := range lines {
 		line, said, _ := strings.Cut(line, " -- ")
@@ -89,7 +88,7 @@ func columns(lines ...string) (out []Column) {
 	return out
 }
 
-// RelationNamed finds a relation that is defined here.
+// RelationNamed returns a relation, which must exist.
 func RelationNamed(name string) Relation {
 	return Relations[slices.IndexFunc(Relations, func(r Relation) bool { return r.Name == name })]
 }

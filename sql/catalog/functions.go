@@ -2,7 +2,7 @@ package catalog
 
 import "foreshadow/forecast/series"
 
-// Functions are the table functions of schema foreshadow. What answers one is given its arguments within these bounds.
+// Functions lists the table functions of schema foreshadow. Implementations receive only arguments within these bounds.
 var Functions = []Function{
 	{
 		Name: "predicted_state",
@@ -78,5 +78,5 @@ var Functions = []Function{
 	},
 }
 
-// MaxHorizon is how many days ahead can be forecast.
+// MaxHorizon is the longest forecast horizon, in days.
 const MaxHorizon = 3650

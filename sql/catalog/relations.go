@@ -6,9 +6,9 @@ import (
 	"foreshadow/forecast"
 )
 
-// Relations are the relations of schema foreshadow. What answers one gives rows with these columns, in this order:
-// agent/shadow/views/NAME.sql, tablesView in agent/shadow/views.go, or a function in agent/views.go. A new column is
-// added here and there; make golden writes the manual's tables.
+// Relations lists the relations of schema foreshadow. Each implementation (agent/shadow/views/NAME.sql, tablesView in
+// agent/shadow/views.go, or a function in agent/views.go) returns these columns in this order. Add a new column in both
+// places, then run make golden to update the manual.
 var Relations = []Relation{
 	// The temporal shadow.
 
@@ -241,7 +241,7 @@ var Relations = []Relation{
 		"request_id bigint -- The request that made it",
 		"created_at timestamptz",
 		"digest text -- Covers all rows; it stands in the audit log since the snapshot was made"),
-	// Policies, and what comes after the primary.
+	// Policies and successors.
 
 	relation("policies", "What the agent does by itself, within what both accounts approved",
 		"name text, source text, agent text",
@@ -286,10 +286,10 @@ var Relations = []Relation{
 	relation("settings", "The agent's settings and where each came from", "name text, value text, source text"),
 }
 
-// Hidden are the columns of relations and functions that hold texts of the application's statements, each with the rows
-// in which it does. PostgreSQL shows such texts only to roles that may read all statistics. What members of the two
-// accounts wrote, such as requests and policies, is for everybody; what can hold values of rows, such as why a run
-// failed, agent/views.go shows to members alone.
+// Hidden lists the columns that contain the application's query texts, each with a condition that selects the affected
+// rows. As in PostgreSQL, only roles that may read all statistics see them. Text written by account members, such as
+// requests and policies, is public. Text that can contain row values, such as failure reasons, is restricted to members
+// in agent/views.go.
 var Hidden = map[string]map[string]string{
 	"instance_backtests":   {"statement": "TRUE"},
 	"load_forecast":        {"query": "TRUE"},
@@ -298,8 +298,8 @@ var Hidden = map[string]map[string]string{
 	"series":               {"description": "s.kind = 'load'"},
 }
 
-// HiddenPlans are those of Hidden that stay hidden from members of the two accounts. Statements are normalized, but a plan
-// can contain values of rows.
+// HiddenPlans is the subset of Hidden that is also hidden from account members. Statements are normalized, but a plan
+// can contain row values.
 var HiddenPlans = map[string]map[string]string{
 	"plan_changes":         {"plan_now": "TRUE", "plan_then": "TRUE", "what": "TRUE"},
 	"rehearsal_statements": {"plan": "TRUE"},

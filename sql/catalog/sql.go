@@ -8,7 +8,7 @@ import (
 //go:embed schema.sql
 var schemaSQL string
 
-// Approver is the role as which members of the accounts read who are nobody on the primary.
+// Approver is the role of account members who have no role on the primary.
 const Approver = "foreshadow_approver"
 
 // SQL creates schema foreshadow; the mirror's superuser runs it in every database of the mirror.
@@ -44,7 +44,8 @@ func list(columns []Column) string {
 	return strings.Join(items, ", ")
 }
 
-// create makes the function, once for each type of time if it takes any; the first has the comment.
+// create returns the function's DDL, with one overload per time type if it takes AnyTime. Only the first gets the
+// comment.
 func (f Function) create() (out []string) {
 	said := f.Comment
 	for _, time := range []string{"text", "timestamptz", "pg_lsn"} {

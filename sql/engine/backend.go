@@ -14,26 +14,26 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// backend is the client's session on the mirror, with what has to be known of its transaction there.
+// backend is the client's session on the mirror, together with its transaction state.
 type backend struct {
 	MirrorSession
 	begun     bool            // a statement has run since the last Sync
-	temporary bool            // there may be temporary tables, which come and go: no meaning of a name is kept
-	writing   bool            // the implicit transaction may make some
-	local     bool            // it has what a transaction that began anew would lose, such as a setting of SET LOCAL
-	implicit  bool            // the transaction block is one of ours, for the statements of one query string
-	block     string          // what begins the transaction block anew; "" once that would lose something
-	notices   []*sqlerr.Error // our own
+	temporary bool            // temporary tables may exist, so name lookups are not cached
+	writing   bool            // the implicit transaction may create temporary tables
+	local     bool            // restarting the transaction would lose state, such as SET LOCAL
+	implicit  bool            // the engine opened the block, for a multi-statement query
+	block     string          // the command that restarts the block; "" once that would lose state
+	notices   []*sqlerr.Error // raised by the engine
 
-	approver bool // the login is nobody on the primary
+	approver bool // the login has no role on the primary
 	member   bool // of one of the two accounts
 
-	ran    bool          // something that may change settings, since the last Sync
-	last   *surroundings // as they were when last asked for, and still are if steady
+	ran    bool          // settings may have changed since the last Sync
+	last   *surroundings // last known values; still valid if steady returns true
 	lastAt moment
 }
 
-// Sync ends the implicit transaction, and with it what was set for it only.
+// Sync ends the implicit transaction and resets its state.
 func (b *backend) Sync(ctx context.Context) error {
 	if b.ran {
 		b.ran, b.last = false, nil
@@ -47,15 +47,15 @@ func (b *backend) beginImplicit(ctx context.Context) error {
 	if b.TxStatus() != 'I' {
 		return nil
 	}
-	if err := b.Sync(ctx); err != nil { // what we have asked ourselves
+	if err := b.Sync(ctx); err != nil { // end the engine's own queries
 		return err
 	}
-	b.implicit, b.block = true, "BEGIN READ WRITE" // also if a cancel request meets it
+	b.implicit, b.block = true, "BEGIN READ WRITE" // set first, in case BEGIN is canceled
 	return b.run(ctx, b.block)
 }
 
-// endImplicit ends that block, if the client has not ended it or made it its own. A cancel request may end the COMMIT,
-// which computes the rows of cursors WITH HOLD, but leaves no block.
+// endImplicit ends the implicit block, unless the client has ended it or taken it over. The COMMIT materializes WITH
+// HOLD cursors and can be canceled; the block is then rolled back.
 func (b *backend) endImplicit(ctx context.Context) (err error) {
 	if !b.implicit {
 		return nil
@@ -70,8 +70,8 @@ func (b *backend) endImplicit(ctx context.Context) (err error) {
 	return err
 }
 
-// settings are the parameters that change how values are written, as they are now: PostgreSQL reports them only when a
-// message has been answered.
+// settings returns the current output formatting parameters. It may have to query them, because PostgreSQL reports
+// changes only at ReadyForQuery.
 func (b *backend) settings(ctx context.Context) (map[string]string, error) {
 	status := b.Status()
 	if !b.ran {
@@ -85,7 +85,7 @@ func (b *backend) settings(ctx context.Context) (map[string]string, error) {
 	return status, err
 }
 
-// steady says that nothing has changed a setting since the last Sync, and that no portal is open which may still do so.
+// steady reports that no setting has changed since the last Sync, and that no open portal could change one.
 func (b *backend) steady() bool { return !b.ran && b.TxStatus() == 'I' }
 
 func (b *backend) Execute(
@@ -107,7 +107,6 @@ func (b *backend) Fetch(ctx context.Context, portal string, limit int64) (result
 	return b.MirrorSession.Fetch(ctx, portal, limit)
 }
 
-// notice is sent to the client before the statement's end.
 func (b *backend) notice(n *sqlerr.Error) { b.notices = append(b.notices, n) }
 
 func (b *backend) Notices() []*sqlerr.Error {
@@ -116,7 +115,7 @@ func (b *backend) Notices() []*sqlerr.Error {
 	return out
 }
 
-// meant is a text in the spelling of standard_conforming_strings = on, which is what we read.
+// meant rewrites sql for standard_conforming_strings = on, which the parser assumes.
 func (b *backend) meant(sql string) string {
 	if strings.Contains(sql, `\`) && b.Status()["standard_conforming_strings"] == "off" {
 		return parse.Conforming(sql)
@@ -124,7 +123,7 @@ func (b *backend) meant(sql string) string {
 	return sql
 }
 
-// run runs a statement of ours that returns no rows and changes no setting, in the client's transaction.
+// run executes an internal statement in the client's transaction. It must not return rows or change settings.
 func (b *backend) run(ctx context.Context, sql string) error {
 	defer func(ran bool) { b.ran = ran }(b.ran)
 	name, _, _, err := b.Prepare(ctx, sql, nil)
@@ -143,7 +142,7 @@ func (b *backend) runPrepared(ctx context.Context, name string, values [][]byte,
 	return rows.Close()
 }
 
-// fieldsOf tells the columns of a statement of ours, which is not run.
+// fieldsOf describes an internal statement without running it.
 func (b *backend) fieldsOf(ctx context.Context, sql string, oids []uint32) ([]result.Field, error) {
 	name, _, fields, err := b.Prepare(ctx, sql, oids)
 	if err != nil {
@@ -153,24 +152,24 @@ func (b *backend) fieldsOf(ctx context.Context, sql string, oids []uint32) ([]re
 	return fields, nil
 }
 
-// unplaced takes a position and a context away that point into a text of ours.
+// unplaced removes an error's position and context, which refer to internal SQL.
 func unplaced(err error) error {
 	if err == nil {
 		return nil
 	}
 	e := sqlerr.From(err)
-	if e.Position != 0 || e.Where != "" { // others stay the same error, for errors.Is
+	if e.Position != 0 || e.Where != "" { // otherwise keep the error's identity for errors.Is
 		e = e.At(0)
 		e.Where = ""
 	}
 	return e
 }
 
-// fresh says that no statement of the client's has run in the transaction that is to come.
+// fresh reports that no client statement has run in the current transaction.
 func (b *backend) fresh() bool { return !b.begun && b.TxStatus() == 'I' }
 
-// writable makes the transaction one that may make temporary tables. A block is that since its BEGIN. Otherwise the
-// transaction is begun anew, since one that has looked at something stays READ ONLY.
+// writable lets the transaction create temporary tables. A transaction block already can. An implicit transaction is
+// restarted, because it cannot leave READ ONLY after its first query.
 func (b *backend) writable(ctx context.Context) error {
 	if b.TxStatus() != 'I' || b.writing {
 		return nil
@@ -186,7 +185,7 @@ func (b *backend) writable(ctx context.Context) error {
 	return b.run(ctx, "SET transaction_read_only = off")
 }
 
-// bounded runs something that writes temporary tables, and ends it when they have more than limit bytes.
+// bounded runs do and cancels it if the session's temporary tables exceed limit bytes.
 func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Context) error) error {
 	schema, err := b.Query(ctx,
 		"SELECT nspname FROM pg_catalog.pg_namespace WHERE oid = pg_catalog.pg_my_temp_schema()")
@@ -203,7 +202,7 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 	}
 	exceeded := func() bool {
 		own, all, err := b.TemporarySize(name)
-		if name == "" { // the session has had none, so that its schema is not known
+		if name == "" { // the session had no temporary schema yet
 			own = all - before
 		}
 		return err == nil && own > limit
@@ -239,41 +238,39 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 //go:embed misread.sql
 var misreadSQL string
 
-// misread refuses what the mirror has answered if that came from one of the primary's tables, which have no rows
-// there. Statements that name such a table never get so far; the body of a function may read one, as may a prepared
-// statement whose view was replaced since.
+// misread fails if the mirror has scanned one of the primary's tables, which are empty there. Statements that name such
+// a table are routed elsewhere, but a function body can read one, as can a prepared statement whose view was replaced.
 func (b *backend) misread(ctx context.Context) error {
 	found, err := b.Query(ctx, misreadSQL)
 	if err != nil || len(found) == 0 {
 		return err
 	}
-	// PostgreSQL counts on over transactions that follow each other quickly. 14 lacks the function, and the error does
-	// no harm: the transaction fails anyway.
+	// Without a flush, the scan counts carry over into the next transaction. PostgreSQL 14 lacks the function, but the
+	// transaction fails anyway.
 	_, _ = b.Query(ctx, "SELECT pg_catalog.pg_stat_force_next_flush()")
 	return sqlerr.New(sqlerr.FeatureNotSupported, "table \"%s\" was read without its rows", text(found[0][0])).
 		WithDetail("A function reads it, or a view that was made after the statement was prepared.").
-		WithHint("Prepare the statement again, or write the function's query itself.")
+		WithHint("Prepare the statement again, or inline the function's query.")
 }
 
-// reading are the first words of the tags of statements that read tables. There is none yet where a portal stops
-// before its end.
+// reading lists the command tags of statements that read tables. A suspended portal has an empty tag.
 var reading = []string{"", "SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "FETCH", "MOVE", "COPY"}
 
-// answered are rows of the mirror's, which end with an error if they were misread.
+// answered wraps rows from the mirror and applies the misread check.
 type answered struct {
 	result.Rows
 	mirror  *backend
-	copying bool // rows that nobody may hold up: an error comes after them
+	copying bool // a COPY cannot be interrupted, so it is checked at its end
 	ended   bool
 }
 
-// Next gives the next batch, of which no row is given out before the mirror has been asked, but for those of a COPY.
+// Next runs the misread check before it returns a batch, except during a COPY.
 func (a *answered) Next(ctx context.Context) (*result.Batch, error) {
 	b, err := a.Rows.Next(ctx)
 	if a.ended || err != nil && !errors.Is(err, io.EOF) {
 		return b, err
 	}
-	tag := a.Tag() // is there as soon as the statement has ended, also before its last rows are read
+	tag := a.Tag() // set once the statement ends, even if rows remain unread
 	a.ended = err != nil || tag != ""
 	if a.copying && !a.ended {
 		return b, nil

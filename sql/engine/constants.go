@@ -18,13 +18,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// fold is what the mirror computes before the shadow runs something: the settings, the times and the constants.
+// fold is the query by which the mirror evaluates settings, times and constants before the shadow runs a statement.
 type fold struct {
 	name      string // of the prepared query
 	constants []rewrite.Constant
 }
 
-// settings are the first columns of the fold query.
+// settings are the first values of the fold query.
 var settings = []string{
 	"nullif(pg_catalog.current_setting('foreshadow.as_of', true), '')",
 	"pg_catalog.current_setting('TimeZone')",
@@ -37,20 +37,20 @@ var settings = []string{
 	"(pg_catalog.current_setting('lc_monetary') ~ '^(C|POSIX|en_US)([.]|$)')::text",
 }
 
-// known is what a statement needs to know each time it runs.
+// known holds the values that are determined for each execution of a statement.
 type known struct {
 	fold   *fold
-	answer []*string // of the fold
+	answer []*string // result of the fold query
 	spans  map[ast.Period]span
 	rights rights
-	failed error // a constant's, which the statement may never come to; the fold then has none
-	moved  bool  // the statement's names may stand for other tables than when it was prepared; nothing else is known
+	failed error // error of a possibly unreached constant; fold then has no constants
+	moved  bool  // names may resolve differently than at prepare time; later fields are unset
 
-	received history.LSN // up to where the log was stored before sources were asked for
-	current  []uint32    // the tables of those sources that give today's rows
+	received history.LSN // stored LSN before the sources were resolved
+	current  []uint32    // source tables that are read at the current time
 }
 
-// zone is the session's. A fixed offset of whole hours has a name that the shadow's engine reads as PostgreSQL does.
+// zone returns the session's time zone. A whole-hour fixed offset gets a name that DuckDB interprets like PostgreSQL.
 func (k *known) zone() string {
 	name := text(k.answer[1])
 	if east, ok := encode.FixedZone(name); ok && east%3600 == 0 {
@@ -59,24 +59,24 @@ func (k *known) zone() string {
 	return name
 }
 
-// timeout is the statement_timeout; 0 is none.
+// timeout returns statement_timeout; 0 means none.
 func (k *known) timeout() time.Duration {
 	ms, _ := strconv.ParseInt(text(k.answer[3]), 10, 32)
 	return time.Duration(ms) * time.Millisecond
 }
 
-// usual says that floats and bytes are written in the one way that is known here.
+// usual reports whether floats and bytea use the default output formats, the only ones that the encoder supports.
 func (k *known) usual() bool { return yes(k.answer[4]) }
 
-// plain says that the session shows every value as the primary wrote it.
+// plain reports whether the session formats every value as the primary sent it.
 func (k *known) plain() bool {
 	return yes(k.answer[2]) && k.usual() && yes(k.answer[5]) && isUTC(text(k.answer[1]))
 }
 
-// dollars says that the session shows money as the primary wrote it, with lc_monetary = C.
+// dollars reports whether the session formats money as lc_monetary = C does.
 func (k *known) dollars() bool { return yes(k.answer[7]) }
 
-// compute prepares the computation of the settings, the times and the constants.
+// compute prepares the fold query.
 func (st *shadowStatement) compute(ctx context.Context, constants []rewrite.Constant) (fold, error) {
 	times, err := timeItems(st.periods)
 	if err != nil {
@@ -96,15 +96,14 @@ func (st *shadowStatement) compute(ctx context.Context, constants []rewrite.Cons
 	return fold{st.s.mirror.Later(listOf(items), st.params), constants}, nil
 }
 
-// listOf is a query of one column: a row has room for 1,664 columns, and a statement may have 65,535 parameters.
+// listOf returns the items as rows, because a statement can have 65,535 parameters but only 1,664 columns.
 func listOf(items []string) string {
 	return "SELECT pg_catalog.unnest(ARRAY[" + strings.Join(items, ", ") + "])"
 }
 
-// ask checks the privileges, has the constants computed, and reads the times among them. Where both cannot be done,
-// the privileges are checked again without the constants, and with them what PostgreSQL finds as it plans: a constant
-// that fails although that does not is one that the statement may never come to, as no row asks for it or a branch of
-// CASE is not taken. PostgreSQL then runs the statement over copied rows.
+// ask checks privileges, evaluates the fold query and resolves its times. If that fails, ask retries without the
+// constants. If the retry, which includes planning, succeeds, the failing constant may never be reached (no rows, or an
+// untaken CASE branch), so PostgreSQL runs the statement over copied rows.
 func (st *shadowStatement) ask(ctx context.Context, f *fold, params []session.Param) (*known, error) {
 	k := &known{fold: f}
 	var err error
@@ -141,8 +140,8 @@ func (st *shadowStatement) ask(ctx context.Context, f *fold, params []session.Pa
 	return k, err
 }
 
-// checkPolicies refuses the statement while row-level security is active for one of its tables. No function of the
-// client's runs between the check of its privileges and this question, so both are about the same role.
+// checkPolicies rejects the statement if row-level security is active for one of its tables. No client code runs
+// between the privilege check and this one, so both see the same role.
 func (st *shadowStatement) checkPolicies(ctx context.Context, params []session.Param) error {
 	if st.secured == "" {
 		return nil
@@ -155,16 +154,16 @@ func (st *shadowStatement) checkPolicies(ctx context.Context, params []session.P
 	return unplaced(err)
 }
 
-// constantError is the error of a constant, of which the client's transaction knows nothing.
+// constantError is an error in evaluating a constant. It has not aborted the client's transaction.
 type constantError struct{ error }
 
 func (e constantError) Unwrap() error { return e.error }
 
-// outside are the classes of errors that are not an expression's.
+// outside lists the SQLSTATE classes that are not caused by an expression.
 var outside = map[string]bool{"08": true, "25": true, "53": true, "57": true, "58": true, "XX": true}
 
-// attempt runs a fold. A constant's error leaves the client's transaction as it was, but where other statements of
-// its implicit transaction have run, since that has no savepoints.
+// attempt runs a fold query so that a constant's error does not abort the client's transaction. That is impossible in
+// an implicit transaction that has already run statements, because it has no savepoints.
 func (st *shadowStatement) attempt(ctx context.Context, f *fold, params []session.Param) ([]*string, error) {
 	mirror := st.s.mirror
 	block := mirror.TxStatus() == 'T'
@@ -196,8 +195,7 @@ func (st *shadowStatement) attempt(ctx context.Context, f *fold, params []sessio
 	return answer, err
 }
 
-// checkAndCompute runs a prepared query of one column after it has been found that the role may run the client's
-// statement.
+// checkAndCompute checks that the role may run the client's statement, and then runs a prepared one-column query.
 func (st *shadowStatement) checkAndCompute(
 	ctx context.Context, query string, params []session.Param,
 ) ([]*string, error) {
@@ -209,7 +207,6 @@ func (st *shadowStatement) checkAndCompute(
 	return firstColumn(ctx, rows)
 }
 
-// firstColumn reads rows to their end and gives their first values as text.
 func firstColumn(ctx context.Context, rows result.Rows) ([]*string, error) {
 	defer rows.Close()
 	var out []*string

@@ -14,10 +14,9 @@ type lineWriter struct {
 	names  [][]byte
 }
 
-// rowHead is what stands before the values of a DataRow message: its kind, length and number of columns.
+// rowHead is the size of a DataRow header: type, length and column count.
 const rowHead = 1 + 4 + 2
 
-// row writes the values of one DataRow message.
 func (w *lineWriter) row(message []byte) []byte {
 	line := make([]byte, 0, len(message))
 	rest := message[rowHead:]
@@ -37,7 +36,7 @@ func (w *lineWriter) row(message []byte) []byte {
 	return append(line, '\n')
 }
 
-// head is the line of the columns' names, where it is wanted.
+// head returns the header line, or nil without HEADER.
 func (w *lineWriter) head() []byte {
 	if !w.format.Header {
 		return nil
@@ -61,10 +60,8 @@ func (w *lineWriter) value(line, v []byte, force bool) []byte {
 	return w.escaped(line, v)
 }
 
-// controls are the characters that have a letter of their own after a backslash.
 var controls = map[byte]byte{'\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't', '\v': 'v'}
 
-// escaped is the text format.
 func (w *lineWriter) escaped(line, v []byte) []byte {
 	for _, c := range v {
 		if letter, ok := controls[c]; ok {
@@ -79,7 +76,7 @@ func (w *lineWriter) escaped(line, v []byte) []byte {
 	return line
 }
 
-// quoted is the csv format: in quotes where the value could be read otherwise.
+// quoted writes a CSV value, with quotes where necessary.
 func (w *lineWriter) quoted(line, v []byte, force bool) []byte {
 	f := w.format
 	if !force && string(v) != f.Null && !bytes.ContainsAny(v, f.Delimiter+f.Quote+"\r\n") &&
@@ -99,10 +96,10 @@ func (w *lineWriter) quoted(line, v []byte, force bool) []byte {
 // binaryWriter writes COPY's binary format, in the same messages as PostgreSQL.
 type binaryWriter struct{ header string }
 
-// binaryHead is the signature, no flags, and no extension.
+// binaryHead is the signature followed by empty flags and header extension.
 const binaryHead = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
 
-// write puts the header before the first payload.
+// write prepends the header to the first payload.
 func (w *binaryWriter) write(payload []byte) []byte {
 	out := append([]byte(w.header), payload...)
 	w.header = ""
@@ -111,8 +108,8 @@ func (w *binaryWriter) write(payload []byte) []byte {
 
 func (w *binaryWriter) head() []byte { return nil }
 
-// row is a DataRow message without its kind and length.
+// row strips the DataRow type and length.
 func (w *binaryWriter) row(message []byte) []byte { return w.write(message[1+4:]) }
 
-// tail is a row of -1 columns.
+// tail returns the trailer, a column count of -1.
 func (w *binaryWriter) tail() []byte { return w.write([]byte{0xff, 0xff}) }

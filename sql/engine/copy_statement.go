@@ -15,7 +15,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// prepareCopy makes COPY ... TO STDOUT of relations of the shadow from the SELECT in it.
+// prepareCopy prepares COPY ... TO STDOUT of shadow relations as a SELECT.
 func (s *querySession) prepareCopy(
 	ctx context.Context, p *parsed, c rewrite.CopyOut, m *meaning,
 ) (session.Statement, error) {
@@ -37,10 +37,10 @@ func (s *querySession) prepareCopy(
 	return &copyStatement{st, s.mirror, c}, nil
 }
 
-// copied are the columns that COPY of a table writes: those named, or all but the generated ones.
+// copied returns the columns that COPY of a table writes: those named, or all except generated ones.
 func copied(c rewrite.CopyOut, m *meaning) ([]string, error) {
 	n := m.relations[c.Relation.Key()]
-	if rel := m.past.relations[c.Relation.Location]; rel != nil { // as the session's foreshadow.as_of shows it
+	if rel := m.past.relations[c.Relation.Location]; rel != nil { // the table at the session's foreshadow.as_of
 		n = &named{Relation: rel, kind: n.kind}
 	}
 	switch {
@@ -62,7 +62,7 @@ func copied(c rewrite.CopyOut, m *meaning) ([]string, error) {
 	return out, nil
 }
 
-// copiable words what is wrong with the columns that COPY names as PostgreSQL does, which is not as for SELECT.
+// copiable validates COPY's column list with PostgreSQL's messages, which differ from those of SELECT.
 func copiable(n *named, columns []string) error {
 	for i, name := range columns {
 		at := slices.IndexFunc(n.Columns, func(c rewrite.Column) bool { return c.Name == name })
@@ -79,17 +79,15 @@ func copiable(n *named, columns []string) error {
 	return nil
 }
 
-// copyStatement writes the rows of its SELECT as COPY's lines.
 type copyStatement struct {
 	session.Statement
 	mirror *backend
 	format rewrite.CopyOut
 }
 
-// Fields is nil: COPY announces no columns to Describe.
+// Fields returns nil, because Describe reports no columns for COPY.
 func (c *copyStatement) Fields() []result.Field { return nil }
 
-// Bind binds the SELECT; its values come in COPY's format.
 func (c *copyStatement) Bind(ctx context.Context, params []session.Param, _ []int16) (session.Portal, error) {
 	p, err := c.Statement.Bind(ctx, params, c.formats())
 	if err != nil {
@@ -98,7 +96,6 @@ func (c *copyStatement) Bind(ctx context.Context, params []session.Param, _ []in
 	return &copyPortal{Portal: p, st: c}, nil
 }
 
-// formats are the values' formats, as Bind takes them.
 func (c *copyStatement) formats() []int16 {
 	if c.format.Binary {
 		return []int16{1}
@@ -106,7 +103,6 @@ func (c *copyStatement) formats() []int16 {
 	return nil
 }
 
-// copyPortal is a COPY that has not begun.
 type copyPortal struct {
 	session.Portal
 	st *copyStatement
@@ -114,7 +110,7 @@ type copyPortal struct {
 
 func (p *copyPortal) Copy() bool { return true }
 
-// Fields has one column for each copied one; its type tells the format.
+// Fields returns one field per copied column. Its type indicates the format.
 func (p *copyPortal) Fields() []result.Field {
 	oid := uint32(types.Text)
 	if p.st.format.Binary {
@@ -155,14 +151,13 @@ func (p *copyPortal) Rows(ctx context.Context) (result.Rows, error) {
 	return &copyRows{Rows: rows, enc: enc, w: w}, nil
 }
 
-// copyWriter writes COPY's payloads: one for each row and perhaps one before and one after them.
+// copyWriter produces COPY payloads: one per row, and an optional header and trailer.
 type copyWriter interface {
 	head() []byte
 	row(message []byte) []byte
 	tail() []byte
 }
 
-// copyRows turns batches of values into batches of payloads.
 type copyRows struct {
 	result.Rows
 	enc    *encode.Encoder
@@ -170,7 +165,7 @@ type copyRows struct {
 	count  int64
 	begun  bool
 	ended  bool
-	values []byte // one row as the encoder writes it
+	values []byte // buffer for one encoded row
 }
 
 func (r *copyRows) Tag() string { return "COPY " + strconv.FormatInt(r.count, 10) }

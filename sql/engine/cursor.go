@@ -13,8 +13,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// keptBytes bounds what a cursor with SCROLL keeps of what it has read, and keptByAll what all cursors keep together. One
-// without SCROLL or NO SCROLL goes back too, as in PostgreSQL, but only forward once it has read more than keptUnasked.
+// keptBytes limits the rows buffered by one scrollable cursor, and keptByAll those of all cursors. As in PostgreSQL, a
+// cursor declared with neither SCROLL nor NO SCROLL can move backward, but only until it has read keptUnasked bytes.
 const (
 	keptBytes   = 64 << 20
 	keptByAll   = 512 << 20
@@ -23,23 +23,23 @@ const (
 
 // cursor is a query over the shadow that stays open between FETCHes.
 type cursor struct {
-	name, text     string // of its stand-in
+	name, text     string // of its placeholder cursor on the mirror
 	fields         []result.Field
 	portal         session.Portal
 	rows           result.Rows // nil before a portal's first FETCH or Execute
 	scroll, binary bool
-	unasked        bool // it goes back though it was not declared with SCROLL
+	unasked        bool // scrollable without being declared SCROLL
 
-	at             int64 // the current row, counted from 1; 0 is before the first one, and read+1 behind the last
-	busy           *scan // a FETCH under way
-	left           bool  // by its client: what it did not read is skipped when the next one comes
+	at             int64 // current row, from 1; 0 is before the first, read+1 after the last
+	busy           *scan // the FETCH in progress
+	left           bool  // the client abandoned that FETCH; the next one skips its rest
 	failed, closed bool
 
-	pieces []piece       // what is kept: the last batch, or for a scrollable cursor as many as fit
-	size   int           // of the pieces
-	kept   *atomic.Int64 // by all scrollable cursors
-	read   int64         // rows that were read so far
-	whole  bool          // there are no more
+	pieces []piece       // the last batch or, if scrollable, as many as fit
+	size   int           // bytes in pieces
+	kept   *atomic.Int64 // bytes buffered by all scrollable cursors
+	read   int64         // rows read so far
+	whole  bool          // all rows have been read
 }
 
 // piece is a batch and the number of its first row.
@@ -55,20 +55,20 @@ func (c *cursor) close() {
 	}
 	c.closed = true
 	if c.rows != nil {
-		_ = c.rows.Close() // a query that is given up has no error that counts
+		_ = c.rows.Close() // errors of an abandoned query are irrelevant
 	}
 	_ = c.portal.Close()
 	c.keep(-c.size)
 	c.pieces = nil
 }
 
-// keep counts bytes that the cursor has taken, or given up.
+// keep adjusts the buffer accounting by size bytes.
 func (c *cursor) keep(size int) {
 	c.size += size
 	c.kept.Add(int64(size))
 }
 
-// pull reads one more batch; io.EOF says that there is none.
+// pull reads the next batch, or returns io.EOF.
 func (c *cursor) pull(ctx context.Context) error {
 	if c.whole {
 		return io.EOF
@@ -95,14 +95,14 @@ func (c *cursor) pull(ctx context.Context) error {
 		}
 		for ; len(c.pieces) > 1 && full(keptBytes); c.pieces = c.pieces[1:] {
 			c.keep(-c.pieces[0].size)
-			c.pieces[0] = piece{} // its rows, as the array stays
+			c.pieces[0] = piece{} // release the rows; the backing array remains
 		}
 	}
 	c.read += int64(b.Len)
 	return nil
 }
 
-// find gives the piece that holds a row, counted from 0; io.EOF says that there are not so many.
+// find returns the piece that holds a zero-based row, or io.EOF if the result is shorter.
 func (c *cursor) find(ctx context.Context, row int64) (piece, error) {
 	for row >= c.read {
 		if err := c.pull(ctx); err != nil {
@@ -119,7 +119,6 @@ func (c *cursor) find(ctx context.Context, row int64) (piece, error) {
 		WithHint("Select fewer rows, or reverse their order.")
 }
 
-// errForward is PostgreSQL's for a cursor without SCROLL.
 var errForward = sqlerr.New(sqlerr.ObjectNotInState, "cursor can only scan forward").
 	WithHint("Declare it with SCROLL option to enable backward scan.")
 
@@ -128,11 +127,10 @@ type scan struct {
 	c       *cursor
 	forward bool
 	left    int64
-	next    int64 // the row to give, counted from 0
+	next    int64 // next row to return, zero-based
 	done    int64
 }
 
-// scan begins a move. Backward ones are for scrollable cursors.
 func (c *cursor) scan(forward bool, count int64) (*scan, error) {
 	if forward {
 		return &scan{c: c, forward: true, left: count, next: c.at}, nil
@@ -143,7 +141,7 @@ func (c *cursor) scan(forward bool, count int64) (*scan, error) {
 	return &scan{c: c, left: count, next: c.at - 2}, nil
 }
 
-// batch gives the next rows; io.EOF says that the move is over.
+// batch returns the next rows, or io.EOF at the end of the move.
 func (s *scan) batch(ctx context.Context) (*result.Batch, error) {
 	if s.left == 0 || s.next < 0 {
 		return nil, io.EOF
@@ -161,7 +159,6 @@ func (s *scan) batch(ctx context.Context) (*result.Batch, error) {
 	return p.batch.Slice(at, n), nil
 }
 
-// step counts rows as moved over.
 func (s *scan) step(n int64) {
 	s.done += n
 	s.left -= n
@@ -172,7 +169,7 @@ func (s *scan) step(n int64) {
 	}
 }
 
-// skip moves over what is left without giving it.
+// skip advances over the remaining rows without returning them.
 func (s *scan) skip(ctx context.Context) error {
 	if !s.forward {
 		s.step(min(s.left, max(s.next+1, 0)))
@@ -192,7 +189,7 @@ func (s *scan) skip(ctx context.Context) error {
 	return nil
 }
 
-// finish leaves the cursor where the move ended: behind all rows, or before them, if there were not enough.
+// finish positions the cursor at the end of the move, or outside the result if the rows ran out.
 func (s *scan) finish() {
 	c := s.c
 	c.busy, c.left = nil, false
@@ -208,7 +205,6 @@ func (s *scan) finish() {
 	}
 }
 
-// run moves over all rows without giving them.
 func (s *scan) run(ctx context.Context) (int64, error) {
 	if err := s.skip(ctx); err != nil {
 		return 0, err
@@ -225,7 +221,7 @@ func (c *cursor) move(ctx context.Context, forward bool, count int64) (int64, er
 	return s.run(ctx)
 }
 
-// settle moves over what a FETCH that was given up has not read.
+// settle skips the unread rows of an abandoned FETCH.
 func (c *cursor) settle(ctx context.Context) error {
 	if c.busy == nil {
 		return nil
@@ -234,7 +230,7 @@ func (c *cursor) settle(ctx context.Context) error {
 	return err
 }
 
-// fail ends a cursor's use, as any error does in PostgreSQL.
+// fail makes the cursor unusable, as any error does in PostgreSQL.
 func (c *cursor) fail(err error) error {
 	c.failed, c.busy = true, nil
 	result.Rest(c.rows)
@@ -251,13 +247,13 @@ func (c *cursor) rewind() error {
 
 func (c *cursor) onRow() bool { return c.at > 0 && c.at <= c.read }
 
-// seek does all of a FETCH but its last move, which it returns: the one whose rows are given.
+// seek positions the cursor for a FETCH and returns the scan that yields its rows.
 func (c *cursor) seek(ctx context.Context, f rewrite.Fetch) (*scan, error) {
 	var err error
 	n := f.Count
 	switch {
 	case f.Direction == rewrite.Absolute && n >= 0:
-		if n-1 >= c.at { // what lies ahead needs no way back
+		if n-1 >= c.at { // no rewind is needed
 			_, err = c.move(ctx, true, n-1-c.at)
 		} else if err = c.rewind(); err == nil && n > 1 {
 			_, err = c.move(ctx, true, n-1)
@@ -280,7 +276,7 @@ func (c *cursor) seek(ctx context.Context, f rewrite.Fetch) (*scan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if n == 0 && f.Direction != rewrite.Absolute && c.onRow() { // once more
+	if n == 0 && f.Direction != rewrite.Absolute && c.onRow() { // refetch the current row
 		if _, err := c.move(ctx, false, 1); err != nil {
 			return nil, err
 		}
@@ -292,7 +288,7 @@ func (c *cursor) seek(ctx context.Context, f rewrite.Fetch) (*scan, error) {
 	return c.scan(true, n)
 }
 
-// moved does a MOVE and counts as PostgreSQL does.
+// moved executes MOVE and returns the count that PostgreSQL would report.
 func (c *cursor) moved(ctx context.Context, f rewrite.Fetch) (int64, error) {
 	switch {
 	case f.Count == 0 && f.Direction != rewrite.Absolute && c.onRow():

@@ -14,7 +14,7 @@ type declareStatement struct {
 	session.Statement // the query
 	s                 *querySession
 	declared          rewrite.Declared
-	text, head        string // head is what stands before the query
+	text, head        string // head is the text before the query
 }
 
 func (s *querySession) prepareDeclare(ctx context.Context, p *parsed, d rewrite.Declared) (session.Statement, error) {
@@ -36,7 +36,7 @@ func (d *declareStatement) Bind(ctx context.Context, params []session.Param, _ [
 	return &declarePortal{Portal: p, d: d}, nil
 }
 
-// declarePortal holds the bound query until the cursor has it.
+// declarePortal owns the bound query until the cursor takes it over.
 type declarePortal struct {
 	session.Portal
 	d    *declareStatement
@@ -46,17 +46,18 @@ type declarePortal struct {
 func (p *declarePortal) Fields() []result.Field { return nil }
 func (p *declarePortal) Copy() bool             { return false }
 
-// Rows opens the stand-in on the mirror, which checks the name and the transaction, and the query on the shadow.
+// Rows opens a placeholder cursor on the mirror, which validates the name and transaction state, and then opens the
+// query on the shadow.
 func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
 	d, mirror := p.d, p.d.s.mirror
-	// from 18 on our own questions before it would count as a transaction block
+	// From PostgreSQL 18, the engine's preceding queries would count as a transaction block.
 	if mirror.TxStatus() == 'I' && d.s.schema.repeatable() {
 		if err := mirror.Sync(ctx); err != nil {
 			return nil, err
 		}
 	}
-	mirror.begun, mirror.block = true, "" // a transaction that began anew would lose the stand-in
-	// over what can be read backwards, as most queries can, so that pg_cursors says so
+	mirror.begun, mirror.block = true, "" // restarting the transaction would lose the placeholder
+	// The placeholder's query supports backward scans, like most queries, so that pg_cursors shows it as scrollable.
 	text := d.s.names.standIn(d.head+" SELECT FROM pg_catalog.generate_series(1, 0)", d.text)
 	if err := mirror.run(ctx, text); err != nil {
 		return nil, err
@@ -76,8 +77,7 @@ func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
 	return &memory{tag: "DECLARE CURSOR"}, nil
 }
 
-// overCopies declares the cursor on the mirror, over the rows copied for it: PostgreSQL then does all that cursors
-// do. The stand-in has been there only for its checks.
+// overCopies replaces the placeholder with a real cursor on the mirror over the copied rows.
 func (d *declareStatement) overCopies(
 	ctx context.Context, l *fallbackQuery, values [][]byte, formats, _ []int16,
 ) error {
@@ -91,7 +91,7 @@ func (d *declareStatement) overCopies(
 	return mirror.runPrepared(ctx, name, values, formats)
 }
 
-// Close leaves the query to the cursor, if there is one by now.
+// Close closes the query unless a cursor has taken it over.
 func (p *declarePortal) Close() error {
 	if p.open {
 		return nil

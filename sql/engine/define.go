@@ -15,7 +15,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// definer gives the relations of a plan their SELECTs for one run: the shadow's, or of tables that go with the query.
+// definer builds the source SELECT of each relation in a plan, for one execution. A source reads the shadow or an
+// in-memory table attached to the query.
 type definer struct {
 	s *querySession
 	*known
@@ -24,7 +25,7 @@ type definer struct {
 
 func (d *definer) define(ctx context.Context, plan *rewrite.Plan) ([]string, error) {
 	out := make([]string, len(plan.Uses))
-	var parents []uint32 // those of whose partitions and child tables today's rows are read
+	var parents []uint32 // parents whose children are read at the current time
 	for i, u := range plan.Uses {
 		var err error
 		if out[i], err = d.source(ctx, u); err != nil {
@@ -41,7 +42,7 @@ func (d *definer) define(ctx context.Context, plan *rewrite.Plan) ([]string, err
 	if len(parents) == 0 {
 		return out, nil
 	}
-	// Asked after the sources are fixed, so that no transaction they show can have brought a partition that they lack.
+	// Check after the sources are fixed, so that no visible transaction can have added a partition that they lack.
 	waited, err := d.s.source.Shadow.Whole(ctx, parents)
 	if waited && err == nil {
 		d.query.Tables = nil
@@ -70,12 +71,12 @@ func (d *definer) source(ctx context.Context, u rewrite.Use) (string, error) {
 	}
 	sql, err := d.stored(ctx, u)
 	if u.Relation.Bare && d.today(u) && sqlerr.Code(err) == sqlerr.UndefinedTable {
-		return d.table(u.Relation.Columns, nil), nil // without partitions
+		return d.table(u.Relation.Columns, nil), nil // a partitioned table without partitions
 	}
 	return sql, err
 }
 
-// table adds a table to the query under a name of its own.
+// table attaches an in-memory table to the query under a unique name.
 func (d *definer) table(columns []rewrite.Column, rows [][]any) string {
 	t := result.Table{Name: fmt.Sprintf("m%d", len(d.query.Tables)+1), Rows: rows}
 	for _, c := range columns {
@@ -111,7 +112,7 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 
 func (d *definer) function(ctx context.Context, u rewrite.Use) (string, error) {
 	source, mirror := d.s.source, d.s.mirror
-	f, _ := catalog.FunctionNamed(u.Function) // as rewrite has found it
+	f, _ := catalog.FunctionNamed(u.Function) // already validated by rewrite
 	args, err := arguments(f, u.Args)
 	if err == nil {
 		err = maySee(ctx, mirror, source.Shadow, args.Texts["series"])
@@ -142,7 +143,7 @@ func (d *definer) function(ctx context.Context, u rewrite.Use) (string, error) {
 	return d.table(columns, rows), nil
 }
 
-// arguments reads what the mirror computed of a function's arguments.
+// arguments parses a function's arguments as evaluated by the mirror.
 func arguments(f catalog.Function, given []*string) (catalog.Args, error) {
 	args := catalog.Args{Texts: map[string]string{}, Numbers: map[string]float64{},
 		Intervals: map[string]time.Duration{}}
@@ -166,7 +167,7 @@ func arguments(f catalog.Function, given []*string) (catalog.Args, error) {
 	return args, nil
 }
 
-// interval turns months, days and microseconds, as the mirror computed them, into the time from now.
+// interval converts the mirror's months, days and microseconds to a duration from now.
 func interval(value string, p catalog.Param) (time.Duration, error) {
 	var months, days int
 	var us int64

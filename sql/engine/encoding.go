@@ -7,19 +7,18 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// The shadow's text is UTF-8, which the connection translates for clients of most other encodings. A session that has been
-// given another one all the same can read only what is the same in both: other bytes would be other characters to it.
+// Shadow text is UTF-8, which pgwire converts for most client encodings. A session whose encoding was changed in a way
+// that pgwire does not intercept can read only ASCII, because it would misinterpret other bytes.
 
-// inUTF8 says that the client, and with it the session on the mirror, takes text as it is.
+// inUTF8 reports whether the session accepts UTF-8 text without conversion.
 func (s *querySession) inUTF8() bool {
 	status := s.Status()
 	client, server := status["client_encoding"], status["server_encoding"]
-	return client == "UTF8" || client == "UNICODE" || // the one alias that PostgreSQL reports as it is
+	return client == "UTF8" || client == "UNICODE" || // the only alias that PostgreSQL reports verbatim
 		client == "SQL_ASCII" && (server == client || server == "UTF8")
 }
 
-// asciiOnly says for each column of the result whether its values may hold nothing but ASCII, as they are text for a
-// client of another encoding. nil means that all may hold anything.
+// asciiOnly reports, per result column, whether its values must be ASCII. It returns nil if there is no restriction.
 func (p *shadowPortal) asciiOnly() []bool {
 	if p.st.s.inUTF8() {
 		return nil
@@ -31,7 +30,7 @@ func (p *shadowPortal) asciiOnly() []bool {
 	return out
 }
 
-// checkASCII refuses a batch with another character in one of these columns; nil are all.
+// checkASCII rejects non-ASCII text in the given columns; nil means all columns.
 func checkASCII(b *result.Batch, only []bool) error {
 	for i := range b.Columns {
 		c := &b.Columns[i]

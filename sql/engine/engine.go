@@ -1,6 +1,6 @@
-// Package engine runs SQL sessions: it decides for each statement whether the mirror, the shadow or governance
-// answers it, and joins them where a statement needs several. pgwire calls it through package session; the process
-// wires it. It must not know the wire protocol, DuckDB's or PostgreSQL's drivers, or how governance replicates.
+// Package engine runs SQL sessions. It routes each statement to the mirror, the shadow or governance, and combines them
+// where necessary. pgwire calls it through package session. It does not depend on the wire protocol, on database
+// drivers, or on how governance is replicated.
 package engine
 
 import (
@@ -21,8 +21,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Source is one database of the primary. Predictor and Comparer may be nil: what needs them is then refused. Views
-// hold the relations of schema foreshadow that the agent computes, by name.
+// Source is one database of the primary. Predictor and Comparer may be nil, which disables the features that need them.
+// Views holds the computed relations of schema foreshadow, by name.
 type Source struct {
 	Name      string
 	Mirror    Mirror
@@ -32,13 +32,13 @@ type Source struct {
 	Views     map[string]View
 	// Primary runs a query on the primary with parameters in binary format, and returns its rows as text.
 	Primary func(ctx context.Context, sql string, params [][]byte, oids []uint32) ([][][]byte, error)
-	// Omissions returns notices about rows that a relation of schema foreshadow lacks for reasons that the shadow does not
-	// know. It may be nil.
+	// Omissions returns notices about rows missing from a relation of schema foreshadow for reasons unknown to the
+	// shadow. It may be nil.
 	Omissions func(relation string, login Login) []*sqlerr.Error
 }
 
-// Options are what an engine works with. Without Governance there is no need of a Planner, Instances and a Rehearser:
-// their statements are refused.
+// Options configures an Engine. Without Governance, governed statements are rejected, and Planner, Instances and
+// Rehearser are not needed.
 type Options struct {
 	Sources      []Source
 	Logins       Logins
@@ -46,28 +46,28 @@ type Options struct {
 	Planner      Planner
 	Instances    Instances
 	Rehearser    Rehearser
-	Evidence     Evidence      // nil refuses its statements
+	Evidence     Evidence      // if nil, its statements are rejected
 	Notices      Notices       // may be nil
-	SystemID     func() string // the system identifier of the primary, "" while it is not known; may be nil
+	SystemID     func() string // the primary's system identifier, or "" if unknown; may be nil
 	Log          *slog.Logger
-	MaxCopied    int // bytes of rows that are copied into PostgreSQL for one statement; 0 = 64 MB
-	MaxTemporary int // bytes of a session's temporary tables, which lie on the agent's disk; 0 = 256 MB
-	MaxQueries   int // statements over shadow relations that compute at the same time; 0 = two for each core
+	MaxCopied    int // bytes copied into PostgreSQL per statement; default 64 MB
+	MaxTemporary int // bytes of temporary tables per session; default 256 MB
+	MaxQueries   int // concurrently computing shadow queries; default two per core
 }
 
-// Engine is the SQL side of an agent.
+// Engine creates the SQL sessions of an agent.
 type Engine struct {
 	o        Options
 	sources  sync.Map     // *Source by name
-	clients  sync.Map     // each *querySession that others may interrupt
+	clients  sync.Map     // set of *querySession that can be signaled
 	copying  *places      // for statements that copy rows
 	running  *places      // for statements that compute
-	kept     atomic.Int64 // bytes of rows that scrollable cursors keep
-	versions sync.Map     // by versionsKey, what the primary's users have versions of
-	zones    sync.Map     // by name, whether the shadow counts in a time zone as PostgreSQL does
+	kept     atomic.Int64 // bytes buffered by scrollable cursors
+	versions sync.Map     // by versionsKey, which names have user-defined overloads
+	zones    sync.Map     // by zone name, whether DuckDB agrees with PostgreSQL
 }
 
-// maxCopying bounds the statements that copy rows at the same time: the agent holds these until PostgreSQL has them.
+// maxCopying limits the statements that copy rows concurrently, because the agent buffers those rows in memory.
 const maxCopying = 2
 
 // New checks the options. It opens nothing.
@@ -106,7 +106,6 @@ func (e *Engine) source(name string) (*Source, error) {
 	return nil, sqlerr.New(sqlerr.UndefinedObject, "source \"%s\" does not exist", name)
 }
 
-// instanceExists is false on an agent without instances.
 func (e *Engine) instanceExists(ctx context.Context, name string) (bool, error) {
 	if e.o.Instances == nil {
 		return false, nil
@@ -114,19 +113,19 @@ func (e *Engine) instanceExists(ctx context.Context, name string) (bool, error) 
 	return e.o.Instances.Exists(ctx, name)
 }
 
-// loginPatience is how long a client waits for agents that have no leader: less than most clients' own limit, after
-// which they would not be told why.
+// loginPatience is how long a login waits for a cluster leader. It is below most clients' timeouts, so that they
+// receive the error.
 const loginPatience = 5 * time.Second
 
-// Verifier gives a user's SCRAM verifier, or "" for an unknown user.
+// Verifier returns a user's SCRAM verifier, or "" for an unknown user.
 func (e *Engine) Verifier(ctx context.Context, user string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, loginPatience)
 	defer cancel()
 	return e.o.Logins.Verifier(ctx, user)
 }
 
-// Connect opens a session for an authenticated user: on a source, or joined to a predictive instance, by the
-// database's name.
+// Connect opens a session for an authenticated user. The database name selects a source or a proxied predictive
+// instance.
 func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
 	login, err := e.o.Logins.Login(ctx, s.User)
 	if err != nil {
@@ -141,7 +140,7 @@ func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Sessio
 		return nil, err
 	}
 	if known {
-		if s.Encoding != "" { // the instance talks to the client itself
+		if s.Encoding != "" { // the instance does the encoding conversion
 			s.Params = maps.Clone(s.Params)
 			s.Params["client_encoding"] = s.Encoding
 		}
@@ -161,10 +160,9 @@ func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Sessio
 		WithHint("Connect to %s or to a predictive instance by its name.", strings.Join(databases, ", "))
 }
 
-// maintenance is the database that clients take when they only want to list the others, as psql -l and pgAdmin do.
+// maintenance is the database that psql -l and pgAdmin connect to in order to list the others.
 const maintenance = "postgres"
 
-// databases are the names of the sources.
 func (e *Engine) databases() (out []string) {
 	e.sources.Range(func(name, _ any) bool {
 		out = append(out, name.(string))
@@ -174,12 +172,11 @@ func (e *Engine) databases() (out []string) {
 	return out
 }
 
-// open begins a session on a source.
 func (e *Engine) open(ctx context.Context, src *Source, login Login, s session.Startup) (session.Session, error) {
 	m, err := src.Mirror.Session(ctx, login.Role, s.Params)
 	refused := slices.Contains([]string{sqlerr.InsufficientPrivilege, sqlerr.InvalidAuthorization}, sqlerr.Code(err))
 	if login.Account != "" && refused && login.Role != catalog.Approver {
-		login.Role = catalog.Approver // whoever decides gets in, also where his role may not connect or is gone
+		login.Role = catalog.Approver // account members can connect even if their role cannot
 		m, err = src.Mirror.Session(ctx, login.Role, s.Params)
 	}
 	if err != nil {
@@ -196,7 +193,7 @@ func (e *Engine) open(ctx context.Context, src *Source, login Login, s session.S
 	return q, nil
 }
 
-// proxySession is a session on a predictive instance: the wire joins the two streams and asks nothing more of it.
+// proxySession is a session on a predictive instance. pgwire proxies its bytes and runs no statements through it.
 type proxySession struct{ proxy *session.Proxy }
 
 var errJoined = sqlerr.New(sqlerr.ProtocolViolation, "this session is joined to a predictive instance")

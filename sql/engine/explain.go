@@ -14,16 +14,15 @@ import (
 	"foreshadow/sql/types"
 )
 
-// harmless are the options of EXPLAIN that change nothing here; others need PostgreSQL's executor or planner.
+// harmless lists the EXPLAIN options that are accepted. The others need PostgreSQL's executor or planner.
 var harmless = map[string]bool{"verbose": true, "costs": true, "summary": true, "settings": true}
 
-// explainStatement tells how the shadow would run a query.
 type explainStatement struct {
 	*shadowStatement
 	costs, json bool
 }
 
-// prepareExplain prepares the query that EXPLAIN holds. Nothing of it is ever run.
+// prepareExplain prepares the query inside an EXPLAIN, which is never executed.
 func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.Statement, error) {
 	options, ok := p.q.ExplainOptions()
 	if !ok {
@@ -38,19 +37,17 @@ func (s *querySession) prepareExplain(ctx context.Context, p *parsed) (session.S
 	}
 	shadow, ok := st.(*shadowStatement)
 	if !ok {
-		_ = st.Close() // the refusal counts
+		_ = st.Close() // the error below takes precedence
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "EXPLAIN of this statement is not supported").
 			WithHint("%s", explainHint)
 	}
 	return &explainStatement{shadow, !off(options["costs"]), options["format"] == "json"}, nil
 }
 
-// explainHint is the way to PostgreSQL's own plans.
 const explainHint = "For PostgreSQL's own plan, use EXPLAIN in a predictive instance."
 
 func off(value string) bool { return value == "false" || value == "off" || value == "0" }
 
-// explainable refuses options that have no meaning here.
 func explainable(options map[string]string) error {
 	for name, value := range options {
 		if harmless[name] || off(value) || name == "format" && (value == "text" || value == "json") {
@@ -78,7 +75,6 @@ func (e *explainStatement) Bind(ctx context.Context, params []session.Param, _ [
 	return &explainPortal{p.(*shadowPortal), e}, nil
 }
 
-// explainPortal is an EXPLAIN that has not begun.
 type explainPortal struct {
 	*shadowPortal
 	e *explainStatement
@@ -108,14 +104,14 @@ func (p *explainPortal) Rows(ctx context.Context) (result.Rows, error) {
 	})
 }
 
-// plans are DuckDB's for some queries, none of which is run. The first line ends as PostgreSQL's does, since
-// postgres_fdw and others read the cost, the number of rows and their width there.
+// plans returns DuckDB's plans for the queries. The first line ends in PostgreSQL's format, because postgres_fdw and
+// others parse cost, rows and width from it.
 func (p *explainPortal) plans(
 	ctx context.Context, k *known, head string, queries ...history.Query,
 ) (result.Rows, error) {
 	out := outcome{tag: "EXPLAIN", rows: [][]any{{head}}}
 	top := node{Type: head, Width: width(p.st.fields)}
-	// steps show the smallest values of columns, and which conditions no row meets
+	// Plan nodes reveal column minimums and conditions that no row satisfies.
 	if p.st.q.Hiding() || k.rights.readable != nil {
 		queries, top.Rows, top.Cost = nil, unknownRows, unknownRows*tupleCost
 		out.rows = append(out.rows, []any{"The steps are not shown: they could reveal rows that are hidden from you."})
@@ -155,7 +151,7 @@ func (p *explainPortal) plans(
 	return newMemory(p.Fields(), out), nil
 }
 
-// explain gives DuckDB's answer to an EXPLAIN: rows of a key and a text.
+// explain returns the text of DuckDB's EXPLAIN output.
 func (p *explainPortal) explain(ctx context.Context, how string, q history.Query) (string, error) {
 	q.SQL, q.Fields = how+q.SQL, nil
 	rows, err := p.st.s.source.Shadow.Query(ctx, q)
@@ -175,13 +171,13 @@ func (p *explainPortal) explain(ctx context.Context, how string, q history.Query
 	return plans.String(), nil
 }
 
-// tupleCost is PostgreSQL's cpu_tuple_cost: what a row costs in every step of a plan that it passes through.
+// tupleCost is PostgreSQL's cpu_tuple_cost, charged per row in each plan node.
 const tupleCost = 0.01
 
-// unknownRows is how many rows PostgreSQL takes a function to return.
+// unknownRows is PostgreSQL's default row estimate for a function.
 const unknownRows = 1000
 
-// node is a step of a plan as PostgreSQL's EXPLAIN (FORMAT JSON) shows one.
+// node is a plan node in the format of PostgreSQL's EXPLAIN (FORMAT JSON).
 type node struct {
 	Type    string  `json:"Node Type"`
 	Startup float64 `json:"Startup Cost"`
@@ -191,20 +187,21 @@ type node struct {
 	Plans   []node  `json:"Plans,omitempty"`
 }
 
-// add puts a step below another, which gives as many rows until more is known.
+// add appends a child and inherits its row estimate if that is larger.
 func (n *node) add(below node) {
 	n.Plans = append(n.Plans, below)
 	n.Rows, n.Cost = max(n.Rows, below.Rows), n.Cost+below.Cost
 }
 
-// step is a step of DuckDB's plan in JSON.
+// step is a node of DuckDB's JSON plan.
 type step struct {
 	Name     string         `json:"name"`
 	Children []step         `json:"children"`
 	Extra    map[string]any `json:"extra_info"`
 }
 
-// node words a step. One without an estimate gives as many rows as those below it, but for an aggregate over all rows.
+// node converts a step. Without an estimate it inherits its children's, except that an ungrouped aggregate returns one
+// row.
 func (s step) node(width int) node {
 	n := node{Type: strings.TrimSpace(s.Name), Width: width, Rows: 1}
 	for _, c := range s.Children {
@@ -221,8 +218,7 @@ func (s step) node(width int) node {
 	return n
 }
 
-// width is how many bytes PostgreSQL takes a row of some columns to have before it knows more: 32 for each whose
-// values differ in length.
+// width estimates a row's width as PostgreSQL does without statistics: 32 bytes per variable-length column.
 func width(fields []result.Field) int {
 	n := 0
 	for _, f := range fields {

@@ -18,7 +18,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// explainRisk words an assessment for people; foreshadow.assess_ddl has the same as figures.
+// explainRisk returns an assessment as text. foreshadow.assess_ddl returns the same data as numbers.
 func explainRisk(st ast.ExplainRisk) handler {
 	placed := func(err error) error {
 		if st.Offset < 0 { // in a string constant
@@ -55,8 +55,8 @@ func explainRisk(st ast.ExplainRisk) handler {
 
 var errNoForecasts = sqlerr.New(sqlerr.ObjectNotInState, "this agent runs without forecasts")
 
-// assess asks the mirror for what the script names, under the login's role, tries it on a copy, and asks the predictor
-// for the rest. stats says whether the login may see texts of statements.
+// assess looks up the script's relations under the login's role, runs the script on a scratch copy, and passes the
+// result to the predictor. stats reports whether the login may see query texts.
 func (s *querySession) assess(
 	ctx context.Context, ddl string, horizon time.Duration,
 ) (found []risk.Assessment, stats bool, err error) {
@@ -86,9 +86,9 @@ func (s *querySession) assess(
 	return found, rt.stats || rt.member, err
 }
 
-// riskCatalog describes the relations of a script as the login's role sees them. Members of the two accounts need verdicts
-// on all tables. For them the description comes from an empty copy of the database, whose role owns everything; rows are
-// still read with their own privileges.
+// riskCatalog describes a script's relations as the login's role sees them. Account members need verdicts on all
+// tables, so their description comes from an empty copy of the database, whose role owns everything. Rows are still
+// read with the member's own privileges.
 func (s *querySession) riskCatalog(ctx context.Context, script *risk.Script, rt rights) (*risk.Catalog, error) {
 	if !rt.member || !rt.partial {
 		return script.Catalog(ctx, s.mirror.Query)
@@ -184,10 +184,9 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 	return out
 }
 
-// broken words what clients lose.
 func broken(b risk.Break) string { return b.What() + " is " + b.How }
 
-// assessed are the rows of foreshadow.assess_ddl: one for each statement and relation.
+// assessed returns the rows of foreshadow.assess_ddl, one per statement and relation.
 func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duration) ([][]any, error) {
 	found, _, err := d.s.assess(ctx, ddl, horizon)
 	if err != nil {
@@ -216,7 +215,6 @@ func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duratio
 	return rows, nil
 }
 
-// orUnknown is NULL for a figure that is not known.
 func orUnknown(v float64) any {
 	if math.IsNaN(v) {
 		return nil
@@ -260,7 +258,7 @@ func (s *querySession) rehearse(ctx context.Context, script *risk.Script, catalo
 	return script.Rehearse(ctx, scratch, catalog)
 }
 
-// copyOut gives the rows of a SELECT in COPY's text form, up to the one with which they have so many bytes.
+// copyOut returns a SELECT's rows in COPY text format, stopping at the row that reaches the byte limit.
 func copyOut(ctx context.Context, reader session.Session, sql string, bytes int) (text string, err error) {
 	defer func() { err = errors.Join(err, reader.Sync(ctx)) }()
 	st, err := reader.Prepare(ctx, session.Text{SQL: "COPY (" + sql + ") TO STDOUT"}, nil)

@@ -20,8 +20,8 @@ import (
 //go:embed fallback.sql
 var fallbackSQL string
 
-// fallbackQuery is a statement that the translator refuses: PostgreSQL runs it, on the mirror and in the client's
-// transaction, over rows copied from the shadow as arrays in parameters.
+// fallbackQuery is a statement that the translator rejects. The mirror runs it in the client's transaction, with the
+// shadow's rows passed as array parameters.
 type fallbackQuery struct {
 	parts []copiedPart
 	text  string // of the statement on the mirror
@@ -30,12 +30,12 @@ type fallbackQuery struct {
 	fold  fold
 }
 
-// copiedPart is one relation of such a statement; fields are the columns that come from the shadow.
+// copiedPart is one relation of a fallbackQuery. fields are the columns that come from the shadow.
 type copiedPart struct {
 	rewrite.Part
 	fields      []result.Field
 	arrays      []uint32 // the types of its parameters
-	fromPrimary string   // what makes it necessary to read the rows from the primary; see primary.go
+	fromPrimary string   // the object that requires reading from the primary; see primary.go
 }
 
 func (st *shadowStatement) needFallback(ctx context.Context, refusal error) (err error) {
@@ -45,7 +45,7 @@ func (st *shadowStatement) needFallback(ctx context.Context, refusal error) (err
 	return err
 }
 
-// prepareFallback prepares the statement for rows in parameters. refusal is why.
+// prepareFallback prepares the statement to run over copied rows. refusal is the translator's error.
 func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (*fallbackQuery, error) {
 	if err := checkBuiltIn(st.q.Functions()); err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (
 	return out, err
 }
 
-// tryFallback prepares the statement on the mirror with queries of arrays in the places of its relations.
+// tryFallback prepares the statement on the mirror, with each relation replaced by a query over arrays.
 func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regroup bool) (*fallbackQuery, error) {
 	in := st.input(ctx, &st.fold)
 	var err error
@@ -116,13 +116,13 @@ func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regro
 	return out, nil
 }
 
-// sameField lets whole rows be records: they are written alike.
+// sameField compares result columns. A record matches any row type, because their output is the same.
 func sameField(a, b result.Field) bool {
 	return a.Name == b.Name && (a.TypeOID == b.TypeOID && a.TypMod == b.TypMod || a.TypeOID == types.Record)
 }
 
-// body is the query that stands in the place of a relation: its columns from arrays, in the types that the primary
-// gives them, and those that are generated computed from the others. It fills in fields.
+// body returns the query that replaces a relation. It casts the array elements to the primary's column types and
+// computes the generated columns. It also sets part.fields.
 func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params int) (string, error) {
 	var names []string
 	var oids []uint32
@@ -164,7 +164,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 			typ += " COLLATE " + collation
 		}
 		if c.Generated && slices.Contains(st.history.viewed[relation], c.Name) {
-			continue // PostgreSQL tells whether the view reads it
+			continue // PostgreSQL fails if the view reads the column
 		}
 		if c.Generated && generated {
 			columns = append(columns, fmt.Sprintf("(%s)::%s AS %s", text(r[2]), typ, name))
@@ -184,12 +184,12 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		if yes(r[5]) && st.calls(measuring...) {
 			from = fmt.Sprintf(measured, from)
 		}
-		if c.OID == types.RegClass { // a cast takes neither "-" nor a number
+		if c.OID == types.RegClass { // a cast accepts neither "-" nor a number
 			from = "pg_catalog.regclassin(pg_catalog.textout(" + from + "))"
 		}
 		items = append(items, fmt.Sprintf("%s::%s AS %s", from, typ, inner))
 	}
-	if part.fromPrimary != "" && part.lookupKey() == nil { // the unfiltered rows show how much the primary would send
+	if part.fromPrimary != "" && part.lookupKey() == nil { // the unfiltered rows bound how much the primary sends
 		part.Filtered = nil
 	}
 	body := fromArrays(items, params)
@@ -199,7 +199,8 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 	return body, nil
 }
 
-// fromArrays selects items from arrays, u.c0 and so on, whose parameters follow those that there are.
+// fromArrays selects items from unnested array parameters, as u.c0, u.c1 and so on. params is the number of preceding
+// parameters.
 func fromArrays(items []string, params int) string {
 	arrays, columns := make([]string, len(items)), make([]string, len(items))
 	for i := range items {
@@ -209,16 +210,15 @@ func fromArrays(items []string, params int) string {
 		strings.Join(columns, ", ") + ")"
 }
 
-// measuring are functions that count or see each byte of a text. In a database without an encoding a text may have
-// bytes that are no UTF-8, which the shadow writes in octal digits; measured turns these back.
+// measuring lists the functions that depend on a text's exact bytes. In a SQL_ASCII database, the shadow stores invalid
+// UTF-8 bytes as octal escapes, which the expression measured decodes.
 var measuring = strings.Fields("md5 length char_length character_length octet_length bit_length ascii convert_to " +
 	"hashtext hashtextextended position strpos substring substr left right overlay reverse lpad rpad")
 
 const measured = `pg_catalog.convert_from(pg_catalog.decode(` +
 	`pg_catalog.regexp_replace(%s, '\\(?![23][0-7][0-7])', '\\\\', 'g'), 'escape'), 'SQL_ASCII')`
 
-// gathering are the names of the statement's functions that may give other than one row for each: aggregates, window
-// functions and those that return sets.
+// gathering returns the statement's aggregate, window and set-returning functions.
 func (st *shadowStatement) gathering(ctx context.Context) (map[string]bool, error) {
 	var names []string
 	for _, f := range st.q.MayCall() {
@@ -230,7 +230,7 @@ func (st *shadowStatement) gathering(ctx context.Context) (map[string]bool, erro
 	const asked = "SELECT proname, oid::text FROM pg_catalog.pg_proc " +
 		"WHERE proname = ANY ($1::text[]) AND (proretset OR prokind <> 'f')"
 	rows, err := st.s.mirror.Query(ctx, asked, arrayOf(names))
-	if err == nil && slices.ContainsFunc(rows, func(r []*string) bool { return !st.calls(text(r[0])) }) { // it may be a column
+	if err == nil && slices.ContainsFunc(rows, func(r []*string) bool { return !st.calls(text(r[0])) }) { // the name may be a column
 		var called []string
 		called, err = st.s.mirror.called(ctx, st.analysed, st.params)
 		rows = slices.DeleteFunc(rows, func(r []*string) bool { return !slices.Contains(called, text(r[1])) })
@@ -242,13 +242,12 @@ func (st *shadowStatement) gathering(ctx context.Context) (map[string]bool, erro
 	return gathering, err
 }
 
-// calls says that the statement calls one of some functions.
 func (st *shadowStatement) calls(names ...string) bool {
 	named := func(f rewrite.FunctionName) bool { return slices.Contains(names, f.Name) }
 	return slices.ContainsFunc(st.q.Functions(), named)
 }
 
-// copied copies the rows and runs the statement on the mirror. refusal is why it is not translated.
+// copied copies the rows and runs the statement on the mirror. refusal is the reason for the fallback.
 func (p *shadowPortal) copied(ctx context.Context, k *known, refusal error) (result.Rows, error) {
 	s, fallback := p.st.s, p.st.fallback
 	leave, err := s.e.copying.enter(ctx, s.login.Name)
@@ -274,7 +273,7 @@ func (p *shadowPortal) copied(ctx context.Context, k *known, refusal error) (res
 	return &answered{Rows: rows, mirror: s.mirror}, nil
 }
 
-// copyNeeded leaves out rows that the statement does not need, unless the shadow cannot tell which.
+// copyNeeded copies only the rows that the statement needs, or all rows if DuckDB cannot evaluate the filters.
 func (p *shadowPortal) copyNeeded(ctx context.Context, k *known) ([][]byte, error) {
 	if k.failed != nil {
 		return p.copyRows(ctx, k, false)
@@ -294,7 +293,7 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *known, filtered bool) (a
 		return nil, err
 	}
 	room := p.st.s.e.o.MaxCopied
-	var copied [][][]byte // for each query
+	var copied [][][]byte // arrays per query
 	err = p.st.s.source.Shadow.Together(ctx, func(query func(history.Query) (result.Rows, error)) error {
 		for _, q := range queries {
 			rows, err := query(q)
@@ -302,7 +301,7 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *known, filtered bool) (a
 				return err
 			}
 			more, err := readArrays(ctx, rows, q.Fields, &room, p.st.s)
-			_ = rows.Close() // all of them have been read, or the error counts
+			_ = rows.Close() // fully read, or err takes precedence
 			if err != nil {
 				return err
 			}
@@ -323,7 +322,7 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *known, filtered bool) (a
 	return arrays, err
 }
 
-// partQueries are what the shadow is asked for.
+// partQueries returns the shadow queries that read each relation's rows.
 func (st *shadowStatement) partQueries(ctx context.Context, k *known, filtered bool) ([]history.Query, error) {
 	in := st.filled(ctx, k)
 	in.Fallback = true
@@ -355,16 +354,15 @@ func (st *shadowStatement) partQueries(ctx context.Context, k *known, filtered b
 	return queries, nil
 }
 
-// errTooManyRows says that the rows are more than may be copied.
 var errTooManyRows = errors.New("too many rows to copy")
 
-// tooMuch tells why a statement needs all of its rows, and what helps. An error that a value in the rows led to is
-// the better answer.
+// tooMuch returns the error for exceeding MaxCopied. If a data error caused the fallback, it returns that error
+// instead.
 func (p *shadowPortal) tooMuch(k *known, refusal error) error {
 	if sqlerr.Code(refusal) != sqlerr.FeatureNotSupported && !errors.As(refusal, new(constantError)) {
 		return refusal
 	}
-	hint := "Select fewer rows or columns, or leave out what DuckDB does not compute."
+	hint := "Select fewer rows or columns, or remove the construct that DuckDB does not support."
 	money := func(f result.Field) bool { return p.st.types[f.TypeOID].Monetary }
 	if !k.dollars() && slices.ContainsFunc(p.st.fields, money) {
 		hint = "SET lc_monetary = 'C': DuckDB has money in that form."
@@ -374,8 +372,8 @@ func (p *shadowPortal) tooMuch(k *known, refusal error) error {
 		WithDetail("DuckDB does not compute all of it: %s.", sqlerr.From(refusal).Message).WithHint("%s", hint)
 }
 
-// readArrays reads rows into one array for each column, in PostgreSQL's binary form of arrays. A session on the mirror that
-// is not in UTF-8 would take their text for other characters.
+// readArrays reads rows into one binary-format array per column. It rejects non-ASCII text if the mirror session is not
+// in UTF-8.
 func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, room *int, s *querySession) ([][]byte, error) {
 	arrays := make([][]byte, len(fields))
 	for i := range arrays {
@@ -383,7 +381,8 @@ func readArrays(ctx context.Context, rows result.Rows, fields []result.Field, ro
 	}
 	formats := elementFormats(fields)
 	enc, err := encode.New(fields, formats, func() (*encode.Settings, error) {
-		// No IntervalStyle changes how ISO 8601 is read, and only this form can be read for the least interval.
+		// ISO 8601 input is independent of IntervalStyle, and is the only form that can represent the smallest
+		// interval.
 		return encode.ParseSettings(map[string]string{"server_version": s.Status()["server_version"],
 			"IntervalStyle": "iso_8601"})
 	})
@@ -434,12 +433,11 @@ func putArrayHeader(array []byte, element uint32, count int) {
 	}
 }
 
-// arrayHeader has the number of dimensions, whether there are NULLs, the elements' type, how many, and the first one's
-// number.
+// arrayHeader is the size of five words: dimensions, NULL flag, element type, length and lower bound.
 const arrayHeader = 5 * 4
 
-// arrayTypes are the types that go into arrays in binary form. All others go as text, which holds every value, in a
-// form that no setting of the session changes the meaning of.
+// arrayTypes maps the types that are copied in binary to their array types. Other types are copied as text, in a form
+// that is independent of session settings.
 var arrayTypes = map[uint32]uint32{types.Bool: 1000, types.Bytea: 1001, types.Int2: 1005, types.Int4: 1007,
 	types.Int8: 1016, types.OID: 1028, types.Float4: 1021, types.Float8: 1022, types.Money: 791, types.UUID: 2951}
 
@@ -450,7 +448,6 @@ func arrayType(oid uint32) uint32 {
 	return types.TextArray
 }
 
-// elementFormats are the formats of values that go into arrays.
 func elementFormats(fields []result.Field) []int16 {
 	formats := make([]int16, len(fields))
 	for i, f := range fields {

@@ -13,9 +13,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// fetchStatement is a FETCH or MOVE. Which cursor its name stands for is known only when it is bound, as in PostgreSQL.
+// fetchStatement is a FETCH or MOVE. As in PostgreSQL, the cursor name is resolved at bind time.
 type fetchStatement struct {
-	session.Statement // on the mirror; nil while the cursor is one of the shadow
+	session.Statement // on the mirror; nil for a shadow cursor
 	s                 *querySession
 	p                 *parsed
 	fetch             rewrite.Fetch
@@ -49,11 +49,10 @@ func (s *querySession) prepareFetch(ctx context.Context, p *parsed, f rewrite.Fe
 	return st, nil
 }
 
-// Params are none: FETCH takes no expressions.
 func (f *fetchStatement) Params() []uint32       { return nil }
 func (f *fetchStatement) Fields() []result.Field { return f.fields }
 
-// Binary says that a simple query gets the rows in binary.
+// Binary reports whether a simple query returns the rows in binary.
 func (f *fetchStatement) Binary() bool { return f.binary }
 
 func (f *fetchStatement) Close() error {
@@ -82,7 +81,7 @@ func (f *fetchStatement) Bind(ctx context.Context, params []session.Param, forma
 	return f.Statement.Bind(ctx, params, formats)
 }
 
-// fetchPortal is a FETCH from a cursor of the shadow.
+// fetchPortal is a FETCH or MOVE on a shadow cursor.
 type fetchPortal struct {
 	mirror *backend
 	c      *cursor
@@ -100,7 +99,6 @@ func (p *fetchPortal) Fields() []result.Field {
 	return p.c.fields
 }
 
-// Rows moves the cursor up to the rows that are wanted.
 func (p *fetchPortal) Rows(ctx context.Context) (result.Rows, error) {
 	c := p.c
 	switch {
@@ -108,7 +106,7 @@ func (p *fetchPortal) Rows(ctx context.Context) (result.Rows, error) {
 		return nil, errAborted
 	case c.closed:
 		return nil, errClosed(c.name)
-	case c.failed || c.busy != nil && !c.left: // or being read already
+	case c.failed || c.busy != nil && !c.left: // or already being read
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "portal \"%s\" cannot be run", c.name)
 	}
 	rows, err := p.start(ctx)
@@ -122,7 +120,7 @@ func errClosed(cursor string) error {
 	return sqlerr.New(sqlerr.InvalidCursorName, "cursor \"%s\" does not exist", cursor)
 }
 
-// start does a MOVE, or a FETCH but for its rows.
+// start executes a MOVE, or positions the cursor for a FETCH.
 func (p *fetchPortal) start(ctx context.Context) (result.Rows, error) {
 	c := p.c
 	if err := c.settle(ctx); err != nil {
@@ -141,7 +139,7 @@ func (p *fetchPortal) start(ctx context.Context) (result.Rows, error) {
 	return &fetchRows{scan: sc, binary: p.binary}, nil
 }
 
-// fetchRows are the rows of one FETCH. The cursor moves over all of them, whether they are read or not.
+// fetchRows are the rows of one FETCH. The cursor advances over all of them, even if they are not read.
 type fetchRows struct {
 	*scan
 	binary bool
@@ -177,7 +175,7 @@ func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 	return b, nil
 }
 
-// Close leaves what was not read to the next FETCH, which skips it: the client may be gone for good.
+// Close defers skipping the unread rows to the next FETCH, because the client may have disconnected.
 func (r *fetchRows) Close() error {
 	if !r.ended {
 		r.ended, r.c.left = true, true

@@ -14,17 +14,16 @@ import (
 //go:embed functions.sql
 var functionsSQL string
 
-// writing are functions of PostgreSQL's that change something whatever the transaction says, or as soon as it is made
-// READ WRITE.
+// writing lists built-in functions that write even in a read-only transaction, or once it is made READ WRITE.
 var writing = strings.Fields("nextval setval lo_creat lo_create lo_from_bytea lo_put lo_open lowrite lo_unlink " +
 	"lo_truncate lo_truncate64 lo_import lo_export pg_logical_emit_message")
 
-// asking are functions of PostgreSQL's that run a query or read a table given to them as text: in the mirror, which
-// has no rows.
+// asking matches built-in functions that run a query or read a table given as text. They would see the mirror's empty
+// tables.
 var asking = regexp.MustCompile(`^(query|table|cursor|schema|database)_to_xml(_and_xmlschema)?$|^ts_stat$`)
 
-// checkFunctions refuses what is known to write or to read tables. sql is the statement if that is a SELECT, of which
-// PostgreSQL tells whether it calls them or others of the same names, and "" otherwise.
+// checkFunctions rejects functions that write or read tables. For a SELECT, sql is the statement, which lets PostgreSQL
+// resolve overloaded names; otherwise it is "".
 func checkFunctions(
 	ctx context.Context, mirror *backend, called []rewrite.FunctionName, sql string, params []uint32,
 ) error {
@@ -34,7 +33,6 @@ func checkFunctions(
 	return checkUserDefined(ctx, mirror, called, sql, params)
 }
 
-// checkBuiltIn is checkFunctions for PostgreSQL's own, by their names.
 func checkBuiltIn(called []rewrite.FunctionName) error {
 	for _, f := range called {
 		switch {
@@ -43,14 +41,14 @@ func checkBuiltIn(called []rewrite.FunctionName) error {
 				WithHint(hintReadOnly)
 		case f.Schema == "" && asking.MatchString(f.Name):
 			return sqlerr.New(sqlerr.FeatureNotSupported, "function %s is not supported", f.Name).
-				WithDetail("It reads tables, which are empty here.").WithHint("Write the query itself.")
+				WithDetail("It reads tables, which are empty here.").WithHint("Run the query directly.")
 		}
 	}
 	return nil
 }
 
-// checkUserDefined is checkFunctions for those that users of the primary wrote, which may do either unless they
-// are immutable or their bodies only compute; those of extensions do not, but for a few.
+// checkUserDefined rejects user-defined functions unless they are immutable or their bodies only compute. Extension
+// functions are allowed, with a few exceptions.
 func checkUserDefined(
 	ctx context.Context, mirror *backend, called []rewrite.FunctionName, sql string, params []uint32,
 ) error {
@@ -77,5 +75,5 @@ func checkUserDefined(
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "function %s.%s is not supported", schema, name).
 		WithDetail("It may read tables, which are empty here.").
-		WithHint("Write its query itself, or call it in a predictive instance.")
+		WithHint("Inline the function's query, or call it in a predictive instance.")
 }

@@ -16,18 +16,16 @@ import (
 	"foreshadow/sql/types"
 )
 
-// requestFields is the one row that every governed statement answers.
+// requestFields describes the row that every governed statement returns.
 var requestFields = []result.Field{
 	column("request_id", types.Int8, 8), column("state", types.Text, -1), column("hash", types.Text, -1),
 	column("plan", types.JSONB, -1), column("missing", types.Text, -1),
 }
 
-// requestRow words a request. An empty plan is NULL.
 func requestRow(g Governance, r state.Request) []any {
 	return []any{int64(r.ID), string(r.Phase), r.Hash, orNull(r.Plan), g.Missing(r.ID)}
 }
 
-// requested answers with a request that has been made or decided upon.
 func requested(g Governance, tag string, r state.Request, err error) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
@@ -35,7 +33,7 @@ func requested(g Governance, tag string, r state.Request, err error) (outcome, e
 	return outcome{tag: tag, rows: [][]any{requestRow(g, r)}}, nil
 }
 
-// orNull is NULL for what is empty, or a time that does not come.
+// orNull maps the zero value to NULL.
 func orNull[T comparable](v T) any {
 	var empty T
 	if v == empty {
@@ -44,8 +42,8 @@ func orNull[T comparable](v T) any {
 	return v
 }
 
-// governed is the handler of a statement that is planned and proposed, for the session's source if it names none.
-// evaluate turns its clauses into values and may end the statement early with a notice, as IF EXISTS does.
+// governed returns the handler of a statement that is planned and proposed. The default source is the session's.
+// evaluate computes the statement's clauses and may skip the statement, as for IF EXISTS.
 func governed(tag string, st ast.Statement, source string,
 	evaluate func(ctx context.Context, s *querySession, in *Intent) (skip bool, err error),
 ) handler {
@@ -62,7 +60,7 @@ func governed(tag string, st ast.Statement, source string,
 		}}
 }
 
-// propose plans a statement and enters it as a request. The session has then been shown what it holds.
+// propose plans a statement and submits it as a request, which then counts as shown to the session.
 func (s *querySession) propose(ctx context.Context, in Intent, text string) (state.Request, error) {
 	if _, err := s.e.source(in.Source); err != nil {
 		return state.Request{}, err
@@ -86,12 +84,11 @@ func (s *querySession) propose(ctx context.Context, in Intent, text string) (sta
 	return r, err
 }
 
-// connectSQL says whether a login could connect to a database.
 const connectSQL = `SELECT pg_catalog.has_database_privilege(session_user, oid, 'CONNECT')::text
 	FROM pg_catalog.pg_database WHERE datname = $1`
 
-// Told leaves out of requests what a login may not know: what those say that are about databases to which he cannot
-// connect, and migrations and the plans of switches that others have proposed, unless he is a member of the accounts.
+// Told redacts requests for a login that is not an account member. It hides the contents of requests for databases that
+// the login cannot connect to, and other proposers' migrations and switchover plans.
 func (l Login) Told(ctx context.Context, requests ...state.Request) ([]state.Request, error) {
 	known := map[state.Target]bool{}
 	for i := range requests {
@@ -108,30 +105,29 @@ func (l Login) Told(ctx context.Context, requests ...state.Request) ([]state.Req
 		switch {
 		case !knows || !member && hasScript(r):
 			requests[i] = outline(r)
-		case !member && r.Kind == state.SwitchOver: // it tells of logins, and of other databases
+		case !member && r.Kind == state.SwitchOver: // the plan lists logins and other databases
 			requests[i].Plan = ""
 		}
 	}
 	return requests, nil
 }
 
-// script matches statements with a migration, also in the JSON of a plan, where a line break is \n.
+// script matches statements that contain a migration, also in a JSON plan, where a line break is \n.
 var script = regexp.MustCompile(`(?i)test[\Wnrt]+release|apply[\Wnrt]*=`)
 
-// comments are those of SQL, which can stand between two words.
 var comments = regexp.MustCompile(`(?s)/\*.*?\*/|--[^\n]*`)
 
-// HasScript reports whether a statement has a migration, whose text can hold values of rows.
+// HasScript reports whether a statement contains a migration, whose text can include row values.
 func HasScript(statement string) bool {
 	return script.MatchString(statement) || script.MatchString(comments.ReplaceAllString(statement, " "))
 }
 
-// hasScript also finds what a policy does in the plan of a statement that changes the policy.
+// hasScript also checks a policy's action in the plan of a statement that alters the policy.
 func hasScript(r state.Request) bool {
 	return HasScript(r.Statement) || strings.Contains(r.Plan, `"do":`) && HasScript(r.Plan)
 }
 
-// outline is what everybody may know of a request: not its statement, plan and message, nor the column that it masks.
+// outline returns the public part of a request, without statement, plan, message or masked column.
 func outline(r state.Request) state.Request {
 	r.Statement, r.Plan, r.Message = "", "", ""
 	if _, masks := r.Args[state.ArgMasking]; masks {
@@ -140,26 +136,25 @@ func outline(r state.Request) state.Request {
 	return r
 }
 
-// databaseOf names the database that a request is about, with its agent and its primary. Rules of masking have a target of
-// their own.
+// databaseOf returns the database, agent and primary of a request. Masking rules keep the database in an argument.
 func databaseOf(r *state.Request) state.Target {
 	return state.Target{Agent: r.Target.Agent, SystemID: r.Target.SystemID,
 		Source: cmp.Or(r.Args[state.ArgSource], r.Target.Source)}
 }
 
-// onOurs says whether a target is on the primary of this agent, which other agents may follow too.
+// onOurs reports whether a target is on this agent's primary, which other agents may also follow.
 func (e *Engine) onOurs(t state.Target) bool {
 	return t.Agent == "" || t.Agent == e.o.Governance.ID() ||
 		e.o.SystemID != nil && t.SystemID != "" && t.SystemID == e.o.SystemID()
 }
 
-// Knows says whether a login may hear of the tables of one of this agent's databases, as knows does.
+// Knows reports whether the login may see the table names of one of this agent's databases.
 func (l Login) Knows(ctx context.Context, source string) (bool, error) {
 	return l.knows(ctx, state.Target{Source: source})
 }
 
-// knows says whether a login may hear of the tables of a database, as plans name them: who can connect to it, and
-// members of the accounts, who decide upon all databases.
+// knows reports whether the login may see a database's table names, which appear in plans. That requires the CONNECT
+// privilege or account membership.
 func (l Login) knows(ctx context.Context, t state.Target) (bool, error) {
 	s := l.session
 	switch {
@@ -174,7 +169,6 @@ func (l Login) knows(ctx context.Context, t state.Target) (bool, error) {
 	return len(rows) == 1 && yes(rows[0][0]), err
 }
 
-// mayKnow is PostgreSQL's error for those who do not.
 func (l Login) mayKnow(ctx context.Context, t state.Target) error {
 	if knows, err := l.knows(ctx, t); err != nil || knows {
 		return err
@@ -183,7 +177,7 @@ func (l Login) mayKnow(ctx context.Context, t state.Target) error {
 		WithDetail("User does not have CONNECT privilege.")
 }
 
-// existing ends ALTER and DROP for an instance that does not exist.
+// existing returns the existence check for ALTER and DROP of an instance.
 func existing(name string, ifExists bool) func(context.Context, *querySession, *Intent) (skip bool, err error) {
 	return func(ctx context.Context, s *querySession, _ *Intent) (skip bool, err error) {
 		known, err := s.e.instanceExists(ctx, name)
@@ -195,7 +189,7 @@ func existing(name string, ifExists bool) func(context.Context, *querySession, *
 	}
 }
 
-// skipped ends a statement: with a notice under IF EXISTS or IF NOT EXISTS, with the error otherwise.
+// skipped raises a notice under IF [NOT] EXISTS, and returns e otherwise.
 func skipped(mirror *backend, allowed bool, e *sqlerr.Error) (skip bool, err error) {
 	if !allowed {
 		return false, e
@@ -204,7 +198,7 @@ func skipped(mirror *backend, allowed bool, e *sqlerr.Error) (skip bool, err err
 	return true, nil
 }
 
-// decision is the handler of a statement that decides upon a request and answers its new state.
+// decision returns the handler of a statement that decides on a request and returns its new state.
 func decision(tag string, decide func(ctx context.Context, s *querySession) (state.Request, error)) handler {
 	return handler{fields: requestFields, outsideBlock: true, governance: true,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
@@ -213,7 +207,7 @@ func decision(tag string, decide func(ctx context.Context, s *querySession) (sta
 		}}
 }
 
-// approveRequest approves a hash: the one that is named, or the one that this session was shown.
+// approveRequest approves the given hash or, by default, the one shown to this session.
 func approveRequest(st ast.ApproveRequest) handler {
 	return decision("APPROVE REQUEST", func(ctx context.Context, s *querySession) (state.Request, error) {
 		hash := cmp.Or(st.Hash, s.shown[st.ID])
@@ -260,7 +254,7 @@ func verifyAudit() handler {
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 			r, err := s.e.o.Governance.VerifyAudit(ctx)
 			var ok any = r.OK
-			if r.OK && len(r.Silent) > 0 { // not all were compared
+			if r.OK && len(r.Silent) > 0 { // not all agents were compared
 				ok = nil
 			}
 			return outcome{tag: "VERIFY AUDIT", rows: [][]any{{int64(r.Entries), ok, r.Head, orNull(r.Message)}}}, err
@@ -280,7 +274,7 @@ func createInstance(st ast.CreateInstance) handler {
 		})
 }
 
-// evaluateInstance has the mirror read the time, which reads intervals and timestamps as PostgreSQL does.
+// evaluateInstance has the mirror parse the horizon or timestamp, to get PostgreSQL's exact syntax.
 func (s *querySession) evaluateInstance(ctx context.Context, st ast.CreateInstance, in *Intent) (err error) {
 	if _, err := s.e.source(st.Name); err == nil {
 		return sqlerr.New(sqlerr.DuplicateObject, "\"%s\" is the name of a source", st.Name)
@@ -291,7 +285,7 @@ func (s *querySession) evaluateInstance(ctx context.Context, st ast.CreateInstan
 	return err
 }
 
-// maskColumn finds the table's schema by the session's search path where none was given.
+// maskColumn resolves unqualified table names with the session's search path.
 func maskColumn(st ast.MaskColumn) handler {
 	tag := "MASK COLUMN"
 	if !slices.ContainsFunc(st.Rules, func(r ast.MaskRule) bool { return !r.Remove }) {
@@ -314,7 +308,7 @@ func maskColumn(st ast.MaskColumn) handler {
 	})
 }
 
-// schemaOf finds the schema of a table by the session's search path; "" if it has none of that name.
+// schemaOf returns a table's schema according to the session's search path, or "" if it is not found.
 func schemaOf(ctx context.Context, mirror *backend, table string) (string, error) {
 	rows, err := mirror.Query(ctx, `SELECT n.nspname FROM pg_catalog.pg_class c
 		JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = pg_catalog.to_regclass($1)`,
@@ -325,13 +319,12 @@ func schemaOf(ctx context.Context, mirror *backend, table string) (string, error
 	return text(rows[0][0]), nil
 }
 
-// showFields is SHOW REQUEST n: what an approver must have seen.
 var showFields = slices.Concat(requestFields, []result.Field{
 	column("kind", types.Text, -1), column("target", types.Text, -1), column("statement", types.Text, -1),
 	column("proposer", types.Text, -1), column("expires_at", types.Text, -1), column("message", types.Text, -1),
 	column("sign", types.Text, -1)})
 
-// showRequest reads a request linearizably; its hash may then be approved in this session without being typed.
+// showRequest reads a request linearizably. The session can then approve it without giving the hash.
 func showRequest(st ast.ShowRequest) handler {
 	fields := showFields
 	if st.Plan { // line by line, for a terminal
@@ -363,7 +356,7 @@ func showRequest(st ast.ShowRequest) handler {
 		}}
 }
 
-// planLines indents a plan; one that is no JSON is shown as it is.
+// planLines indents a JSON plan and splits it into lines. Other text is only split.
 func planLines(plan string) (rows [][]any) {
 	var b bytes.Buffer
 	if json.Indent(&b, []byte(plan), "", "  ") == nil {

@@ -29,22 +29,22 @@ var replacedSQL string
 //go:embed retyped.sql
 var retypedSQL string
 
-// past is what the tables of a statement were at the times that it reads them at.
+// past describes a statement's tables at the times at which it reads them.
 type past struct {
-	spans     map[ast.Period]span // the session's own under the zero Period; those with parameters come when it runs
+	spans     map[ast.Period]span // zero Period: the session's time; parameterized ones are added at run time
 	relations map[int]*rewrite.Relation
-	// what the mirror is asked in the place of a table that was another one at the time
+	// bodies holds the queries that replace, on the mirror, tables whose definition was different at the time.
 	bodies  map[int]string
-	numbers map[*rewrite.Relation][]uint16 // the catalog's numbers of the columns of such a table, 0 for none
-	gone    map[*rewrite.Relation]bool     // tables that are no more: others may have their numbers
-	shapes  []string                       // tells all of this apart from that of other times
-	unlike  []string                       // generated columns of today that may have been computed in another way
-	viewed  map[uint32][]string            // those of them that are of tables which views read
+	numbers map[*rewrite.Relation][]uint16 // attribute numbers of such a table's columns, or 0
+	gone    map[*rewrite.Relation]bool     // dropped tables, whose OIDs may have been reused
+	shapes  []string                       // fingerprint of the above
+	unlike  []string                       // generated columns whose expression may have been different
+	viewed  map[uint32][]string            // those of them in tables that views read
 	rels    map[string]*named
 	path    []string
 }
 
-// historyOf finds what the names in a statement stood for at the times that they are read at.
+// historyOf resolves a statement's relation names at the times at which they are read.
 func (l timeline) historyOf(
 	ctx context.Context, q *rewrite.Query, rels map[string]*named, path []string, spans map[ast.Period]span,
 ) (*past, error) {
@@ -87,14 +87,14 @@ func (l timeline) historyOf(
 	return tr, nil
 }
 
-// viewedAt notes which generated columns of a table that a view reads may have been computed in another way at a time.
-// All else of it is read with today's columns.
+// viewedAt records the generated columns of a view's table whose expression may have been different at the given time.
+// The table is otherwise read with its current columns.
 func (l timeline) viewedAt(ctx context.Context, tr *past, now *named, at history.AsOf) error {
 	if now.Relation == nil ||
 		!slices.ContainsFunc(now.Columns, func(c rewrite.Column) bool { return c.Generated }) {
 		return nil
 	}
-	shape, err := l.at(ctx, history.Named{OID: now.OID}, at) // of a partitioned table, one of its parts
+	shape, err := l.at(ctx, history.Named{OID: now.OID}, at) // for a partitioned table, one of its partitions
 	if shape == nil || err != nil {
 		return err
 	}
@@ -106,16 +106,16 @@ func (l timeline) viewedAt(ctx context.Context, tr *past, now *named, at history
 	return err
 }
 
-// hinted tells of the generated columns that a statement cannot read at its times, if it fails for want of a column.
+// hinted adds a hint about unavailable generated columns to an undefined-column error.
 func (tr *past) hinted(err, missing error) error {
 	if len(tr.unlike) == 0 || sqlerr.Code(missing) != sqlerr.UndefinedColumn {
 		return err
 	}
-	return sqlerr.From(err).WithHint("Generated columns (%s) can be read as of times since when they surely have been "+
+	return sqlerr.From(err).WithHint("Generated columns (%s) can be read only as of times since which they are known to have been "+
 		"computed as they are today.", strings.Join(tr.unlike, ", "))
 }
 
-// number is the catalog's number of a table's column at the time, 0 if it is not known or that of today's name.
+// number returns a column's historical attribute number, or 0 if it is unknown or the current column applies.
 func (tr *past) number(rel *rewrite.Relation, name string) uint16 {
 	for i, n := range tr.numbers[rel] {
 		if rel.Columns[i].Name == name && n != ungranted {
@@ -125,11 +125,11 @@ func (tr *past) number(rel *rewrite.Relation, name string) uint16 {
 	return 0
 }
 
-// own says that a relation is the mirror's or the agent's, which has no past.
+// own reports whether the relation belongs to the mirror or the agent, and so has no history.
 func (n *named) own() bool { return n.Relation != nil && (n.system || n.Schema == "foreshadow") }
 
-// relationAt describes one table in a period, and gives the query that stands for it on the mirror unless it is there
-// as it was. It is nil for a name that nothing captured had: the mirror or the shadow will word that.
+// relationAt describes a table in a period. If its definition has changed, it also returns the query that replaces it
+// on the mirror. The relation is nil if no captured table had the name; the mirror or shadow then reports the error.
 func (l timeline) relationAt(
 	ctx context.Context, tr *past, n rewrite.RelationName, p ast.Period,
 ) (*rewrite.Relation, string, error) {
@@ -141,7 +141,7 @@ func (l timeline) relationAt(
 	}
 	since := at.From
 	switch {
-	case !known: // the statement is looked at again when its parameters are there
+	case !known: // the statement is prepared again once its parameters are bound
 		since.LSN = math.MaxUint64
 	case p.Kind == ast.AsOf:
 		since = at.To
@@ -182,10 +182,11 @@ func (l timeline) relationAt(
 	return rel, "SELECT " + body + " WHERE false", nil
 }
 
-// replaced gives the numbers by which to check the grants on a table's columns if one of them was another column at a
-// time, though it had its name and type: PostgreSQL checks those on the columns of today. Otherwise it is nil.
+// replaced detects columns that were dropped and re-created with the same name and type since the given time.
+// PostgreSQL checks grants only on the current columns, so replaced returns the numbers for an additional check, or
+// nil.
 func (l timeline) replaced(ctx context.Context, now *named, at history.AsOf) ([]uint16, error) {
-	then, err := l.at(ctx, history.Named{OID: now.OID}, at) // of a partitioned table, one of its parts
+	then, err := l.at(ctx, history.Named{OID: now.OID}, at) // for a partitioned table, one of its partitions
 	if then == nil || err != nil {
 		return nil, err
 	}
@@ -207,8 +208,8 @@ func (l timeline) replaced(ctx context.Context, now *named, at history.AsOf) ([]
 	return checked, nil
 }
 
-// sameColumns compares what the mirror says of a table's columns with what the shadow does, which may know other types
-// of generated ones and has them elsewhere.
+// sameColumns compares the mirror's and the shadow's column lists. Generated columns are compared only by name, because
+// their types and positions may differ in the shadow.
 func sameColumns(a, b []rewrite.Column) bool {
 	apart := func(all []rewrite.Column) (captured []rewrite.Column, generated []string) {
 		for _, c := range all {
@@ -227,10 +228,10 @@ func sameColumns(a, b []rewrite.Column) bool {
 	})
 }
 
-// ownTypes is the least number of a type that can have another one on another server.
+// ownTypes is the lowest type OID that can differ between servers.
 const ownTypes = 10000
 
-// at asks the shadow for a table at a point in time, and gives its columns the types that the mirror has.
+// at returns a table's definition at a point in time, with its type OIDs mapped to the mirror's.
 func (l timeline) at(ctx context.Context, n history.Named, at history.AsOf) (*history.Shape, error) {
 	shape, err := l.shadow.At(ctx, n, at)
 	if shape == nil || err != nil ||
@@ -274,7 +275,7 @@ func (l timeline) shapeAt(
 	switch {
 	case same == nil:
 		return nil, cmp.Or(err, missing)
-	case same.Parent != 0 && !same.Dropped: // a partitioned table can be read by a later name too
+	case same.Parent != 0 && !same.Dropped: // a partitioned table can also be read by a later name
 		same.Schema, same.Name = now.Schema, now.Name
 		return l.partitionedAt(ctx, now, same)
 	case err != nil:
@@ -287,9 +288,9 @@ func (l timeline) shapeAt(
 	return nil, none.WithHint("Use \"%s\".\"%s\", its name at that time.", same.Schema, same.Name)
 }
 
-// partitionedAt describes a partitioned table by one of its parts: with the columns that the mirror shows if it has
-// the same ones, and otherwise with the part's, whose order is the table's own if it still is today. Of a table that is
-// gone, or has another name by now, no other order is known.
+// partitionedAt describes a partitioned table by one of its partitions. It uses the mirror's column order if the
+// columns are the same. Otherwise it uses the partition's order, provided that it matches the table's today, or that
+// the table has since been dropped or renamed.
 func (l timeline) partitionedAt(ctx context.Context, now *named, shape *history.Shape) (*history.Shape, error) {
 	part := shape.OID
 	shape.OID = shape.Parent
@@ -304,7 +305,7 @@ func (l timeline) partitionedAt(ctx context.Context, now *named, shape *history.
 		}
 		return out
 	}
-	for i := range shape.Columns { // a part's numbers are not the table's own
+	for i := range shape.Columns { // a partition's attribute numbers differ from its parent's
 		shape.Columns[i].AttNum = 0
 	}
 	for i := range shape.Generated {
@@ -331,8 +332,8 @@ func (l timeline) partitionedAt(ctx context.Context, now *named, shape *history.
 	return shape, nil
 }
 
-// addGenerated adds the generated columns, which the shadow does not have: those that have been computed as today since
-// some point in time, from columns that were there. The others are returned.
+// addGenerated adds the generated columns, which the shadow does not store. It adds those whose expression is unchanged
+// since the given time and whose inputs existed, and returns the names of the others.
 func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, since history.AsOf) (
 	unlike []string, err error) {
 	var names []string
@@ -347,7 +348,7 @@ func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, si
 		return nil, err
 	}
 	for _, r := range rows {
-		// none are noted where an earlier release has kept the history and the primary was not seen since
+		// History stored by an earlier release lists no generated columns until the primary is contacted again.
 		known := len(shape.Generated) == 0 || slices.ContainsFunc(shape.Generated, func(g history.Generated) bool {
 			same := g.AttNum == 0 || fmt.Sprint(g.AttNum) == text(r[1])
 			return same && g.Name == text(r[0]) && notAfter(g.Since, since)
@@ -369,8 +370,7 @@ func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, si
 	return unlike, nil
 }
 
-// notAfter says that a generated column was computed as today by a point in time. The zero value is the beginning of
-// the history.
+// notAfter reports whether since is at or before at. The zero value means the beginning of the history.
 func notAfter(since, at history.AsOf) bool {
 	switch {
 	case since == (history.AsOf{}):
@@ -381,7 +381,7 @@ func notAfter(since, at history.AsOf) bool {
 	return !at.Time.Before(since.Time)
 }
 
-// describe fills in the columns that a table had, and gives their numbers and the list that stands for them.
+// describe fills in a table's historical columns, and returns their numbers and a select list of typed NULLs.
 func describe(
 	ctx context.Context, mirror *backend, rel *rewrite.Relation, shape *history.Shape,
 ) (numbers []uint16, list string, err error) {
@@ -413,16 +413,15 @@ func describe(
 
 func quoteIdent(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
 
-// validity are the columns that follow a table's own in an interval.
+// validity lists the columns appended to a table that is queried over an interval.
 var validity = []rewrite.Column{
 	{Name: "valid_from", OID: types.TimestampTZ, TypMod: -1}, {Name: "valid_to", OID: types.TimestampTZ, TypMod: -1},
 	{Name: "valid_from_lsn", OID: types.LSN, TypMod: -1}, {Name: "valid_to_lsn", OID: types.LSN, TypMod: -1},
 }
 
-// ungranted stands for the number of a column that needs no grant beyond what PostgreSQL checks.
+// ungranted is the pseudo-number of a column that needs no check beyond PostgreSQL's.
 const ungranted = 1 << 15
 
-// withValidity adds the columns of an interval.
 func withValidity(rel *rewrite.Relation, list string) (string, error) {
 	rel.Columns = slices.Clone(rel.Columns)
 	for _, v := range validity {

@@ -14,15 +14,15 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Login is a user of the agent: Role is the role of the primary under which the mirror decides privileges, Account the
-// governing account that he is a member of, or "". Governance knows him by Name; User is what he signed in with.
+// Login is a user of the agent. Role is the primary's role whose privileges apply, and Account is the user's governance
+// account, or "". Name is the login's name in governance; User is the name used to connect.
 type Login struct {
 	Name, Role, Account, User string
 
-	session *querySession // nil before there is one
+	session *querySession // nil until a session exists
 }
 
-// Logins knows who may connect. Both methods answer for any name; an unknown one has no verifier.
+// Logins looks up users. It accepts any name; an unknown name has no verifier.
 type Logins interface {
 	Verifier(ctx context.Context, user string) (string, error)
 	Login(ctx context.Context, user string) (Login, error)
@@ -33,109 +33,107 @@ type Logins interface {
 // Mirror opens sessions on the private PostgreSQL of one source.
 type Mirror interface {
 	Session(ctx context.Context, role string, startup map[string]string) (MirrorSession, error)
-	// MaySignal says whether the primary lets a role interrupt the sessions of another one, whose privileges it inherits or
-	// not.
+	// MaySignal reports whether the primary lets role signal the sessions of other. inherits is whether role has the
+	// privileges of other.
 	MaySignal(role, other string, inherits bool) bool
 	// Scratch copies a database, without rows, for a script that runs with these settings.
 	Scratch(ctx context.Context, database string, settings map[string]string) (Scratch, error)
 }
 
-// Scratch is a copy of a database that lies beside the mirror, for one script.
+// Scratch is a temporary copy of a mirror database, for one script.
 type Scratch interface {
 	risk.Scratch
 	Close()
 }
 
-// MirrorSession is one backend. What it runs belongs to the client's implicit or explicit transaction; Sync ends the
-// implicit one. Errors are *sqlerr.Error with positions in the text that was prepared.
+// MirrorSession is one PostgreSQL backend. Its statements run in the client's transaction; Sync ends an implicit one.
+// Errors are *sqlerr.Error, with positions relative to the prepared text.
 type MirrorSession interface {
 	Prepare(ctx context.Context, sql string, paramOIDs []uint32) (name string, params []uint32,
 		fields []result.Field, err error)
-	// Execute runs a prepared statement; the rows are Encoded in the formats asked for; a COPY TO STDOUT says so by a
-	// method Copy() bool.
+	// Execute runs a prepared statement and returns Encoded rows in the requested formats. The rows of a COPY TO STDOUT
+	// have a method Copy() bool.
 	Execute(ctx context.Context, name string, params [][]byte, paramFormats, resultFormats []int16) (result.Rows, error)
-	// Later names a statement for Check, which prepares it when it first runs it.
+	// Later registers a statement for Check, which prepares it on first use.
 	Later(sql string, paramOIDs []uint32) (name string)
-	// Check is Execute of what Later named, after the check, under the session's role, that the statement check may be
-	// run; nothing of that is run.
+	// Check verifies, without running it, that the session's role may run the statement check. It then executes the
+	// statement that Later registered as name.
 	Check(ctx context.Context, check, name string, params [][]byte, paramFormats []int16) (result.Rows, error)
-	// Open binds a prepared statement to a portal that has the client's own name, and Fetch gives at most so many of
-	// its rows, or of a cursor's, 0 being all; Drop ends it.
+	// Open binds a prepared statement to a portal with the client's name. Fetch returns at most limit rows (0 means
+	// all) of a portal or cursor, and Drop closes it.
 	Open(ctx context.Context, portal, name string, params [][]byte, paramFormats, resultFormats []int16) error
 	Fetch(ctx context.Context, portal string, limit int64) (result.Rows, error)
 	Drop(portal string)
-	// TemporarySize measures the files of temporary tables: those of a schema pg_temp_N, and all. It may be called
-	// beside any other method.
+	// TemporarySize returns the size of the temporary tables in one pg_temp_N schema, and in all. It may be called
+	// concurrently with other methods.
 	TemporarySize(schema string) (own, all int64, err error)
-	// Deallocate forgets a prepared statement, also in a failed transaction.
+	// Deallocate releases a prepared statement, even in a failed transaction.
 	Deallocate(name string)
-	// Query asks a question of the engine's own and reads the whole answer as text.
+	// Query runs an internal query and returns all rows as text.
 	Query(ctx context.Context, sql string, args ...string) ([][]*string, error)
 	Sync(ctx context.Context) error
-	// PID is the process that pg_backend_pid() tells; 0 while there is none. It may be called beside any other method.
+	// PID returns the value of pg_backend_pid(), or 0 without a backend. It may be called concurrently with other
+	// methods.
 	PID() uint32
-	// Schema numbers the copies of the primary's schema: it is that of the session's. Outside a transaction the session
-	// takes the newest first.
+	// Schema returns the version of the schema copy that the session uses. Outside a transaction, the session first
+	// moves to the newest copy.
 	Schema(ctx context.Context) int
-	// Newer waits until the mirror has the schema that the primary has now, as far as it answers, and says whether that
-	// is newer than a copy.
+	// Newer waits until the mirror has the primary's current schema, if the primary is reachable, and reports whether
+	// it is newer than the given version.
 	Newer(ctx context.Context, schema int) bool
-	// Current waits in the same way and numbers that copy; 0 if the mirror is not known to have the primary's schema in
-	// time.
+	// Current waits like Newer and returns that version, or 0 if the mirror cannot be confirmed as current in time.
 	Current(ctx context.Context) int
-	// Fail puts the open transaction, implicit or explicit, into the failed state, as an error of PostgreSQL's would.
+	// Fail aborts the open transaction, implicit or explicit, as an error in PostgreSQL would.
 	Fail(ctx context.Context) error
 	TxStatus() byte
 	Status() map[string]string
 	Notices() []*sqlerr.Error
-	// Notifications are taken away by the call.
+	// Notifications returns and clears the pending notifications.
 	Notifications() []session.Notification
 	Close() error
 }
 
 // Shadow is the temporal shadow of one source.
 type Shadow interface {
-	// Reading keeps what Source and Diff are asked for under its context from expiring until done is called, when the
-	// query has begun.
+	// Reading protects the history requested from Source and Diff under the returned context from expiry. Call done
+	// once the query has started.
 	Reading(ctx context.Context) (within context.Context, done func())
-	// Renew brings a table up to now if the log does not tell all of its changes, where that is quick; there is a
-	// notice for each whose rows stay behind.
+	// Renew refreshes a table whose changes are not all in the WAL, if that is quick. It returns a notice for each
+	// table that remains stale.
 	Renew(ctx context.Context, oid uint32) []*sqlerr.Error
-	// Whole waits until the shadow has the partitions and child tables that these tables had on the primary when the
-	// last visible transaction committed. waited says that it had not at first, so that sources have to be asked for
-	// again.
+	// Whole waits until the shadow has all partitions and child tables that these tables had at the last visible
+	// commit. If it waited, the sources must be requested again.
 	Whole(ctx context.Context, tables []uint32) (waited bool, err error)
-	// Received is up to where the primary's log is stored.
+	// Received returns the LSN up to which changes are stored.
 	Received() history.LSN
-	// Even waits until these tables show the same point in time, as one that has just been copied does not. from is what was
-	// Received before their sources were asked for; again says that they have to be asked for again.
+	// Even waits until these tables reflect the same point in time, which a newly copied table may not. from is the
+	// value of Received before their sources were requested. If again is true, the sources must be requested again.
 	Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error)
-	// Arrived waits until a table that is new on the primary has its rows, and says whether it has.
+	// Arrived waits for the initial rows of a new table, and reports whether they are present.
 	Arrived(ctx context.Context, oid uint32) bool
 	// CatchUp waits, for a limited time, until the tables have the columns that they have on the primary.
 	CatchUp(ctx context.Context) error
-	// Source gives a SELECT that yields the relation with all its columns under their own names.
+	// Source returns a SELECT of all of a relation's columns, under their own names.
 	Source(ctx context.Context, ref history.Ref) (string, error)
 	Query(ctx context.Context, q history.Query) (result.Rows, error)
-	// Together runs queries that all see the same state. Each one's rows must be closed before the next is asked.
+	// Together runs several queries on one snapshot. Close each result before starting the next query.
 	Together(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error
-	// Moment gives a time the position of the last commit at or before it, so that all tables of a statement show the
-	// same one. An LSN that a user gave becomes the agent's position for it, or is refused as ambiguous.
+	// Moment resolves a time to the position of the last commit at or before it, so that all tables of a statement use
+	// the same position. A user's LSN is mapped to the agent's position, or rejected as ambiguous.
 	Moment(ctx context.Context, at history.AsOf) (history.AsOf, error)
-	// At tells which captured table a name stood for at a point in time; nil when none did.
+	// At returns the captured table that had a name at a point in time, or nil.
 	At(ctx context.Context, n history.Named, at history.AsOf) (*history.Shape, error)
-	// AsText names the columns of a table that are or were kept as PostgreSQL's text, because DuckDB's type cannot hold
-	// one of their values.
+	// AsText lists the columns that are or were stored as text because DuckDB's type cannot hold one of their values.
 	AsText(oid uint32) []string
-	// Diff gives a SELECT of what differs in a table between two points in time, with the columns of foreshadow.diff.
+	// Diff returns a SELECT of a table's differences between two points in time, with the columns of foreshadow.diff.
 	Diff(ctx context.Context, oid uint32, before, after history.AsOf) (string, error)
 }
 
-// Predictor computes the functions of schema foreshadow that are about forecasts.
+// Predictor implements the forecasting functions of schema foreshadow.
 type Predictor interface {
-	// Function gives the rows of one, with the columns of its definition.
+	// Function returns a function's rows, with the columns defined in package catalog.
 	Function(ctx context.Context, name string, args catalog.Args) ([][]any, error)
-	// Assess holds the steps of a script against a catalog and the forecasts for so far ahead; zero is now.
+	// Assess evaluates a script's steps against a catalog and the forecasts at a horizon; zero means now.
 	Assess(
 		ctx context.Context, steps []risk.Step, catalog *risk.Catalog, horizon time.Duration,
 	) ([]risk.Assessment, error)
@@ -143,13 +141,11 @@ type Predictor interface {
 
 // Comparer compares the shadow with the primary.
 type Comparer interface {
-	// Verify compares some tables, and the partitions of those that have any; nil means all. each is called as every
-	// table ends.
+	// Verify compares the tables (nil means all) and their partitions, and calls each with every result.
 	Verify(ctx context.Context, tables []uint32, each func(history.Comparison) error) error
 }
 
-// View gives the rows of a relation of schema foreshadow that does not live in the shadow, with the columns of its
-// definition.
+// View returns the rows of a relation of schema foreshadow that is not stored in the shadow.
 type View func(ctx context.Context, login Login) ([][]any, error)
 
 // Intent is a governed statement with its clauses evaluated.
@@ -160,55 +156,55 @@ type Intent struct {
 	Horizon   time.Duration // AT HORIZON of CreateInstance and TestRelease, WITHIN of a policy's condition, FOR of RunLoad
 	AsOf      history.AsOf  // CreateInstance AS OF
 	Tables    []uint32      // of CreateSnapshot; nil means all
-	Action    *Intent       // what a policy runs; nil for NOTIFY, and where ALTER leaves what makes no request
+	Action    *Intent       // a policy's action; nil for NOTIFY, or if ALTER keeps one that makes no request
 }
 
-// Planner computes what a governed statement would do, as the proposal for it. Bad parameters are errors for the user.
+// Planner computes the proposal for a governed statement. Invalid parameters are returned as user errors.
 type Planner interface {
 	Plan(ctx context.Context, in Intent) (state.Propose, error)
 }
 
-// Governance is the replicated state of requests. by is the login that decides. Approve is given the hash that the
-// approver was shown.
+// Governance is the replicated state of requests. by is the deciding login. Approve takes the hash that the approver
+// was shown.
 type Governance interface {
 	ID() string // of this agent
 	Propose(ctx context.Context, p state.Propose) (state.Request, error)
-	// Show reads linearizably; an unknown id is an error for the user.
+	// Show reads a request linearizably. An unknown ID is a user error.
 	Show(ctx context.Context, id uint64) (state.Request, error)
-	// Missing names the accounts that have still to approve a request.
+	// Missing names the accounts that have yet to approve a request.
 	Missing(id uint64) string
 	Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error)
-	// ApproveSigned is Approve with a signature of the line that ToSign gives.
+	// ApproveSigned is Approve with a signature of the line returned by ToSign.
 	ApproveSigned(ctx context.Context, by string, id uint64, hash, signature string) (state.Request, error)
-	// ToSign gives the line that a login signs to approve a request, and the type of its key; "" when it cannot.
+	// ToSign returns the line that a login signs to approve a request, and its key type; "" if it cannot sign.
 	ToSign(id uint64, login string) (line, keyType string)
 	Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error)
 	Revoke(ctx context.Context, by string, id uint64) (state.Request, error)
 	Withdraw(ctx context.Context, by string, id uint64) (state.Request, error)
 	Freeze(ctx context.Context, by, reason string) error
-	// Deactivate stops predictive instances at once; either account may.
+	// Deactivate immediately forbids new predictive instances; one account is enough.
 	Deactivate(ctx context.Context, by, source string) error
-	// Policy is this agent's policy of that name.
+	// Policy looks up one of this agent's policies.
 	Policy(name string) (p state.Policy, known bool)
-	// PausePolicy stops a policy of this agent at once; either account may.
+	// PausePolicy immediately stops a policy of this agent; one account is enough.
 	PausePolicy(ctx context.Context, by, name, reason string) error
 	VerifyAudit(ctx context.Context) (state.AuditReport, error)
-	// Watch gives the requests that change from now on, until ctx ends; then the channel is closed.
+	// Watch returns a channel of request changes that is closed when ctx ends.
 	Watch(ctx context.Context) <-chan state.Event
 }
 
-// Instances are the predictive instances: they are reached through the agent by their names as database.
+// Instances gives access to predictive instances. Clients select one by using its name as the database.
 type Instances interface {
 	Exists(ctx context.Context, name string) (bool, error)
-	// Connect gives a connection past its startup; an instance that is not ready is an error for the user.
+	// Connect returns a connection that has completed startup. An instance that is not ready is a user error.
 	Connect(ctx context.Context, login Login, name string, s session.Startup) (*session.Proxy, error)
 }
 
-// Rehearser tries out on predictive instances what the primary will meet.
+// Rehearser runs load tests, drills and release tests on predictive instances.
 type Rehearser interface {
-	// Rehearse carries out RUN LOAD, for so long, RUN DRILL or TEST RELEASE. It gives the rows of the new report, with
-	// the columns of foreshadow.rehearsal_statements for a load, of foreshadow.rehearsal_steps for the others, and the
-	// verdict in words.
+	// Rehearse executes RUN LOAD (for duration d), RUN DRILL or TEST RELEASE, and returns the report's rows and a
+	// verdict. The columns are those of foreshadow.rehearsal_statements for a load, and otherwise of
+	// foreshadow.rehearsal_steps.
 	Rehearse(
 		ctx context.Context, login Login, st ast.Statement, d time.Duration,
 	) (rows [][]any, verdict string, err error)

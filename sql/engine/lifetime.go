@@ -11,15 +11,15 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// A request may wait for its approvals as long as its statement says, WITH (expires = '3 days'), or else as long as the
-// session's setting foreshadow.expires; a day without both.
+// A request's expiry comes from WITH (expires = '3 days'), else from the setting foreshadow.expires. The default is a
+// day.
 const (
 	expiresParameter = "expires"
 	expiresSetting   = "foreshadow.expires"
-	longestLifetime  = 30 * 24 * time.Hour // as the state machine has it
+	longestLifetime  = 30 * 24 * time.Hour // the state machine's limit
 )
 
-// lifetime reads how long a request may wait, and takes the parameter out of its statement. 0 stands for a day.
+// lifetime returns a request's expiry (0 means the default) and removes the parameter from the statement.
 func (s *querySession) lifetime(ctx context.Context, in *Intent) (state.Millis, error) {
 	var text string
 	if in.Statement, text = withoutExpires(in.Statement); text == "" {
@@ -35,13 +35,12 @@ func (s *querySession) lifetime(ctx context.Context, in *Intent) (state.Millis, 
 	return readLifetime(ctx, s.mirror, text)
 }
 
-// readLifetime reads an interval; an empty one stands for a day too.
 func readLifetime(ctx context.Context, mirror *backend, text string) (state.Millis, error) {
 	if text == "" {
 		return 0, nil
 	}
 	d, err := horizon(ctx, mirror, text)
-	if err != nil && !strings.HasPrefix(sqlerr.Code(err), "22") { // not about the text
+	if err != nil && !strings.HasPrefix(sqlerr.Code(err), "22") { // not a data exception
 		return 0, err
 	}
 	if err != nil || d < time.Second || d > longestLifetime {
@@ -51,7 +50,7 @@ func readLifetime(ctx context.Context, mirror *backend, text string) (state.Mill
 	return state.Millis(d.Milliseconds()), nil
 }
 
-// withoutExpires takes the parameter out of a statement that has parameters.
+// withoutExpires removes the expires parameter from a statement and returns its value.
 func withoutExpires(st ast.Statement) (ast.Statement, string) {
 	var text string
 	take := func(params ast.Params) ast.Params {

@@ -12,8 +12,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// What the agent itself sends to those who LISTEN: the changes of governance's requests, and notices. Nobody else sends
-// by these channels.
+// The LISTEN channels for request changes and notices. Only the agent may send on them.
 const (
 	requestChannel = "foreshadow_requests"
 	noticeChannel  = "foreshadow_notices"
@@ -21,17 +20,17 @@ const (
 
 func reserved(channel string) bool { return channel == requestChannel || channel == noticeChannel }
 
-// Notices are what policies and successors have to say.
+// Notices delivers the notices of policies and successors.
 type Notices interface {
-	// Watch gives each notice from now on as JSON, until ctx ends; then the channel is closed.
+	// Watch returns a channel of notices, as JSON, that is closed when ctx ends.
 	Watch(ctx context.Context) <-chan string
 }
 
-// feed gives what comes by a channel from the call on, until ctx ends.
+// feed yields a channel's payloads until ctx ends.
 type feed func(ctx context.Context) iter.Seq[string]
 
-// feeds are those of our channels that a login may hear, as far as this agent has something for them. Notices are for
-// members of the accounts: why something failed can hold values of rows.
+// feeds returns the agent's channels that a login may listen to. Notices are restricted to account members, because
+// failure reasons can contain row values.
 func feeds(o Options, login Login) map[string]feed {
 	out := map[string]feed{}
 	if o.Governance != nil {
@@ -56,13 +55,13 @@ func said[T any](events <-chan T, word func(T) string) iter.Seq[string] {
 	}
 }
 
-// changed words the change of a request, for members of the accounts or for all.
+// changed returns the JSON payload for a request change, redacted for non-members.
 func changed(e state.Event, member bool) string {
 	r := e.Request
 	if !member {
 		r = outline(r)
 	}
-	payload, _ := json.Marshal(struct { // strings and numbers always become JSON
+	payload, _ := json.Marshal(struct { // cannot fail for strings and numbers
 		ID     uint64 `json:"id"`
 		State  string `json:"state"`
 		Kind   string `json:"kind"`
@@ -72,19 +71,19 @@ func changed(e state.Event, member bool) string {
 	return string(payload)
 }
 
-// maxHeard bounds what a client that never comes back from its transaction can make us keep.
+// maxHeard limits the notifications queued for a client that stays in a transaction.
 const maxHeard = 1000
 
-// listener follows our channels for one session while its client listens. LISTEN and UNLISTEN themselves are the
-// mirror's, which knows what a transaction makes of them.
+// listener subscribes one session to the agent's channels. The mirror executes LISTEN and UNLISTEN, and so provides
+// their transactional behavior.
 type listener struct {
 	mirror  *backend
 	member  bool // of one of the two accounts
 	feeds   map[string]feed
-	stops   map[string]func() // of the channels that are followed
-	touched bool              // a LISTEN or UNLISTEN has been seen since the last look
+	stops   map[string]func() // by subscribed channel
+	touched bool              // LISTEN or UNLISTEN has run since the last sync
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	heard  []session.Notification
 	notify func()
 }
@@ -97,7 +96,7 @@ func (l *listener) OnNotify(f func()) {
 	l.notify = f
 }
 
-// Notifications leaves out what anybody but the agent has sent by its channels.
+// Notifications drops notifications on reserved channels that did not come from the agent.
 func (l *listener) Notifications() []session.Notification {
 	l.mu.Lock()
 	out := l.heard
@@ -111,8 +110,8 @@ func (l *listener) Notifications() []session.Notification {
 	return out
 }
 
-// check keeps clients from sending what only the agent may, and from waiting for what never comes to them. It notes what
-// changes the list of channels.
+// check rejects NOTIFY on reserved channels and LISTEN to notices by non-members. It also records that the list of
+// channels may change.
 func (l *listener) check(q *rewrite.Query) error {
 	if channel, _ := q.Notified(); reserved(channel) {
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied for channel \"%s\"", channel).
@@ -120,13 +119,13 @@ func (l *listener) check(q *rewrite.Query) error {
 	}
 	if q.Listened() == noticeChannel && !l.member {
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied for channel \"%s\"", noticeChannel).
-			WithDetail("Only members of the two accounts hear notices.")
+			WithDetail("Only members of the two accounts receive notices.")
 	}
 	l.touched = l.touched || q.Listens()
 	return nil
 }
 
-// sync starts or stops to follow channels after LISTEN or UNLISTEN has taken effect.
+// sync updates the subscriptions after LISTEN or UNLISTEN has committed.
 func (l *listener) sync(ctx context.Context) error {
 	if !l.touched || l.mirror.TxStatus() != 'I' || len(l.feeds) == 0 {
 		return nil
@@ -153,7 +152,6 @@ func (l *listener) sync(ctx context.Context) error {
 	return l.mirror.Sync(ctx)
 }
 
-// follow hears all that comes by a channel until stop.
 func (l *listener) follow(channel string, feed feed) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	heard, done := feed(ctx), make(chan struct{})
@@ -173,7 +171,6 @@ func (l *listener) close() {
 	clear(l.stops)
 }
 
-// hear keeps a notification and says that there is one.
 func (l *listener) hear(n session.Notification) {
 	l.mu.Lock()
 	if len(l.heard) < maxHeard {

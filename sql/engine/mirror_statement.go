@@ -10,21 +10,21 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// mirrorStatement is one that the mirror answers as it is.
+// mirrorStatement is a statement that the mirror executes unchanged.
 type mirrorStatement struct {
 	s      *querySession
 	name   string
 	offset int
 	params []uint32
 	fields []result.Field
-	check  func(context.Context) error // what it sets one of our settings to
-	bare   bool                        // it names no relation and no function, and nothing else does so for it
-	writes bool                        // a temporary table
-	grows  bool                        // it may make one larger
-	local  bool                        // what it makes ends with the transaction
-	alone  bool                        // it runs in a transaction of its own, outside a block
-	begin  string                      // what the client wrote, if it begins a block that may make temporary tables
-	block  string                      // what it begins a block with
+	check  func(context.Context) error // validates a new value of a foreshadow setting
+	bare   bool                        // uses no relation or function, even indirectly
+	writes bool                        // writes a temporary table
+	grows  bool                        // may enlarge a temporary table
+	local  bool                        // its effect ends with the transaction
+	alone  bool                        // needs its own transaction, outside a block
+	begin  string                      // the client's text, if it begins a block that may create temporary tables
+	block  string                      // the command that begins the block
 }
 
 func (s *querySession) prepareMirror(ctx context.Context, t session.Text, oids []uint32) (*mirrorStatement, error) {
@@ -43,7 +43,7 @@ func (m *mirrorStatement) Close() error {
 	return nil
 }
 
-// Bind keeps the values; the mirror binds them when rows are asked for.
+// Bind stores the values. The mirror binds them in Rows.
 func (m *mirrorStatement) Bind(_ context.Context, params []session.Param, formats []int16) (session.Portal, error) {
 	return &mirrorPortal{st: m, params: params, formats: formats}, nil
 }
@@ -52,7 +52,7 @@ type mirrorPortal struct {
 	st      *mirrorStatement
 	params  []session.Param
 	formats []int16
-	copied  []result.Field // the columns of a COPY that has begun; nil for anything else
+	copied  []result.Field // the columns of a started COPY, otherwise nil
 }
 
 func (p *mirrorPortal) Copy() bool { return p.copied != nil }
@@ -65,7 +65,6 @@ func (p *mirrorPortal) Fields() []result.Field {
 }
 func (p *mirrorPortal) Close() error { return nil }
 
-// open binds the statement to a portal of that name.
 func (p *mirrorPortal) open(ctx context.Context, name string) error {
 	if err := p.begin(ctx); err != nil {
 		return err
@@ -74,7 +73,7 @@ func (p *mirrorPortal) open(ctx context.Context, name string) error {
 	return parse.Shift(p.st.s.mirror.Open(ctx, name, p.st.name, values, formats, p.formats), p.st.offset)
 }
 
-// begin makes the transaction one for the statement, and checks what it sets one of our settings to.
+// begin validates a new setting value and prepares the transaction for the statement.
 func (p *mirrorPortal) begin(ctx context.Context) (err error) {
 	st, mirror := p.st, p.st.s.mirror
 	if st.check != nil && mirror.TxStatus() != 'E' {
@@ -84,7 +83,7 @@ func (p *mirrorPortal) begin(ctx context.Context) (err error) {
 	}
 	switch {
 	case st.alone && mirror.TxStatus() == 'I':
-		err = mirror.Sync(ctx) // what we have asked ourselves
+		err = mirror.Sync(ctx) // end the engine's own queries
 	case st.writes:
 		err = mirror.writable(ctx)
 	}
@@ -121,7 +120,7 @@ func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 	}
 	if err != nil {
 		if rows != nil {
-			_ = rows.Close() // it has run, and is to be undone
+			_ = rows.Close() // the statement has run and will be rolled back
 		}
 		return nil, parse.Shift(unportaled(err), st.offset)
 	}
@@ -139,17 +138,17 @@ func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 	return &answered{Rows: rows, mirror: mirror, copying: p.copied != nil}, nil
 }
 
-// portals are the names that the agent gives to portals in the mirror, at the head of a context line.
+// portals matches the agent's internal portal names at the start of an error context.
 var portals = regexp.MustCompile(`^portal "foreshadow_[a-z]+\d+"`)
 
-// unportaled words the context of an error in a parameter as for the unnamed portal, which the client has used.
+// unportaled rewrites a parameter error's context to name the unnamed portal, which the client used.
 func unportaled(err error) error {
 	e := *sqlerr.From(err)
 	e.Where = portals.ReplaceAllString(e.Where, "unnamed portal")
 	return &e
 }
 
-// split separates values from formats, as the mirror takes them, and adds arrays in binary form.
+// split separates parameter values from their formats, and appends binary arrays.
 func split(params []session.Param, arrays ...[]byte) (values [][]byte, formats []int16) {
 	for _, p := range params {
 		values, formats = append(values, p.Value), append(formats, p.Format)

@@ -11,37 +11,36 @@ import (
 	"foreshadow/sql/session"
 )
 
-// names are the cursors, the portals and the prepared statements of a session that are over the shadow. Each has a
-// stand-in of the same name on the mirror, so that PostgreSQL itself decides how long it lives, whether a name is
-// taken, and what pg_cursors and pg_prepared_statements show.
+// names tracks a session's cursors, portals and prepared statements over the shadow. Each has a placeholder of the same
+// name on the mirror, so that PostgreSQL determines its lifetime, name conflicts, and the contents of pg_cursors and
+// pg_prepared_statements.
 type names struct {
 	mirror     *backend
-	cursors    map[string]*cursor // and portals, which PostgreSQL does not tell from them
+	cursors    map[string]*cursor // includes portals, which share the namespace
 	statements map[string]*prepared
-	sent       func(string) session.Statement // what Parse messages have prepared; nil without a connection
-	prepares   bool                           // SQL may have prepared statements, on the mirror or over the shadow
-	kept       *atomic.Int64                  // bytes that the scrollable cursors of all sessions keep
+	sent       func(string) session.Statement // looks up statements from Parse messages; nil without a connection
+	prepares   bool                           // PREPARE has been used in this session
+	kept       *atomic.Int64                  // bytes buffered by the scrollable cursors of all sessions
 	serial     int
-	ending     bool // a statement has been seen that may end cursors within their transaction
+	ending     bool // a statement may have closed cursors within the transaction
 }
 
 var _ session.Cursors = (*names)(nil)
 
-// standIn marks the text of a stand-in, which PostgreSQL shows and by which it is known, with what the client wrote.
+// standIn makes a placeholder's text unique, and appends the client's text for PostgreSQL to display.
 func (n *names) standIn(sql, original string) string {
 	n.serial++
 	return sql + " -- foreshadow " + strconv.Itoa(n.serial) + ": " +
 		strings.TrimSpace(strings.NewReplacer("\n", " ", "\r", " ").Replace(original))
 }
 
-// hold keeps a cursor in the place of one whose name it has taken.
+// hold registers a cursor, replacing any with the same name.
 func (n *names) hold(c *cursor) {
 	n.forget(c.name)
 	c.kept = n.kept
 	n.cursors[c.name] = c
 }
 
-// forget ends a cursor over the shadow, if there is one of that name.
 func (n *names) forget(name string) {
 	if c := n.cursors[name]; c != nil {
 		c.close()
@@ -55,7 +54,7 @@ func (n *names) close() {
 	}
 }
 
-// cursor gives a cursor over the shadow if the mirror still has its stand-in.
+// cursor returns a shadow cursor if its placeholder still exists on the mirror.
 func (n *names) cursor(ctx context.Context, name string) (*cursor, error) {
 	c := n.cursors[name]
 	if c == nil {
@@ -70,7 +69,7 @@ func (n *names) cursor(ctx context.Context, name string) (*cursor, error) {
 	return nil, nil
 }
 
-// begun is cursor for one whose rows are wanted. It is nil for what is on the mirror, also from now on.
+// begun is like cursor, but also starts the query. It returns nil if the cursor is on the mirror or falls back to it.
 func (n *names) begun(ctx context.Context, name string) (*cursor, error) {
 	c, err := n.cursor(ctx, name)
 	if c == nil || c.rows != nil || c.failed || err != nil {
@@ -89,7 +88,7 @@ func (n *names) begun(ctx context.Context, name string) (*cursor, error) {
 	return c, nil
 }
 
-// sweep ends the cursors whose stand-ins have ended. It asks only when that may be so.
+// sweep closes the cursors whose placeholders are gone. It queries the mirror only if that is possible.
 func (n *names) sweep(ctx context.Context) error {
 	tx := n.mirror.TxStatus()
 	if len(n.cursors) == 0 || tx == 'E' || tx == 'T' && !n.ending {
@@ -104,7 +103,7 @@ func (n *names) sweep(ctx context.Context) error {
 	return n.mirror.Sync(ctx)
 }
 
-// Cursor describes what a FETCH gives.
+// Cursor returns the columns that a FETCH would return.
 func (n *names) Cursor(ctx context.Context, name string) ([]result.Field, error) {
 	c, err := n.cursor(ctx, name)
 	if err != nil {
@@ -116,7 +115,7 @@ func (n *names) Cursor(ctx context.Context, name string) ([]result.Field, error)
 	return n.mirror.fieldsOf(ctx, "FETCH "+quoteIdent(name), nil)
 }
 
-// Open gives a portal its name on the mirror: to itself if it runs there, and otherwise to a stand-in.
+// Open creates a named portal on the mirror: the real one if the statement runs there, and otherwise a placeholder.
 func (n *names) Open(ctx context.Context, name string, p session.Portal) error {
 	if m, ok := p.(*mirrorPortal); ok {
 		return m.open(ctx, name)
@@ -134,7 +133,7 @@ func (n *names) Open(ctx context.Context, name string, p session.Portal) error {
 		return unplaced(err)
 	}
 	defer n.mirror.Deallocate(standIn)
-	if err := n.mirror.MirrorSession.Open(ctx, name, standIn, nil, nil, nil); err != nil { // which changes no setting
+	if err := n.mirror.MirrorSession.Open(ctx, name, standIn, nil, nil, nil); err != nil { // changes no setting
 		return unplaced(err)
 	}
 	place(p, func(ctx context.Context, l *fallbackQuery, values [][]byte, formats, resultFormats []int16) error {
@@ -145,7 +144,7 @@ func (n *names) Open(ctx context.Context, name string, p session.Portal) error {
 	return nil
 }
 
-// Fetch goes on with a portal or a cursor.
+// Fetch continues a portal or cursor.
 func (n *names) Fetch(ctx context.Context, name string, limit int64) (result.Rows, error) {
 	if n.mirror.TxStatus() == 'E' {
 		return nil, errAborted
@@ -172,13 +171,13 @@ func (n *names) Fetch(ctx context.Context, name string, limit int64) (result.Row
 	return &executedRows{Rows: rows, c: c}, nil
 }
 
-// executedRows are what one Execute gives of a portal.
+// executedRows are the rows of one Execute message.
 type executedRows struct {
 	result.Rows
 	c *cursor
 }
 
-// Tag is the statement's own, with the number of rows that this Execute gave.
+// Tag returns the statement's tag with the row count of this Execute.
 func (r *executedRows) Tag() string {
 	_, count, _ := strings.Cut(r.Rows.Tag(), " ")
 	if word, _, counts := strings.Cut(r.c.rows.Tag(), " "); counts {
@@ -187,16 +186,15 @@ func (r *executedRows) Tag() string {
 	return r.c.rows.Tag()
 }
 
-// Drop ends a portal or a cursor.
 func (n *names) Drop(name string) {
 	n.forget(name)
 	n.mirror.Drop(name)
 }
 
-// placer makes a fallback a cursor or a portal of the mirror, instead of running it there.
+// placer opens a fallback query as a cursor or portal on the mirror instead of running it.
 type placer func(ctx context.Context, l *fallbackQuery, values [][]byte, formats, resultFormats []int16) error
 
-// place says where a query goes if it falls back to PostgreSQL.
+// place sets the placer to use if the query falls back to PostgreSQL.
 func place(p session.Portal, to placer) {
 	switch p := p.(type) {
 	case *shadowPortal:
@@ -206,7 +204,7 @@ func place(p session.Portal, to placer) {
 	}
 }
 
-// placed stands for the rows of a query that a placer has put on the mirror.
+// placed is the sentinel result of a query that a placer has opened on the mirror.
 var placed = &memory{}
 
 func onMirror(rows result.Rows) bool {

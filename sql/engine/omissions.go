@@ -37,7 +37,7 @@ func (d *definer) reportOmissions(ctx context.Context, u rewrite.Use) error {
 	return d.s.mirror.noticeOnce(ctx, notices...)
 }
 
-// storedOmissions asks the shadow what one of its relations omits.
+// storedOmissions returns notices for the rows that the shadow omits from a relation.
 func storedOmissions(ctx context.Context, shadow Shadow, ref history.Ref) (notices []*sqlerr.Error, err error) {
 	sql, err := shadow.Source(ctx, ref)
 	if err != nil {

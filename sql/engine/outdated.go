@@ -12,30 +12,29 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// The mirror follows the primary's schema after a while, and the shadow's rows may be from after a change that the
-// mirror does not have yet. A statement that fails as it would under an older schema, or whose tables have other
-// names by now, waits for the new one and is read again. The mirror may also be the first to have new columns.
+// The mirror's schema lags behind the primary's, so the shadow's rows can be newer than the mirror's schema. A
+// statement that fails in a way that an outdated schema could explain, or whose tables have been renamed, waits for the
+// new schema and is prepared again. Conversely, the mirror can have new columns before the shadow.
 
-// schemaWait bounds how long a statement waits for a newer schema.
 const schemaWait = 30 * time.Second
 
-// explained says that an older schema may be the reason for an error: something is not known or of another type, a
-// right has not been granted, a table is no more, or its columns have other names in the shadow.
+// explained reports whether an outdated schema could have caused an error: an unknown object, a type mismatch, a
+// missing privilege, a dropped table or renamed columns.
 func explained(err error) bool {
 	code := sqlerr.Code(err)
 	return strings.HasPrefix(code, "42") && code != sqlerr.SyntaxError ||
 		slices.Contains([]string{"3F000", sqlerr.InvalidText, sqlerr.ObjectNotInState}, code)
 }
 
-// follower lets a session see the newest schema of the primary that its transaction can.
+// follower moves a session to the newest schema that its transaction allows.
 type follower struct {
 	mirror *backend
 	names  *names
 	shadow Shadow
 }
 
-// current does something again as long as it fails in such a way and there is a newer schema than it was done with, and
-// once more if it is the shadow that may be behind.
+// current retries do while it fails with such an error and a newer schema is available. It retries once more if the
+// shadow may be behind.
 func (f follower) current(ctx context.Context, do func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, schemaWait)
 	defer cancel()
@@ -57,7 +56,7 @@ func (f follower) current(ctx context.Context, do func() error) error {
 	}
 }
 
-// repeatable says that the transaction holds nothing that would be lost if it began anew.
+// repeatable reports whether the transaction can be restarted without losing state.
 func (f follower) repeatable() bool {
 	if f.mirror.temporary || len(f.names.cursors) > 0 {
 		return false
@@ -65,13 +64,13 @@ func (f follower) repeatable() bool {
 	return f.mirror.fresh() || f.mirror.TxStatus() == 'T' && f.mirror.block != ""
 }
 
-// advance waits for a newer schema than one, and begins the transaction anew under it.
+// advance waits for a newer schema version and restarts the transaction with it.
 func (f follower) advance(ctx context.Context, schema int) bool {
 	return f.mirror.Newer(ctx, schema) && ctx.Err() == nil && f.leave(ctx, schema)
 }
 
-// leave begins the transaction anew under a newer schema than one, which the mirror has, and says whether that was
-// possible. A cancelled statement must not leave the client outside its transaction block.
+// leave restarts the transaction and reports whether it now uses a newer schema. It ignores cancellation, which could
+// leave the client outside its transaction block.
 func (f follower) leave(ctx context.Context, schema int) bool {
 	ctx = context.WithoutCancel(ctx)
 	var err error
@@ -83,8 +82,8 @@ func (f follower) leave(ctx context.Context, schema int) bool {
 	return err == nil && f.mirror.Schema(ctx) != schema
 }
 
-// latest has the transaction see the schema that the primary has now, for a statement that would not fail under an
-// older one but answer wrongly. It says so to the client where that is not possible.
+// latest moves the transaction to the primary's current schema, for statements that would return wrong results, not
+// errors, with an old one. It sends a notice if that is impossible.
 func (f follower) latest(ctx context.Context) {
 	waiting, cancel := context.WithTimeout(ctx, schemaWait)
 	defer cancel()
@@ -98,8 +97,8 @@ func (f follower) latest(ctx context.Context) {
 		WithHint("Run the statement again, outside a transaction block."))
 }
 
-// renamed says that the shadow, which hears of changes sooner than the mirror, has one of these tables or of their columns
-// under another name, or knows that a table is no more.
+// renamed reports whether the shadow, which sees changes before the mirror, shows one of these tables as dropped,
+// renamed, or with renamed columns.
 func (f follower) renamed(ctx context.Context, rels map[string]*rewrite.Relation) bool {
 	for _, r := range rels {
 		if r.Schema == "foreshadow" || r.Parent {
@@ -114,8 +113,8 @@ func (f follower) renamed(ctx context.Context, rels map[string]*rewrite.Relation
 	return false
 }
 
-// otherColumns says that each of the two has a column that the other one lacks. A name that both have may then stand for
-// different columns, as after x became x_old and y became x.
+// otherColumns reports whether each side has a column that the other lacks. A shared name may then refer to different
+// columns, as after renaming x to x_old and y to x.
 func otherColumns(shape *history.Shape, r *rewrite.Relation) bool {
 	left, lacked := make(map[string]bool, len(shape.Columns)), false
 	for _, c := range shape.Columns {
@@ -128,7 +127,7 @@ func otherColumns(shape *history.Shape, r *rewrite.Relation) bool {
 	return lacked && len(left) > 0
 }
 
-// outdated waits for a newer schema if a table of the statement has another name by now, and says whether it has come.
+// outdated waits for a newer schema if one of the statement's tables was renamed, and reports whether it arrived.
 func (f follower) outdated(ctx context.Context, st *shadowStatement) bool {
 	if len(st.history.relations) > 0 || !f.repeatable() || !f.renamed(ctx, st.relations) {
 		return false

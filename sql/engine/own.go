@@ -16,34 +16,32 @@ import (
 	"foreshadow/sql/types"
 )
 
-// outcome is what a statement of our own answers: a command tag and, when fields were announced, rows of text and
-// numbers; or rows that come while the statement goes on.
+// outcome is the result of a Foreshadow statement: a command tag, and either materialized rows or a stream.
 type outcome struct {
 	tag    string
 	rows   [][]any
 	stream result.Rows
 }
 
-// handler executes one of our statements. text is what the client wrote.
+// handler executes a Foreshadow statement. text is the client's text.
 type handler struct {
 	fields       []result.Field
-	outsideBlock bool // it may not stand inside a transaction block: ROLLBACK would not undo it
-	governance   bool // an agent without governance refuses it
+	outsideBlock bool // not allowed in a transaction block, as ROLLBACK cannot undo it
+	governance   bool // requires governance
 	timeout      timeoutRule
-	check        func() error // refuses it when it is prepared
+	check        func() error // runs at prepare time
 	run          func(ctx context.Context, s *querySession, text string) (outcome, error)
 }
 
-// timeoutRule says which statement_timeout applies to one of our statements.
+// timeoutRule selects the statement_timeout that applies to a Foreshadow statement.
 type timeoutRule uint8
 
 const (
-	noTimeout      timeoutRule = iota // it is short, or it runs another statement that has a timeout
-	anyTimeout                        // also the default
-	sessionTimeout                    // only one that the client has set, since the statement may need hours
+	noTimeout      timeoutRule = iota // short, or runs another statement that has a timeout
+	anyTimeout                        // including the server default
+	sessionTimeout                    // only if set by the client, since the statement may take hours
 )
 
-// apply gives a context that ends when the statement's time is over.
 func (rule timeoutRule) apply(ctx context.Context, mirror *backend) (context.Context, func(), error) {
 	if rule == noTimeout {
 		return ctx, func() {}, nil
@@ -58,7 +56,7 @@ func (rule timeoutRule) apply(ctx context.Context, mirror *backend) (context.Con
 	return ctx, cancel, err
 }
 
-// handlerOf is the table of our statements; gochecksumtype names a missing case.
+// handlerOf returns a statement's handler. gochecksumtype reports missing cases.
 func handlerOf(st ast.Statement) handler {
 	switch st := st.(type) {
 	case ast.InitializeModel:
@@ -66,7 +64,7 @@ func handlerOf(st ast.Statement) handler {
 	case ast.AlterModel:
 		return governed("ALTER PREDICTIVE MODEL", st, "", nil)
 	case ast.ActivateInstances:
-		if !st.Active { // one person can stop, two can start
+		if !st.Active { // stopping needs one account, starting needs both
 			return deactivateInstances(st)
 		}
 		return governed("ACTIVATE PREDICTIVE INSTANCES", st, st.Source, nil)
@@ -147,8 +145,7 @@ func handlerOf(st ast.Statement) handler {
 	return handler{}
 }
 
-// ownStatement is a statement of ours, prepared and bound, which runs when its rows are asked for. The empty query has
-// no handler.
+// ownStatement is a Foreshadow statement and its portal. It executes in Rows. The empty query has no handler.
 type ownStatement struct {
 	handler
 	s      *querySession
@@ -168,11 +165,9 @@ func (o *ownStatement) Bind(_ context.Context, params []session.Param, _ []int16
 	return o, nil
 }
 
-// errAborted is PostgreSQL's answer to anything but the end of a failed transaction.
 var errAborted = sqlerr.New(sqlerr.InFailedTransaction,
 	"current transaction is aborted, commands ignored until end of transaction block")
 
-// errParams is PostgreSQL's for a Bind with too few or too many values.
 func errParams(given, wanted int) error {
 	return sqlerr.New(sqlerr.ProtocolViolation,
 		"bind message supplies %d parameters, but prepared statement requires %d", given, wanted)
@@ -195,7 +190,7 @@ func (o *ownStatement) Rows(ctx context.Context) (result.Rows, error) {
 		return nil, err
 	}
 	out, err := o.run(ctx, o.s, o.text)
-	if err == nil && out.stream != nil { // its work goes on, until the timeout at most
+	if err == nil && out.stream != nil { // the stream keeps ctx, until the timeout at most
 		return out.stream, nil
 	}
 	defer cancel()
@@ -208,7 +203,7 @@ func (o *ownStatement) Rows(ctx context.Context) (result.Rows, error) {
 	return newMemory(o.fields, out), nil
 }
 
-// memory is a small result that is already there.
+// memory is a small, materialized result.
 type memory struct {
 	fields []result.Field
 	batch  *result.Batch
@@ -250,7 +245,6 @@ func (m *memory) Fields() []result.Field { return m.fields }
 func (m *memory) Tag() string            { return m.tag }
 func (m *memory) Close() error           { return nil }
 
-// Next gives the one batch and then the end.
 func (m *memory) Next(context.Context) (*result.Batch, error) {
 	if m.batch == nil {
 		return nil, io.EOF

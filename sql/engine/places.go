@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// places bound how many statements do something at the same time. One login gets half of them at most, so that nobody
-// keeps all others waiting.
+// places is a semaphore for concurrent statements. One login can hold at most half of the slots, so that it cannot
+// starve the others.
 type places struct {
 	all    chan struct{}
 	logins sync.Map // chan struct{} by login
@@ -14,7 +14,7 @@ type places struct {
 
 func newPlaces(n int) *places { return &places{all: make(chan struct{}, n)} }
 
-// enter waits for a place; leave gives it back.
+// enter waits for a slot; leave releases it.
 func (p *places) enter(ctx context.Context, login string) (leave func(), err error) {
 	own, _ := p.logins.LoadOrStore(login, make(chan struct{}, (cap(p.all)+1)/2))
 	taken := 0

@@ -11,7 +11,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// policyStatement is handlerOf for policies.
 func policyStatement(st ast.Statement) handler {
 	switch st := st.(type) {
 	case ast.CreatePolicy:
@@ -45,8 +44,8 @@ func createPolicy(st ast.CreatePolicy) handler {
 		})
 }
 
-// alterPolicy needs the policy's own database, where the names in its statement are looked up. One that stays is planned
-// anew, since both accounts approve what it does now.
+// alterPolicy must run in the policy's database, where the action's names are resolved. An unchanged action is planned
+// again, because both accounts approve its current effect.
 func alterPolicy(st ast.AlterPolicy) handler {
 	return governed("ALTER PREDICTIVE POLICY", st, "",
 		func(ctx context.Context, s *querySession, in *Intent) (skip bool, err error) {
@@ -72,7 +71,7 @@ func alterPolicy(st ast.AlterPolicy) handler {
 		})
 }
 
-// actionOf reads the statement for which a policy makes requests, nil if it makes none.
+// actionOf parses a policy's stored action. It returns nil if the policy makes no requests.
 func (s *querySession) actionOf(policy string) (ast.Statement, error) {
 	p, _ := s.e.o.Governance.Policy(policy)
 	if p.Request.Args[state.ArgDo] == "" {
@@ -96,7 +95,7 @@ func resumePolicy(st ast.ResumePolicy) handler {
 		})
 }
 
-// pausePolicy takes effect at once: one person can stop, two can start.
+// pausePolicy takes effect immediately, without approval.
 func pausePolicy(st ast.PausePolicy) handler {
 	return handler{outsideBlock: true, governance: true,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
@@ -105,20 +104,21 @@ func pausePolicy(st ast.PausePolicy) handler {
 		}}
 }
 
-// policy makes a statement one about the database of a policy, and ends it for one that does not exist.
+// policy sets the intent's source to the policy's database. It skips or fails the statement if the policy does not
+// exist.
 func (s *querySession) policy(name string, ifExists bool, in *Intent) (skip bool, err error) {
 	p, known := s.e.o.Governance.Policy(name)
 	if !known {
 		return skipped(s.mirror, ifExists, sqlerr.New(sqlerr.UndefinedObject, "predictive policy \"%s\" does not exist", name).
 			WithHint("SELECT * FROM foreshadow.policies lists them."))
 	}
-	if _, err := s.e.source(p.Request.Target.Source); err == nil { // a database that is gone leaves its policies behind
+	if _, err := s.e.source(p.Request.Target.Source); err == nil { // a policy can outlive its database
 		in.Source = p.Request.Target.Source
 	}
 	return false, nil
 }
 
-// evaluateCondition reads the time within which something must come, and finds the schema of a table without one.
+// evaluateCondition evaluates the WITHIN interval and qualifies the table name.
 func (s *querySession) evaluateCondition(
 	ctx context.Context, when *ast.Condition, in *Intent,
 ) (found *ast.Condition, err error) {
@@ -136,7 +136,7 @@ func (s *querySession) evaluateCondition(
 	return &c, err
 }
 
-// evaluateAction reads what stands after DO, so that what is wrong with it is known before anybody approves it.
+// evaluateAction evaluates the DO statement, so that errors surface before approval.
 func (s *querySession) evaluateAction(ctx context.Context, action ast.Statement, in *Intent) error {
 	if action == nil {
 		return nil
@@ -148,15 +148,15 @@ func (s *querySession) evaluateAction(ctx context.Context, action ast.Statement,
 	if err := s.evaluate(ctx, in.Action); err != nil {
 		return err
 	}
-	if in.Action.Source != in.Source { // a policy approves nothing elsewhere
+	if in.Action.Source != in.Source { // a policy is limited to its own database
 		return sqlerr.New(sqlerr.FeatureNotSupported, "a policy of database \"%s\" cannot copy database \"%s\"", in.Source,
 			in.Action.Source).WithHint("Connect to that database.")
 	}
 	return s.lasting(ctx, action)
 }
 
-// lasting refuses tables without their schema: people approve a text once, and each run looks its names up anew, by a
-// search_path that the login behind it may change.
+// lasting rejects unqualified table names. The text is approved once, but each run resolves it again with a search_path
+// that the proposer could change.
 func (s *querySession) lasting(ctx context.Context, action ast.Statement) error {
 	snapshot, _ := action.(ast.CreateSnapshot)
 	for _, table := range snapshot.Tables {
@@ -173,7 +173,7 @@ func (s *querySession) lasting(ctx context.Context, action ast.Statement) error 
 	return nil
 }
 
-// evaluate turns the clauses of a statement that a policy may run into values.
+// evaluate computes the clauses of a statement that a policy may run.
 func (s *querySession) evaluate(ctx context.Context, in *Intent) (err error) {
 	switch st := in.Statement.(type) {
 	case ast.CreateInstance:

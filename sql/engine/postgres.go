@@ -13,17 +13,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// parsed is a statement of PostgreSQL's grammar that is to be prepared. oids are the parameters' types, as far as the
-// client gives them.
+// parsed is a PostgreSQL statement to be prepared. oids are the parameter types given by the client.
 type parsed struct {
 	text  session.Text
 	plain *parse.Plain
 	q     *rewrite.Query
 	oids  []uint32
-	given map[ast.Period]span // the times in it that are known, as they are when it runs and its parameters are there
+	given map[ast.Period]span // resolved times, set when the statement is re-prepared with its parameters
 }
 
-// inner is the query that the statement holds.
+// inner returns the query nested in the statement.
 func (p *parsed) inner() session.Text {
 	tree, start, end := p.q.Inner()
 	periods := map[int]ast.Period{}
@@ -35,17 +34,17 @@ func (p *parsed) inner() session.Text {
 	return session.Text{SQL: p.text.SQL[start:end], Offset: offset, Parsed: plain}
 }
 
-// meaning is what the names in a statement stand for, as far as that has been looked up.
+// meaning holds what has been resolved so far of a statement's names.
 type meaning struct {
 	surroundings
-	relations map[string]*named // nil at first
-	schemas   map[int]string    // of the captured tables and views that the statement names without one, by their places
-	captured  bool              // some are captured tables, or what the agent answers
-	private   bool              // what the statement changes is temporary
-	past      *past             // tables as they were at the times that the statement reads them at; nil at first
+	relations map[string]*named // nil until looked up
+	schemas   map[int]string    // schemas of unqualified captured tables and views, by byte offset
+	captured  bool              // the statement uses captured tables or the agent's relations
+	private   bool              // the statement modifies only temporary objects
+	past      *past             // historical table definitions; nil until looked up
 }
 
-// prepareRouted prepares a statement of PostgreSQL's grammar where route says.
+// prepareRouted prepares a PostgreSQL statement for the target that route selects.
 func (s *querySession) prepareRouted(
 	ctx context.Context, t session.Text, oids []uint32, given map[ast.Period]span,
 ) (session.Statement, error) {
@@ -95,7 +94,7 @@ func (s *querySession) prepareRouted(
 	return nil, r.err
 }
 
-// parsed reads a statement, whose tree is used up by that.
+// parsed analyzes a statement, consuming its parse tree.
 func (s *querySession) parsed(t session.Text) (*parsed, error) {
 	plain, err := s.read(t)
 	if err != nil {
@@ -106,7 +105,7 @@ func (s *querySession) parsed(t session.Text) (*parsed, error) {
 	return &parsed{text: t, plain: plain, q: q}, err
 }
 
-// lookUpMore looks up what the names in a statement stand for, and the next time what they stood for in the past.
+// lookUpMore resolves the statement's current names on the first call, and their history on the second.
 func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *meaning) (err error) {
 	if m.relations != nil {
 		m.past, err = s.lookUpPast(ctx, p, m)
@@ -139,7 +138,6 @@ func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *meaning) (e
 	return nil
 }
 
-// lookUpPast finds what the statement's tables were at the times that it reads them at.
 func (s *querySession) lookUpPast(ctx context.Context, p *parsed, m *meaning) (*past, error) {
 	at, err := s.times.asOf(ctx, m.asOf)
 	if err != nil {
@@ -155,7 +153,7 @@ func (s *querySession) lookUpPast(ctx context.Context, p *parsed, m *meaning) (*
 	return s.times.historyOf(ctx, p.q, m.relations, m.path, spans)
 }
 
-// prepareAsIs prepares a statement for the mirror, unless it names a cursor or a prepared statement of the shadow.
+// prepareAsIs prepares a statement for the mirror, unless it names a shadow cursor or prepared statement.
 func (s *querySession) prepareAsIs(ctx context.Context, p *parsed) (session.Statement, error) {
 	if err := s.listener.check(p.q); err != nil {
 		return nil, err
@@ -173,7 +171,7 @@ func (s *querySession) prepareAsIs(ctx context.Context, p *parsed) (session.Stat
 	return s.prepareChecked(ctx, p)
 }
 
-// prepareChecked gives a statement to the mirror unless it calls a function that would write there or miss the rows.
+// prepareChecked prepares a statement on the mirror, unless it calls a function that writes or reads tables.
 func (s *querySession) prepareChecked(ctx context.Context, p *parsed) (session.Statement, error) {
 	sql := ""
 	if p.q.Kind == rewrite.Select {
@@ -196,7 +194,7 @@ func (s *querySession) prepareChecked(ctx context.Context, p *parsed) (session.S
 	return s.prepareSignalling(ctx, p, st)
 }
 
-// prepareNested makes ready a statement that holds a query over captured tables, or copies one.
+// prepareNested prepares COPY, DECLARE, PREPARE or EXPLAIN over captured tables.
 func (s *querySession) prepareNested(ctx context.Context, p *parsed, m *meaning) (session.Statement, error) {
 	if copied, ok, err := p.q.Copy(); err != nil {
 		return nil, err
@@ -216,7 +214,7 @@ func (s *querySession) prepareNested(ctx context.Context, p *parsed, m *meaning)
 	return s.prepareExplain(ctx, p)
 }
 
-// prepareInner prepares the query that a statement holds; our caller adds the statement's offset to positions.
+// prepareInner prepares a nested query. Error positions are relative to the outer statement.
 func (s *querySession) prepareInner(ctx context.Context, p *parsed, query session.Text) (session.Statement, error) {
 	st, err := s.prepareRouted(ctx, query, p.oids, nil)
 	return st, parse.Shift(err, query.Offset-p.text.Offset)
@@ -243,7 +241,7 @@ func (s *querySession) prepareQuery(ctx context.Context, p *parsed, m *meaning) 
 		return nil, err
 	}
 	if s.schema.outdated(ctx, st) {
-		_ = st.Close() // nothing of it has run
+		_ = st.Close() // it has not run
 		return s.prepareRouted(ctx, p.text, p.oids, p.given)
 	}
 	timeless := p.given == nil && m.asOf == nil && len(p.plain.Periods) == 0 && !relativeTime.MatchString(p.text.SQL)
@@ -253,7 +251,7 @@ func (s *querySession) prepareQuery(ctx context.Context, p *parsed, m *meaning) 
 	return st, nil
 }
 
-// periodsOf lists the different periods in a fixed order.
+// periodsOf returns the distinct periods in text order.
 func periodsOf(plain *parse.Plain) []ast.Period {
 	var out []ast.Period
 	for _, at := range slices.Sorted(maps.Keys(plain.Periods)) {

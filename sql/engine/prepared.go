@@ -14,18 +14,19 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// prepared is a query over the shadow that a client has prepared by SQL. Its stand-in on the mirror gives its
-// parameters back, so that PostgreSQL itself reads the arguments of EXECUTE.
+// prepared is a shadow query created by PREPARE. Its placeholder on the mirror returns its parameters, so that
+// PostgreSQL evaluates the arguments of EXECUTE.
 type prepared struct {
-	text  string // of its stand-in; "" for one of a Parse message, which has none
+	text  string // of the placeholder; "" for a statement from a Parse message
 	query session.Statement
 }
 
-// prepareStatement is PREPARE of a query at a place in it. As in PostgreSQL all of it happens when it runs.
+// prepareStatement returns the handler of PREPARE; place is the query's offset. As in PostgreSQL, all work happens at
+// execution.
 func prepareStatement(p rewrite.Prepared, query session.Text, place int) handler {
 	return handler{run: func(ctx context.Context, s *querySession, original string) (outcome, error) {
 		out := outcome{tag: "PREPARE"}
-		for name := range s.names.statements { // forgets those that were deallocated
+		for name := range s.names.statements { // drops deallocated statements
 			if _, err := s.names.statement(ctx, name); err != nil {
 				return out, err
 			}
@@ -49,7 +50,7 @@ func prepareStatement(p rewrite.Prepared, query session.Text, place int) handler
 			err = s.mirror.run(ctx, text)
 		}
 		if err != nil {
-			_ = st.Close() // the first error counts
+			_ = st.Close() // the first error takes precedence
 			return out, err
 		}
 		s.names.statements[p.Name] = &prepared{text: text, query: st}
@@ -57,7 +58,7 @@ func prepareStatement(p rewrite.Prepared, query session.Text, place int) handler
 	}}
 }
 
-// echo is a stand-in that gives its parameters back.
+// echo returns the PREPARE of a placeholder that selects its parameters.
 func (n *names) echo(ctx context.Context, name, original string, params []uint32) (string, error) {
 	types, err := n.typeNames(ctx, params)
 	if err != nil {
@@ -74,7 +75,7 @@ func (n *names) echo(ctx context.Context, name, original string, params []uint32
 	return n.standIn(head+" AS SELECT "+strings.Join(items, ", "), original), nil
 }
 
-// typeNames are types as SQL writes them, without a length: character(1) is all that character means.
+// typeNames returns SQL type names that imply no length limit, unlike "character", which means character(1).
 func (n *names) typeNames(ctx context.Context, oids []uint32) ([]string, error) {
 	out := make([]string, len(oids))
 	for i, oid := range oids {
@@ -87,10 +88,10 @@ func (n *names) typeNames(ctx context.Context, oids []uint32) ([]string, error) 
 	return out, nil
 }
 
-// OnExecute keeps how to find the statements of Parse messages.
+// OnExecute registers the lookup for statements created by Parse messages.
 func (n *names) OnExecute(parsed func(name string) session.Statement) { n.sent = parsed }
 
-// prepare notes a PREPARE, and refuses the name of a Parse message's statement.
+// prepare records a PREPARE, and rejects a name that a Parse message has taken.
 func (n *names) prepare(name string) error {
 	if n.sent != nil && n.sent(name) != nil {
 		return sqlerr.New("42P05", "prepared statement \"%s\" already exists", name)
@@ -99,7 +100,8 @@ func (n *names) prepare(name string) error {
 	return nil
 }
 
-// Prepared gives a statement of SQL's to the protocol. One that is on the mirror is prepared again from its text.
+// Prepared returns a statement created by PREPARE for use in the protocol. One on the mirror is prepared again from its
+// text.
 func (s *querySession) Prepared(ctx context.Context, name string) (session.Statement, error) {
 	if !s.names.prepares || s.mirror.TxStatus() == 'E' {
 		return nil, nil
@@ -125,13 +127,12 @@ func (s *querySession) Prepared(ctx context.Context, name string) (session.State
 	return s.prepareInner(ctx, p, p.inner())
 }
 
-// lent is a statement that somebody else closes.
+// lent is a statement that another owner closes.
 type lent struct{ session.Statement }
 
 func (lent) Close() error { return nil }
 
-// statement gives a query that was prepared by a Parse message, or by SQL if the mirror still has its stand-in. SQL has
-// no name for the unnamed one.
+// statement returns a named query from a Parse message, or from PREPARE if its placeholder still exists.
 func (n *names) statement(ctx context.Context, name string) (*prepared, error) {
 	if name == "" {
 		return nil, nil
@@ -156,18 +157,17 @@ func (n *names) statement(ctx context.Context, name string) (*prepared, error) {
 
 // executeStatement is EXECUTE of a prepared query.
 type executeStatement struct {
-	session.Statement // on the mirror: its row are the arguments
+	session.Statement // on the mirror; returns the arguments as one row
 	names             *names
 	name              string
 	fields            []result.Field
-	sent              session.Statement // the query, if a Parse message has prepared it
-	depth             int               // of the EXECUTEs that it runs
+	sent              session.Statement // the query, if it came from a Parse message
+	depth             int               // nesting depth of EXECUTE
 }
 
-// maxExecutes bounds EXECUTEs of each other.
 const maxExecutes = 100
 
-// prepareExecute makes EXECUTE ready; the mirror does it unless the name is a query over the shadow.
+// prepareExecute prepares EXECUTE. The mirror runs it unless it names a shadow query.
 func (s *querySession) prepareExecute(
 	ctx context.Context, p *parsed, name string, explained bool,
 ) (session.Statement, error) {
@@ -197,13 +197,13 @@ func (s *querySession) prepareExecute(
 		e.depth = inner.depth + 1
 	}
 	if e.depth >= maxExecutes {
-		_ = st.Close() // nothing of it has run
+		_ = st.Close() // it has not run
 		return nil, sqlerr.New(sqlerr.StatementTooComplex, "stack depth limit exceeded")
 	}
 	return e, nil
 }
 
-// arguments is a SELECT of what EXECUTE gives to parameters of these types.
+// arguments builds a SELECT that casts the arguments of EXECUTE to the parameter types.
 func (s *querySession) arguments(ctx context.Context, p *parsed, name string, params []uint32) (*parsed, error) {
 	items, err := p.q.Arguments()
 	if err != nil {
@@ -225,8 +225,8 @@ func (s *querySession) arguments(ctx context.Context, p *parsed, name string, pa
 
 func (e *executeStatement) Fields() []result.Field { return e.fields }
 
-// Bind refuses to run a statement that has taken the place of a Parse message's: it may have other parameters, or be an
-// EXECUTE of this one, without end.
+// Bind fails if the Parse message's statement has been replaced. The replacement could have other parameters, or
+// execute this statement recursively.
 func (e *executeStatement) Bind(ctx context.Context, params []session.Param, formats []int16) (session.Portal, error) {
 	p, err := e.names.statement(ctx, e.name)
 	if err != nil {
@@ -246,12 +246,11 @@ func (e *executeStatement) Bind(ctx context.Context, params []session.Param, for
 	return &executePortal{p: p, args: args, formats: formats}, nil
 }
 
-// executePortal is an EXECUTE that has not begun.
 type executePortal struct {
 	p       *prepared
 	args    session.Portal
 	formats []int16
-	query   session.Portal // once there are arguments
+	query   session.Portal // set once the arguments are evaluated
 	place   placer
 }
 
@@ -265,7 +264,7 @@ func (x *executePortal) Close() error {
 	return nil
 }
 
-// Rows has the mirror compute the arguments and runs the query with them.
+// Rows evaluates the arguments on the mirror and runs the query with them.
 func (x *executePortal) Rows(ctx context.Context) (result.Rows, error) {
 	rows, err := x.args.Rows(ctx)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 
 // Replication omits two kinds of values that the agent cannot compute either: the state of a sequence, and a stored
 // generated column whose function or text search configuration was changed after rows were written. The fallback reads
-// such a relation from the primary. The shadow still selects the rows, so that the primary gets a lookup by key, and
-// MaxCopied bounds it. No text of the client's reaches the primary.
+// such a relation from the primary. The shadow still selects the rows, so that the primary gets a lookup by key,
+// bounded by MaxCopied. No client SQL reaches the primary.
 
 // lookupKey lists the fields by which the rows of a part are looked up; it is empty if the table is read as a whole.
 func (part *copiedPart) lookupKey() (key []int) {

@@ -24,12 +24,11 @@ var grantedSQL string
 //go:embed rights.sql
 var rightsSQL string
 
-// What a login may read is PostgreSQL's decision: the statement is bound on the mirror under the login's role, which
-// has the primary's grants. Only what the mirror cannot know is decided here: historical tables, and the agent's own
-// relations.
+// PostgreSQL decides what a login may read: the statement is bound on the mirror under the login's role, with the
+// primary's grants. This file covers only what the mirror cannot know: historical tables and the agent's own relations.
 
-// granted refuses historical tables whose columns the login may not read. A column that exists no more needs a grant on
-// the whole table, and a table that exists no more a role that may read everything.
+// granted checks column privileges on historical tables. A dropped column requires a grant on the whole table, and a
+// dropped table requires a role that may read everything.
 func granted(ctx context.Context, mirror *backend, tr *past, uses []rewrite.Use) error {
 	for _, u := range uses {
 		numbers, other := tr.numbers[u.Relation]
@@ -53,7 +52,6 @@ func granted(ctx context.Context, mirror *backend, tr *past, uses []rewrite.Use)
 	return nil
 }
 
-// mayRead checks the grants on some columns of a table, by their numbers.
 func mayRead[T any](ctx context.Context, mirror *backend, oid uint32, name string, columns []T) error {
 	outside, err := mirror.outside(ctx)
 	if err != nil {
@@ -76,8 +74,8 @@ func denied(table string) error {
 const outsideSQL = `SELECT (NOT pg_catalog.has_database_privilege('public', pg_catalog.current_database(),
 	'CONNECT'))::text`
 
-// outside says that the login could not connect to the database on the primary, so that what everybody may read there is
-// not for him. Approvers are let in all the same: they have to decide.
+// outside reports whether the login is an approver who could not connect to this database on the primary. Such a login
+// is admitted to make decisions, but grants to PUBLIC do not apply to it.
 func (b *backend) outside(ctx context.Context) (bool, error) {
 	if !b.approver {
 		return false, nil
@@ -86,15 +84,14 @@ func (b *backend) outside(ctx context.Context) (bool, error) {
 	return len(rows) != 1 || yes(rows[0][0]), err
 }
 
-// rights are what a login may see of the agent's own relations: readable nil means all tables.
+// rights describes what a login may see in the agent's relations. A nil readable means all tables.
 type rights struct {
 	readable []uint32
-	partial  bool // the primary has a table that is not readable
+	partial  bool // some table on the primary is not readable
 	stats    bool // the role may read texts and plans of all statements
-	member   bool // of one of the two accounts, who see all limits and normalized statements in order to decide
+	member   bool // account members see all limits and normalized statements
 }
 
-// ref asks the shadow for a relation of schema foreshadow with these rights.
 func (r rights) ref(name string) history.Ref {
 	return history.Ref{Name: name, Readable: r.readable, Approver: r.member}
 }
@@ -134,7 +131,7 @@ func rightsOf(ctx context.Context, mirror *backend) (rights, error) {
 	return r, nil
 }
 
-// hide marks the columns that the login may not see and gives its rights, if any relation needs them.
+// hide marks the columns that the login may not see. It looks up the rights only if the agent's relations are used.
 func hide(ctx context.Context, mirror *backend, rels map[string]*rewrite.Relation) (rt rights, err error) {
 	ours := slices.DeleteFunc(slices.Collect(maps.Values(rels)), func(r *rewrite.Relation) bool {
 		return r.Schema != "foreshadow"
@@ -149,7 +146,7 @@ func hide(ctx context.Context, mirror *backend, rels map[string]*rewrite.Relatio
 	return rt, err
 }
 
-// hideTexts takes texts of statements out of a function's rows unless the login may see them.
+// hideTexts replaces query texts in a function's rows with NULL, unless the login may see them.
 func hideTexts(ctx context.Context, mirror *backend, f catalog.Function, rows [][]any) error {
 	if catalog.Hidden[f.Name] == nil {
 		return nil
@@ -169,8 +166,8 @@ func hideTexts(ctx context.Context, mirror *backend, f catalog.Function, rows []
 	return mirror.noticeOnce(ctx, noticeHiddenTexts)
 }
 
-// maySee refuses a series of a key that foreshadow.series does not show to the login, as if there were none. Other
-// series tell no more of a table than pg_class does.
+// maySee reports a key series that foreshadow.series hides from the login as nonexistent. Other series reveal no more
+// about a table than pg_class does.
 func maySee(ctx context.Context, mirror *backend, shadow Shadow, id string) error {
 	if !series.OfKey(id) {
 		return nil

@@ -13,17 +13,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// PostgreSQL plans a statement before it checks the privileges, and computes functions that are declared immutable for
-// that. Such a function may set the search path or the role. So the mirror is given the names of tables with their
-// schemas, and nothing of the client's runs between the check and the question whether row-level security is active.
+// PostgreSQL evaluates immutable functions during planning, before it checks privileges, and such a function can change
+// the search path or role. The mirror therefore receives schema-qualified table names, and no client code runs between
+// the privilege check and the row-level security check.
 
-// qualified is a statement in which the tables have their schemas.
 type qualified struct {
 	sql    string
-	placed func(error) error // gives an error in it the position that it has in the client's text
+	placed func(error) error // maps an error position back to the client's text
 }
 
-// qualify writes schemas before the names of tables at some byte offsets.
+// qualify inserts schema names at the given byte offsets.
 func qualify(sql string, schemas map[int]string) qualified {
 	type added struct{ at, length int } // in characters
 	var all []added
@@ -48,7 +47,7 @@ func qualify(sql string, schemas map[int]string) qualified {
 	}}
 }
 
-// prepareQualified is Prepare, with the positions of errors and notices in the client's text.
+// prepareQualified is Prepare, with error and notice positions mapped to the client's text.
 func (b *backend) prepareQualified(
 	ctx context.Context, text qualified, oids []uint32,
 ) (name string, params []uint32, fields []result.Field, err error) {
@@ -64,7 +63,7 @@ func (b *backend) prepareQualified(
 	return name, params, fields, err
 }
 
-// secured prepares the question whether row-level security is active for one of some tables.
+// secured prepares a query that reports whether row-level security is active for any of the tables.
 func (s *querySession) secured(tables []*rewrite.Relation) string {
 	if len(tables) == 0 {
 		return ""

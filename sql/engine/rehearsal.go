@@ -10,8 +10,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// rehearsal is the handler of a statement that tries something out on an instance. It answers with the lines of its
-// report, which are a part of a relation of schema foreshadow.
+// rehearsal returns the handler of a test on an instance. Its result is the new report's rows of the given relation.
 func rehearsal(tag, relation string, st ast.Statement, duration string) handler {
 	var fields []result.Field
 	for _, c := range catalog.RelationNamed(relation).Columns {
@@ -27,7 +26,7 @@ func rehearsal(tag, relation string, st ast.Statement, duration string) handler 
 			if verdict != "" {
 				s.mirror.notice(sqlerr.Notice("%s", verdict))
 			}
-			if err == nil && s.login.Account == "" { // a login with the right to test sees as much as in the relation
+			if err == nil && s.login.Account == "" { // hide the same columns as the relation does
 				var r rights
 				r, err = rightsOf(ctx, s.mirror)
 				for i, f := range fields {
@@ -42,7 +41,7 @@ func rehearsal(tag, relation string, st ast.Statement, duration string) handler 
 		}}
 }
 
-// releaseInstance is TEST RELEASE where an instance has to be built for it.
+// releaseInstance handles TEST RELEASE AT HORIZON, which builds an instance.
 func releaseInstance(st ast.TestRelease) handler {
 	return governed("TEST RELEASE", st, "", func(ctx context.Context, s *querySession, in *Intent) (_ bool, err error) {
 		in.Horizon, err = horizon(ctx, s.mirror, st.Horizon)

@@ -23,10 +23,10 @@ var surroundingsSQL string
 //go:embed types.sql
 var typesSQL string
 
-// surroundings are what the meaning of a statement depends on: the schemas that are looked through for names, and
-// with them in key the role, the mirror's server, which is another one after any change of the schema or of rights,
-// and the settings by which PostgreSQL reads literals. asOf is the session's foreshadow.as_of, nil for now. A prepared
-// statement is read again when names differ, as PostgreSQL does: the schemas and the role.
+// surroundings is the session state that a statement's meaning depends on. path is the search path. key also covers the
+// role, the mirror's server (replaced after any schema or privilege change) and the settings that affect literals. asOf
+// is foreshadow.as_of, or nil for now. names covers the search path and role; as in PostgreSQL, a prepared statement is
+// analyzed again when they change.
 type surroundings struct {
 	asOf  *string
 	path  []string
@@ -46,10 +46,10 @@ func surroundingsOf(ctx context.Context, mirror *backend) (surroundings, error) 
 	return now, err
 }
 
-// offsetsChange is how often a time zone can get another offset.
+// offsetsChange is the granularity of time zone offset changes.
 const offsetsChange = 15 * time.Minute
 
-// moment is the mirror's copy of the schema, and a time in which no zone gets another offset.
+// moment identifies a schema version and a period in which no zone changes its offset.
 type moment struct {
 	schema int
 	since  time.Time
@@ -71,33 +71,33 @@ func askSurroundings(ctx context.Context, mirror *backend) (surroundings, error)
 type named struct {
 	*rewrite.Relation
 	kind           string
-	system         bool   // the catalog's, or temporary: the mirror's own
-	policies       bool   // it has row-level security, of which a role may be free
-	rowSecurity    bool   // it is active for the role
-	denied         bool   // to an approver who could not connect to the database
-	uncaptured     string // a partition or child table whose rows the log does not have
+	system         bool   // a catalog or temporary relation of the mirror
+	policies       bool   // row-level security is enabled
+	rowSecurity    bool   // row-level security applies to the role
+	denied         bool   // the login is an approver without CONNECT
+	uncaptured     string // a partition or child table whose rows are not in the WAL
 	viewDefinition string
-	union          string            // of a parent and its descendants, if these generate its columns in different ways
-	filtered       bool              // a view for whose owner row-level security is active
-	secret         bool              // a view whose reader must not learn of the rows that it leaves out
-	schemas        map[string]string // of the tables that the definition names without one
+	union          string            // query over a parent and its children, if their generated columns differ
+	filtered       bool              // a view whose owner is subject to row-level security
+	secret         bool              // a view that must not leak the rows it filters out
+	schemas        map[string]string // schemas of unqualified tables in the definition
 }
 
-// maxViews bounds views of views, maxKnown the relations that a session remembers.
+// maxViews limits view nesting, and maxKnown the relations cached per session.
 const (
 	maxViews = 50
 	maxKnown = 1000
 )
 
-// knownRelations are those that a session has resolved in the surroundings of key, and the types of their columns.
+// knownRelations caches a session's resolved relations and column types for one surroundings key.
 type knownRelations struct {
 	key   string
 	named map[string]*named
 	types map[uint32]rewrite.Type
 }
 
-// resolve finds what the statement's names mean and puts views' definitions in their places. A name that the mirror
-// does not know is taken for its own, so that PostgreSQL words the error.
+// resolve resolves the statement's names and expands views. An unknown name is treated as the mirror's, so that
+// PostgreSQL reports the error.
 func (k *knownRelations) resolve(
 	ctx context.Context, mirror *backend, q *rewrite.Query, key string,
 ) (map[string]*named, error) {
@@ -109,7 +109,7 @@ func (k *knownRelations) resolve(
 		var met, unknown []string
 		for _, n := range q.Relations() {
 			key := n.Key()
-			// A view that was expanded comes back if another view reads it.
+			// An expanded view reappears if another view reads it.
 			if r := rels[key]; r != nil && (r.viewDefinition == "" && r.union == "" || n.Only && r.union != "" ||
 				slices.Contains(met, key)) {
 				continue
@@ -178,7 +178,7 @@ func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string
 	return nil
 }
 
-// describe gives the types of columns that package types does not know. The mirror is asked once for each.
+// describe looks up and caches the types that package types does not know.
 func (k *knownRelations) describe(
 	ctx context.Context, mirror *backend, oids []uint32,
 ) (map[uint32]rewrite.Type, error) {
@@ -207,7 +207,6 @@ func (k *knownRelations) describe(
 	return k.types, nil
 }
 
-// text is a value or "" for NULL.
 func text(p *string) string {
 	if p == nil {
 		return ""
@@ -215,10 +214,10 @@ func text(p *string) string {
 	return *p
 }
 
-// yes reads a boolean in either of PostgreSQL's spellings.
+// yes parses either of PostgreSQL's spellings of a boolean.
 func yes(p *string) bool { return text(p) == "true" || text(p) == "t" }
 
-// arrayOf is an array for a parameter.
+// arrayOf formats items as an array literal.
 func arrayOf[T any](items []T) string {
 	quoted := make([]string, len(items))
 	for i, item := range items {

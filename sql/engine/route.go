@@ -14,17 +14,17 @@ import (
 type target string
 
 const (
-	undecided target = "undecided"                    // until its names have been looked up
-	refused   target = "refused"                      // with PostgreSQL's error where it has one
-	postgres  target = "PostgreSQL"                   // on the mirror, as it is written: it needs no captured rows
-	temporary target = "PostgreSQL, temporary tables" // the same, in a transaction that may write
-	filled    target = "a temporary table's rows"     // come from where the query in it runs
-	nested    target = "the query in it"              // is routed by itself
-	duckDB    target = "DuckDB"                       // over the captured rows, unless the translator refuses it
-	fallback  target = "fallback to PostgreSQL"       // which runs it on the mirror over copies of the captured rows
+	undecided target = "undecided"                    // names must be looked up first
+	refused   target = "refused"                      // with PostgreSQL's error where possible
+	postgres  target = "PostgreSQL"                   // unchanged on the mirror; needs no captured rows
+	temporary target = "PostgreSQL, temporary tables" // the same, in a writable transaction
+	filled    target = "a temporary table's rows"     // the source query is routed separately
+	nested    target = "the query in it"              // the nested query is routed separately
+	duckDB    target = "DuckDB"                       // unless the translator rejects it
+	fallback  target = "fallback to PostgreSQL"       // on the mirror, over copied rows
 )
 
-// routing is a target and the reason for it; err is for the client of a statement that is refused.
+// routing is a target and the reason for it. err is set for a refused statement.
 type routing struct {
 	to  target
 	why string
@@ -33,11 +33,11 @@ type routing struct {
 
 func refuse(err error) routing { return routing{refused, sqlerr.From(err).Message, err} }
 
-// route decides where a statement of PostgreSQL's grammar runs. m is what is known of the names in it: at first
-// nothing, and more each time that it is undecided.
+// route decides where a PostgreSQL statement runs. While the result is undecided, the caller resolves more of m and
+// calls route again.
 func route(p *parsed, m *meaning) routing {
 	q := p.q
-	copied, copies, _ := q.Copy() // an error in its options is for whoever runs it
+	copied, copies, _ := q.Copy() // option errors are reported at execution
 	switch {
 	case q.Kind == rewrite.Mirror:
 		return routing{to: postgres, why: "it concerns the session alone"}
@@ -75,23 +75,23 @@ func route(p *parsed, m *meaning) routing {
 			return refuse(err)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(m.relations)) { // the views too, in whose place their queries stand by now
+	for _, key := range slices.Sorted(maps.Keys(m.relations)) { // includes the views that were expanded
 		if n := m.relations[key]; n != nil && n.filtered {
 			return refuse(sqlerr.New(sqlerr.InsufficientPrivilege, "view \"%s.%s\" reads a table with row-level security",
-				n.Schema, n.Name).WithDetail("Foreshadow does not apply its policies, which hold for the view's owner."))
+				n.Schema, n.Name).WithDetail("Foreshadow does not apply its policies, to which the view's owner is subject."))
 		}
 	}
 	return routing{to: duckDB, why: "it reads captured tables"}
 }
 
-// routeChange decides on a statement that writes.
+// routeChange routes a statement that writes.
 func routeChange(p *parsed, m *meaning) routing {
 	change, ok := p.q.Change()
 	other := func(n rewrite.RelationName) bool { r := m.relations[n.Key()]; return r != nil && !r.system }
 	switch {
 	case ok && m.relations == nil:
 		return routing{to: undecided}
-	case !ok || !m.private || p.q.Runs() && slices.ContainsFunc(change.Of, other): // other: by a temporary view
+	case !ok || !m.private || p.q.Runs() && slices.ContainsFunc(change.Of, other): // other: a table behind a temporary view
 		return refuse(sqlerr.New(sqlerr.ReadOnlyTransaction,
 			"cannot execute %s in a read-only transaction", p.q.Command).WithHint(hintReadOnly))
 	case !p.q.Runs() || !m.captured && len(p.plain.Periods) == 0:
@@ -100,7 +100,7 @@ func routeChange(p *parsed, m *meaning) routing {
 	return routing{to: filled, why: "it fills a temporary table from captured ones"}
 }
 
-// routeTranslated decides between DuckDB and PostgreSQL by what the translator said of a query over captured tables.
+// routeTranslated chooses between DuckDB and PostgreSQL from the translator's result.
 func routeTranslated(err error) routing {
 	switch {
 	case err == nil:
@@ -111,9 +111,8 @@ func routeTranslated(err error) routing {
 	return refuse(err)
 }
 
-// fallsBack says that a query that DuckDB has begun may go to PostgreSQL: it has met a value that DuckDB does not
-// compute with, or one that PostgreSQL never comes to, as which rows an expression is computed for, and whether it
-// is, are the plan's.
+// fallsBack reports whether a DuckDB run-time error warrants a retry in PostgreSQL. DuckDB may not support the value,
+// or PostgreSQL's plan may never evaluate the failing expression for that row.
 func fallsBack(err error) bool {
 	code := sqlerr.Code(err)
 	return code == sqlerr.FeatureNotSupported || strings.HasPrefix(code, "22") || strings.HasPrefix(code, "21")
@@ -126,21 +125,21 @@ var (
 		"permission denied to COPY to a file or a program of the server").
 		WithHint("Anyone can COPY to stdout. psql's \\copy command also works for anyone.")
 	errMisplaced = sqlerr.New(sqlerr.FeatureNotSupported, "FOR SYSTEM_TIME needs a captured table").
-			WithHint("Write it behind the name of a table in FROM.").
+			WithHint("Write it after the name of a table in FROM.").
 			WithDetail("A WITH query, a subquery, a function and the table of a COPY have no history.")
 	errTimeless = sqlerr.New(sqlerr.FeatureNotSupported, "FOR SYSTEM_TIME needs a captured table").
 			WithDetail("Catalog relations, and those of schema foreshadow, are shown as they are now.")
 )
 
-// activity are the relations and functions of PostgreSQL's that tell what a server does, has counted or has come to.
+// activity matches the relations and functions that report a server's activity, statistics and positions.
 var activity = regexp.MustCompile(`^pg_(stat(io)?_|stats(_ext|$)|(locks|prepared_xacts|replication_slots|sequences)$|` +
 	`(sequence_last_value|get_sequence_data)$|(current|last)_wal_|postmaster_start_time$)`)
 
-// noticeActivity is no error, since tools ask for such things when they connect.
+// noticeActivity is not an error, because tools run such queries when they connect.
 var noticeActivity = sqlerr.Notice("statistics, activity and sequences are not known here").
-	WithDetail("What is shown is of the agent's private PostgreSQL, not of the primary.").WithHint("Ask the primary itself.")
+	WithDetail("The values describe the agent's private PostgreSQL, not the primary.").WithHint("Ask the primary itself.")
 
-// asksActivity says that a statement asks for what the mirror has of its own.
+// asksActivity reports whether a statement would read the mirror's own activity.
 func asksActivity(q *rewrite.Query) bool {
 	return slices.ContainsFunc(q.Relations(), func(n rewrite.RelationName) bool {
 		return (n.Schema == "" || n.Schema == "pg_catalog") && activity.MatchString(n.Name)
@@ -149,7 +148,7 @@ func asksActivity(q *rewrite.Query) bool {
 	})
 }
 
-// misplaced says that a time stands behind anything but a table's or view's name in FROM.
+// misplaced reports whether a time clause follows anything other than a table or view name in FROM.
 func misplaced(p *parsed, copiesTable bool) bool {
 	for at := range p.plain.Periods {
 		here := func(n rewrite.RelationName) bool { return n.Location == at || n.Location == -at-2 }
@@ -160,7 +159,7 @@ func misplaced(p *parsed, copiesTable bool) bool {
 	return false
 }
 
-// usable refuses relations that the shadow cannot answer for.
+// usable rejects relations that the shadow cannot serve.
 func usable(n *named) error {
 	if n.system || n.viewDefinition != "" {
 		return nil
@@ -178,7 +177,7 @@ func usable(n *named) error {
 			WithDetail("Rows of foreign tables are not captured.")
 	case n.uncaptured != "":
 		return sqlerr.New(sqlerr.FeatureNotSupported, "table \"%s\" is not captured completely", name).
-			WithDetail("The primary's log has no rows of %s, which is foreign or unlogged.", n.uncaptured).
+			WithDetail("The primary's WAL has no rows of %s, which is foreign or unlogged.", n.uncaptured).
 			WithHint("Query the other partitions by name.")
 	}
 	return nil

@@ -11,17 +11,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// What the agent does by itself runs in a session as anybody's would, with the rights of a user.
+// The agent's automatic actions run in ordinary sessions, with a user's privileges.
 
-// Answer is what came of a statement. Values are string, int64, float64, bool or nil.
+// Answer is a statement's result. Values are string, int64, float64, bool or nil.
 type Answer struct {
 	Columns []string
 	Rows    [][]any
-	Notices []*sqlerr.Error // also after an error
+	Notices []*sqlerr.Error // set even after an error
 }
 
-// Run runs a statement of ours in a session that begins as a client's would. A governed one answers with its request,
-// whose statement is text.
+// Run executes a Foreshadow statement in a new session. A governed statement returns its request, which records text as
+// its statement.
 func (e *Engine) Run(ctx context.Context, as session.Startup, st ast.Statement, text string) (a Answer, err error) {
 	s, err := e.session(ctx, as)
 	if err != nil {
@@ -56,7 +56,6 @@ func (e *Engine) Run(ctx context.Context, as session.Startup, st ast.Statement, 
 	return a, nil
 }
 
-// valueOf gives a value of the kinds that our statements answer with.
 func valueOf(c *result.Column, i int) any {
 	switch {
 	case c.Null(i):
@@ -72,7 +71,7 @@ func valueOf(c *result.Column, i int) any {
 	}
 }
 
-// Assess judges the schema changes of a script so far ahead, as EXPLAIN RISK does; zero is now.
+// Assess evaluates a script's schema changes at a horizon, like EXPLAIN RISK; zero means now.
 func (e *Engine) Assess(
 	ctx context.Context, user, database, ddl string, horizon time.Duration,
 ) ([]risk.Assessment, error) {
@@ -83,7 +82,7 @@ func (e *Engine) Assess(
 	defer func() { _ = s.Close() }()
 	s.schema.latest(ctx)
 	found, _, err := s.assess(ctx, ddl, horizon)
-	return found, unplaced(err) // positions are those in the script
+	return found, unplaced(err) // positions would refer to the script
 }
 
 func (e *Engine) session(ctx context.Context, as session.Startup) (*querySession, error) {

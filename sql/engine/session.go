@@ -12,7 +12,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// querySession is a session on a source: it finds out where each statement runs, and prepares it there.
+// querySession is a session on a source. It routes each statement and prepares it at its target.
 type querySession struct {
 	*names    // implements session.Cursors
 	*listener // implements session.Notifier
@@ -24,9 +24,9 @@ type querySession struct {
 	schema    follower
 	times     timeline
 	relations knownRelations
-	idle      []*shadowStatement // closed ones, the oldest first
-	settings  string             // prepared, the fold of all statements without times and constants
-	shown     map[uint64]string  // hashes of the requests that this session has been shown
+	idle      []*shadowStatement // closed statements kept for reuse, oldest first
+	settings  string             // shared fold query of statements without times or constants
+	shown     map[uint64]string  // hashes of the requests shown to this session
 }
 
 var (
@@ -46,7 +46,7 @@ func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *quer
 	return s
 }
 
-// checkStartup refuses a session whose startup message sets foreshadow.as_of to what is no time.
+// checkStartup rejects a startup message with an invalid foreshadow.as_of.
 func (s *querySession) checkStartup(ctx context.Context, params map[string]string) error {
 	if params["options"] == "" && params[asOfSetting] == "" {
 		return nil
@@ -58,16 +58,15 @@ func (s *querySession) checkStartup(ctx context.Context, params map[string]strin
 	if sqlerr.Code(err) == sqlerr.InvalidParameterValue {
 		return err
 	}
-	return s.mirror.Sync(ctx) // whether that time is known is a question of the tables
+	return s.mirror.Sync(ctx) // whether the time is available depends on the tables
 }
 
-// Fail makes the transaction see an error that the mirror has not raised itself.
+// Fail aborts the transaction after an error that the mirror did not raise.
 func (s *querySession) Fail(ctx context.Context) error { return s.mirror.Fail(ctx) }
 
 func (s *querySession) Proxy() *session.Proxy     { return nil }
 func (s *querySession) Status() map[string]string { return s.mirror.Status() }
 
-// Settings are those by which the client's values are written.
 func (s *querySession) Settings(ctx context.Context) (map[string]string, error) {
 	return s.mirror.settings(ctx)
 }
@@ -75,12 +74,12 @@ func (s *querySession) Settings(ctx context.Context) (map[string]string, error) 
 func (s *querySession) TxStatus() byte           { return s.mirror.TxStatus() }
 func (s *querySession) Notices() []*sqlerr.Error { return s.mirror.Notices() }
 
-// Sync ends the implicit transaction, and with it the cursors that live no longer than their transaction.
+// Sync ends the implicit transaction and its cursors.
 func (s *querySession) Sync(ctx context.Context) error {
 	if err := errors.Join(s.mirror.endImplicit(ctx), s.mirror.Sync(ctx)); err != nil {
 		return err
 	}
-	ctx = context.WithoutCancel(ctx) // what follows is short, and no work for the client
+	ctx = context.WithoutCancel(ctx) // the rest is quick cleanup
 	if err := s.names.sweep(ctx); err != nil {
 		return err
 	}
@@ -94,15 +93,14 @@ func (s *querySession) Close() error {
 	return s.mirror.Close()
 }
 
-// maxText, maxWeight and maxListed bound a query string whoever answers it: parsing takes memory and time in
-// proportion, and cannot be interrupted. The first is enough for 65,535 parameters, each with a cast.
+// maxText, maxWeight and maxListed limit every query string, because parsing takes proportional time and memory and
+// cannot be interrupted. maxText allows 65,535 parameters with casts.
 const (
 	maxText   = 2 << 20
 	maxWeight = 256 << 10
 	maxListed = 100_000
 )
 
-// tooLong is PostgreSQL's code for a statement beyond a limit.
 func tooLong(sql string) error {
 	if len(sql) > maxText {
 		return sqlerr.New(sqlerr.StatementTooComplex, "the statement is longer than %d bytes", maxText)
@@ -121,7 +119,7 @@ func tooLong(sql string) error {
 	return nil
 }
 
-// Parse splits a query string and checks the syntax of all of it. One that a kept statement has needs neither.
+// Parse splits a query string and checks its syntax, unless it matches a cached statement.
 func (s *querySession) Parse(ctx context.Context, sql string) ([]session.Text, error) {
 	if !s.mirror.temporary && s.keeps(sql) {
 		return []session.Text{{SQL: sql}}, nil
@@ -136,8 +134,8 @@ func (s *querySession) Parse(ctx context.Context, sql string) ([]session.Text, e
 	return texts, err
 }
 
-// needBlock says that the statements of one query string need the transaction block in which PostgreSQL runs them. Where
-// they control blocks themselves, they have theirs.
+// needBlock reports whether a multi-statement query needs PostgreSQL's implicit transaction block. It does not if it
+// controls transactions itself.
 func needBlock(texts []session.Text) bool {
 	if len(texts) < 2 {
 		return false
@@ -151,7 +149,7 @@ func needBlock(texts []session.Text) bool {
 	return false
 }
 
-// Prepare routes one statement: our own, a query over shadow relations, or one for the mirror.
+// Prepare prepares a Foreshadow statement, a shadow query or a mirror statement.
 func (s *querySession) Prepare(ctx context.Context, t session.Text, oids []uint32) (st session.Statement, err error) {
 	err = s.schema.current(ctx, func() (err error) {
 		st, err = s.prepare(ctx, t, oids)
@@ -184,7 +182,7 @@ func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint3
 	return &ownStatement{handler: h, s: s, text: t.SQL, offset: t.Offset}, err
 }
 
-// read gives what Parse has read of a text, or reads it again: a statement that is prepared uses its tree up.
+// read returns the result of Parse, or parses the text again if preparing has consumed its tree.
 func (s *querySession) read(t session.Text) (*parse.Plain, error) {
 	if p, ok := t.Parsed.(*parse.Plain); ok && (p.Own != nil || p.Tree != nil) {
 		return p, nil
@@ -192,7 +190,6 @@ func (s *querySession) read(t session.Text) (*parse.Plain, error) {
 	return parse.Read(t.SQL, s.mirror.meant(t.SQL))
 }
 
-// column is a result column of a statement of our own.
 func column(name string, oid uint32, size int16) result.Field {
 	return result.Field{Name: name, TypeOID: oid, TypeSize: size, TypMod: -1}
 }

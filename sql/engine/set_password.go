@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// setPassword changes the caller's own password. The clear text never reaches the agent. The role under which the
-// mirror answers counts as the caller too: it is what psql's \password is told when it asks for current_user.
+// setPassword changes the caller's own password; the cleartext never reaches the agent. The login's role name is
+// accepted too, because psql's \password uses current_user.
 func setPassword(st ast.SetPassword) handler {
 	return handler{outsideBlock: true, run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 		switch {

@@ -16,19 +16,18 @@ import (
 	"foreshadow/sql/types"
 )
 
-// shadowPortal runs once.
 type shadowPortal struct {
 	st      *shadowStatement
 	params  []session.Param
-	formats []int16 // of the result, which only what comes from the mirror needs to know
-	place   placer  // nil but for a cursor
+	formats []int16 // result formats, needed only for rows from the mirror
+	place   placer  // set only for a cursor
 }
 
 func (p *shadowPortal) Fields() []result.Field { return p.st.fields }
 func (p *shadowPortal) Copy() bool             { return false }
 func (p *shadowPortal) Close() error           { return nil }
 
-// Rows checks the privileges, computes the constants, and starts the query on the shadow, or its fallback.
+// Rows checks privileges, evaluates the constants, and starts the shadow query or its fallback.
 func (p *shadowPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
 	err = p.st.s.schema.current(ctx, func() (err error) {
 		if err = p.st.anew(ctx); err != nil {
@@ -40,13 +39,13 @@ func (p *shadowPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
 	return rows, err
 }
 
-// The two ways to answer a statement. refusal is why DuckDB does not.
+// The two ways to execute a statement. refusal is the reason for not using DuckDB.
 type (
 	byDuckDB   func(ctx context.Context, k *known) (result.Rows, error)
 	byPostgres func(ctx context.Context, k *known, refusal error) (result.Rows, error)
 )
 
-// run answers in one of two ways, until a cancel request or statement_timeout ends it.
+// run executes the statement, subject to cancel requests and statement_timeout.
 func (p *shadowPortal) run(ctx context.Context, duckDB byDuckDB, postgres byPostgres) (result.Rows, error) {
 	r := begin(ctx)
 	defer r.heed(ctx)()
@@ -59,8 +58,7 @@ func (p *shadowPortal) run(ctx context.Context, duckDB byDuckDB, postgres byPost
 	return &shadowRows{Rows: rows, running: r, s: p.st.s, ascii: p.asciiOnly(), patience: longestRest}, nil
 }
 
-// start waits until fewer statements compute than may. A place is held only while something is computed, never while
-// a client reads.
+// start waits for a query slot. The slot is held only while computing, never while the client reads.
 func (p *shadowPortal) start(r *running, duckDB byDuckDB, postgres byPostgres) (result.Rows, error) {
 	s := p.st.s
 	k, err := p.known(r)
@@ -83,7 +81,7 @@ func (p *shadowPortal) start(r *running, duckDB byDuckDB, postgres byPostgres) (
 	})
 }
 
-// answer tries DuckDB, unless that is known to be of no use, and then PostgreSQL.
+// answer tries DuckDB, unless that is known to fail, and then PostgreSQL.
 func (p *shadowPortal) answer(ctx context.Context, k *known, duckDB byDuckDB, postgres byPostgres) (result.Rows, error) {
 	refusal := p.st.refusal
 	if k.failed != nil {
@@ -105,7 +103,7 @@ func (p *shadowPortal) answer(ctx context.Context, k *known, duckDB byDuckDB, po
 	return postgres(ctx, k, refusal)
 }
 
-// known asks the mirror and finds the times.
+// known evaluates the run-time values, preparing the statement again if its names or times require it.
 func (p *shadowPortal) known(ctx context.Context) (*known, error) {
 	st := p.st
 	ask := func() (*known, error) {
@@ -116,7 +114,7 @@ func (p *shadowPortal) known(ctx context.Context) (*known, error) {
 	}
 	k, err := ask()
 	if err == nil && k.moved {
-		st.s.mirror.last = nil // what a constant runs, such as the check of a domain, may have changed them
+		st.s.mirror.last = nil // a constant, such as a domain check, may have changed the settings
 		if err := st.replace(ctx, nil); err != nil {
 			return nil, err
 		}
@@ -139,12 +137,13 @@ func (p *shadowPortal) known(ctx context.Context) (*known, error) {
 	return k, err
 }
 
-// errMoved refuses a statement whose names stand for other tables than those whose privileges may have been checked.
+// errMoved rejects a statement whose names may no longer refer to the tables whose privileges were checked.
 func errMoved() error {
 	return sqlerr.New(sqlerr.ObjectNotInState, "the search path or the role changed while the statement began")
 }
 
-// fallBackBare prepares the fallback where its rows are found without constants, which those of functions are not.
+// fallBackBare prepares the fallback after a constant failed. Table functions need their constants, so it then returns
+// that error.
 func (p *shadowPortal) fallBackBare(ctx context.Context, failed error) error {
 	if err := p.st.needFallback(ctx, failed); err != nil {
 		return err
@@ -155,7 +154,7 @@ func (p *shadowPortal) fallBackBare(ctx context.Context, failed error) error {
 	return nil
 }
 
-// turnToFallback prepares the fallback for this one run after the translation failed: with other values it may not.
+// turnToFallback switches to the fallback for this execution only. With other values, the translation may succeed.
 func (p *shadowPortal) turnToFallback(ctx context.Context, k *known, refusal error) error {
 	if !fallsBack(refusal) {
 		return refusal
@@ -174,7 +173,7 @@ func (p *shadowPortal) turnToFallback(ctx context.Context, k *known, refusal err
 	return nil
 }
 
-// filled is the input with the values that the mirror computed.
+// filled returns the translator's input with the values computed by the mirror.
 func (st *shadowStatement) filled(ctx context.Context, k *known) rewrite.Input {
 	in := st.input(ctx, k.fold)
 	in.Alike = func(zone string) bool {
@@ -188,8 +187,8 @@ func (st *shadowStatement) filled(ctx context.Context, k *known) rewrite.Input {
 	return in
 }
 
-// translated runs the translation on the shadow up to its first rows: what DuckDB cannot compute shows there, in all
-// that sorts or groups.
+// translated runs the translation up to its first batch. For queries that sort or group, any DuckDB error has surfaced
+// by then.
 func (p *shadowPortal) translated(ctx context.Context, k *known) (result.Rows, error) {
 	in := p.st.filled(ctx, k)
 	var err error
@@ -209,7 +208,6 @@ func (p *shadowPortal) translated(ctx context.Context, k *known) (result.Rows, e
 	}
 }
 
-// begin runs a plan up to its first rows.
 func (p *shadowPortal) begin(ctx context.Context, plan *rewrite.Plan, k *known) (result.Rows, error) {
 	query, err := p.st.query(ctx, plan, p.st.fields, k)
 	if err != nil {
@@ -221,14 +219,14 @@ func (p *shadowPortal) begin(ctx context.Context, plan *rewrite.Plan, k *known) 
 	}
 	first, err := rows.Next(ctx)
 	if err != nil && !errors.Is(err, io.EOF) {
-		_ = rows.Close() // the first error counts
+		_ = rows.Close() // the first error takes precedence
 		return nil, err
 	}
 	return &begunRows{Rows: rows, first: first}, nil
 }
 
-// writable gives each column's format. It refuses columns that only PostgreSQL writes: in an unknown binary format, or in
-// the text of rare settings.
+// writable returns each column's format. It rejects columns that only PostgreSQL can encode: unknown binary formats,
+// and text under unusual settings.
 func (p *shadowPortal) writable(usual bool) ([]int16, error) {
 	formats, err := encode.Formats(p.formats, len(p.st.fields))
 	if err != nil {
@@ -247,16 +245,14 @@ func (p *shadowPortal) writable(usual bool) ([]int16, error) {
 	return formats, nil
 }
 
-// begunRows are rows of which the first batch has been read.
+// begunRows are rows whose first batch has already been read.
 type begunRows struct {
 	result.Rows
 	first *result.Batch
 }
 
-// Leave gives up the rows behind the last batch.
 func (r *begunRows) Leave() (ended bool, err error) { return result.Leave(r.Rows) }
 
-// Next gives the next batch; after the last one the rows themselves say that they have ended.
 func (r *begunRows) Next(ctx context.Context) (*result.Batch, error) {
 	if b := r.first; b != nil {
 		r.first = nil
@@ -265,7 +261,7 @@ func (r *begunRows) Next(ctx context.Context) (*result.Batch, error) {
 	return r.Rows.Next(ctx)
 }
 
-// query defines the relations of a plan.
+// query builds the DuckDB query of a plan by defining its relations.
 func (st *shadowStatement) query(
 	ctx context.Context, plan *rewrite.Plan, fields []result.Field, k *known,
 ) (history.Query, error) {
@@ -273,7 +269,7 @@ func (st *shadowStatement) query(
 		return history.Query{}, err
 	}
 	q := history.Query{Fields: fields, TimeZone: "UTC"}
-	// otherwise nothing of the translation hangs on it, and DuckDB may not know it
+	// Otherwise the translation does not depend on the zone, which DuckDB may not even know.
 	if zone := k.zone(); st.s.alike(ctx, zone) {
 		q.TimeZone = zone
 	}

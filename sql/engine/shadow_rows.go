@@ -11,12 +11,12 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// running is a statement under way. What asks for its rows may cancel it, and it has only so much time.
+// running is the context of an executing statement, with cancellation and statement_timeout.
 type running struct {
 	context.Context
 	end     context.CancelCauseFunc
-	timeout time.Duration // 0 is none
-	timer   *time.Timer   // nil while the client asks for nothing
+	timeout time.Duration // 0 means none
+	timer   *time.Timer   // nil while the client is not reading
 }
 
 func begin(ctx context.Context) *running {
@@ -25,20 +25,19 @@ func begin(ctx context.Context) *running {
 	return r
 }
 
-// heed ends the statement if the context of what asks for its rows ends before the returned function is called. Later
-// it is another statement that is cancelled.
+// heed cancels the statement if ctx ends before done is called. A later cancellation belongs to another statement.
 func (r *running) heed(ctx context.Context) (done func() bool) {
 	return context.AfterFunc(ctx, func() { r.end(context.Cause(ctx)) })
 }
 
-// limit starts the time that the statement has, unless it runs already.
+// limit starts the timeout unless it is already running.
 func (r *running) limit() {
 	if r.timeout > 0 && r.timer == nil {
 		r.timer = time.AfterFunc(r.timeout, func() { r.end(context.DeadlineExceeded) })
 	}
 }
 
-// Rest leaves the query where it is: the client may take its time.
+// Rest stops the timeout while the client is not reading.
 func (r *running) Rest() {
 	if r.timer != nil {
 		r.timer.Stop()
@@ -51,7 +50,7 @@ func (r *running) stop() {
 	r.end(nil)
 }
 
-// worded tells the end of the time that a statement had, or its client, from a cancelled statement.
+// worded converts an error, replacing a cancellation with its cause if that was a timeout or an idle client.
 func worded(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, errRested) {
 		return sqlerr.From(cause)
@@ -59,27 +58,27 @@ func worded(ctx context.Context, err error) error {
 	return sqlerr.From(err)
 }
 
-// longestRest is how long a client may leave rows half read. The snapshot that they are read from keeps DuckDB from
-// giving up what later changes have replaced, for the whole agent.
+// longestRest is how long a client may leave a result partly read. Its snapshot keeps DuckDB from discarding old row
+// versions for the whole agent.
 const longestRest = 10 * time.Minute
 
-var errRested = sqlerr.New(sqlerr.SnapshotTooOld, "the rows that were not read yet are gone").
+var errRested = sqlerr.New(sqlerr.SnapshotTooOld, "the unread rows of this query were discarded").
 	WithDetail("The client did not ask for them within %d minutes.", int(longestRest.Minutes())).
 	WithHint("Run the query again, and read it to its end.")
 
-// shadowRows are the rows of a statement that is under way until they are closed.
+// shadowRows are the rows of a statement, which runs until they are closed.
 type shadowRows struct {
 	result.Rows
 	*running
 	s     *querySession
-	ascii []bool // columns that are refused if they hold other text; nil is none
+	ascii []bool // columns that must be ASCII; nil means none
 
-	patience time.Duration // with a client that leaves them half read
-	reading  sync.Mutex    // held while they are read, or given up
+	patience time.Duration // idle timeout for a partly read result
+	reading  sync.Mutex    // held while reading or discarding rows
 	resting  *time.Timer   // nil while the client reads
 }
 
-// Rest lets the client take its time, up to a limit.
+// Rest replaces the statement timeout with the idle timeout.
 func (r *shadowRows) Rest() {
 	r.reading.Lock()
 	defer r.reading.Unlock()
@@ -88,7 +87,6 @@ func (r *shadowRows) Rest() {
 	r.resting = time.AfterFunc(r.patience, r.leave)
 }
 
-// wake ends the client's rest.
 func (r *shadowRows) wake() {
 	if r.resting != nil {
 		r.resting.Stop()
@@ -96,7 +94,7 @@ func (r *shadowRows) wake() {
 	}
 }
 
-// leave gives up what the client has not asked for. The batch that it is in stays.
+// leave discards the unread rows, except for the current batch.
 func (r *shadowRows) leave() {
 	r.reading.Lock()
 	defer r.reading.Unlock()

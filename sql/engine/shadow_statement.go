@@ -17,40 +17,39 @@ import (
 	"foreshadow/sql/types"
 )
 
-// shadowStatement is a SELECT over relations of the shadow. The mirror has analysed it, checks its privileges and
-// computes its constants each time it runs; DuckDB runs the translation, or PostgreSQL the statement over copied
-// rows.
+// shadowStatement is a SELECT over shadow relations. The mirror analyzes it, and checks privileges and evaluates
+// constants at each execution. DuckDB runs the translation, or PostgreSQL runs the statement over copied rows.
 type shadowStatement struct {
 	s         *querySession
 	text      session.Text
 	q         *rewrite.Query
 	relations map[string]*rewrite.Relation
 	history   *past
-	periods   []ast.Period // in the order in which fold computes their times
-	computed  int          // how many times that are
-	analysed  string       // the statement itself, as the mirror is given it: with the schemas of its tables
-	analysis  string       // that, prepared on the mirror: it is bound to check the privileges, and not run
-	secured   string       // tells whether row-level security is active for one of its tables; "" if none can have any
+	periods   []ast.Period // in the order in which fold evaluates their times
+	computed  int          // number of those times
+	analysed  string       // the schema-qualified text given to the mirror
+	analysis  string       // its prepared name; only bound, to check privileges
+	secured   string       // prepared row-level security check; "" if no table has policies
 	params    []uint32
 	fields    []result.Field
 	types     map[uint32]rewrite.Type
 	fold      fold            // for the translation
-	fallback  *fallbackQuery  // once it was needed
-	own       map[string]bool // names in it that stand for versions of the primary's users
-	bare      *fold           // without constants, once one of them failed
-	refusal   error           // why there is no translation; nil if there is one
-	key       string          // of the surroundings that it was prepared in; "" if it is not to be used again
-	asked     []uint32        // the types that it was prepared with
-	schema    int             // the mirror's copy that it was prepared with
-	names     string          // the schemas and the role that it was prepared with
+	fallback  *fallbackQuery  // prepared on first use
+	own       map[string]bool // names that resolve to user-defined overloads
+	bare      *fold           // fold without constants, used after one has failed
+	refusal   error           // why there is no translation, or nil
+	key       string          // session context at prepare time; "" if not reusable
+	asked     []uint32        // parameter types requested by the client
+	schema    int             // schema version at prepare time
+	names     string          // search path and role at prepare time
 }
 
-// prepareShadow has the mirror analyse the statement and refuses early what cannot be translated.
+// prepareShadow has the mirror analyze the statement, and rejects it early if it cannot be executed.
 func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *meaning) (*shadowStatement, error) {
 	tr := m.past
 	st := &shadowStatement{s: s, text: p.text, q: p.q, relations: map[string]*rewrite.Relation{}, history: tr,
 		periods: periodsOf(p.plain), schema: s.mirror.Schema(ctx), names: m.names}
-	free := map[uint32]bool{} // of policies
+	free := map[uint32]bool{} // tables without policies
 	for key, n := range m.relations {
 		if !n.system && n.viewDefinition == "" {
 			st.relations[key] = n.Relation
@@ -85,7 +84,7 @@ func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *meaning)
 	return st, nil
 }
 
-// complete finds the types of columns and constants, tries the translation, and prepares what the mirror computes.
+// complete resolves column and constant types, tries the translation, and prepares the fold query.
 func (st *shadowStatement) complete(ctx context.Context) error {
 	var oids []uint32
 	for _, f := range st.fields {
@@ -128,7 +127,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 	return err
 }
 
-// input is what is known of the statement before it runs.
+// input returns the translator's input as known before execution.
 func (st *shadowStatement) input(ctx context.Context, f *fold) rewrite.Input {
 	for _, rel := range st.tables() {
 		if rel.Schema == "foreshadow" {
@@ -144,15 +143,15 @@ func (st *shadowStatement) input(ctx context.Context, f *fold) rewrite.Input {
 		Own: st.own, Interrupted: ctx.Err}
 }
 
-// tables are all relations that the statement reads, as they are now and as they were.
+// tables returns the current and historical definitions of the statement's relations.
 func (st *shadowStatement) tables() []*rewrite.Relation {
 	return slices.Concat(slices.Collect(maps.Values(st.relations)), slices.Collect(maps.Values(st.history.relations)))
 }
 
-// maxItems is how many columns are described at once; PostgreSQL has room for 1,664.
+// maxItems is the number of columns described per query; PostgreSQL's limit is 1,664.
 const maxItems = 1600
 
-// typed asks the mirror for the types of constant expressions, but for those of bare parameters, which are known.
+// typed asks the mirror for the types of constant expressions, except bare parameters of built-in types.
 func (st *shadowStatement) typed(ctx context.Context, sql []string) ([]rewrite.Constant, error) {
 	out := make([]rewrite.Constant, len(sql))
 	var asked []int
@@ -183,7 +182,7 @@ func (st *shadowStatement) typed(ctx context.Context, sql []string) ([]rewrite.C
 
 var paramPattern = regexp.MustCompile(`\$(\d+)`)
 
-// timeParams gives type text to parameters that stand in FOR SYSTEM_TIME alone, as PostgreSQL does not see them there.
+// timeParams assigns type text to parameters that appear only in FOR SYSTEM_TIME, which PostgreSQL never sees.
 func timeParams(plain *parse.Plain, oids []uint32) []uint32 {
 	out := slices.Clone(oids)
 	for _, p := range plain.Periods {
@@ -206,7 +205,7 @@ func timeParams(plain *parse.Plain, oids []uint32) []uint32 {
 func (st *shadowStatement) Params() []uint32       { return st.params }
 func (st *shadowStatement) Fields() []result.Field { return st.fields }
 
-// Close keeps the statement for the next one with its text, or forgets it.
+// Close caches the statement for reuse if possible, and releases it otherwise.
 func (st *shadowStatement) Close() error {
 	if st.key == "" {
 		st.forget()
@@ -216,7 +215,7 @@ func (st *shadowStatement) Close() error {
 	return nil
 }
 
-// forget forgets what was prepared on the mirror.
+// forget deallocates the statement's prepared statements on the mirror.
 func (st *shadowStatement) forget() {
 	names := []string{st.analysis, st.fold.name, st.secured}
 	if st.fallback != nil {
@@ -242,8 +241,7 @@ func (st *shadowStatement) Bind(_ context.Context, params []session.Param, forma
 	return &shadowPortal{st: st, params: params, formats: formats}, nil
 }
 
-// anew prepares the statement again if the schema is not the one that it was prepared with, or its names are looked up
-// elsewhere by now.
+// anew prepares the statement again if the schema, search path or role has changed.
 func (st *shadowStatement) anew(ctx context.Context) error {
 	if slices.Contains(st.q.Functions(), rewrite.FunctionName{Schema: "foreshadow", Name: "assess_ddl"}) {
 		st.s.schema.latest(ctx)
@@ -257,7 +255,7 @@ func (st *shadowStatement) anew(ctx context.Context) error {
 	return st.replace(ctx, nil)
 }
 
-// again prepares the statement anew if its times are others than when it was prepared and its tables were others then.
+// again prepares the statement again if its times have changed and select different table definitions.
 func (st *shadowStatement) again(ctx context.Context, spans map[ast.Period]span) (bool, error) {
 	if maps.Equal(spans, st.history.spans) {
 		return false, nil
@@ -273,7 +271,7 @@ func (st *shadowStatement) again(ctx context.Context, spans map[ast.Period]span)
 	return true, st.replace(ctx, maps.Clone(spans))
 }
 
-// replace prepares the statement anew, for times that may be known. As in PostgreSQL, its columns must stay the same.
+// replace prepares the statement again, optionally for known times. As in PostgreSQL, the result type must not change.
 func (st *shadowStatement) replace(ctx context.Context, spans map[ast.Period]span) error {
 	prepared, err := st.s.prepareRouted(ctx, st.text, st.params, spans)
 	if err != nil {
@@ -293,15 +291,15 @@ func (st *shadowStatement) replace(ctx context.Context, spans map[ast.Period]spa
 	return nil
 }
 
-// maxIdle bounds the statements that a session keeps though nobody holds them.
+// maxIdle limits the closed statements cached per session.
 const maxIdle = 16
 
-// relativeTime finds texts with literals that PostgreSQL may read as another value later, such as 'today': they are
-// read when a statement is prepared. What is written with escapes could be one of them.
+// relativeTime matches texts that may contain a literal such as 'today', whose value is fixed at prepare time. Escape
+// sequences could hide such a literal.
 var relativeTime = regexp.MustCompile(`(?i)today|tomorrow|yesterday|now([^(]|$)|timetz|time\s+with|\\|u&`)
 
-// reuse gives a statement of the same text that nobody holds any more, if all that it was prepared from is as it was
-// then. Clients that prepare each time, or send the same text again, are answered as if they had kept the statement.
+// reuse returns a cached statement with the same text, if nothing it depends on has changed. Clients that prepare the
+// same text repeatedly thus avoid the cost.
 func (s *querySession) reuse(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {
 	i := slices.IndexFunc(s.idle, func(st *shadowStatement) bool {
 		return st.text.SQL == t.SQL && slices.Equal(st.asked, oids)
@@ -323,7 +321,7 @@ func (s *querySession) reuse(ctx context.Context, t session.Text, oids []uint32)
 	return st, nil
 }
 
-// keeps says that a kept statement has a text, which is then a single one. How it is split does not hang on a setting.
+// keeps reports whether sql matches a cached statement and is a single statement under any setting.
 func (s *querySession) keeps(sql string) bool {
 	return !strings.ContainsAny(sql, `;\`) &&
 		slices.ContainsFunc(s.idle, func(st *shadowStatement) bool { return st.text.SQL == sql })

@@ -14,19 +14,18 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// PostgreSQL's pg_cancel_backend() and pg_terminate_backend() reach the mirror's processes only, and most statements
-// over the shadow run elsewhere. So the mirror computes which process ids a SELECT gives them, and the agent interrupts
-// the sessions that have these.
+// pg_cancel_backend() and pg_terminate_backend() would reach only the mirror's processes, but most shadow queries run
+// in the agent. The mirror therefore evaluates only their process ID arguments, and the agent signals the matching
+// sessions.
 
-// signalling is a SELECT with columns that call these functions. The statement on the mirror has the ids in their places.
+// signalling is a SELECT with columns that call these functions. Its mirror statement returns the process IDs instead.
 type signalling struct {
 	*mirrorStatement
 	columns []rewrite.Signal
 	fields  []result.Field
 }
 
-// prepareSignalling takes the place of a statement on the mirror that calls one of these functions. st is any other
-// statement's answer too.
+// prepareSignalling replaces st if it calls one of these functions, and otherwise returns st.
 func (s *querySession) prepareSignalling(ctx context.Context, p *parsed, st *mirrorStatement) (session.Statement, error) {
 	columns, sql := p.q.Signals()
 	if len(columns) == 0 {
@@ -69,7 +68,7 @@ func (p *signallingPortal) Rows(ctx context.Context) (result.Rows, error) {
 	return &signalled{rows, p}, nil
 }
 
-// signalled are rows in which the answers take the places of the ids.
+// signalled replaces each process ID with the result of signaling it.
 type signalled struct {
 	result.Rows
 	p *signallingPortal
@@ -103,7 +102,6 @@ func (r *signalled) Next(ctx context.Context) (*result.Batch, error) {
 	return b, nil
 }
 
-// answerOf writes a boolean as PostgreSQL does.
 func answerOf(yes, inBinary bool) []byte {
 	switch {
 	case yes && inBinary:
@@ -116,13 +114,13 @@ func answerOf(yes, inBinary bool) []byte {
 	return []byte("f")
 }
 
-// signal cancels what another session does, or ends it, by PostgreSQL's rules: one's role must have the privileges of
-// the other, and the primary knows who may do more. PostgreSQL answers for a process that is no client's.
+// signal cancels another session's statement or terminates the session, following the primary's privilege rules. The
+// mirror handles process IDs that belong to no client.
 func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool, error) {
 	other := s.e.connected(pid)
 	if other == nil {
 		if rows, err := s.mirror.Query(ctx, "SELECT current_user"); err != nil || s.source.Mirror.MaySignal(text(rows[0][0]), "", false) {
-			return false, err // who may end anybody's finds none: PostgreSQL keeps spare processes here
+			return false, err // privileged roles must not reach the mirror's own processes
 		}
 		function := "pg_cancel_backend"
 		if ends {
@@ -137,7 +135,7 @@ func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool,
 	}
 	role, inherits := text(rows[0][0]), yes(rows[0][1])
 	may := s.source.Mirror.MaySignal(role, other.login.Role, inherits)
-	if other.login.Role == catalog.Approver { // whom the primary does not know
+	if other.login.Role == catalog.Approver { // a role that does not exist on the primary
 		may = other.login.Name == s.login.Name
 	}
 	switch {
@@ -152,8 +150,8 @@ func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool,
 	return true, nil
 }
 
-// connected finds a client's session by its process id: the one that the client was given when it connected, or that of
-// its backend on the mirror, which pg_backend_pid() and pg_stat_activity show.
+// connected finds a session by the process ID sent at startup, or by that of its mirror backend, which pg_backend_pid()
+// and pg_stat_activity show.
 func (e *Engine) connected(pid string) (found *querySession) {
 	e.clients.Range(func(key, _ any) bool {
 		s := key.(*querySession)

@@ -8,7 +8,6 @@ import (
 	"foreshadow/sql/ast"
 )
 
-// approve gives the session's approval to a hash, signed if the statement has a signature.
 func approve(ctx context.Context, s *querySession, st ast.ApproveRequest, hash string) (state.Request, error) {
 	if st.Signed {
 		return s.e.o.Governance.ApproveSigned(ctx, s.login.Name, st.ID, hash, st.Signature)
@@ -16,14 +15,14 @@ func approve(ctx context.Context, s *querySession, st ast.ApproveRequest, hash s
 	return s.e.o.Governance.Approve(ctx, s.login.Name, st.ID, hash)
 }
 
-// keyFiles are the names that ssh-keygen gives private keys.
+// keyFiles maps key types to ssh-keygen's default file names.
 var keyFiles = map[string]string{
 	"ssh-ed25519": "id_ed25519", "sk-ssh-ed25519@openssh.com": "id_ed25519_sk",
 	"sk-ecdsa-sha2-nistp256@openssh.com": "id_ecdsa_sk", "ssh-rsa": "id_rsa",
 }
 
-// signing is the line that signs and approves a request when it is pasted into psql; "" for a login that cannot. What
-// is signed has no character that psql or a shell would read as anything else.
+// signing returns a psql command that signs and approves a request, or "" if the login cannot sign. The signed text
+// contains no characters that are special to psql or the shell.
 func signing(g Governance, r state.Request, login string) string {
 	line, keyType := g.ToSign(r.ID, login)
 	if line == "" {

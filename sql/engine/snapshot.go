@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Proof is what came of one table or, without a relation, of all. Notice is said at the end.
+// Proof is the result for one table or, without a Relation, the total. Notice is sent at the end.
 type Proof struct {
 	Relation, State string
 	Rows            int64
@@ -19,10 +19,10 @@ type Proof struct {
 	Notice          *sqlerr.Error
 }
 
-// Evidence gives outsiders something to check.
+// Evidence verifies snapshots and exports evidence for outside auditors.
 type Evidence interface {
-	// Prove carries out VERIFY SNAPSHOT, EXPORT SNAPSHOT or EXPORT AUDIT for a login that may read some tables of a
-	// source, nil being all. each is called as every table ends.
+	// Prove executes VERIFY SNAPSHOT, EXPORT SNAPSHOT or EXPORT AUDIT. readable lists the tables that the login may
+	// read (nil means all). each is called after every table.
 	Prove(
 		ctx context.Context, login Login, source string, readable []uint32, st ast.Statement, each func(Proof) error,
 	) error
@@ -34,8 +34,8 @@ func createSnapshot(st ast.CreateSnapshot) handler {
 	})
 }
 
-// evaluateSnapshot reads the time, and finds the tables. Members of the accounts may name any, as they may export them
-// once both accounts have approved.
+// evaluateSnapshot resolves the time and tables. Account members may name any table, since they may export it once both
+// accounts have approved.
 func (s *querySession) evaluateSnapshot(ctx context.Context, st ast.CreateSnapshot, in *Intent) (err error) {
 	if len(st.Tables) > 0 {
 		rt, err := rightsOf(ctx, s.mirror)
@@ -58,7 +58,7 @@ var proofFields = []result.Field{
 	column("detail", types.Text, -1),
 }
 
-// prove runs a statement whose rows come as the work goes on; it ends when they are no longer asked for.
+// prove returns the handler of a statement that streams its results. Closing the rows cancels the work.
 func prove(tag string, st ast.Statement) handler {
 	return handler{fields: proofFields, outsideBlock: true, governance: true, timeout: sessionTimeout,
 		run: func(ctx context.Context, s *querySession, _ string) (outcome, error) {
@@ -89,7 +89,7 @@ func prove(tag string, st ast.Statement) handler {
 		}}
 }
 
-// proofRows are the rows of work that goes on. err is set before next is closed.
+// proofRows streams the results of Prove. err is set before next is closed.
 type proofRows struct {
 	tag    string
 	mirror *backend
@@ -102,7 +102,6 @@ type proofRows struct {
 func (r *proofRows) Fields() []result.Field { return proofFields }
 func (r *proofRows) Tag() string            { return r.tag }
 
-// Live has each row sent when it comes.
 func (r *proofRows) Live() bool { return true }
 
 func (r *proofRows) Next(context.Context) (*result.Batch, error) {

@@ -16,14 +16,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Temporary tables are the mirror's own: PostgreSQL decides on their names, who sees them and when they end. Only
-// rows of the shadow that go into them pass through here.
+// Temporary tables live on the mirror, so PostgreSQL determines their names, visibility and lifetime. The engine only
+// feeds shadow rows into them.
 
 //go:embed temporary.sql
 var temporarySQL string
 
-// prepareTemporary makes ready a statement that writes nothing but temporary tables. filled says that rows come from
-// a query over captured tables.
+// prepareTemporary prepares a statement that writes only temporary tables. filled means that its rows come from
+// captured tables.
 func (s *querySession) prepareTemporary(ctx context.Context, p *parsed, filled bool) (session.Statement, error) {
 	if err := checkFunctions(ctx, s.mirror, p.q.Functions(), "", nil); err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (s *querySession) prepareTemporary(ctx context.Context, p *parsed, filled b
 	}
 	st, err := s.fromShadow(ctx, p, whole, c)
 	if err != nil {
-		_ = whole.Close() // the first error counts
+		_ = whole.Close() // the first error takes precedence
 	}
 	return st, err
 }
@@ -67,14 +67,13 @@ func (s *querySession) fromShadow(
 		return nil, err
 	}
 	shadow, ok := query.(*shadowStatement)
-	if !ok { // views of the catalog
+	if !ok { // the query reads only catalog views
 		return whole, query.Close()
 	}
 	return &filling{mirrorStatement: whole, query: shadow, change: c}, nil
 }
 
-// areTemporary says that none of some names stands for anything but a temporary relation; of one that stands for
-// nothing PostgreSQL will tell.
+// areTemporary reports whether no name refers to a permanent relation. PostgreSQL reports unknown names later.
 func areTemporary(ctx context.Context, mirror *backend, names []rewrite.RelationName) (bool, error) {
 	keys := make([]string, len(names))
 	for i, n := range names {
@@ -85,8 +84,9 @@ func areTemporary(ctx context.Context, mirror *backend, names []rewrite.Relation
 	return err == nil && len(found) == 0, err
 }
 
-// prepareBegin makes a block one that may make temporary tables, as what a client may write is decided here. One that
-// is begun after other statements of an implicit transaction stays as it is, since it belongs to theirs.
+// prepareBegin makes a transaction block writable for temporary tables; the engine enforces read-only access itself. A
+// BEGIN that follows other statements of an implicit transaction is left unchanged, because it continues that
+// transaction.
 func (s *querySession) prepareBegin(ctx context.Context, t session.Text, sql string) (session.Statement, error) {
 	begin, err := s.prepareMirror(ctx, session.Text{SQL: sql, Offset: t.Offset}, nil)
 	if err != nil {
@@ -96,7 +96,7 @@ func (s *querySession) prepareBegin(ctx context.Context, t session.Text, sql str
 	return begin, nil
 }
 
-// filling puts the rows of a query over the shadow into a temporary table. The mirror has analysed the whole statement.
+// filling inserts the rows of a shadow query into a temporary table. The mirror has analyzed the whole statement.
 type filling struct {
 	*mirrorStatement
 	query  *shadowStatement
@@ -105,7 +105,7 @@ type filling struct {
 
 func (f *filling) Close() error { return errors.Join(f.query.Close(), f.mirrorStatement.Close()) }
 
-// Bind binds the query, with its rows in the formats of the arrays that they are handed over in.
+// Bind binds the query with the formats of the arrays that carry its rows.
 func (f *filling) Bind(ctx context.Context, params []session.Param, _ []int16) (session.Portal, error) {
 	p, err := f.query.Bind(ctx, params, elementFormats(f.query.fields))
 	if err != nil {
@@ -114,7 +114,6 @@ func (f *filling) Bind(ctx context.Context, params []session.Param, _ []int16) (
 	return &fillingPortal{Portal: p, f: f, params: params}, nil
 }
 
-// fillingPortal is such a statement that has not begun.
 type fillingPortal struct {
 	session.Portal
 	f      *filling
@@ -123,7 +122,7 @@ type fillingPortal struct {
 
 func (p *fillingPortal) Fields() []result.Field { return nil }
 
-// Rows makes the table, if the statement does, and fills it.
+// Rows creates the table if necessary, and fills it.
 func (p *fillingPortal) Rows(ctx context.Context) (result.Rows, error) {
 	mirror := p.f.s.mirror
 	if mirror.TxStatus() == 'E' {
@@ -144,7 +143,7 @@ func (p *fillingPortal) Rows(ctx context.Context) (result.Rows, error) {
 	return out, nil
 }
 
-// fill gives the command tag.
+// fill returns the command tag.
 func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 	f, mirror, c := p.f, p.f.s.mirror, p.f.change
 	word := "INSERT 0 "
@@ -219,17 +218,17 @@ func (p *fillingPortal) execute(ctx context.Context, name string, arrays ...[]by
 	return p.f.s.mirror.runPrepared(ctx, name, values, formats)
 }
 
-// batchesAtOnce is how many batches of rows are handed over at a time, so that the agent holds few of them.
+// batchesAtOnce is the number of batches per INSERT, which bounds the agent's memory use.
 const batchesAtOnce = 16
 
-// someRows are the next few batches of rows.
+// someRows reads a limited number of batches.
 type someRows struct {
 	result.Rows
 	left, count int
 	ended       bool
 }
 
-// Next gives the next batch; io.EOF says that these were some, and ended that they were the last.
+// Next returns io.EOF at the limit. r.ended marks the real end.
 func (r *someRows) Next(ctx context.Context) (*result.Batch, error) {
 	if r.left == 0 {
 		return nil, io.EOF

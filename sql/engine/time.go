@@ -16,7 +16,7 @@ import (
 
 const hintTime = "Give a time such as '2026-11-01 00:00+00' or a position such as '16/B374D848'."
 
-// pointInTime reads a position, or a timestamp as PostgreSQL does.
+// pointInTime parses an LSN, or a timestamp with PostgreSQL's rules.
 func pointInTime(ctx context.Context, mirror *backend, value string) (history.AsOf, error) {
 	if lsn, err := history.ParseLSN(value); err == nil {
 		return history.AsOf{LSN: lsn}, nil
@@ -35,10 +35,10 @@ func pointInTime(ctx context.Context, mirror *backend, value string) (history.As
 	return history.AsOf{Time: time.UnixMicro(us).UTC()}, nil
 }
 
-// asOfSetting is the time that the session reads at; surroundings.sql and settings read it.
+// asOfSetting selects the time that a session reads at. The name also appears in surroundings.sql and settings.
 const asOfSetting = "foreshadow.as_of"
 
-// readSetting reads a value for foreshadow.as_of; an empty one and now are the present.
+// readSetting parses a value of foreshadow.as_of. "" and "now" mean the present.
 func readSetting(ctx context.Context, mirror *backend, value string) (history.AsOf, error) {
 	if v := strings.TrimSpace(value); v == "" || strings.EqualFold(v, "now") {
 		return history.AsOf{}, nil
@@ -52,16 +52,16 @@ func readSetting(ctx context.Context, mirror *backend, value string) (history.As
 	return at, err
 }
 
-// span is a point in time, To alone, or the interval up to it; a zero To is now, a zero From the beginning.
+// span is a point in time (To only) or an interval. A zero To means now, and a zero From the beginning of the history.
 type span struct{ From, To history.AsOf }
 
-// timeline tells what a point in time means and what the shadow's tables were then.
+// timeline resolves points in time and the table definitions at them.
 type timeline struct {
 	mirror *backend
 	shadow Shadow
 }
 
-// asOf reads the setting foreshadow.as_of, with the position that its time has now.
+// asOf resolves foreshadow.as_of to a position.
 func (l timeline) asOf(ctx context.Context, value *string) (history.AsOf, error) {
 	at, err := readSetting(ctx, l.mirror, text(value))
 	if err != nil || at == (history.AsOf{}) {
@@ -79,7 +79,7 @@ func (l timeline) requested(ctx context.Context, value string) (history.AsOf, er
 	return l.shadow.Moment(ctx, at)
 }
 
-// timeItems are expressions of the times of a statement's periods, in a form that no setting changes.
+// timeItems returns expressions that evaluate the periods' times in a format independent of settings.
 func timeItems(periods []ast.Period) ([]string, error) {
 	var items []string
 	for _, p := range periods {
@@ -94,7 +94,7 @@ func timeItems(periods []ast.Period) ([]string, error) {
 	return items, nil
 }
 
-// spansOf reads the computed times of periods, in the order of timeItems.
+// spansOf parses the evaluated times, in the order of timeItems.
 func (l timeline) spansOf(
 	ctx context.Context, periods []ast.Period, values []*string,
 ) (map[ast.Period]span, error) {
@@ -138,7 +138,7 @@ func (l timeline) spansOf(
 	return out, nil
 }
 
-// spansNow computes the periods that have no parameter, when a statement is prepared.
+// spansNow evaluates the periods without parameters at prepare time.
 func (l timeline) spansNow(ctx context.Context, periods []ast.Period) (map[ast.Period]span, error) {
 	fixed := slices.DeleteFunc(slices.Clone(periods), func(p ast.Period) bool {
 		return paramPattern.MatchString(p.From + " " + p.To)
@@ -154,7 +154,6 @@ func (l timeline) spansNow(ctx context.Context, periods []ast.Period) (map[ast.P
 	return l.spansOf(ctx, fixed, values)
 }
 
-// compute has the mirror compute the items of timeItems.
 func (l timeline) compute(ctx context.Context, items []string) ([]*string, error) {
 	if len(items) == 0 {
 		return nil, nil
@@ -175,7 +174,7 @@ func (l timeline) compute(ctx context.Context, items []string) ([]*string, error
 	return values, err
 }
 
-// timeError tells what a time may be.
+// timeError adds a hint about valid times to a data exception.
 func timeError(err error) error {
 	if !strings.HasPrefix(sqlerr.Code(err), "22") {
 		return err
@@ -185,7 +184,7 @@ func timeError(err error) error {
 	return e
 }
 
-// horizon reads an interval as PostgreSQL does, from now on the calendar, with 24 hours for each day; "" is none.
+// horizon parses an interval with PostgreSQL's rules and returns its length from now, in UTC. "" returns 0.
 func horizon(ctx context.Context, mirror *backend, text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
@@ -199,7 +198,7 @@ func horizon(ctx context.Context, mirror *backend, text string) (time.Duration, 
 		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "horizon must not be null")
 	}
 	us, err := strconv.ParseInt(*rows[0][0], 10, 64)
-	const most = 100 * 366 * 24 * time.Hour // which a time.Duration holds
+	const most = 100 * 366 * 24 * time.Hour // fits in a time.Duration
 	switch {
 	case err != nil:
 		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "horizon must be finite")
@@ -211,7 +210,7 @@ func horizon(ctx context.Context, mirror *backend, text string) (time.Duration, 
 	return time.Duration(us) * time.Microsecond, nil
 }
 
-// diff answers foreshadow.diff: the table's name and the two times are computed.
+// diff implements foreshadow.diff. args are the evaluated table name and two times.
 func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 	name, err := tableNamed(ctx, l.mirror, text(args[0]))
 	if err != nil {
@@ -248,7 +247,7 @@ func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 	}
 	if shapes[0].OID != shapes[1].OID {
 		return "", sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" was not the same table at both times", name.Name).
-			WithDetail("It was dropped and created again, or renamed.")
+			WithDetail("The table was dropped and created again, or renamed.")
 	}
 	if err := mayRead(ctx, l.mirror, shapes[0].OID, shapes[0].Name, columns); err != nil {
 		return "", err
@@ -256,7 +255,7 @@ func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 	return l.shadow.Diff(ctx, shapes[0].OID, at[0], at[1])
 }
 
-// tableNamed reads a table's name as PostgreSQL's functions do.
+// tableNamed parses a possibly qualified table name.
 func tableNamed(ctx context.Context, mirror *backend, given string) (rewrite.RelationName, error) {
 	rows, err := mirror.Query(ctx, "SELECT pg_catalog.to_json(pg_catalog.parse_ident($1))::text", given)
 	if err != nil {

@@ -14,14 +14,13 @@ import (
 	"foreshadow/sql/types"
 )
 
-// verdictFields is one table's comparison.
 var verdictFields = []result.Field{
 	column("relation", types.Text, -1), column("state", types.Text, -1), column("lsn", types.LSN, 8),
 	column("rows", types.Int8, 8), column("chunks", types.Int8, 8), column("differing_rows", types.Int8, 8),
 	column("detail", types.Text, -1),
 }
 
-// verifyShadow compares the tables that the login may read, since the rows that differ are named by their keys.
+// verifyShadow compares only tables that the login may read, because the result includes the keys of differing rows.
 func verifyShadow(st ast.VerifyShadow) handler {
 	run := func(ctx context.Context, s *querySession, _ string) (outcome, error) {
 		v := s.source.Comparer
@@ -53,7 +52,7 @@ func verifyShadow(st ast.VerifyShadow) handler {
 	return handler{fields: verdictFields, timeout: sessionTimeout, run: run}
 }
 
-// verifiable gives the OIDs of tables that the login may read; without names, of all such, or nil for everything.
+// verifiable returns the OIDs of the named tables or, without names, of all readable tables (nil means all).
 func verifiable(ctx context.Context, mirror *backend, tables [][]string) ([]uint32, error) {
 	rt, err := rightsOf(ctx, mirror)
 	switch {
@@ -69,7 +68,7 @@ func verifiable(ctx context.Context, mirror *backend, tables [][]string) ([]uint
 	return rt.readable, nil
 }
 
-// capturedTables gives the OIDs of tables by their names. They must be among those that may be read; nil means all.
+// capturedTables resolves table names to OIDs, which must be in readable unless that is nil.
 func capturedTables(ctx context.Context, mirror *backend, tables [][]string, readable []uint32) ([]uint32, error) {
 	keys := make([]string, len(tables))
 	for i, parts := range tables {
@@ -100,7 +99,7 @@ func capturedTables(ctx context.Context, mirror *backend, tables [][]string, rea
 	return oids, nil
 }
 
-// verdicts are the rows of a comparison under way, each as its table ends. err is set before next is closed.
+// verdicts streams one row per compared table. err is set before next is closed.
 type verdicts struct {
 	mirror *backend
 	cancel context.CancelFunc
@@ -112,7 +111,6 @@ type verdicts struct {
 func (r *verdicts) Fields() []result.Field { return verdictFields }
 func (r *verdicts) Tag() string            { return "VERIFY SHADOW" }
 
-// Live has each row sent when it comes.
 func (r *verdicts) Live() bool { return true }
 
 func (r *verdicts) Next(context.Context) (*result.Batch, error) {

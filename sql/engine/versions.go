@@ -11,26 +11,26 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Users of the primary may have versions of PostgreSQL's functions, operators and casts for the same types, such as
-// round(float8, int) or concat(text, text). Which one a statement means follows from the types of the arguments and
-// from the search path, so PostgreSQL is asked, where there are any.
+// Users can define overloads of built-in functions, operators and casts, such as round(float8, int) or concat(text,
+// text). Which one a statement calls depends on argument types and the search path, so PostgreSQL is asked whenever
+// such overloads exist.
 
 //go:embed versions.sql
 var versionsSQL string
 
-// versionsKey is what users' versions hang on: the database, and the schemas that are looked through.
+// versionsKey identifies the database and search path that overloads depend on.
 type versionsKey struct {
 	source *Source
 	names  string
 }
 
-// versions are the names of users' versions that may be meant, as versions.sql gives them, in a copy of the schema.
+// versions caches the result of versions.sql for one schema version.
 type versions struct {
 	schema int
 	names  map[string]bool
 }
 
-// ownVersions are the names in the statement that stand for users' versions.
+// ownVersions returns the names in the statement that resolve to user-defined overloads.
 func (st *shadowStatement) ownVersions(ctx context.Context) (map[string]bool, error) {
 	s, key := st.s, versionsKey{st.s.source, st.names}
 	known, _ := s.e.versions.Load(key)
@@ -44,7 +44,7 @@ func (st *shadowStatement) ownVersions(ctx context.Context) (map[string]bool, er
 		s.e.versions.Store(key, all)
 	}
 	for name := range all.names {
-		// operators and casts have no letters, and stand also where none is written
+		// Operator and cast names have no letters, and can be called implicitly.
 		if !strings.ContainsFunc(name, unicode.IsLetter) || st.calls(name) {
 			called, err := s.mirror.called(ctx, st.analysed, st.params)
 			if err != nil || len(called) == 0 {
@@ -56,7 +56,7 @@ func (st *shadowStatement) ownVersions(ctx context.Context) (map[string]bool, er
 	return nil, nil
 }
 
-// versions asks for the names of users' versions, among some functions or, for none, among all.
+// versions returns the names of user-defined overloads among the given function OIDs, or among all functions.
 func (b *backend) versions(ctx context.Context, among []string) (map[string]bool, error) {
 	rows, err := b.Query(ctx, versionsSQL, arrayOf(among))
 	if err != nil {
@@ -69,11 +69,11 @@ func (b *backend) versions(ctx context.Context, among []string) (map[string]bool
 	return names, nil
 }
 
-// callee finds the functions in an analysed statement; PostgreSQL escapes the spaces in what a client has written.
+// callee matches function OIDs in a query tree dump. Client text cannot match, because its spaces are escaped.
 var callee = regexp.MustCompile(`:(?:funcid|aggfnoid|winfnoid|opfuncid)\s+(\d+)`)
 
-// called gives the OIDs of the functions that a SELECT calls, also as operators, as casts and in views. It reads them
-// in the analysed statement, which PostgreSQL shows to a session that asks for it.
+// called returns the OIDs of the functions that a SELECT calls, including through operators, casts and views. It reads
+// them from the output of debug_print_rewritten.
 func (b *backend) called(ctx context.Context, sql string, params []uint32) ([]string, error) {
 	notices := b.Notices()
 	defer func() { b.notices = notices }()
@@ -86,7 +86,7 @@ func (b *backend) called(ctx context.Context, sql string, params []uint32) ([]st
 	}
 	name, _, _, err := b.Prepare(ctx, sql, params)
 	if err != nil {
-		return nil, err // which has undone the settings, too
+		return nil, err // the error has also undone the settings
 	}
 	b.Deallocate(name)
 	trees := b.Notices()

@@ -8,10 +8,9 @@ import (
 	"foreshadow/sql/types"
 )
 
-// The rules of a time zone are those of the release of the zone database that a program was built or installed with,
-// and DuckDB has one of its own. What hangs on a zone is left to PostgreSQL unless both count alike in it, which is
-// seen by the offsets of every noon and midnight, UTC, from 1840 to 2058. A name that PostgreSQL does not know gives
-// NULL, not an error, which would end the client's transaction.
+// DuckDB and PostgreSQL can have different releases of the time zone database. Zone-dependent expressions fall back to
+// PostgreSQL unless both agree on the offsets at every noon and midnight UTC from 1840 to 2058. An unknown zone name
+// yields NULL, because an error would abort the client's transaction.
 const (
 	zonesSQL = `SELECT pg_catalog.sum((i * i % 1000003) 
  * extract(epoch FROM pg_catalog.timezone($1::text, t) - pg_catalog.timezone('UTC', t))::bigint)::text
@@ -24,7 +23,7 @@ const (
  FROM (SELECT i, make_timestamptz((i * 43200 - 4102444800) * 1000000) AS t FROM range(1, 160001) r(i))`
 )
 
-// alike says that the shadow counts in a zone as the mirror does, which is found out once for each that it knows.
+// alike reports whether DuckDB and the mirror have the same rules for a zone. The result is cached.
 func (s *querySession) alike(ctx context.Context, zone string) bool {
 	if isUTC(zone) {
 		return true
@@ -49,7 +48,7 @@ func (s *querySession) alike(ctx context.Context, zone string) bool {
 	same := text(want[0][0]) == string(b.Columns[0].Bytes[0])
 	s.e.zones.Store(zone, same)
 	if !same {
-		s.e.o.Log.Warn("DuckDB has other rules for this time zone; "+
+		s.e.o.Log.Warn("DuckDB has different rules for this time zone; "+
 			"statements that compute with it fall back to PostgreSQL", "zone", zone)
 	}
 	return same

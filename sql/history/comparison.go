@@ -1,8 +1,7 @@
 package history
 
-// Comparison is what the comparison of one table with the primary came to. LSN is the position of the last snapshot,
-// zero where the rows could not be compared. Detail may hold values of rows that differ, Hint says what can be done
-// about them.
+// Comparison is the result of comparing one table with the primary. LSN is that of the last snapshot, or zero if the
+// rows could not be compared. Detail may contain values of differing rows; Hint suggests a remedy.
 type Comparison struct {
 	OID       uint32
 	Relation  string

@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// BranchSize is the unit of the offset that is added to the primary's LSNs after its WAL went back. The offset keeps
+// BranchSize is the unit of the offset that is added to the primary's LSNs after its WAL was rewound. The offset keeps
 // the agent's positions in commit order. At 4 PB it is so large that a position with an offset cannot be mistaken for
 // an LSN of the primary, and the LSN stays readable in the lower digits.
 const BranchSize LSN = 1 << 52
@@ -22,14 +22,14 @@ type Fork struct {
 	Shared        LSN       // the last position that both branches have in common; 0 if it is not known
 	End           LSN       // the last position of the abandoned branch
 	Before, After LSN       // the offsets of the abandoned branch and of the new one
-	Lost          time.Time `json:",omitzero"` // when it was noticed that captured commits were lost with the branch
+	Lost          time.Time `json:",omitzero"` // when the loss of captured commits was detected
 }
 
 // Forks are the forks of one database, oldest first.
 type Forks []Fork
 
-// Resolve returns the agent's position for an LSN that a user gave. An LSN means what it means to the primary. It is
-// refused if more than one branch has used it, also when the agent has not yet seen the current branch reach it.
+// Resolve returns the agent's position for a user-supplied LSN of the primary. It rejects an LSN that lies on more than
+// one branch, even if the agent has not yet seen the current branch reach it.
 func (forks Forks) Resolve(lsn LSN) (LSN, error) {
 	if len(forks) == 0 || lsn == 0 {
 		return lsn, nil
@@ -38,10 +38,10 @@ func (forks Forks) Resolve(lsn LSN) (LSN, error) {
 		return lsn - abandoned, nil
 	}
 	var found []LSN
-	start := LSN(0) // the branch has the LSNs after it
+	start := LSN(0) // the branch covers the LSNs after start
 	for _, f := range forks {
 		if f.After >= BranchSize && lsn >= f.After {
-			return lsn, nil // a position that the agent has shown
+			return lsn, nil // already one of the agent's positions
 		}
 		// Earlier releases chose offsets so small that all later positions can be mistaken for LSNs of the primary.
 		small := f.Before == 0 && f.After%BranchSize != 0

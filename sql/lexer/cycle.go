@@ -2,8 +2,8 @@ package lexer
 
 import "strings"
 
-// RepairCycleMarks makes the definition of a view readable for PostgreSQL's parser. PostgreSQL prints the marks of a
-// CYCLE clause as casts, SET c TO 'y'::text DEFAULT 'n'::text USING p, but accepts only the form text 'y' there.
+// RepairCycleMarks makes a view definition parsable. PostgreSQL prints the marks of a CYCLE clause as casts (SET c TO
+// 'y'::text DEFAULT 'n'::text USING p), but accepts only the form text 'y' there.
 func RepairCycleMarks(sql string) string {
 	if !strings.Contains(sql, " CYCLE ") {
 		return sql

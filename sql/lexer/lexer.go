@@ -1,5 +1,5 @@
-// Package lexer cuts SQL into tokens as PostgreSQL does. It is for all who take a text apart without a parser: a dump, a
-// script, a statement whose constants are masked. A pattern would find its match in a string or a function's body too.
+// Package lexer tokenizes SQL as PostgreSQL does. Use it to process dumps, scripts or normalized statements without a
+// parser; a regular expression would also match inside strings and function bodies.
 package lexer
 
 import (
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Kind tells the parts of a statement apart.
+// Kind is the type of a token.
 type Kind uint8
 
 const (
@@ -19,10 +19,10 @@ const (
 	Numeral                // a numeric constant
 	Operator
 	Mark    // punctuation, and parameters
-	Comment // with its delimiters; also a command for psql, which begins with a backslash and ends with its line
+	Comment // with delimiters; also a psql backslash command, to the end of its line
 )
 
-// Token is a part of a statement. Value is a name or a string without its quotes and escapes.
+// Token is one token. For names and strings, Value has quotes and escapes removed.
 type Token struct {
 	Kind     Kind
 	Value    string
@@ -34,16 +34,16 @@ func (t Token) Is(value string) bool {
 	return t.Value == value && t.Kind != Literal && t.Kind != QuotedName
 }
 
-// Name reports whether a token can name something.
+// Name reports whether a token can be an identifier.
 func (t Token) Name() bool { return t.Kind == Word || t.Kind == QuotedName }
 
 const operators = "+-*/<>=~!@#%^&|`?:"
 
-// Scan gives all tokens of a text.
+// Scan returns all tokens of a text.
 func Scan(sql string) []Token { return slices.Collect(Tokens(sql)) }
 
-// Tokens splits SQL as PostgreSQL's lexer does, with standard_conforming_strings on. What is not closed ends with the
-// text: a statement in pg_stat_activity may be cut off.
+// Tokens splits SQL like PostgreSQL's lexer with standard_conforming_strings on. An unterminated token ends with the
+// text, because statements in pg_stat_activity can be truncated.
 func Tokens(sql string) iter.Seq[Token] {
 	return func(yield func(Token) bool) {
 		for i := 0; i < len(sql); {
@@ -61,12 +61,12 @@ func Tokens(sql string) iter.Seq[Token] {
 	}
 }
 
-// Statements splits a script without rows of COPY. Each statement comes with what stands before it, which is white space
-// and comments; at the end there may be no statement.
+// Statements splits a script that contains no COPY data. It yields each statement with the preceding white space and
+// comments. The last statement may be empty.
 func Statements(script string) iter.Seq2[string, string] {
 	return func(yield func(before, statement string) bool) {
 		from, begun := 0, -1
-		parentheses, blocks := 0, 0 // those of rules, and bodies of functions, have semicolons
+		parentheses, blocks := 0, 0 // rules and function bodies contain semicolons
 		var last Token
 		for t := range Tokens(script) {
 			if t.Kind == Comment {
@@ -166,7 +166,7 @@ func blockEnd(sql string, i int) int {
 // continuation joins two parts of a string constant on different lines. The second part has escapes if the first has.
 var continuation = regexp.MustCompile(`^[ \t\f\v]*(?:--[^\n\r]*)?[\n\r](?:[ \t\f\v\n\r]|--[^\n\r]*[\n\r])*'`)
 
-// quoted reads a string constant or a name in quotes from its first character on. A quote in it is doubled.
+// quoted reads a string constant or quoted name, starting after the opening quote.
 func quoted(sql string, i int, kind Kind, escapes bool) Token {
 	quote := byte('\'')
 	if kind == QuotedName {

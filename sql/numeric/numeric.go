@@ -1,4 +1,4 @@
-// Package numeric computes as PostgreSQL's numeric does, to the last digit that it shows.
+// Package numeric implements the arithmetic of PostgreSQL's numeric type, with identical results and scales.
 package numeric
 
 import (
@@ -8,12 +8,12 @@ import (
 	"strconv"
 )
 
-// Number is Units * 10^-Scale, shown with Scale digits after the point. Its methods set it to their result, and use its
-// memory again; it must not be one of their operands.
+// Number is Units * 10^-Scale, displayed with Scale fractional digits. Its methods store their result in the receiver,
+// which must not be one of the operands.
 type Number struct {
 	Units big.Int
 	Scale int
-	a, b  big.Int // for steps in between
+	a, b  big.Int // scratch space
 }
 
 // Errors of the operations.
@@ -54,10 +54,10 @@ func (z *Number) Parse(text []byte) error {
 	return nil
 }
 
-// wordDigits is how many digits always fit into eight bytes.
+// wordDigits is the number of decimal digits that always fit in a uint64.
 const wordDigits = 19
 
-// push puts n more digits behind the units.
+// push appends n decimal digits to Units.
 func (z *Number) push(digits uint64, n int) {
 	if z.Units.Sign() == 0 {
 		z.Units.SetUint64(digits)
@@ -93,13 +93,13 @@ func (z *Number) Append(b []byte) []byte {
 	return append(b, digits...)
 }
 
-// aligned gives the units of two numbers at the larger of their scales, which z takes.
+// aligned returns the units of x and y at the larger of their scales, and sets z to that scale.
 func (z *Number) aligned(x, y *Number) (a, b *big.Int) {
 	z.Scale = max(x.Scale, y.Scale)
 	return shifted(&z.a, &x.Units, z.Scale-x.Scale), shifted(&z.b, &y.Units, z.Scale-y.Scale)
 }
 
-// shifted is x * 10^n, in to unless that is x itself.
+// shifted returns x * 10^n, stored in to unless n is 0.
 func shifted(to, x *big.Int, n int) *big.Int {
 	if n == 0 {
 		return x
@@ -107,16 +107,16 @@ func shifted(to, x *big.Int, n int) *big.Int {
 	return to.Mul(x, power(n))
 }
 
-// Add is x + y.
+// Add sets z to x + y.
 func (z *Number) Add(x, y *Number) { z.Units.Add(z.aligned(x, y)) }
 
-// Sub is x - y.
+// Sub sets z to x - y.
 func (z *Number) Sub(x, y *Number) { z.Units.Sub(z.aligned(x, y)) }
 
-// storedScale is the most digits that PostgreSQL keeps after the point.
+// storedScale is the maximum scale that PostgreSQL stores.
 const storedScale = 16383
 
-// Mul is x * y.
+// Mul sets z to x * y.
 func (z *Number) Mul(x, y *Number) {
 	z.Units.Mul(&x.Units, &y.Units)
 	if z.Scale = x.Scale + y.Scale; z.Scale > storedScale {
@@ -125,18 +125,18 @@ func (z *Number) Mul(x, y *Number) {
 	}
 }
 
-// Compare is -1, 0 or 1 where x is less than y, equal or greater.
+// Compare sets z to -1, 0 or 1 as x is less than, equal to or greater than y.
 func (z *Number) Compare(x, y *Number) {
 	a, b := z.aligned(x, y)
 	z.Units.SetInt64(int64(a.Cmp(b)))
 	z.Scale = 0
 }
 
-// maxScale is the most digits that PostgreSQL gives a quotient after the point.
+// maxScale is the maximum scale of a quotient in PostgreSQL.
 const maxScale = 1000
 
-// Div is x / y. It has at least 16 significant digits as far as the first groups of four digits tell, and never fewer after
-// the point than an operand.
+// Div sets z to x / y. The scale gives at least 16 significant digits, estimated from the leading base-10000 digits,
+// and is never less than an operand's.
 func (z *Number) Div(x, y *Number) error {
 	if y.Units.Sign() == 0 {
 		return ErrDivision
@@ -153,7 +153,7 @@ func (z *Number) Div(x, y *Number) error {
 	return nil
 }
 
-// leading gives the first digit of the number in base 10000, and its weight; 0 and 0 for zero.
+// leading returns the weight and value of the first base-10000 digit, or 0 and 0 for zero.
 func (z *Number) leading() (weight int, first uint64) {
 	if z.Units.Sign() == 0 {
 		return 0, 0
@@ -169,10 +169,10 @@ func (z *Number) leading() (weight int, first uint64) {
 	return weight, z.b.Quo(&z.a, power(cut)).Uint64()
 }
 
-// Rounding says where a number goes that lies between two others.
+// Rounding is a rounding mode.
 type Rounding uint8
 
-// The roundings. Nearest takes a half away from zero; Exact refuses.
+// Nearest rounds halves away from zero. Exact fails instead of rounding.
 const (
 	Nearest Rounding = iota
 	TowardZero
@@ -181,7 +181,7 @@ const (
 	Exact
 )
 
-// Round is x with so many digits after the point.
+// Round sets z to x rounded to scale.
 func (z *Number) Round(x *Number, scale int, how Rounding) error {
 	if z.Scale = scale; scale >= x.Scale {
 		z.Units.Mul(&x.Units, power(scale-x.Scale))
@@ -191,7 +191,7 @@ func (z *Number) Round(x *Number, scale int, how Rounding) error {
 	return nil
 }
 
-// quotient sets the units to n / d, and says whether nothing was left. n may be z.a, d may be z.b.
+// quotient sets Units to n / d and reports whether the division was exact. n may be z.a, and d may be z.b.
 func (z *Number) quotient(n, d *big.Int, how Rounding) (exact bool) {
 	sign := n.Sign() * d.Sign()
 	if z.Units.QuoRem(n, d, &z.a); z.a.Sign() == 0 {
@@ -203,11 +203,11 @@ func (z *Number) quotient(n, d *big.Int, how Rounding) (exact bool) {
 	return false
 }
 
-// KeyDigits is how many digits a Key has, unless its number has more.
+// KeyDigits is the number of significant digits in a Key.
 const KeyDigits = 38
 
-// Key is no number, but a pair that is equal for equal numbers and ordered as they are: Scale tells where the first digit
-// stands, and Units has the digits from there.
+// Key sets z to a sort key for x: Scale encodes the sign and magnitude, and Units the significant digits. Equal numbers
+// have equal keys.
 func (z *Number) Key(x *Number) error {
 	const positive = 1 << 30
 	n := digits(&x.Units)
@@ -218,14 +218,14 @@ func (z *Number) Key(x *Number) error {
 
 // digits counts the decimal digits of a number; zero has none.
 func digits(x *big.Int) int {
-	n := x.BitLen() * 30102 / 100000 // never too many
+	n := x.BitLen() * 30102 / 100000 // a lower bound
 	for x.CmpAbs(power(n)) >= 0 {
 		n++
 	}
 	return n
 }
 
-// power is 10^n, which must not be changed.
+// power returns 10^n. The caller must not modify it.
 func power(n int) *big.Int {
 	if n < len(powers) {
 		return &powers[n]

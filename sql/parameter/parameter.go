@@ -1,5 +1,4 @@
-// Package parameter reads the parameters that statements take in WITH (...) and SET (...). The orchestrator and the
-// rehearsals list theirs with it, so that all are read, and refused, in the same way.
+// Package parameter parses the parameters of WITH (...) and SET (...) clauses, with uniform validation and errors.
 package parameter
 
 import (
@@ -12,18 +11,18 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Definition is one parameter. Read stores its value, which has no spaces around it, and fails with Invalid.
+// Definition is one parameter. Read stores its trimmed value, or returns an error from Invalid.
 type Definition[T any] struct {
 	Name  string
 	Alter bool // SET may change it later
 	Read  func(to *T, value string) error
 }
 
-// List has a statement's parameters, in the order in which hints name them.
+// List holds a statement's parameters, in the order in which hints list them.
 type List[T any] []Definition[T]
 
-// Read reads the parameters of WITH into to. Unknown names and invalid values fail with 22023. The errors call a
-// parameter one of object, such as "predictive instance".
+// Read parses the parameters of WITH into to. Unknown names and invalid values fail with SQLSTATE 22023. object names
+// the object type in errors, such as "predictive instance".
 func (l List[T]) Read(to *T, object string, given map[string]string) error {
 	return l.read(to, object, given, false)
 }
@@ -61,7 +60,7 @@ func (l List[T]) names(altering bool) string {
 	return strings.Join(out, ", ")
 }
 
-// Invalid is the error of a value that a parameter does not take. The hint says what it takes.
+// Invalid returns the error for an invalid value. The hint describes the valid values.
 func Invalid(name, value, hint string) error {
 	return sqlerr.New(sqlerr.InvalidParameterValue, "invalid value for parameter %q: %q", name, value).
 		WithHint("%s", hint)
@@ -77,7 +76,7 @@ func Int(value, name string, low, high int, to *int) error {
 	return nil
 }
 
-// Bool reads on or off, and what else PostgreSQL takes for them.
+// Bool parses on, off and their synonyms.
 func Bool(value, name string, to *bool) error {
 	switch strings.ToLower(value) {
 	case "on", "true", "yes", "1":
@@ -90,7 +89,7 @@ func Bool(value, name string, to *bool) error {
 	return nil
 }
 
-// Quantile reads 0.9 and p90.
+// Quantile parses a quantile such as 0.9 or p90.
 func Quantile(value, name string, to *float64) error {
 	q, err := strconv.ParseFloat(strings.TrimPrefix(value, "p"), 64)
 	if strings.HasPrefix(value, "p") {

@@ -63,7 +63,7 @@ func ParseInterval(text string) (Interval, error) {
 			unit, ok = spanUnits[strings.TrimSuffix(strings.ToLower(m[2]), "s")]
 		}
 		n, err := strconv.ParseFloat(m[1], 64)
-		if !ok || err != nil || math.Abs(n)*unit.years() > 250 { // beyond, a Duration overflows
+		if !ok || err != nil || math.Abs(n)*unit.years() > 250 { // a longer Duration would overflow
 			return out, bad
 		}
 		out = out.plus(unit, n)
@@ -72,7 +72,6 @@ func ParseInterval(text string) (Interval, error) {
 	return out, nil
 }
 
-// years is the approximate length.
 func (s Interval) years() float64 {
 	return float64(s.months)/12 + float64(s.days)/365 + s.rest.Hours()/24/365
 }

@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// actions are the rows of our grammar that a policy may run. What else it may do is NOTIFY.
+// actions lists the statements that a policy may run, in addition to NOTIFY.
 var actions = []row{
 	{"create predictive instance", createInstance},
 	{"test release", testRelease},
@@ -16,7 +16,7 @@ var actions = []row{
 	{"create snapshot", createSnapshot},
 }
 
-// Action reads a statement that stood after DO, as action gives it.
+// Action parses the stored text of a policy's DO clause.
 func Action(do string) (st ast.Statement, notice string, err error) {
 	sql := "DO " + do
 	p := &reader{sql: sql, tokens: unterminated(lex(sql))}
@@ -30,8 +30,8 @@ func Action(do string) (st ast.Statement, notice string, err error) {
 	return st, notice, nil
 }
 
-// action reads the statement after DO. do is its text, which both accounts approve to the letter; notice is the text of
-// NOTIFY, for which there is no statement.
+// action parses a DO clause. do is its exact text, which both accounts approve. For NOTIFY, st is nil and notice is the
+// message.
 func (p *reader) action() (do string, st ast.Statement, notice string) {
 	p.expect("do")
 	if p.err != nil || p.peek().kind == end {

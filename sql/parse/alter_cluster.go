@@ -24,7 +24,7 @@ func alterCluster(p *reader) ast.Statement {
 	return s
 }
 
-// agent takes an agent's id. Those with dashes, as in shop-1, may also stand in quotes of either kind.
+// agent reads an agent ID as an identifier or a string, to allow dashes as in shop-1.
 func (p *reader) agent() string {
 	if t := p.peek(); p.err == nil && t.kind == text {
 		return p.text()

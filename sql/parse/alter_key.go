@@ -2,7 +2,7 @@ package parse
 
 import "foreshadow/sql/ast"
 
-// alterKey reads only the forms with KEY; the next row has the others.
+// alterKey parses only the forms with KEY; alterAccount parses the others.
 func alterKey(p *reader) ast.Statement {
 	s := ast.AlterKey{Account: p.name(), Add: p.accept("add")}
 	if !s.Add && !p.accept("drop") || !p.accept("key") {

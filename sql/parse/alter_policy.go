@@ -2,7 +2,7 @@ package parse
 
 import "foreshadow/sql/ast"
 
-// alterPolicy takes at least one of the clauses, in the order of CREATE.
+// alterPolicy requires at least one clause, in the order of CREATE.
 func alterPolicy(p *reader) ast.Statement {
 	s := ast.AlterPolicy{Name: p.name()}
 	if p.peek().kind == end {

@@ -6,7 +6,7 @@ import (
 	"foreshadow/sql/ast"
 )
 
-// condition reads what WHEN says, up to the time within which it must come.
+// condition parses a WHEN clause, including WITHIN.
 func (p *reader) condition() *ast.Condition {
 	var c ast.Condition
 	switch {
@@ -52,7 +52,7 @@ func (p *reader) condition() *ast.Condition {
 	return &c
 }
 
-// object takes what a condition is about: a string, or a name that may have its schema and table in front.
+// object reads a string, or a name optionally qualified by schema and table.
 func (p *reader) object() string {
 	if p.peek().kind == text {
 		return p.text()

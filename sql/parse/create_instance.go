@@ -2,7 +2,6 @@ package parse
 
 import "foreshadow/sql/ast"
 
-// createInstance takes its clauses in the order of the grammar.
 func createInstance(p *reader) ast.Statement {
 	s := ast.CreateInstance{IfNotExists: p.ifClause("not", "exists"), Name: p.name(), Source: p.source("from")}
 	switch {

@@ -14,7 +14,7 @@ func createPolicy(p *reader) ast.Statement {
 	return s
 }
 
-// occasion takes WHEN condition, or EVERY 'cron' [TIME ZONE 'zone'], if one of them comes next.
+// occasion reads an optional WHEN condition or EVERY 'cron' [TIME ZONE 'zone'].
 func (p *reader) occasion() (when *ast.Condition, every, zone string) {
 	switch {
 	case p.accept("when"):

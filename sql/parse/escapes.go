@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// Conforming gives a text that was written for standard_conforming_strings = off in the spelling of today: a backslash
-// in a plain string begins an escape there. Every other token keeps its place, as a string in this spelling is never
-// longer; blanks fill the rest.
+// Conforming rewrites a text written for standard_conforming_strings = off, where backslashes in plain strings are
+// escapes, to standard syntax. A rewritten string is never longer and is padded with spaces, so all tokens keep their
+// offsets.
 func Conforming(sql string) string {
 	var out []byte
 	for at := skipSpace(sql, 0); at < len(sql); at = skipSpace(sql, at) {
@@ -21,7 +21,7 @@ func Conforming(sql string) string {
 			if out == nil {
 				out = []byte(sql)
 			}
-			if t.kind != text { // a string that does not end
+			if t.kind != text { // unterminated string
 				copy(out[at+1:], strings.ReplaceAll(sql[at+1:], "'", " "))
 				break
 			}
@@ -38,8 +38,8 @@ func Conforming(sql string) string {
 	return string(out)
 }
 
-// escape reads what follows a backslash: the characters that it stands for, and how many bytes it is long. What
-// PostgreSQL refuses, since it makes no text, becomes a question mark.
+// escape decodes the text after a backslash, and returns its value and length. An invalid escape becomes a question
+// mark.
 func escape(s string) (value string, length int) {
 	digits := func(from, most int, in string) string {
 		n := from
@@ -50,7 +50,7 @@ func escape(s string) (value string, length int) {
 	}
 	const hex = "0123456789abcdefABCDEF"
 	code := func(d string, base int) byte {
-		v, _ := strconv.ParseUint(d, base, 16) // digits only; \777 is cut to a byte
+		v, _ := strconv.ParseUint(d, base, 16) // digits only; \777 is truncated to a byte
 		return byte(v)
 	}
 	switch c := s[0]; {
@@ -75,7 +75,7 @@ func escape(s string) (value string, length int) {
 	return s[:n], n
 }
 
-// readable is a string's value as text.
+// readable replaces zero bytes and invalid UTF-8 with question marks.
 func readable(value string) string {
 	if strings.IndexByte(value, 0) < 0 && utf8.ValidString(value) {
 		return value

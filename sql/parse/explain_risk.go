@@ -7,7 +7,7 @@ import (
 	"foreshadow/sql/ast"
 )
 
-// explainRisk takes everything up to AT HORIZON at the end as the change. It is not checked here.
+// explainRisk takes everything before a final AT HORIZON as the DDL, without checking it.
 func explainRisk(p *reader) ast.Statement {
 	if p.peek().kind == end {
 		p.fail()
@@ -15,7 +15,7 @@ func explainRisk(p *reader) ast.Statement {
 	}
 	var s ast.ExplainRisk
 	tokens := p.tokens
-	last := len(tokens) - 1 // the end
+	last := len(tokens) - 1 // the end token
 	for i := max(last-4, 1); i < last; i++ {
 		tail := &reader{sql: p.sql, tokens: tokens[i:]}
 		if !tail.accept("at", "horizon") {

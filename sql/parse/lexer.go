@@ -7,7 +7,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// kind tells the tokens of our statements apart.
 type kind uint8
 
 const (
@@ -19,7 +18,7 @@ const (
 	symbol
 )
 
-// token is one lexical unit; value is what it means, raw what was written, at its byte offset.
+// token is one lexical unit. value is its meaning, raw its source text, and at its byte offset.
 type token struct {
 	kind  kind
 	value string
@@ -27,8 +26,7 @@ type token struct {
 	at    int
 }
 
-// lex cuts a statement into tokens by PostgreSQL's lexical rules. It never fails: what it cannot read becomes a symbol,
-// which no statement expects.
+// lex tokenizes a statement by PostgreSQL's rules. Invalid input becomes a symbol, which no rule accepts.
 func lex(sql string) []token {
 	var out []token
 	for at := 0; ; {
@@ -43,7 +41,7 @@ func lex(sql string) []token {
 	}
 }
 
-// skipSpace passes over white space and comments; block comments nest.
+// skipSpace skips white space and comments.
 func skipSpace(sql string, at int) int {
 	for at < len(sql) {
 		rest := sql[at:]
@@ -167,10 +165,10 @@ func dollarQuoted(s string) token {
 	return token{kind: text, value: body, raw: s[:len(body)+2*len(tag)]}
 }
 
-// position turns a byte offset into PostgreSQL's count of characters from 1.
+// position converts a byte offset to PostgreSQL's 1-based character position.
 func position(sql string, at int) int { return utf8.RuneCountInString(sql[:min(at, len(sql))]) + 1 }
 
-// unexpected is the syntax error at a token, worded as PostgreSQL's.
+// unexpected returns PostgreSQL's syntax error for a token.
 func unexpected(sql string, t token) *sqlerr.Error {
 	if t.kind == end {
 		return sqlerr.New(sqlerr.SyntaxError, "syntax error at end of input").At(position(sql, t.at))

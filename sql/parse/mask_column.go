@@ -32,7 +32,7 @@ func maskRule(p *reader, remove bool) ast.MaskRule {
 			return r
 		}
 	}
-	if len(r.Arguments) > 0 { // a comma was the last
+	if len(r.Arguments) > 0 { // trailing comma
 		p.fail()
 	}
 	return r

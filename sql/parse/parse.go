@@ -1,24 +1,21 @@
-// Package parse turns query strings into statements: it splits them, reads the statements of our own grammar, takes
-// FOR SYSTEM_TIME out of PostgreSQL's, and gives syntax errors with PostgreSQL's wording and position.
-// The engine calls it. It knows no catalog and decides nothing about meaning.
+// Package parse splits query strings, parses Foreshadow's own statements, and extracts FOR SYSTEM_TIME clauses from
+// PostgreSQL's. Syntax errors have PostgreSQL's wording and positions. The package does no semantic analysis.
 package parse
 
 import (
 	"foreshadow/sql/ast"
 )
 
-// rule reads what follows a statement's leading keywords. It returns nil when the text turns out to be that of another
-// row, or PostgreSQL's own.
+// rule parses the text after a statement's leading keywords. It returns nil if the text belongs to another rule or to
+// PostgreSQL.
 type rule func(*reader) ast.Statement
 
-// row is a statement of our grammar: its leading keywords, and what reads the rest.
 type row struct {
 	lead string
 	rule rule
 }
 
-// statements are the rows of our grammar. The first whose lead matches reads the statement, so a longer lead stands
-// before its prefix.
+// statements is Foreshadow's grammar. The first matching row wins, so a longer lead must precede its prefix.
 var statements = []row{
 	{"initialize predictive model", initializeModel},
 	{"alter predictive model", alterModel},
@@ -64,15 +61,14 @@ var statements = []row{
 	{"alter user", setPassword},
 }
 
-// leads are the words that start no statement of PostgreSQL's, so that a mistake after them is told in our grammar's
-// terms.
+// leads lists first words that start no PostgreSQL statement, so errors after them are reported against this grammar.
 var leads = map[string]bool{
 	"initialize": true, "activate": true, "deactivate": true, "approve": true, "reject": true, "withdraw": true,
 	"verify": true, "run": true, "test": true, "mask": true, "unmask": true, "resolve": true,
 	"export": true, "pause": true, "resume": true, "switch": true,
 }
 
-// unterminated drops semicolons at the end, which drivers send along.
+// unterminated drops trailing semicolons.
 func unterminated(tokens []token) []token {
 	n := len(tokens) - 1
 	for n > 0 && tokens[n-1].kind == symbol && tokens[n-1].value == ";" {
@@ -81,7 +77,7 @@ func unterminated(tokens []token) []token {
 	return append(tokens[:n:n], token{kind: end, at: tokens[n].at})
 }
 
-// Statement reads one statement. PostgreSQL's own come back as ast.Postgres, not yet checked.
+// Statement parses one statement. A PostgreSQL statement is returned, unchecked, as ast.Postgres.
 func Statement(sql string) (ast.Statement, error) {
 	tokens := unterminated(lex(sql))
 	if tokens[0].kind == end {
@@ -107,8 +103,8 @@ func Statement(sql string) (ast.Statement, error) {
 	return foreign(sql, tokens)
 }
 
-// foreign is what follows when no row of ours matched: words that only we know fail at the token where the nearest row
-// stops matching.
+// foreign handles a statement that matches no row. If it starts like a Foreshadow statement, the error points at the
+// token where the longest match ends.
 func foreign(sql string, tokens []token) (ast.Statement, error) {
 	ours := tokens[0].kind == word && leads[tokens[0].value]
 	if len(tokens) > 1 && tokens[1].kind == word && tokens[1].value == "predictive" {

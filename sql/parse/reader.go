@@ -8,8 +8,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// reader reads one statement of ours from left to right. The first error stays; every later step is then a no-op,
-// so that a statement's rule reads like its grammar.
+// reader is the parser state. After the first error all methods do nothing, so that rules need no error checks.
 type reader struct {
 	sql    string
 	tokens []token
@@ -32,7 +31,7 @@ func (p *reader) fail() {
 	}
 }
 
-// accept takes the keywords when all of them come next.
+// accept consumes the keywords if all of them come next.
 func (p *reader) accept(keywords ...string) bool {
 	if !p.next(keywords...) {
 		return false
@@ -41,7 +40,6 @@ func (p *reader) accept(keywords ...string) bool {
 	return true
 }
 
-// next says whether the keywords come next.
 func (p *reader) next(keywords ...string) bool {
 	if p.err != nil || len(p.tokens) < len(keywords) {
 		return false
@@ -54,7 +52,7 @@ func (p *reader) next(keywords ...string) bool {
 	return true
 }
 
-// expect takes the keywords one by one; the error stands at the first that is missing.
+// expect consumes the keywords, and fails at the first missing one.
 func (p *reader) expect(keywords ...string) {
 	for _, k := range keywords {
 		if !p.accept(k) {
@@ -74,7 +72,7 @@ func (p *reader) name() string {
 	return ""
 }
 
-// qualified takes an identifier of some parts, such as schema.table.
+// qualified reads a dotted name with least to most parts.
 func (p *reader) qualified(least, most int) []string {
 	out := []string{p.name()}
 	for len(out) < most && p.accept(".") {
@@ -86,7 +84,6 @@ func (p *reader) qualified(least, most int) []string {
 	return out
 }
 
-// text takes a string constant.
 func (p *reader) text() string {
 	if t := p.peek(); p.err == nil && t.kind == text {
 		p.take()
@@ -96,7 +93,7 @@ func (p *reader) text() string {
 	return ""
 }
 
-// filled takes a string constant that is not empty, where that would stand for a clause that was left out.
+// filled reads a non-empty string constant, for clauses where "" means omitted.
 func (p *reader) filled() string {
 	if p.peek().value == "" {
 		p.fail()
@@ -104,7 +101,7 @@ func (p *reader) filled() string {
 	return p.text()
 }
 
-// typed takes a string constant that may have its type's name in front, as in interval '1 day'.
+// typed reads a string constant with an optional type prefix, as in interval '1 day'.
 func (p *reader) typed(typeNames ...string) string {
 	for _, n := range typeNames {
 		if p.accept(n) {
@@ -114,7 +111,6 @@ func (p *reader) typed(typeNames ...string) string {
 	return p.text()
 }
 
-// id takes a request's number.
 func (p *reader) id() uint64 {
 	t := p.peek()
 	n, err := strconv.ParseUint(t.value, 10, 63)
@@ -126,7 +122,6 @@ func (p *reader) id() uint64 {
 	return n
 }
 
-// ifClause takes IF EXISTS or IF NOT EXISTS.
 func (p *reader) ifClause(words ...string) bool { return p.accept(append([]string{"if"}, words...)...) }
 
 // params takes (name = value, ...). A name given twice is an error.
@@ -174,7 +169,6 @@ func (p *reader) value() string {
 	return sign + t.value
 }
 
-// source takes an optional FROM SOURCE s or FOR SOURCE s.
 func (p *reader) source(preposition string) string {
 	if !p.accept(preposition, "source") {
 		return ""
@@ -182,7 +176,6 @@ func (p *reader) source(preposition string) string {
 	return p.name()
 }
 
-// reason takes an optional REASON '...'.
 func (p *reader) reason() string {
 	if !p.accept("reason") {
 		return ""
@@ -190,5 +183,4 @@ func (p *reader) reason() string {
 	return p.text()
 }
 
-// keywords are the words of a row's lead, such as "create predictive instance".
 func keywords(lead string) []string { return strings.Fields(lead) }

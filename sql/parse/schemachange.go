@@ -8,13 +8,12 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// SchemaChange is what a statement does to the schema of one table. Schema is empty where the statement leaves it to
-// the search path. Object is the column, index, constraint or trigger, or the table's former name.
+// SchemaChange is one change to a table's schema. Schema is empty if the name is unqualified. Object is the column,
+// index, constraint or trigger, or the table's former name.
 type SchemaChange struct{ Schema, Table, Kind, Object string }
 
-// SchemaChanges reads what DDL statements do to tables, in their order; statements of other kinds, temporary tables,
-// and changes that do not name their table are passed over. The kinds are those by which histories of migrations are
-// told, such as add_column.
+// SchemaChanges returns the table changes in DDL statements, in order, with kinds such as add_column. It skips other
+// statements, temporary tables, and changes that do not name their table.
 func SchemaChanges(sql string) ([]SchemaChange, error) {
 	tree, err := pgquery.Parse(sql)
 	if err != nil {
@@ -59,7 +58,6 @@ func made(rel *pg.RangeVar) []SchemaChange {
 	return []SchemaChange{{rel.Schemaname, rel.Relname, "create_table", ""}}
 }
 
-// former is a relation's name before a change, qualified where the statement qualifies it.
 func former(rel *pg.RangeVar) string {
 	if rel.Schemaname == "" {
 		return rel.Relname
@@ -67,7 +65,7 @@ func former(rel *pg.RangeVar) string {
 	return rel.Schemaname + "." + rel.Relname
 }
 
-// alterations are the kinds of ALTER TABLE's actions; all others are alter_other.
+// alterations maps ALTER TABLE actions to kinds. All others are alter_other.
 var alterations = map[pg.AlterTableType]string{
 	pg.AlterTableType_AT_AddColumn: "add_column", pg.AlterTableType_AT_DropColumn: "drop_column",
 	pg.AlterTableType_AT_AlterColumnType: "alter_type", pg.AlterTableType_AT_SetNotNull: "alter_null",
@@ -107,7 +105,7 @@ func renamed(s *pg.RenameStmt) []SchemaChange {
 	return nil
 }
 
-// dropped is about tables and triggers; DROP INDEX does not name its table.
+// dropped handles tables and triggers. DROP INDEX does not name its table.
 func dropped(s *pg.DropStmt) []SchemaChange {
 	kind, after := "drop_table", 0
 	switch s.RemoveType {

@@ -2,7 +2,7 @@ package parse
 
 import "foreshadow/sql/ast"
 
-// showRequest leaves SHOW request, a setting of that name, to PostgreSQL.
+// showRequest leaves a bare SHOW request to PostgreSQL, where it names a setting.
 func showRequest(p *reader) ast.Statement {
 	if p.peek().kind == end {
 		return nil

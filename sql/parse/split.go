@@ -13,9 +13,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Split cuts a query string at its semicolons, leaves empty statements out and checks the syntax of every one:
-// an error anywhere refuses the whole string, with its position in the string. meant is the string in the spelling of
-// Conforming. Each text has its Plain.
+// Split splits a query string at semicolons, drops empty statements, and parses each one into a *Plain. A syntax error
+// rejects the whole string, with a position relative to it. meant is the result of Conforming, or sql itself.
 func Split(sql, meant string) ([]session.Text, error) {
 	if strings.IndexByte(sql, 0) >= 0 || !utf8.ValidString(sql) {
 		return nil, sqlerr.New("22021", "invalid byte sequence for encoding \"UTF8\"")
@@ -26,7 +25,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 	}
 	var out []session.Text
 	from, depth, used := 0, 0, false
-	counted, offset := 0, 0 // offset characters stand before the byte counted
+	counted, offset := 0, 0 // offset is the number of characters before byte counted
 	cut := func(to int) error {
 		if used {
 			counted, offset = from, offset+utf8.RuneCountInString(sql[counted:from])
@@ -64,7 +63,7 @@ func Split(sql, meant string) ([]session.Text, error) {
 	return out, nil
 }
 
-// Shift moves an error's position by the characters that stand before its statement.
+// Shift adds a statement's character offset to an error's position.
 func Shift(err error, offset int) error {
 	var e *sqlerr.Error
 	if errors.As(err, &e) && e.Position > 0 {
@@ -73,7 +72,7 @@ func Shift(err error, offset int) error {
 	return err
 }
 
-// syntaxError words an error of PostgreSQL's parser; its position counts characters from 1.
+// syntaxError converts an error from PostgreSQL's parser.
 func syntaxError(err error) error {
 	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
 		return err

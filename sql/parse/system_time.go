@@ -10,17 +10,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Plain is a statement that has been read: one of ours, or one of PostgreSQL's grammar after what it says of system
-// time was blanked out. Its length is unchanged, so positions hold. SQL is for PostgreSQL, as the client spelled it;
-// Meant is the same in the spelling of Conforming, if that is another, and Tree what it says.
+// Plain is a parsed statement: a Foreshadow statement, or a PostgreSQL statement with its time clauses replaced by
+// spaces, which preserves positions. SQL has the client's spelling and is sent to PostgreSQL. Meant is its Conforming
+// form, and Tree its parse tree.
 type Plain struct {
-	Own        ast.Statement // nil for one of PostgreSQL's
+	Own        ast.Statement // nil for a PostgreSQL statement
 	SQL, Meant string
 	Periods    map[int]ast.Period // by the byte offset of the table's name
 	Tree       *pg.ParseResult
 }
 
-// Read reads a statement or gives its syntax error.
+// Read parses one statement.
 func Read(sql, meant string) (*Plain, error) {
 	st, err := Statement(meant)
 	if err != nil {
@@ -39,7 +39,7 @@ func Read(sql, meant string) (*Plain, error) {
 	return &p, nil
 }
 
-// takeSystemTime replaces what stands behind a table's name by blanks: FOR SYSTEM_TIME {AS OF x | BETWEEN x AND y |
+// takeSystemTime extracts and blanks the time clauses after table names: FOR SYSTEM_TIME {AS OF x | BETWEEN x AND y |
 // FROM x TO y}, AS OF x, or VERSIONS BETWEEN x AND y.
 func takeSystemTime(sql, meant string) (Plain, error) {
 	p := Plain{SQL: sql, Meant: meant}
@@ -74,7 +74,7 @@ func takeSystemTime(sql, meant string) (Plain, error) {
 	return Plain{SQL: string(c.out[0]), Meant: string(c.out[1]), Periods: c.periods}, nil
 }
 
-// clause walks the tokens of a statement that may speak of system time.
+// clause scans a statement's tokens for time clauses.
 type clause struct {
 	sql     string
 	out     [2][]byte
@@ -100,13 +100,13 @@ func (c *clause) name(i int) int {
 	return max(name, 0)
 }
 
-// fromItem says that a table's name in FROM ends before token i: elsewhere VERSIONS and OF may be names.
+// fromItem reports whether a table name in FROM ends before token i. Elsewhere, VERSIONS and OF can be identifiers.
 func (c *clause) fromItem(i int) bool {
 	before := c.name(i) - 1
 	return c.is(before, "from") || c.is(before, "join") || c.is(before, "only") || c.is(before, ",") || c.is(before, "(")
 }
 
-// starts says that token i begins a time. OF may be an alias too, but PostgreSQL lets none of these follow it.
+// starts reports whether token i begins a time. OF can be an alias, but none of these tokens can follow an alias.
 func (c *clause) starts(i int) bool {
 	if i >= len(c.tokens) {
 		return false
@@ -120,7 +120,7 @@ func (c *clause) starts(i int) bool {
 	return false
 }
 
-// take reads the clause that begins at token i, whose kind stands at token at, and blanks it.
+// take parses and blanks the clause that begins at token i. Token at determines its kind.
 func (c *clause) take(i, at int) error {
 	var p ast.Period
 	var last int
@@ -151,7 +151,7 @@ func (c *clause) take(i, at int) error {
 	return nil
 }
 
-// interval reads two times with a word between them, and gives the last token.
+// interval parses two times separated by word, and returns the last token.
 func (c *clause) interval(p *ast.Period, i int, word string) (last int, err error) {
 	if p.From, last, err = c.time(i, "minvalue"); err != nil {
 		return last, err
@@ -163,9 +163,8 @@ func (c *clause) interval(p *ast.Period, i int, word string) (last int, err erro
 	return last, err
 }
 
-// time reads one point in time: its text, and its last token. TIMESTAMP, TIMESTAMP WITH TIME ZONE and LSN may stand
-// in front and say nothing new; a literal is then read with its own time zone, if it has one. The text of the
-// unbounded word is empty.
+// time parses a point in time and returns its text and last token. It ignores a TIMESTAMP [WITH TIME ZONE] or LSN
+// prefix, so a literal keeps its own zone. The keyword unbounded yields an empty text.
 func (c *clause) time(i int, unbounded string) (text string, last int, err error) {
 	switch {
 	case c.is(i, "timestamp") && c.is(i+1, "with") && c.is(i+2, "time") && c.is(i+3, "zone"):
@@ -182,8 +181,8 @@ func (c *clause) time(i int, unbounded string) (text string, last int, err error
 	return c.sql[c.tokens[i].Start:c.tokens[last].End], last, nil
 }
 
-// expression finds the last token of: operand { (+ | - | *) operand }, where an operand is a constant, a parameter,
-// a call or a parenthesis, with a type's name before it or casts behind it.
+// expression finds the last token of: operand { (+ | - | *) operand }. An operand is a constant, parameter, call or
+// parenthesized expression, with an optional type prefix or casts.
 func (c *clause) expression(i int) (int, error) {
 	last, err := c.operand(i)
 	for err == nil && (c.is(last+1, "+") || c.is(last+1, "-") || c.is(last+1, "*")) {

@@ -2,11 +2,11 @@ package parse
 
 import "strings"
 
-// Weight is how long a statement is without its constants and parameters, their casts, and the commas and parentheses
-// around them, and how many of them it has. Lists of constants may be long: reading them takes time in proportion,
-// while what is written between them may take any.
+// Weight returns a statement's length without constants, parameters, their casts, commas and parentheses, and the
+// number of constants and parameters. Long lists of constants are cheap because they take linear time; other syntax may
+// not.
 func Weight(sql string) (weight, listed int) {
-	sign, cast := true, false // a sign may stand here that belongs to a constant; a type's name follows
+	sign, cast := true, false // a sign here belongs to a constant; a type name follows
 	for at := skipSpace(sql, 0); at < len(sql); at = skipSpace(sql, at) {
 		t := next(sql, at)
 		at += len(t.raw)
@@ -28,5 +28,4 @@ func Weight(sql string) (weight, listed int) {
 	return weight, listed
 }
 
-// constants are those that are words.
 var constants = map[string]bool{"null": true, "true": true, "false": true}

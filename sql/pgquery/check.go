@@ -15,7 +15,7 @@ const (
 	queryLevels = 4
 	// maxTokens bounds the parser's time and memory. It is above what the engine accepts from a client.
 	maxTokens = 1_000_000
-	// maxRescanned bounds the bytes that the scanner reads again: see rescanned.
+	// maxRescanned limits the bytes that the scanner rereads; see rescanned.
 	maxRescanned = 10 << 20
 )
 

@@ -22,7 +22,7 @@ func Parse(sql string) (*pg.ParseResult, error) {
 		return nil, err
 	}
 	tree := &pg.ParseResult{}
-	// Check has bounded the depth, but some of its levels are many messages.
+	// Check has bounded the depth, but one level can be many protobuf messages.
 	return tree, proto.UnmarshalOptions{RecursionLimit: 20 * MaxDepth}.Unmarshal(encoded, tree)
 }
 

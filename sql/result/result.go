@@ -1,6 +1,5 @@
-// Package result holds the words in which rows travel: columnar batches from the shadow, encoded rows from the mirror.
-// The shadow and the mirror produce them, the SQL engine passes them on, pgwire encodes them. It knows no database and
-// no protocol.
+// Package result defines how rows are passed around: columnar batches from the shadow and encoded rows from the mirror.
+// It is independent of any database or protocol.
 package result
 
 import (
@@ -11,7 +10,7 @@ import (
 	"math/big"
 )
 
-// Field describes one result column as PostgreSQL announces it.
+// Field describes one result column as in PostgreSQL's RowDescription.
 type Field struct {
 	Name     string
 	TableOID uint32
@@ -19,14 +18,14 @@ type Field struct {
 	TypeOID  uint32
 	TypeSize int16
 	TypMod   int32
-	Enum     bool // whose binary form is its text
+	Enum     bool // the binary format equals the text format
 }
 
 // Kind says which slice of a Column holds its values.
 type Kind uint8
 
-// The kinds. Text carries text types and, for every type without a kind of its own, PostgreSQL's text form of the
-// value. Encoded carries values already in the wire format that the client asked for, as the mirror returns them.
+// Text holds PostgreSQL's text form of any type that has no other kind. Encoded holds values that the mirror has
+// already encoded in the client's requested format.
 const (
 	Text      Kind = iota // Bytes
 	Bool                  // Ints: 0 or 1
@@ -60,7 +59,7 @@ type Column struct {
 	Intervals []Span
 }
 
-// Null says whether row i is NULL.
+// Null reports whether row i is NULL.
 func (c *Column) Null(i int) bool {
 	if c.Kind == Encoded {
 		return c.Bytes[i] == nil
@@ -68,7 +67,7 @@ func (c *Column) Null(i int) bool {
 	return c.Nulls != nil && c.Nulls[i]
 }
 
-// Batch is some rows, column by column. It is valid until the next call of Next on the Rows it came from.
+// Batch is a set of rows in columnar form. It is valid until the next call to Next on its Rows.
 type Batch struct {
 	Len     int
 	Columns []Column
@@ -83,7 +82,7 @@ type Rows interface {
 	Close() error
 }
 
-// Batches gives all batches that are left, or an error as the last.
+// Batches iterates over the remaining batches, and stops after an error.
 func Batches(ctx context.Context, r Rows) iter.Seq2[*Batch, error] {
 	return func(yield func(*Batch, error) bool) {
 		for {
@@ -95,21 +94,20 @@ func Batches(ctx context.Context, r Rows) iter.Seq2[*Batch, error] {
 	}
 }
 
-// Live may be implemented by Rows that come one by one over a long time: each batch is sent to the client before the
-// next is waited for.
+// Live may be implemented by slowly arriving Rows. Each batch is flushed to the client before the next is read.
 type Live interface{ Live() bool }
 
-// Resting may be implemented by Rows that can be cancelled, or run out of time, while they are read. Rest says that no
-// more are asked for until the next call of Next, as when a portal is suspended.
+// Resting may be implemented by Rows with a timeout. Rest signals that reading pauses until the next call to Next, as
+// when a portal is suspended.
 type Resting interface{ Rest() }
 
-// Leaving may be implemented by Rows that hold a snapshot while they are read. Leave gives it up, and all rows behind the
-// last batch with it; ended says that there were none.
+// Leaving may be implemented by Rows that hold a snapshot. Leave releases it and discards all rows after the current
+// batch; ended reports that there were none.
 type Leaving interface {
 	Leave() (ended bool, err error)
 }
 
-// Leave has rows give up their snapshot. Those that hold none go on.
+// Leave releases the snapshot of r. Rows without a snapshot remain readable.
 func Leave(r Rows) (ended bool, err error) {
 	if leaving, ok := r.(Leaving); ok {
 		return leaving.Leave()
@@ -117,7 +115,7 @@ func Leave(r Rows) (ended bool, err error) {
 	return true, nil
 }
 
-// Rest tells rows that no more are asked for now, if they want to know.
+// Rest calls r.Rest if r implements Resting.
 func Rest(r Rows) {
 	if resting, ok := r.(Resting); ok {
 		resting.Rest()
@@ -132,7 +130,7 @@ type Table struct {
 	Rows    [][]any
 }
 
-// TableColumn names a column of a Table and its type in DuckDB's words.
+// TableColumn is the name and DuckDB type of a Table's column.
 type TableColumn struct {
 	Name string
 	Type string

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Slice is the rows from one on. It shares the batch's memory.
+// Slice returns n rows starting at from. It shares the batch's memory.
 func (b *Batch) Slice(from, n int) *Batch {
 	if from == 0 && n == b.Len {
 		return b
@@ -27,7 +27,7 @@ func part[T any](s []T, from, n int) []T {
 	return s[from : from+n : from+n]
 }
 
-// Copy gives a batch with memory of its own and about how many bytes that takes.
+// Copy returns a deep copy and its approximate size in bytes.
 func (b *Batch) Copy() (*Batch, int) {
 	out, size := &Batch{Len: b.Len, Columns: make([]Column, len(b.Columns))}, 0
 	for i, c := range b.Columns {

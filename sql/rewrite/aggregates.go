@@ -6,11 +6,11 @@ import (
 	"foreshadow/sql/types"
 )
 
-// running prints an aggregate of DuckDB's over an argument with the call's DISTINCT, FILTER and OVER.
+// running prints a DuckDB aggregate call with the original call's DISTINCT, FILTER and OVER clauses.
 type running func(f, arg string) string
 
-// aggregate is a row: it builds the value from the aggregates of DuckDB's that it runs. Those without one have
-// arguments of other kinds.
+// aggregate translates a PostgreSQL aggregate into DuckDB aggregates. Aggregates with other argument forms have a nil
+// entry.
 type aggregate func(c *converter, v value, run running) value
 
 var aggregates = map[string]aggregate{
@@ -22,7 +22,7 @@ var aggregates = map[string]aggregate{
 	"percentile_cont": nil, "percentile_disc": nil,
 }
 
-// aggregate translates a call of an aggregate. Over a window it takes its argument after grouping.
+// aggregate translates an aggregate call. With OVER, its argument is evaluated after grouping.
 func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggregate) value {
 	suffix := ""
 	if n.Over != nil {
@@ -56,7 +56,7 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	if v.opaque && !ranked && (name != "count" || n.AggDistinct && v.equal == ByPostgres) {
 		refuse(n.Location, "values of this type cannot be computed with in the shadow")
 	}
-	if filter != "" && fallible(n.Args[0]) { // DuckDB computes the argument of all rows
+	if filter != "" && fallible(n.Args[0]) { // DuckDB evaluates the argument even for filtered rows
 		v.sql = "CASE WHEN " + filter + " THEN " + v.sql + " END"
 	}
 	distinct := ""
@@ -84,10 +84,10 @@ func sum(c *converter, v value, run running) value {
 	return refuse(v.at, "sum of this type is not supported by the shadow")
 }
 
-// sumScale is the scale at which numerics are added that may have any. It leaves 14 digits before the point.
+// sumScale is the scale at which variable-scale numerics are summed. It leaves 14 integer digits.
 const sumScale = 24
 
-// sumVarying adds numerics of varying scale at one that is large enough, and shows the largest that they have.
+// sumVarying sums variable-scale numerics at a sufficient fixed scale. The result has the largest input scale.
 func sumVarying(c *converter, v value, run running) value {
 	if number, scale, ok := v.split(); ok && number.s <= sumScale {
 		total := inDecimal(run("sum", number.sql), 38, number.s)
@@ -104,14 +104,14 @@ func sumVarying(c *converter, v value, run running) value {
 	return c.arithmetic("+", inDecimal(run("sum", whole.sql), 38, 0), shown(c.arithmetic("-", v, whole)))
 }
 
-// bounded is an aggregate of floats none of which is so large that PostgreSQL may find an overflow, in the sum or in
-// the sum of the squares.
+// bounded wraps a float aggregate so that it fails if an input is large enough for PostgreSQL's sum or sum of squares
+// to overflow.
 func bounded(run running, arg, f string) string {
 	odd := run("max", "CASE WHEN "+arg+" IS NULL OR abs("+arg+") < 1e150 THEN 0 ELSE 1 END")
 	return "CASE WHEN " + odd + " = 1 THEN " + fail("22003", "value out of range") + " ELSE " + run(f, arg) + " END"
 }
 
-// average of exact numbers is the numeric division of the sum by the count, which is NULL for no rows.
+// average divides the sum of exact numbers by their count as numeric, and is NULL for no rows.
 func average(c *converter, v value, run running) value {
 	counted := v.amount().sql
 	switch {
@@ -138,7 +138,7 @@ func extreme(f string) aggregate {
 		}
 		ranked := c.ranked(v)
 		c.comparable(ranked, true)
-		v.konst, v.shifted = false, false // of no rows it is NULL
+		v.konst, v.shifted = false, false // the result is NULL for no rows
 		if key := ranked.amount().key(); key != v.sql {
 			arg := v.sql
 			if v.sql = run("arg_"+f, arg+", "+key); v.oid == types.Interval {
@@ -157,8 +157,8 @@ func extreme(f string) aggregate {
 	}
 }
 
-// looks says that several intervals are the least, or the greatest, and look different, such as 1 month and 30 days:
-// PostgreSQL gives the one that it reads last.
+// looks tests whether the minimum or maximum is shared by equal intervals that print differently, such as 1 month and
+// 30 days. PostgreSQL returns whichever it reads last.
 func looks(f, arg string, run running) string {
 	extreme := func(sign string) string {
 		return "(" + run(f, let(arg, "CASE WHEN x IS NOT NULL THEN {k: "+intervalKey+", l: "+sign+
@@ -171,8 +171,8 @@ func truths(f string) aggregate {
 	return func(c *converter, v value, run running) value { return of(types.Bool, run(f, c.as(v, types.Bool).sql)) }
 }
 
-// variance of exact numbers is (n Σx² - (Σx)²) / n(n-1) in PostgreSQL's numeric, and is refused; floats are computed
-// alike up to rounding.
+// variance supports only floats, which agree up to rounding. For exact numbers PostgreSQL computes (n Σx² - (Σx)²) /
+// n(n-1) in numeric.
 func variance(f string) aggregate {
 	return func(_ *converter, v value, run running) value {
 		if !isFloat(v.oid) {
@@ -182,7 +182,7 @@ func variance(f string) aggregate {
 	}
 }
 
-// showsOrder says that a statement has a string_agg that takes the rows in the order in which they come.
+// showsOrder reports whether a statement has a string_agg that depends on input order.
 func showsOrder(stmt *pg.SelectStmt) (found bool) {
 	each(stmt, func(n *pg.FuncCall) {
 		found = found || last(n.Funcname) == "string_agg" && len(n.AggOrder) == 0 && !n.AggDistinct
@@ -199,15 +199,14 @@ func (e *expressions) stringAgg(s *scope, n *pg.FuncCall, suffix string) value {
 	if len(n.AggOrder) == 0 && s.order != "" {
 		order = " ORDER BY " + s.order
 	}
-	if n.AggDistinct { // which PostgreSQL finds by sorting
+	if n.AggDistinct { // PostgreSQL implements DISTINCT by sorting
 		e.convert.comparable(args[0], true)
 		distinct, order = "DISTINCT ", " ORDER BY "+text
 	}
 	return of(types.Text, "string_agg("+distinct+text+", "+quoteLiteral(args[1].text("the separator"))+order+")"+suffix)
 }
 
-// percentile is percentile_cont over floats and integers, by PostgreSQL's formula to the last digit; the fraction is
-// constant.
+// percentile translates percentile_cont with a constant fraction, using PostgreSQL's exact formula.
 func (e *expressions) percentile(s *scope, n *pg.FuncCall, suffix string) value {
 	const refused = "this form of percentile_cont is not supported by the shadow"
 	refuseIf(len(n.Args) != 1 || len(n.AggOrder) != 1, n.Location, refused)

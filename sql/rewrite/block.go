@@ -6,8 +6,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Block says what a statement is to the transaction block that it stands in: it controls the block, or it makes
-// something that ends with it, such as a setting, a lock or a cursor.
+// Block reports whether a statement controls the transaction block, and whether it creates something that ends with the
+// block, such as a setting, lock or cursor.
 func Block(tree *pg.ParseResult) (controls, lasting bool) {
 	for _, s := range tree.GetStmts() {
 		controls = controls || s.Stmt.GetTransactionStmt() != nil
@@ -16,7 +16,7 @@ func Block(tree *pg.ParseResult) (controls, lasting bool) {
 	return controls, lasting
 }
 
-// Local says whether the statement makes something that ends with its transaction.
+// Local reports whether the statement creates something that ends with its transaction.
 func (q *Query) Local() bool {
 	return (q.Kind != Select || slices.Contains(q.funcs, FunctionName{Name: "set_config"})) && local(q.stmt)
 }
@@ -35,7 +35,7 @@ func local(stmt *pg.Node) (found bool) {
 	return found
 }
 
-// setsLocally says whether a function call is one of set_config that may be as SET LOCAL.
+// setsLocally reports whether f is a set_config call that may act as SET LOCAL.
 func setsLocally(f *pg.FuncCall) bool {
 	schema, name := qualified(f.Funcname)
 	if schema != "" || name != "set_config" || len(f.Args) != 3 {
