@@ -143,7 +143,7 @@ func extreme(f string) aggregate {
 			arg := v.sql
 			if v.sql = run("arg_"+f, arg+", "+key); v.oid == types.Interval {
 				v.sql = "CASE WHEN " + looks(f, arg, run) + " THEN " +
-					fail("0A000", "intervals that are equal and look different are not chosen from in the shadow") +
+					fail("0A000", "the shadow cannot choose between equal intervals that print differently") +
 					" ELSE " + v.sql + " END"
 			}
 			return v

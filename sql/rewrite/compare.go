@@ -9,28 +9,28 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Equality says how the texts of two values tell whether PostgreSQL finds the values equal.
+// Equality says how to test two values of a type for equality using only their texts.
 type Equality uint8
 
-// The ways. Of most types one value may have several texts, such as {1.0} and {1.00}: only PostgreSQL compares them.
+// Most types have several texts for equal values, such as {1.0} and {1.00}, so only PostgreSQL can compare them.
 const (
 	ByPostgres  Equality = iota
-	ByText               // equal values have the same text, and others another
+	ByText               // values are equal exactly if their texts are
 	ByLowerCase          // citext
 )
 
-// Type is what the mirror says of a type that has no row in package types.
+// Type is the mirror's description of a type that package types does not list.
 type Type struct {
 	Name   string // for a cast on the mirror
 	Enum   bool
-	Labels []string // an enum's, in their order
+	Labels []string // enum labels, in order
 	Equal  Equality
-	Styled bool // settings of a session change the text of its values
-	// so does lc_monetary
+	Styled bool // the text form depends on session settings
+	// Monetary means that the text form depends on lc_monetary.
 	Monetary bool
 }
 
-// comparable refuses what has no order or equality that DuckDB shares.
+// comparable rejects values whose equality or order differs in DuckDB.
 func (c *converter) comparable(v value, ordered bool) {
 	switch {
 	case v.opaque && (ordered || v.equal == ByPostgres):
@@ -45,8 +45,7 @@ func (c *converter) comparable(v value, ordered bool) {
 	}
 }
 
-// ranked is the place of an enum's value among the labels, by which PostgreSQL orders them, or a value of any other
-// type itself.
+// ranked replaces an enum value with its label's position, which is its sort order. Other values are unchanged.
 func (c *converter) ranked(v value) value {
 	labels := c.in.Types[v.oid].Labels
 	if labels == nil {
@@ -57,29 +56,29 @@ func (c *converter) ranked(v value) value {
 		places += fmt.Sprintf(" WHEN %s THEN %d", quoteLiteral(label), i+1)
 	}
 	places += " ELSE CASE WHEN " + v.sql + " IS NOT NULL THEN " +
-		fail("0A000", "this label is not one of today's") + " END END"
+		fail("0A000", "this enum label no longer exists") + " END END"
 	return value{oid: types.Int4, sql: cast(places, "INTEGER"), konst: v.konst, at: v.at}
 }
 
-// distinctable refuses what cannot be grouped as PostgreSQL groups it.
+// distinctable rejects values that DuckDB would group differently from PostgreSQL.
 func (c *converter) distinctable(v value) {
 	switch {
 	case v.dyn:
 		refuse(v.at, "grouping by a numeric of varying scale is not supported by the shadow")
-	case v.oid == types.Interval, v.equal == ByLowerCase: // 1 day and 24 hours are equal and look different
+	case v.oid == types.Interval, v.equal == ByLowerCase: // 1 day and 24 hours are equal but print differently
 		refuse(v.at, "grouping by values that are equal and look different is not supported by the shadow")
 	}
 	c.comparable(v, false)
 	oneCollation(v)
 }
 
-// styled says that settings of the session may change the text of a type's values from what the primary wrote.
+// styled reports whether the session's settings may format a type differently from the text that the primary sent.
 func (c *converter) styled(oid uint32) bool {
 	made, known := c.in.Types[oid]
 	return !c.in.Plain && (made.Styled || !known && oid >= FirstUserOID) || !c.in.Dollars && made.Monetary
 }
 
-// comparands casts two values to the type PostgreSQL compares them in.
+// comparands casts two values to the type in which PostgreSQL compares them.
 func (c *converter) comparands(op string, l, r value) (value, value) {
 	refuseIf(c.in.Own["="], l.at, ownOperator, op)
 	ordered := op != "=" && op != "<>" && !strings.HasPrefix(op, "IS ")
@@ -98,8 +97,7 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 	c.comparable(l, ordered)
 	c.comparable(r, ordered)
 	oneCollation(l, r)
-	// a character(n) beside a varchar makes both character(n), whose spaces at the end do not count; beside a text it is
-	// a text
+	// character(n) and varchar compare as character(n), ignoring trailing spaces. With text, they compare as text.
 	switch {
 	case l.oid == types.BPChar && r.oid == types.Varchar:
 		r.oid = types.BPChar
@@ -121,7 +119,7 @@ func (c *converter) comparands(op string, l, r value) (value, value) {
 	case isDateTime(l.oid) && isDateTime(r.oid):
 		oid := laterDateTime(l.oid, r.oid)
 		if c.in.UTC && (l.konst && l.oid == types.TimestampTZ || r.konst && r.oid == types.TimestampTZ) {
-			oid = types.Timestamp // the constant is cast, so that DuckDB can pass over rows by it
+			oid = types.Timestamp // cast the constant, so that DuckDB can use it to skip rows
 		}
 		l, r = c.explicit(l, oid), c.explicit(r, oid)
 	default:
@@ -141,8 +139,7 @@ func (c *converter) compare(op string, l, r value) value {
 	return of(types.Bool, "("+l.key()+" "+op+" "+r.key()+")")
 }
 
-// alike gives the constants of an IN list, where there are several, the type that they have in common with the left
-// side: to a real they are reals.
+// alike casts the constants of an IN list, if there are several, to their common float type with the left side.
 func alike(l value, items []value) []value {
 	oid, constants := l.oid, 0
 	for _, v := range items {
@@ -162,13 +159,13 @@ func alike(l value, items []value) []value {
 	return items
 }
 
-// maxCompared is how many constants DuckDB may compare every row with; longer lists are for it to join with.
+// maxCompared is the longest IN list that is compared item by item. Longer lists become a join.
 const maxCompared = 100
 
-// listed is a query that gives constants. Literals of one type are cast together, as DuckDB takes its time for each
-// cast.
+// listed returns a query that yields the constants. Literals of one type share a cast, because casts are slow in
+// DuckDB.
 func listed(constants []value) string {
-	lists := map[string][]string{} // by the type of the list; what is no literal is in its own
+	lists := map[string][]string{} // by list type; "" for non-literals
 	for _, v := range constants {
 		typ, item := "", v.key()
 		if l := v.literal(); l != "" {
@@ -187,7 +184,7 @@ func listed(constants []value) string {
 	return strings.Join(queries, " UNION ALL ")
 }
 
-// membership prints IN when all items compare alike, and otherwise comparisons joined by OR.
+// membership prints IN if all items compare in the same type, and otherwise comparisons joined by OR.
 func (c *converter) membership(l value, items []value, not bool) value {
 	if len(items) == 0 {
 		return truth("FALSE", not)
@@ -217,25 +214,25 @@ func (c *converter) membership(l value, items []value, not bool) value {
 	return truth("("+left+" IN ("+strings.Join(keys, ", ")+"))", not)
 }
 
-// Collation is what the shadow must know of a text's.
+// Collation holds the properties of a text's collation and encoding that affect translation.
 type Collation struct {
-	Own              uint32 // the OID of a column's own; 0 for the database's
-	Collated         bool   // it does not order by bytes
-	Cased            bool   // its upper and lower case are not Unicode's
-	Nondeterministic bool   // equal texts may look different
-	Recoded          bool   // the primary's bytes of a text are not those of UTF-8
-	Bytewise         bool   // each byte of it counts as a character, as in SQL_ASCII
-	Mixed            bool   // two columns bring different ones, by which PostgreSQL refuses to compare
+	Own              uint32 // OID of the column's collation; 0 for the database default
+	Collated         bool   // the order is not bytewise
+	Cased            bool   // case mapping differs from Unicode's
+	Nondeterministic bool   // different texts can be equal
+	Recoded          bool   // the primary's encoding is not UTF-8
+	Bytewise         bool   // each byte is a character, as in SQL_ASCII
+	Mixed            bool   // conflicting collations, which PostgreSQL refuses to compare
 }
 
-// with is the collation of what is made of two texts.
+// with returns the collation of an expression that combines two texts.
 func (c Collation) with(o Collation) Collation {
 	return Collation{Own: max(c.Own, o.Own), Collated: c.Collated || o.Collated, Cased: c.Cased || o.Cased,
 		Nondeterministic: c.Nondeterministic || o.Nondeterministic, Recoded: c.Recoded || o.Recoded,
 		Bytewise: c.Bytewise || o.Bytewise, Mixed: c.Mixed || o.Mixed || c.Own != o.Own && c.Own != 0 && o.Own != 0}
 }
 
-// oneCollation refuses texts of different collations, which PostgreSQL compares only where COLLATE says how.
+// oneCollation rejects texts with conflicting collations, for which PostgreSQL requires COLLATE.
 func oneCollation(values ...value) {
 	all := Collation{}
 	for _, v := range values {
@@ -245,7 +242,7 @@ func oneCollation(values ...value) {
 	}
 }
 
-// cased refuses text whose upper and lower case are not those of Unicode.
+// cased rejects text whose case mapping differs from Unicode's.
 func cased(at int32, values ...value) {
 	for _, v := range values {
 		refuseIf(v.Cased, at, "upper and lower case of this collation are not supported by the shadow")

@@ -14,18 +14,17 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Constant subexpressions, now() and parameters among them, are evaluated by the mirror, which is PostgreSQL itself.
-// The engine has it name their types when a statement is prepared and compute them when it runs, in the session's
-// transaction.
+// The mirror evaluates constant subexpressions, including now() and parameters. It reports their types when a statement
+// is prepared, and computes them in the session's transaction when the statement runs.
 
-// Constant is an expression for the mirror.
+// Constant is an expression that the mirror evaluates.
 type Constant struct {
 	SQL    string
-	OID    uint32 // 0 until the mirror has named it
+	OID    uint32 // 0 until the mirror has reported it
 	TypMod int32
 }
 
-// foldable are the functions that the mirror may compute ahead: immutable or stable, and of no effect.
+// foldable lists the immutable or stable functions without side effects that the mirror may evaluate in advance.
 var foldable = set(`
 	now transaction_timestamp statement_timestamp timeofday date_trunc date_part extract make_date make_time
 	make_timestamp make_timestamptz make_interval to_char to_date to_timestamp to_number age justify_days
@@ -36,10 +35,10 @@ var foldable = set(`
 	array_length cardinality format quote_literal quote_ident regexp_replace translate lpad rpad chr ascii
 	to_hex encode decode interval`)
 
-// constant says that an expression holds no column, query, aggregate or function that is not known to be safe.
+// constant reports whether an expression has no column, subquery, aggregate or non-foldable function.
 func constant(n *pg.Node) bool { return folder{}.constant(n) }
 
-// folder remembers which nodes are constant, so that asking at every level of an expression takes linear time.
+// folder caches which nodes are constant, so that checking every level of an expression takes linear time.
 type folder map[*pg.Node]bool
 
 func (f folder) constant(n *pg.Node) bool {
@@ -71,7 +70,7 @@ func (f folder) constant(n *pg.Node) bool {
 	return ok
 }
 
-// folds says that an expression is constant and not a plain literal, whose type the context gives.
+// folds reports whether an expression is constant but not a plain literal, which takes its type from the context.
 func folds(n *pg.Node) bool { return folder{}.folds(n) }
 
 func (f folder) folds(n *pg.Node) bool {
@@ -83,8 +82,8 @@ func (f folder) folds(n *pg.Node) bool {
 	return f.constant(n)
 }
 
-// Constants are the largest constant expressions of the statement, each once. Their types are for Input.Types, in
-// this order.
+// Constants returns the statement's distinct maximal constant expressions. Pass them, with their types and in this
+// order, in Input.Constants.
 func (q *Query) Constants(ctx context.Context) ([]string, error) {
 	var out []string
 	q.printed = map[*pg.Node]string{}
@@ -113,12 +112,12 @@ func (q *Query) Constants(ctx context.Context) ([]string, error) {
 	return out, failed
 }
 
-// elements are the types of the elements of arrays.
+// elements maps array types to their element types.
 var elements = map[uint32]uint32{1000: types.Bool, 1005: types.Int2, 1007: types.Int4, 1016: types.Int8,
 	1009: types.Text, 1015: types.Varchar, 1231: types.Numeric, 1021: types.Float4, 1022: types.Float8, 1182: types.Date,
 	1115: types.Timestamp, 1185: types.TimestampTZ, 2951: types.UUID}
 
-// Text is the SELECT item with which the mirror computes the constant in a form that no setting of the session changes.
+// Text returns the select item that evaluates the constant in a format independent of session settings.
 func (c Constant) Text() string {
 	e := "(" + c.SQL + ")"
 	switch c.OID {
@@ -134,41 +133,41 @@ func (c Constant) Text() string {
 		return "(" + e + " - '0/0'::pg_lsn)::text"
 	case types.Bytea:
 		return "pg_catalog.encode(" + e + ", 'hex')"
-	case types.BPChar: // a cast to text would take the padding away
+	case types.BPChar: // a cast to text would strip the padding
 		return "CASE WHEN " + e + " IS NOT NULL THEN pg_catalog.concat(" + e + ") END"
 	}
 	if _, ok := elements[c.OID]; ok {
 		return "pg_catalog.to_json(" + e + ")::text"
 	}
-	// a cast to text may write another one than the type's output function does, as of inet
+	// A cast to text can differ from the type's output function, as for inet.
 	if types.Of(c.OID, -1).Name == "" {
 		return "CASE WHEN " + e + " IS DISTINCT FROM NULL THEN pg_catalog.concat(" + e + ") END"
 	}
 	return e + "::text"
 }
 
-// constants are those of one translation, with the values that the mirror computed for them.
+// constants holds the constants of one translation and their values.
 type constants struct {
 	list    []Constant
-	places  map[string]int // by their texts
-	values  []*string      // nil while the statement is only prepared
+	places  map[string]int // index in list, by SQL text
+	values  []*string      // nil at prepare time
 	printed map[*pg.Node]string
 }
 
 func (c *constants) pending() bool { return c.values == nil }
 
-// computed gives a constant expression's value. It was listed by Constants.
+// computed returns the type and value of an expression that Constants listed.
 func (c *constants) computed(n *pg.Node) (oid uint32, text *string) {
 	sql, ok := c.printed[n]
 	if !ok {
-		sql, _ = deparse(n) // what cannot be printed has no place
+		sql, _ = deparse(n) // on failure, the lookup below fails
 	}
 	i, ok := c.places[sql]
 	refuseIf(!ok, location(n), "this expression is not supported by the shadow")
 	return c.list[i].OID, c.value(i)
 }
 
-// more has the mirror compute something more, once for each text.
+// more adds a constant for the mirror to evaluate, unless it is already listed.
 func (c *constants) more(sql string, oid uint32) *string {
 	i, ok := c.places[sql]
 	if !ok {
@@ -192,7 +191,7 @@ func (c *constants) wholeNumber(n *pg.Node) (number int64, ok bool) {
 	switch a := n.GetAConst(); {
 	case a.GetIsnull():
 		return 0, false
-	case a != nil && (a.GetIval() != nil || a.GetVal() == nil): // pg_query leaves 0 out
+	case a != nil && (a.GetIval() != nil || a.GetVal() == nil): // pg_query omits the value 0
 		return int64(a.GetIval().GetIval()), true
 	case a != nil:
 		*text = a.GetFval().GetFval()
@@ -207,7 +206,7 @@ func (c *constants) wholeNumber(n *pg.Node) (number int64, ok bool) {
 	return number, true
 }
 
-// quotePostgres quotes for the mirror whatever standard_conforming_strings says there.
+// quotePostgres quotes a string for the mirror, independently of standard_conforming_strings.
 func quotePostgres(s string) string {
 	if strings.Contains(s, `\`) {
 		return "E'" + strings.ReplaceAll(strings.ReplaceAll(s, `\`, `\\`), "'", "''") + "'"

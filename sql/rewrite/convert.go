@@ -9,18 +9,17 @@ import (
 	"foreshadow/sql/types"
 )
 
-// converter gives values the types in which PostgreSQL computes, compares and returns them. It goes by what the mirror
-// said of types and of the session.
+// converter casts values to the types in which PostgreSQL computes, compares and returns them.
 type converter struct {
 	in        *Input
 	constants *constants
-	collation Collation // the database's
+	collation Collation // the database default
 	mayNarrow bool      // see Plan.Narrow
 	narrowed  bool
 	work      int // see spend
 }
 
-// as is an implicit cast: literals are read, numbers widened, dates made timestamps.
+// as applies an implicit cast: it types literals, widens numbers, and promotes dates to timestamps.
 func (c *converter) as(v value, oid uint32) value {
 	switch {
 	case v.null:
@@ -41,17 +40,17 @@ func (c *converter) as(v value, oid uint32) value {
 	return refuse(v.at, "type %s cannot be used as %s in the shadow", v.typeName(), types.Of(oid, -1).Name)
 }
 
-// read gives a literal its type. What PostgreSQL must interpret is read by the mirror.
+// read gives a literal its type. The mirror parses literals that need PostgreSQL's input function.
 func (c *converter) read(v value, oid uint32) value {
 	made := c.in.Types[oid]
 	switch {
-	case oid == types.Name && len(*v.lit) > types.MaxName: // PostgreSQL cuts it
+	case oid == types.Name && len(*v.lit) > types.MaxName: // PostgreSQL truncates it
 	case isText(oid), oid == types.BPChar:
 		return value{oid: oid, sql: quoteLiteral(*v.lit), konst: true, at: v.at}
 	case types.Of(oid, -1).Name != "":
 	case made.Equal == ByPostgres:
 		refuse(v.at, "literals of this type are read by PostgreSQL alone")
-	default: // values are kept as text: the type's input function decides what the literal stands for
+	default: // stored as text: normalize the literal with the input function
 		text := v.lit
 		if made.Equal == ByText && !made.Enum {
 			if read := c.coerced(*v.lit, oid); read != nil {
@@ -63,7 +62,7 @@ func (c *converter) read(v value, oid uint32) value {
 	return c.literal(oid, c.coerced(*v.lit, oid), v.at)
 }
 
-// coerced asks the mirror to read a literal as a type.
+// coerced has the mirror parse a literal as a type.
 func (c *converter) coerced(lit string, oid uint32) *string {
 	name := types.Of(oid, -1).Name
 	switch made, ok := c.in.Types[oid]; {
@@ -104,8 +103,8 @@ func (c *converter) explicit(v value, oid uint32) value {
 		if v.oid == types.TimestampTZ || oid == types.TimestampTZ {
 			c.zoned("", v.at)
 		}
-		// by way of a timestamp: DuckDB 1.5.6 would take a column's least and greatest date for midnights in UTC, and leave
-		// out rows by them
+		// Cast through timestamp: DuckDB 1.5.6 would treat a date column's minimum and maximum as UTC midnights and
+		// wrongly skip rows.
 		switch {
 		case v.oid == types.TimestampTZ:
 			out.sql = cast(c.local(v.sql), duck)
@@ -133,11 +132,10 @@ func (c *converter) explicit(v value, oid uint32) value {
 	return out
 }
 
-// numeral matches a number without sign and exponent.
 const numeral = "([0-9]+[.]?[0-9]*|[.][0-9]+)"
 
-// parsed gives the value of a text as another type: cases are a CASE without its end, for the text x without white space
-// around it. What they leave is an error in PostgreSQL's words.
+// parsed converts text to another type. cases is a CASE without END over x, the trimmed text. Unmatched input raises
+// PostgreSQL's syntax error.
 func parsed(text string, oid uint32, cases string) string {
 	return let(text, "CASE WHEN x IS NOT NULL THEN coalesce("+let("trim(x, E' \\t\\n\\r\\f\\x0B')", cases+" END")+
 		", error('FS22P02:invalid input syntax for type "+types.Of(oid, -1).Name+": \"' || x || '\"')) END")
@@ -157,7 +155,7 @@ func (c *converter) text(v value) string {
 	case isDateTime(v.oid) && c.in.ISODates:
 		local := c.explicit(v, types.Timestamp).sql
 		odd := "date_part('year', " + local + ") < 1"
-		if v.oid == types.TimestampTZ { // whose offset had seconds once
+		if v.oid == types.TimestampTZ { // historical offsets can include seconds
 			odd += " OR (epoch_us(" + local + ") - epoch_us(" + v.sql + ")) % 60000000 <> 0"
 		}
 		return "CASE WHEN " + odd + " THEN " +
@@ -167,7 +165,7 @@ func (c *converter) text(v value) string {
 	return refuse(v.at, "casts from %s to text are not supported by the shadow", v.typeName()).sql
 }
 
-// textual is a function's text argument.
+// textual returns a value as a function's text argument.
 func (c *converter) textual(v value) string {
 	c.characters(v.at)
 	v = v.decided()
@@ -177,19 +175,19 @@ func (c *converter) textual(v value) string {
 	return c.text(v)
 }
 
-// characters refuses what counts or looks at characters where the primary does so with bytes.
+// characters rejects character-based operations if the primary treats each byte as a character.
 func (c *converter) characters(at int32) {
 	refuseIf(c.collation.Bytewise, at, "the primary's characters are bytes, which the shadow does not count")
 }
 
-// zoned refuses what hangs on a time zone, "" being the session's, in which DuckDB does not count as PostgreSQL does.
+// zoned rejects operations in a time zone ("" is the session's) whose rules differ in DuckDB.
 func (c *converter) zoned(zone string, at int32) {
-	refuseIf(c.in.Alike != nil && !c.in.Alike(zone), at, "this time zone has other rules in the shadow")
+	refuseIf(c.in.Alike != nil && !c.in.Alike(zone), at, "this time zone has different rules in the shadow")
 }
 
-// column is a relation's column with the DuckDB type that its definition is cast to.
+// column returns the value of a relation's column.
 func (c *converter) column(of Column, ref string) value {
-	exact := types.Of(of.OID, of.TypMod).Exact || of.OID == types.BPChar && of.TypMod > 0 // padded, so equal ones are alike
+	exact := types.Of(of.OID, of.TypMod).Exact || of.OID == types.BPChar && of.TypMod > 0 // padded, so equal values have equal texts
 	v := value{oid: of.OID, sql: ref, opaque: !exact || of.Kept || of.Nondeterministic, kept: of.Kept,
 		Collation: of.Collation}
 	if !of.Nondeterministic {
@@ -207,7 +205,7 @@ func (c *converter) column(of Column, ref string) value {
 	return v
 }
 
-// outermost casts each column to the type that carries what PostgreSQL announced; without that, to our own idea of it.
+// outermost casts the result columns to the DuckDB types that represent fields, or the inferred types if fields is nil.
 func (c *converter) outermost(rel *table, fields []result.Field) string {
 	if fields == nil {
 		for _, col := range rel.decided().cols {
@@ -220,7 +218,7 @@ func (c *converter) outermost(rel *table, fields []result.Field) string {
 	items := make([]string, len(fields))
 	for i, f := range fields {
 		v := rel.cols[i].value
-		binary := i < len(c.in.Formats) && c.in.Formats[i] == 1 // which no setting changes
+		binary := i < len(c.in.Formats) && c.in.Formats[i] == 1 // binary output ignores settings
 		if v.opaque && !v.kept && !binary && !c.in.Fallback && c.styled(v.oid) {
 			refuse(0, "column \"%s\" is kept as text, which another DateStyle, TimeZone, lc_monetary or format of output "+
 				"would change", f.Name)
@@ -230,7 +228,7 @@ func (c *converter) outermost(rel *table, fields []result.Field) string {
 	return "SELECT " + strings.Join(items, ", ") + " FROM (" + rel.sql + ") AS " + rel.alias
 }
 
-// announced checks our idea of a type against PostgreSQL's and casts to the type that carries it.
+// announced checks the inferred type against PostgreSQL's, and casts to its DuckDB representation.
 func (c *converter) announced(v value, f result.Field) string {
 	ty := types.Of(f.TypeOID, f.TypMod)
 	if v.oid != f.TypeOID && !(isText(f.TypeOID) && (isText(v.oid) || v.undecided())) {
@@ -245,7 +243,7 @@ func (c *converter) announced(v value, f result.Field) string {
 		return v.sql
 	case v.dyn, v.oid == types.Numeric && ty.Kind != result.Decimal && !v.opaque:
 		return c.text(v)
-	case isDateTime(v.oid) && !v.opaque: // PostgreSQL's calendar begins later than DuckDB's
+	case isDateTime(v.oid) && !v.opaque: // PostgreSQL's date range starts later than DuckDB's
 		what := map[bool]string{true: "date", false: "timestamp"}[v.oid == types.Date]
 		zone := map[bool]string{true: " 00:00:00+00"}[v.oid == types.TimestampTZ]
 		return fmt.Sprintf("CASE WHEN %[1]s < '4714-11-24 (BC)%[4]s' AND isfinite(%[1]s) THEN %[2]s ELSE %[3]s END", v.sql,
@@ -254,7 +252,7 @@ func (c *converter) announced(v value, f result.Field) string {
 	return cast(v.sql, ty.DuckDB)
 }
 
-// common is the type that all of several values are cast to.
+// common returns the common type of several values.
 func (c *converter) common(values []value) value {
 	out := values[0]
 	for _, v := range values[1:] {
@@ -265,10 +263,10 @@ func (c *converter) common(values []value) value {
 	return out
 }
 
-// settled is the common type of values, text when none decides.
+// settled returns the common type of values, or text if all are untyped.
 func (c *converter) settled(values []value) value {
 	v := c.common(values)
-	// DuckDB takes 1 month and 30 days for the same
+	// DuckDB treats the constants 1 month and 30 days as identical.
 	if v.oid == types.Interval && slices.ContainsFunc(values, func(v value) bool { return v.konst && !v.null }) {
 		refuse(v.at, "a choice of constant intervals is not supported by the shadow")
 	}
@@ -295,7 +293,6 @@ func (c *converter) like(v, to value) string {
 	return cast(v.sql, to.duck())
 }
 
-// allLike is like for several values.
 func (c *converter) allLike(values []value, to value) []string {
 	out := make([]string, len(values))
 	for i, v := range values {
@@ -304,7 +301,7 @@ func (c *converter) allLike(values []value, to value) []string {
 	return out
 }
 
-// unify casts two values to PostgreSQL's common type for UNION, CASE, COALESCE and their like.
+// unify casts two values to PostgreSQL's common type for UNION, CASE, COALESCE and similar constructs.
 func (c *converter) unify(l, r value, at int32) (value, value) {
 	if l.undecided() && r.undecided() {
 		return l.decided(), r.decided()
@@ -347,7 +344,7 @@ func (c *converter) unify(l, r value, at int32) (value, value) {
 	return varying(l), varying(r) // a DECIMAL has one scale
 }
 
-// commonType is PostgreSQL's choice for two values, one of which has a type.
+// commonType returns PostgreSQL's common type of two values, at least one of which is typed.
 func (c *converter) commonType(l, r value, at int32) uint32 {
 	oid := l.oid
 	switch {

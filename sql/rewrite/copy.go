@@ -8,10 +8,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// CopyOut is a COPY ... TO: of a relation's columns, or of the query that is Inner.
+// CopyOut is a COPY ... TO of a relation, or of the query that Inner returns.
 type CopyOut struct {
 	Relation        *RelationName // nil for a query
-	Columns         []string      // named after the relation; none means all
+	Columns         []string      // the column list; empty means all
 	Server          bool          // to a file or a program
 	Binary          bool
 	CSV, Header     bool
@@ -21,7 +21,7 @@ type CopyOut struct {
 	Force           map[string]bool
 }
 
-// Copy reads a COPY TO; ok is false for any other statement.
+// Copy parses a COPY TO; ok is false for any other statement.
 func (q *Query) Copy() (c CopyOut, ok bool, err error) {
 	n := q.stmt.GetCopyStmt()
 	if n == nil || n.IsFrom {
@@ -49,7 +49,7 @@ func (q *Query) Copy() (c CopyOut, ok bool, err error) {
 
 var copyOptions = set("format delimiter null header quote escape encoding")
 
-// options fills in PostgreSQL's defaults and refuses what is not written.
+// options applies PostgreSQL's defaults and rejects invalid or unsupported options.
 func (c *CopyOut) options(values map[string]string) error {
 	option := func(name, otherwise string) string {
 		if v, said := values[name]; said {
@@ -94,7 +94,7 @@ func (c *CopyOut) options(values map[string]string) error {
 	return nil
 }
 
-// optionText is an option's value as text; one without a value is true.
+// optionText returns an option's value as text. An option without a value is true.
 func optionText(n *pg.Node) string {
 	switch {
 	case n.GetString_() != nil:
@@ -110,7 +110,7 @@ func optionText(n *pg.Node) string {
 	return "true"
 }
 
-// SelectOf prints the SELECT of columns of a relation's own rows, without those of its child tables.
+// SelectOf prints a SELECT of the relation's columns that excludes its child tables.
 func (c *CopyOut) SelectOf(columns []string) string {
 	items := make([]string, len(columns))
 	for i, name := range columns {

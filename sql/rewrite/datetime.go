@@ -20,7 +20,7 @@ func dateTrunc(c *converter, args []value, at int32) value {
 		v = c.explicit(v, types.TimestampTZ)
 		c.zoned("", at)
 	}
-	// an hour may come twice, which DuckDB forgets
+	// DuckDB ignores that a local hour can occur twice.
 	if v.oid == types.TimestampTZ && (unit == "hour" || unit == "minute") && !c.in.UTC {
 		local := "CAST(x AS TIMESTAMP)"
 		return of(v.oid, let(v.sql,
@@ -31,10 +31,10 @@ func dateTrunc(c *converter, args []value, at int32) value {
 	duck := types.Of(v.oid, -1).DuckDB
 	cut := cast(trunc(v.sql), duck)
 	if v.oid == types.TimestampTZ && (c.in.UTC || !strings.Contains(unit, "second")) {
-		// DuckDB's own would begin a quarter at 1:00 whose second month has no midnight on its first day
+		// DuckDB's version starts a quarter at 1:00 if the first day of its second month has no midnight.
 		cut = c.instant(trunc(c.local(v.sql)))
 	}
-	// which is cut itself: DuckDB forgets NULL when it compares date_trunc with a constant
+	// greatest hides the call: DuckDB mishandles NULL when it compares date_trunc with a constant.
 	return of(v.oid, call("greatest", cut, cast("NULL", duck)))
 }
 
@@ -43,8 +43,7 @@ var (
 	intervalFields = set("year month day hour minute second epoch")
 )
 
-// extract is numeric with PostgreSQL's scale: six digits for seconds and epoch, three for milliseconds, none for the
-// rest.
+// extract returns numeric with PostgreSQL's scale: six digits for seconds and epoch, and none for other fields.
 func extract(c *converter, args []value, at int32) value {
 	field := strings.ToLower(args[0].text("the field"))
 	v := args[1]
@@ -54,7 +53,7 @@ func extract(c *converter, args []value, at int32) value {
 		!isDateTime(v.oid) && v.oid != types.Interval && v.oid != types.Time {
 		refuse(at, "extract of %s from %s is not supported by the shadow", field, v.typeName())
 	}
-	if v.oid == types.TimestampTZ && field != "epoch" { // whose years DuckDB counts without their era
+	if v.oid == types.TimestampTZ && field != "epoch" { // DuckDB would ignore the era of the year
 		v = c.explicit(v, types.Timestamp)
 	}
 	part := call("date_part", quoteLiteral(field), v.sql)
@@ -82,7 +81,7 @@ func isFinite(_ *converter, args []value, at int32) value {
 	return of(types.Bool, call("isfinite", args[0].sql))
 }
 
-// finiteOnly leaves a field of an infinite timestamp to PostgreSQL.
+// finiteOnly makes a field of an infinite timestamp fall back to PostgreSQL.
 func finiteOnly(at, field value) value {
 	if isDateTime(at.oid) {
 		field.sql = "CASE WHEN isinf(" + at.sql + ") THEN " +
@@ -91,12 +90,11 @@ func finiteOnly(at, field value) value {
 	return field
 }
 
-// micros is a number of microseconds as seconds with six digits.
+// micros converts microseconds to seconds with scale 6.
 func micros(v string) value {
 	return fixed("("+cast(v, "DECIMAL(31,0)")+" * CAST('0.000001' AS DECIMAL(7,6)))", 38, 6)
 }
 
-// datePart is extract as a float.
 func datePart(c *converter, args []value, at int32) value {
 	if args[1].oid == types.Date {
 		args[1] = c.explicit(args[1], types.Timestamp)
@@ -105,11 +103,11 @@ func datePart(c *converter, args []value, at int32) value {
 	return of(types.Float8, float(v, "DOUBLE"))
 }
 
-// timezone is AT TIME ZONE: between timestamp and timestamptz.
+// timezone translates AT TIME ZONE between timestamp and timestamptz.
 func timezone(c *converter, args []value, at int32) value {
 	refuseIf(args[0].oid == types.Interval, at, "AT TIME ZONE with an interval is not supported by the shadow")
 	zone := args[0].text("the time zone")
-	// of one word it may be an abbreviation, which has no rules
+	// A single word may be an abbreviation, which has a fixed offset.
 	if !strings.Contains(zone, "/") && zone != "UTC" || strings.ContainsAny(zone, "+-<>0123456789") {
 		refuse(at, "this time zone is not supported by the shadow")
 	}
@@ -124,25 +122,25 @@ func timezone(c *converter, args []value, at int32) value {
 
 func toTimestamp(c *converter, args []value, at int32) value {
 	refuseIf(!isNumber(args[0].oid), at, "to_timestamp of this type is not supported by the shadow")
-	// which rounds half to even, as PostgreSQL does
+	// The cast rounds half to even, as PostgreSQL does.
 	since2000 := cast("("+c.explicit(args[0], types.Float8).sql+" - 946684800) * 1000000", "BIGINT")
 	return of(types.TimestampTZ, call("make_timestamptz", since2000+" + 946684800000000"))
 }
 
-// charTokens are to_char's patterns, and strftime's.
+// charTokens maps to_char patterns to strftime's.
 var charTokens = map[string]string{"YYYY": "%Y", "HH24": "%H", "HH12": "%I", "IYYY": "%G", "FMMonth": "%B",
 	"FMDay": "%A", "Mon": "%b", "DDD": "%j", "MM": "%m", "DD": "%d", "HH": "%I", "MI": "%M", "SS": "%S", "US": "%f",
 	"MS": "%g", "YY": "%y", "Dy": "%a", "AM": "%p", "PM": "%p", "IW": "%V"}
 
-// charToken finds them, the longest first, and what stands for itself.
+// charToken matches those patterns, longest first, and literal text.
 var charToken = regexp.MustCompile(`YYYY|HH24|HH12|IYYY|FMMonth|FMDay|Mon|DDD|MM|DD|HH|MI|SS|US|MS|YY|Dy|AM|PM|IW|` +
 	`[ /.:,;_-]|"[^"\\]*"`)
 
-// toChar knows the patterns of every day; others are refused rather than printed otherwise.
+// toChar supports the common patterns and rejects all others.
 func toChar(c *converter, args []value, at int32) value {
 	refuseIf(!isDateTime(args[0].oid), at, "to_char of this type is not supported by the shadow")
 	format := args[1].text("the format")
-	if charToken.ReplaceAllString(format, "") != "" || strings.Contains(format, "SSSS") { // seconds of the day
+	if charToken.ReplaceAllString(format, "") != "" || strings.Contains(format, "SSSS") { // seconds since midnight
 		refuse(at, "this format of to_char is not supported by the shadow")
 	}
 	format = charToken.ReplaceAllStringFunc(format, func(token string) string {
@@ -157,7 +155,7 @@ func toChar(c *converter, args []value, at int32) value {
 		fail("0A000", "to_char of this year is not supported by the shadow")+" END")
 }
 
-// timeOperator is the arithmetic of dates, times and intervals.
+// timeOperator translates arithmetic on dates, times and intervals.
 func (c *converter) timeOperator(op string, l, r value, at int32) value {
 	plain := "(" + l.sql + " " + op + " " + r.sql + ")"
 	additive := op == "+" || op == "-"
@@ -189,15 +187,15 @@ func (c *converter) timeOperator(op string, l, r value, at int32) value {
 	return refuse(at, noOperator, op, l.typeName(), r.typeName())
 }
 
-// finite leaves differences of infinities to PostgreSQL, whose versions do not agree about them.
+// finite makes differences of infinities fall back to PostgreSQL, whose versions disagree about them.
 func finite(difference string, l, r value) string {
 	return "CASE WHEN isinf(" + l.sql + ") OR isinf(" + r.sql + ") THEN " +
 		fail("0A000", "infinite timestamps cannot be subtracted in the shadow") + " ELSE " + difference + " END"
 }
 
-// inTurn adds an interval's months, then its days, then its time, each by the local clock, as PostgreSQL does
-// whatever their signs. The parts of a constant are added by operators that look different, since DuckDB takes t + '1
-// month' and t + '30 days' for one expression, and computes it once.
+// inTurn adds an interval's months, then days, then time, as PostgreSQL does regardless of their signs; months and days
+// use local time. Each part of a constant uses a different operator form, because DuckDB would merge t + '1 month' and
+// t + '30 days' into one expression.
 func (c *converter) inTurn(op string, l, r value) string {
 	parts := constantInterval.FindStringSubmatch(r.sql)
 	switch {
@@ -212,7 +210,7 @@ func (c *converter) inTurn(op string, l, r value) string {
 		return "(" + l.sql + " " + op + " " + r.sql + ")"
 	}
 	part := func(i, sign int) string {
-		n, _ := strconv.Atoi(parts[i]) // the pattern has digits there
+		n, _ := strconv.Atoi(parts[i]) // the pattern matches only digits
 		if op == "-" {
 			sign = -sign
 		}
@@ -235,8 +233,8 @@ func (c *converter) inTurn(op string, l, r value) string {
 	return text
 }
 
-// byClock adds to the local time, of which an hour that the clock shows twice is the later one, as in PostgreSQL;
-// DuckDB's own addition takes the earlier one where the clock is turned back at midnight.
+// byClock adds in local time and resolves an ambiguous hour to the later one, as PostgreSQL does. DuckDB's addition
+// picks the earlier one when the clock is set back at midnight.
 func (c *converter) byClock(text, what string) string { return c.instant(c.local(text) + " " + what) }
 
 // local casts a timestamptz to a timestamp.
@@ -255,10 +253,10 @@ func (c *converter) instant(text string) string {
 	return cast(text, "TIMESTAMPTZ")
 }
 
-// inUTC casts to one of these two types from the other by the shadow's own function, which needs no calendar.
+// inUTC converts between timestamp and timestamptz with a shadow function that needs no calendar.
 func inUTC(text string, to uint32) string {
 	return call("utc_"+strings.ToLower(types.Of(to, -1).DuckDB), text)
 }
 
-// constantInterval is how literal prints one.
+// constantInterval matches an interval constant as printed by literal.
 var constantInterval = regexp.MustCompile(`^\(to_months\((-?\d+)\) \+ to_days\((-?\d+)\) \+ to_microseconds\((-?\d+)\)\)$`)

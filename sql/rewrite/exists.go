@@ -9,24 +9,23 @@ import (
 	"foreshadow/sql/types"
 )
 
-// For EXISTS (... WHERE b.g = a.g AND b.id <> a.id) DuckDB pairs all rows of each group, which takes the square of its size.
-// Whether a group has another, a later or an earlier value is told by its least and its greatest one.
+// For EXISTS (... WHERE b.g = a.g AND b.id <> a.id), DuckDB pairs all rows of each group, which takes quadratic time.
+// The group's minimum and maximum suffice to tell whether it has a different, larger or smaller value.
 
-// deciding are the aggregates that decide an operator with the subquery's column on its left.
+// deciding maps an operator, with the subquery's column on its left, to the aggregates that decide it.
 var deciding = map[string][]string{"<>": {"min", "max"}, "<": {"min"}, "<=": {"min"}, ">": {"max"}, ">=": {"max"}}
 
-// commuted are the operators for exchanged operands.
 var commuted = map[string]string{"<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
-// byExtremes gives a condition that is true where EXISTS of such a query is, or nil if the query is another one.
+// byExtremes rewrites such an EXISTS using min and max. It returns nil for any other subquery.
 func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 	n := subquery.GetSelectStmt()
 	names, plain := itemNames(n.FromClause)
-	// it may be printed twice, and so would each query within it
+	// The subquery may be printed twice, which would also double any nested queries.
 	if own := e.convert.in.Own; !plain || !filtersOnly(n) || asks(subquery) || own["min"] || own["max"] || own["::"] {
 		return nil
 	}
-	// side is 1 for a column of the subquery, -1 for one of an outer query
+	// side is 1 for a column of the subquery and -1 for an outer column.
 	side := func(c *pg.Node) int {
 		switch parts := words(c.GetColumnRef().GetFields()); {
 		case len(parts) != 2:
@@ -54,13 +53,13 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 		if v.opaque || !text && !isNumber(v.oid) && !isDateTime(v.oid) && v.oid != types.UUID {
 			continue
 		}
-		// passes all but NULL, and is refused where the column's equality is not that of its text
+		// x = x filters only NULL, and is rejected if the column's equality is not that of its text.
 		all[i] = pg.MakeAExprNode(x.Kind, []*pg.Node{pg.MakeStrNode("=")}, inner, inner, x.Location)
 		if text { // any order will do
 			inner = &pg.Node{Node: &pg.Node_CollateClause{CollateClause: &pg.CollateClause{Arg: inner,
 				Collname: []*pg.Node{pg.MakeStrNode("C")}}}}
 		}
-		if v.oid == types.TimestampTZ { // local times have another order where the clock is put forward
+		if v.oid == types.TimestampTZ { // local times sort differently around a DST change
 			inner = &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: inner,
 				TypeName: &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("timestamptz")}}}}}
 		}
@@ -79,7 +78,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 	return nil
 }
 
-// filtersOnly says that a SELECT has a row for each one of its FROM that passes its WHERE.
+// filtersOnly reports whether a SELECT returns one row for each input row that passes WHERE.
 func filtersOnly(n *pg.SelectStmt) bool {
 	plain := n.WhereClause != nil && n.WithClause == nil && n.HavingClause == nil && n.LimitCount == nil &&
 		n.LimitOffset == nil && len(n.GroupClause)+len(n.SortClause)+len(n.LockingClause) == 0
@@ -89,7 +88,7 @@ func filtersOnly(n *pg.SelectStmt) bool {
 	return plain
 }
 
-// itemNames are the names by which the tables and queries of a FROM are known; plain is false if it has other items.
+// itemNames returns the visible names of the tables and subqueries in FROM. plain is false if there are other items.
 func itemNames(items []*pg.Node) (names []string, plain bool) {
 	for _, item := range items {
 		switch x := content(item).(type) {

@@ -11,19 +11,19 @@ import (
 	"foreshadow/sql/types"
 )
 
-// expressions translates the expressions of one statement, each in the scope that it stands in.
+// expressions translates the expressions of one statement.
 type expressions struct {
 	convert *converter
-	query   func(*pg.SelectStmt, *scope) *table // translates the queries in them
-	depth   int                                 // how deep what is being translated lies, queries counted, too
-	named   []Collation                         // of the columns that have been named
-	filters map[*pg.BoolExpr]bool               // where NULL does what false does
+	query   func(*pg.SelectStmt, *scope) *table // translates subqueries
+	depth   int                                 // current nesting depth, including queries
+	named   []Collation                         // of the columns referenced so far
+	filters map[*pg.BoolExpr]bool               // conditions in which NULL acts as false
 	folder  folder
-	inlined int   // the sum of value.inlined over the columns that have been named
-	shape   shape // of the query that is being translated
+	inlined int   // sum of value.inlined over the referenced columns
+	shape   shape // of the current query
 }
 
-// value translates an expression. In a grouped SELECT an expression that is grouped by is taken as a whole.
+// value translates an expression. In a grouped SELECT, a grouping expression is matched as a whole.
 func (e *expressions) value(s *scope, n *pg.Node) value {
 	if e.depth++; e.depth > 400 {
 		refuse(location(n), "the expression is nested too deeply for the shadow")
@@ -57,12 +57,11 @@ func (e *expressions) list(s *scope, nodes []*pg.Node) []value {
 	return out
 }
 
-// boolean translates a condition.
 func (e *expressions) boolean(s *scope, n *pg.Node) string {
 	return e.convert.as(e.value(s, n), types.Bool).sql
 }
 
-// filter translates a condition of which only counts whether it is true.
+// filter translates a condition in which NULL and false are equivalent.
 func (e *expressions) filter(s *scope, n *pg.Node) string {
 	visit(n, func(m proto.Message) bool {
 		b, ok := m.(*pg.BoolExpr)
@@ -75,7 +74,7 @@ func (e *expressions) filter(s *scope, n *pg.Node) string {
 	return e.boolean(s, n)
 }
 
-// plain is the list of the nodes that are understood; all others are refused.
+// plain translates the supported node types and rejects all others.
 func (e *expressions) plain(s *scope, n *pg.Node) value {
 	var v value
 	named := len(e.named)
@@ -116,7 +115,7 @@ func (e *expressions) plain(s *scope, n *pg.Node) value {
 	if v.at == 0 {
 		v.at = location(n)
 	}
-	// a collation that any part of it brings, or the database's
+	// The result's collation combines those of its columns and the database default.
 	if isText(v.oid) && n.GetColumnRef() == nil && n.GetCollateClause() == nil {
 		v.Collation = v.with(e.convert.collation)
 		for _, c := range e.named[named:] {
@@ -152,7 +151,7 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 		return of(types.Bool, anyOf(parts))
 	}
 	text := "(" + strings.Join(parts, " AND ") + ")"
-	// DuckDB 1.5.6 takes a = b OR (a IS NULL AND b IS NULL) for IS NOT DISTINCT FROM, which is never NULL
+	// DuckDB 1.5.6 rewrites a = b OR (a IS NULL AND b IS NULL) to IS NOT DISTINCT FROM, which is never NULL.
 	if !e.filters[n] && strings.Count(text, " IS NULL)") > 1 {
 		text = hidden(text)
 	}
@@ -161,7 +160,7 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 
 func (e *expressions) nullTest(s *scope, n *pg.NullTest) value {
 	v := e.value(s, n.Arg).decided()
-	if v.oid >= FirstUserOID && v.equal == ByPostgres { // a composite value of NULLs is NULL
+	if v.oid >= FirstUserOID && v.equal == ByPostgres { // a composite of NULLs IS NULL
 		refuse(location(n.Arg), "values of this type cannot be tested for NULL in the shadow")
 	}
 	if n.Nulltesttype == pg.NullTestType_IS_NULL {
@@ -175,7 +174,7 @@ var booleanTests = map[pg.BoolTestType]string{pg.BoolTestType_IS_TRUE: "IS NOT D
 	pg.BoolTestType_IS_NOT_FALSE: "IS DISTINCT FROM FALSE", pg.BoolTestType_IS_UNKNOWN: "IS NULL",
 	pg.BoolTestType_IS_NOT_UNKNOWN: "IS NOT NULL"}
 
-// caseExpr evaluates its simple form's operand again for each branch, which is alike as nothing here is volatile.
+// caseExpr may evaluate a simple CASE's operand once per branch, which is safe because nothing here is volatile.
 func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
 	var tests, results []value
 	for _, w := range n.Args {
@@ -205,12 +204,12 @@ func (e *expressions) caseExpr(s *scope, n *pg.CaseExpr) value {
 		return e.choose(conditions, a[1+len(tests):])
 	}
 	if slices.ContainsFunc(args[1:], func(v value) bool { return !v.konst && strings.Contains(v.sql, "(") }) {
-		return simple(args) // once would also compute the branches that are not taken, which may fail
+		return simple(args) // once would also evaluate untaken branches, which may fail
 	}
 	return once(simple, args...)
 }
 
-// choose is a CASE with conditions. The last result is that of ELSE.
+// choose builds a searched CASE. The last result is the ELSE branch.
 func (e *expressions) choose(conditions []string, results []value) value {
 	choice := func(texts []string) string {
 		return "CASE" + whens(conditions, " THEN ", texts) + " ELSE " + texts[len(conditions)] + " END"
@@ -220,7 +219,6 @@ func (e *expressions) choose(conditions []string, results []value) value {
 	return picked(out, results, choice, func(_, scales []string) string { return choice(scales) })
 }
 
-// whens prints the branches of a CASE.
 func whens(tests []string, then string, results []string) string {
 	var b strings.Builder
 	for i, test := range tests {
@@ -232,7 +230,7 @@ func whens(tests []string, then string, results []string) string {
 // variadic calls a function whose arguments and result share a type.
 func (e *expressions) variadic(f string, values []value) value {
 	choice := func(texts []string) string {
-		if len(texts) == 1 { // a least of one is ours: see hidden
+		if len(texts) == 1 { // a one-argument least is reserved; see hidden
 			return texts[0]
 		}
 		return call(f, texts...)
@@ -241,12 +239,12 @@ func (e *expressions) variadic(f string, values []value) value {
 	if out.sql = choice(e.convert.allLike(values, out)); f == "coalesce" {
 		return picked(out, values, choice, firstScale)
 	}
-	return picked(out, values, choice, func(numbers, scales []string) string { // of equal ones PostgreSQL keeps the first
+	return picked(out, values, choice, func(numbers, scales []string) string { // among equal values PostgreSQL keeps the first
 		return "CASE " + choice(numbers) + whens(numbers, " THEN ", scales) + " END"
 	})
 }
 
-// minMax is GREATEST and LEAST, which pass over NULL in both engines.
+// minMax translates GREATEST and LEAST, which ignore NULL in both engines.
 func (e *expressions) minMax(n *pg.MinMaxExpr, args []value) value {
 	f := "greatest"
 	if n.Op == pg.MinMaxOp_IS_LEAST {
@@ -263,7 +261,7 @@ func (e *expressions) minMax(n *pg.MinMaxExpr, args []value) value {
 	return shownWith(number, scale)
 }
 
-// collate accepts the byte order, which is the shadow's.
+// collate accepts only bytewise collations, which match DuckDB's order.
 func (e *expressions) collate(s *scope, n *pg.CollateClause) value {
 	schema, name := qualified(n.Collname)
 	if schema != "" || name != "C" && name != "POSIX" && name != "ucs_basic" {
@@ -271,11 +269,10 @@ func (e *expressions) collate(s *scope, n *pg.CollateClause) value {
 	}
 	v := e.value(s, n.Arg).decided()
 	v.opaque = v.opaque && !v.Nondeterministic
-	v.Collation = Collation{Cased: true, Recoded: v.Recoded} // only the case of ASCII changes
+	v.Collation = Collation{Cased: true, Recoded: v.Recoded} // case mapping affects only ASCII
 	return v
 }
 
-// subLink is a subquery in an expression.
 func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	if n.SubLinkType == pg.SubLinkType_EXISTS_SUBLINK {
 		if test := e.byExtremes(s, n.Subselect); test != nil {
@@ -308,18 +305,18 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	}
 	l, r := e.convert.comparands(op, e.value(s, n.Testexpr), rel.decided().cols[0].value)
 	if l.oid == types.Numeric && !l.dyn {
-		l, r = sameDecimal(l, r) // DuckDB 1.5.6 would round the query's when there is no room for all digits
+		l, r = sameDecimal(l, r) // DuckDB 1.5.6 would round the subquery's values if the digits do not fit
 	}
 	return of(types.Bool, "("+l.key()+" "+op+word+"(SELECT "+r.key()+" FROM ("+rel.sql+") AS "+rel.alias+"))")
 }
 
-// castNames are the types that a column may be cast to, as pg_query spells them.
+// castNames lists the supported cast targets, as pg_query spells them.
 var castNames = map[string]uint32{"bool": types.Bool, "int2": types.Int2, "int4": types.Int4, "int8": types.Int8,
 	"float4": types.Float4, "float8": types.Float8, "numeric": types.Numeric, "text": types.Text, "varchar": types.Varchar,
 	"date": types.Date, "time": types.Time, "timestamp": types.Timestamp, "timestamptz": types.TimestampTZ,
 	"interval": types.Interval, "uuid": types.UUID, "pg_lsn": types.LSN, "oid": types.OID}
 
-// typeCast is x::type and CAST(x AS type) of something that is not constant.
+// typeCast translates a cast of a non-constant value.
 func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
 	name := last(n.TypeName.Names)
 	oid, ok := castNames[name]

@@ -13,25 +13,25 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Fallback is a statement that PostgreSQL itself runs, on the mirror, over copies of the rows that it reads.
+// Fallback is a statement that the mirror runs over copies of the rows it reads.
 type Fallback struct {
 	Parts      []Part
-	Constants  []Constant // those of the Input, and then what the parts' translations added
-	Undeclared string     // an xml column whose text is asked for, which lacks the document's declaration
-	q          *Query     // what the parts are made of
+	Constants  []Constant // those of the Input, followed by those that the parts added
+	Undeclared string     // an xml column cast to text, which lacks its XML declaration
+	q          *Query     // the original statement
 	in         Input
 	stmt       *pg.Node
 	places     []*pg.Node      // in the order of Parts
-	whole      map[string]bool // the tables whose rows are values, by the names that the statement has for them
+	whole      map[string]bool // visible names of tables used as whole-row values
 	limited    map[*pg.RangeVar]limited
 	work       int // see maxFilterWork
 }
 
-// Part is one relation of the statement, or one function of schema foreshadow, with the columns that the statement
-// may read. Query is a SELECT of those that are not generated, as PostgreSQL computes these from the others.
+// Part is one relation or foreshadow function of the statement, with the columns that may be read. Query selects the
+// non-generated columns, from which PostgreSQL computes the others.
 type Part struct {
 	Query    *Query    // nil for a sequence
-	Filtered *Query    // leaves out rows that the statement does not need; nil where nothing is known of them
+	Filtered *Query    // Query with pushed-down filters, or nil
 	Relation *Relation // nil for a function
 	Columns  []Column
 	Period   ast.Period
@@ -39,8 +39,8 @@ type Part struct {
 	Untyped  bool // a whole row cannot be cast to the relation's type
 }
 
-// Fallback takes the relations out of a statement. An error says that it can be run in no way. Where it groups by a
-// table's primary key alone, regroup adds the table's other columns, since copied rows have no key.
+// Fallback extracts the relations from a statement. An error means that the statement cannot run at all. Copied rows
+// have no primary key, so regroup adds a table's other columns to a GROUP BY of its key.
 func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	stmt := proto.CloneOf(q.stmt)
 	if err := copyable(stmt, q.tableOIDs); err != nil {
@@ -79,10 +79,9 @@ func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	return l, nil
 }
 
-// systemColumns are those of every table of PostgreSQL's, which replication does not tell.
+// systemColumns are not replicated.
 var systemColumns = set("ctid xmin xmax cmin cmax tableoid")
 
-// locks are the clauses that lock rows.
 var locks = map[pg.LockClauseStrength]string{
 	pg.LockClauseStrength_LCS_FORKEYSHARE:    "FOR KEY SHARE",
 	pg.LockClauseStrength_LCS_FORSHARE:       "FOR SHARE",
@@ -90,10 +89,11 @@ var locks = map[pg.LockClauseStrength]string{
 	pg.LockClauseStrength_LCS_FORUPDATE:      "FOR UPDATE",
 }
 
-// storage are the functions that tell how a table's file holds a value.
+// storage lists the functions that report how a value is stored.
 var storage = set("pg_column_size pg_column_compression pg_column_toast_chunk_id")
 
-// copyable refuses what would mean something else over copied rows. tableOIDs says that these have the column tableoid.
+// copyable rejects constructs that would behave differently on copied rows. tableOIDs means that the rows include
+// tableoid.
 func copyable(stmt *pg.Node, tableOIDs bool) (err error) {
 	visit(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
@@ -106,7 +106,7 @@ func copyable(stmt *pg.Node, tableOIDs bool) (err error) {
 		case *pg.FuncCall:
 			if _, name := qualified(n.Funcname); storage[name] {
 				err = sqlerr.New(sqlerr.FeatureNotSupported, "function %s of rows of the shadow is not supported", name).
-					WithDetail("Values are stored in another way here.").WithHint("Query the primary itself.")
+					WithDetail("The shadow stores values differently.").WithHint("Query the primary itself.")
 			}
 		case *pg.ColumnRef:
 			if name := last(n.Fields); systemColumns[name] && !(tableOIDs && name == tableOID) {
@@ -119,8 +119,8 @@ func copyable(stmt *pg.Node, tableOIDs bool) (err error) {
 	return err
 }
 
-// documentAsText finds an xml column that the statement casts to text, or "". PostgreSQL's text begins with the
-// document's declaration, which the primary does not replicate.
+// documentAsText returns an xml column that the statement casts to text, or "". On the primary that text includes the
+// XML declaration, which is not replicated.
 func documentAsText(stmt *pg.Node, tables map[*pg.RangeVar]*Relation) (column string) {
 	visit(stmt, func(n proto.Message) bool {
 		var of *pg.Node
@@ -140,7 +140,7 @@ func documentAsText(stmt *pg.Node, tables map[*pg.RangeVar]*Relation) (column st
 	return column
 }
 
-// isDocument says that a column is xml, or may be: it can be that of a query which has it from one of the tables.
+// isDocument reports whether a column reference is xml, or may be xml through a subquery.
 func isDocument(fields []*pg.Node, tables map[*pg.RangeVar]*Relation) (found bool) {
 	for rv, rel := range tables {
 		if rel == nil {
@@ -160,10 +160,9 @@ func isDocument(fields []*pg.Node, tables map[*pg.RangeVar]*Relation) (found boo
 	return found
 }
 
-// textual are the types whose values an xml document can be cast to.
 var textual = set("text varchar bpchar")
 
-// relation has a table's rows copied for the statement.
+// relation adds the Part for a table.
 func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters []*pg.Node) (err error) {
 	part, alias := Part{Relation: rel, Only: !n.GetRangeVar().Inh}, n.GetRangeVar().Alias
 	part.Period, _ = l.q.Period(int(n.GetRangeVar().Location))
@@ -189,11 +188,11 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 			values = append(values, column(name))
 		}
 	}
-	if len(part.Columns) == 0 { // the rows are only counted
+	if len(part.Columns) == 0 { // only the row count matters
 		part.Columns = []Column{{Name: "?column?", OID: types.Int4, TypMod: -1}}
 		values = []*pg.Node{pg.MakeAConstIntNode(1, -1)}
 	}
-	sel := proto.CloneOf(selecting(values, n)) // n itself is to be replaced
+	sel := proto.CloneOf(selecting(values, n)) // n itself will be replaced
 	if part.Query, err = l.part(sel); err != nil {
 		return err
 	}
@@ -214,7 +213,7 @@ func (l *Fallback) relation(n *pg.Node, rel *Relation, read columnsRead, filters
 	return nil
 }
 
-// applicable returns the conditions that can be translated for a SELECT of one table. PostgreSQL alone applies the rest.
+// applicable returns the conditions that can be translated for a SELECT of one table. Only PostgreSQL applies the rest.
 func (l *Fallback) applicable(sel *pg.Node, filters []*pg.Node) (out []*pg.Node) {
 	for _, f := range filters {
 		if l.work += proto.Size(sel) + proto.Size(f) + stepWork + len(l.Constants); l.work > maxFilterWork {
@@ -227,7 +226,6 @@ func (l *Fallback) applicable(sel *pg.Node, filters []*pg.Node) (out []*pg.Node)
 	return out
 }
 
-// filtered is a copy of a SELECT with conditions.
 func filtered(sel *pg.Node, conditions ...*pg.Node) *pg.Node {
 	with, where := proto.CloneOf(sel), conditions[0]
 	if len(conditions) > 1 {
@@ -237,11 +235,11 @@ func filtered(sel *pg.Node, conditions ...*pg.Node) *pg.Node {
 	return with
 }
 
-// part is a SELECT made of parts of the statement, at the same times. It can be translated.
+// part builds and test-translates a SELECT made from pieces of the statement, with the same time clauses.
 func (l *Fallback) part(sel *pg.Node) (*Query, error) {
 	part := &Query{Kind: Select, sql: l.q.sql, periods: l.q.periods, stmt: sel}
 	part.collect()
-	l.in.Constants = l.Constants // with those that the parts before it brought
+	l.in.Constants = l.Constants // including those added by earlier parts
 	plan, err := part.Translate(l.in)
 	if err != nil {
 		return nil, err
@@ -250,8 +248,8 @@ func (l *Fallback) part(sel *pg.Node) (*Query, error) {
 	return part, nil
 }
 
-// regroup adds the columns that depend on a primary key to the lists that group by it. A column that the list names
-// already is not added, since grouping sets may leave it out.
+// regroup adds the columns that depend on a primary key to each GROUP BY of that key. A column that is already listed
+// is not added, since grouping sets may omit it.
 func (l *Fallback) regroup() {
 	parts := map[*pg.RangeVar]Part{}
 	for i, n := range l.places {
@@ -287,7 +285,7 @@ func addDependent(sel *pg.SelectStmt, rv *pg.RangeVar, part Part) {
 	sel.GroupClause = append(sel.GroupClause, dependent...)
 }
 
-// groupsBy reports whether a table's column is in some, and in all, of the grouping sets that a list of items forms.
+// groupsBy reports whether a table's column is in some, and in all, of the grouping sets that items form.
 func groupsBy(sel *pg.SelectStmt, items []*pg.Node, table, name string) (some, all bool) {
 	for _, g := range items {
 		var in, always bool
@@ -311,7 +309,8 @@ func groupsBy(sel *pg.SelectStmt, items []*pg.Node, table, name string) (some, a
 	return some, all
 }
 
-// groupedExpressions are what an item of GROUP BY may mean: itself, or the output column of that position or name.
+// groupedExpressions returns the possible meanings of a GROUP BY item: itself, or the output column with that position
+// or name.
 func groupedExpressions(sel *pg.SelectStmt, g *pg.Node) []*pg.Node {
 	meant, f := []*pg.Node{g}, g.GetColumnRef().GetFields()
 	for i, item := range sel.TargetList {
@@ -323,7 +322,7 @@ func groupedExpressions(sel *pg.SelectStmt, g *pg.Node) []*pg.Node {
 	return meant
 }
 
-// function has copied what a function of schema foreshadow returns; any other is PostgreSQL's.
+// function adds the Part for a function of schema foreshadow. PostgreSQL runs all other functions.
 func (l *Fallback) function(n *pg.Node) (err error) {
 	f := n.GetRangeFunction()
 	if len(f.Functions) != 1 {
@@ -337,7 +336,7 @@ func (l *Fallback) function(n *pg.Node) (err error) {
 		f.Alias = &pg.Alias{Aliasname: name}
 	}
 	part := Part{}
-	defined, _ := catalog.FunctionNamed(name) // what has none is refused by Translate
+	defined, _ := catalog.FunctionNamed(name) // Translate rejects unknown functions
 	for _, c := range defined.Columns {
 		part.Columns = append(part.Columns, Column{Name: c.Name, OID: c.OID(), TypMod: -1})
 	}
@@ -352,13 +351,13 @@ func (l *Fallback) function(n *pg.Node) (err error) {
 	return nil
 }
 
-// columnsRead are the names that column references end with, those of whole rows among them.
+// columnsRead holds the last component of every column reference, including whole-row references.
 type columnsRead struct {
 	all  bool
 	last map[string]bool
 }
 
-// readColumns finds every name that may be a column's, whatever table it belongs to.
+// readColumns collects all possible column names, regardless of their table.
 func readColumns(stmt *pg.Node) columnsRead {
 	r := columnsRead{last: map[string]bool{}}
 	visit(stmt, func(n proto.Message) bool {
@@ -383,8 +382,9 @@ func readColumns(stmt *pg.Node) columnsRead {
 	return r
 }
 
-// filters are the conditions of WHERE that may be applied to a table before it is joined: they hold no query, and no
-// outer join can bring back what they leave out. Which of them are of one table alone shows when they are translated.
+// filters returns the WHERE conditions that may be applied to a table before it is joined: they contain no subquery,
+// and the table is not on the nullable side of an outer join. Translation later rejects those that involve other
+// tables.
 func filters(stmt *pg.Node) map[*pg.RangeVar][]*pg.Node {
 	out := map[*pg.RangeVar][]*pg.Node{}
 	each(stmt, func(n *pg.SelectStmt) {
@@ -411,14 +411,14 @@ func conjuncts(n *pg.Node) []*pg.Node {
 	return out
 }
 
-// asks says that an expression holds a query.
+// asks reports whether an expression contains a subquery.
 func asks(n *pg.Node) (found bool) {
 	each(n, func(*pg.SubLink) { found = true })
 	return found
 }
 
-// inner finds the tables of an item of FROM whose rows an outer join does not supplement. Columns that a join merges
-// belong to no table alone.
+// inner calls f for the tables of a FROM item that are not on the nullable side of an outer join. It skips joins that
+// merge or rename columns.
 func inner(n *pg.Node, f func(*pg.RangeVar)) {
 	if rv := n.GetRangeVar(); rv != nil {
 		f(rv)
@@ -435,7 +435,7 @@ func inner(n *pg.Node, f func(*pg.RangeVar)) {
 	}
 }
 
-// wholeRows finds the names of tables that stand for a row: t, and t.* anywhere but in a list of columns.
+// wholeRows returns the names that may be whole-row references: t, and t.* outside a select list.
 func wholeRows(stmt *pg.Node) map[string]bool {
 	out := map[string]bool{}
 	listed := map[*pg.ColumnRef]bool{}
@@ -455,7 +455,7 @@ func wholeRows(stmt *pg.Node) map[string]bool {
 	return out
 }
 
-// columnName is the name that a statement has for a table's column at some place.
+// columnName returns the name of a table's column i, taking column aliases into account.
 func columnName(rv *pg.RangeVar, i int, c Column) string {
 	if names := rv.Alias.GetColnames(); i < len(names) {
 		return last(names[:i+1])
@@ -463,13 +463,13 @@ func columnName(rv *pg.RangeVar, i int, c Column) string {
 	return c.Name
 }
 
-// rowsOf has the rows of a query come as values of a relation's own type, which a query in FROM does not give them.
+// rowsOf gives a query's rows the relation's row type, which a subquery in FROM would not have.
 func rowsOf(relation, body string) string {
 	return "SELECT 1 FROM pg_catalog.unnest((SELECT pg_catalog.array_agg(ROW(copied_row.*)::" + relation + ") FROM (" +
 		body + ") AS copied_row))"
 }
 
-// SQL prints the statement with queries in the places of the parts. The Fallback is used up by it.
+// SQL prints the statement with bodies in place of the parts. It can be called only once.
 func (l *Fallback) SQL(bodies []string) (string, error) {
 	for i, n := range l.places {
 		body, rel := bodies[i], l.Parts[i].Relation

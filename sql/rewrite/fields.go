@@ -8,14 +8,15 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// PostgreSQL takes a field that a value does not have for a function of it: t.to_json is to_json(t), and (n).abs is abs(n).
+// PostgreSQL treats an unknown field as a function call: t.to_json is to_json(t), and (n).abs is abs(n).
 
-// dotted gives the table and the name of a reference, which are "" where it has none.
+// dotted returns the table and column name of a reference; either may be "".
 func dotted(n *pg.ColumnRef) (table, name string) {
 	return last(n.Fields[:len(n.Fields)-1]), last(n.Fields)
 }
 
-// fieldsOfValues are the fields of expressions, and of functions in FROM, whose rows may be values of any type.
+// fieldsOfValues returns the field names selected from expressions and from functions in FROM, whose rows can have any
+// type.
 func fieldsOfValues(stmt *pg.Node) (names []string) {
 	functions := map[string]bool{}
 	visit(stmt, func(n proto.Message) bool {
@@ -32,7 +33,7 @@ func fieldsOfValues(stmt *pg.Node) (names []string) {
 		return names
 	}
 	each(stmt, func(n *pg.ColumnRef) {
-		// a function that has the syntax of its own, such as CAST, gives no name here
+		// A function with special syntax, such as CAST, has no name here.
 		if table, name := dotted(n); table != "" && name != "" && (functions[table] || functions[""]) {
 			names = append(names, name)
 		}
@@ -40,7 +41,7 @@ func fieldsOfValues(stmt *pg.Node) (names []string) {
 	return names
 }
 
-// fieldNames are what follows an expression, but for subscripts and a star.
+// fieldNames returns the field names of an indirection, without subscripts and *.
 func fieldNames(n *pg.A_Indirection) (names []string) {
 	for _, item := range n.Indirection {
 		if name := item.GetString_().GetSval(); name != "" {
@@ -50,7 +51,7 @@ func fieldNames(n *pg.A_Indirection) (names []string) {
 	return names
 }
 
-// withFields adds fields to some functions, each once. One of schema foreshadow may have a column of its own name.
+// withFields appends distinct field names to a function list. It skips a foreshadow function's column of the same name.
 func withFields(all []FunctionName, fields []string) []FunctionName {
 	has := map[FunctionName]bool{}
 	for _, f := range all {
@@ -64,7 +65,7 @@ func withFields(all []FunctionName, fields []string) []FunctionName {
 	return all
 }
 
-// MayCall is Functions with the fields of tables and queries, of which only PostgreSQL knows whether they are columns.
+// MayCall returns Functions plus all qualified column names, which PostgreSQL might resolve to functions.
 func (q *Query) MayCall() []FunctionName {
 	var fields []string
 	each(q.stmt, func(n *pg.ColumnRef) {
@@ -75,7 +76,7 @@ func (q *Query) MayCall() []FunctionName {
 	return withFields(slices.Clone(q.funcs), fields)
 }
 
-// calledOn finds the tables whose rows are given to a function that is written as a column.
+// calledOn finds the tables whose rows are passed to a function in column notation.
 func calledOn(stmt *pg.Node, ours map[*pg.RangeVar]*Relation) map[*pg.RangeVar]bool {
 	called := map[*pg.RangeVar]bool{}
 	each(stmt, func(sel *pg.SelectStmt) {
@@ -92,7 +93,7 @@ func calledOn(stmt *pg.Node, ours map[*pg.RangeVar]*Relation) map[*pg.RangeVar]b
 	return called
 }
 
-// namesOthers says that a SELECT has something after a table's name that is none of its columns.
+// namesOthers reports whether a SELECT qualifies a name with the table that is not one of its columns.
 func namesOthers(sel *pg.SelectStmt, rv *pg.RangeVar, rel *Relation) (found bool) {
 	columns := map[string]bool{tableOID: true}
 	for i, c := range rel.Columns {

@@ -12,15 +12,14 @@ import (
 	"foreshadow/sql/types"
 )
 
-// sources translates FROM. It keeps the relations and the functions that the plan reads, each of which is a CTE at the
-// head of the statement.
+// sources translates FROM and collects the relations and functions that the plan reads. Each becomes a leading CTE.
 type sources struct {
 	q       *Query
 	in      *Input
 	exprs   *expressions
 	aliases *aliases
 	uses    []Use
-	inOrder func() bool // the statement has an aggregate that shows the order of its rows
+	inOrder func() bool // reports whether an aggregate depends on input order
 }
 
 // list translates the items of FROM in order; a later LATERAL item sees the earlier ones.
@@ -50,11 +49,11 @@ func (f *sources) item(s *scope, n *pg.Node) string {
 	return refuse(location(n), "this item of FROM is not supported by the shadow").sql
 }
 
-// relation is a CTE of the statement's or one of ours.
+// relation translates a reference to a WITH query or a shadow relation.
 func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 	if n.Schemaname == "" {
 		if c := s.cte(n.Relname); c != nil {
-			// DuckDB 1.5.6 would mix the rows that it has for different outer rows
+			// DuckDB 1.5.6 would mix up the CTE's rows for different outer rows.
 			refuseIf(c.outward && s.ctes[n.Relname] != c, n.Location,
 				"a WITH query that depends on an outer query is not supported by the shadow in a subquery")
 			f.exprs.shape = f.exprs.shape.with(c.shape)
@@ -76,7 +75,7 @@ func (f *sources) relation(s *scope, n *pg.RangeVar) string {
 	return item
 }
 
-// use enters a relation once for each time it is read at, with its partitions and child tables or without.
+// use registers a relation once per period and ONLY flag.
 func (f *sources) use(rel *Relation, period ast.Period, only bool) Use {
 	for _, u := range f.uses {
 		if u.Relation == rel && u.Period == period && u.Only == only {
@@ -90,7 +89,7 @@ func (f *sources) use(rel *Relation, period ast.Period, only bool) Use {
 		if cond, ok := rel.Hidden[c.Name]; ok {
 			text = "CASE WHEN " + cond + " THEN NULL ELSE " + text + " END"
 		}
-		if c.Generated { // never read: a reference to it has been refused
+		if c.Generated { // never read: references are rejected
 			text = "NULL"
 		}
 		if !c.Kept {
@@ -102,7 +101,7 @@ func (f *sources) use(rel *Relation, period ast.Period, only bool) Use {
 	return u
 }
 
-// add gives an item its alias and columns. cols refer to the item's own columns, without a table.
+// add adds an item to the scope under a new alias. cols are the item's unqualified columns.
 func (f *sources) add(s *scope, name string, a *pg.Alias, source string, cols []col) string {
 	tab := &table{name: name, alias: f.aliases.next("t"), cols: slices.Clone(cols)}
 	if a != nil {
@@ -118,7 +117,7 @@ func (f *sources) add(s *scope, name string, a *pg.Alias, source string, cols []
 	return source + " AS " + tab.alias
 }
 
-// plain renames a finished SELECT's columns to what stands before the table's name.
+// plain returns a finished SELECT's columns without the table qualifier.
 func (rel *table) plain() []col {
 	out := slices.Clone(rel.cols)
 	for i, c := range out {
@@ -136,7 +135,7 @@ func (f *sources) subselect(s *scope, n *pg.RangeSubselect) string {
 		if query.LimitCount == nil && query.LimitOffset == nil && len(query.DistinctClause) == 0 &&
 			len(query.SortClause) > 0 {
 			query = proto.CloneOf(query)
-			query.SortClause = nil // orders nothing, and DuckDB 1.5.6 loses rows with it where an aggregate has none
+			query.SortClause = nil // has no effect, and makes DuckDB 1.5.6 lose rows if an aggregate has no input
 		}
 	}
 	rel := f.exprs.query(query, outer).decided()
@@ -144,22 +143,22 @@ func (f *sources) subselect(s *scope, n *pg.RangeSubselect) string {
 	return lateral + f.addOrdered(s, "", n.Alias, "("+rel.sql+")", &table{cols: rel.plain(), ordered: rel.ordered})
 }
 
-// number gives a query that is in an order the column n, if an aggregate may show that order: PostgreSQL's takes the
-// rows as they come, DuckDB's as its threads do.
+// number adds a row number n to an ordered query if an aggregate may depend on that order. PostgreSQL aggregates rows
+// in input order, whereas DuckDB's order depends on its threads.
 func (f *sources) number(rel *table) {
 	if rel.ordered = rel.ordered && f.inOrder(); rel.ordered {
 		rel.sql = "SELECT *, row_number() OVER () AS n FROM (" + rel.sql + ") AS " + rel.alias
 	}
 }
 
-// addOrdered is add for a query, which may be in an order.
+// addOrdered is add for a query that may be ordered.
 func (f *sources) addOrdered(s *scope, name string, a *pg.Alias, source string, rel *table) string {
 	text := f.add(s, name, a, source, rel.cols)
 	s.tables[len(s.tables)-1].ordered = rel.ordered
 	return text
 }
 
-// side is one side of a join: its text, and the scope that it would be alone.
+// side is one side of a join: its SQL and its own scope.
 type side struct {
 	sql string
 	scope
@@ -171,7 +170,7 @@ func (f *sources) side(s *scope, n *pg.Node) side {
 	return side{text, scope{tables: s.tables[tables:], visible: s.visible[visible:]}}
 }
 
-// extended notes that an outer join adds rows of NULLs to a side.
+// extended marks a side as nullable by an outer join.
 func (s side) extended() {
 	mixed(s.visible)
 	for _, t := range s.tables {
@@ -179,7 +178,7 @@ func (s side) extended() {
 	}
 }
 
-// mixed notes that columns have other values than those of one table.
+// mixed marks columns as no longer holding just one table's stored values.
 func mixed(cols []col) []col {
 	for i := range cols {
 		cols[i].stored = ""
@@ -190,7 +189,7 @@ func mixed(cols []col) []col {
 var joins = map[pg.JoinType]string{pg.JoinType_JOIN_INNER: " JOIN ", pg.JoinType_JOIN_LEFT: " LEFT JOIN ",
 	pg.JoinType_JOIN_RIGHT: " RIGHT JOIN ", pg.JoinType_JOIN_FULL: " FULL JOIN "}
 
-// join translates both sides and then the condition, which sees nothing of the items before the join.
+// join translates both sides and then the condition, which cannot see earlier FROM items.
 func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 	word, ok := joins[n.Jointype]
 	refuseIf(!ok || n.Alias != nil, 0, "this kind of join is not supported by the shadow")
@@ -217,7 +216,7 @@ func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 	return "(" + left.sql + word + right.sql + condition + ")"
 }
 
-// using has the named columns stand once, before all others.
+// using translates USING and NATURAL. The merged columns appear once, before all others.
 func (f *sources) using(n *pg.JoinExpr, s *scope, left, right side) string {
 	names := words(n.UsingClause)
 	if n.IsNatural {
@@ -246,8 +245,8 @@ func (f *sources) using(n *pg.JoinExpr, s *scope, left, right side) string {
 	return " ON " + strings.Join(conditions, " AND ")
 }
 
-// merge makes one column of two that USING names, of the type that they have in common: the left one, or the right one
-// of a right join, or whichever is known of a full join.
+// merge combines two USING columns in their common type. It takes the left value, the right one for a right join, or
+// the non-NULL one for a full join.
 func (c *converter) merge(join pg.JoinType, l, r value) value {
 	switch join {
 	case pg.JoinType_JOIN_FULL:
@@ -256,7 +255,7 @@ func (c *converter) merge(join pg.JoinType, l, r value) value {
 		return l
 	case pg.JoinType_JOIN_RIGHT:
 		l, r = r, l
-	case pg.JoinType_JOIN_INNER: // PostgreSQL shows that of a numeric without a precision
+	case pg.JoinType_JOIN_INNER: // PostgreSQL returns the side that is an unconstrained numeric
 		refuseIf(r.oid == types.Numeric && (l.oid != r.oid || l.s != r.s || l.dyn != r.dyn || l.opaque != r.opaque), 0,
 			"numerics of different scales in USING are not supported by the shadow")
 	}

@@ -11,14 +11,14 @@ import (
 	"foreshadow/sql/types"
 )
 
-// function is one form of a function: the number of its arguments, -1 for any, and how DuckDB computes it from them.
+// function is one overload: its argument count (-1 for any) and its translation.
 type function struct {
 	args int
 	call func(c *converter, args []value, at int32) value
 }
 
-// functions are the scalar functions that DuckDB computes as PostgreSQL does, or can be made to. What is no row here,
-// of aggregates or of windowFunctions is refused.
+// functions lists the supported scalar functions. Any function not listed here, in aggregates or in windowFunctions is
+// rejected.
 var functions = map[string][]function{
 	// text
 	"length": {length}, "char_length": {length}, "character_length": {length},
@@ -26,7 +26,7 @@ var functions = map[string][]function{
 	"ascii":        {form("b", types.Int4, "CAST(ascii(%s) AS INTEGER)")},
 	"md5":          {orBytes(types.Text, "md5(%s)", form("b", types.Text, "md5(%s)"))},
 	"lower":        {form("c", types.Text, "lower(%s)")},
-	"upper": {form("c", types.Text, "CASE WHEN contains(%[1]s, 'ß') THEN array_to_string("+ // which stays as it is
+	"upper": {form("c", types.Text, "CASE WHEN contains(%[1]s, 'ß') THEN array_to_string("+ // PostgreSQL leaves ß unchanged
 		"list_transform(string_split(%[1]s, 'ß'), lambda x: upper(x)), 'ß') ELSE upper(%[1]s) END")},
 	"replace":   {form("ttt", types.Text, "replace(%s, %s, %s)")},
 	"translate": {form("ttt", types.Text, "translate(%s, %s, %s)")},
@@ -50,7 +50,7 @@ var (
 	length   = orBytes(types.Int4, "CAST(octet_length(%s) AS INTEGER)", form("t", types.Int4, "CAST(length(%s) AS INTEGER)"))
 	position = form("tt", types.Int4, "CASE WHEN %[2]s = '' AND %[1]s IS NOT NULL THEN CAST(1 AS INTEGER) "+
 		"ELSE CAST(strpos(%[1]s, %[2]s) AS INTEGER) END")
-	// substring counts from the left only: positions before the first are empty
+	// substring always counts from the left; positions before the first are empty.
 	substring = []function{
 		form("tn", types.Text, "CASE WHEN %[2]s IS NOT NULL THEN substr(%[1]s, greatest(%[2]s, 1)) END"),
 		form("tni", types.Text, "CASE WHEN %[3]s < 0 THEN "+fail("22011", "negative substring length not allowed")+
@@ -58,8 +58,8 @@ var (
 			"substr(%[1]s, greatest(%[2]s, 1), greatest(CAST(%[2]s AS BIGINT) + %[3]s - greatest(%[2]s, 1), 0)) END")}
 )
 
-// form is a function that a text of DuckDB's makes, with a letter for each argument: t is a text, c one whose case
-// counts, b one whose bytes do, and p one whose bytes and padding do; i is an integer, and n one by its own type.
+// form builds a function from a DuckDB SQL template. Each letter describes an argument: t is text, c case-mapped text,
+// b text whose bytes matter, p the same with padding, i an integer, and n a value that already has an integer type.
 func form(letters string, result uint32, text string) function {
 	return function{len(letters), func(c *converter, args []value, at int32) value {
 		given := make([]any, len(args))
@@ -70,7 +70,7 @@ func form(letters string, result uint32, text string) function {
 	}}
 }
 
-// orBytes is a function of a text that there is of a bytea, too, where DuckDB has another text for it.
+// orBytes adds a bytea overload, with its own template, to a text function.
 func orBytes(result uint32, bytes string, text function) function {
 	return function{1, func(c *converter, args []value, at int32) value {
 		if v := args[0]; v.oid == types.Bytea && !v.opaque {
@@ -98,7 +98,7 @@ func (c *converter) argument(v value, letter byte, at int32) string {
 	return c.textual(v)
 }
 
-// trim takes spaces only unless it is told otherwise.
+// trim removes only spaces by default.
 func trim(f string) []function {
 	return []function{form("t", types.Text, f+"_spaces(%s)"), form("tt", types.Text, f+"(%s, %s)")}
 }
@@ -107,7 +107,6 @@ func castTo(oid uint32) []function {
 	return []function{{1, func(c *converter, args []value, _ int32) value { return c.explicit(args[0], oid) }}}
 }
 
-// call translates the call of a function, an aggregate or a window function.
 func (e *expressions) call(s *scope, n *pg.FuncCall) value {
 	schema, name := qualified(n.Funcname)
 	forms, known := functions[name]
@@ -154,7 +153,7 @@ func splitPart(c *converter, args []value, at int32) value {
 		c.textual(args[0]), quoteLiteral(d), n))
 }
 
-// constInt is an argument that must be a constant integer.
+// constInt returns an argument that must be a constant integer.
 func (c *converter) constInt(v value, what string) int {
 	n, err := strconv.Atoi(strings.Trim(v.literal(), "'"))
 	if c.constants.pending() && v.konst && err != nil {
@@ -164,7 +163,7 @@ func (c *converter) constInt(v value, what string) int {
 	return n
 }
 
-// maxPad bounds what a statement may make of one value: DuckDB cannot be interrupted while it pads.
+// maxPad limits the padded length, because DuckDB cannot be interrupted while it pads.
 const maxPad = 10000
 
 func pad(f string) []function {
@@ -182,7 +181,7 @@ func pad(f string) []function {
 	return []function{{2, padded}, {3, padded}}
 }
 
-// concatAll passes over NULL and prints what is no text.
+// concatAll skips NULL and converts other types to text.
 func concatAll(c *converter, args []value, at int32) value {
 	parts := make([]string, len(args))
 	for i, a := range args {
@@ -204,7 +203,7 @@ func absolute(_ *converter, args []value, at int32) value {
 	return v
 }
 
-// rounding is round and trunc, with the number of digits as a constant.
+// rounding translates round and trunc with a constant number of digits.
 func rounding(name string) []function {
 	do := func(c *converter, args []value, at int32) value {
 		v, digits := args[0], 0
@@ -213,7 +212,8 @@ func rounding(name string) []function {
 		}
 		switch {
 		case len(args) == 1 && (isFloat(v.oid) || isInt(v.oid)):
-			// of halves beyond 2^50 round_even is not sure, and 2^52 is whole; a cast would lose the sign of 0
+			// round_even is unreliable for halves above 2^50, and all doubles from 2^52 are integers. A cast would lose
+			// the sign of 0.
 			text := "CASE WHEN abs(%[1]s) < 1e9 THEN round_even(%[1]s, 0) " +
 				"WHEN abs(%[1]s) < 4503599627370496 THEN CAST(CAST(%[1]s AS BIGINT) AS DOUBLE) ELSE %[1]s END"
 			if name == "trunc" { // keeps the sign of 0
@@ -228,7 +228,7 @@ func rounding(name string) []function {
 	return []function{{1, do}, {2, do}}
 }
 
-// wholes is ceil and floor.
+// wholes translates ceil and floor.
 func wholes(f string) func(*converter, []value, int32) value {
 	return func(_ *converter, args []value, at int32) value {
 		v := args[0].amount()
@@ -249,8 +249,8 @@ func modulo(c *converter, args []value, at int32) value {
 	return c.number("%", args[0], args[1], at)
 }
 
-// floats are functions of float8; the numeric ones of the same name have digits of their own and are refused. PostgreSQL
-// takes these where an argument is numeric and none is a float.
+// floats translates float8 functions. It rejects the numeric overloads, which have their own precision and which
+// PostgreSQL picks if an argument is numeric and none is a float.
 func floats(f string) func(*converter, []value, int32) value {
 	return func(_ *converter, args []value, at int32) value {
 		given := make([]string, len(args))
@@ -268,8 +268,7 @@ func floats(f string) func(*converter, []value, int32) value {
 	}
 }
 
-// within raises an error where a function of finite numbers other than 0 gives none, or 0, which PostgreSQL may say is
-// an underflow.
+// within raises an error if finite arguments give a non-finite result or an underflow to 0, as PostgreSQL may.
 func within(f string, args []string) string {
 	finite := make([]string, len(args))
 	for i, a := range args {

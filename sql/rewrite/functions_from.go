@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// function is a function in FROM: one of ours, or generate_series.
+// function translates a function in FROM: a foreshadow function or generate_series.
 func (f *sources) function(s *scope, n *pg.RangeFunction) string {
 	var called *pg.FuncCall
 	if len(n.Functions) == 1 {
@@ -31,7 +31,7 @@ func (f *sources) function(s *scope, n *pg.RangeFunction) string {
 	return f.series(s, n, called)
 }
 
-// own is a function of schema foreshadow. It is computed before the statement runs, so its arguments are constant.
+// own translates a function of schema foreshadow. It runs before the statement, so its arguments must be constant.
 func (f *sources) own(s *scope, n *pg.RangeFunction, called *pg.FuncCall, defined catalog.Function) string {
 	u := Use{CTE: fmt.Sprintf("r%d", len(f.uses)+1), Function: defined.Name, Args: make([]*string, len(defined.Params))}
 	cols := make([]col, len(defined.Columns))
@@ -45,8 +45,8 @@ func (f *sources) own(s *scope, n *pg.RangeFunction, called *pg.FuncCall, define
 		if named := a.GetNamedArgExpr(); named != nil {
 			i, a = slices.IndexFunc(defined.Params, func(p catalog.Param) bool { return p.Name == named.Name }), named.Arg
 		}
-		if i < 0 || i >= len(given) { // PostgreSQL says what is wrong when it checks the statement
-			refuse(called.Location, "function %s has other parameters", defined.Name)
+		if i < 0 || i >= len(given) { // PostgreSQL reports the precise error when it checks the statement
+			refuse(called.Location, "the arguments do not match the parameters of function %s", defined.Name)
 		}
 		given[i] = a
 	}
@@ -65,8 +65,8 @@ func (f *sources) own(s *scope, n *pg.RangeFunction, called *pg.FuncCall, define
 	return f.add(s, defined.Name, n.Alias, u.CTE, cols)
 }
 
-// argument has the mirror compute a constant as the parameter's type. A time may be of any type and comes as text
-// that no setting changes.
+// argument has the mirror evaluate a constant as the parameter's type. A time may have any type, and is returned as
+// setting-independent text.
 func (c *constants) argument(n *pg.Node, p catalog.Param) *string {
 	text := p.Default
 	if n != nil {
@@ -85,10 +85,10 @@ func (c *constants) argument(n *pg.Node, p catalog.Param) *string {
 	return v
 }
 
-// series is generate_series of integers and of timestamps.
+// series translates generate_series of integers or timestamps.
 func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) string {
 	inner, lateral := s.beside(), ""
-	if n.Lateral || len(s.tables) > 0 { // a function sees the items before it without LATERAL
+	if n.Lateral || len(s.tables) > 0 { // functions are implicitly LATERAL
 		inner, lateral = s, "LATERAL "
 	}
 	c, args := f.exprs.convert, f.exprs.list(inner, called.Args)
@@ -126,15 +126,14 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 	return lateral + f.add(s, name, n.Alias, source, []col{{name, of(oid, "c1")}})
 }
 
-// reached is the end of a series, or NULL where no step leads to it: after such a row DuckDB 1.5.6 gives none for the
-// others.
+// reached returns the end of a series, or NULL if the series is empty. After an empty series, DuckDB 1.5.6 returns no
+// rows for the remaining input.
 func reached(from, to, step string) string {
 	return fmt.Sprintf("CASE WHEN %[3]s > to_days(0) AND %[1]s > %[2]s OR %[3]s < to_days(0) AND %[1]s < %[2]s THEN NULL "+
 		"ELSE %[2]s END", from, to, step)
 }
 
-// sample is TABLESAMPLE of a relation. Which rows it takes is left to chance, and the shadow has no pages: SYSTEM is
-// done row by row, too.
+// sample translates TABLESAMPLE. The shadow has no pages, so SYSTEM also samples row by row.
 func (f *sources) sample(s *scope, n *pg.RangeTableSample) string {
 	method := last(n.Method)
 	share, ok := percentage(n)
@@ -150,7 +149,7 @@ func (f *sources) sample(s *scope, n *pg.RangeTableSample) string {
 	return text
 }
 
-// percentage is how many rows of a hundred are wanted, if that is a number as PostgreSQL takes it.
+// percentage returns the sampling percentage, if it is a valid numeric constant.
 func percentage(n *pg.RangeTableSample) (share float64, ok bool) {
 	if len(n.Args) != 1 || n.Args[0].GetAConst() == nil {
 		return 0, false
@@ -158,7 +157,7 @@ func percentage(n *pg.RangeTableSample) (share float64, ok bool) {
 	c := n.Args[0].GetAConst()
 	share = float64(c.GetIval().GetIval())
 	if f := c.GetFval(); f != nil {
-		share, _ = strconv.ParseFloat(f.Fval, 64) // what is out of range is infinite
+		share, _ = strconv.ParseFloat(f.Fval, 64) // out-of-range values become infinite
 	}
 	return share, c.GetSval() == nil && !c.Isnull && share >= 0 && share <= 100
 }

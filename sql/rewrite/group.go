@@ -62,15 +62,15 @@ func (t *translator) groupItem(s *scope, n *pg.SelectStmt, item *pg.Node) string
 	}
 	v, column := t.groupExpr(s, n, item)
 	v = v.decided()
-	// where it is left out, what a larger expression takes it for depends on PostgreSQL's version
+	// When a set omits the expression, its value inside larger expressions depends on the PostgreSQL version.
 	refuseIf(s.groups.sets && !column, v.at, "expressions in grouping sets are not supported by the shadow")
 	t.convert.distinctable(v)
 	s.groups.exprs[v.sql] = true
 	return v.sql
 }
 
-// groupExpr finds what an item of GROUP BY means: a position, an input column, else an output name, else an expression.
-// It says whether that is a column.
+// groupExpr resolves a GROUP BY item as a position, an input column, an output name or an expression, in that order. It
+// also reports whether the result is a column.
 func (t *translator) groupExpr(s *scope, n *pg.SelectStmt, item *pg.Node) (v value, column bool) {
 	if c := item.GetAConst(); c.GetIval() != nil {
 		left := int(c.GetIval().Ival) - 1

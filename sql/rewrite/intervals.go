@@ -6,37 +6,36 @@ import (
 	"foreshadow/sql/types"
 )
 
-// An interval has months, days and a time, which PostgreSQL keeps apart. They are read by year(), day() and so on: within a
-// lambda DuckDB would read the first argument of date_part anew for each row.
+// PostgreSQL stores an interval's months, days and time separately. They are read with year(), day() and so on, because
+// inside a lambda DuckDB would parse the first argument of date_part for every row.
 
-// monthsOf is an interval's months.
 func monthsOf(interval string) string {
 	return fmt.Sprintf("(year(%[1]s) * 12 + month(%[1]s))", interval)
 }
 
-// clockOf is an interval's time in microseconds.
+// clockOf returns an interval's time part in microseconds.
 func clockOf(interval string) string {
 	return fmt.Sprintf("(hour(%[1]s) * 3600000000 + minute(%[1]s) * 60000000 + microsecond(%[1]s))", interval)
 }
 
-// intervalKey is what an interval x is compared by: a month is thirty days and a day is 24 hours, in all of the range.
+// intervalKey is the sort key of interval x, with 30 days per month and 24 hours per day. It cannot overflow.
 var intervalKey = "CAST(" + monthsOf("x") + " * 30 + day(x) AS HUGEINT) * 86400000000 + " + clockOf("x")
 
-// intervalOf makes an interval of its parts. Those that are doubles are rounded half to even.
+// intervalOf builds an interval from its parts. Doubles are rounded half to even.
 func intervalOf(months, days, micros string) string {
 	return fmt.Sprintf("to_months(%s) + to_days(%s) + to_microseconds(%s)", cast(months, "INTEGER"), cast(days, "INTEGER"),
 		cast(micros, "BIGINT"))
 }
 
-// elapsed is the interval between two times that are so many microseconds apart.
+// elapsed converts a difference in microseconds to an interval.
 func elapsed(micros string) value {
 	v := of(types.Interval, let(micros, "to_days(CAST(x // 86400000000 AS INTEGER)) + to_microseconds(x % 86400000000)"))
 	v.origin = origin{sql: v.sql, micros: micros}
 	return v
 }
 
-// multiple is an interval times a whole number. A constant is taken apart: DuckDB takes 1 month * n and 30 days * n for one
-// expression, and computes it once.
+// multiple multiplies an interval by an integer. A constant is split into parts, because DuckDB would merge 1 month * n
+// and 30 days * n into one expression.
 func multiple(v, n value) value {
 	times := cast(n.sql, "BIGINT")
 	if parts := constantInterval.FindStringSubmatch(v.sql); parts != nil {
@@ -45,7 +44,7 @@ func multiple(v, n value) value {
 	return of(v.oid, "("+v.sql+" * "+times+")")
 }
 
-// partSums adds up each part of some intervals, and counts them. An infinite one has the most months that there can be.
+// partSums sums each part of the intervals and counts them. An infinite interval has the maximum number of months.
 func partSums(v value, run running) string {
 	refuseIf(v.konst, v.at, "constant intervals are not added up in the shadow") // see multiple
 	months := let(v.sql, "CASE WHEN abs("+monthsOf("x")+") >= 2147483647 THEN "+
@@ -58,8 +57,8 @@ func sumIntervals(v value, run running) value {
 	return of(types.Interval, let(partSums(v, run), intervalOf("x.m", "x.d", "x.us")))
 }
 
-// averageInterval divides each part as a double. What is left of a month goes to the days, and what is left of a day to the
-// time, each rounded to a millionth.
+// averageInterval divides each part as a double. Fractional months carry into days and fractional days into the time,
+// each rounded to a millionth.
 func averageInterval(v value, run running) value {
 	millionths := func(of string) string { return cast("("+of+") * 1e6", "BIGINT") + " / 1e6" }
 	text := let(partSums(v, run), "{m: x.m / x.n, d: x.d / x.n, us: x.us / x.n}")

@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// A SELECT of one table that gives one row for each needs no more of them than its LIMIT and OFFSET say. A fallback
-// then copies only these, however large the table is.
+// A SELECT that returns one row per row of a single table needs only LIMIT plus OFFSET rows. A fallback then copies
+// only those, however large the table is.
 
 // limited is such a SELECT, with the sum of LIMIT and OFFSET and the number of conditions in its WHERE.
 type limited struct {
@@ -19,7 +19,7 @@ type limited struct {
 	conditions int
 }
 
-// limited finds them by the tables that they read. A query in FROM, such as a view, is limited by the SELECT around it.
+// limited finds such SELECTs, by table. A subquery in FROM, such as a view, inherits the limit of the outer SELECT.
 func (in *Input) limited(stmt *pg.Node) map[*pg.RangeVar]limited {
 	out, counts := map[*pg.RangeVar]limited{}, map[*pg.SelectStmt]*pg.Node{}
 	each(stmt, func(n *pg.SelectStmt) {
@@ -52,13 +52,13 @@ func (in *Input) limited(stmt *pg.Node) map[*pg.RangeVar]limited {
 	return out
 }
 
-// asNumeric lets numbers be added whatever their types, and without an overflow.
+// asNumeric casts to numeric, so that any two numbers can be added without overflow.
 func asNumeric(n *pg.Node) *pg.Node {
 	name := &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode("numeric")}, Typemod: -1}
 	return &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: n, TypeName: name}}}
 }
 
-// gathers says that a SELECT may give other than one row for each that it reads and does not leave out by WHERE.
+// gathers reports whether a SELECT may return anything other than one row per row that passes WHERE.
 func (in *Input) gathers(n *pg.SelectStmt) bool {
 	found := len(n.GroupClause)+len(n.DistinctClause) > 0 || n.HavingClause != nil
 	for _, item := range slices.Concat(n.TargetList, n.SortClause) {
@@ -74,14 +74,14 @@ func (in *Input) gathers(n *pg.SelectStmt) bool {
 			case *pg.JsonArrayAgg, *pg.JsonObjectAgg:
 				found = true
 			}
-			return !found // also within a query, whose aggregate can be this one's
+			return !found // also search subqueries, whose aggregates can belong to this query
 		})
 	}
 	return found
 }
 
-// first is a part's SELECT with the ORDER BY and the LIMIT that leave out what the statement does not show; nil if it
-// cannot be translated. columns are the names of the table's.
+// first adds the statement's ORDER BY and LIMIT to a part's SELECT. It returns nil if the result cannot be translated.
+// columns are the table's column names.
 func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 	var targets []*pg.ResTarget
 	for _, t := range by.TargetList {
@@ -91,7 +91,7 @@ func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 			for _, name := range columns {
 				targets = append(targets, &pg.ResTarget{Val: column(name)})
 			}
-		case (asks(r.Val) || r.Val.GetAIndirection() != nil) && len(by.SortClause) > 0: // which may have another name, or more
+		case (asks(r.Val) || r.Val.GetAIndirection() != nil) && len(by.SortClause) > 0: // its output names or column count are unknown
 			return nil
 		default:
 			targets = append(targets, r)
@@ -110,7 +110,7 @@ func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 		if at >= 0 && at < len(targets) {
 			sort.Node = proto.CloneOf(targets[at].Val)
 		}
-		if !constant(sort.Node) { // which orders nothing
+		if !constant(sort.Node) { // constants do not affect the order
 			stmt.SortClause = append(stmt.SortClause, item)
 		}
 	}

@@ -10,12 +10,12 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// DuckDB's planner cannot be interrupted, so what it is given is bounded here. A statement beyond a limit
-// is refused with 0A000, and PostgreSQL then runs it over copied rows.
+// DuckDB's planner cannot be interrupted, so its input is limited here. A statement beyond a limit is rejected with
+// SQLSTATE 0A000, and PostgreSQL then runs it over copied rows.
 
 const (
-	// maxRepeated is the length up to which an argument may be printed several times. DuckDB computes such
-	// arguments faster than it does a lambda, and can skip rows by them.
+	// maxRepeated is the longest argument that may be printed several times. DuckDB evaluates repeated arguments faster
+	// than a lambda, and can use them to skip rows.
 	maxRepeated = 1000
 	// maxWork bounds the bytes of all intermediate texts; stepWork is added for each expression.
 	maxWork  = 64 << 20
@@ -35,7 +35,7 @@ const (
 const tooComplex = "a statement of this complexity is not supported by the shadow"
 
 // once applies a translation that may print its arguments several times. Long arguments are bound to a variable
-// instead, so that the text grows linearly however deeply the calls are nested.
+// instead, so that the text grows linearly with nesting depth.
 func once(translate func(args []value) value, args ...value) value {
 	direct := translate(slices.Clone(args))
 	if !slices.ContainsFunc(args, func(a value) bool { return !a.konst && len(a.sql) > maxRepeated }) {
@@ -44,7 +44,7 @@ func once(translate func(args []value) value, args ...value) value {
 	var fields []string
 	variables, size := slices.Clone(args), 0
 	for i, a := range args {
-		if size += len(a.sql); !a.konst && !a.undecided() { // a lambda's body may hold no subquery, however short
+		if size += len(a.sql); !a.konst && !a.undecided() { // bind short ones too: a lambda cannot contain a subquery
 			fields = append(fields, fmt.Sprintf("a%d: %s", i, a.sql))
 			variables[i].sql = fmt.Sprintf("y.a%d", i)
 		}
@@ -57,7 +57,7 @@ func once(translate func(args []value) value, args ...value) value {
 	return bound
 }
 
-// anyOf joins conditions by OR. The optimizer's time for that is quadratic, so it is not shown a long one.
+// anyOf joins conditions with OR. Long disjunctions are hidden from the optimizer, which needs quadratic time for them.
 func anyOf(conditions []string) string {
 	text := "(" + strings.Join(conditions, " OR ") + ")"
 	if strings.Count(text, " OR ")+strings.Count(text, " AND ") > maxAlternatives {
@@ -66,8 +66,8 @@ func anyOf(conditions []string) string {
 	return text
 }
 
-// inlinedSize is the size of a column's expression once a planner has replaced the columns in it by their own
-// expressions. Both engines do that, so a query that uses the column of its subquery twice doubles their work.
+// inlinedSize is the size of a column's expression after a planner has inlined the columns it references. Both engines
+// inline, so referencing a subquery's column twice doubles their work.
 func inlinedSize(v value, columns int) int {
 	if columns > maxInlined {
 		panic(refusal{sqlerr.New(sqlerr.StatementTooComplex, "the expression is too large once its subqueries are merged").
@@ -76,7 +76,7 @@ func inlinedSize(v value, columns int) int {
 	return len(v.sql) + columns
 }
 
-// spend counts a text that the translation has made, and ends the translation if it is too long or was canceled.
+// spend accounts for generated text, and aborts the translation if it is too long or canceled.
 func (c *converter) spend(text string) {
 	if c.in.Interrupted != nil && c.in.Interrupted() != nil {
 		panic(refusal{err: sqlerr.From(c.in.Interrupted())})
@@ -89,7 +89,7 @@ func (c *converter) spend(text string) {
 const (
 	// maxStacked bounds aggregations of aggregations: each one doubles the time of filter pushdown.
 	maxStacked = 14
-	// maxJoins bounds the joins that are ordered together, in outer joins. An inner join counts as innerJoin of them.
+	// maxJoins limits the joins that are ordered together. An outer join counts as 1, and an inner join as innerJoin.
 	maxJoins  = 150
 	innerJoin = 3
 	// maxGroupingSets bounds the hash tables of one GROUP BY, each of which takes megabytes.
@@ -101,9 +101,9 @@ const (
 	callCost    = 600
 )
 
-// shape is what the planner's time for a query depends on more than linearly.
+// shape holds the properties of a query in which planning time is superlinear.
 type shape struct {
-	stacked int // aggregations on top of each other
+	stacked int // nested aggregations
 	joins   int // see maxJoins
 }
 
@@ -124,7 +124,7 @@ func (s *shape) addSubquery(query shape, scalar bool) {
 	}
 }
 
-// closed checks a complete query and returns its shape as the queries around it see it.
+// closed checks a complete query and returns its shape as seen by enclosing queries.
 func (s shape) closed(n *pg.SelectStmt) shape {
 	if n.Op != pg.SetOperation_SETOP_NONE {
 		return shape{stacked: s.stacked}
@@ -175,7 +175,7 @@ func checkPlannable(body string) {
 				}
 				cost, innermost = cost+callCost+depth*depth, true
 			case ')', ']', '}':
-				if innermost { // mostly the cast of a constant, of which a list may have 65,535
+				if innermost { // usually a cast of a constant; a list may have 65,535 of them
 					cost, innermost = cost-callCost*3/4, false
 				}
 				depths, depth = depths[:len(depths)-1], depths[len(depths)-1]

@@ -12,7 +12,7 @@ import (
 	"foreshadow/sql/types"
 )
 
-// plainLiteral is a literal as PostgreSQL types it: strings and NULL wait for their context.
+// plainLiteral types a literal as PostgreSQL does. Strings and NULL stay untyped until their context is known.
 func plainLiteral(c *pg.A_Const) value {
 	v := value{konst: true, at: c.Location}
 	switch x := c.Val.(type) {
@@ -41,7 +41,7 @@ func plainLiteral(c *pg.A_Const) value {
 	return v
 }
 
-// literal prints a computed constant in DuckDB's words. A nil text is NULL.
+// literal prints an evaluated constant in DuckDB's syntax. A nil text is NULL.
 func (c *converter) literal(oid uint32, text *string, at int32) value {
 	if oid == types.Numeric {
 		return numericLiteral(text, at)
@@ -69,14 +69,14 @@ func (c *converter) literal(oid uint32, text *string, at int32) value {
 		v.sql = strings.ToUpper(*text)
 	default:
 		if isDateTime(oid) && strings.HasSuffix(*text, "BC") {
-			refuse(at, "dates before Christ are not supported by the shadow")
+			refuse(at, "BC dates are not supported by the shadow")
 		}
 		return v.from(quoteLiteral(*text))
 	}
 	return v
 }
 
-// floatText reads float8send's bytes.
+// floatText decodes the hex output of float8send.
 func floatText(h string) string {
 	bits, err := strconv.ParseUint(h, 16, 64)
 	if err != nil || len(h) != 16 {
@@ -85,7 +85,7 @@ func floatText(h string) string {
 	return strconv.FormatFloat(math.Float64frombits(bits), 'g', -1, 64)
 }
 
-// numericLiteral keeps the digits as they are written: they carry the scale.
+// numericLiteral preserves the written digits, which determine the scale.
 func numericLiteral(text *string, at int32) value {
 	v := inDecimal("NULL", 1, 0)
 	if text != nil {
@@ -101,7 +101,7 @@ func numericLiteral(text *string, at int32) value {
 	return v
 }
 
-// plainDecimal writes 1.5e3 as 1500, as PostgreSQL reads it; "" for what is no number.
+// plainDecimal expands an exponent as PostgreSQL does (1.5e3 becomes 1500). It returns "" for an invalid number.
 func plainDecimal(s string) string {
 	m, exp, hasExp := strings.Cut(strings.ToLower(strings.ReplaceAll(s, "_", "")), "e")
 	e, err := strconv.Atoi(exp)
@@ -142,7 +142,7 @@ func (c *converter) list(oid uint32, text *string, at int32) (items []value, ok 
 		switch {
 		case string(r) == "null":
 			item = nil
-		case json.Unmarshal(r, item) != nil: // no text
+		case json.Unmarshal(r, item) != nil: // not a string
 			*item = string(r)
 		}
 		refuseIf(err != nil || r[0] == '[', at, "arrays of several dimensions are not supported by the shadow")
@@ -155,7 +155,7 @@ func (c *converter) list(oid uint32, text *string, at int32) (items []value, ok 
 	return items, true
 }
 
-// Number reads the text of a computed number, which for a float is float8send's bytes.
+// Number parses an evaluated number. A float is given as the hex output of float8send.
 func Number(text string) (float64, error) {
 	if len(text) == 16 {
 		text = floatText(text)

@@ -6,10 +6,10 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Direction says how FETCH and MOVE count.
+// Direction is the direction of FETCH and MOVE.
 type Direction uint8
 
-// The directions: so many rows onward, so many back, to a row by its number, to a row by its distance.
+// The directions of FETCH and MOVE.
 const (
 	Forward Direction = iota
 	Backward
@@ -46,7 +46,7 @@ type Declared struct {
 	Binary, Scroll, NoScroll bool
 }
 
-// The bits of a cursor's options, as PostgreSQL's parser sets them.
+// Cursor option bits, as set by PostgreSQL's parser.
 const (
 	optionBinary   = 1
 	optionScroll   = 2
@@ -64,26 +64,26 @@ func (q *Query) Declared() (d Declared, ok bool) {
 	return Declared{n.Portalname, is(optionBinary), is(optionScroll), is(optionNoScroll)}, true
 }
 
-// EndsNames says whether the statement may end cursors: those of its transaction or of a savepoint, or all.
+// EndsNames reports whether the statement may close cursors.
 func (q *Query) EndsNames() bool {
 	return q.stmt.GetTransactionStmt() != nil || q.stmt.GetDiscardStmt() != nil || q.stmt.GetClosePortalStmt() != nil
 }
 
-// Notified is the channel of a NOTIFY; ok is false for any other statement.
+// Notified returns the channel of a NOTIFY; ok is false for any other statement.
 func (q *Query) Notified() (channel string, ok bool) {
 	n := q.stmt.GetNotifyStmt()
 	return n.GetConditionname(), n != nil
 }
 
-// Listened is the channel of a LISTEN; "" for any other statement.
+// Listened returns the channel of a LISTEN, or "" for any other statement.
 func (q *Query) Listened() string { return q.stmt.GetListenStmt().GetConditionname() }
 
-// Listens says whether the statement may change the channels that are listened to.
+// Listens reports whether the statement may change the set of LISTEN channels.
 func (q *Query) Listens() bool {
 	return q.stmt.GetListenStmt() != nil || q.stmt.GetUnlistenStmt() != nil || q.stmt.GetDiscardStmt() != nil
 }
 
-// Prepared is a PREPARE: its name and the types that it gives to parameters.
+// Prepared is a PREPARE with its name and declared parameter types.
 type Prepared struct {
 	Name  string
 	Types []string
@@ -107,7 +107,7 @@ func (q *Query) Prepared() (p Prepared, ok bool, err error) {
 	return p, true, nil
 }
 
-// Arguments are the expressions that an EXECUTE gives.
+// Arguments returns the argument expressions of an EXECUTE.
 func (q *Query) Arguments() ([]string, error) {
 	var out []string
 	for _, p := range q.stmt.GetExecuteStmt().GetParams() {
@@ -120,7 +120,7 @@ func (q *Query) Arguments() ([]string, error) {
 	return out, nil
 }
 
-// Executed is the name that an EXECUTE, or an EXPLAIN of one, gives; ok is false for any other statement.
+// Executed returns the statement name of an EXECUTE or EXPLAIN EXECUTE; ok is false for any other statement.
 func (q *Query) Executed() (name string, explained, ok bool) {
 	if n := q.stmt.GetExecuteStmt(); n != nil {
 		return n.Name, false, true
@@ -131,7 +131,7 @@ func (q *Query) Executed() (name string, explained, ok bool) {
 	return "", false, false
 }
 
-// ExplainOptions are the options of an EXPLAIN by name; ok is false for any other statement.
+// ExplainOptions returns an EXPLAIN's options by name; ok is false for any other statement.
 func (q *Query) ExplainOptions() (options map[string]string, ok bool) {
 	n := q.stmt.GetExplainStmt()
 	if n == nil {
@@ -145,8 +145,8 @@ func (q *Query) ExplainOptions() (options map[string]string, ok bool) {
 	return options, true
 }
 
-// Inner is the query that a COPY, a DECLARE, a PREPARE or an EXPLAIN holds: its tree, with positions of its own, and
-// where it stands in the text. It is there once.
+// Inner returns the query inside a COPY, DECLARE, PREPARE or EXPLAIN, and its byte range. It rebases the tree's
+// locations in place, so it can be called only once.
 func (q *Query) Inner() (inner *pg.ParseResult, start, end int) {
 	var query *pg.Node
 	begin, end := 0, len(q.sql)
@@ -157,7 +157,7 @@ func (q *Query) Inner() (inner *pg.ParseResult, start, end int) {
 		end = int(tokens[begin+slices.Index(depth[begin:], 0)].Start)
 	case *pg.ExplainStmt:
 		query, begin = n.Query, explained(tokens)
-	case *pg.DeclareCursorStmt: // FOR and AS are reserved, so that no name before them can be one
+	case *pg.DeclareCursorStmt: // FOR and AS are reserved, so no earlier name can match
 		query, begin = n.Query, 1+index(tokens, pg.Token_FOR)
 	case *pg.PrepareStmt:
 		query, begin = n.Query, 1+index(tokens, pg.Token_AS)
@@ -172,8 +172,7 @@ func (q *Query) Inner() (inner *pg.ParseResult, start, end int) {
 	return tree(query), start, end
 }
 
-// explained counts the tokens of EXPLAIN and its options: words, or a list in parentheses, which a query may begin with
-// too.
+// explained counts the tokens of EXPLAIN and its options. A parenthesis can open either an option list or the query.
 func explained(tokens []*pg.ScanToken) int {
 	i := 1
 	for i < len(tokens) && (tokens[i].Token == pg.Token_ANALYZE || tokens[i].Token == pg.Token_ANALYSE ||
@@ -189,7 +188,6 @@ func explained(tokens []*pg.ScanToken) int {
 	return min(i, len(tokens))
 }
 
-// begins says whether a query may begin with a token.
 func begins(t pg.Token) bool {
 	switch t {
 	case pg.Token_SELECT, pg.Token_WITH, pg.Token_VALUES, pg.Token_TABLE, pg.Token_ASCII_40:

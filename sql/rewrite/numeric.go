@@ -9,22 +9,22 @@ import (
 	"foreshadow/sql/types"
 )
 
-// PostgreSQL's numeric keeps a display scale with every value. As long as the scale follows from the types it is a
-// DECIMAL; division, averages and casts from float choose it from the operands, and give a struct of the scale s and the
-// unscaled number v. The shadow's functions numeric_add and so on compute with such structs, DECIMALs and texts alike.
-// Numbers beyond 38 digits raise an error rather than lose a digit.
+// PostgreSQL's numeric stores a display scale with every value. If the scale follows from the types, the translation
+// uses DECIMAL. Division, averages and casts from float have a data-dependent scale, and yield a struct of the scale s
+// and the unscaled value v. The shadow's numeric_* functions accept structs, DECIMALs and texts. Numbers with more than
+// 38 digits raise an error instead of losing precision.
 
-// let prints body with x bound to the value of in, as nested text would double with each level.
+// let prints body with x bound to in. Repeating in would double the text at each nesting level.
 func let(in, body string) string { return "list_transform([" + in + "], lambda x: " + body + ")[1]" }
 
-// numeric prints a call of one of the shadow's functions that give the struct. It is taken out of a list by list_extract, of
-// which DuckDB knows that it can fail, unlike of [1]: else it would move the call before the conditions that guard it.
+// numeric prints a call of a shadow function that returns the struct. It wraps the call in list_extract, which DuckDB
+// knows can fail (unlike [1]); otherwise DuckDB would move the call ahead of the conditions that guard it.
 func numeric(f string, args ...string) string {
 	return call("list_extract", "["+call("numeric_"+f, args...)+"]", "1")
 }
 
-// numericText is the text that PostgreSQL shows. Of a DECIMAL that has no room before the point, DuckDB's own lacks the 0,
-// and has other bytes for what a sum puts there.
+// numericText returns PostgreSQL's text of a numeric. For a DECIMAL without integer digits, DuckDB's cast omits the
+// leading 0 and garbles any integer digits that a sum produces.
 func numericText(v value) string {
 	if v.dyn || v.p == v.s || v.s == narrowDigits {
 		return call("numeric_text", v.sql)
@@ -32,7 +32,7 @@ func numericText(v value) string {
 	return cast(v.sql, "VARCHAR")
 }
 
-// numbered reads a numeric without a precision, which the shadow keeps as text, into the struct.
+// numbered converts an unconstrained numeric, which the shadow stores as text, to the struct.
 func numbered(v value) value {
 	if v.oid != types.Numeric || !v.opaque || v.kept {
 		return v
@@ -40,7 +40,7 @@ func numbered(v value) value {
 	return varying(v)
 }
 
-// varying turns any exact number into the struct.
+// varying converts any exact number to the struct.
 func varying(v value) value {
 	if v.dyn {
 		return v
@@ -50,14 +50,13 @@ func varying(v value) value {
 	return n
 }
 
-// inDecimal casts to a DECIMAL.
 func inDecimal(sql string, p, s int) value {
 	v := fixed("", p, s)
 	v.sql = cast(sql, v.duck())
 	return v
 }
 
-// toNumeric widens an integer; numerics stay.
+// toNumeric widens an integer to numeric.
 func toNumeric(v value) value {
 	digits := map[uint32]int{types.Int2: 5, types.Int4: 10, types.Int8: 19}[v.oid]
 	if digits == 0 {
@@ -69,7 +68,7 @@ func toNumeric(v value) value {
 	return inDecimal(v.sql, digits, 0)
 }
 
-// wider orders the number types as PostgreSQL's implicit casts do.
+// wider returns the higher type in PostgreSQL's order of implicit numeric casts.
 func wider(a, b uint32) uint32 {
 	order := []uint32{types.Int2, types.Int4, types.Int8, types.Numeric, types.Float4, types.Float8}
 	if slices.Index(order, a) > slices.Index(order, b) {
@@ -109,8 +108,8 @@ func toNumber(v value, oid uint32) value {
 	return out
 }
 
-// narrowed casts a whole number to a smaller type, with a look at its range: of a comparison with a plain cast DuckDB
-// leaves the cast out, and the error with it.
+// narrowed casts an integer to a smaller type with an explicit range check. In a comparison, DuckDB would optimize away
+// a plain cast and its error.
 func narrowed(text string, oid uint32) string {
 	ty := types.Of(oid, -1)
 	most := int64(1)<<(8*ty.Size-1) - 1
@@ -124,7 +123,7 @@ func narrowed(text string, oid uint32) string {
 	return "(" + body(text) + ")"
 }
 
-// number is arithmetic by PostgreSQL's types: the wider one, with its overflow and division by zero.
+// number translates arithmetic in the wider operand type, with PostgreSQL's overflow and division errors.
 func (c *converter) number(op string, l, r value, at int32) value {
 	refuseIf(!strings.Contains("+-*/%", op), at, "operator %s is not supported by the shadow", op)
 	oid := wider(l.oid, r.oid)
@@ -150,14 +149,14 @@ func (c *converter) number(op string, l, r value, at int32) value {
 	}
 	out := of(oid, "("+apart(l)+" "+op+" "+apart(r)+")")
 	negative := func(v value) bool { return v.konst && strings.Contains(v.sql, "-") }
-	if op == "*" && (negative(l) || negative(r)) { // DuckDB 1.5.6 takes a * -1 > -2147483648 for false
+	if op == "*" && (negative(l) || negative(r)) { // DuckDB 1.5.6 folds a * -1 > -2147483648 to false
 		out.sql = hidden(out.sql)
 	}
 	out.shifted = l.konst || r.konst
 	return out
 }
 
-// apart keeps DuckDB from making one constant of two, as in (a + 32767) - 3, whose overflow would be lost.
+// apart keeps DuckDB from merging two constants, as in (a + 32767) - 3, which would hide the overflow.
 func apart(v value) string {
 	if !v.shifted {
 		return v.sql
@@ -166,7 +165,7 @@ func apart(v value) string {
 	return cast(cast(v.sql, wider), v.duck())
 }
 
-// floatOperator raises PostgreSQL's errors where IEEE arithmetic would go on with infinities.
+// floatOperator raises PostgreSQL's errors where IEEE arithmetic would overflow, underflow or divide by zero.
 func floatOperator(op string, l, r value) string {
 	text, lost := "("+l.sql+" "+op+" "+r.sql+")", "FALSE"
 	switch op {
@@ -182,7 +181,6 @@ func floatOperator(op string, l, r value) string {
 			" WHEN x.r = 0 AND x.l THEN "+fail("22003", "value out of range: underflow")+" ELSE x.r END")
 }
 
-// divide is PostgreSQL's numeric division.
 func divide(l, r value) value { return dynamic(numeric("div", l.operand(), r.operand())) }
 
 // arithmetic adds, subtracts and multiplies numerics.
@@ -205,17 +203,17 @@ func (c *converter) arithmetic(op string, l, r value) value {
 	return out.madeOf(c.decimals(op, a, b), fmt.Sprintf(scales, aScale, bScale))
 }
 
-// narrowDigits is how many digits a DECIMAL of eight bytes has. What DuckDB computes of two such has no more, and may
-// overflow; with one of more digits it takes nine times as long.
+// narrowDigits is the precision of an eight-byte DECIMAL. DuckDB keeps operations on two such values at that width,
+// where they can overflow; wider operations take nine times as long.
 const narrowDigits = 18
 
-// narrow says whether the plan may take a way that is faster and can overflow, and notes that it does.
+// narrow reports whether the plan may use faster arithmetic that can overflow, and records its use.
 func (c *converter) narrow() bool {
 	c.narrowed = c.narrowed || c.mayNarrow
 	return c.mayNarrow
 }
 
-// decimals is arithmetic of numerics whose scales are known.
+// decimals translates arithmetic on numerics with known scales.
 func (c *converter) decimals(op string, l, r value) value {
 	s := max(l.s, r.s)
 	p := max(l.p-l.s, r.p-r.s) + s + 1
@@ -223,7 +221,7 @@ func (c *converter) decimals(op string, l, r value) value {
 	case "*":
 		refuseIf(l.s+r.s > 38, l.at, "this product has more digits than the shadow can hold")
 		p, s = l.p+r.p, l.s+r.s
-	case "%": // DuckDB takes wide decimals for floats there
+	case "%": // DuckDB's % treats wide decimals as floats
 		in := "{a: " + units(l, s) + ", b: " + units(r, s) + "}"
 		rest := let(in, "CASE WHEN x.b = 0 THEN "+fail("22012", "division by zero")+" ELSE x.a % x.b END")
 		return unscale(rest, s)
@@ -240,7 +238,7 @@ func sameDecimal(l, r value) (value, value) {
 	return inDecimal(l.sql, p, s), inDecimal(r.sql, p, s)
 }
 
-// round rounds half away from zero, or truncates, to a scale that is known.
+// round rounds half away from zero, or truncates, to a fixed scale.
 func round(v value, scale int, truncate bool) value {
 	refuseIf(scale < 0 || scale > 37, v.at, "rounding to this many digits is not supported by the shadow")
 	v = toNumeric(v.amount())
@@ -255,12 +253,12 @@ func round(v value, scale int, truncate bool) value {
 	return inDecimal(v.sql, v.p-v.s+scale+1, scale)
 }
 
-// rounded brings an exact number to a scale by one of the shadow's functions.
+// rounded converts an exact number to a scale using the shadow function f.
 func rounded(f string, v value, scale int) value {
 	return unscale(numeric(f, v.operand(), strconv.Itoa(scale))+".v", scale)
 }
 
-// units is an exact number as a whole number of units of a scale, which must not lose a digit.
+// units returns an exact number's unscaled value at a scale. Losing a digit is an error.
 func units(v value, scale int) string {
 	return numeric("exact", v.operand(), strconv.Itoa(scale)) + ".v"
 }

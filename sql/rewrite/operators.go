@@ -11,7 +11,6 @@ import (
 	"foreshadow/sql/types"
 )
 
-// operator translates the forms of A_Expr.
 func (e *expressions) operator(s *scope, n *pg.A_Expr) value {
 	op := last(n.Name)
 	refuseIf(e.convert.in.Own[op], n.Location, ownOperator, op)
@@ -44,7 +43,7 @@ func (e *expressions) operator(s *scope, n *pg.A_Expr) value {
 	return refuse(n.Location, "this operator is not supported by the shadow")
 }
 
-// rowIn is (a, b) IN ((1, 2), ...).
+// rowIn translates (a, b) IN ((1, 2), ...).
 func (e *expressions) rowIn(s *scope, l *pg.RowExpr, items []*pg.Node, not bool) value {
 	tests := make([]string, len(items))
 	for i, item := range items {
@@ -59,7 +58,8 @@ func (e *expressions) rowIn(s *scope, l *pg.RowExpr, items []*pg.Node, not bool)
 	return truth(anyOf(tests), not)
 }
 
-// nullIf has the type in which PostgreSQL's = takes the first operand: an integer beside a numeric is one, too.
+// nullIf returns the type to which PostgreSQL's = converts the first operand, such as numeric for an integer and a
+// numeric.
 func (c *converter) nullIf(l, r value) value {
 	equal := c.compare("=", l, r).sql
 	compared, other := c.comparands("=", l, r)
@@ -79,7 +79,7 @@ func (c *converter) nullIf(l, r value) value {
 	return l
 }
 
-// comparisons are the operators of equality and order, which DuckDB has, too, and which give a result for all values.
+// comparisons are the operators that DuckDB shares and that never fail.
 var comparisons = set("= <> < <= > >=")
 
 func (e *expressions) plainOperator(s *scope, n *pg.A_Expr, op string) value {
@@ -130,14 +130,13 @@ const ownOperator = "the primary's own operator %s is not supported by the shado
 
 const noOperator = "operator %s of %s and %s is not supported by the shadow"
 
-// nullEquals says that transform_null_equals is on, by which x = NULL is x IS NULL.
+// nullEquals reports whether transform_null_equals is on, which makes x = NULL mean x IS NULL.
 func (e *expressions) nullEquals() bool {
 	holds := e.convert.constants.more("NULL::pg_catalog.text = NULL", types.Bool)
 	return holds != nil && *holds == "true"
 }
 
-// operands gives an undecided operand PostgreSQL's type: the other's, or an interval beside a timestamp that is added
-// to.
+// operands types an untyped operand as PostgreSQL does: like the other operand, or as interval if added to a timestamp.
 func (c *converter) operands(op string, l, r value, at int32) (value, value) {
 	other := func(known value) uint32 {
 		switch {
@@ -175,7 +174,7 @@ func unary(op string, v value, at int32) value {
 	return v
 }
 
-// anyArray is x = ANY (array) and x <> ALL (array) of a constant array.
+// anyArray translates x = ANY (array) and x <> ALL (array) for a constant array.
 func (e *expressions) anyArray(s *scope, n *pg.A_Expr, op string) value {
 	all, literal := n.Kind == pg.A_Expr_Kind_AEXPR_OP_ALL, n.Rexpr.GetAConst().GetSval()
 	if !folds(n.Rexpr) && literal == nil || op != "=" && op != "<>" || (op == "=") == all {
@@ -199,10 +198,10 @@ func (e *expressions) anyArray(s *scope, n *pg.A_Expr, op string) value {
 	return e.convert.membership(l, items, all)
 }
 
-// arrayFor reads a literal as an array of what a value is compared with.
+// arrayFor parses a literal as an array of v's type.
 func (c *converter) arrayFor(v value, literal string) (oid uint32, text *string) {
 	element := v.oid
-	if element == types.Varchar { // which has the operators of text
+	if element == types.Varchar { // varchar uses the operators of text
 		element = types.Text
 	}
 	for array, of := range elements {
@@ -214,7 +213,7 @@ func (c *converter) arrayFor(v value, literal string) (oid uint32, text *string)
 	return 0, nil
 }
 
-// like gives LIKE PostgreSQL's escape character, unless the pattern has none.
+// like adds PostgreSQL's default escape character, unless the pattern does not use it.
 func (e *expressions) like(s *scope, n *pg.A_Expr, op string) value {
 	r := e.value(s, n.Rexpr)
 	escape := " ESCAPE '\\'"
@@ -231,7 +230,7 @@ func (e *expressions) like(s *scope, n *pg.A_Expr, op string) value {
 	return of(types.Bool, "("+e.convert.textual(l)+word+e.convert.textual(r)+escape+")")
 }
 
-// concat joins texts; other types are printed as PostgreSQL prints them.
+// concat translates ||, converting other types to PostgreSQL's text form.
 func (c *converter) concat(l, r value, at int32) value {
 	l, r = l.decided(), r.decided()
 	textual := func(v value) bool { return isText(v.oid) || v.oid == types.BPChar }
@@ -241,19 +240,17 @@ func (c *converter) concat(l, r value, at int32) value {
 	return of(types.Text, "("+c.text(l)+" || "+c.text(r)+")")
 }
 
-// safePattern are regular expressions that both engines read alike: no escapes but of punctuation, no back references
-// or lookaround, anchors only at the ends of branches, where nothing repeats them.
+// safePattern matches regular expressions that mean the same in both engines: only punctuation escapes, no back
+// references or lookaround, and anchors only at the ends of branches.
 var safePattern = regexp.MustCompile(`^\^?(?:[^\\(){}\[\]^$|]|\\[.^$*+?()\[\]{}|/-]|\((?:\?:)?\^?|\$?\)|\$?\|\^?|\{\d{1,2}(?:,\d{0,2})?\}|\[\^?-?(?:\w-\w|[\w .,:;@/_])+-?\])*\$?$`)
 
-// misplaced are a quantifier with nothing before it, which RE2 allows after an anchor, and groups that only
-// PostgreSQL or only RE2 knows.
+// misplaced matches a quantifier without an operand, which RE2 allows after an anchor, and engine-specific groups.
 var misplaced = regexp.MustCompile(`^\*\*\*|(?:^|[^\\])\^[*+?{]|\(\?[^:]`)
 
-// opening finds where a group begins that captures nothing, and escapes, which begin none.
+// opening matches the start of a non-capturing group, and escapes so that they are skipped.
 var opening = regexp.MustCompile(`\\.|\(\?:`)
 
-// digits are the escapes that stand for characters which every locale of the C library has alike. Within brackets, what
-// is put there makes a pattern that is not safe.
+// digits expands the escapes that mean the same in every libc locale. Inside brackets the expansion fails safePattern.
 var (
 	escaped = regexp.MustCompile(`\\.`)
 	digits  = map[string]string{`\d`: "[0-9]", `\D`: "[^0-9]"}
@@ -262,32 +259,31 @@ var (
 func (c *converter) regex(op string, l, r value, at int32) value {
 	pattern := r.text("a regular expression")
 	oneCollation(l, r)
-	if !l.Cased { // ICU may know other digits
+	if !l.Cased { // ICU may recognize other digits
 		pattern = escaped.ReplaceAllStringFunc(pattern, func(s string) string { return cmp.Or(digits[s], s) })
 	}
 	_, err := regexp.Compile(pattern)
-	blind := strings.HasSuffix(op, "*") // to the case of letters
+	blind := strings.HasSuffix(op, "*") // case-insensitive
 	if err != nil || !safePattern.MatchString(pattern) || misplaced.MatchString(pattern) ||
 		strings.Contains(pattern, "[:") ||
 		blind && strings.ContainsFunc(pattern, func(r rune) bool { return r >= utf8.RuneSelf }) {
 		refuse(at, "this regular expression is not supported by the shadow")
 	}
-	// DuckDB 1.5.6 makes a LIKE of a pattern without captures, and passes over empty groups and anchors in its midst
+	// DuckDB 1.5.6 converts a pattern without captures to LIKE, ignoring empty groups and inner anchors.
 	pattern = opening.ReplaceAllStringFunc(pattern, func(s string) string { return strings.TrimSuffix(s, "?:") })
 	flags, subject := "'s'", c.textual(padded(l))
 	if blind {
 		cased(at, l)
 		flags = "'is'"
-		if strings.ContainsAny(pattern, "sSkK[") { // which RE2 takes for the long s and the Kelvin sign, too
+		if strings.ContainsAny(pattern, "sSkK[") { // RE2 also matches these to the long s and the Kelvin sign
 			subject = call("replace", call("replace", subject, "'ſ'", "'ø'"), "'\u212a'", "'ø'")
 		}
 	}
 	return truth(call("regexp_matches", subject, quoteLiteral(pattern), flags), strings.HasPrefix(op, "!"))
 }
 
-// jsonOperator is a path of -> steps that ends in ->>, by keys that are constant. DuckDB reads a JSON number as a
-// double and would lose digits, so numbers with a point are cut out of the text, where they stand exactly as PostgreSQL
-// would show them.
+// jsonOperator translates a chain of -> with constant keys that ends in ->>. DuckDB parses JSON numbers as doubles and
+// would lose digits, so numbers are extracted from the stored text, which has PostgreSQL's exact form.
 func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 	refuseIf(op != "->>", n.Location, "operator %s is supported by the shadow only before ->>", op)
 	path := []string{e.jsonKey(s, n.Rexpr)}
@@ -319,7 +315,7 @@ func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 			fail("0A000", "JSON objects and arrays as text are not supported by the shadow")+" ELSE "+plain+" END"))
 }
 
-// jsonKey is a constant key as a step of DuckDB's paths, which does not lead into an array even if it is a number.
+// jsonKey returns a constant key as a DuckDB path step. The step never indexes an array, even for a numeric key.
 func (e *expressions) jsonKey(s *scope, n *pg.Node) string {
 	v := e.value(s, n)
 	refuseIf(v.lit == nil && !isText(v.oid), location(n), "JSON array elements are not supported by the shadow")

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// sortExpr finds what an item of ORDER BY means: a position, an output name, else an expression over the input. Where
-// there are no targets, as in a window, all are expressions.
+// sortExpr resolves an ORDER BY item as a position, an output name or an input expression. Without targets, as in a
+// window, every item is an expression.
 func (e *expressions) sortExpr(s *scope, n *pg.Node, targets []col) value {
 	if c := n.GetAConst(); c.GetIval() != nil && targets != nil {
 		i := int(c.GetIval().Ival)
@@ -27,9 +27,9 @@ func (e *expressions) sortExpr(s *scope, n *pg.Node, targets []col) value {
 	return e.value(s, n)
 }
 
-// orderBy prints ORDER BY with PostgreSQL's place for NULL. Where only the top rows are wanted, DuckDB 1.5.6 skips what
-// of a table lies behind those that it has found, by the first key. It follows the key also through outer joins, which then
-// miss partners, and through casts, whose types it mixes up.
+// orderBy prints ORDER BY with PostgreSQL's NULL ordering. In a top-N query, DuckDB 1.5.6 uses the first key to skip
+// table rows. It wrongly follows that key through outer joins, losing matches, and through casts, confusing their
+// types.
 func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top bool) string {
 	var parts []string
 	for _, item := range items {
@@ -37,10 +37,10 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top boo
 		v := e.convert.ranked(numbered(e.sortExpr(s, by.Node, targets)).amount().decided())
 		e.convert.comparable(v, true)
 		if v.konst {
-			continue // PostgreSQL accepts a constant, which orders nothing; DuckDB does not
+			continue // PostgreSQL accepts a constant sort key; DuckDB does not
 		}
 		text := v.key()
-		if isFloat(v.oid) { // else a sort gives 0 for -0
+		if isFloat(v.oid) { // otherwise sorting turns -0 into 0
 			text = "(" + text + " + 0.0)"
 		} else if top && parts == nil && text != v.stored {
 			text = hidden(text)
@@ -54,15 +54,14 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top boo
 	return " ORDER BY " + strings.Join(parts, ", ")
 }
 
-// placed is what sorts and limits the rows that DISTINCT leaves. They have nothing but their columns to go by, and each
-// item of ORDER BY is one of these.
+// placed returns the ORDER BY and LIMIT to apply after DISTINCT, with each sort item replaced by its output position.
 func (e *expressions) placed(s *scope, n *pg.SelectStmt, targets []col) *pg.SelectStmt {
 	out := &pg.SelectStmt{LimitCount: n.LimitCount, LimitOffset: n.LimitOffset, LimitOption: n.LimitOption}
 	for _, item := range n.SortClause {
 		item = proto.CloneOf(item)
 		by := item.GetSortBy()
 		v := e.sortExpr(s, by.Node, targets).decided()
-		at := slices.IndexFunc(targets, func(c col) bool { // a cast or COLLATE can change the order without the text
+		at := slices.IndexFunc(targets, func(c col) bool { // a cast or COLLATE can change the order without changing the SQL
 			d := c.decided()
 			return d.sql == v.sql && d.oid == v.oid && d.Collation == v.Collation
 		})

@@ -7,28 +7,28 @@ import (
 	"foreshadow/sql/types"
 )
 
-// origin is what a numeric of varying scale, or an interval, was made of. Computing with these takes several times as long:
-// coalesce(amount, 0) is a struct only because its 0 is shown without digits after the point.
+// origin records the operands from which a variable-scale numeric or an interval was built, because they are several
+// times cheaper to compute with. For example, coalesce(amount, 0) is a struct only because its 0 has scale 0.
 type origin struct {
-	sql     string // of what was made; a value that has got another text has no origin
-	number  *value // the same number as a DECIMAL of the largest scale that it can have; nil if there is none
-	scale   string // with which number is shown
-	operand string // the DECIMAL or the text that it was read from
-	micros  string // between the two times whose difference it is
+	sql     string // the result's SQL; the origin is invalid once that changes
+	number  *value // the value as a DECIMAL of its largest possible scale, or nil
+	scale   string // SQL for the display scale of number
+	operand string // the DECIMAL or text that the struct was converted from
+	micros  string // the timestamp difference that an interval was built from
 }
 
-// madeOf notes that a struct is a number that is shown with a scale.
+// madeOf records the DECIMAL and display scale of a struct.
 func (v value) madeOf(number value, scale string) value {
 	v.origin = origin{sql: v.sql, number: &number, scale: scale}
 	return v
 }
 
-// shownWith is a DECIMAL that is shown with a scale, which loses no digit but zeros.
+// shownWith builds the struct for a DECIMAL with a display scale that drops only zeros.
 func shownWith(number value, scale string) value {
 	return dynamic(numeric("exact", number.sql, scale)).madeOf(number, scale)
 }
 
-// made gives the origin of v, which may be empty.
+// made returns the origin of v, which may be empty.
 func (v value) made() origin {
 	if v.origin.sql != v.sql {
 		return origin{}
@@ -36,7 +36,7 @@ func (v value) made() origin {
 	return v.origin
 }
 
-// split gives an exact number as a DECIMAL and the scale with which it is shown, if it can be had so.
+// split returns an exact number as a DECIMAL and its display scale, if possible.
 func (v value) split() (number value, scale string, ok bool) {
 	switch from := v.made(); {
 	case from.number != nil:
@@ -48,7 +48,7 @@ func (v value) split() (number value, scale string, ok bool) {
 	return v, strconv.Itoa(v.s), true
 }
 
-// amount is v for all that does not ask how it is shown.
+// amount returns the cheapest form of v for uses that ignore the display scale.
 func (v value) amount() value {
 	number, _, ok := v.split()
 	if !v.dyn || !ok {
@@ -58,11 +58,11 @@ func (v value) amount() value {
 	return number
 }
 
-// operand is an exact number as the shadow's functions of numerics take it with the least work.
+// operand returns the cheapest form of an exact number that the shadow's numeric functions accept.
 func (v value) operand() string { return cmp.Or(v.made().operand, toNumeric(v).sql) }
 
-// picked gives out, which is one of some values, its origin. number prints the choice among their numbers, scale that among
-// their scales.
+// picked sets the origin of out, which is a choice among values. number prints the choice among their numbers, and
+// scale the choice among their scales.
 func picked(out value, values []value, number func([]string) string, scale func(numbers, scales []string) string) value {
 	if !out.dyn {
 		return out
@@ -79,7 +79,7 @@ func picked(out value, values []value, number func([]string) string, scale func(
 		numbers[i], scales[i] = n.sql, shown
 		widest, _ = sameDecimal(widest, n)
 	}
-	if widest.p == 38 { // which may be too few
+	if widest.p == 38 { // 38 digits may not be enough
 		return out
 	}
 	for i := range numbers {
@@ -88,7 +88,6 @@ func picked(out value, values []value, number func([]string) string, scale func(
 	return out.madeOf(fixed(number(numbers), widest.p, widest.s), scale(numbers, scales))
 }
 
-// firstScale is the scale of the first number that is not NULL.
 func firstScale(numbers, scales []string) string {
 	return "CASE" + whens(numbers, " IS NOT NULL THEN ", scales) + " END"
 }

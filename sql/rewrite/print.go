@@ -15,10 +15,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// What is printed here for the mirror is read again and compared with the tree it came from, as pg_query's printer
-// loses parentheses.
+// SQL printed for the mirror is parsed again and compared with the original tree, because pg_query's deparser drops
+// parentheses.
 
-// printed is a statement's text, which means what the tree does. The tree loses its positions.
+// printed returns a statement's verified text. It clears the tree's locations.
 func printed(stmt *pg.Node) (string, error) {
 	refused := sqlerr.New(sqlerr.FeatureNotSupported, "this statement is not supported by the shadow")
 	text, err := faithful(stmt)
@@ -31,7 +31,7 @@ func printed(stmt *pg.Node) (string, error) {
 	return text, nil
 }
 
-// deparse prints an expression of PostgreSQL's.
+// deparse prints an expression in PostgreSQL's syntax.
 func deparse(n *pg.Node) (string, error) {
 	if text := parameter(n); text != "" {
 		return text, nil
@@ -43,8 +43,8 @@ func deparse(n *pg.Node) (string, error) {
 	return strings.TrimPrefix(text, "SELECT "), nil
 }
 
-// parameter prints a parameter, also one with a cast to a plain type; of these a statement may have tens of
-// thousands. It is "" for all else.
+// parameter is the fast path for a parameter with optional simple casts, of which a statement may have tens of
+// thousands. It returns "" for any other node.
 func parameter(n *pg.Node) string {
 	if p := n.GetParamRef(); p != nil {
 		return "$" + strconv.Itoa(int(p.Number))
@@ -64,7 +64,7 @@ func parameter(n *pg.Node) string {
 	return text + "::" + strings.Join(names, ".")
 }
 
-// faithful prints a statement, reads the text again and compares.
+// faithful prints a statement and verifies that the text parses to the same tree.
 func faithful(stmt *pg.Node) (string, error) {
 	unlocated := func(int32) int32 { return 0 }
 	relocate(stmt, unlocated)
@@ -82,9 +82,9 @@ func faithful(stmt *pg.Node) (string, error) {
 	return text, nil
 }
 
-// spelled prints a statement, which it changes. The operands of IS NULL, IS TRUE and their like, which pg_query does
-// not put into parentheses where they need them, are printed by themselves, and have names until then.
-// So are the casts among the marks of CYCLE, which it does not print at all.
+// spelled deparses a statement, modifying it. pg_query omits necessary parentheses around the operands of IS NULL, IS
+// TRUE and similar tests, and omits casts in CYCLE marks. Those nodes are replaced by placeholders and printed
+// separately.
 func spelled(stmt *pg.Node) (string, error) {
 	var operands []*pg.Node
 	named := func(n *pg.Node) *pg.Node {

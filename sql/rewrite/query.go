@@ -1,6 +1,6 @@
-// Package rewrite turns PostgreSQL's SELECT into DuckDB's. It knows the type of every expression and prints new text
-// node by node, so what it does not know is refused: the same answer or none. The engine calls it with what the
-// mirror said of relations, parameters and constants. It runs nothing and must not guess.
+// Package rewrite translates PostgreSQL SELECT statements to DuckDB. It infers the type of every expression and prints
+// new SQL node by node. Any construct that might give a different result is rejected. The engine supplies the mirror's
+// description of relations, parameters and constants; this package executes nothing.
 package rewrite
 
 import (
@@ -15,12 +15,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Kind says where a statement may go.
+// Kind classifies a statement for routing.
 type Kind uint8
 
-// The kinds. Mirror statements run on the mirror whatever they name; Select and Wrapped do so unless they touch the
-// shadow. Wrapped statements hold a query: EXPLAIN, DECLARE, PREPARE, COPY TO. Write is everything that would change
-// something.
+// Mirror statements always run on the mirror. Select and Wrapped statements do so unless they read the shadow; Wrapped
+// ones contain a query (EXPLAIN, DECLARE, PREPARE, COPY TO). Write covers every statement that modifies something.
 const (
 	Mirror Kind = iota
 	Select
@@ -28,14 +27,14 @@ const (
 	Write
 )
 
-// RelationName names a table as the statement does.
+// RelationName is a table reference as written in the statement.
 type RelationName struct {
 	Schema, Name string
-	Location     int // byte offset; that of its view, as -offset-2, for one that a view reads
+	Location     int // byte offset; inside a view, -offset-2 of the view's name
 	Only         bool
 }
 
-// FunctionName names a function as the statement does; pg_catalog is no schema.
+// FunctionName is a function name as written in the statement. Schema is "" for pg_catalog.
 type FunctionName struct{ Schema, Name string }
 
 // Key is the quoted name, for to_regclass.
@@ -46,7 +45,7 @@ func (r RelationName) Key() string {
 	return quoteIdent(r.Schema) + "." + quoteIdent(r.Name)
 }
 
-// Viewed says that a relation stands in a view's definition.
+// Viewed reports whether the reference comes from a view's definition.
 func (r RelationName) Viewed() bool { return r.Location < 0 }
 
 func nameOf(r *pg.RangeVar) RelationName {
@@ -60,21 +59,21 @@ func quoteLiteral(s string) string { return "'" + strings.ReplaceAll(s, "'", "''
 // Query is one parsed statement.
 type Query struct {
 	Kind Kind
-	// Command is the tag PostgreSQL would answer, such as INSERT or CREATE TABLE.
+	// Command is PostgreSQL's command tag, such as INSERT or CREATE TABLE.
 	Command  string
 	sql      string
 	periods  map[int]ast.Period
 	stmt     *pg.Node
 	names    []RelationName
 	funcs    []FunctionName
-	hiding   bool                // a view leaves out rows that the caller must not learn of
-	expanded int                 // bytes of the views' definitions in it
-	printed  map[*pg.Node]string // the texts that Constants has found
-	// the tables that need it have tableoid as an ordinary column
+	hiding   bool                // a view filters out rows that must not leak
+	expanded int                 // bytes of expanded view definitions
+	printed  map[*pg.Node]string // the texts found by Constants
+	// tableOIDs means that tables have tableoid as an ordinary column where it is needed.
 	tableOIDs bool
 }
 
-// Parse reads one statement. periods holds what it says of system time by the byte offset of the table.
+// Parse parses one statement. periods holds its time clauses, by the byte offset of the table name.
 func Parse(sql string, periods map[int]ast.Period) (*Query, error) {
 	tree, err := pgquery.Parse(sql)
 	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
@@ -86,7 +85,7 @@ func Parse(sql string, periods map[int]ast.Period) (*Query, error) {
 	return Read(tree, sql, periods)
 }
 
-// Read is Parse of a text that has been parsed; the tree is used up by it.
+// Read is like Parse for an existing tree, which it modifies and keeps.
 func Read(tree *pg.ParseResult, sql string, periods map[int]ast.Period) (*Query, error) {
 	if len(tree.Stmts) != 1 {
 		return nil, sqlerr.New(sqlerr.SyntaxError, "cannot insert multiple commands into a prepared statement")
@@ -101,8 +100,8 @@ func Read(tree *pg.ParseResult, sql string, periods map[int]ast.Period) (*Query,
 	return q, nil
 }
 
-// unqualify takes the schema away from references to columns where the table's name alone says as much: nothing else in
-// the statement has that name. What is put in a table's place can then keep its name.
+// unqualify removes the schema from column references whose table name is unique in the statement. A subquery that
+// replaces the table can then use the same name.
 func unqualify(stmt *pg.Node) {
 	named := map[string]int{}
 	visit(stmt, func(n proto.Message) bool {
@@ -129,12 +128,11 @@ func unqualify(stmt *pg.Node) {
 	})
 }
 
-// prune takes out the WITH queries that nothing names: PostgreSQL analyses them and never runs them, so that they
-// cannot fail either.
+// prune removes unreferenced WITH queries. PostgreSQL never runs them, so they must not raise errors.
 func prune(stmt *pg.Node) {
 	var queries []*pg.SelectStmt
 	each(stmt, func(n *pg.SelectStmt) { queries = append(queries, n) })
-	for _, n := range slices.Backward(queries) { // inner ones first: what they drop names nothing any more
+	for _, n := range slices.Backward(queries) { // inner queries first, so that their pruned references do not count
 		if n.WithClause == nil {
 			continue
 		}
@@ -158,7 +156,7 @@ func prune(stmt *pg.Node) {
 	}
 }
 
-// named counts the tables of a name below a node.
+// named counts the unqualified references to a table name below a node.
 func named(in proto.Message, name string) (count int) {
 	each(in, func(r *pg.RangeVar) {
 		if r.Schemaname == "" && r.Relname == name {
@@ -168,15 +166,15 @@ func named(in proto.Message, name string) (count int) {
 	return count
 }
 
-// Relations are the tables that the statement names, without its own CTEs.
+// Relations returns the tables that the statement references, excluding its CTEs.
 func (q *Query) Relations() []RelationName { return q.names }
 
-// Functions are the functions that the statement calls by name, or may call as fields of values; operators and casts are not
-// among them.
+// Functions returns the functions that the statement calls by name, or may call in field notation. It excludes
+// operators and casts.
 func (q *Query) Functions() []FunctionName { return q.funcs }
 
-// Constant says that the statement is a SELECT of constants and parameters alone, which runs no function, also not an
-// operator's or a domain's.
+// Constant reports whether the statement selects only constants and parameters, and so runs no function, operator or
+// domain check.
 func (q *Query) Constant() bool {
 	s := q.stmt.GetSelectStmt()
 	return s != nil && s.Op == pg.SetOperation_SETOP_NONE && s.WithClause == nil && s.WhereClause == nil &&
@@ -187,13 +185,12 @@ func (q *Query) Constant() bool {
 		})
 }
 
-// Touches says whether a function of schema foreshadow is called.
+// Touches reports whether the statement calls a function of schema foreshadow.
 func (q *Query) Touches() bool {
 	return slices.ContainsFunc(q.funcs, func(f FunctionName) bool { return f.Schema == "foreshadow" })
 }
 
-// Period is what the statement says of system time behind the relation at a location; ok is false where it says
-// nothing. A relation that a view reads has the view's.
+// Period returns the time clause of the relation at a location, if it has one. A relation inside a view has the view's.
 func (q *Query) Period(location int) (p ast.Period, ok bool) {
 	if location <= -2 {
 		location = -location - 2
@@ -202,7 +199,7 @@ func (q *Query) Period(location int) (p ast.Period, ok bool) {
 	return p, ok
 }
 
-// SetTo is the value that SET gives to a setting; ok is false for any other statement, and for a SET without a value.
+// SetTo returns the value that SET assigns to a setting. ok is false for any other statement, or a SET without a value.
 func (q *Query) SetTo(name string) (value string, ok bool) {
 	n := q.stmt.GetVariableSetStmt()
 	if n == nil || n.Kind != pg.VariableSetKind_VAR_SET_VALUE || !strings.EqualFold(n.Name, name) || len(n.Args) != 1 {
@@ -212,11 +209,10 @@ func (q *Query) SetTo(name string) (value string, ok bool) {
 	return s.GetSval(), s != nil
 }
 
-// accessShare is the lock mode that every SELECT takes: it keeps a table from being dropped, which the shadow's never
-// are.
+// accessShare is the lock mode of every SELECT. It only prevents dropping a table, which is irrelevant in the shadow.
 const accessShare = 1
 
-// classify is an allow-list: a statement that is not named here is a write.
+// classify uses an allow list: any statement not named here is a write.
 func (q *Query) classify() {
 	q.Command, q.Kind = command(q.sql), Write
 	switch n := content(q.stmt).(type) {
@@ -249,7 +245,7 @@ func (q *Query) classify() {
 	}
 }
 
-// wrapped accepts a statement that holds a SELECT; EXPLAIN of an EXECUTE is the mirror's.
+// wrapped classifies a statement that contains a query. EXPLAIN EXECUTE goes to the mirror.
 func (q *Query) wrapped(inner *pg.Node) {
 	q.Command, _, _ = strings.Cut(q.Command, " ")
 	switch {
@@ -260,10 +256,10 @@ func (q *Query) wrapped(inner *pg.Node) {
 	}
 }
 
-// untagged are words at the beginning of a statement that PostgreSQL's tags leave out.
+// untagged lists the leading words that command tags omit.
 var untagged = set("OR REPLACE TEMP TEMPORARY LOCAL UNLOGGED UNIQUE")
 
-// command gives the leading words of a statement, as PostgreSQL's tags have them.
+// command returns a statement's command tag.
 func command(sql string) string {
 	scan, err := pgquery.Scan(sql)
 	if err != nil {
@@ -292,7 +288,6 @@ func command(sql string) string {
 	return strings.Join(words[:min(count, len(words))], " ")
 }
 
-// collect lists the relations and the functions that the statement names.
 func (q *Query) collect() {
 	q.names, q.funcs = nil, nil
 	tables(q.stmt, nil, func(rv *pg.RangeVar) { q.names = append(q.names, nameOf(rv)) })
@@ -303,7 +298,7 @@ func (q *Query) collect() {
 	q.funcs = withFields(q.funcs, fieldsOfValues(q.stmt))
 }
 
-// ConstantText prints an expression anew if the mirror may compute it ahead: it reads no table and has no effect.
+// ConstantText normalizes an expression, which must read no table and have no side effects.
 func ConstantText(expr string) (string, error) {
 	sel := parse("SELECT " + expr).GetSelectStmt()
 	if sel == nil || len(sel.TargetList) != 1 || sel.FromClause != nil || sel.WhereClause != nil ||

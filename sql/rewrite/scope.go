@@ -8,25 +8,25 @@ import (
 	"foreshadow/sql/types"
 )
 
-// col is a column that can be named: value.sql is how DuckDB's text refers to it.
+// col is a column in scope. value.sql refers to it in DuckDB's SQL.
 type col struct {
 	name string
 	value
 }
 
-// table is one item of FROM, a CTE or a finished SELECT. alias is DuckDB's name for it, name PostgreSQL's.
+// table is a FROM item, a CTE or a finished SELECT. alias is its name in DuckDB, and name its name in PostgreSQL.
 type table struct {
 	name  string
 	alias string
 	sql   string // a SELECT, for subqueries and CTEs
 	cols  []col
-	// the rows are in an order; of an item of FROM, the column n has their numbers
+	// ordered means that the rows are sorted. In a FROM item, column n holds the row numbers.
 	ordered bool
 	shape   shape
-	outward bool // a CTE that may name columns of an outer query
+	outward bool // a CTE that may reference an outer query
 }
 
-// decided gives undecided columns type text, as PostgreSQL does where a query ends.
+// decided gives untyped columns type text, as PostgreSQL does for a query's output.
 func (rel *table) decided() *table {
 	for i, c := range rel.cols {
 		if c.undecided() {
@@ -36,30 +36,29 @@ func (rel *table) decided() *table {
 	return rel
 }
 
-// scope is what names mean inside one SELECT. Inner scopes see the outer ones.
+// scope resolves names inside one SELECT. Inner scopes see the outer ones.
 type scope struct {
 	parent  *scope
 	tables  []*table
-	visible []col // what * stands for and what can be named without a table
+	visible []col // the columns of *, which need no table qualifier
 	windows map[string]*pg.WindowDef
 	ctes    map[string]*table
 	groups  *grouping
-	order   string // the number of a row, where FROM is one query that is in an order
-	outward *bool  // names a column of a parent
-	taken   int    // how often a column of its own was named
-	lent    int    // and how often by an inner query
+	order   string // row number column, if FROM is a single ordered query
+	outward *bool  // the scope references a column of a parent
+	taken   int    // number of references to this scope's columns
+	lent    int    // number of those from inner queries
 }
 
 func newScope(parent *scope) *scope {
 	return &scope{parent: parent, windows: map[string]*pg.WindowDef{}, ctes: map[string]*table{}, outward: new(bool)}
 }
 
-// beside is what an item of FROM sees that is not LATERAL: nothing of the items before it.
+// beside returns the scope of a non-LATERAL FROM item, which excludes earlier items.
 func (s *scope) beside() *scope {
 	return &scope{parent: s.parent, ctes: s.ctes, outward: s.outward}
 }
 
-// cte finds a WITH query by name.
 func (s *scope) cte(name string) *table {
 	for ; s != nil; s = s.parent {
 		if c, ok := s.ctes[name]; ok {
@@ -69,7 +68,6 @@ func (s *scope) cte(name string) *table {
 	return nil
 }
 
-// table finds a table by name, and the scope that has it.
 func (s *scope) table(name string) (*table, *scope) {
 	for ; s != nil; s = s.parent {
 		if i := slices.IndexFunc(s.tables, func(t *table) bool { return t.name == name }); i >= 0 {
@@ -79,7 +77,7 @@ func (s *scope) table(name string) (*table, *scope) {
 	return nil, nil
 }
 
-// column resolves a name as PostgreSQL has already done: it exists and is not ambiguous.
+// column resolves a name that PostgreSQL has already found to exist and be unambiguous.
 func (s *scope) column(n *pg.ColumnRef) value {
 	parts, name := words(n.Fields), last(n.Fields)
 	for at := s; at != nil; at = at.parent {
@@ -87,7 +85,7 @@ func (s *scope) column(n *pg.ColumnRef) value {
 			v.at = n.Location
 			return s.take(at, col{name, v}, n.Location)
 		}
-		// The innermost table of that name is meant. A name that is not its column is a function of its row.
+		// The innermost table with that name applies. A name that is not one of its columns is a function of its row.
 		if len(parts) == 2 && slices.ContainsFunc(at.tables, func(t *table) bool { return t.name == parts[0] }) {
 			break
 		}
@@ -98,8 +96,8 @@ func (s *scope) column(n *pg.ColumnRef) value {
 	return refuse(n.Location, "column \"%s\" cannot be found in the shadow", name)
 }
 
-// find looks a name up in this scope alone. One with a schema is of one of several tables that share their name, and
-// is not found.
+// find looks up a name in this scope only. It never finds a schema-qualified name, which remains only if several tables
+// share the name.
 func (s *scope) find(parts []string) (value, bool) {
 	cols := s.visible
 	if len(parts) > 1 {
@@ -115,7 +113,7 @@ func (s *scope) find(parts []string) (value, bool) {
 	return cols[i].value, true
 }
 
-// star lists the columns of * or of one table's.
+// star returns the columns of * or table.*.
 func (s *scope) star(n *pg.ColumnRef) []col {
 	owner, cols := s, slices.Clone(s.visible)
 	if len(n.Fields) > 1 {
@@ -130,10 +128,10 @@ func (s *scope) star(n *pg.ColumnRef) []col {
 	return cols
 }
 
-// take gives a column of this scope or of an outer one.
+// take records a reference to a column of owner, which is this scope or an outer one.
 func (s *scope) take(owner *scope, c col, at int32) value {
 	c.use(c.name, at)
-	// DuckDB computes a subquery once for equal outer values, such as '1 month' and '30 days'
+	// DuckDB evaluates a subquery only once for equal outer values, such as '1 month' and '30 days'.
 	refuseIf(s != owner && c.oid == types.Interval, at, "intervals of an outer query are not supported by the shadow")
 	if s != owner {
 		owner.lent++
@@ -144,7 +142,7 @@ func (s *scope) take(owner *scope, c col, at int32) value {
 	return owner.grouped(c.value)
 }
 
-// use notes that a column is named, and refuses one that the shadow does not have.
+// use marks a column as read, and rejects one that the shadow does not have.
 func (v value) use(name string, at int32) {
 	if v.read != nil {
 		*v.read = true
@@ -152,16 +150,15 @@ func (v value) use(name string, at int32) {
 	refuseIf(v.barred != "", at, "column \"%s\" %s", name, v.barred)
 }
 
-// grouping says that a SELECT groups: a column is only seen through a grouped expression, an aggregate, or by
-// depending on the key.
+// grouping describes a grouped SELECT, in which a column must be grouped, aggregated, or dependent on the key.
 type grouping struct {
-	exprs map[string]bool // texts of the grouped expressions
-	sets  bool            // GROUPING SETS, where nothing depends on a key
-	raw   int             // > 0 inside an aggregate's arguments and while a grouped expression is compared
+	exprs map[string]bool // SQL of the grouped expressions
+	sets  bool            // GROUPING SETS, which allow no dependence on a key
+	raw   int             // > 0 in aggregate arguments and while matching grouped expressions
 }
 
-// grouped wraps a column that only depends on the grouping key: all its values in a group are the same. So is what a
-// subquery that is grouped by makes of its columns, if they are those of one row: any_value would pass over NULL.
+// grouped wraps a column that is functionally dependent on the grouping key. It uses first, not any_value, which skips
+// NULL: the columns that feed a grouped subquery must all come from the same row.
 func (s *scope) grouped(v value) value {
 	g := s.groups
 	if g == nil || g.raw > 0 || g.exprs[v.sql] {

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// translator prints the queries of one statement. What they read, compare and compute is translated by the others.
+// translator prints the queries of one statement. It delegates FROM items, expressions and casts.
 type translator struct {
 	from    *sources
 	exprs   *expressions
@@ -19,7 +19,7 @@ type translator struct {
 	limited func() bool // the statement has a LIMIT or an OFFSET
 }
 
-// aliases counts names that nothing else has.
+// aliases generates unique names.
 type aliases int
 
 func (a *aliases) next(prefix string) string {
@@ -27,7 +27,7 @@ func (a *aliases) next(prefix string) string {
 	return fmt.Sprintf("%s%d", prefix, *a)
 }
 
-// query translates a SELECT, VALUES or set operation. Its columns are named c1, c2, ... behind a fresh alias.
+// query translates a SELECT, VALUES or set operation. Its columns are named c1, c2, ... under a new alias.
 func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	if t.exprs.depth++; t.exprs.depth > 100 {
 		refuse(0, "the statement is nested too deeply for the shadow")
@@ -40,7 +40,7 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	}
 	s, around := newScope(outer), t.exprs.shape
 	with := t.with(s, n.WithClause)
-	t.exprs.shape = shape{} // a WITH query counts where it is read
+	t.exprs.shape = shape{} // a WITH query counts where it is referenced
 	var rel *table
 	switch {
 	case n.Op != pg.SetOperation_SETOP_NONE:
@@ -59,23 +59,23 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	t.exprs.shape = around.with(rel.shape)
 	rel.sql, rel.ordered = with+rel.sql, rel.ordered || len(n.SortClause) > 0
 	if outer != nil && chooses(n) {
-		// DuckDB computes it by itself: 1.5.6 pushes the keys of a join, and the bounds of an ORDER BY ... LIMIT, below a
-		// LIMIT and a DISTINCT ON within, which then keep other rows
+		// Materialize the query. DuckDB 1.5.6 would push join keys and top-N bounds below its LIMIT or DISTINCT ON,
+		// which would then keep different rows.
 		name := t.aliases.next("m")
 		rel.sql = "WITH " + name + chosen + rel.sql + ") SELECT * FROM " + name
 	}
 	return rel
 }
 
-// chosen begins a query that DuckDB must compute once, by itself.
+// chosen introduces a query that DuckDB must evaluate once, in isolation.
 const chosen = " AS MATERIALIZED ("
 
-// oneRow says that a SELECT has aggregates and no GROUP BY, so that it gives a row also where it reads none.
+// oneRow reports whether a SELECT aggregates without GROUP BY, and so returns a row even for empty input.
 func oneRow(n *pg.SelectStmt) bool {
 	return len(n.GroupClause) == 0 && (n.HavingClause != nil || aggregated(n.TargetList))
 }
 
-// aggregated says that some expressions have an aggregate outside their subqueries.
+// aggregated reports whether the expressions contain an aggregate outside subqueries.
 func aggregated(list []*pg.Node) (found bool) {
 	for _, n := range list {
 		visit(n, func(m proto.Message) bool {
@@ -90,8 +90,8 @@ func aggregated(list []*pg.Node) (found bool) {
 	return found
 }
 
-// gathers says that a query has something in it that gives one row, below what takes rows together: for each row of an
-// outer query, DuckDB 1.5.6 forgets the row that an aggregate gives for none there.
+// gathers reports whether a set operation, DISTINCT or ORDER BY is applied over an aggregate that returns a row for
+// empty input. In a correlated subquery, DuckDB 1.5.6 loses that row.
 func gathers(n *pg.SelectStmt) (found bool) {
 	if n.Op == pg.SetOperation_SETOP_NONE && len(n.DistinctClause)+len(n.SortClause) == 0 {
 		return false
@@ -106,14 +106,14 @@ func gathers(n *pg.SelectStmt) (found bool) {
 	return found
 }
 
-// chooses says that which rows a SELECT gives depends on what other rows there are, so that no condition on its result
-// may be applied before.
+// chooses reports whether a SELECT's choice of rows depends on other rows, so that conditions must not be pushed into
+// it.
 func chooses(n *pg.SelectStmt) bool {
 	on := len(n.DistinctClause) > 0 && n.DistinctClause[0].Node != nil
 	return on || n.LimitCount != nil || n.LimitOffset != nil && !barred(n)
 }
 
-// finish names the columns of a SELECT behind a fresh alias.
+// finish wraps a SELECT as a table with a new alias.
 func (t *translator) finish(sql string, cols []col) *table {
 	rel := &table{alias: t.aliases.next("s"), sql: sql}
 	for i, c := range cols {
@@ -124,7 +124,7 @@ func (t *translator) finish(sql string, cols []col) *table {
 	return rel
 }
 
-// sorted puts ORDER BY and LIMIT behind what has only its columns to go by.
+// sorted applies ORDER BY and LIMIT to a relation, using only its output columns.
 func (t *translator) sorted(n *pg.SelectStmt, rel *table) *table {
 	if len(n.SortClause) == 0 && n.LimitCount == nil && n.LimitOffset == nil {
 		return rel
@@ -133,7 +133,7 @@ func (t *translator) sorted(n *pg.SelectStmt, rel *table) *table {
 		t.exprs.orderBy(nil, n.SortClause, rel.cols, t.top(n))+t.limit(n), rel.cols)
 }
 
-// with translates the CTEs; each is a CTE of DuckDB's under a fresh name.
+// with translates the CTEs, giving each a new name.
 func (t *translator) with(s *scope, w *pg.WithClause) string {
 	if w == nil {
 		return ""
@@ -158,7 +158,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 		s.ctes[e.Ctename] = cteTable(rel, e, name)
 		s.ctes[e.Ctename].outward = *s.outward
 		how := " AS ("
-		if recursive == "" && strings.Contains(rel.sql, chosen) { // DuckDB could choose other rows in each place that reads it
+		if recursive == "" && strings.Contains(rel.sql, chosen) { // otherwise each reference could get different rows
 			how = chosen
 		}
 		parts[i] = name + how + rel.sql + ")"
@@ -166,7 +166,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 	return "WITH " + recursive + strings.Join(parts, ", ") + " "
 }
 
-// cteTable is how a CTE is seen: its columns without a table before them.
+// cteTable returns a CTE's table, with unqualified columns.
 func cteTable(rel *table, e *pg.CommonTableExpr, name string) *table {
 	out := &table{alias: name, cols: rel.plain(), ordered: rel.ordered, shape: rel.shape}
 	for i := range min(len(out.cols), len(e.Aliascolnames)) {
@@ -180,7 +180,7 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 	if len(n.SortClause) > 0 || n.LimitCount != nil || n.LimitOffset != nil || n.WithClause != nil {
 		refuse(e.Location, "this form of recursive query is not supported by the shadow")
 	}
-	each(n.Rarg, func(w *pg.WithClause) { // DuckDB runs the inner one to its end, where PostgreSQL stops for a LIMIT
+	each(n.Rarg, func(w *pg.WithClause) { // DuckDB runs the inner query to completion, whereas PostgreSQL stops at a LIMIT
 		refuseIf(w.Recursive, e.Location, "a recursive query within a recursive term is not supported by the shadow")
 	})
 	left := t.query(n.Larg, s).decided()
@@ -229,13 +229,13 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if n.HavingClause != nil {
 		having = append(having, t.exprs.boolean(s, n.HavingClause))
 	}
-	if one && *s.outward { // only with a count does DuckDB 1.5.6 surely keep the row that aggregates give for none
+	if one && *s.outward { // DuckDB 1.5.6 reliably keeps the row for empty input only with a count
 		having = append(having, "count(*) >= 0")
 	}
 	if having != nil {
 		clauses += " HAVING " + strings.Join(having, " AND ")
 	}
-	if *s.outward && s.groups != nil && s.groups.sets { // DuckDB forgets the group of no rows
+	if *s.outward && s.groups != nil && s.groups.sets { // DuckDB loses the group for empty input
 		refuse(0, "grouping sets that depend on an outer query are not supported by the shadow")
 	}
 	distinct := ""
@@ -254,7 +254,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 		return t.sorted(t.exprs.placed(s, n, targets), t.finish(sel, targets))
 	}
 	order := ""
-	if !one { // or what is gathered here may be lost: see gathers
+	if !one { // ORDER BY could lose the single row; see gathers
 		order = t.exprs.orderBy(s, n.SortClause, targets, t.top(n))
 	}
 	passes := s.order != "" && s.groups == nil && !one && len(n.DistinctClause)+len(n.SortClause) == 0
@@ -270,7 +270,7 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	return rel
 }
 
-// targets expands * and names what has no name.
+// targets translates the select list, expanding *.
 func (t *translator) targets(s *scope, sel *pg.SelectStmt) []col {
 	out := []col{}
 	for _, n := range sel.TargetList {
@@ -290,7 +290,7 @@ func (t *translator) targets(s *scope, sel *pg.SelectStmt) []col {
 	return out
 }
 
-// outputName is what ORDER BY, GROUP BY and outer queries call a column that is no *.
+// outputName returns the name of a select item other than *.
 func outputName(r *pg.ResTarget) string {
 	if r.Name != "" {
 		return r.Name
@@ -299,8 +299,8 @@ func outputName(r *pg.ResTarget) string {
 	return name
 }
 
-// impliedName is the name that PostgreSQL gives to an expression (FigureColnameInternal in parse_target.c). A weak one
-// gives way to that of a cast or CASE around it.
+// impliedName is the name that PostgreSQL gives to an expression (FigureColnameInternal in parse_target.c). A weak name
+// is overridden by an enclosing cast or CASE.
 func impliedName(n *pg.Node) (name string, weak bool) {
 	switch n := content(n).(type) {
 	case *pg.ColumnRef:
@@ -344,7 +344,7 @@ func impliedName(n *pg.Node) (name string, weak bool) {
 	return "?column?", true
 }
 
-// onlyName is the name of a query's column, of which it has one.
+// onlyName returns the name of a query's only column.
 func onlyName(n *pg.SelectStmt) string {
 	for n.Op != pg.SetOperation_SETOP_NONE {
 		n = n.Larg
@@ -358,7 +358,6 @@ func onlyName(n *pg.SelectStmt) string {
 	return outputName(n.TargetList[0].GetResTarget())
 }
 
-// distinctRows begins a SELECT that leaves out equal rows.
 const distinctRows = "DISTINCT "
 
 func (t *translator) distinct(s *scope, n *pg.SelectStmt, targets []col) string {

@@ -7,10 +7,10 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// maxSetOperations bounds what DuckDB's planner, which cannot be interrupted there, is given.
+// maxSetOperations limits the input of DuckDB's planner, which cannot be interrupted.
 const maxSetOperations = 200
 
-// setOperation casts both branches to the types PostgreSQL finds for them.
+// setOperation casts both branches to PostgreSQL's common types.
 func (t *translator) setOperation(s *scope, n *pg.SelectStmt) *table {
 	t.setops++
 	refuseIf(t.setops > maxSetOperations, 0, tooComplex)

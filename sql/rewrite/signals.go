@@ -8,18 +8,18 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Signal is a column of a SELECT that calls a function which interrupts another session.
+// Signal is a select item that cancels or terminates another session.
 type Signal struct {
-	Column int // counted from 0
+	Column int // zero-based
 	Ends   bool
 }
 
-// signals are these functions, and whether they end the session.
+// signals maps these functions to whether they terminate the session.
 var signals = map[string]bool{"pg_cancel_backend": false, "pg_terminate_backend": true}
 
-// Signals gives the columns of a SELECT that call pg_cancel_backend() or pg_terminate_backend(), and the statement with
-// process ids in the places of these calls. There are none where the columns cannot be counted, or where rows depend on
-// what the functions answer.
+// Signals returns the select items that call pg_cancel_backend() or pg_terminate_backend(), and the statement with
+// those calls replaced by their process IDs. It returns nothing if the column positions are unknown or the rows depend
+// on the calls' results.
 func (q *Query) Signals() (columns []Signal, sql string) {
 	if q.Kind != Select || !slices.ContainsFunc(q.funcs, func(f FunctionName) bool { _, ok := signals[f.Name]; return ok }) {
 		return nil, ""

@@ -34,7 +34,7 @@ func namesTableOID(tree proto.Message, table string) (found bool) {
 }
 
 // readTableOIDs gives tables an ordinary column tableoid, which the shadow fills for each partition or child table.
-// Stars are expanded so that they do not include it. The statement stays unchanged if the column would show elsewhere.
+// Stars are expanded so that they exclude it. The statement is left unchanged if the column would be visible elsewhere.
 func (q *Query) readTableOIDs(relations map[string]*Relation) {
 	stmt := proto.CloneOf(q.stmt)
 	captured, extended, expanded := map[*pg.RangeVar]*Relation{}, map[*pg.RangeVar]*Relation{}, true
@@ -80,8 +80,8 @@ func fromItems(from []*pg.Node) (items []*pg.Node, plain bool) {
 	return items, plain
 }
 
-// expandStars lists the columns of a table in the place of the stars in a select list, and reports whether nothing else
-// refers to all its columns.
+// expandStars replaces the stars in a select list with a table's columns, and reports whether no other reference to the
+// whole row remains.
 func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Relation) bool {
 	var values []*pg.Node
 	table, ok := visibleName(rv), true
@@ -116,15 +116,15 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 	return ok
 }
 
-// inlineTableOIDs puts a table's OID in the place of its column tableoid, where that is constant: not beside outer joins,
-// which may make it NULL, nor of a table whose rows may be in its partitions or child tables.
+// inlineTableOIDs replaces tableoid with a constant where possible. It skips outer joins, which can make it NULL, and
+// tables with partitions or children.
 func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 	each(q.stmt, func(sel *pg.SelectStmt) {
 		from := map[string]*Relation{}
 		if !joined(sel.FromClause, relations, from) {
 			return
 		}
-		if len(from) == 1 { // a name without a table belongs to it
+		if len(from) == 1 { // unqualified names belong to the only table
 			from[""] = slices.Collect(maps.Values(from))[0]
 		}
 		for _, item := range sel.TargetList {
@@ -142,13 +142,13 @@ func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 					n.Node = oidOf(rel).Node
 				}
 			}
-			return n.GetSelectStmt() == nil // an inner query has tables of its own
+			return n.GetSelectStmt() == nil // subqueries have their own tables
 		})
 	})
 }
 
-// OmitPlaces puts NULL in the place of ctid where a table's rows are only listed with it, as clients do that open a table
-// without a primary key, and says whether it has. Anywhere else the answer would depend on it.
+// OmitPlaces replaces ctid with NULL in a simple select list, and reports whether it did. Clients select ctid when they
+// browse a table without a primary key. Elsewhere the result would depend on its value.
 func (q *Query) OmitPlaces() (omitted bool) {
 	sel := q.stmt.GetSelectStmt()
 	if len(sel.GetFromClause()) != 1 || sel.FromClause[0].GetRangeVar() == nil || sel.WithClause != nil ||
@@ -168,8 +168,8 @@ func (q *Query) OmitPlaces() (omitted bool) {
 	return omitted
 }
 
-// joined finds the tables of FROM by the names that the statement has for them; ok is false if there is anything but
-// tables and inner joins.
+// joined collects the tables of FROM by visible name. It returns false if FROM contains anything but plain tables and
+// inner joins.
 func joined(items []*pg.Node, relations map[string]*Relation, from map[string]*Relation) bool {
 	for _, item := range items {
 		if j := item.GetJoinExpr(); j != nil {
@@ -191,7 +191,6 @@ func joined(items []*pg.Node, relations map[string]*Relation, from map[string]*R
 	return true
 }
 
-// uncast is what an expression casts, and the expression itself if that is no cast.
 func uncast(n *pg.Node) *pg.Node {
 	for n.GetTypeCast() != nil {
 		n = n.GetTypeCast().Arg
@@ -201,7 +200,7 @@ func uncast(n *pg.Node) *pg.Node {
 
 func oidOf(rel *Relation) *pg.Node { return nowhere(fmt.Sprintf("'%d'::pg_catalog.oid", rel.OID)) }
 
-// nowhere is an expression that stands nowhere in the statement.
+// nowhere parses an expression and clears its locations.
 func nowhere(sql string) *pg.Node {
 	stmt := parse("SELECT " + sql)
 	relocate(stmt, func(int32) int32 { return -1 })

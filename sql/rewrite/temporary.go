@@ -10,23 +10,23 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// Change is a statement that changes nothing but what it names in Of, and what it makes, which is temporary.
+// Change describes a statement that modifies only the relations in Of and any temporary object that it creates.
 type Change struct {
-	Of          []RelationName // to be temporary, too
-	Rows        *RelationName  // the table that the rows of a query go to; nil without one
-	Columns     []string       // of that table, if the statement names them
-	Head, Tail  string         // what stands before the query, and behind it
-	Makes       bool           // Head makes the table
+	Of          []RelationName // must all be temporary
+	Rows        *RelationName  // the table that receives a query's rows, or nil
+	Columns     []string       // its column list, if given
+	Head, Tail  string         // the text before and after the query
+	Makes       bool           // Head creates the table
 	IfNotExists bool
 	NoData      bool
-	Executes    string // the prepared statement that the rows come from, instead of a query
-	Alone       bool   // the statement takes no part in a transaction
-	Frees       bool   // it only makes tables smaller
+	Executes    string // the prepared statement that supplies the rows, if any
+	Alone       bool   // cannot run in a transaction block
+	Frees       bool   // can only shrink tables
 
-	with, from, to int // the query stands between the last two, and its WITH may end at the first
+	with, from, to int // the query is sql[from:to]; sql[:with] is its WITH clause
 }
 
-// Change reads a statement that may concern temporary tables alone; ok is false for any other.
+// Change analyzes a statement that might affect only temporary tables; ok is false for any other.
 func (q *Query) Change() (c Change, ok bool) {
 	if tables, makes := written(q.stmt); len(tables) > 1 || len(tables) == 1 && !q.changesRows() {
 		c.Of = tables
@@ -69,8 +69,8 @@ func (q *Query) Change() (c Change, ok bool) {
 	return c, false
 }
 
-// Runs says whether the statement has a query or changes rows. What any other one names, such as CREATE VIEW or ALTER
-// TABLE, is not read.
+// Runs reports whether the statement executes a query or modifies rows. Other statements, such as CREATE VIEW or ALTER
+// TABLE, do not read the relations they name.
 func (q *Query) Runs() bool {
 	return q.stmt.GetSelectStmt() != nil || q.stmt.GetCreateTableAsStmt() != nil || q.changesRows()
 }
@@ -80,7 +80,7 @@ func (q *Query) changesRows() bool {
 		q.stmt.GetMergeStmt() != nil
 }
 
-// altered are the changes of a table that concern it alone: it must not become a part of another.
+// altered lists the ALTER TABLE actions that affect only the table itself, unlike attaching it to another.
 var altered = map[pg.AlterTableType]bool{
 	pg.AlterTableType_AT_AddColumn: true, pg.AlterTableType_AT_DropColumn: true, pg.AlterTableType_AT_ColumnDefault: true,
 	pg.AlterTableType_AT_AlterColumnType: true, pg.AlterTableType_AT_SetNotNull: true,
@@ -88,11 +88,10 @@ var altered = map[pg.AlterTableType]bool{
 	pg.AlterTableType_AT_DropConstraint: true,
 }
 
-// related is a statement about one relation.
 type related interface{ GetRelation() *pg.RangeVar }
 
-// written are the tables whose rows a statement changes, in WITH too; makes says that it also makes one, by INTO, which
-// may stand in an arm of a UNION.
+// written returns the tables that a statement modifies, including in WITH. makes reports an INTO clause, which can be
+// in a UNION branch.
 func written(stmt *pg.Node) (tables []RelationName, makes bool) {
 	visit(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
@@ -106,7 +105,6 @@ func written(stmt *pg.Node) (tables []RelationName, makes bool) {
 	return tables, makes
 }
 
-// temporary says that a name in CREATE makes something temporary.
 func temporary(r *pg.RangeVar) bool {
 	return r.GetRelpersistence() == "t" || r.GetSchemaname() == "pg_temp"
 }
@@ -131,7 +129,7 @@ func (c Change) dropped(n *pg.DropStmt) (Change, bool) {
 	return c, !n.Concurrent
 }
 
-// tokens are the statement's without comments, and how many parentheses each is in.
+// tokens returns the statement's tokens, without comments, and the parenthesis depth of each.
 func (q *Query) tokens() (tokens []*pg.ScanToken, depth []int) {
 	scan, err := pgquery.Scan(q.sql)
 	if err != nil {
@@ -153,7 +151,6 @@ func (q *Query) tokens() (tokens []*pg.ScanToken, depth []int) {
 	return tokens, depth
 }
 
-// index is where the first token of a kind stands.
 func index(tokens []*pg.ScanToken, kind pg.Token) int {
 	return slices.IndexFunc(tokens, func(t *pg.ScanToken) bool { return t.Token == kind })
 }
@@ -162,13 +159,13 @@ func (c *Change) part(sql string, with, from, to int) {
 	c.with, c.from, c.to, c.Head, c.Tail = with, from, to, sql[:from], sql[to:]
 }
 
-// Query is the statement's text with all but the query blanked out, in any of its spellings.
+// Query returns sql, in either spelling, with everything except the query blanked out.
 func (c *Change) Query(sql string) string {
 	blank := func(s string) string { return strings.Repeat(" ", len(s)) }
 	return sql[:c.with] + blank(sql[c.with:c.from]) + sql[c.from:c.to] + blank(sql[c.to:])
 }
 
-// RowsOf is the tree of that text. It is there once.
+// RowsOf returns the tree of that query. It modifies the statement, so it can be called only once.
 func (q *Query) RowsOf() *pg.ParseResult {
 	switch n := content(q.stmt).(type) {
 	case *pg.CreateTableAsStmt:
@@ -184,7 +181,7 @@ func (q *Query) RowsOf() *pg.ParseResult {
 	return tree(q.stmt)
 }
 
-// first is the SELECT that a chain of set operations begins with.
+// first returns the leftmost SELECT of a set operation.
 func first(n *pg.SelectStmt) *pg.SelectStmt {
 	for n.Larg != nil {
 		n = n.Larg
@@ -192,7 +189,6 @@ func first(n *pg.SelectStmt) *pg.SelectStmt {
 	return n
 }
 
-// createdAs reads CREATE TABLE ... AS.
 func (q *Query) createdAs(n *pg.CreateTableAsStmt) (c Change, ok bool) {
 	if !temporary(n.Into.GetRel()) || n.Objtype != pg.ObjectType_OBJECT_TABLE {
 		return c, false
@@ -214,7 +210,6 @@ func (q *Query) createdAs(n *pg.CreateTableAsStmt) (c Change, ok bool) {
 	return c, true
 }
 
-// selectedInto reads SELECT ... INTO TEMP.
 func (q *Query) selectedInto(n *pg.SelectStmt) (c Change, ok bool) {
 	into := first(n).IntoClause.GetRel()
 	if !temporary(into) {
@@ -236,7 +231,6 @@ func (q *Query) selectedInto(n *pg.SelectStmt) (c Change, ok bool) {
 	return c, true
 }
 
-// inserted reads INSERT.
 func (q *Query) inserted(n *pg.InsertStmt) (c Change, ok bool) {
 	c = c.of(n.Relation)
 	sel := n.SelectStmt.GetSelectStmt()
@@ -269,8 +263,7 @@ func (q *Query) inserted(n *pg.InsertStmt) (c Change, ok bool) {
 	return c, true
 }
 
-// ReadWrite gives a BEGIN that does not say whether its transaction writes as one that may; ok is false for any other
-// statement.
+// ReadWrite adds READ WRITE to a BEGIN that has no access mode; ok is false for any other statement.
 func (q *Query) ReadWrite() (sql string, ok bool) {
 	n := q.stmt.GetTransactionStmt()
 	if n == nil || n.Kind != pg.TransactionStmtKind_TRANS_STMT_BEGIN && n.Kind != pg.TransactionStmtKind_TRANS_STMT_START {

@@ -9,27 +9,28 @@ import (
 	"foreshadow/sql/types"
 )
 
-// Some relations of schema foreshadow count the change log by minute. DuckDB does not carry a condition on the time through
-// that, and would count years to show five minutes. So their definitions are told what WHERE says of the time.
+// Some relations of schema foreshadow aggregate the change log by minute. DuckDB cannot push a time condition through
+// that, and would aggregate years to show five minutes. The time bounds in WHERE are therefore passed to their
+// definitions.
 
-// timeColumns names the column with the time of each such relation.
+// timeColumns names the time column of each such relation.
 var timeColumns = map[string]string{"change_log": "commit_time", "change_profile": "bucket"}
 
-// times is what is known of the times of the rows that a statement reads of a relation.
+// times holds the time bounds of the rows that a statement needs from a relation.
 type times struct {
-	columns []string // its time column wherever the statement names the relation, as DuckDB's text refers to it
+	columns []string // DuckDB's name of the time column, for each reference
 	within  history.Within
 }
 
-// Within bounds the times of the rows that count for the statement. It may leave out more of them.
+// Within returns time bounds that include all rows that the statement needs.
 func (u *Use) Within() history.Within {
-	if u.times == nil || len(u.times.columns) != 1 { // all places share one definition
+	if u.times == nil || len(u.times.columns) != 1 { // all references share one definition
 		return history.Within{}
 	}
 	return u.times.within
 }
 
-// named notes that a relation has become an item of FROM.
+// named records a reference to the relation in FROM.
 func (u *Use) named(item *table) {
 	name := timeColumns[u.Relation.Name]
 	if i := slices.IndexFunc(u.Relation.Columns, func(c Column) bool { return c.Name == name }); i >= 0 &&
@@ -38,8 +39,8 @@ func (u *Use) named(item *table) {
 	}
 }
 
-// bound notes the comparisons of such a column with a constant that all rows of a SELECT must pass. They also leave out the
-// rows that an outer join has filled with NULL, so it does not matter how the relation is joined.
+// bound records top-level WHERE comparisons of a time column with a constant. They also reject NULL-extended rows, so
+// they are valid for any join type.
 func (f *sources) bound(s *scope, where *pg.Node) {
 	for _, n := range conjuncts(where) {
 		switch x := n.GetAExpr(); x.GetKind() {
@@ -56,7 +57,7 @@ func (f *sources) bound(s *scope, where *pg.Node) {
 	}
 }
 
-// compared notes that a column is at least a constant, or at most, if it is the time column of an item of this SELECT.
+// compared records a constant as a lower (least) or upper (most) bound, if column is a time column of this SELECT.
 func (f *sources) compared(s *scope, column, constant *pg.Node, least, most bool) {
 	if column.GetColumnRef() == nil || constant.GetAConst() == nil && !folds(constant) || !least && !most {
 		return

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// What is printed for a SELECT of which only the top rows are wanted.
+// This file translates LIMIT and top-N queries.
 
 // limit prints LIMIT and OFFSET, which must be constant.
 func (t *translator) limit(n *pg.SelectStmt) string {
@@ -36,14 +36,14 @@ func (t *translator) limit(n *pg.SelectStmt) string {
 	return out
 }
 
-// top says that DuckDB may read less for a SELECT, because only the first rows of its order are wanted.
+// top reports whether DuckDB may apply its top-N optimization to a SELECT.
 func (t *translator) top(n *pg.SelectStmt) bool {
 	return len(n.SortClause) > 0 && len(n.GroupClause) == 0 && t.limited()
 }
 
-// where is the WHERE clause of a SELECT with a condition, which may be empty. For ORDER BY ... LIMIT over a table without any
-// condition, DuckDB 1.5.6 leaves out row groups by their least and greatest values, also those of rows that were deleted, and
-// gives other rows. One that it cannot know to be true prevents that; it still begins with the most promising groups.
+// where prints the WHERE clause for a possibly empty condition. For an unfiltered ORDER BY ... LIMIT, DuckDB 1.5.6
+// skips row groups by min/max statistics that include deleted rows, and returns wrong rows. An opaque always-true
+// condition prevents that, while DuckDB still scans the most promising groups first.
 func (t *translator) where(n *pg.SelectStmt, condition string) string {
 	var all []string
 	if condition != "" {
@@ -58,7 +58,6 @@ func (t *translator) where(n *pg.SelectStmt, condition string) string {
 	return " WHERE " + strings.Join(all, " AND ")
 }
 
-// hasLimit says that a query has a LIMIT or an OFFSET anywhere.
 func hasLimit(n *pg.SelectStmt) (found bool) {
 	visit(n, func(m proto.Message) bool {
 		sel, _ := m.(*pg.SelectStmt)
@@ -68,8 +67,7 @@ func hasLimit(n *pg.SelectStmt) (found bool) {
 	return found
 }
 
-// page leaves only the rows up to a LIMIT, before the subqueries of the select list are computed: DuckDB would do that for
-// all rows first.
+// page applies LIMIT before the select list's subqueries, which DuckDB would otherwise evaluate for all rows.
 func (t *translator) page(n *pg.SelectStmt, order string) string {
 	if n.LimitCount == nil || strings.Contains(order, " OVER (") || strings.Contains(order, "(SELECT ") {
 		return ""
@@ -85,5 +83,5 @@ func (t *translator) page(n *pg.SelectStmt, order string) string {
 	return fmt.Sprintf(" QUALIFY row_number() OVER (%s) <= %d", strings.TrimSpace(order), count+offset)
 }
 
-// maxPage bounds what page is worth it for.
+// maxPage is the largest LIMIT or OFFSET for which page pays off.
 const maxPage = 100_000

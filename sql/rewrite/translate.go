@@ -14,8 +14,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Column is one column of a relation as the mirror describes it. Generated marks one that replication leaves out,
-// Kept one that the shadow keeps as PostgreSQL's text because it holds a value that DuckDB's type cannot.
+// Column is a relation's column as described by the mirror. Generated columns are not replicated. Kept columns are
+// stored as text, because DuckDB's type cannot hold one of their values.
 type Column struct {
 	Name            string
 	OID             uint32
@@ -24,51 +24,52 @@ type Column struct {
 	Collation
 }
 
-// Relation is what a name of the statement stands for.
+// Relation is a resolved relation.
 type Relation struct {
 	OID     uint32
 	Schema  string
 	Name    string
 	Columns []Column
 	Key     []string // names of the primary key's columns
-	// columns that this login may not see: name -> the SQL condition under which they are NULL
+	// Hidden maps the columns that the login may not see to the SQL condition under which they are NULL.
 	Hidden     map[string]string
-	Parent     bool      // it is partitioned or has child tables
-	Bare       bool      // it is partitioned and has no partitions
-	Sequence   bool      // the shadow has nothing of it
-	Default    Collation // the database's
-	Historical bool      // the columns are those of the time that the relation is read at, not today's
+	Parent     bool      // partitioned or has child tables
+	Bare       bool      // partitioned, without partitions
+	Sequence   bool      // not stored in the shadow
+	Default    Collation // the database default
+	Historical bool      // Columns are those at the queried time
 }
 
-// Input is what the mirror said. Values are the constants' texts in the order of Constants followed by those of
-// Plan.Constants; nil while a statement is only prepared, when the plan is good for its checks alone.
+// Input is the translator's input from the mirror. Values holds the texts of Plan.Constants, which start with
+// Constants. It is nil at prepare time, when the plan serves only as a check.
 type Input struct {
 	Relations  map[string]*Relation
-	Types      map[uint32]Type   // of columns, but for those of package types
-	Historical map[int]*Relation // those of a time in the past, by the location of their names
-	Fields     []result.Field    // as announced; nil takes our own idea of the types
-	Formats    []int16           // in which the client asks for them: 1 is binary; nil is text for all
+	Types      map[uint32]Type   // column types that package types does not list
+	Historical map[int]*Relation // relations read at a past time, by name location
+	Fields     []result.Field    // PostgreSQL's result columns; nil uses the inferred types
+	Formats    []int16           // result formats: 1 is binary; nil means all text
 	Constants  []Constant
 	Values     []*string
-	ISODates   bool // the session's DateStyle is ISO, so that dates cast to text look alike
-	// all settings that change the text of values are those with which the primary wrote it
+	ISODates   bool // DateStyle is ISO, so casts of dates to text match DuckDB's
+	// Plain means that all output settings match those with which the primary sent values.
 	Plain bool
-	// so is lc_monetary
+	// Dollars means the same for lc_monetary.
 	Dollars bool
-	// DuckDB counts in a time zone as PostgreSQL does, "" being the session's; nil before it runs
+	// Alike reports whether DuckDB has PostgreSQL's rules for a zone ("" is the session's). It is nil at prepare time.
 	Alike    func(zone string) bool
-	UTC      bool // the session's time zone is that
-	Fallback bool // the rows go to PostgreSQL, which reads the text of columns that are kept as text
-	// functions and operators that may stand for versions of the primary's users: = for all comparisons, :: for casts
+	UTC      bool // the session's time zone is UTC
+	Fallback bool // the rows go to PostgreSQL, which can parse Kept columns
+	// Own lists functions and operators that may be user-defined overloads. = stands for all comparisons, and :: for
+	// casts.
 	Own map[string]bool
-	// functions that may not give one row for each, such as aggregates
+	// Gathering lists the aggregate, window and set-returning functions.
 	Gathering map[string]bool
-	Wide      bool // the plan must not be narrow
+	Wide      bool // forbids a Narrow plan
 	// Interrupted returns an error once the statement is canceled or has timed out; it may be nil.
 	Interrupted func() error
 }
 
-// relation is what a name stands for; nil if that is nothing of the shadow's.
+// relation returns the shadow relation that a name refers to, or nil.
 func (in *Input) relation(rv *pg.RangeVar) *Relation {
 	if rel := in.Historical[int(rv.Location)]; rel != nil {
 		return rel
@@ -76,20 +77,20 @@ func (in *Input) relation(rv *pg.RangeVar) *Relation {
 	return in.Relations[nameOf(rv).Key()]
 }
 
-// Use is one relation that the plan reads: from the shadow or from memory.
+// Use is one relation that the plan reads, from the shadow or from memory.
 type Use struct {
 	CTE      string
 	Relation *Relation  // nil for a function
-	Period   ast.Period // zero for the session's
-	Only     bool       // without the rows of its partitions and child tables
+	Period   ast.Period // zero for the session's time
+	Only     bool       // exclude partitions and child tables
 	Columns  []string
-	Read     []bool // which of the relation's columns the statement names
+	Read     []bool // which columns the statement references
 	Function string // of schema foreshadow
 	Args     []*string
 	times    *times // nil for a function
 }
 
-// Unread names the relation's columns that the statement does not.
+// Unread returns the names of the unreferenced columns.
 func (u *Use) Unread() (names []string) {
 	for i, read := range u.Read {
 		if !read {
@@ -99,20 +100,20 @@ func (u *Use) Unread() (names []string) {
 	return names
 }
 
-// Plan is the translated statement. SQL lacks only the definitions of Uses.
+// Plan is a translated statement that still lacks the definitions of Uses.
 type Plan struct {
 	body      string
 	Uses      []Use
-	Constants []Constant // those of Input, and then what the translation added
-	// It computes with numerics in fewer digits than they can have. That is much faster, and an overflow is an error, after
-	// which Input.Wide helps. Only queries with aggregates are narrow, since others may have sent rows by then.
+	Constants []Constant // those of Input, followed by those that the translation added
+	// Narrow means that the plan computes numerics with reduced precision, which is much faster. After an overflow
+	// error, retry with Input.Wide. Only aggregating queries are narrow, since others may already have sent rows.
 	Narrow bool
 }
 
-// maxRelations bounds what DuckDB's planner is asked to join.
+// maxRelations limits the input of DuckDB's join planner.
 const maxRelations = 200
 
-// FirstUserOID is the first that PostgreSQL gives to what users make.
+// FirstUserOID is the first OID that PostgreSQL assigns to user objects.
 const FirstUserOID = 16384
 
 // Translate prints the statement for DuckDB or refuses it.
@@ -150,7 +151,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 	return &Plan{body: body, Uses: from.uses, Constants: asked.list, Narrow: convert.narrowed}, nil
 }
 
-// place points a refusal at a character of the statement.
+// place converts a refusal's byte offset to an error position.
 func (q *Query) place(r refusal) *sqlerr.Error {
 	if r.at > 0 && int(r.at) <= len(q.sql) {
 		return r.err.At(utf8.RuneCountInString(q.sql[:r.at]) + 1)
@@ -158,15 +159,15 @@ func (q *Query) place(r refusal) *sqlerr.Error {
 	return r.err
 }
 
-// inlined says that the relation's definition stands wherever the body reads it, marked as place does. Of a table that is
-// read several times DuckDB would otherwise make a copy first, with all rows that any place needs; what the agent computes
-// is better computed once, and many partitions are better planned once.
+// inlined reports whether the definition is substituted at every reference instead of being a CTE. DuckDB would
+// materialize a CTE that is read several times. Computed relations and tables with many partitions remain CTEs, so that
+// they are computed or planned once.
 func (u *Use) inlined() bool {
 	r := u.Relation
 	return r != nil && r.Schema != "foreshadow" && (u.Only || !r.Parent)
 }
 
-// place is how the body names the relation. Nothing of the client's has a zero byte.
+// place returns the relation's name or placeholder in the body. Client text cannot contain a zero byte.
 func (u *Use) place() string {
 	if u.inlined() {
 		return "\x00" + u.CTE + "\x00"
@@ -174,7 +175,7 @@ func (u *Use) place() string {
 	return u.CTE
 }
 
-// query gives the columns that the body reads, by the relation's definition.
+// query selects the referenced columns from the relation's definition.
 func (u *Use) query(definition string) string {
 	columns := u.Columns
 	if u.Relation != nil {
@@ -191,8 +192,8 @@ func (u *Use) query(definition string) string {
 	return "(SELECT " + strings.Join(columns, ", ") + " FROM (" + definition + ") AS s)"
 }
 
-// SQL joins the body with the definitions of its relations, in the order of Uses. A definition must yield the columns
-// by name.
+// SQL combines the body with the relations' definitions, given in the order of Uses. A definition must return the
+// columns by name.
 func (p *Plan) SQL(definitions []string) string {
 	var with, places []string
 	for i, u := range p.Uses {

@@ -13,9 +13,9 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// What reads PostgreSQL's syntax trees, whatever the statement.
+// This file has general helpers for PostgreSQL syntax trees.
 
-// visit calls f for a node and, while it answers true, for all nodes below, in the order of their fields.
+// visit walks a tree in field order. It skips the children of a node for which f returns false.
 func visit(n proto.Message, f func(proto.Message) bool) {
 	if !f(n) {
 		return
@@ -41,7 +41,7 @@ func visit(n proto.Message, f func(proto.Message) bool) {
 
 var branchesOf sync.Map
 
-// branches are the fields of a kind of node that hold nodes: one, a list, or one of several kinds.
+// branches returns the indexes of a node type's fields that hold child nodes.
 func branches(t reflect.Type) []int {
 	if known, ok := branchesOf.Load(t); ok {
 		return known.([]int)
@@ -61,12 +61,12 @@ func branches(t reflect.Type) []int {
 	return found
 }
 
-// oneOf is the node in a field that holds one of several kinds.
+// oneOf returns the node in a protobuf oneof field.
 func oneOf(field reflect.Value) proto.Message {
 	return field.Elem().Elem().Field(0).Interface().(proto.Message)
 }
 
-// each calls f for every node of a kind.
+// each calls f for every node of type N.
 func each[N proto.Message](in proto.Message, f func(N)) {
 	visit(in, func(n proto.Message) bool {
 		if found, ok := n.(N); ok {
@@ -76,7 +76,7 @@ func each[N proto.Message](in proto.Message, f func(N)) {
 	})
 }
 
-// content is what a node holds, or nil.
+// content returns the message that a Node wraps, or nil.
 func content(n *pg.Node) proto.Message {
 	if n.GetNode() == nil {
 		return nil
@@ -84,7 +84,6 @@ func content(n *pg.Node) proto.Message {
 	return oneOf(reflect.ValueOf(&n.Node).Elem())
 }
 
-// location is where a node stands, or 0.
 func location(n *pg.Node) int32 {
 	if c, ok := content(n).(interface{ GetLocation() int32 }); ok {
 		return c.GetLocation()
@@ -92,7 +91,7 @@ func location(n *pg.Node) int32 {
 	return 0
 }
 
-// relocate gives another position to all nodes that have one.
+// relocate maps the location of every node that has one.
 func relocate(in proto.Message, to func(int32) int32) {
 	visit(in, func(n proto.Message) bool {
 		m := n.ProtoReflect()
@@ -103,7 +102,6 @@ func relocate(in proto.Message, to func(int32) int32) {
 	})
 }
 
-// words are the strings of a list.
 func words(list []*pg.Node) []string {
 	out := make([]string, len(list))
 	for i, n := range list {
@@ -112,7 +110,7 @@ func words(list []*pg.Node) []string {
 	return out
 }
 
-// last is the string at a list's end, such as a name behind its schema; "" for * and an empty list.
+// last returns the last string of a list, such as an unqualified name. It returns "" for * and for an empty list.
 func last(list []*pg.Node) string {
 	if len(list) == 0 {
 		return ""
@@ -120,10 +118,9 @@ func last(list []*pg.Node) string {
 	return list[len(list)-1].GetString_().GetSval()
 }
 
-// isStar says that an expression is * or a table's.
 func isStar(n *pg.Node) bool { return n.GetColumnRef() != nil && last(n.GetColumnRef().Fields) == "" }
 
-// qualified splits a name; pg_catalog counts as no schema.
+// qualified splits a name into schema and name. pg_catalog becomes "".
 func qualified(names []*pg.Node) (schema, name string) {
 	if len(names) > 1 {
 		schema = last(names[:len(names)-1])
@@ -134,7 +131,6 @@ func qualified(names []*pg.Node) (schema, name string) {
 	return schema, last(names)
 }
 
-// visibleName is what a statement calls a table.
 func visibleName(rv *pg.RangeVar) string {
 	if rv.Alias != nil {
 		return rv.Alias.Aliasname
@@ -142,8 +138,8 @@ func visibleName(rv *pg.RangeVar) string {
 	return rv.Relname
 }
 
-// tables finds the names of tables, which are not those of visible CTEs; a statement adds its own: each CTE sees those
-// before it, or all of them when recursive.
+// tables calls f for each table reference that is not a visible CTE. A CTE sees the earlier CTEs of its WITH clause, or
+// all of them if the clause is recursive.
 func tables(in proto.Message, ctes []string, f func(*pg.RangeVar)) {
 	visit(in, func(c proto.Message) bool {
 		switch n := c.(type) {
@@ -152,9 +148,9 @@ func tables(in proto.Message, ctes []string, f func(*pg.RangeVar)) {
 				f(n)
 			}
 			return false
-		case *pg.LockingClause: // it names what stands in FROM
+		case *pg.LockingClause: // refers to FROM items
 			return false
-		case *pg.WithClause: // read with the statement that has it
+		case *pg.WithClause: // handled with its statement
 			return false
 		case interface{ GetWithClause() *pg.WithClause }:
 			with := n.GetWithClause()
@@ -179,7 +175,7 @@ func tables(in proto.Message, ctes []string, f func(*pg.RangeVar)) {
 	})
 }
 
-// put has a query, or a function, stand where a table or a function of FROM does, under its alias.
+// put replaces a FROM item with a query or function, keeping its alias.
 func put(n, body *pg.Node) {
 	alias := n.GetRangeFunction().GetAlias()
 	if rv := n.GetRangeVar(); rv != nil {
@@ -195,7 +191,6 @@ func put(n, body *pg.Node) {
 		Lateral: n.GetRangeFunction().GetLateral()}}
 }
 
-// column refers to a column, or to a table's.
 func column(name ...string) *pg.Node {
 	ref := &pg.ColumnRef{}
 	for _, n := range name {
@@ -204,7 +199,6 @@ func column(name ...string) *pg.Node {
 	return &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: ref}}
 }
 
-// selecting is a SELECT of expressions.
 func selecting(values []*pg.Node, from ...*pg.Node) *pg.Node {
 	sel := &pg.SelectStmt{FromClause: from, LimitOption: pg.LimitOption_LIMIT_OPTION_DEFAULT,
 		Op: pg.SetOperation_SETOP_NONE}
@@ -214,7 +208,7 @@ func selecting(values []*pg.Node, from ...*pg.Node) *pg.Node {
 	return &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: sel}}
 }
 
-// parse reads one statement; nil if the text is anything else.
+// parse returns the tree of a single statement, or nil.
 func parse(sql string) *pg.Node {
 	tree, err := pgquery.Parse(sql)
 	if err != nil || len(tree.Stmts) != 1 {
@@ -223,7 +217,7 @@ func parse(sql string) *pg.Node {
 	return tree.Stmts[0].Stmt
 }
 
-// parserVersion is what pg_query stamps on its trees and wants to see again.
+// parserVersion is the version that pg_query requires in the trees that it deparses.
 var parserVersion = func() int32 {
 	tree, err := pgquery.Parse("")
 	if err != nil {
@@ -232,7 +226,6 @@ var parserVersion = func() int32 {
 	return tree.Version
 }()
 
-// tree is a statement as pg_query gives and takes it.
 func tree(stmt *pg.Node) *pg.ParseResult {
 	return &pg.ParseResult{Version: parserVersion, Stmts: []*pg.RawStmt{{Stmt: stmt}}}
 }

@@ -8,36 +8,36 @@ import (
 	"foreshadow/sql/types"
 )
 
-// value is a translated expression: DuckDB's text with PostgreSQL's type. A numeric has a fixed precision and scale,
-// or is dyn: a STRUCT(s INTEGER, v HUGEINT), because PostgreSQL's division chooses the scale of each result from its
+// value is a translated expression: DuckDB SQL with a PostgreSQL type. A numeric either has a fixed precision and scale
+// or is dyn, a STRUCT(s INTEGER, v HUGEINT), because PostgreSQL's division derives each result's scale from its
 // operands.
 type value struct {
 	sql  string
 	oid  uint32
 	p, s int
 	dyn  bool
-	// origin is a cheaper form of a dyn, or of an interval.
+	// origin is a cheaper form of a dyn numeric or an interval.
 	origin origin
-	// lit is the text of a constant whose type is not decided yet; null is an undecided NULL.
+	// lit is the text of an untyped literal; null marks an untyped NULL.
 	lit  *string
 	null bool
-	// opaque values are kept as PostgreSQL's text: selected, counted and tested for NULL, and compared as equal says,
-	// nothing else.
+	// opaque values are stored as PostgreSQL's text. They can only be selected, counted, tested for NULL, and compared
+	// according to equal.
 	opaque bool
 	equal  Equality
-	kept   bool // as text, although DuckDB has a type for it
+	kept   bool // stored as text although DuckDB has a matching type
 	Collation
-	konst   bool   // no column in it
-	written string // the literal that sql was made of by a cast
-	shifted bool   // arithmetic of integers with a constant
-	stored  string // sql, if that names a table's own column and no outer join or set operation has added to its values
-	barred  string // what keeps the column from being named
-	read    *bool  // set when the column is named
+	konst   bool   // references no column
+	written string // the literal that sql casts
+	shifted bool   // integer arithmetic with a constant
+	stored  string // equals sql for a table column unaffected by outer joins or set operations
+	barred  string // why the column cannot be referenced
+	read    *bool  // set when the column is referenced
 	at      int32
-	inlined int // of a query's column: the bytes of its expression, with those of the columns in it
+	inlined int // size of a subquery column's fully inlined expression
 }
 
-// refusal carries an error out of the translator; Translate catches it and points it at a byte offset.
+// refusal is the panic value that aborts a translation. Translate recovers it. at is a byte offset.
 type refusal struct {
 	err *sqlerr.Error
 	at  int32
@@ -45,23 +45,20 @@ type refusal struct {
 
 const detailRefused = "DuckDB's result might differ from PostgreSQL's."
 
-// refuse ends the translation: the shadow does not answer this. It never returns a value, and has one so that it can
-// stand where a function returns.
+// refuse aborts the translation as unsupported. It has a result type only so that it can be used in return statements.
 func refuse(at int32, format string, args ...any) value {
 	panic(refusal{sqlerr.New(sqlerr.FeatureNotSupported, format, args...).WithDetail(detailRefused), at})
 }
 
-// refuseIf names a condition under which the translation ends.
 func refuseIf(condition bool, at int32, format string, args ...any) {
 	if condition {
 		refuse(at, format, args...)
 	}
 }
 
-// raise ends the translation with an error that PostgreSQL has, too.
+// raise aborts the translation with an error that PostgreSQL would raise too.
 func raise(code, message string) { panic(refusal{err: sqlerr.New(code, "%s", message)}) }
 
-// isInt, isNumber and the like are the families that operators are chosen by.
 func isInt(oid uint32) bool    { return oid == types.Int2 || oid == types.Int4 || oid == types.Int8 }
 func isFloat(oid uint32) bool  { return oid == types.Float4 || oid == types.Float8 }
 func isNumber(oid uint32) bool { return isInt(oid) || isFloat(oid) || oid == types.Numeric }
@@ -70,7 +67,7 @@ func isDateTime(oid uint32) bool {
 	return oid == types.Date || oid == types.Timestamp || oid == types.TimestampTZ
 }
 
-// as is the value under another name, as that of a query's column.
+// as returns the value under another SQL name, such as a subquery's column.
 func (v value) as(name string) value {
 	if v.stored == v.sql {
 		v.stored = name
@@ -81,10 +78,10 @@ func (v value) as(name string) value {
 	return v
 }
 
-// undecided says that the context will give the type.
+// undecided reports whether the value takes its type from the context.
 func (v value) undecided() bool { return v.lit != nil || v.null }
 
-// decided is text where the context gave no type.
+// decided gives an untyped value type text.
 func (v value) decided() value {
 	switch {
 	case v.null:
@@ -113,10 +110,9 @@ func (v value) typeName() string {
 	return fmt.Sprintf("type %d", v.oid)
 }
 
-// cast prints CAST(x AS t).
 func cast(sql, duckType string) string { return "CAST(" + sql + " AS " + duckType + ")" }
 
-// hidden is the same value, of which DuckDB's optimizer does not see what it is made of.
+// hidden wraps an expression so that DuckDB's optimizer cannot see into it.
 func hidden(sql string) string { return call("least", sql) }
 
 // from makes v the cast of a literal to its type.
@@ -125,7 +121,7 @@ func (v value) from(literal string) value {
 	return v
 }
 
-// literal gives back what from took, or "" if v is anything else by now.
+// literal returns the argument of from, or "" if v has changed since.
 func (v value) literal() string {
 	if v.sql != cast(v.written, v.duck()) {
 		return ""
@@ -133,13 +129,12 @@ func (v value) literal() string {
 	return v.written
 }
 
-// call prints f(args).
 func call(f string, args ...string) string { return f + "(" + strings.Join(args, ", ") + ")" }
 
-// of makes a value of a type without modifiers.
+// of returns a value of a type without modifiers.
 func of(oid uint32, sql string) value { return value{oid: oid, sql: sql} }
 
-// truth is a condition, or its opposite.
+// truth returns a condition, negated if not is set.
 func truth(sql string, not bool) value {
 	if not {
 		sql = "(NOT " + sql + ")"
@@ -147,23 +142,23 @@ func truth(sql string, not bool) value {
 	return of(types.Bool, sql)
 }
 
-// fixed makes a numeric of known precision and scale.
+// fixed returns a numeric of known precision and scale.
 func fixed(sql string, p, s int) value {
 	return value{oid: types.Numeric, sql: sql, p: min(max(p, s, 1), 38), s: s}
 }
 
-// dynamic makes a numeric whose scale varies from row to row.
+// dynamic returns a numeric whose scale varies by row.
 func dynamic(sql string) value { return value{oid: types.Numeric, sql: sql, dyn: true} }
 
 func decimal(p, s int) string { return fmt.Sprintf("DECIMAL(%d,%d)", p, s) }
 
-// fail prints an expression that raises an error for the user, of any type.
+// fail prints an expression, usable as any type, that raises an error with a SQLSTATE.
 func fail(code, message string) string { return "error(" + quoteLiteral("FS"+code+":"+message) + ")" }
 
-// trimmed is a character(n) without its padding, which only a few of its own operators see.
+// trimmed strips the padding of a character(n), which most operators ignore.
 func (v value) trimmed() string { return call("rtrim_spaces", v.sql) }
 
-// padded is a character(n) as text where PostgreSQL sees its padding, with which it is stored.
+// padded treats a character(n) as text including its stored padding.
 func padded(v value) value {
 	if v.oid == types.BPChar && !v.opaque {
 		v.oid = types.Text
@@ -171,7 +166,7 @@ func padded(v value) value {
 	return v
 }
 
-// key is what a value is ordered and compared by.
+// key returns the expression by which a value is ordered and compared.
 func (v value) key() string {
 	switch {
 	case v.dyn:
@@ -188,7 +183,7 @@ func (v value) key() string {
 	return v.sql
 }
 
-// text is the literal text of an argument, for functions whose meaning hangs on it.
+// text returns the text of an argument that must be a string constant.
 func (v value) text(what string) string {
 	if v.lit != nil {
 		return *v.lit

@@ -12,14 +12,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// ExpandView puts a view's definition in the place of its name. Relations then names what the view reads. secret says
-// that the caller must not learn of rows that the view leaves out. schemas are those of the tables that the
-// definition names without one: a WITH query of the statement's must not be taken for one of them.
+// ExpandView replaces a view's name with its definition; Relations then includes the view's tables. secret means that
+// rows filtered out by the view must not leak. schemas qualifies the definition's table names, so that the statement's
+// WITH queries cannot capture them.
 func (q *Query) ExpandView(key, definition string, secret bool, schemas map[string]string) error {
 	return q.expand(key, definition, secret, false, schemas)
 }
 
-// ExpandParent puts the union of a table and its descendants in the place of its name, except after ONLY.
+// ExpandParent replaces a table's name with the union of the table and its descendants, except after ONLY.
 func (q *Query) ExpandParent(key, union string) error { return q.expand(key, union, false, true, nil) }
 
 func (q *Query) expand(key, definition string, secret, inherited bool, schemas map[string]string) error {
@@ -47,7 +47,7 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 		})
 	}
 	whole := wholeRows(q.stmt)
-	meant := map[*pg.RangeVar]bool{} // the others of that name are WITH queries
+	meant := map[*pg.RangeVar]bool{} // false for other relations
 	tables(q.stmt, nil, func(rv *pg.RangeVar) { meant[rv] = nameOf(rv).Key() == key && (rv.Inh || !inherited) })
 	for _, expanded := range meant {
 		if expanded {
@@ -71,7 +71,8 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 		if at >= 0 {
 			at = -at - 2
 		}
-		// all tables that a view reads have its place, and no other position is taken for one of the statement's
+		// The view's tables get the view's location. All other locations are cleared, so that they are not mistaken for
+		// the statement's.
 		relocate(put, func(int32) int32 { return -1 })
 		each(put, func(read *pg.RangeVar) { read.Location = at })
 		return put
@@ -80,7 +81,7 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 	return nil
 }
 
-// replace puts queries, or functions, in the places of tables' names.
+// replace substitutes queries or functions for table references.
 func (q *Query) replace(by func(*pg.RangeVar) *pg.Node) {
 	visit(q.stmt, func(m proto.Message) bool {
 		n, ok := m.(*pg.Node)
@@ -95,8 +96,8 @@ func (q *Query) replace(by func(*pg.RangeVar) *pg.Node) {
 	})
 }
 
-// Replaced prints a statement with queries in the places of the tables at some byte offsets, and with the schemas of
-// others.
+// Replaced prints a statement with tables replaced by queries (bodies) or qualified with schemas, both keyed by byte
+// offset.
 func Replaced(sql string, bodies, schemas map[int]string) (string, error) {
 	q, err := Parse(sql, nil)
 	if err != nil {
@@ -128,11 +129,11 @@ func Replaced(sql string, bodies, schemas map[int]string) (string, error) {
 	return text, nil
 }
 
-// A barrier is OFFSET 0 at the end of a view's definition. It leaves no row out, and neither PostgreSQL nor DuckDB
-// moves a condition below it, so that nothing is computed for the rows that the view hides: an error would tell of
-// them, and show their values.
+// A barrier is OFFSET 0 at the end of a view's definition. It removes no rows, but neither PostgreSQL nor DuckDB pushes
+// conditions below it. Nothing is therefore evaluated on the rows that the view hides, where an error could reveal
+// their values.
 
-// hides says that a view may leave out rows of what it reads.
+// hides reports whether a view may filter out rows.
 func hides(n *pg.SelectStmt) bool {
 	if n.Op == pg.SetOperation_SETOP_UNION {
 		return hides(n.Larg) || hides(n.Rarg)
@@ -141,16 +142,16 @@ func hides(n *pg.SelectStmt) bool {
 		chooses(n) || len(n.FromClause) > 1 || len(n.FromClause) == 1 && n.FromClause[0].GetRangeVar() == nil
 }
 
-// barred says that a query ends with a barrier.
+// barred reports whether a query ends with a barrier.
 func barred(n *pg.SelectStmt) bool {
 	c := n.LimitOffset.GetAConst()
 	return n.LimitCount == nil && c != nil && !c.Isnull &&
 		(c.GetVal() == nil || c.GetIval() != nil && c.GetIval().Ival == 0)
 }
 
-// mayFail says that a condition of the statement may fail for some value, be it in an expression that a query within it
-// gives a name. Without one, conditions may pass a barrier, and large tables are read by them. What the statement
-// itself returns is computed last.
+// mayFail reports whether a condition, or a subquery column that a condition could use, can raise an error. If not,
+// conditions may be pushed through barriers, which speeds up large scans. The outermost select list is evaluated last
+// and does not count.
 func mayFail(stmt *pg.SelectStmt) (found bool) {
 	visit(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
@@ -171,8 +172,8 @@ func mayFail(stmt *pg.SelectStmt) (found bool) {
 
 var textTypes = set("text varchar bpchar")
 
-// fallible says that an expression is more than constants and comparisons of columns. Aggregates and window functions
-// are computed above any barrier.
+// fallible reports whether an expression contains more than constants and comparisons of columns. Aggregates and window
+// functions are evaluated above any barrier.
 func fallible(n *pg.Node) (found bool) {
 	f := folder{}
 	visit(n, func(n proto.Message) bool {
@@ -181,7 +182,7 @@ func fallible(n *pg.Node) (found bool) {
 			return !found && !f.folds(n)
 		case *pg.A_Expr:
 			found = found || !compares(n)
-		case *pg.SubLink: // its query is looked at by itself
+		case *pg.SubLink: // its query is checked separately
 			found = found || n.SubLinkType != pg.SubLinkType_EXISTS_SUBLINK && n.SubLinkType != pg.SubLinkType_ANY_SUBLINK ||
 				fallible(n.Testexpr)
 			return false
@@ -190,7 +191,7 @@ func fallible(n *pg.Node) (found bool) {
 			_, aggregates := aggregates[name]
 			found = found || n.Over == nil && (schema != "" || !aggregates)
 			return false
-		case *pg.TypeCast: // every value has a text
+		case *pg.TypeCast: // a cast to text cannot fail
 			found = found || !textTypes[last(n.TypeName.Names)] || len(n.TypeName.ArrayBounds) > 0 || fallible(n.Arg)
 			return false
 		case *pg.ColumnRef, *pg.A_Const:
@@ -204,12 +205,12 @@ func fallible(n *pg.Node) (found bool) {
 	return found
 }
 
-// compares says that an operator cannot fail. Sums and products that a view's definition names are let pass: who reads
-// the view does not choose what is added, and what is too large has no value in its error.
+// compares reports whether an operator cannot fail. Sums and products inside a view's definition are also accepted: the
+// reader does not choose their operands, and an overflow error contains no value.
 func compares(n *pg.A_Expr) bool {
 	name := last(n.Name)
 	switch n.Kind {
-	case pg.A_Expr_Kind_AEXPR_LIKE, pg.A_Expr_Kind_AEXPR_ILIKE: // a pattern of each row's may be wrong
+	case pg.A_Expr_Kind_AEXPR_LIKE, pg.A_Expr_Kind_AEXPR_ILIKE: // a non-constant pattern may be invalid
 		return n.Rexpr.GetAConst() != nil || constant(n.Rexpr)
 	case pg.A_Expr_Kind_AEXPR_OP:
 		return len(n.Name) == 1 && (comparisons[name] || n.Location < 0 && (name == "+" || name == "-" || name == "*"))
@@ -222,5 +223,5 @@ func compares(n *pg.A_Expr) bool {
 	return false
 }
 
-// Hiding says that the statement reads a view which leaves out rows that the caller must not learn of.
+// Hiding reports whether the statement reads a view whose filtered rows must not leak.
 func (q *Query) Hiding() bool { return q.hiding }

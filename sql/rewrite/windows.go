@@ -10,13 +10,13 @@ import (
 	"foreshadow/sql/types"
 )
 
-// windowFunctions are those that are no aggregates; the type is that of the result, 0 for the argument's.
+// windowFunctions maps the non-aggregate window functions to their result types; 0 means the argument's type.
 var windowFunctions = map[string]uint32{"row_number": types.Int8, "rank": types.Int8, "dense_rank": types.Int8,
 	"percent_rank": types.Float8, "cume_dist": types.Float8, "ntile": types.Int4, "lag": 0, "lead": 0, "first_value": 0,
 	"last_value": 0, "nth_value": 0}
 
-// The bits of frameOptions, from PostgreSQL's parsenodes.h. Those of a bound are for the start; the end has the next
-// ones.
+// The bits of frameOptions, from PostgreSQL's parsenodes.h. The bound bits are for the start; shift left by one for the
+// end.
 const (
 	frameNonDefault         = 0x00001
 	frameRange              = 0x00002
@@ -30,7 +30,7 @@ const (
 	frameOffsets            = (boundPreceding | boundFollowing) * 3 // of either end
 )
 
-// over prints a window's definition in full, also one that the WINDOW clause names.
+// over prints a window's full definition, resolving names from the WINDOW clause.
 func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 	if d := s.windows[w.Name]; d != nil && w.Refname == "" && len(w.PartitionClause)+len(w.OrderClause) == 0 {
 		w = d
@@ -49,7 +49,8 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 		var keys []string
 		for i, v := range e.list(s, partition) {
 			e.convert.distinctable(v)
-			// No two may turn out to be the same, as those of a join do: DuckDB 1.5.6 takes (a, a) for another window's (a, b).
+			// Keep the keys distinct even if a join makes them equal: DuckDB 1.5.6 confuses (a, a) with another
+			// window's (a, b).
 			v.sql = strings.Repeat("least(", i) + v.sql + strings.Repeat(")", i) // see hidden
 			e.convert.spend(v.sql)
 			keys = append(keys, v.sql)
@@ -57,7 +58,7 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 		text = "PARTITION BY " + strings.Join(keys, ", ")
 	}
 	text += e.orderBy(s, order, nil, false)
-	// its first_value would be that of all rows
+	// DuckDB's first_value would ignore the frame.
 	refuseIf(text == "" && w.FrameOptions&frameNonDefault != 0 && w.FrameOptions&boundUnboundedPreceding == 0, w.Location,
 		"a moving frame without an order is not supported by the shadow")
 	return " OVER (" + strings.TrimSpace(text+e.frame(w)) + ")"
@@ -77,12 +78,12 @@ func (e *expressions) frame(w *pg.WindowDef) string {
 	}
 	start, first := e.bound(o, w.StartOffset)
 	end, last := e.bound(o>>1, w.EndOffset)
-	// DuckDB 1.5.6 counts fewer rows than none in it
+	// DuckDB 1.5.6 computes a negative row count for such a frame.
 	refuseIf(first > last, w.Location, "a window frame that ends before it begins is not supported by the shadow")
 	return unit + " BETWEEN " + start + " AND " + end
 }
 
-// bound is one end of a frame, and how many rows it lies behind the current one.
+// bound returns one end of a frame and its offset from the current row.
 func (e *expressions) bound(options int32, offset *pg.Node) (string, int64) {
 	word, sign := " FOLLOWING", int64(1)
 	switch {
@@ -100,7 +101,6 @@ func (e *expressions) bound(options int32, offset *pg.Node) (string, int64) {
 	return strconv.FormatInt(i, 10) + word, sign * i
 }
 
-// windowCall is a function with OVER.
 func (e *expressions) windowCall(s *scope, n *pg.FuncCall, name string) value {
 	over := e.over(s, n.Over)
 	oid, ok := windowFunctions[name]
@@ -111,12 +111,12 @@ func (e *expressions) windowCall(s *scope, n *pg.FuncCall, name string) value {
 			refuse(n.Location, "this form of nth_value is not supported by the shadow")
 		}
 	}
-	// PostgreSQL goes by the first row's argument, DuckDB by each row's
+	// PostgreSQL uses the first row's argument, whereas DuckDB uses each row's.
 	refuseIf(name == "ntile" && !args[0].konst, n.Location, "this form of ntile is not supported by the shadow")
 	if len(args) > 0 {
 		args[0] = e.convert.settled(args[:1])
 	}
-	if len(args) > 2 { // the last is for where there is no such row
+	if len(args) > 2 { // the third argument is the default value
 		args[0], args[2] = e.convert.unify(args[0], args[2], n.Location)
 	}
 	text := call(name, texts(args)...) + over

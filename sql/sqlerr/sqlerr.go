@@ -1,6 +1,6 @@
-// Package sqlerr makes the errors that users see: SQLSTATE, message, detail, hint and position, as PostgreSQL's do.
-// Every package that talks to a user builds its errors here; pgwire alone turns them into protocol messages.
-// It must not hold passwords, connection strings or statement parameters in a text.
+// Package sqlerr builds user-facing errors with PostgreSQL's fields: SQLSTATE, message, detail, hint and position. Only
+// pgwire converts them to protocol messages. Their texts must not contain passwords, connection strings or statement
+// parameters.
 package sqlerr
 
 import (
@@ -9,7 +9,7 @@ import (
 	"fmt"
 )
 
-// The SQLSTATEs that Foreshadow raises itself; errors of the mirror keep the code PostgreSQL gave them.
+// The SQLSTATEs that Foreshadow raises. Errors from the mirror keep PostgreSQL's code.
 const (
 	Success                = "00000"
 	FeatureNotSupported    = "0A000"
@@ -63,8 +63,8 @@ const (
 	InvalidTransactionTerm = "2D000"
 )
 
-// Error is one error, warning or notice as the protocol knows it. Position counts characters of the statement from 1; 0
-// means none.
+// Error is a protocol error, warning or notice. Position is a 1-based character position in the statement; 0 means
+// none.
 type Error struct {
 	Severity   string // ERROR unless set; FATAL, WARNING, NOTICE, INFO
 	Code       string
@@ -78,20 +78,20 @@ type Error struct {
 	Column     string
 	DataType   string
 	Constraint string
-	Routine    string // the function of PostgreSQL that raises it, by which drivers know some errors
+	Routine    string // PostgreSQL's source function, by which drivers recognize some errors
 }
 
-// New makes an error with a SQLSTATE and a message in PostgreSQL's style: lower case, no full stop.
+// New returns an error. The message follows PostgreSQL's style: lower case, no final period.
 func New(code, format string, args ...any) *Error {
 	return &Error{Severity: "ERROR", Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// Notice makes a notice, which does not end the statement.
+// Notice returns a notice, which does not end the statement.
 func Notice(format string, args ...any) *Error {
 	return &Error{Severity: "NOTICE", Code: Success, Message: fmt.Sprintf(format, args...)}
 }
 
-// Error gives the message with its code.
+// Error returns the message and its SQLSTATE.
 func (e *Error) Error() string { return e.Message + " (SQLSTATE " + e.Code + ")" }
 
 // WithHint returns a copy that tells the user what to do.
@@ -108,7 +108,7 @@ func (e *Error) WithDetail(format string, args ...any) *Error {
 	return &c
 }
 
-// WithRoutine returns a copy that names the function by which drivers know the error.
+// WithRoutine returns a copy with Routine set.
 func (e *Error) WithRoutine(name string) *Error {
 	c := *e
 	c.Routine = name
@@ -122,8 +122,8 @@ func (e *Error) At(position int) *Error {
 	return &c
 }
 
-// From turns any error into one for the user. Cancellation becomes 57014; what is not an *Error is internal, and its
-// text is kept.
+// From converts any error to an *Error. Cancellation becomes 57014. Other errors become internal errors with the same
+// text.
 func From(err error) *Error {
 	if err == nil {
 		return nil
@@ -140,7 +140,7 @@ func From(err error) *Error {
 	return New(Internal, "%s", err.Error())
 }
 
-// Code is the SQLSTATE of an error, or XX000.
+// Code returns the SQLSTATE of From(err), or "" for nil.
 func Code(err error) string {
 	if e := From(err); e != nil {
 		return e.Code

@@ -2,9 +2,8 @@ package types
 
 import "fmt"
 
-// Column is a column's name in DuckDB, which takes names that differ in the case of letters only for one. A name with
-// capitals tells at its end which letters they are; it is longer than any name of PostgreSQL's then, and so no other
-// column's.
+// Column returns a column's name in DuckDB, whose names are case-insensitive. A name with capitals gets a suffix that
+// encodes their positions. The result is longer than any PostgreSQL name, so it cannot collide with one.
 func Column(name string) string {
 	capitals := uint64(0)
 	for i := range min(len(name), MaxName) {
@@ -18,7 +17,7 @@ func Column(name string) string {
 	return fmt.Sprintf("%s %0*x", name, MaxName, capitals)
 }
 
-// ColumnName is the name that Column was given.
+// ColumnName is the inverse of Column.
 func ColumnName(column string) string {
 	if len(column) > MaxName {
 		return column[:len(column)-MaxName-1]
@@ -26,5 +25,5 @@ func ColumnName(column string) string {
 	return column
 }
 
-// MaxName is the most bytes that a name of PostgreSQL's has.
+// MaxName is the maximum length of a PostgreSQL name, in bytes.
 const MaxName = 63

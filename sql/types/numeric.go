@@ -2,7 +2,7 @@ package types
 
 import "fmt"
 
-// Precision reads the precision and scale out of a numeric's type modifier; ok is false for an unconstrained numeric.
+// Precision decodes a numeric's type modifier; ok is false for an unconstrained numeric.
 func Precision(typmod int32) (precision, scale int, ok bool) {
 	if typmod < 4 {
 		return 0, 0, false

@@ -1,10 +1,10 @@
-// Package types is the table of PostgreSQL's types: how each is carried in batches and held in DuckDB.
-// The shadow stores by it, the rewriter casts by it, the wire encodes by it: a new type is one row here.
+// Package types maps PostgreSQL's types to batch kinds and DuckDB types. Storage, translation and encoding all use this
+// table.
 package types
 
 import "foreshadow/sql/result"
 
-// The OIDs that code names.
+// OIDs of built-in types.
 const (
 	Bool        = 16
 	Bytea       = 17
@@ -36,8 +36,8 @@ const (
 	JSONB       = 3802
 )
 
-// Type is one row: a PostgreSQL type, the kind that carries it and the DuckDB type that holds it. Exact says that
-// DuckDB computes with it as PostgreSQL does; other types are kept in PostgreSQL's text form and only passed on.
+// Type maps a PostgreSQL type to its batch kind and DuckDB type. Exact means that DuckDB computes with it as PostgreSQL
+// does. Other types are stored as text and only passed through.
 type Type struct {
 	OID    uint32
 	Name   string
@@ -72,8 +72,8 @@ var table = map[uint32]Type{
 	JSONB:       {JSONB, "jsonb", -1, result.Text, "VARCHAR", false},
 }
 
-// Of looks a type up. A numeric with a precision of at most 38 digits becomes a DECIMAL; any type without a row,
-// and a numeric of any precision, is carried as PostgreSQL's text.
+// Of looks up a type. A numeric with a precision of at most 38 becomes a DECIMAL. Other numerics and unlisted types are
+// stored as text.
 func Of(oid uint32, typmod int32) Type {
 	if oid == Numeric {
 		return numeric(typmod)

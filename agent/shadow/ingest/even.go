@@ -25,7 +25,7 @@ func (g *Ingest) Even(ctx context.Context, tables []uint32, from history.LSN) (a
 			return false, nil // a stopped database no longer changes
 		case waited > partitionWait:
 			return false, sqlerr.New(sqlerr.ObjectNotInState, "table %s has just been copied, and is ahead of the others", name).
-				WithHint("Try again; foreshadow.capture_status shows the progress of capture.")
+				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
 		case waited > time.Second && !flushed:
 			flushed = true
 			g.flush(ctx)

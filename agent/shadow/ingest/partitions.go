@@ -101,7 +101,7 @@ func (g *Ingest) Whole(ctx context.Context, tables []uint32) (waited bool, err e
 		default:
 			return waited, sqlerr.New(sqlerr.ObjectNotInState,
 				"partitions or child tables were changed on the primary and are not captured yet").
-				WithHint("Try again; foreshadow.capture_status shows the progress of capture.")
+				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
 		}
 		if sleep(ctx, partitionPoll) != nil {
 			return waited, ctx.Err()

@@ -29,7 +29,7 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 			return sqlerr.New(sqlerr.SnapshotTooOld, "changes until %s have not been captured yet",
 				at.UTC().Format(time.RFC3339Nano)).
 				WithDetail("The last time that capture has reached is %s.", last.UTC().Format(time.RFC3339Nano)).
-				WithHint("Use an earlier AS OF time, or try again; foreshadow.capture_status shows the progress of capture.")
+				WithHint("Use an earlier AS OF time, or try again; foreshadow.capture_status shows how far capture is.")
 		case waited > time.Second && !flushed:
 			flushed = true
 			g.flush(ctx)
