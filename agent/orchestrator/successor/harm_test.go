@@ -72,7 +72,7 @@ func TestLeavesDisk(t *testing.T) {
 		_, err := os.Stat(server.Dir())
 		return errors.Is(err, fs.ErrNotExist) && len(s.pg.Query(t, "postgres", "SELECT slot_name FROM pg_replication_slots")) == 0
 	})
-	if text, _ := why.Load().(string); !strings.Contains(text, "free on its disk") {
+	if text, _ := why.Load().(string); !strings.Contains(text, "free on the successor's disk") {
 		t.Errorf("people were told %q", text)
 	}
 }

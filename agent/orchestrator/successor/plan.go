@@ -20,17 +20,16 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// diskReserve always stays free on the successor's disk.
+// diskReserve is the space that must stay free on the successor's disk.
 const diskReserve = 256 << 20
 
-// wanted holds parsed parameters.
 type wanted struct {
 	memory           int64
 	cpu, connections int
 	quantile         float64
 }
 
-// parameters are those of CREATE PREDICTIVE INSTANCE with role = successor, in the order in which hints name them.
+// parameters lists the parameters of CREATE PREDICTIVE INSTANCE with role = successor, in the order shown in hints.
 var parameters = parameter.List[wanted]{
 	{Name: "role", Read: func(_ *wanted, v string) error {
 		if strings.EqualFold(v, "successor") {
@@ -52,7 +51,7 @@ var parameters = parameter.List[wanted]{
 	{Name: "quantile", Read: func(w *wanted, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
 }
 
-// Plan returns what a request would build, or why it cannot be built, with the remedy. It changes nothing.
+// Plan returns the plan for a request, or an error with a hint if it cannot be built. It has no side effects.
 func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	w := wanted{quantile: 0.9}
 	if err := parameters.Read(&w, "successor", r.Params); err != nil {
@@ -100,7 +99,8 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 
 var instanceName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,49}$`)
 
-// checkName refuses a name that is taken or that no slot can have, and a second server at the same address.
+// checkName rejects a name that is taken or invalid for a slot. It also rejects a second successor and a listen address
+// that is in use.
 func (k *Keeper) checkName(name string) error {
 	if !instanceName.MatchString(name) {
 		return sqlerr.New(sqlerr.InvalidName, "invalid name for a successor: %q", name).
@@ -127,7 +127,7 @@ func (k *Keeper) checkName(name string) error {
 
 func slotName(name string) string { return "successor_" + name }
 
-// checkFiles refuses what the successor could not read, start with or run on.
+// checkFiles verifies that the primary's configuration files are readable and that this host can run the successor.
 func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *Config) error {
 	settings, err := k.readSettings(ctx)
 	if err != nil {
@@ -146,7 +146,7 @@ func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *C
 		text, err := k.read(ctx, conn, p, path)
 		if err == nil && logins {
 			err = refuseIncludes(path, text)
-		} else if !outside { // the backup brings it along
+		} else if !outside { // the base backup contains it
 			err = nil
 		}
 		if err != nil {
@@ -156,7 +156,7 @@ func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *C
 	return k.checkHost(ctx, conn, p, settings, c)
 }
 
-// size plans the disk for the horizon.
+// size plans the disk space needed at the horizon.
 func (k *Keeper) size(ctx context.Context, c *Config, p primary, w wanted) (then []forecast.PredictedState, err error) {
 	c.Size = Size{Now: p.size, AtHorizon: p.size, Quantile: w.quantile}
 	if c.Horizon.After(c.PlannedAt) && k.opts.Predicted != nil {
@@ -179,13 +179,13 @@ func (k *Keeper) size(ctx context.Context, c *Config, p primary, w wanted) (then
 	}
 	if c.Size.Needed > c.Size.Free {
 		return nil, sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
-			WithDetail("It needs %s by its horizon; %s are free in %s.", pretty(c.Size.Needed), pretty(c.Size.Free), k.opts.Dir).
+			WithDetail("The successor needs %s by its horizon; %s are free in %s.", pretty(c.Size.Needed), pretty(c.Size.Free), k.opts.Dir).
 			WithHint("Set successor.dir to a directory on a larger disk.")
 	}
 	return then, nil
 }
 
-// volume is the size of all tables, with indexes and TOAST.
+// volume returns the size of all tables, including indexes and TOAST.
 func volume(states []forecast.PredictedState, q float64) int64 {
 	var sum float64
 	for _, s := range states {
@@ -203,7 +203,7 @@ func sameDisk(a, b string) bool {
 	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
 }
 
-// freeDisk is the space that unprivileged users may still use.
+// freeDisk returns the space available to unprivileged users.
 func freeDisk(dir string) (int64, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {

@@ -16,32 +16,32 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// primary is what matters of the primary for a successor. Sizes are in bytes.
+// primary holds the properties of the primary that affect a successor. Sizes are in bytes.
 type primary struct {
 	version                      string
 	major                        int
 	standby, replicates, reads   bool
 	walLevel                     string
-	senders, slots               int // free ones
+	senders, slots               int // number still free
 	slotTaken                    bool
 	tablespaces, managed         string
 	size                         int64
 	synchronous                  string
 	maxWAL                       int64
-	slotKeep                     int64 // in MB; -1 = without bound
+	slotKeep                     int64 // in MB; -1 means unlimited
 	sharedBuffers, expectedCache int64
 	dataDir, hbaFile, identFile  string
-	here                         bool // it runs on this host
-	unlogged                     bool // it has unlogged tables
+	here                         bool // runs on this host
+	unlogged                     bool // has unlogged tables
 	hugePages                    string
-	custom                       bool // the role may read which settings of extensions and applications it has
+	custom                       bool // the role may read custom settings
 	systemID                     string
 }
 
 //go:embed primary.sql
 var primarySQL string
 
-// readPrimary asks for all that a plan needs. slot is the name of the one that it would have.
+// readPrimary reads the properties that a plan needs. slot is the name of the planned slot.
 func (k *Keeper) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (p primary, err error) {
 	var pid int
 	err = conn.QueryRow(ctx, primarySQL, slot).Scan(&p.version, &p.major, &p.standby, &p.replicates, &p.reads, &p.walLevel,
@@ -59,15 +59,15 @@ func (k *Keeper) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (
 	return p, nil
 }
 
-// isBackend says whether a process of this host is a session of this role and database. On another host the number is
-// another process's.
+// isBackend reports whether local process pid is a backend for this role and database. If the primary is remote, pid
+// belongs to some other local process.
 func isBackend(pid int, role, database string) bool {
 	title, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	return err == nil && strings.HasPrefix(string(title), "postgres: ") &&
 		strings.Contains(string(title), " "+role+" "+database+" ")
 }
 
-// refuse returns why no successor can be made of a primary, with the remedy.
+// refuse returns an error with a hint if the primary cannot have a successor.
 func (p *primary) refuse(role, slot string) error {
 	name := pgx.Identifier{role}.Sanitize()
 	unfit := func(code, message string, args ...any) *sqlerr.Error { return sqlerr.New(code, message, args...) }
@@ -86,14 +86,14 @@ func (p *primary) refuse(role, slot string) error {
 		return unfit(sqlerr.InsufficientPrivilege, "role %q may not read all settings and statistics", role).
 			WithHint("On the primary: GRANT pg_monitor TO %s;", name)
 	case p.walLevel == "minimal":
-		return unfit(sqlerr.ObjectNotInState, "wal_level is minimal, which lets no standby follow").
+		return unfit(sqlerr.ObjectNotInState, "wal_level is minimal, which does not support standbys").
 			WithHint("On the primary: ALTER SYSTEM SET wal_level = 'logical'; then restart it.")
 	case p.senders < 2:
 		return unfit(sqlerr.ConfigurationLimit, "the primary has %d free WAL senders; a build needs 2", p.senders).
 			WithHint("Raise max_wal_senders on the primary and restart it.")
 	case p.slotTaken:
 		return unfit(sqlerr.DuplicateObject, "replication slot %q exists already on the primary", slot).
-			WithHint("Choose another name, or, if nobody uses it: SELECT pg_drop_replication_slot('%s');", slot)
+			WithHint("Choose another name, or, if the slot is unused: SELECT pg_drop_replication_slot('%s');", slot)
 	case p.slots < 1:
 		return unfit(sqlerr.ConfigurationLimit, "all replication slots of the primary are in use").
 			WithHint("Raise max_replication_slots on the primary and restart it.")
@@ -107,24 +107,24 @@ func (p *primary) refuse(role, slot string) error {
 	return nil
 }
 
-// refuseTablespaces also refuses those that the primary got later: see postgres.Control.AllowTablespaces.
+// refuseTablespaces also applies to tablespaces created after the build; see postgres.Control.AllowTablespaces.
 func (p *primary) refuseTablespaces() error {
 	if p.tablespaces == "" {
 		return nil
 	}
-	return sqlerr.New(sqlerr.FeatureNotSupported, "the primary has tablespaces of its own, which a successor cannot have yet").
-		WithDetail("They are %s.", p.tablespaces).WithHint("Move their tables to pg_default and drop them.")
+	return sqlerr.New(sqlerr.FeatureNotSupported, "the primary has user-defined tablespaces, which successors do not support").
+		WithDetail("The tablespaces are %s.", p.tablespaces).WithHint("Move their tables to pg_default and drop them.")
 }
 
-// replication runs a command of the replication protocol, outside any database, and returns its first row. Settings of
-// roles, databases and the connection string do not apply there.
+// replication runs commands on a physical replication connection and returns the first row of each. Settings of roles,
+// databases and the connection string do not apply to that connection.
 func (k *Keeper) replication(ctx context.Context, commands ...string) ([][]string, error) {
 	cfg, err := conninfo.Parse(k.opts.DSN)
 	if err != nil {
 		return nil, err
 	}
 	cfg.RuntimeParams = map[string]string{"replication": "true", "application_name": "foreshadow successor"}
-	if cfg.ValidateConnect != nil { // pgx asks by SQL, which such a connection does not take
+	if cfg.ValidateConnect != nil { // pgx validates with SQL, which a replication connection rejects
 		cfg.ValidateConnect = func(_ context.Context, c *pgconn.PgConn) error {
 			if c.ParameterStatus("in_hot_standby") == "on" {
 				return errors.New("it is a standby")
@@ -135,7 +135,7 @@ func (k *Keeper) replication(ctx context.Context, commands ...string) ([][]strin
 	conn, err := pgconn.ConnectConfig(ctx, &cfg.Config)
 	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InvalidAuthorization {
 		return nil, sqlerr.New(sqlerr.InvalidAuthorization, "the primary refuses a replication connection of role %q", k.role).
-			WithDetail("It says: %s.", pg.Message).
+			WithDetail("The primary reported: %s.", pg.Message).
 			WithHint("Add a line to its pg_hba.conf and reload it: host replication %s ADDRESS-OF-THIS-HOST/32 scram-sha-256, "+
 				"or for a socket: local replication %[1]s scram-sha-256.", k.role)
 	}
@@ -161,7 +161,7 @@ func (k *Keeper) replication(ctx context.Context, commands ...string) ([][]strin
 	return out, nil
 }
 
-// identify returns the primary's system identifier, and so proves that a standby could connect.
+// identify returns the primary's system identifier, which also proves that a standby can connect.
 func (k *Keeper) identify(ctx context.Context) (string, error) {
 	rows, err := k.replication(ctx, "IDENTIFY_SYSTEM")
 	if err != nil {

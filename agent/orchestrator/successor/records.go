@@ -15,8 +15,8 @@ import (
 	"foreshadow/agent/postgres"
 )
 
-// A successor has a folder with its record, the data directory and that of its socket. A folder without a record is
-// not ours.
+// Each successor has a directory with its record, data directory and socket directory. Directories without a record are
+// ignored.
 const recordFile = "successor.json"
 
 // record is the persistent state of a successor.
@@ -26,32 +26,32 @@ type record struct {
 	Hash      string    `json:"hash"`
 	RequestID int64     `json:"request_id"`
 	CreatedAt time.Time `json:"created_at"`
-	Built     bool      `json:"built"`              // it has stood before: if its build fails, it is tried again
-	Whole     bool      `json:"whole"`              // its data are a complete standby, or a primary
-	Dropped   bool      `json:"dropped"`            // all that may be left is its slot
-	Slot      bool      `json:"slot"`               // we may have made its slot: else one of that name is another agent's
-	Follower  *Follower `json:"follower,omitempty"` // an old primary; nil for a server that the agent built
-	Boot      string    `json:"boot"`               // of the host when its server was last seen running
-	Replaced  bool      `json:"replaced"`           // another server has been the primary since then
+	Built     bool      `json:"built"`              // was built once, so a failed rebuild is retried
+	Whole     bool      `json:"whole"`              // the data directory is a complete standby or primary
+	Dropped   bool      `json:"dropped"`            // only the slot may remain
+	Slot      bool      `json:"slot"`               // this agent may have created the slot; otherwise it is another agent's
+	Follower  *Follower `json:"follower,omitempty"` // set for a former primary; nil if the agent built the server
+	Boot      string    `json:"boot"`               // the host's boot ID when the server was last seen running
+	Replaced  bool      `json:"replaced"`           // another server has been the primary since
 }
 
-// successor is a record with its state in this process. What its lock does not guard, the Keeper's does.
+// successor is a stored record plus its runtime state. Keeper.mu guards the fields that work does not.
 type successor struct {
-	record  record // its Config never changes
+	record  record // record.Config is immutable
 	control *postgres.Control
-	items   []Status                // of the last check
-	cancel  context.CancelCauseFunc // of a build under way
-	done    chan struct{}           // closed when that build has ended
-	err     error                   // its outcome
+	items   []Status                // from the last check
+	cancel  context.CancelCauseFunc // cancels the running build
+	done    chan struct{}           // closed when the build ends
+	err     error                   // result of the build
 
-	work       sync.Mutex // held while the server is looked after
-	complaint  string     // the last error, which is logged once
-	configured time.Time  // when it was last given the primary's settings
-	warmed     time.Time  // when it was last started to fill its cache
-	told       string     // the state that people know
-	changed    time.Time  // when its state last became another one
-	retryAt    time.Time  // when a failed build begins again
-	failures   int        // of builds, one after the other
+	work       sync.Mutex // held during maintenance of the server
+	complaint  string     // the last error, to log it only once
+	configured time.Time  // time of the last configure
+	warmed     time.Time  // time of the last restart for prewarming
+	told       string     // the state in the last notice
+	changed    time.Time  // time of the last state change
+	retryAt    time.Time  // when to retry a failed build
+	failures   int        // consecutive build failures
 	twins      twins
 }
 
@@ -59,10 +59,10 @@ func (k *Keeper) folder(name string) string { return filepath.Join(k.opts.Dir, n
 
 func (k *Keeper) dataDir(name string) string { return filepath.Join(k.folder(name), "data") }
 
-// owns says that a successor's folder is ours, not that of a primary which the user has made.
+// owns reports whether the agent created the data directory. It is false for the user's original primary.
 func (k *Keeper) owns(s *successor) bool { return s.control.Dir() == k.dataDir(s.record.Config.Name) }
 
-// socketDir is where the agent connects to a successor. Only the server's OS user and root can enter it.
+// socketDir returns the directory through which the agent connects. Only the server's OS user and root have access.
 func (k *Keeper) socketDir(name string) string {
 	dir := filepath.Join(k.folder(name), "run")
 	if len(dir) <= postgres.LongestSocketDir {
@@ -78,7 +78,7 @@ func (k *Keeper) save(r record) error {
 		return err
 	}
 	path := filepath.Join(k.folder(r.Config.Name), recordFile)
-	_ = os.Remove(path + ".new") // the folder belongs to the server's OS user, whose link could lead root elsewhere
+	_ = os.Remove(path + ".new") // the server's OS user owns the directory and could plant a symlink
 	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -97,7 +97,6 @@ func (k *Keeper) save(r record) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// update changes a record and saves it.
 func (k *Keeper) update(s *successor, change func(r *record)) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -110,8 +109,8 @@ func (k *Keeper) update(s *successor, change func(r *record)) error {
 	return nil
 }
 
-// load reads the records. What an earlier process was building stays until Run or Create clears it away, as that needs
-// the primary.
+// load reads the records. Incomplete builds of an earlier process are left for Run or Create, because removing them
+// needs the primary.
 func (k *Keeper) load() error {
 	probes, _ := filepath.Glob(filepath.Join(k.opts.Dir, probePrefix+"*"))
 	for _, dir := range probes {

@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Drop ends a successor's server and removes its files and its slot, after cancelling a build. It refuses one that has
-// taken over: that is the primary.
+// Drop cancels any build, stops the successor and removes its files and slot. It refuses to drop a successor that has
+// become the primary.
 func (k *Keeper) Drop(ctx context.Context, name string) error {
 	s, err := k.lookup(name)
 	if err != nil {
@@ -25,7 +25,7 @@ func (k *Keeper) Drop(ctx context.Context, name string) error {
 		if _ = k.await(ctx, s); ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if !k.Exists(name) { // the build has removed it
+		if !k.Exists(name) { // the canceled build removed it
 			return nil
 		}
 	}
@@ -40,8 +40,8 @@ func (k *Keeper) Drop(ctx context.Context, name string) error {
 	return err
 }
 
-// Remove drops all successors, also those that have taken over, with their data. It is for a primary that is thrown away
-// itself.
+// Remove deletes all successors and their data, including promoted ones. Use it only when the primary itself is being
+// discarded.
 func (k *Keeper) Remove(ctx context.Context) error {
 	var errs []error
 	for _, s := range k.all() {
@@ -59,7 +59,7 @@ func (k *Keeper) Remove(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Cancel cancels a running build. Its Create fails with 57014 and leaves nothing behind.
+// Cancel cancels a running build. The build's Create call cleans up and fails with 57014.
 func (k *Keeper) Cancel(name string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -71,8 +71,8 @@ func (k *Keeper) Cancel(name string) error {
 	return nil
 }
 
-// remove leaves nothing of a successor. Where the primary cannot be asked to drop the slot, the record stays for Run to
-// try again, and the name is free.
+// remove deletes a successor. If the slot cannot be dropped, the record is kept so that Run retries, but the name
+// becomes available.
 func (k *Keeper) remove(ctx context.Context, s *successor) error {
 	name := s.record.Config.Name
 	if err := k.clear(ctx, s); err != nil {
@@ -92,17 +92,18 @@ func (k *Keeper) remove(ctx context.Context, s *successor) error {
 	return nil
 }
 
-// promoted says that a successor's data are the primary's now, whoever promoted it: they must never be removed.
+// promoted reports whether the successor has been promoted, by the agent or otherwise. Its data must then never be
+// removed.
 func (s *successor) promoted() bool { return s.record.Whole && s.primary() }
 
-// primary says that a data directory which is complete is that of a primary.
+// primary reports whether a complete data directory belongs to a primary.
 func (s *successor) primary() bool {
 	_, data := s.control.ReadFile("PG_VERSION")
 	_, standby := s.control.ReadFile(standbySignal)
 	return data == nil && errors.Is(standby, fs.ErrNotExist)
 }
 
-// clear ends a successor's server, or what an earlier process left of its build, and removes its data and its slot.
+// clear stops a successor's server, or the leftover processes of a build, and removes its data and slot.
 func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	c := s.record.Config
 	if !k.owns(s) {
@@ -110,7 +111,7 @@ func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	}
 	if s.promoted() {
 		return sqlerr.New(sqlerr.ObjectNotInState, "%q has taken over: it is the primary now", c.Name).
-			WithHint("If nobody needs its data any more, stop it and remove %s by hand.", s.control.Dir())
+			WithHint("If its data is no longer needed, stop the server and remove %s manually.", s.control.Dir())
 	}
 	if err := s.control.Quit(ctx); err != nil {
 		return err
@@ -122,7 +123,7 @@ func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	if err := errors.Join(os.RemoveAll(s.control.Dir()), os.RemoveAll(k.socketDir(c.Name))); err != nil {
 		return fmt.Errorf("remove data of successor %q: %w", c.Name, err)
 	}
-	if !s.record.Slot && s.record.Follower == nil { // the switchover has made that of an old primary
+	if !s.record.Slot && s.record.Follower == nil { // a former primary's slot was created by the switchover
 		return nil
 	}
 	if err := k.dropSlot(ctx, c.Burden.Slot); err != nil {
@@ -131,7 +132,8 @@ func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	return k.update(s, func(r *record) { r.Slot = false })
 }
 
-// dropSlot lets the primary remove the log that it keeps. A connection that still uses the slot is ended.
+// dropSlot drops a slot so that the primary can remove the retained WAL. It terminates any connection that uses the
+// slot.
 func (k *Keeper) dropSlot(ctx context.Context, slot string) error {
 	conn, err := session(ctx, k.opts.DSN)
 	if err != nil {

@@ -20,7 +20,7 @@ var watchSQL string
 //go:embed progress.sql
 var progressSQL string
 
-// Exists says whether a successor of this name stands, is being built, or has taken over.
+// Exists reports whether a successor with this name exists, is being built, or has been promoted.
 func (k *Keeper) Exists(name string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -28,7 +28,7 @@ func (k *Keeper) Exists(name string) bool {
 	return ok && !s.record.Dropped
 }
 
-// Request gives the request that a successor was built for; 0 when there is none of this name.
+// Request returns the ID of the request that created a successor, or 0 if the successor does not exist.
 func (k *Keeper) Request(name string) int64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -38,7 +38,7 @@ func (k *Keeper) Request(name string) int64 {
 	return 0
 }
 
-// Hash is that of the request for which a successor was built; "" if there is none.
+// Hash returns the hash of the request that created a successor, or "" if the successor does not exist.
 func (k *Keeper) Hash(name string) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -48,7 +48,7 @@ func (k *Keeper) Hash(name string) string {
 	return ""
 }
 
-// List returns the checked list of each successor, by name.
+// List returns the checklist of each successor, sorted by name.
 func (k *Keeper) List() []Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -73,7 +73,7 @@ func (k *Keeper) List() []Status {
 	return out
 }
 
-// Run keeps successors ready until the context ends. It then returns nil; their servers run on.
+// Run keeps successors ready until ctx ends, and then returns nil. Their servers keep running.
 func (k *Keeper) Run(ctx context.Context) error {
 	var builds sync.WaitGroup
 	defer builds.Wait()
@@ -89,7 +89,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	for {
 		for _, s := range k.all() {
 			if conn == nil || conn.IsClosed() {
-				conn, _ = session(ctx, k.opts.DSN) // nil where the primary is away
+				conn, _ = session(ctx, k.opts.DSN) // nil if the primary is unreachable
 			}
 			k.tend(ctx, conn, s, &builds)
 		}
@@ -118,17 +118,17 @@ func (k *Keeper) recordOf(s *successor) record {
 	return s.record
 }
 
-// patience bounds a check: a server that hangs must not keep the keeper from bounding its slot.
+// patience limits a check, so that a hung server cannot keep the keeper from limiting its slot.
 const patience = 30 * time.Second
 
-// tend does what a successor needs now.
+// tend runs one round of maintenance for a successor.
 func (k *Keeper) tend(ctx context.Context, conn *pgx.Conn, s *successor, builds *sync.WaitGroup) {
 	r := k.recordOf(s)
-	if r.State == Building && !s.leads(r) { // a person can have promoted it before its data were removed
+	if r.State == Building && !s.leads(r) { // it may have been promoted manually before its data was removed
 		k.resume(ctx, s, builds)
 		return
 	}
-	if !s.work.TryLock() { // it is being dropped, or a switchover begins
+	if !s.work.TryLock() { // a drop or a switchover is starting
 		return
 	}
 	defer s.work.Unlock()
@@ -142,31 +142,32 @@ func (k *Keeper) tend(ctx context.Context, conn *pgx.Conn, s *successor, builds 
 	switch r = k.recordOf(s); {
 	case r.Dropped:
 		err = k.remove(within, s)
-	case r.State == Switching: // the switchover looks after it
+	case r.State == Switching: // the switchover controls it
 	case s.leads(r):
 		err = k.keepPrimary(within, conn, s)
 	default:
 		err = k.check(within, conn, s)
 	}
 	r = k.recordOf(s)
-	if now := boot(); s.control.Running() && (r.Boot != now || r.Replaced) { // whoever stops it from now on means it
+	if now := boot(); s.control.Running() && (r.Boot != now || r.Replaced) { // a later stop during this boot counts as intentional
 		err = errors.Join(err, k.update(s, func(r *record) { r.Boot, r.Replaced = now, false }))
 	}
 	if err != nil && ctx.Err() == nil && err.Error() != s.complaint {
-		log.Warn("a successor could not be looked after and is tried again", "error", err)
+		log.Warn("could not maintain a successor; will retry", "error", err)
 	}
 	if s.complaint = ""; err != nil {
 		s.complaint = err.Error()
 	}
 }
 
-// leads says that a successor is the primary now: by a switchover, also one that was killed, or by a person's hand.
+// leads reports whether a successor is now the primary, through a switchover (even an interrupted one) or manual
+// promotion.
 func (s *successor) leads(r record) bool {
 	return r.State == Primary || r.State != Switching && r.Follower == nil && r.Whole && s.primary()
 }
 
-// keepPrimary notes that a successor is the primary now, and starts it where it has ended with its host or was killed,
-// unless the agent has found another primary since. conn is as for check.
+// keepPrimary records that a successor is now the primary. It restarts the server after a reboot or crash, unless the
+// agent has found another primary since. conn may be nil, as in check.
 func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) error {
 	if k.recordOf(s).State != Primary {
 		if err := s.control.AllowTablespaces(true); err != nil {
@@ -176,13 +177,13 @@ func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) 
 			return err
 		}
 	}
-	// The user's own has a supervisor; and one that follows another server is no primary, whatever a switch that was cut off
-	// has left in its record.
+	// The user's original server has its own service manager. A server with standby.signal is not a primary, even if an
+	// interrupted switchover left that state in its record.
 	if !k.owns(s) || !s.promoted() || s.control.Running() {
 		return nil
 	}
 	if conn != nil && !s.record.Replaced {
-		standby := true // as one that is asked while the primary is down
+		standby := true // a standby may answer while the primary is down
 		if err := conn.QueryRow(ctx, "SELECT pg_is_in_recovery()").Scan(&standby); err == nil && !standby {
 			return k.update(s, func(r *record) { r.Replaced = true })
 		}
@@ -193,16 +194,16 @@ func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) 
 	if err := k.start(ctx, s); err != nil {
 		return err
 	}
-	k.opts.Log.Warn("the primary was started, as it had ended with its host or was killed", "successor", s.record.Config.Name)
+	k.opts.Log.Warn("restarted the primary after a reboot or crash", "successor", s.record.Config.Name)
 	return nil
 }
 
-// Revive does that and nothing else, so that the agent can call it before all that may take long or fail. It needs only
-// Dir, BinDir, OSUser and Log.
+// Revive restarts a promoted successor after a reboot or crash. It does nothing else, so the agent can call it before
+// any slow or fallible startup step. It needs only Dir, BinDir, OSUser and Log.
 func Revive(ctx context.Context, o Options) (err error) {
 	k := &Keeper{opts: o, successors: map[string]*successor{}}
 	if k.opts.Dir, err = resolve(o.Dir); errors.Is(err, fs.ErrNotExist) {
-		return nil // there was none yet
+		return nil // no successor was ever created
 	}
 	if err == nil {
 		err = k.load()
@@ -215,8 +216,8 @@ func Revive(ctx context.Context, o Options) (err error) {
 	return err
 }
 
-// resume builds a successor anew that has stood before. What an earlier process did not complete is cleared away; the
-// executor of its request calls Create again.
+// resume rebuilds a successor that was built before. An incomplete first build of an earlier process is removed
+// instead, and the executor calls Create again.
 func (k *Keeper) resume(ctx context.Context, s *successor, builds *sync.WaitGroup) {
 	r := k.recordOf(s)
 	if !r.Built {
@@ -234,12 +235,12 @@ func (k *Keeper) resume(ctx context.Context, s *successor, builds *sync.WaitGrou
 	builds.Go(func() {
 		defer cancel(nil)
 		if err := k.construct(building, s); err != nil {
-			k.opts.Log.Warn("a successor could not be built anew and is tried again", "successor", r.Config.Name, "error", err)
+			k.opts.Log.Warn("could not rebuild a successor; will retry", "successor", r.Config.Name, "error", err)
 		}
 	})
 }
 
-// sweep removes what a build left that nobody goes on with.
+// sweep removes the remains of an abandoned build.
 func (k *Keeper) sweep(ctx context.Context, s *successor) {
 	if !k.building.TryLock() {
 		return
@@ -248,7 +249,7 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 	k.mu.Lock()
 	name := s.record.Config.Name
 	left := s.cancel == nil && k.successors[name] == s
-	if left { // Create begins with another one, once this is done
+	if left { // a later Create starts with a new record
 		delete(k.successors, name)
 	}
 	k.mu.Unlock()
@@ -265,8 +266,8 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 	}
 }
 
-// guard drops the slot of a successor for which the primary would keep too much log. It does nothing else, so that no
-// server that hangs holds it up; the next check finds that the slot is gone.
+// guard drops the slot of a successor that retains too much WAL. It does nothing else, so a hung server cannot block
+// it. The next check notices that the slot is gone.
 func (k *Keeper) guard(ctx context.Context) {
 	var conn *pgx.Conn
 	for sleep(ctx, k.opts.CheckEvery) == nil && !k.stopping() {
@@ -274,7 +275,7 @@ func (k *Keeper) guard(ctx context.Context) {
 			k.mu.Lock()
 			building, primary, c := s.cancel != nil, s.record.State == Primary, s.record.Config
 			k.mu.Unlock()
-			if building || primary { // a build has its own bound
+			if building || primary { // builds enforce the limit themselves
 				continue
 			}
 			if conn == nil || conn.IsClosed() {
@@ -282,12 +283,12 @@ func (k *Keeper) guard(ctx context.Context) {
 			}
 			v, err := k.view(ctx, conn, c.Burden.Slot)
 			if err == nil && v.kept > c.Burden.WALKeep {
-				k.opts.Log.Warn("the primary keeps too much log for a successor, which loses its slot", "successor", c.Name,
+				k.opts.Log.Warn("dropping the slot of a successor because it retains too much WAL", "successor", c.Name,
 					"kept_bytes", v.kept, "wal_keep_bytes", c.Burden.WALKeep)
 				err = k.dropSlot(ctx, c.Burden.Slot)
 			}
 			if err != nil && ctx.Err() == nil {
-				k.opts.Log.Debug("the log that is kept for a successor could not be bounded now", "error", err)
+				k.opts.Log.Debug("could not limit the WAL retained for a successor", "error", err)
 			}
 		}
 	}
@@ -296,22 +297,21 @@ func (k *Keeper) guard(ctx context.Context) {
 	}
 }
 
-// giveUp lets the primary remove the log that it keeps for a successor, which is then built anew. An old primary is only
-// left behind.
+// giveUp drops a successor's slot and schedules a rebuild. A former primary is not rebuilt.
 func (k *Keeper) giveUp(ctx context.Context, s *successor, why string) error {
 	c := s.record.Config
 	if s.record.Follower != nil {
 		return k.dropSlot(ctx, c.Burden.Slot)
 	}
-	if err := k.dropSlot(ctx, c.Burden.Slot); err != nil { // first, as the successor may hang
+	if err := k.dropSlot(ctx, c.Burden.Slot); err != nil { // first, because the successor may hang
 		return err
 	}
-	k.opts.Log.Warn("a successor is built anew", "successor", c.Name, "reason", why)
-	k.opts.Tell(c.Name, fmt.Sprintf("Successor %s is built anew", c.Name), why)
+	k.opts.Log.Warn("rebuilding a successor", "successor", c.Name, "reason", why)
+	k.opts.Tell(c.Name, fmt.Sprintf("Successor %s is being rebuilt", c.Name), why)
 	return k.update(s, func(r *record) { r.State, r.Slot = Building, false })
 }
 
-// Close ends builds, which leave nothing behind. Servers run on.
+// Close cancels and cleans up running builds. Servers keep running.
 func (k *Keeper) Close() error {
 	k.mu.Lock()
 	if k.stopping() {

@@ -17,13 +17,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Server is a successor in the hands of a switchover.
+// Server is the handle through which a switchover controls a successor.
 type Server struct {
 	k *Keeper
 	s *successor
 }
 
-// Server gives a successor that has been built.
+// Server returns the handle of a built successor.
 func (k *Keeper) Server(name string) (*Server, error) {
 	s, err := k.lookup(name)
 	if err != nil {
@@ -36,10 +36,10 @@ func (k *Keeper) Server(name string) (*Server, error) {
 	return &Server{k: k, s: s}, nil
 }
 
-// Control starts, stops and promotes it.
+// Control returns the controller that starts, stops and promotes the server.
 func (s *Server) Control() *postgres.Control { return s.s.control }
 
-// Address is where it listens until it takes over.
+// Address returns the listen address before the switchover.
 func (s *Server) Address() (host string, port int) {
 	if f := s.s.record.Follower; f != nil {
 		return f.Host, f.Port
@@ -47,14 +47,14 @@ func (s *Server) Address() (host string, port int) {
 	return s.k.host, s.k.port
 }
 
-// Slot is the one that the primary keeps for it.
+// Slot returns the name of the successor's slot on the primary.
 func (s *Server) Slot() string { return s.s.record.Config.Burden.Slot }
 
 // DSN is the connection string of the agent's role over the server's socket, which needs no password.
 func (s *Server) DSN(database string) string { return s.k.dsn(s.s.record, database) }
 
-// Begin gives a successor to a switchover, also one that a crash interrupted. Until Abandon or TookOver the keeper leaves
-// it alone, and its slot too.
+// Begin hands the successor to a switchover, which may be resuming after a crash. The keeper leaves the server and its
+// slot alone until Abandon or TookOver.
 func (s *Server) Begin() error {
 	s.s.work.Lock() // the keeper may be restarting it
 	defer s.s.work.Unlock()
@@ -68,11 +68,11 @@ func (s *Server) Begin() error {
 	return s.k.update(s.s, func(r *record) { r.State = Switching })
 }
 
-// Abandon gives it back as a standby. If it has parted from the primary, it is built anew.
+// Abandon returns the successor to the keeper as a standby. If it has diverged from the primary, it is rebuilt.
 func (s *Server) Abandon() error { return s.k.update(s.s, func(r *record) { r.State = Streaming }) }
 
-// TookOver says that it is the primary now; it may be said twice. The keeper starts it again after the host did, and
-// leaves it alone otherwise.
+// TookOver records that the successor is now the primary. It is idempotent. From then on the keeper only restarts the
+// server after a reboot or crash.
 func (s *Server) TookOver() error {
 	if err := os.Remove(s.k.passwordFile(s.s.record.Config.Name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -83,19 +83,19 @@ func (s *Server) TookOver() error {
 	return s.k.update(s.s, func(r *record) { r.State = Primary })
 }
 
-// Follower is an old primary that follows the new one after a switch.
+// Follower is a former primary that replicates from the new primary after a switchover.
 type Follower struct {
 	Of             string // the successor that took over
-	Dir            string // its data directory
+	Dir            string // data directory
 	BinDir, OSUser string
-	Host           string // where it listens
+	Host           string // listen address
 	Port           int
-	Slot           string // that the new primary keeps for it
-	Pass           string // the file with the password by which it follows; "" if it needs none
+	Slot           string // its slot on the new primary
+	Pass           string // replication password file; "" if none is needed
 }
 
-// Adopt lists an old primary as a successor, so that one can switch back to it; it may be called twice. Its files and
-// settings stay the user's: the agent neither starts it, nor changes it, nor builds it anew. It only renews the password.
+// Adopt registers a former primary as a successor, so that the user can switch back. It is idempotent. The server stays
+// under the user's control: the agent does not start, reconfigure or rebuild it, and only updates its password file.
 func (k *Keeper) Adopt(f Follower) error {
 	of, err := k.lookup(f.Of)
 	if err != nil {
@@ -126,7 +126,8 @@ func (k *Keeper) Adopt(f Follower) error {
 	return nil
 }
 
-// dsn leads to a database of a successor. One that the agent built knows the agent by its OS user on a socket.
+// dsn returns the connection string for a database of a successor. Servers built by the agent use peer authentication
+// on a socket.
 func (k *Keeper) dsn(r record, database string) string {
 	dsn, host, port := "", k.socketDir(r.Config.Name), k.port
 	if f := r.Follower; f != nil {
@@ -139,7 +140,7 @@ func (k *Keeper) dsn(r record, database string) string {
 	return dsn
 }
 
-// open connects to a successor, in the database of the plan.
+// open connects to the plan's source database on a successor.
 func (k *Keeper) open(ctx context.Context, s *successor) (*pgx.Conn, error) {
 	conn, err := session(ctx, k.dsn(s.record, s.record.Config.Source))
 	if err != nil {
@@ -148,8 +149,8 @@ func (k *Keeper) open(ctx context.Context, s *successor) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// session opens one of the agent's own sessions. It must not wait for the application's locks: what waits holds a
-// snapshot, and others wait behind it.
+// session opens an agent session with a short lock timeout. A waiting session would hold a snapshot and make others
+// queue behind it.
 func session(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	cfg, err := conninfo.Session(dsn, conninfo.Settings{"application_name": "foreshadow successor", "lock_timeout": "1s"})
 	if err != nil {
@@ -159,7 +160,7 @@ func session(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	return pgx.ConnectConfig(ctx, cfg)
 }
 
-// replayed is the end of the log that a standby has replayed.
+// replayed returns a standby's replay LSN.
 func replayed(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
 	var end string
 	if err := conn.QueryRow(ctx, "SELECT coalesce(pg_last_wal_replay_lsn(), '0/0')::text").Scan(&end); err != nil {
@@ -168,7 +169,7 @@ func replayed(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
 	return history.ParseLSN(end)
 }
 
-// start starts a successor's server, which may be running.
+// start starts a successor's server unless it is running.
 func (k *Keeper) start(ctx context.Context, s *successor) error {
 	if err := s.control.MakeDir(k.socketDir(s.record.Config.Name)); err != nil {
 		return err
@@ -176,13 +177,13 @@ func (k *Keeper) start(ctx context.Context, s *successor) error {
 	return s.control.Start(ctx)
 }
 
-// boot is another text after each start of the host.
+// boot returns the host's boot ID.
 func boot() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(id))
 }
 
-// ended says that a server stopped together with its host, or was killed: nobody meant it to be down.
+// ended reports whether a server was stopped by a reboot or a crash rather than intentionally.
 func (s *successor) ended() bool {
 	_, err := s.control.ReadFile("postmaster.pid")
 	return !s.control.Running() && (err == nil || s.record.Boot != boot())

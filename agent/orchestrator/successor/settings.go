@@ -18,8 +18,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// left are settings of the primary that a successor has its own of, or none: they name places, or standbys that follow
-// the primary and not the successor.
+// left lists the settings that are not copied from the primary. They name locations, or standbys that follow the
+// primary rather than the successor.
 var left = []string{
 	"application_name", "client_encoding",
 	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "stats_temp_directory",
@@ -27,10 +27,10 @@ var left = []string{
 	"bonjour_name", "cluster_name", "log_directory", "logging_collector",
 	"primary_conninfo", "primary_slot_name", "restore_command", "archive_cleanup_command", "recovery_end_command",
 	"promote_trigger_file", "synchronous_standby_names", "synchronized_standby_slots", "sync_replication_slots",
-	"recovery_min_apply_delay", "hot_standby_feedback", // a standby would be late, or keep the primary from vacuuming
+	"recovery_min_apply_delay", "hot_standby_feedback", // would delay replay or block VACUUM on the primary
 }
 
-// needed are the settings that a hot standby must not have lower than its primary.
+// needed lists the settings that a hot standby must not set lower than its primary.
 var needed = []string{"max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions",
 	"max_locks_per_transaction"}
 
@@ -40,10 +40,9 @@ var settingsSQL string
 //go:embed custom.sql
 var customSQL string
 
-// readSettings returns the primary's settings that are not defaults, as its files, its command line and ALTER SYSTEM
-// have them, wherever these files are.
+// readSettings returns the primary's non-default settings from its configuration files, command line and ALTER SYSTEM.
 func (k *Keeper) readSettings(ctx context.Context) (map[string]string, error) {
-	cfg, err := conninfo.Parse(k.opts.DSN) // conninfo.Session would hide the timeouts
+	cfg, err := conninfo.Parse(k.opts.DSN) // conninfo.Session would override the timeouts
 	if err != nil {
 		return nil, err
 	}
@@ -83,9 +82,10 @@ func (k *Keeper) readSettings(ctx context.Context) (map[string]string, error) {
 	return all, err
 }
 
-// readCustom adds settings of extensions and applications. A role that may not read them gets none, as the plan says.
+// readCustom adds the custom settings of extensions and applications. If the role may not read them, they are omitted,
+// and the plan notes that.
 func readCustom(ctx context.Context, conn *pgx.Conn, all map[string]string) error {
-	var may bool // or the primary would log a refusal each time
+	var may bool // check first, or the primary would log an error each time
 	err := conn.QueryRow(ctx, "SELECT has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')").Scan(&may)
 	if err != nil || !may {
 		return err
@@ -98,13 +98,14 @@ func readCustom(ctx context.Context, conn *pgx.Conn, all map[string]string) erro
 	return err
 }
 
-// settings are all those of a successor: the primary's, or more where the plan has more, and its own.
+// settings returns a successor's settings: the primary's, raised to the planned values, plus those specific to the
+// standby.
 func (k *Keeper) settings(c Config, primary map[string]string) map[string]string {
 	all := maps.Clone(primary)
 	for name, planned := range c.Machine.Settings {
 		all[name] = larger(planned, all[name])
 	}
-	if all["archive_mode"] == "always" { // as a standby it must not archive what the primary does
+	if all["archive_mode"] == "always" { // the standby must not archive the same WAL as the primary
 		all["archive_mode"] = "on"
 	}
 	maps.Copy(all, map[string]string{
@@ -113,7 +114,7 @@ func (k *Keeper) settings(c Config, primary map[string]string) map[string]string
 		"primary_conninfo":  k.primaryConnInfo(c),
 		"logging_collector": "on", "log_directory": "log",
 	})
-	if all["log_filename"] == "" { // a week of logs, which no other tool removes
+	if all["log_filename"] == "" { // keep one week of logs, because nothing else removes them
 		all["log_filename"], all["log_truncate_on_rotation"] = "postgresql-%a.log", "on"
 	}
 	if c.Machine.Prewarm {
@@ -128,26 +129,27 @@ func (k *Keeper) settings(c Config, primary map[string]string) map[string]string
 	return all
 }
 
-// server is one whose programs can be run.
+// server is a server whose programs can be run.
 type server interface {
 	Dir() string
 	Command(ctx context.Context, tool string, args ...string) *exec.Cmd
 }
 
-// unknown names the settings with which a server of this host would not start: the primary's minor release can be newer.
+// unknown returns the settings that this host's PostgreSQL does not recognize. The primary may run a newer minor
+// release.
 func (k *Keeper) unknown(ctx context.Context, on server, settings map[string]string) (names []string, err error) {
 	has := func(name string) bool {
 		return on.Command(ctx, "postgres", "-C", name, "-D", on.Dir(), "-c", "config_file=/dev/null").Run() == nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		if _, known := k.known.Load(name); known || strings.Contains(name, ".") { // libraries have those with a dot
+		if _, known := k.known.Load(name); known || strings.Contains(name, ".") { // custom settings are always accepted
 			continue
 		}
 		switch {
 		case has(name):
 			k.known.Store(name, true)
 		case !has("port"):
-			return nil, errors.New("this host's PostgreSQL does not say which settings it has")
+			return nil, errors.New("could not query the settings of this host's PostgreSQL")
 		default:
 			names = append(names, name)
 		}
@@ -155,7 +157,7 @@ func (k *Keeper) unknown(ctx context.Context, on server, settings map[string]str
 	return names, nil
 }
 
-// larger returns the greater number or size; one that the primary does not set is that of the plan.
+// larger returns the greater of two numbers or sizes, or planned if either cannot be parsed.
 func larger(planned, current string) string {
 	a, err1 := parameter.ParseSize(planned)
 	b, err2 := parameter.ParseSize(current)
@@ -165,14 +167,14 @@ func larger(planned, current string) string {
 	return planned
 }
 
-// passwordFile has the password with which a successor follows the primary. It lies beside the data directory, so that no
-// backup of a later primary has it.
+// passwordFile returns the path of a successor's replication password file. It is outside the data directory, so that
+// backups taken after a promotion do not contain it.
 func (k *Keeper) passwordFile(name string) string { return filepath.Join(k.folder(name), "pgpass") }
 
-// primaryConnInfo is how a successor connects to the primary, without the password.
+// primaryConnInfo returns a successor's primary_conninfo, without the password.
 func (k *Keeper) primaryConnInfo(c Config) string {
 	dsn := conninfo.WithoutPassword(k.opts.DSN)
-	if cfg, err := conninfo.Parse(k.opts.DSN); err == nil && len(cfg.Fallbacks) == 0 { // libpq has another default
+	if cfg, err := conninfo.Parse(k.opts.DSN); err == nil && len(cfg.Fallbacks) == 0 { // libpq's defaults differ from pgx's
 		dsn = conninfo.With(conninfo.With(dsn, "host", cfg.Host), "port", strconv.Itoa(int(cfg.Port)))
 	}
 	dsn = conninfo.With(dsn, "user", k.role)
@@ -180,7 +182,7 @@ func (k *Keeper) primaryConnInfo(c Config) string {
 	return conninfo.With(dsn, "application_name", c.Burden.Slot)
 }
 
-// password is the content of the password file.
+// password returns the content of the password file.
 func (k *Keeper) password() []byte {
 	cfg, err := conninfo.Parse(k.opts.DSN)
 	if err != nil || cfg.Password == "" {

@@ -138,7 +138,7 @@ func TestTakesFilesAlong(t *testing.T) {
 	for _, dataDir := range []string{"/data", etc} { // from there the backup brings others along, as they are then
 		if _, err := k.access(t.Context(), s.pg.Conn(t, "shop"), primary{here: true, dataDir: dataDir,
 			hbaFile: filepath.Join(etc, "pg_hba.conf"), identFile: filepath.Join(etc, "pg_ident.conf")}, control); err == nil ||
-			!strings.Contains(err.Error(), "includes others") {
+			!strings.Contains(err.Error(), "includes other files") {
 			t.Errorf("a file that includes others, with data in %s: %v", dataDir, err)
 		}
 	}

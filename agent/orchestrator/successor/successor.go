@@ -1,7 +1,7 @@
-// Package successor builds a physical standby of the primary on this host and keeps it ready to take over: it plans
-// one for a horizon, copies the data, bounds what that costs the primary, and checks a list all the time that says
-// whether a switch would work. It never switches: agent/orchestrator/successor/switchover does. The standby's server outlives the
-// agent. Nothing is ever written to a primary but one replication slot for each successor.
+// Package successor builds a physical standby of the primary on this host and keeps it ready to take over. It plans the
+// standby for a horizon, copies the data, limits the impact on the primary, and continuously evaluates a readiness
+// checklist. Package switchover performs the switchover itself. The standby's server outlives the agent. The only
+// change made on the primary is one replication slot per successor.
 package successor
 
 import (
@@ -24,22 +24,22 @@ import (
 
 // Options configures a Keeper. Dir, Listen and DSN are required.
 type Options struct {
-	Dir            string // of all successors; the OS user that runs PostgreSQL must have access
-	Listen         string // HOST:PORT of a successor until it takes over
+	Dir            string // holds all successors; must be accessible to the PostgreSQL OS user
+	Listen         string // HOST:PORT of a successor until the switchover
 	BinDir, OSUser string // as in postgres.Options
 	DSN            string // of the primary, with its password; the role needs REPLICATION and pg_monitor
-	WALKeep        int64  // most bytes of log that the primary keeps for a successor; default 16 GB
-	Rate           int64  // most bytes a second that a build copies; 0 = without bound
+	WALKeep        int64  // maximum bytes of WAL retained for a successor; default 16 GB
+	Rate           int64  // maximum copy rate in bytes per second; 0 means unlimited
 
-	// Predicted gives the state at a time of each followed database; nil plans for today's size.
+	// Predicted returns the forecast state of each captured database at a time. If nil, plans use today's size.
 	Predicted func(ctx context.Context, at time.Time) ([]forecast.PredictedState, error)
-	// Rehearsed is when a successor's primary was last rehearsed on a copy, zero for never; nil is never.
+	// Rehearsed returns the time of the last passed rehearsal, or zero if there was none. It may be nil.
 	Rehearsed       func() time.Time
-	RehearsedWithin time.Duration // how old that may be; default 7 days
+	RehearsedWithin time.Duration // maximum age of that rehearsal; default 7 days
 
-	// Track shows an operation in foreshadow.operations; nil shows none.
+	// Track shows an operation in foreshadow.operations. It may be nil.
 	Track func(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
-	// Tell is called when people should know: a successor became ready or stopped being so, or is built anew.
+	// Tell sends a notice when a successor becomes ready, stops being ready, or is rebuilt.
 	Tell func(name, subject, text string)
 
 	CheckEvery time.Duration // default 5 s
@@ -50,15 +50,14 @@ type Options struct {
 // States of a successor.
 const (
 	Building  = "building"
-	Streaming = "streaming" // it has not been checked since it was started
+	Streaming = "streaming" // not checked since it was started
 	Ready     = "ready"
 	NotReady  = "not ready"
-	Switching = "switching" // the switchover has it
-	Primary   = "primary"   // it has taken over
+	Switching = "switching" // a switchover is in progress
+	Primary   = "primary"   // promoted
 )
 
-// Status is a row of foreshadow.successors: an item of the list that is checked. A successor that is being built has one
-// item, its build.
+// Status is a row of foreshadow.successors: one checklist item. During a build, the only item is the build's progress.
 type Status struct {
 	Name, State, Item string
 	OK                bool
@@ -66,26 +65,26 @@ type Status struct {
 	CheckedAt         time.Time
 }
 
-// Keeper owns the successors of an agent. Its methods may be called concurrently.
+// Keeper manages an agent's successors. It is safe for concurrent use.
 type Keeper struct {
 	opts   Options
 	host   string // of Listen
 	port   int
-	me     string // the OS user that the agent runs as
-	role   string // the agent's on the primary
+	me     string // the agent's OS user
+	role   string // the agent's role on the primary
 	closed chan struct{}
 
-	dumpCache time.Duration // how often a successor writes down what its cache holds
-	lookEvery time.Duration // at a build
-	reserve   int64         // bytes that stay free on a successor's disk, which may be the primary's
-	known     sync.Map      // settings that this host's PostgreSQL has
-	building  sync.Mutex    // held while one is built, or what is left of it is removed
+	dumpCache time.Duration // pg_prewarm.autoprewarm_interval
+	lookEvery time.Duration // polling interval during a build
+	reserve   int64         // bytes kept free on the disk, which the primary may share
+	known     sync.Map      // settings that this host's PostgreSQL recognizes
+	building  sync.Mutex    // held during a build or its cleanup
 
 	mu         sync.Mutex
 	successors map[string]*successor
 }
 
-// New loads what is there, and removes what an earlier process did not complete. It touches no primary.
+// New returns a Keeper and loads the stored records. It does not connect to the primary.
 func New(o Options) (*Keeper, error) {
 	if o.Dir == "" || o.Listen == "" || o.DSN == "" {
 		return nil, errors.New("successor: Dir, Listen and DSN are required")
@@ -143,7 +142,7 @@ func (k *Keeper) defaults(o Options) (err error) {
 	return err
 }
 
-// resolve gives a folder's path without links, as a switchover finds those of servers.
+// resolve returns an absolute path without symlinks, to match the paths that a switchover discovers.
 func resolve(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

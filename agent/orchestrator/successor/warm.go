@@ -18,24 +18,24 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A successor's cache is filled by PostgreSQL's own autoprewarm, which loads the pages that a file names when the server
-// starts, and writes there from time to time which pages it has. A physical standby has the primary's file numbers, so
-// the file can name what is hot on the primary, and tells afterwards how much of that is in memory.
+// A successor's cache is warmed by autoprewarm, which loads the pages listed in a file at startup and periodically
+// rewrites the file with the cached pages. A physical standby has the primary's file numbers, so the agent can list the
+// primary's hot pages in the file, and later read from it how many are cached.
 const (
 	prewarmLibrary = "pg_prewarm"
 	prewarmFile    = "autoprewarm.blocks"
 )
 
-// warmShare of the hot pages make a cache warm; hotShare of shared_buffers is how many pages are called hot.
+// The cache is warm when it holds warmShare of the hot pages. Hot pages fill at most hotShare of shared_buffers.
 const (
 	warmShare = 0.8
 	hotShare  = 0.75
 )
 
-// rewarm is the least time between two restarts of a successor that fill its cache.
+// rewarm is the minimum interval between restarts that warm the cache.
 const rewarm = time.Hour
 
-// pages are a part of a relation's main fork, from one block up to another.
+// pages is a block range in a relation's main fork.
 type pages struct {
 	database, tablespace, file int64
 	from, to                   int64
@@ -45,7 +45,7 @@ type pages struct {
 //go:embed hot.sql
 var hotSQL string
 
-// hot returns the primary's busiest pages, as many as the successor's cache can hold.
+// hot returns as many of the primary's busiest pages as fit in the successor's cache.
 func (k *Keeper) hot(ctx context.Context, c Config) ([]pages, error) {
 	if !c.Machine.Prewarm {
 		return nil, nil
@@ -70,7 +70,7 @@ func (k *Keeper) hot(ctx context.Context, c Config) ([]pages, error) {
 	buffers, err := parameter.ParseSize(c.Machine.Settings["shared_buffers"])
 	room := int64(hotShare*float64(buffers)) / 8192
 	for i := range all {
-		if all[i].to > room { // the youngest rows are at the end
+		if all[i].to > room { // the newest rows are at the end
 			all[i].from = all[i].to - room
 			all = all[:i+1]
 			break
@@ -80,7 +80,7 @@ func (k *Keeper) hot(ctx context.Context, c Config) ([]pages, error) {
 	return all, err
 }
 
-// startWarm starts a server so that it loads these pages.
+// startWarm restarts a server so that it loads the given pages.
 func (k *Keeper) startWarm(ctx context.Context, s *successor, hot []pages) error {
 	if err := s.control.Stop(ctx); err != nil {
 		return err
@@ -106,9 +106,9 @@ func (k *Keeper) startWarm(ctx context.Context, s *successor, hot []pages) error
 	return k.start(ctx, s)
 }
 
-// warmth is the share of the hot pages that the successor has written down as its own. It is unknown until it did.
+// warmth returns the fraction of the hot pages that are cached. It is unknown until autoprewarm has rewritten its file.
 func (s *successor) warmth(hot []pages) (share float64, known bool, err error) {
-	if len(hot) == 0 { // nobody has asked the primary for anything yet
+	if len(hot) == 0 { // the primary has had no reads yet
 		return 1, true, nil
 	}
 	path := filepath.Join(s.control.Dir(), prewarmFile)
@@ -120,7 +120,7 @@ func (s *successor) warmth(hot []pages) (share float64, known bool, err error) {
 	if st, err := f.Stat(); err != nil || !st.ModTime().After(s.warmed) {
 		return 0, false, err
 	}
-	wanted := map[string]pages{} // by the start of their lines
+	wanted := map[string]pages{} // by line prefix
 	var all, there int64
 	for _, p := range hot {
 		wanted[p.prefix()] = p
@@ -138,5 +138,5 @@ func (s *successor) warmth(hot []pages) (share float64, known bool, err error) {
 	return float64(there) / float64(max(all, 1)), true, nil
 }
 
-// prefix is what a line of the file has before the block.
+// prefix returns the part of an autoprewarm line before the block number.
 func (p pages) prefix() string { return fmt.Sprintf("%d,%d,%d,0,", p.database, p.tablespace, p.file) }

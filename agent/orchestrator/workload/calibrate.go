@@ -15,32 +15,32 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Calibration holds the parameters that were chosen for each statement of a load. Runs that share one send the same
-// calls, so that their latencies can be compared. They must not begin at the same time.
+// Calibration holds the parameter values chosen for each statement of a load. Runs that share a Calibration send the
+// same calls, so their latencies are comparable. Such runs must not start concurrently.
 type Calibration struct {
-	Limit time.Duration // for the trial calls of all statements, and a twelfth of it for one; 0 is a minute
+	Limit time.Duration // total time for trial calls, at most 1/12 per statement; 0 means 1 minute
 	pools map[int]pool  // by statement
 }
 
-// pool is a weighted choice of candidates.
+// pool is a weighted set of candidates.
 type pool []candidate
 
 // candidate is one way to fill in all parameters of a statement.
 type candidate struct {
 	picks  []int // for each parameter, an index in its choices
 	draw   draw
-	values [][]byte // nil in a pool if each call draws its own
-	rows   float64  // that its trial call returned
-	until  float64  // in a pool, the sum of the weights up to and including its own
+	values [][]byte // nil in a pool if each call draws new values
+	rows   float64  // returned by the trial call
+	until  float64  // cumulative weight in a pool
 }
 
 const (
 	firstTrials = 32 // calls with the most likely sources
 	maxTrials   = 500
-	poolSize    = 100 // the search ends when so many candidates fit
+	poolSize    = 100 // the search ends when this many candidates fit
 )
 
-// values are the parameters of one call.
+// values returns the parameter values for one call.
 func (r *recipe) values(d draw) [][]byte {
 	if len(r.pool) == 0 {
 		return r.fill(make([]int, len(r.choices)), d)
@@ -55,7 +55,7 @@ func (r *recipe) values(d draw) [][]byte {
 	return r.fill(c.picks, d)
 }
 
-// fill draws a value from one source of each parameter. After a migration a parameter may have fewer sources.
+// fill draws a value from the picked source of each parameter. After a migration, a parameter may have fewer sources.
 func (r *recipe) fill(picks []int, d draw) [][]byte {
 	out := make([][]byte, len(r.choices))
 	for i, sources := range r.choices {
@@ -75,7 +75,7 @@ func (p pool) fixed() (n int) {
 }
 
 // calibrate chooses the parameters of every statement by trial calls, which are rolled back. The statements that take
-// the most time on the primary come last, and get the time that the others did not need.
+// the most time on the primary come last and get any unused time.
 func (l *load) calibrate(ctx context.Context, conn *pgconn.PgConn) {
 	c := l.o.Calibration
 	if c.pools == nil {
@@ -118,14 +118,14 @@ type search struct {
 	random   *rand.Rand
 	deadline time.Time
 	want     float64
-	anyRows  bool // the number is not known: a call counts as one row if it finds any
+	anyRows  bool // the row count is unknown, so any non-empty result counts as one row
 	trials   int
-	found    []candidate // whose calls did not fail
+	found    []candidate // successful candidates
 	failures []candidate
 }
 
-// run returns nil if the most likely sources fit, or if nothing better was found. Otherwise it varies the candidates
-// that came closest, from below and from above, until enough of them fit.
+// run returns nil if the most likely sources fit or nothing better was found. Otherwise it mutates the closest
+// candidates from below and above until enough of them fit.
 func (s *search) run(ctx context.Context) pool {
 	going := func() bool { return s.trials < maxTrials && time.Now().Before(s.deadline) && ctx.Err() == nil }
 	likely := make([]int, len(s.choices))
@@ -160,7 +160,7 @@ func (s *search) run(ctx context.Context) pool {
 
 // vary tries a candidate with other rows, other sources for some parameters, or both.
 func (s *search) vary(ctx context.Context, c candidate, fitting bool) {
-	change := 0.8 // the chance of the first change of a source
+	change := 0.8 // probability of changing the first source
 	if fitting {
 		change = 0.1
 	}
@@ -207,8 +207,7 @@ func (s *search) try(ctx context.Context, picks []int, d draw) {
 	s.found = append(s.found, c)
 }
 
-// fits reports whether all trials so far have succeeded, with a mean that is close to the wanted one even if it is off
-// by two standard errors.
+// fits reports whether all trials have succeeded and their mean, within two standard errors, is close to the target.
 func (s *search) fits() bool {
 	n, mean := float64(len(s.found)), average(s.found)
 	squares := 0.0
@@ -219,11 +218,12 @@ func (s *search) fits() bool {
 	return len(s.failures) == 0 && (s.anyRows && mean >= 0.25 || mean-doubt >= s.want/1.6 && mean+doubt <= s.want*1.6)
 }
 
-// distance is the logarithm of the factor between two numbers of rows. No rows are near to a fraction of one.
+// distance returns the absolute log ratio of two row counts. Both are offset by 0.1, so that zero is close to a
+// fraction of a row.
 func distance(a, b float64) float64 { return math.Abs(math.Log((a + 0.1) / (b + 0.1))) }
 
-// closest returns the best candidates with at most the wanted rows, and those with more. Each source that is not the
-// most likely one counts against a candidate.
+// closest returns the best candidates at or below the target row count, and the best above it. Each source other than
+// the most likely one adds a penalty.
 func (s *search) closest() (below, above []candidate) {
 	cost := func(c candidate) float64 {
 		sum := distance(c.rows, s.want)
@@ -248,10 +248,10 @@ func (s *search) closest() (below, above []candidate) {
 	return below, above
 }
 
-// mix weights two sets of candidates so that their mean is the wanted one. A set that is close enough stands alone.
+// mix weights two sets of candidates so that their mean equals the target. A set that is close enough is used alone.
 func (s *search) mix(below, above []candidate) (out pool) {
 	low, high := average(below), average(above)
-	share := (s.want - low) / (high - low) // of those above
+	share := (s.want - low) / (high - low) // weight of the set above
 	switch {
 	case len(above) == 0 || len(below) > 0 && low >= s.want/1.2:
 		share = 0
@@ -271,8 +271,9 @@ func (s *search) mix(below, above []candidate) (out pool) {
 	return out
 }
 
-// release lets candidates draw new values in each call if all trials with their sources gave alike results: a few fixed keys
-// would stay in the cache. Writes always draw, because fixed keys would wait for each other's locks or be deleted.
+// release lets candidates draw new values for each call if all trials with their sources gave similar results, because
+// a few fixed keys would stay cached. Writes always draw new values, because fixed keys would cause lock waits or be
+// deleted.
 func (s *search) release(chosen pool) pool {
 	same := func(all []candidate, c candidate) []candidate {
 		return slices.DeleteFunc(slices.Clone(all), func(o candidate) bool { return !slices.Equal(o.picks, c.picks) })

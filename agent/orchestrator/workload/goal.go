@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// Goal is what the latencies of the ten busiest statements must keep. Calls that are not answered, and errors that a
-// quiet server does not give, miss any goal if they are more than 1 %.
+// Goal is a latency limit for the ten busiest statements. Any goal is also missed if more than 1% of the calls are
+// unanswered or fail with errors that a quiet server does not return.
 type Goal struct {
-	Percentile int           // 50, 95 or 99; 0 is 95
-	Below      time.Duration // the limit; if it is 0, Times holds
-	Times      float64       // as many times as on a quiet server; 0 is 3
+	Percentile int           // 50, 95 or 99; 0 means 95
+	Below      time.Duration // absolute limit; if 0, Times applies
+	Times      float64       // multiple of the latency on a quiet server; 0 means 3
 }
 
 var goalText = regexp.MustCompile(`^p(50|95|99)\s*<=?\s*([0-9.]+)\s*(us|ms|s|x)$`)
 
-// ParseGoal reads a goal such as "p95 < 50 ms" or "p99 < 3 x", which is 3 times the latency on a quiet server.
+// ParseGoal parses a goal such as "p95 < 50 ms", or "p99 < 3 x" for three times the latency on a quiet server.
 func ParseGoal(text string) (Goal, error) {
 	m := goalText.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil {
@@ -36,7 +36,7 @@ func ParseGoal(text string) (Goal, error) {
 	return Goal{Percentile: percentile, Below: time.Duration(value * float64(unit))}, nil
 }
 
-// String is the form that ParseGoal reads.
+// String returns the goal in the format of ParseGoal.
 func (g Goal) String() string {
 	if g.Below > 0 {
 		return fmt.Sprintf("p%d < %g ms", g.percentile(), float64(g.Below)/float64(time.Millisecond))
@@ -68,10 +68,10 @@ func (g Goal) of(p50, p95, p99 time.Duration) time.Duration {
 	return p95
 }
 
-// slack is what a short statement may take longer in any case: a moment's wait for a processor.
+// slack is the extra latency that is always allowed, to cover CPU scheduling delays.
 const slack = 5 * time.Millisecond
 
-// limit is the highest latency that keeps the goal.
+// limit returns the highest latency that meets the goal.
 func (g Goal) limit(quiet *tally) time.Duration {
 	if g.Below > 0 {
 		return g.Below
@@ -80,17 +80,18 @@ func (g Goal) limit(quiet *tally) time.Duration {
 	return max(time.Duration(g.times()*float64(usual)), usual+slack)
 }
 
-// Growth is how many times the load of today there will be at a time.
+// Growth is the load at a time, as a multiple of today's.
 type Growth struct {
 	At            time.Time
 	P10, P50, P90 float64
 }
 
-// Dates are when something is reached: one chance in ten that it comes earlier than P10, the median, and one in ten
-// that it comes later than P90. A zero time lies beyond the curve.
+// Dates holds the 10th, 50th and 90th percentile of the date on which a level is reached. A zero time means after the
+// end of the curve.
 type Dates struct{ P10, P50, P90 time.Time }
 
-// Reached tells when the load grows to a factor. The early date follows from the high quantile of the growth.
+// Reached returns the dates on which the load grows to a factor. The early date follows from the high quantile of the
+// growth.
 func Reached(factor float64, curve []Growth) Dates {
 	when := func(quantile func(Growth) float64) time.Time {
 		for i, g := range curve {

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// connect opens a connection, named application, and refuses it unless it leads to an instance. Each one is checked.
+// connect opens a connection with the given application_name, and rejects it unless the server is an instance.
 func (g Guard) connect(ctx context.Context, open Connect, application string) (*pgx.Conn, error) {
 	conn, err := open(ctx)
 	if err != nil {
@@ -29,8 +29,8 @@ func (g Guard) connect(ctx context.Context, open Connect, application string) (*
 	return conn, nil
 }
 
-// check looks at the connection first: a server elsewhere is not even asked who it is. One with the identifier of the
-// primary, as both have that were made of one template, must be the process that was started for the instance.
+// check examines the transport first, so that no query is sent to another server. A server with the primary's system
+// identifier, as happens when both were created from one template, must be the instance's own postmaster.
 func (g Guard) check(ctx context.Context, conn *pgx.Conn) error {
 	if !g.leads(conn.PgConn().Conn()) {
 		return fmt.Errorf("%w: the connection is not by an instance's socket", ErrNotAnInstance)
@@ -45,8 +45,8 @@ func (g Guard) check(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// leads says whether a connection is by the instance's socket. In Kubernetes it has none, but a certificate that only
-// instances have.
+// leads reports whether a connection uses the instance's socket or, in Kubernetes, a certificate that only instances
+// have.
 func (g Guard) leads(c net.Conn) bool {
 	if g.SocketDir == "" {
 		secured, ok := c.(*tls.Conn)
@@ -56,7 +56,7 @@ func (g Guard) leads(c net.Conn) bool {
 	return addr != nil && addr.Network() == "unix" && filepath.Dir(addr.String()) == filepath.Clean(g.SocketDir)
 }
 
-// listens says whether a process listens at the other end of a unix socket. The kernel notes who does.
+// listens reports whether process pid is the peer of a Unix socket, according to SO_PEERCRED.
 func listens(conn net.Conn, pid int) bool {
 	c, ok := conn.(*net.UnixConn)
 	if !ok || pid <= 0 {

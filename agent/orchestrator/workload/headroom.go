@@ -8,49 +8,49 @@ import (
 	"time"
 )
 
-// Search says when a load is too high for an instance, and how far to look.
+// Search configures a headroom search.
 type Search struct {
-	Goal Goal // the zero value: 95 % of the calls take no more than 3 times as long as on a quiet server
-	// Most is the highest factor that is tried; 0 is 64.
+	Goal Goal // zero value: p95 at most 3 times that of a quiet server
+	// Most is the highest factor to try; 0 means 64.
 	Most float64
-	// Precision ends the search when the lowest factor that broke is at most so many times the highest that held; 0 is
-	// 1.1.
+	// Precision ends the search when the ratio of the lowest failing factor to the highest passing one is at most this
+	// value; 0 means 1.1.
 	Precision float64
 }
 
-// Headroom is how many times the load an instance bears.
+// Headroom is the multiple of the load that an instance sustains.
 type Headroom struct {
-	// Factor is the highest that held, 0 if none did.
+	// Factor is the highest passing factor, or 0 if none passed.
 	Factor float64
-	// Broke is what broke first, at the lowest factor that did not hold; nil if all held up to Search.Most.
+	// Broke is the breach at the lowest failing factor. It is nil if all factors up to Search.Most passed.
 	Broke *Breach
-	Steps []Step // in the order in which they were run
+	Steps []Step // in execution order
 }
 
-// Step is one factor that was tried. One that breaks is tried twice, since a moment's disturbance breaks it too.
+// Step is one run at one factor. A failing factor is run twice, because a brief disturbance can also cause a failure.
 type Step struct {
 	Factor float64
-	Breach *Breach // nil if it held
+	Breach *Breach // nil if the goal was met
 	Report *Report
 }
 
-// Breach is how a goal was missed.
+// Breach describes how a goal was missed.
 type Breach struct {
 	Factor    float64
-	Statement string // its text; empty if it concerns all
+	Statement string // statement text; empty if it concerns all
 	Reason    string
 	Index     int // of the statement in Options.Statements, -1 for all
 }
 
 const (
-	watched    = 10 // the busiest statements, which the goal concerns
-	enough     = 20 // calls of a statement in a step, so that a percentile says something
-	quietCalls = 30 // of each of them on a quiet server
+	watched    = 10 // number of busiest statements to which the goal applies
+	enough     = 20 // calls per statement and step needed for a meaningful percentile
+	quietCalls = 30 // calls per statement on a quiet server
 	lowest     = 1.0 / 64
 )
 
-// FindHeadroom raises the load step by step until the goal is missed, then narrows the factor down. Each step runs for
-// Options.Duration and begins with Options.Factor. When ctx ends, it returns what it has with ctx's error.
+// FindHeadroom raises the load, starting at Options.Factor, until the goal is missed, and then bisects. Each step runs
+// for Options.Duration. If ctx ends, it returns the partial result with ctx's error.
 func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
 	if s.Most == 0 {
 		s.Most = 64
@@ -94,7 +94,7 @@ func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
 	return h, nil
 }
 
-// left estimates how long the steps behind the next one take.
+// left estimates the duration of the steps after the next one.
 func (h *Headroom) left(factor, broken float64, s Search, step time.Duration) time.Duration {
 	steps := 1.0
 	if !math.IsInf(broken, 1) && h.Factor > 0 {
@@ -105,7 +105,7 @@ func (h *Headroom) left(factor, broken float64, s Search, step time.Duration) ti
 	return time.Duration(math.Max(0, steps) * float64(step))
 }
 
-// step tries a factor, a second time if it breaks.
+// step tries a factor, and repeats the run once if it fails.
 func (l *load) step(ctx context.Context, h *Headroom, factor float64, g Goal, quiet *baseline) (*Breach, error) {
 	var breach *Breach
 	for range 2 {
@@ -122,22 +122,22 @@ func (l *load) step(ctx context.Context, h *Headroom, factor float64, g Goal, qu
 	return breach, nil
 }
 
-// timedOut is the code of a statement that is not waited for any longer. It may take its time under load too.
+// timedOut is the SQLSTATE of a statement timeout. It does not mean that the statement cannot run.
 const timedOut = "57014"
 
-// permanent reports whether an SQLSTATE says that a statement cannot run on an instance under any load: it lacks a
-// privilege, a feature or a foreign server.
+// permanent reports whether an SQLSTATE means that a statement cannot run on an instance under any load, because a
+// privilege, feature or foreign server is missing.
 func permanent(state string) bool {
 	return state == "55000" || slices.Contains([]string{"42", "0A", "HV"}, state[:2])
 }
 
-// baseline is how a quiet server answers.
+// baseline holds the measurements of a quiet server.
 type baseline struct {
 	tallies map[int]*tally // by statement
-	errors  float64        // share of the calls
+	errors  float64        // fraction of the calls
 }
 
-// quiet calls the busiest statements one after the other. What fails here too does not fail for the load.
+// quiet calls the busiest statements sequentially. Errors that also occur here are not attributed to the load.
 func (l *load) quiet(ctx context.Context) (*baseline, error) {
 	s, err := l.connect(ctx)
 	if err != nil {
@@ -172,7 +172,7 @@ func (l *load) quiet(ctx context.Context) (*baseline, error) {
 
 func (d draw) next(n int) draw { return draw(d.number(uint64(n))) }
 
-// breach finds what of a goal was missed, nil if nothing was.
+// breach returns how a run missed the goal, or nil.
 func (g Goal) breach(r *Report, quiet *baseline) *Breach {
 	all := func(format string, args ...any) *Breach {
 		return &Breach{Factor: r.Factor, Index: -1, Reason: fmt.Sprintf(format, args...)}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// histogram counts durations in buckets, 16 for each doubling, so that a quantile is wrong by 3 % at most.
+// histogram counts durations in 16 buckets per doubling, so a quantile has an error of at most 3%.
 type histogram struct {
 	counts [61 * 16]uint32
 	total  int64
@@ -31,7 +31,7 @@ func bucket(d time.Duration) int {
 	return n*16 + int(v>>n&15)
 }
 
-// quantile is the middle of the bucket that holds the quantile q; 0 without values.
+// quantile returns the middle of the bucket that holds quantile q, or 0 if the histogram is empty.
 func (h *histogram) quantile(q float64) time.Duration {
 	rank := int64(q*float64(h.total) + 0.5)
 	for i, n := range h.counts {
@@ -43,7 +43,7 @@ func (h *histogram) quantile(q float64) time.Duration {
 	return 0
 }
 
-// median gives the bounds of the 99 % confidence interval of the median, by the binomial distribution of its rank.
+// median returns the 99% confidence interval of the median, from the binomial distribution of its rank.
 func (h *histogram) median() (low, high time.Duration) {
 	const deviations = 2.58
 	off := deviations * 0.5 / math.Sqrt(max(1, float64(h.total)))

@@ -18,26 +18,26 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// load is what several runs share: the statements as they run, and values for their parameters.
+// load holds the state that several runs share: the prepared statements and the sources of their parameters.
 type load struct {
 	o       Options
 	watch   *pgx.Conn
 	tables  map[string]*table
-	recipes []*recipe // by statement, nil for those that do not run
+	recipes []*recipe // by statement; nil if skipped
 	types   [][]uint32
 	plans   []plan
 	units   []unit
-	busiest []int // statements by their calls, without those that do not run
+	busiest []int // runnable statements, by descending call rate
 	skipped []Skipped
 	moment  int64
-	ahead   time.Duration // by which now() is shifted
-	now     time.Time     // on the server, with that shift
+	ahead   time.Duration // offset added to now()
+	now     time.Time     // the server's time, including that offset
 	known   map[uint32]*paramType
-	left    time.Duration // of runs behind this one
+	left    time.Duration // estimated duration of the remaining runs
 	name    string        // application_name of the sessions that run statements
 }
 
-// open checks where the connections lead and prepares all statements.
+// open verifies the connections and prepares all statements.
 func open(ctx context.Context, o Options) (*load, error) {
 	o.Factor, o.Connections, o.Waiting = cmp.Or(o.Factor, 1), cmp.Or(o.Connections, 20), cmp.Or(o.Waiting, 10_000)
 	if o.Watch == nil {
@@ -66,7 +66,7 @@ func open(ctx context.Context, o Options) (*load, error) {
 
 func (l *load) close() { leave(l.watch) }
 
-// leave ends an idle session and waits until the server has ended it too, which closes the socket.
+// leave terminates an idle session and waits until the server closes the socket.
 func leave(conn *pgx.Conn) {
 	h, err := conn.PgConn().Hijack()
 	if err != nil {
@@ -80,7 +80,7 @@ func leave(conn *pgx.Conn) {
 	}
 }
 
-// prepare reads the statements, what they use, and the values that they are given.
+// prepare parses the statements, reads their tables and samples parameter values.
 func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 	if err := conn.QueryRow(ctx, "SELECT now()").Scan(&l.now); err != nil {
 		return fmt.Errorf("read the instance's clock: %w", err)
@@ -97,7 +97,7 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 			l.skipped = append(l.skipped, Skipped{Index: i, Reason: err.Error()})
 		case parsed[i].Kind != statement.Read && parsed[i].Kind != statement.Write:
 			l.skipped = append(l.skipped, Skipped{parsed[i].Text, i,
-				"it is no query but a " + parsed[i].Kind.String() + " statement", true})
+				"it is not a query but a " + parsed[i].Kind.String() + " statement", true})
 			parsed[i] = statement.Statement{}
 		}
 	}
@@ -125,7 +125,7 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 	return l.finish(ctx, conn)
 }
 
-// check infers the types of a statement's parameters. It returns why the statement cannot run, if it cannot.
+// check infers the types of a statement's parameters. It returns the reason why the statement cannot run, or "".
 func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int, s statement.Statement) (reason string) {
 	var err error
 	if l.types[i], err = l.infer(ctx, conn, s); err != nil {
@@ -139,7 +139,7 @@ func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int, s statemen
 	return ""
 }
 
-// sample reads the rows that parameters take their values from.
+// sample reads the rows from which parameter values are drawn.
 func (l *load) sample(ctx context.Context) {
 	done := map[*table]bool{}
 	for _, t := range l.tables {
@@ -158,7 +158,7 @@ func (l *load) sample(ctx context.Context) {
 	}
 }
 
-// finish orders the statements by their calls and explains them.
+// finish sorts the statements by call rate and explains them.
 func (l *load) finish(ctx context.Context, conn *pgx.Conn) error {
 	l.units = units(l.o, func(i int) bool { return l.recipes[i] != nil })
 	for i, r := range l.recipes {
@@ -181,8 +181,8 @@ func (l *load) finish(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// infer asks the server for the types of parameters. Where it cannot tell them, or takes the elements of an array for
-// text, those of the columns are tried, then text.
+// infer asks the server for the parameter types. If the server cannot infer them, or assumes text for array elements,
+// infer tries the column types and then text.
 func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.Statement) ([]uint32, error) {
 	prepared, err := conn.Prepare(ctx, "", s.SQL, nil)
 	if state := code(err); (state == "42P18" || state == "42883") && len(s.Parameters) > 0 {
@@ -213,10 +213,10 @@ func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.State
 	return prepared.ParamOIDs, nil
 }
 
-// lost is the code of a connection that broke.
+// lost is the SQLSTATE used for a broken connection.
 const lost = "08006"
 
-// code is an error's SQLSTATE.
+// code returns an error's SQLSTATE.
 func code(err error) string {
 	var e *pgconn.PgError
 	switch {
@@ -231,13 +231,13 @@ func code(err error) string {
 // session is one connection that runs statements.
 type session struct {
 	l        *load
-	mu       sync.Mutex // held to change conn, and to close it from elsewhere
+	mu       sync.Mutex // held to replace conn or to close it from another goroutine
 	conn     *pgconn.PgConn
 	prepared []bool
 	names    []string
 }
 
-// connect opens a session. The busiest statements are prepared before they are due.
+// connect opens a session and prepares the busiest statements in advance.
 func (l *load) connect(ctx context.Context) (*session, error) {
 	conn, err := l.o.Guard.connect(ctx, l.o.Connect, l.name)
 	if err != nil {
@@ -253,18 +253,17 @@ func (l *load) connect(ctx context.Context) (*session, error) {
 	return s, nil
 }
 
-// reconnect replaces a connection that broke.
 func (s *session) reconnect(ctx context.Context) {
 	again, err := s.l.connect(ctx)
 	if err != nil {
-		return // the next call tries it again, and counts as an error
+		return // the next call fails and retries
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.conn, s.prepared = again.conn, again.prepared
 }
 
-// cut closes the socket, which ends what the session waits for.
+// cut closes the socket, which interrupts any running call.
 func (s *session) cut() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -281,8 +280,8 @@ func (s *session) prepare(ctx context.Context, i int) error {
 	return err
 }
 
-// execute runs a statement and reads its rows. It is ended by ending the session, since to watch a context costs as
-// much as a short statement.
+// execute runs a statement and reads its rows. It is interrupted by closing the session, because watching a context
+// costs as much as a short statement.
 func (s *session) execute(i int, d draw) (int64, error) {
 	ctx := context.Background()
 	if err := s.prepare(ctx, i); err != nil {
@@ -294,7 +293,7 @@ func (s *session) execute(i int, d draw) (int64, error) {
 	}
 	tag, err := result.Close()
 	if code(err) == "0A000" && s.conn.Deallocate(ctx, s.names[i]) == nil {
-		s.prepared[i] = false // a schema change gave the result other columns; drivers prepare the statement again too
+		s.prepared[i] = false // a schema change altered the result columns; prepare again, as drivers do
 	}
 	return tag.RowsAffected(), err
 }

@@ -14,27 +14,27 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Measure calls each statement measuredCalls times, or as often as fits into measureTime.
+// Measure calls each statement up to measuredCalls times, for at most measureTime.
 const (
 	measuredCalls = 100
 	measureTime   = 5 * time.Second
 )
 
-// Measurement is the mean work of a statement's calls. It shows no values of parameters.
+// Measurement is the mean work of a statement's calls. It exposes no parameter values.
 type Measurement struct {
 	Rows, Buffers float64
-	Plan          string // the most frequent one
-	Failure       string // why the statement could not be measured; empty if it was
+	Plan          string // the most frequent plan
+	Failure       string // why the statement could not be measured, if so
 
-	times map[int][][]byte // values of the parameters that bound a time range, by index and call
+	times map[int][][]byte // time range bounds, by parameter index and call
 }
 
-// Measure runs the statements one after the other under EXPLAIN ANALYZE and rolls every call back. It returns a
-// Measurement for each statement.
+// Measure runs the statements sequentially under EXPLAIN ANALYZE and rolls back every call. It returns a Measurement
+// for each statement.
 //
-// Parameter values come from the server's own rows. If like has the measurements of another server, time ranges are
-// the same as there, moved by shift. Otherwise every server would get ranges that fit its own rows, which would hide
-// the differences between the servers.
+// Parameter values come from the server's own rows. If like holds the measurements of another server, its time ranges
+// are reused, offset by shift. Otherwise every server would get ranges that fit its own rows, which would hide the
+// differences between the servers.
 func Measure(ctx context.Context, o Options, like []Measurement, shift time.Duration) ([]Measurement, error) {
 	o.Duration = measureTime
 	l, err := open(ctx, o)
@@ -68,8 +68,8 @@ func Measure(ctx context.Context, o Options, like []Measurement, shift time.Dura
 var timeTypes = map[uint32]string{pgtype.TimestamptzOID: "timestamptz", pgtype.TimestampOID: "timestamp",
 	pgtype.DateOID: "date", pgtype.IntervalOID: "interval"}
 
-// timeBounds draws the time ranges of a statement's calls. They are independent of the calls' other values, as they
-// will be on the servers that take them over.
+// timeBounds draws the time ranges of a statement's calls. They are independent of the other parameters, as they will
+// be on the servers that reuse them.
 func (l *load) timeBounds(i int) map[int][][]byte {
 	out := map[int][][]byte{}
 	for call := range measuredCalls {
@@ -83,7 +83,7 @@ func (l *load) timeBounds(i int) map[int][][]byte {
 	return out
 }
 
-// shifted moves points in time. Intervals stay as they are.
+// shifted adds shift to timestamps and dates. Intervals are unchanged.
 func shifted(ctx context.Context, conn *pgconn.PgConn, times map[int][][]byte, types []uint32,
 	shift time.Duration) (map[int][][]byte, error) {
 	out := map[int][][]byte{}
@@ -104,7 +104,7 @@ func shifted(ctx context.Context, conn *pgconn.PgConn, times map[int][][]byte, t
 	return out, nil
 }
 
-// measure fills in m. Calls that fail, for example on a constraint, do not count. Equal values run only once.
+// measure fills in m. Failed calls, such as constraint violations, are ignored. Repeated parameter sets run only once.
 func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measurement) error {
 	var calls float64
 	var warm bool
@@ -126,7 +126,7 @@ func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measu
 			m.Failure = "its calls fail with SQLSTATE " + code(err)
 			continue
 		}
-		if !warm { // the first call also reads the catalog into the session's caches
+		if !warm { // discard the first call, which fills the catalog caches
 			warm, begun = true, time.Now()
 			continue
 		}
@@ -152,7 +152,7 @@ type analyzed struct {
 	Plans        []analyzed `json:"Plans"`
 }
 
-// analyze measures one call. The rows of an UPDATE or DELETE are those that it finds.
+// analyze measures one call. For an UPDATE or DELETE it counts the matched rows.
 func analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) (m Measurement, err error) {
 	if err := conn.Exec(ctx, "BEGIN; SET LOCAL statement_timeout = '1min'").Close(); err != nil {
 		return m, err
@@ -167,7 +167,7 @@ func analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]by
 	var work []struct{ Plan analyzed }
 	var shape []struct{ Plan node }
 	if json.Unmarshal(result.Rows[0][0], &work) != nil || json.Unmarshal(result.Rows[0][0], &shape) != nil || len(work) == 0 {
-		return m, nil // a rule has replaced the statement by nothing
+		return m, nil // a rule rewrote the statement to nothing
 	}
 	top := work[0].Plan
 	m.Rows, m.Buffers = top.Rows, top.Hit+top.Read

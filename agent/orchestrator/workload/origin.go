@@ -11,23 +11,24 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// mention is one relation of a statement.
+// mention is one occurrence of a relation in a statement.
 type mention struct {
-	table   *table // nil if there is none of that name
-	ordinal uint64 // tells mentions of one table apart
+	table   *table // nil if the relation does not exist
+	ordinal uint64 // distinguishes mentions of the same table
 	origin  *origin
 }
 
-// origin is where rows come from. All parameters that are compared with columns of a relation come from one row of it,
-// and those of relations that the statement joins come from rows that belong together: a tenant's order and customer.
+// origin is the sample from which parameter rows are drawn. All parameters that are compared with columns of one
+// relation come from the same row. Parameters of joined relations come from rows that join, such as an order and its
+// customer.
 type origin struct {
 	members []*mention
-	joins   []statement.Join // between members, by their index there
+	joins   []statement.Join // indexes refer to members
 	sample  *sample
-	filled  []int // what must not be NULL: nothing equals it
+	filled  []int // expressions that must not be NULL, which equals nothing
 }
 
-// of gives the place of an expression over a mention's columns.
+// of returns the sample column of an expression over the mention's columns.
 func (m *mention) of(expression string) int {
 	if len(m.origin.members) > 1 {
 		expression = fmt.Sprintf("%d:%s", slices.Index(m.origin.members, m), expression)
@@ -35,13 +36,13 @@ func (m *mention) of(expression string) int {
 	return m.origin.sample.of(expression)
 }
 
-// row picks the row that a call meets; others are its further elements.
+// row picks the row that a call targets. Other values of element pick further rows, for lists.
 func (m *mention) row(d draw, element uint64) [][]byte {
 	first := m.origin.members[0]
 	return d.row(m.origin.sample, m.origin.filled, uint64(first.table.oid), first.ordinal, element)
 }
 
-// row picks a row of a sample.
+// row picks a row of a sample, preferring one without NULL in the filled columns.
 func (d draw) row(s *sample, filled []int, of ...uint64) [][]byte {
 	var row [][]byte
 	for range min(8, len(s.rows)) {
@@ -54,13 +55,13 @@ func (d draw) row(s *sample, filled []int, of ...uint64) [][]byte {
 	return row
 }
 
-// asks reports whether a parameter is compared with single values or with parts of them.
+// asks reports whether a parameter searches for single values or parts of them.
 func asks(p statement.Parameter) bool {
 	return p.Place == statement.Equal || p.Place == statement.In || p.Place == statement.Pattern ||
 		p.Place == statement.Part && searches(p.Operator)
 }
 
-// origins gives each mention its origin. Relations are joined only if the statement asks for values of several.
+// origins assigns an origin to each mention. Relations are joined only if parameters search in more than one of them.
 func (r *recipe) origins() {
 	group := make([]int, len(r.mentions))
 	for i := range group {
@@ -110,14 +111,14 @@ func (r *recipe) origins() {
 	}
 }
 
-// read fills the sample of joined relations. If no rows belong together in all of them, some relations stay NULL.
+// read fills the sample of joined relations. If the inner join is empty, it uses an outer join.
 func (o *origin) read(ctx context.Context, conn *pgconn.PgConn) {
 	if o.sample.rows = query(ctx, conn, o.query(" JOIN ")); len(o.sample.rows) == 0 {
 		o.sample.rows = query(ctx, conn, o.query(" LEFT JOIN "))
 	}
 }
 
-// query joins a uniform sample of the largest relation, which is the one that refers to others, to the rest.
+// query joins a uniform sample of the largest relation, assumed to be the referencing one, to the others.
 func (o *origin) query(join string) string {
 	largest := 0
 	for i, m := range o.members {
@@ -147,7 +148,7 @@ func (o *origin) query(join string) string {
 	return fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(values, ", "), from, sampled)
 }
 
-// part is one relation in FROM.
+// part returns the FROM item for one member.
 func (o *origin) part(member int, parts [][]string, some bool) string {
 	from := o.members[member].table.name
 	if some {
@@ -156,7 +157,7 @@ func (o *origin) part(member int, parts [][]string, some bool) string {
 	return fmt.Sprintf("(SELECT %s FROM %s) m%d", strings.Join(parts[member], ", "), from, member)
 }
 
-// next is a relation that is joined to those that are placed, with the conditions.
+// next returns a member that joins to the placed ones, with its join conditions.
 func (o *origin) next(placed []int) (int, []string) {
 	for member := range o.members {
 		var on []string
@@ -169,5 +170,5 @@ func (o *origin) next(placed []int) (int, []string) {
 			return member, on
 		}
 	}
-	return 0, nil // joins connect all members
+	return 0, nil // unreachable: the joins connect all members
 }

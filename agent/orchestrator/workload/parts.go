@@ -16,12 +16,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// leaf is one scalar within a value that was converted to JSON: a member of a document, an element of an array, or the
-// value itself. Parameters of one call and column get the same leaf, so doc ->> $1 = $2 finds its row.
+// leaf is one scalar in a value converted to JSON: an object member, an array element, or the value itself. Parameters
+// of the same call and column get the same leaf, so that doc ->> $1 = $2 finds its row.
 type leaf struct {
 	path     [][]byte // keys and indexes
 	value    []byte
-	document []byte // the smallest one that contains the leaf
+	document []byte // the smallest document that contains the leaf
 }
 
 func leafOf(text []byte, d draw) (l leaf) {
@@ -29,7 +29,7 @@ func leafOf(text []byte, d draw) (l leaf) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	if decoder.Decode(&node) == nil {
-		l.document, _ = json.Marshal(l.descend(node, d)) // it was decoded from JSON
+		l.document, _ = json.Marshal(l.descend(node, d)) // cannot fail
 	}
 	return l
 }
@@ -57,15 +57,15 @@ func (l *leaf) descend(node any, d draw) any {
 	return node
 }
 
-// searches reports whether an operator looks for its operand in a value, or compares it with a part of one.
+// searches reports whether an operator searches for its operand in a value or compares it with a part of one.
 func searches(operator string) bool { return strings.ContainsAny(operator, "=<>@&?~") }
 
-// parts lists the sources of a parameter that stands for a part of a column's value. The operator tells which part is
-// the most likely one.
+// parts lists the sources for a parameter that is a part of a column's value. The operator determines the most likely
+// part.
 func (r *recipe) parts(m *mention, c *column, p statement.Parameter, typ *paramType) []source {
 	op, depth := p.Operator, p.Element
 	if !searches(op) && p.Place == statement.Part && (typ.category != "S" || op == "||") {
-		return nil // arithmetic, or an option of a function
+		return nil // arithmetic or a function option
 	}
 	p.Element = 0
 	expression := "to_jsonb(" + ident(c.name) + ")"
@@ -101,7 +101,7 @@ func (r *recipe) parts(m *mention, c *column, p statement.Parameter, typ *paramT
 
 var words = regexp.MustCompile(`\pL[\pL\pN]{2,}`)
 
-// word gives one of the first words of a text.
+// word returns a source of one of the first words of a text.
 func word(text source) source {
 	return func(d draw) []byte {
 		all := words.FindAll(text(d), 50)
@@ -114,9 +114,9 @@ func word(text source) source {
 
 var special = regexp.MustCompile(`[][\\%_.*+?(){}|^$]`)
 
-// patterns lists sources that search for the first characters of a value, for a word in it, and for a longer beginning.
+// patterns lists sources of patterns for a short prefix of a value, a word in it, and a prefix of random length.
 func patterns(operator string, value source) []source {
-	start, rest := "^", "" // of a regular expression
+	start, rest := "^", "" // for a regular expression
 	if strings.Contains(operator, "~~") || !strings.Contains(operator, "~") {
 		start, rest = "", "%"
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// plan is the shape of a statement's plan. Conditions are left out, since they hold values.
+// plan is the shape of a statement's plan. Conditions are omitted because they contain values.
 type plan struct{ text, hash string }
 
 type node struct {
@@ -22,7 +22,7 @@ type node struct {
 	Plans    []node `json:"Plans"`
 }
 
-// explain asks for the plan of a statement with the values of one call; it is empty if there is none.
+// explain returns the plan of a statement for one set of values, or the zero value on failure.
 func explain(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) plan {
 	result := conn.ExecParams(ctx, "EXPLAIN (FORMAT JSON, COSTS OFF) "+sql, values, types, nil, nil).Read()
 	if result.Err != nil || len(result.Rows) == 0 {

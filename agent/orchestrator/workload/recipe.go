@@ -14,7 +14,7 @@ import (
 
 const uuidOID = 2950
 
-// cook makes a recipe for a statement that was prepared on conn. The types are those that the server inferred.
+// cook builds the recipe for a statement. oids holds the parameter types that the server inferred.
 func (l *load) cook(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, primary Statement,
 	oids []uint32) (*recipe, error) {
 	r := &recipe{Statement: s, expected: primary.Rows, measured: primary.Measured || primary.Rows > 0,
@@ -41,8 +41,8 @@ func (l *load) cook(ctx context.Context, conn *pgconn.PgConn, s statement.Statem
 	return r, nil
 }
 
-// complete adds constants to the sources of a parameter in a condition: as further choices, and for calls in which a
-// source has no value. A value that is stored has one choice, so that calibration never changes what is written.
+// complete adds constants to the sources of a parameter in a condition, as further choices and as fallbacks. A stored
+// value has only one source, so that calibration never changes what is written.
 func (r *recipe) complete(p statement.Parameter, typ *paramType, sources []source) []source {
 	stored := p.Place == statement.Insert || p.Place == statement.Set
 	switch {
@@ -64,8 +64,8 @@ func (r *recipe) complete(p statement.Parameter, typ *paramType, sources []sourc
 	return append(sources, typ.constants...)
 }
 
-// find gives the relation and the column that a parameter belongs to. Where the text does not tell the relation, the
-// first one that has such a column is it: else the server would have called the name ambiguous.
+// find returns the relation and column of a parameter. For an unqualified name, the first relation with that column is
+// correct, because the server would have rejected an ambiguous name.
 func (r *recipe) find(p statement.Parameter) (*mention, *column) {
 	for _, i := range p.Relations {
 		if m := r.mentions[i]; m.table != nil {
@@ -77,7 +77,7 @@ func (r *recipe) find(p statement.Parameter) (*mention, *column) {
 	return nil, nil
 }
 
-// sources lists where a parameter's values can come from, the most likely source first. It is empty if nothing is known.
+// sources lists the sources of a parameter's values, most likely first. It is empty if nothing is known.
 func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.Parameter, typ *paramType,
 	renewed map[*column]bool, moment int64) []source {
 	switch p.Place {
@@ -114,7 +114,7 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 	}
 	if expression != ident(c.name) || name != unsized(c.definition) {
 		expression = "(" + expression + ")::" + name
-		// It must hold for all rows: a text is not always the number that it is compared with.
+		// The cast must succeed for all rows: not every text is a valid number.
 		if query(ctx, conn, "SELECT count("+expression+") FROM (SELECT * FROM "+m.table.from()+") s") == nil {
 			return nil
 		}
@@ -122,7 +122,7 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 	return r.compared(m, c, p, typ, expression)
 }
 
-// compared lists the sources of a parameter that is compared with an expression over a column, or stored in it.
+// compared lists the sources of a parameter that is compared with an expression over a column, or stored in the column.
 func (r *recipe) compared(m *mention, c *column, p statement.Parameter, typ *paramType, expression string) []source {
 	switch {
 	case p.Negated && (p.Place == statement.Equal || p.Place == statement.In):
@@ -138,7 +138,7 @@ func (r *recipe) compared(m *mention, c *column, p statement.Parameter, typ *par
 		return append(r.ranges(m, c.name, expression, expression, r.span(p)), r.fromRow(m, p, expression))
 	case p.Place == statement.Set:
 		if len(c.unique) == 0 {
-			p.Element = others // a value that another row has
+			p.Element = others // use another row's value
 		}
 		return []source{r.fromRow(m, p, expression)}
 	}
@@ -153,7 +153,7 @@ func (r *recipe) compared(m *mention, c *column, p statement.Parameter, typ *par
 	return []source{own, other}
 }
 
-// unsized is the name of a column's type without its length, as typeSQL gives it.
+// unsized returns a column's type name without its length, in the form that typeSQL returns.
 func unsized(definition string) string {
 	switch name, _, _ := strings.Cut(definition, "("); name {
 	case "character":
@@ -165,7 +165,7 @@ func unsized(definition string) string {
 	}
 }
 
-// limit is how many rows a statement asks for.
+// limit returns the likely LIMIT of a statement.
 func (r *recipe) limit() int {
 	if r.measured {
 		return max(1, int(r.expected+0.99))
@@ -173,13 +173,13 @@ func (r *recipe) limit() int {
 	return 20
 }
 
-// page is an offset. Most calls read the first page.
+// page draws an OFFSET. Most calls read the first page.
 func (r *recipe) page(d draw) []byte {
 	page := int(8 * d.share(others) * d.share(others, 1) * d.share(others, 2))
 	return strconv.AppendInt(nil, int64(page*r.limit()), 10)
 }
 
-// span looks at what else limits the rows.
+// span examines the other conditions on the relation of a range parameter.
 func (r *recipe) span(p statement.Parameter) span {
 	s := span{lower: strings.HasPrefix(p.Operator, ">")}
 	own, _ := r.find(p)
@@ -196,7 +196,7 @@ func (r *recipe) span(p statement.Parameter) span {
 	return s
 }
 
-// distance gives what is added to a value or subtracted from it. A time is that between now and the newest rows.
+// distance lists the sources of an offset. For times it is the distance between now and recent rows.
 func (r *recipe) distance(m *mention, c *column, p statement.Parameter, typ *paramType) []source {
 	if p.Place != statement.Range || c.category != "D" {
 		if typ.category == "N" {
@@ -219,14 +219,14 @@ func (r *recipe) distance(m *mention, c *column, p statement.Parameter, typ *par
 	return nil
 }
 
-// inserted gives a new row's value: that of one of the newest rows, so that references, CHECK and NOT NULL hold, or a
-// new one in a key.
+// inserted returns the source of a value in a new row. The value is copied from a recent row, so that foreign key,
+// CHECK and NOT NULL constraints hold, except in a key column that needs a new value.
 func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed map[*column]bool, moment int64) source {
 	s := m.table.sampled(true)
 	i := s.of(ident(c.name))
 	element := uint64(p.Element)
 	if c.reference && len(c.unique) > 0 {
-		element += uint64(i) << 20 // pairs of references that no row has yet
+		element += uint64(i) << 20 // draw references independently, to get new combinations
 	}
 	donor := func(d draw) []byte {
 		if row := d.row(s, nil, uint64(m.table.oid), m.ordinal, element); row != nil {
@@ -244,7 +244,7 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	if p.List {
 		return asArray(value)
 	}
-	if r.Upsert { // half of the rows are there already
+	if r.Upsert { // half of the calls hit an existing row
 		return func(d draw) []byte {
 			if old := donor(d); old != nil && d.number(others)%2 == 0 {
 				return old
@@ -255,8 +255,8 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	return value
 }
 
-// renewed chooses the columns that make each unique key of new rows new: one for each key, and none where the statement
-// leaves a column of the key to its default.
+// renewed chooses one column per unique key to receive new values. It chooses none if the statement leaves a column of
+// the key to its default.
 func (r *recipe) renewed() map[*column]bool {
 	given := map[string][]*column{}
 	for _, p := range r.Parameters {
@@ -294,7 +294,7 @@ func (r *recipe) renewed() map[*column]bool {
 	return out
 }
 
-// renewable is how well a column takes new values, 0 if it does not.
+// renewable ranks how suitable a column is for new values; 0 means unsuitable.
 func (c *column) renewable() int {
 	switch {
 	case c.reference:

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// tally counts what one statement did in a run.
+// tally accumulates the results of one statement in a run.
 type tally struct {
 	mu          sync.Mutex
 	latency     histogram
@@ -29,7 +29,7 @@ func (t *tally) add(latency time.Duration, rows int64, code string) {
 	}
 }
 
-// cut counts a call that the end of the run cut off. It took at least as long.
+// cut counts a call that was interrupted by the end of the run. Its latency is a lower bound.
 func (t *tally) cut(latency time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -40,20 +40,20 @@ func (t *tally) cut(latency time.Duration) {
 // run is one pass of the schedule.
 type run struct {
 	l       *load
-	ctx     context.Context // ends with the run
+	ctx     context.Context // canceled when the run ends
 	factor  float64
 	start   time.Time
 	queue   chan call
 	tallies []*tally
 
 	intended, dropped atomic.Int64
-	ended             atomic.Bool // what is not done now is cut off
+	ended             atomic.Bool // calls that are still pending count as unfinished
 }
 
-// patience is how long calls may take beyond the end of the schedule.
+// patience is how long calls may continue after the end of the schedule.
 const patience = 5 * time.Second
 
-// run passes the schedule once, with sessions of its own.
+// run executes the schedule once, with new sessions.
 func (l *load) run(ctx context.Context, factor float64, duration time.Duration) (*Report, error) {
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -101,7 +101,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	return report, ctx.Err()
 }
 
-// send puts calls into the queue when they are due.
+// send enqueues calls when they are due.
 func (r *run) send(ctx context.Context, s *schedule) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -131,7 +131,7 @@ func (r *run) send(ctx context.Context, s *schedule) {
 	}
 }
 
-// serve runs the calls that one session gets.
+// serve runs queued calls on one session.
 func (r *run) serve(s *session) {
 	for c := range r.queue {
 		u := r.l.units[c.unit]
@@ -149,7 +149,7 @@ func (r *run) serve(s *session) {
 	}
 }
 
-// transact runs one statement, or a group in a transaction. Behind an error, the rest of a group fails as it would for
+// transact runs one statement, or a group in a transaction. After an error, the rest of a group fails, as it would for
 // the application.
 func (r *run) transact(s *session, u unit, d draw, due time.Time) {
 	failed := ""
@@ -162,7 +162,7 @@ func (r *run) transact(s *session, u unit, d draw, due time.Time) {
 		if failed == "" {
 			var err error
 			if rows, err = s.execute(i, d); err == nil && u.group && n == len(u.statements)-1 {
-				err = s.control("COMMIT") // which the last call waits for
+				err = s.control("COMMIT") // included in the last call's latency
 			}
 			if state = code(err); state != "" && u.group {
 				failed = "25P02"
@@ -181,7 +181,6 @@ func (r *run) transact(s *session, u unit, d draw, due time.Time) {
 	}
 }
 
-// report sums up.
 func (r *run) report(factor float64, duration, elapsed time.Duration) *Report {
 	out := &Report{Factor: factor, Duration: duration, Intended: r.intended.Load(), Dropped: r.dropped.Load(),
 		Skipped: r.l.skipped}

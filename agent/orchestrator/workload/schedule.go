@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// call is one transaction that is due: a statement, or a group of them.
+// call is one scheduled transaction: a statement or a group.
 type call struct {
-	due  time.Duration // after the start of the run
+	due  time.Duration // since the start of the run
 	unit int
-	seed uint64 // the values of its parameters follow from it
+	seed uint64 // determines the parameter values
 }
 
-// unit is what is called at once.
+// unit is a statement or group that is scheduled as a whole.
 type unit struct {
 	statements []int
 	group      bool
 	rate       func(minute int) float64
 }
 
-// schedule gives Poisson arrivals whose rate changes from minute to minute. It follows from the seed alone.
+// schedule generates Poisson arrivals whose rate changes each minute. It is determined by the seed.
 type schedule struct {
 	units  []unit
 	factor float64
@@ -29,7 +29,7 @@ type schedule struct {
 
 	at     time.Duration
 	minute int
-	sums   []float64 // of the units' rates in this minute
+	sums   []float64 // cumulative rates of the units in this minute
 }
 
 func newSchedule(units []unit, factor float64, end time.Duration, seed uint64) *schedule {
@@ -48,7 +48,7 @@ func (s *schedule) enter(minute int) {
 	}
 }
 
-// next is the next call, false at the end.
+// next returns the next call, or false at the end.
 func (s *schedule) next() (call, bool) {
 	for s.at < s.end {
 		total := 0.0
@@ -56,7 +56,7 @@ func (s *schedule) next() (call, bool) {
 			total = s.sums[len(s.sums)-1]
 		}
 		border := time.Duration(s.minute+1) * time.Minute
-		// An arrival beyond the minute says nothing of the next one: exponential gaps have no memory.
+		// An arrival beyond this minute can be discarded, because exponential gaps are memoryless.
 		gap := border - s.at
 		if total > 0 {
 			gap = time.Duration(min(s.random.ExpFloat64()/total, 3600) * float64(time.Second))
@@ -75,13 +75,13 @@ func (s *schedule) next() (call, bool) {
 	return call{}, false
 }
 
-// units are the groups, and each statement with what the groups leave of its rate.
+// units returns the groups, plus each statement with the part of its rate that is not in a group.
 func units(o Options, runnable func(int) bool) []unit {
 	within := make([]float64, len(o.Statements))
 	var out []unit
 	for _, g := range o.Groups {
 		if g.Rate <= 0 || slices.ContainsFunc(g.Statements, func(i int) bool { return !runnable(i) }) {
-			continue // its statements run alone
+			continue // its statements run individually
 		}
 		for _, i := range g.Statements {
 			within[i] += g.Rate
@@ -96,7 +96,6 @@ func units(o Options, runnable func(int) bool) []unit {
 	return out
 }
 
-// at is the rate in a minute.
 func (s Statement) at(minute int) float64 {
 	if len(s.Curve) == 0 {
 		return s.Rate
@@ -104,7 +103,7 @@ func (s Statement) at(minute int) float64 {
 	return s.Curve[min(minute, len(s.Curve)-1)]
 }
 
-// mean is the rate over the whole curve.
+// mean returns the mean rate over the curve.
 func (s Statement) mean() float64 {
 	if len(s.Curve) == 0 {
 		return s.Rate

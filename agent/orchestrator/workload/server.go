@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	_ "embed" // statements that watch the server
+	_ "embed" // for go:embed
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,22 +13,22 @@ import (
 	"time"
 )
 
-// Server is what the run cost the server.
+// Server holds the server resources that a run used.
 type Server struct {
-	CPU         time.Duration // of all its processes; 0 if the postmaster is not known
-	WAL         int64         // bytes of write-ahead log
-	Hits, Reads int64         // blocks found in shared buffers, and not found there
+	CPU         time.Duration // all server processes; 0 if the postmaster is unknown
+	WAL         int64         // bytes
+	Hits, Reads int64         // shared buffer hits and misses
 	Temp        int64         // bytes of temporary files
 	Deadlocks   int64
-	Locks       []Lock // what the load waited for, the longest first
+	Locks       []Lock // lock waits of the load, longest first
 }
 
-// Lock is a lock that sessions of the load waited for. Rows are locked by the transactions that write them.
+// Lock is a lock that the load's sessions waited for. A wait for a row appears as a wait for the writing transaction.
 type Lock struct {
-	Kind     string // relation, transactionid, tuple and the like
+	Kind     string // such as relation, transactionid or tuple
 	Relation string // empty for a transaction
 	Mode     string
-	Waited   time.Duration // of all sessions together, from samples
+	Waited   time.Duration // total over all sessions, estimated by sampling
 	Longest  time.Duration
 }
 
@@ -41,7 +41,7 @@ var locksSQL string
 //go:embed sql/end.sql
 var endSQL string
 
-// counters reads the server's counters. What cannot be read stays 0: a load is not given up for it.
+// counters reads the server's counters. A counter that cannot be read stays 0 and does not fail the run.
 func (l *load) counters() Server {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -60,7 +60,7 @@ func (s Server) since(b Server) Server {
 // tick is the unit of times in /proc on Linux.
 const tick = 10 * time.Millisecond
 
-// processorTime sums up a process, its children, and those of them that have ended.
+// processorTime returns the CPU time of a process and its running and exited children.
 func processorTime(pid int) time.Duration {
 	if pid <= 0 {
 		return 0
@@ -80,19 +80,20 @@ func processorTime(pid int) time.Duration {
 			}
 		}
 		if _, _, now := processStat(own); now == ended {
-			break // else one that ended meanwhile was counted twice, or not at all
+			break // otherwise a child exited meanwhile and was miscounted
 		}
 	}
 	return time.Duration(ticks) * tick
 }
 
-// processStat reads a process's parent, and the ticks that it and its ended children have used; 0 if it is gone.
+// processStat returns a process's parent and the ticks used by the process and its exited children, or zeros if it is
+// gone.
 func processStat(file string) (parent int, self, ended int64) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return 0, 0, 0
 	}
-	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:]) // from the third field on
+	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:]) // starts at the third field
 	if len(fields) < 15 {
 		return 0, 0, 0
 	}
@@ -103,7 +104,7 @@ func processStat(file string) (parent int, self, ended int64) {
 	return int(number(1)), number(11) + number(12), number(13) + number(14)
 }
 
-// watcher samples locks and tells the progress while a run lasts.
+// watcher samples lock waits and reports progress during a run.
 type watcher struct {
 	quit, done chan struct{}
 	locks      map[Lock]*Lock
@@ -148,7 +149,7 @@ func (r *run) progress(duration time.Duration) Progress {
 	return p
 }
 
-// sample notes which locks are waited for now.
+// sample records the current lock waits.
 func (w *watcher) sample(l *load) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -172,7 +173,7 @@ func (w *watcher) sample(l *load) {
 	}
 }
 
-// stop ends the watcher and gives what it saw.
+// stop stops the watcher and returns the lock waits.
 func (w *watcher) stop() []Lock {
 	close(w.quit)
 	<-w.done
@@ -186,8 +187,7 @@ func (w *watcher) stop() []Lock {
 	return out
 }
 
-// end closes sessions, also those that are busy, and waits until the server has ended them, which is also when it has
-// counted what they did.
+// end closes sessions, including busy ones, and waits until the backends have exited and so flushed their statistics.
 func (l *load) end(sessions []*session) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -195,7 +195,7 @@ func (l *load) end(sessions []*session) {
 		var left int
 		err := l.watch.QueryRow(ctx, endSQL, l.name).Scan(&left)
 		if err != nil {
-			l.cancel(ctx, sessions) // the role of watch may not end sessions: they end with their statements
+			l.cancel(ctx, sessions) // the watch role may not terminate sessions, so cancel their statements
 		}
 		if err != nil || left == 0 {
 			break

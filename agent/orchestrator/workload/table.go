@@ -2,7 +2,7 @@ package workload
 
 import (
 	"context"
-	_ "embed" // the catalog query
+	_ "embed" // for go:embed
 	"fmt"
 	"maps"
 	"regexp"
@@ -25,25 +25,25 @@ var relationsSQL string
 type table struct {
 	oid        uint32
 	kind       string
-	name       string // as SQL
+	name       string // quoted for SQL
 	rows       float64
-	width      float64 // bytes of a row
+	width      float64 // bytes per row
 	columns    []*column
-	unreadable string   // the SQLSTATE with which reading it fails, as for a foreign table
-	languages  []string // text search configurations that its indexes and generated columns name
+	unreadable string   // SQLSTATE if reading fails, as for a foreign table
+	languages  []string // text search configurations of its indexes and generated columns
 
-	samples map[bool]*sample // uniform, and the newest rows
+	samples map[bool]*sample // false: uniform; true: the newest rows
 	ranges  map[string]*ordered
 }
 
 type column struct {
-	name, definition   string // the latter with its modifiers
+	name, definition   string // definition is the type with its modifiers
 	typ                uint32
-	length             int      // of text at most, -1 without a limit
-	unique             []string // indexes that it is in
+	length             int      // maximum text length; -1 if unlimited
+	unique             []string // unique indexes that contain the column
 	leading, reference bool     // first in the primary key; part of a foreign key
 	category           string
-	fresh              atomic.Int64 // numbers and texts that were given to new rows
+	fresh              atomic.Int64 // counter for generated values
 	highest            int64
 }
 
@@ -61,7 +61,8 @@ func (t *table) column(name string, ordinal int) *column {
 	return t.columns[i]
 }
 
-// tables reads the relations that statements mention, by their names there. Those that are not there are missing.
+// tables reads the relations that the statements mention, keyed by the name as written. Nonexistent relations are
+// omitted.
 func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statement) (map[string]*table, error) {
 	var names []string
 	for _, s := range statements {
@@ -100,7 +101,7 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 
 var language = regexp.MustCompile(`'([^']+)'::regconfig`)
 
-// define takes what parameters depend on from a table's definition.
+// define copies the properties that affect parameters from a table's definition.
 func (t *table) define(d catalog.Table) {
 	t.kind = d.Kind
 	var expressions []string
@@ -133,19 +134,19 @@ func spelled(r statement.Relation) string {
 }
 
 const (
-	sampled = 20_000    // rows of a table that parameters come from, fewer if they are wide
-	newest  = 1000      // rows that new rows are copies of
-	memory  = 128 << 20 // for one sample, in bytes
-	thinned = 20        // of as many rows of a page one is taken, so that the sample has many pages
+	sampled = 20_000    // rows sampled for parameter values; fewer if they are wide
+	newest  = 1000      // recent rows used as templates for new rows
+	memory  = 128 << 20 // limit per sample, in bytes
+	thinned = 20        // take one in this many rows per page, to cover more pages
 )
 
-// sample holds expressions over rows of one table, each value as PostgreSQL writes it, nil for NULL.
+// sample holds the values of expressions over sampled rows, in text format, with nil for NULL.
 type sample struct {
 	expressions []string
 	rows        [][][]byte
 }
 
-// sampled is the sample of all rows, or of the newest.
+// sampled returns the uniform sample, or the sample of the newest rows.
 func (t *table) sampled(newest bool) *sample {
 	if t.samples[newest] == nil {
 		t.samples[newest] = &sample{}
@@ -153,7 +154,7 @@ func (t *table) sampled(newest bool) *sample {
 	return t.samples[newest]
 }
 
-// of gives the place of an expression in the rows.
+// of returns the column index of an expression, adding it if necessary.
 func (s *sample) of(expression string) int {
 	i := slices.Index(s.expressions, expression)
 	if i < 0 {
@@ -163,10 +164,10 @@ func (s *sample) of(expression string) int {
 	return i
 }
 
-// ordered holds values of one expression, in the order of another one.
+// ordered holds the values of one expression, sorted by another.
 type ordered struct{ values [][]byte }
 
-// query returns the rows of a query, and none if it fails.
+// query returns the rows of a query, or nil if it fails.
 func query(ctx context.Context, conn *pgconn.PgConn, sql string, values ...[]byte) [][][]byte {
 	result := conn.ExecParams(ctx, sql, values, nil, nil, nil).Read()
 	if result.Err != nil {
@@ -205,14 +206,13 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 	}
 }
 
-// wanted marks columns whose highest value is to be read.
+// wanted marks a column whose maximum must be read.
 const wanted = -1 << 63
 
-// few is how many rows a sample can have, n at most.
+// few returns the sample size that fits in memory, at most n.
 func (t *table) few(n int) int { return max(20, min(n, int(memory/max(t.width, 1)))) }
 
-// from is a FROM item with a uniform sample of the rows. Every row has the same chance, so keys that many rows have
-// come as often.
+// from returns a FROM item with a uniform sample of the rows, so that key frequencies are preserved.
 func (t *table) from() string {
 	n := float64(t.few(sampled))
 	if t.kind != "r" && t.kind != "p" && t.kind != "m" {
@@ -226,7 +226,7 @@ func (t *table) from() string {
 		t.name, min(100, 100*n*float64(one)/t.rows), one)
 }
 
-// key is the first column of the primary key.
+// key returns the first column of the primary key, or "".
 func (t *table) key() string {
 	for _, c := range t.columns {
 		if c.leading {

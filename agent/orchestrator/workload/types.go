@@ -9,18 +9,20 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// paramType is the type of a parameter, with the name of its elements if it is an array.
+// paramType is the type of a parameter, with its element type if it is an array.
 type paramType struct {
 	name, element, category string
 	elementOID              uint32
-	constants               []source // values that the type accepts; NULL if none is known
+	constants               []source // valid values of the type; NULL if none is known
 }
 
-// A name with -1 casts to a type without a length; with NULL, "character" would cut to one character.
+// The modifier -1 yields a type name without a length. With NULL it would be "character", which truncates to one
+// character.
 const typeSQL = `SELECT format_type(t.oid, -1), CASE WHEN t.typcategory = 'A' THEN format_type(t.typelem, -1) ELSE '' END,
   t.typcategory::text, t.typelem FROM pg_type t WHERE t.oid = $1`
 
-// typeOf looks a type up and tests its constants: a call must not end with an error that the application never sees.
+// typeOf looks up a type and validates its constants, so that calls do not fail with errors that the application never
+// sees.
 func (l *load) typeOf(ctx context.Context, conn *pgconn.PgConn, oid uint32) (*paramType, error) {
 	if t := l.known[oid]; t != nil {
 		return t, nil
@@ -45,7 +47,7 @@ func (l *load) typeOf(ctx context.Context, conn *pgconn.PgConn, oid uint32) (*pa
 	return t, nil
 }
 
-// defaults are values for a type of which nothing else is known.
+// defaults returns fallback values for a type.
 func (l *load) defaults(t *paramType) []string {
 	switch t.category {
 	case "N":

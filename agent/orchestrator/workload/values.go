@@ -11,14 +11,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// source gives a parameter's value for one call, in PostgreSQL's text form.
+// source returns a parameter's value for one call, in PostgreSQL's text format.
 type source func(d draw) []byte
 
-// draw is what the values of one call follow from. Statements of one transaction share it, so that they meet the same
-// rows.
+// draw is the random seed of one call. Statements of a transaction share it, so that they target the same rows.
 type draw uint64
 
-// number is a random number that is the same wherever it is asked for with the same arguments (splitmix64).
+// number returns a pseudorandom number determined by d and the arguments (splitmix64).
 func (d draw) number(of ...uint64) uint64 {
 	x := uint64(d)
 	for _, v := range of {
@@ -30,26 +29,26 @@ func (d draw) number(of ...uint64) uint64 {
 	return x
 }
 
-// share is such a number in [0, 1).
+// share is like number, but returns a value in [0, 1).
 func (d draw) share(of ...uint64) float64 { return float64(d.number(of...)>>11) / (1 << 53) }
 
-// recipe makes the values of one statement's parameters.
+// recipe generates the values of one statement's parameters.
 type recipe struct {
 	statement.Statement
-	expected float64 // rows a call
-	measured bool    // on the primary; else expected is 0
-	now      string  // the time that the rows have reached, as SQL
+	expected float64 // rows per call
+	measured bool    // expected was measured on the primary; otherwise it is 0
+	now      string  // SQL for the current time of the data
 	mentions []*mention
-	joined   []*origin  // of several relations
-	choices  [][]source // for each parameter, the most likely source first
-	pool     pool       // what calibration has chosen; empty for the first choice of each parameter
+	joined   []*origin  // origins with several relations
+	choices  [][]source // per parameter, most likely source first
+	pool     pool       // the calibration result; if empty, each first choice is used
 	guessed  []int
 }
 
-// others is the element from which rows are drawn that have nothing to do with those that a statement finds.
+// others is the element number for drawing rows unrelated to those that a statement targets.
 const others = 1 << 32
 
-// fromRow is an expression over the parameter's row.
+// fromRow returns a source that evaluates an expression on the call's target row.
 func (r *recipe) fromRow(m *mention, p statement.Parameter, expression string) source {
 	i := m.of(expression)
 	if asks(p) {
@@ -64,7 +63,7 @@ func (r *recipe) fromRow(m *mention, p statement.Parameter, expression string) s
 	}
 }
 
-// anyRow is an expression over a row that has nothing to do with those of other parameters.
+// anyRow returns a source that evaluates an expression on an independently drawn row.
 func (m *mention) anyRow(p statement.Parameter, expression string) source {
 	s := m.table.sampled(false)
 	filled := []int{s.of(expression)}
@@ -76,7 +75,7 @@ func (m *mention) anyRow(p statement.Parameter, expression string) source {
 	}
 }
 
-// different gives a value that the parameter's row does not have, so that <> and NOT IN keep that row.
+// different returns a source of values that the target row does not have, so that <> and NOT IN keep that row.
 func different(own, other source, constants []source) source {
 	candidates := append([]source{other, other, other}, constants...)
 	return func(d draw) []byte {
@@ -90,7 +89,7 @@ func different(own, other source, constants []source) source {
 	}
 }
 
-// first gives the value of the second source where the first one has none.
+// first returns a source that falls back to b when a has no value.
 func first(a, b source) source {
 	return func(d draw) []byte {
 		if v := a(d); v != nil {
@@ -100,10 +99,10 @@ func first(a, b source) source {
 	}
 }
 
-// anyNumber asks for lists and ranges of all sizes, from which calibration takes those that fit.
+// anyNumber requests lists and ranges of random sizes, from which calibration selects.
 const anyNumber = -1
 
-// list is an array of values of several rows. The first is that of the row that other parameters come from.
+// list returns a source of arrays with values from several rows, beginning with the call's target row.
 func (r *recipe) list(m *mention, expression string, rows float64) source {
 	i := m.of(expression)
 	return func(d draw) []byte {
@@ -126,7 +125,7 @@ func (r *recipe) list(m *mention, expression string, rows float64) source {
 	}
 }
 
-// asArray makes arrays of one element.
+// asArray wraps the values of a source in one-element arrays.
 func asArray(value source) source {
 	return func(d draw) []byte {
 		if v := value(d); v != nil && string(v) != "{}" {
@@ -136,7 +135,7 @@ func asArray(value source) source {
 	}
 }
 
-// array writes an array of one dimension.
+// array formats a one-dimensional array.
 func array(values [][]byte) []byte {
 	out := []byte{'{'}
 	for i, v := range values {
@@ -155,23 +154,23 @@ func array(values [][]byte) []byte {
 	return append(out, '}')
 }
 
-// span is which side of a range a parameter limits, whether the other side has a limit too, and whether a key has
-// chosen the row already, as in key = $1 AND expires > $2.
+// span describes a range parameter: whether it is the lower bound, whether the range has both bounds, and whether a key
+// already selects the row, as in key = $1 AND expires > $2.
 type span struct{ lower, both, keyed bool }
 
-// ranges lists the sources of a range's limit.
+// ranges lists the sources of a range bound.
 func (r *recipe) ranges(m *mention, name, value, order string, s span) []source {
 	rows := r.expected
 	if rows <= 1 {
-		rows = 100 // of a count or sum, it is not known what it counts
+		rows = 100 // an aggregate hides the number of rows
 	}
 	return []source{r.fromRange(m, name, value, order, s, rows),
 		r.fromRange(m, name, value, order, span{lower: s.lower, both: s.both}, anyNumber),
 		r.fromRange(m, name, value, order, span{lower: s.lower, keyed: true}, rows)}
 }
 
-// fromRange gives the limits of a range that holds about so many rows, and rather new ones: those are
-// what applications ask for. Writes that have only an upper limit mean the oldest rows, as a clean-up does.
+// fromRange returns a source of bounds for a range with about the given number of rows. It favors recent rows, as
+// applications do. A write with only an upper bound targets the oldest rows, like a cleanup job.
 func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows float64) source {
 	key := value + "\x00" + order
 	o := m.table.ranges[key]
@@ -209,8 +208,8 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows f
 	}
 }
 
-// fresh gives values that no row has. The first part of a text is the moment of this run, so that another run gives
-// others.
+// fresh returns a source of values that no row has. Texts begin with the run's start time, so that they differ between
+// runs.
 func fresh(c *column, donor source, moment int64) source {
 	prefix := strconv.FormatInt(moment, 36)
 	switch {
@@ -232,7 +231,7 @@ func fresh(c *column, donor source, moment int64) source {
 	}
 }
 
-// uuid writes 128 bits as a UUID of version 4.
+// uuid formats 128 bits as a version 4 UUID.
 func uuid(high, low uint64) []byte {
 	const digits = "0123456789abcdef"
 	high, low = high&^0xf000|0x4000, low&^(3<<62)|2<<62

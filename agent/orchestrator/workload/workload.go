@@ -1,10 +1,9 @@
-// Package workload runs statements at given rates against a predictive instance, and measures how it bears them. It is
-// called by the orchestrator, which knows the forecasts and gives the rates. It never runs against anything else: see
-// Guard.
+// Package workload runs statements at given rates against a predictive instance and measures their latency. Callers
+// supply the rates from the forecasts. Guard ensures that a load never runs against any other server.
 //
-// The load is an open loop: calls begin when the schedule says so, whether or not earlier ones have ended, and their
-// latency counts from that moment. So a server that stalls is not asked less, and the stall shows in every call that it
-// delayed.
+// The load is an open loop: calls start on schedule whether or not earlier ones have finished, and latency is measured
+// from the scheduled time. A stalled server therefore receives no fewer calls, and the stall shows in every call that
+// it delays.
 package workload
 
 import (
@@ -17,19 +16,19 @@ import (
 
 // Statement is one statement of the load.
 type Statement struct {
-	Text string // as pg_stat_statements has it, or with constants
-	// Rate is how often it is called in a second, all in all: calls within a Group count too.
+	Text string // from pg_stat_statements, or with constants
+	// Rate is the total number of calls per second, including calls within a Group.
 	Rate float64
-	// Curve, if given, has the rate of each minute in place of Rate; the last one stays.
+	// Curve, if set, replaces Rate with one rate per minute. The last value applies to all later minutes.
 	Curve []float64
-	// Rows is how many rows a call returns or changes on the primary; parameters are chosen to match. Without Measured,
-	// 0 means that this is not known, and parameters are chosen that find any rows.
+	// Rows is the number of rows that a call returns or changes on the primary. Parameters are chosen to match it.
+	// Unless Measured is set, 0 means unknown, and parameters are chosen to find any rows.
 	Rows     float64
 	Measured bool
-	Time     float64 // milliseconds that it takes on the primary in a second; 0 if not known
+	Time     float64 // execution time on the primary in ms per second; 0 if unknown
 }
 
-// Group is a transaction that the application writes: its statements are called in order, between BEGIN and COMMIT.
+// Group is a write transaction of the application. Its statements run in order between BEGIN and COMMIT.
 type Group struct {
 	Statements []int // indexes in Options.Statements
 	Rate       float64
@@ -38,85 +37,85 @@ type Group struct {
 // Connect opens a connection to the instance.
 type Connect func(context.Context) (*pgx.Conn, error)
 
-// Guard is what a connection is held against before anything runs. A load can only reach an instance of ours.
+// Guard identifies the instance. Every connection is checked against it before any statement runs.
 type Guard struct {
-	SocketDir  string // the directory of the instance's unix socket; empty in Kubernetes
+	SocketDir  string // the instance's socket directory; empty in Kubernetes
 	Primary    string // system identifier of the primary
-	Postmaster int    // of the instance, if its process is known: else it must not have the primary's identifier
+	Postmaster int    // the instance's PID; if 0, its system identifier must differ from Primary
 }
 
 type Options struct {
 	Guard      Guard
-	Connect    Connect // as the role that the statements run as
-	Watch      Connect // as a role that sees all sessions and reads all tables; nil is Connect
+	Connect    Connect // connects as the role that runs the statements
+	Watch      Connect // connects as a role that sees all sessions and tables; defaults to Connect
 	Statements []Statement
 	Groups     []Group
 	Duration   time.Duration
-	Horizon    time.Time // of the newest rows; now() in statements is shifted there, unless it is zero
-	Factor     float64   // multiplies all rates; 0 is 1
+	Horizon    time.Time // if not zero, now() in statements is shifted to this time
+	Factor     float64   // multiplies all rates; 0 means 1
 	Seed       uint64    // the same seed gives the same schedule
 
-	// Calibration, if not nil, has the parameters chosen by trial calls, and keeps the result for later runs.
+	// Calibration, if not nil, enables choosing parameters by trial calls, and stores the result for later runs.
 	Calibration *Calibration
 
-	Goal *Goal // that Run holds the load against; nil is none
+	Goal *Goal // checked by Run; may be nil
 
-	Connections int // sessions at most; 0 is 20
-	Waiting     int // calls that may wait for a session, others are dropped; 0 is 10,000
+	Connections int // number of sessions; 0 means 20
+	Waiting     int // queue length, beyond which calls are dropped; 0 means 10,000
 
-	PID      int            // of the postmaster, for its processor time; 0 is not known
+	PID      int            // of the postmaster, to measure CPU time; 0 if unknown
 	Progress func(Progress) // called about once a second; may be nil
 }
 
-// Progress is how far a run is. A search for the headroom consists of several; Rest is then an estimate for all.
+// Progress is the progress of a run. In a headroom search, Rest is an estimate for all remaining runs.
 type Progress struct {
 	Factor        float64
 	Elapsed, Rest time.Duration
 	Calls, Errors int64
 }
 
-// Report is what a run has measured. It holds neither constants nor values of parameters.
+// Report holds the measurements of a run. It contains no constants or parameter values.
 type Report struct {
 	Factor   float64
 	Duration time.Duration // of the schedule
-	// Intended calls were due. Of these Calls were answered, also with an error, Unfinished were still running or waiting
-	// when the run ended, and Dropped found too many others waiting.
+	// Intended counts the scheduled calls. Of these, Calls were answered (with or without an error), Unfinished were
+	// still running or queued at the end, and Dropped found the queue full.
 	Intended, Calls, Errors, Unfinished, Dropped int64
-	IntendedRate, Rate                           float64       // calls a second, due and answered
+	IntendedRate, Rate                           float64       // scheduled and answered calls per second
 	P50, P95, P99                                time.Duration // of all calls
 	Statements                                   []Result
 	Skipped                                      []Skipped
-	Breach                                       *Breach // how Options.Goal was missed; nil if it was kept
+	Breach                                       *Breach // nil if Options.Goal was met
 	Server                                       Server
 }
 
-// Result is what one statement did. Latencies count from the time at which a call was due.
+// Result holds the measurements of one statement. Latencies are measured from a call's scheduled time.
 type Result struct {
 	Index                   int // in Options.Statements
 	Text                    string
 	Calls, Unfinished, Rows int64
 	Errors                  map[string]int64 // by SQLSTATE
 	P50, P95, P99           time.Duration
-	Low, High               time.Duration // the median lies between them, with 99 % confidence
-	Plan                    string        // its nodes with tables and indexes, without conditions
+	Low, High               time.Duration // 99% confidence interval of the median
+	Plan                    string        // plan nodes with tables and indexes, without conditions
 	PlanHash                string        // equal for plans of the same shape
-	Guessed                 []int         // parameters whose values are mere defaults of their type, by number
-	Sets                    int           // how many fixed sets of parameters the calls took turns with; 0 if each call had its own
+	Guessed                 []int         // numbers of the parameters that got only default values
+	Sets                    int           // number of fixed parameter sets used; 0 if each call drew its own
 }
 
 // Skipped is a statement that does not run.
 type Skipped struct {
-	Text    string // empty if it could not be read
+	Text    string // empty if it could not be parsed
 	Index   int    // in Options.Statements
 	Reason  string
-	Utility bool // it is no query, so that it has no plan anywhere
+	Utility bool // a utility statement, which never has a plan
 }
 
-// ErrNotAnInstance refuses a connection to anything but a predictive instance.
+// ErrNotAnInstance is returned for a connection to a server that is not a predictive instance.
 var ErrNotAnInstance = errors.New("load runs against predictive instances only")
 
-// Run runs the load. When ctx ends, it stops within a second and returns what was measured until then, with ctx's
-// error. It leaves no session.
+// Run runs the load. If ctx ends, it stops within a second and returns the partial report with ctx's error. It closes
+// all its sessions.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	l, err := open(ctx, o)
 	if err != nil {

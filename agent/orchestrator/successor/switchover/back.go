@@ -13,19 +13,19 @@ import (
 )
 
 const (
-	undecided = 2 * time.Minute // how long a direction is tried before Execute and Recover say that they got nowhere
-	stopping  = 5 * time.Second // how long a stop that hangs may still take before the server is killed
+	undecided = 2 * time.Minute // how long Execute and Recover try before they return ErrUndecided
+	stopping  = 5 * time.Second // how long a stop may take before the server is killed
 )
 
-// back makes the old primary go on as if nothing had been. It returns why there was no switch.
+// back rolls the switchover back, so that the old primary continues as before. It returns the reason for the failure.
 func (w *work) back(ctx context.Context, why error) error {
 	s := w.s
-	s.o.Log.Warn("the switch is given up; the old primary goes on", "successor", w.j.Plan.Name, "reason", why)
+	s.o.Log.Warn("rolling back the switchover; the old primary remains the primary", "successor", w.j.Plan.Name, "reason", why)
 	trying, cancel := context.WithTimeoutCause(ctx, undecided, errors.New("it could not be started in time"))
 	defer cancel()
 	ours, err := w.claimed()
 	if err != nil {
-		return fmt.Errorf("%w: look at the old primary: %w", ErrUndecided, err)
+		return fmt.Errorf("%w: inspect the old primary: %w", ErrUndecided, err)
 	}
 	restart := false
 	if ours {
@@ -41,7 +41,7 @@ func (w *work) back(ctx context.Context, why error) error {
 		}
 	}
 	if err != nil {
-		s.o.Log.Error("the old primary does not run and is started again", "directory", w.old.Dir(), "error", err)
+		s.o.Log.Error("could not restart the old primary; will retry", "directory", w.old.Dir(), "error", err)
 		return fmt.Errorf("%w: start the old primary again: %w", ErrUndecided, err)
 	}
 	s.between(false)
@@ -54,7 +54,7 @@ func (w *work) back(ctx context.Context, why error) error {
 		text += "; " + err.Error()
 	}
 	if restart {
-		if err := w.new.Control().Start(ctx); err != nil { // its keeper starts or rebuilds it later
+		if err := w.new.Control().Start(ctx); err != nil { // the keeper restarts or rebuilds it later
 			s.o.Log.Warn("the successor could not be started again", "error", err)
 		}
 	}
@@ -66,8 +66,9 @@ func (w *work) back(ctx context.Context, why error) error {
 	return w.giveUp(text)
 }
 
-// promoted says that the successor has become a primary, by us or by a person who found none. It may have stopped since.
-// Once we may have promoted it, it is undecided while its control file cannot be read: it may have the last writes.
+// promoted reports whether the successor has been promoted, by the agent or manually, even if it has stopped since.
+// Once promotion may have begun, an unreadable control file yields ErrUndecided, because the successor may hold the
+// latest writes.
 func (w *work) promoted(ctx context.Context) (bool, error) {
 	if w.new == nil {
 		return false, nil
@@ -79,8 +80,8 @@ func (w *work) promoted(ctx context.Context) (bool, error) {
 	return err == nil && !f.standby(), nil
 }
 
-// leave ends a switch in whose middle somebody else has promoted the successor. The old primary stays as it is, but must
-// not start as a primary with its host.
+// leave ends a switchover during which the successor was promoted externally. The old primary is left as it is, except
+// that it must not start as a primary after a reboot.
 func (w *work) leave(ctx context.Context) error {
 	c := w.new.Control()
 	now, err := c.ReadFile(autoConf)
@@ -101,17 +102,17 @@ func (w *work) leave(ctx context.Context) error {
 	return w.giveUp(text)
 }
 
-// giveUp ends a switch that there was not. A next start that does not read this does the same again.
+// giveUp records a failed switchover. If the record is lost, the next start repeats the rollback.
 func (w *work) giveUp(why string) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Promoting, j.Ended, j.Failed = false, true, why }); err != nil {
-		w.s.o.Log.Warn("the end of a switch could not be noted", "error", err)
+		w.s.o.Log.Warn("could not record the end of a switchover", "error", err)
 	}
 	w.release()
 	return w.j.failure()
 }
 
-// leaveAddress gives the successor its own settings back. If it had, or was to get, the old primary's address, it has
-// stopped and must be started again.
+// leaveAddress restores the successor's settings. If it was to take the old primary's address, it is stopped, and
+// restart is true.
 func (w *work) leaveAddress(ctx context.Context) (restart bool, err error) {
 	if w.new == nil {
 		return false, nil
@@ -132,7 +133,7 @@ func (w *work) leaveAddress(ctx context.Context) (restart bool, err error) {
 	return w.j.Plan.TakeAddress, c.Reload()
 }
 
-// end stops a server cleanly, or kills it where that takes too long.
+// end stops a server cleanly, or kills it after a timeout.
 func end(ctx context.Context, c *postgres.Control) error {
 	ctx, cancel := context.WithTimeout(ctx, stopping)
 	defer cancel()
@@ -142,8 +143,7 @@ func end(ctx context.Context, c *postgres.Control) error {
 	return c.Kill()
 }
 
-// revive makes the old primary accept clients again, whatever was begun: nothing, a stop that goes on or hangs, or a
-// stop that is done.
+// revive makes the old primary accept clients again, whether it is running, stopping or stopped.
 func (w *work) revive(ctx context.Context) error {
 	var last error
 	for {
@@ -151,7 +151,7 @@ func (w *work) revive(ctx context.Context) error {
 			return err
 		}
 		switch status := w.old.Status(); status {
-		case "ready", "standby", "stopping": // one that takes reads as a standby is ready too
+		case "ready", "standby", "stopping": // a hot standby also reports "ready"
 			var f controlFile
 			if f, last = readControlFile(ctx, w.old); last != nil {
 				break
@@ -173,7 +173,7 @@ func (w *work) revive(ctx context.Context) error {
 	}
 }
 
-// startOld starts the old primary as it was started before, or as the user says.
+// startOld starts the old primary with the configured command, or else with its previous options.
 func (w *work) startOld(ctx context.Context) error {
 	if command := w.s.startCommand(&w.j.Old); command != "" {
 		return run(ctx, command)

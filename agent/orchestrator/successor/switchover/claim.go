@@ -10,18 +10,20 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// claimFile lies in the old primary's data directory while a switch may stop it, and names the switch. So two agents never
-// switch at a time, and a journal that a restored backup brought back touches no server.
+// claimFile is in the old primary's data directory while a switchover may stop that server, and identifies the
+// switchover. It keeps two agents from switching concurrently, and keeps a journal restored from a backup from
+// affecting any server.
 const claimFile = "foreshadow_switchover"
 
-// claim makes the old primary ours. It also shows, before anything has stopped, that its directory can be written to.
+// claim claims the old primary for this switchover. It also verifies, before anything is stopped, that the directory is
+// writable.
 func (w *work) claim() error {
 	own := claimFile + "_" + w.j.Claim
 	if err := w.old.WriteFile(own, []byte(w.j.Claim)); err != nil {
 		return fmt.Errorf("write to the primary's data directory: %w", err)
 	}
 	path := filepath.Join(w.old.Dir(), claimFile)
-	err := os.Link(filepath.Join(w.old.Dir(), own), path) // unlike a rename, it replaces nothing
+	err := os.Link(filepath.Join(w.old.Dir(), own), path) // unlike rename, link fails if the file exists
 	if errors.Is(err, fs.ErrExist) {
 		err = sqlerr.New(sqlerr.ObjectInUse, "another agent is switching this primary over").
 			WithHint("If no other agent does, make sure that only one server is the primary, and remove %s.", path)
@@ -29,7 +31,8 @@ func (w *work) claim() error {
 	return errors.Join(err, os.Remove(filepath.Join(w.old.Dir(), own)), syncPath(w.old.Dir()))
 }
 
-// claimed says whether the old primary is ours. An error means that its data directory is not there now.
+// claimed reports whether this switchover holds the claim. An error means that the data directory is currently
+// unavailable.
 func (w *work) claimed() (bool, error) {
 	if _, err := w.old.ReadFile("PG_VERSION"); err != nil {
 		return false, err
@@ -41,13 +44,13 @@ func (w *work) claimed() (bool, error) {
 	return string(text) == w.j.Claim, err
 }
 
-// release ends a claim, after the journal says that the switch has ended.
+// release removes the claim after the journal records the end of the switchover.
 func (w *work) release() {
 	ours, err := w.claimed()
 	if ours {
 		err = removeDurably(filepath.Join(w.old.Dir(), claimFile))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		w.s.o.Log.Warn("the mark of a switch is left in the old primary's data directory", "file", claimFile, "error", err)
+		w.s.o.Log.Warn("could not remove the switchover claim from the old primary's data directory", "file", claimFile, "error", err)
 	}
 }

@@ -10,19 +10,19 @@ import (
 	"foreshadow/sql/history"
 )
 
-// controlFile is what a data directory says of its server, whether it runs or not.
+// controlFile holds the relevant fields of pg_control, which is readable whether or not the server runs.
 type controlFile struct {
 	State      string      `json:"state"`
 	SystemID   string      `json:"system_id"`
 	Timeline   int32       `json:"timeline"`
-	Checkpoint history.LSN `json:"checkpoint"` // where the record of the last checkpoint begins
+	Checkpoint history.LSN `json:"checkpoint"` // start of the last checkpoint record
 	NextXID    uint64      `json:"next_xid"`   // as of that checkpoint, with its epoch
 }
 
 // shutDown is the state of a primary that has stopped cleanly.
 const shutDown = "shut down"
 
-// standby says that the server has accepted no write since it became a standby, whether it runs or not.
+// standby reports whether the server, running or not, has accepted no writes since it became a standby.
 func (f *controlFile) standby() bool {
 	return f.State == "in archive recovery" || f.State == "shut down in recovery"
 }
@@ -55,7 +55,7 @@ func parseControlFile(text string) (f controlFile, err error) {
 	low, err2 := strconv.ParseUint(xid, 10, 32)
 	f.NextXID = high<<32 | low
 	if err != nil || err1 != nil || err2 != nil || f.State == "" || f.SystemID == "" {
-		return f, fmt.Errorf("pg_controldata says nothing that is understood: %.200q", text)
+		return f, fmt.Errorf("could not parse the output of pg_controldata: %.200q", text)
 	}
 	return f, nil
 }

@@ -17,11 +17,11 @@ import (
 //go:embed compared.sql
 var comparedSQL string
 
-// noteDifferences says who will not reach the new primary, and what is set otherwise there: an old primary, to which one
-// switches back, has kept its own files.
+// noteDifferences adds notes on clients that cannot reach the new primary and on settings that differ. A former
+// primary, the target of a switch back, has kept its own configuration files.
 func (s *Switcher) noteDifferences(ctx context.Context, conn *pgx.Conn, old *primary, standby Standby, p *Plan) error {
 	own, err := connect(ctx, standby.DSN(s.database()))
-	if err != nil { // it is not ready either
+	if err != nil { // the checklist already reports that
 		return nil
 	}
 	defer own.Close(context.WithoutCancel(ctx))
@@ -52,7 +52,7 @@ func (s *Switcher) noteDifferences(ctx context.Context, conn *pgx.Conn, old *pri
 	return nil
 }
 
-// noteLogins names lines of pg_hba.conf that the new primary has, or lacks.
+// noteLogins reports the pg_hba.conf lines that differ on the new primary.
 func (p *Plan) noteLogins(before, after []string) {
 	for _, line := range after {
 		if !slices.Contains(before, line) {
@@ -66,7 +66,7 @@ func (p *Plan) noteLogins(before, after []string) {
 	}
 }
 
-// noteSettings names the settings that will be others, without their values: a command can have a password.
+// noteSettings reports the settings that will differ. It omits their values, because a command may contain a password.
 func (p *Plan) noteSettings(ctx context.Context, before, after *pgx.Conn) error {
 	old, err := readCompared(ctx, before)
 	if err != nil {
@@ -99,7 +99,7 @@ func readCompared(ctx context.Context, conn *pgx.Conn) (map[string]string, error
 	return all, err
 }
 
-// remote says whether one of the addresses in listen_addresses is for other hosts too.
+// remote reports whether listen_addresses includes a non-loopback address.
 func remote(listen string) bool {
 	for host := range strings.SplitSeq(listen, ",") {
 		host = strings.TrimSpace(host)
@@ -110,7 +110,7 @@ func remote(listen string) bool {
 	return false
 }
 
-// public is a line of pg_hba.conf without the options of its method, which can be passwords.
+// public removes the authentication options, which may contain passwords, from a pg_hba.conf line.
 func public(line string) string {
 	fields := strings.Fields(line)
 	if i := slices.IndexFunc(fields, func(f string) bool { return strings.Contains(f, "=") }); i >= 0 {
@@ -119,15 +119,15 @@ func public(line string) string {
 	return strings.Join(fields, " ")
 }
 
-// logins are the lines of a server's pg_hba.conf, but for the one by which the agent gets in to a successor.
+// logins returns the lines of a server's pg_hba.conf, except the agent's own line on a successor.
 func logins(ctx context.Context, conn *pgx.Conn, server *postgres.Control) (lines []string, err error) {
 	var file string
 	if err := conn.QueryRow(ctx, "SELECT current_setting('hba_file')").Scan(&file); err != nil {
 		return nil, err
 	}
-	text, err := server.Command(ctx, "cat", file).Output() // with the rights of the server, which decides what file it is
+	text, err := server.Command(ctx, "cat", file).Output() // as the server's OS user, because the server chooses the path
 	if err != nil {
-		return nil, fmt.Errorf("read who may log in, in %q: %w", file, err)
+		return nil, fmt.Errorf("read authentication file %q: %w", file, err)
 	}
 	for line := range strings.Lines(string(text)) {
 		line, _, _ = strings.Cut(line, "#")

@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// forward promotes the successor and leads everybody over. Each step may be repeated after a crash.
+// forward promotes the successor and redirects the clients. Each step can be repeated after a crash.
 func (w *work) forward(ctx context.Context) (string, error) {
 	s := w.s
 	s.between(true)
@@ -38,7 +38,7 @@ func (w *work) forward(ctx context.Context) (string, error) {
 	s.between(false)
 	if w.j.Opened.IsZero() {
 		if err := s.write(w.j, func(j *journal) { j.Opened = time.Now() }); err != nil {
-			s.o.Log.Warn("the journal of switches could not be written", "error", err)
+			s.o.Log.Warn("could not write the switchover journal", "error", err)
 		}
 	}
 	pause := w.j.Opened.Sub(w.j.Stopped).Round(time.Millisecond)
@@ -50,7 +50,7 @@ func (w *work) forward(ctx context.Context) (string, error) {
 	receipt := fmt.Sprintf("%s is the primary; the old one stopped %s before", w.j.Plan.Name, pause)
 	for _, err := range notes {
 		if err != nil {
-			s.o.Log.Error("a person is needed after the switch", "error", err)
+			s.o.Log.Error("manual action is needed after the switchover", "error", err)
 			receipt += "; " + oneLine(err.Error())
 		}
 	}
@@ -62,7 +62,7 @@ func (w *work) forward(ctx context.Context) (string, error) {
 	return receipt, nil
 }
 
-// promote makes the successor accept writes, also if it has to be started again for that.
+// promote promotes the successor, restarting it if necessary, and retries until ctx ends.
 func (w *work) promote(ctx context.Context) (*pgx.Conn, error) {
 	for {
 		conn, err := w.promoteOnce(ctx)
@@ -77,7 +77,7 @@ func (w *work) promote(ctx context.Context) (*pgx.Conn, error) {
 
 func (w *work) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
 	c := w.new.Control()
-	if err := c.Start(ctx); err != nil { // does nothing to one that runs
+	if err := c.Start(ctx); err != nil { // no effect if it is running
 		return nil, err
 	}
 	conn, err := w.connectNew(ctx, w.s.database())
@@ -101,14 +101,14 @@ func (w *work) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
 	}
 }
 
-// turn goes back after all if the successor cannot be promoted and never accepted a write.
+// turn rolls back after a failed promotion, provided that the successor never accepted a write.
 func (w *work) turn(ctx context.Context, why error) error {
 	c := w.new.Control()
 	promoted, err := w.promoted(ctx)
 	if err != nil {
 		return err
 	}
-	if promoted { // it only lets us not in, perhaps as clients have taken all connections: they may write at least
+	if promoted { // promoted but unreachable, perhaps out of connections; at least let clients write
 		return fmt.Errorf("%w: %w", ErrUndecided, errors.Join(why, w.letWrite()))
 	}
 	if err := c.Kill(); err != nil {
@@ -127,8 +127,9 @@ func (w *work) turn(ctx context.Context, why error) error {
 	return w.back(ctx, why)
 }
 
-// open lets clients write, and holds that new sessions may: the postmaster reads its settings before it tells sessions to.
-// It needs no new session, as clients may have taken all. Its own role may be set to read only.
+// open allows writes and waits until new sessions see the change: the postmaster reloads its settings before it signals
+// the sessions. It uses the existing session, because clients may have taken all connections. It checks the reload time
+// because the agent's own role may be read-only.
 func (w *work) open(ctx context.Context, conn *pgx.Conn) error {
 	const loaded = "SELECT pg_conf_load_time()::text"
 	var before string
@@ -157,7 +158,7 @@ func (w *work) letWrite() error {
 	return errors.Join(syncPath(c.Dir()), c.Reload())
 }
 
-// leadClients runs the user's command.
+// leadClients runs the configured command that redirects clients.
 func (w *work) leadClients(ctx context.Context) (err error) {
 	if w.s.o.Clients == "" {
 		return nil
@@ -176,14 +177,14 @@ func (w *work) leadClients(ctx context.Context) (err error) {
 		}
 		_ = sleep(ctx, 200*time.Millisecond)
 	}
-	return fmt.Errorf("clients were not led to %s, as the command in successor.clients failed: %w", at(host, port), err)
+	return fmt.Errorf("clients were not redirected to %s, because the command in successor.clients failed: %w", at(host, port), err)
 }
 
-// followerSlot is the slot that the new primary keeps for the old one.
+// followerSlot is the old primary's slot on the new primary.
 const followerSlot = "foreshadow_previous"
 
-// follow makes the old primary a standby of the new one. It ended exactly where the other one went on, so it needs no
-// pg_rewind.
+// follow makes the old primary a standby of the new one. Its WAL ends exactly where the new timeline begins, so
+// pg_rewind is not needed.
 func (w *work) follow(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("it does not stream after a minute"))
 	defer cancel()
@@ -192,7 +193,7 @@ func (w *work) follow(ctx context.Context, conn *pgx.Conn) error {
 		f.Host, f.Port = w.new.Address()
 	}
 	if cfg, err := conninfo.Parse(w.s.o.DSN); err == nil && strings.HasPrefix(w.host(cfg), "/") {
-		f.Host = w.host(cfg) // its pg_hba.conf may let the agent in nowhere else
+		f.Host = w.host(cfg) // its pg_hba.conf may admit the agent only on the socket
 	}
 	err := w.convert(ctx, conn, &f)
 	if err == nil {
@@ -210,9 +211,9 @@ func (w *work) follow(ctx context.Context, conn *pgx.Conn) error {
 	return errors.Join(err, w.s.o.Follow(f))
 }
 
-// convert gives a stopped primary what a standby needs, and takes away the slots that would keep log there for ever.
+// convert configures a stopped primary as a standby, and removes the slots that would retain WAL forever.
 func (w *work) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
-	if w.old.Running() { // a supervisor may have started it, as a standby of nobody
+	if w.old.Running() { // a service manager may have started it as a standby
 		if err := w.stopOld(ctx); err != nil {
 			return err
 		}
@@ -262,8 +263,8 @@ func (w *work) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
 	return w.old.WriteFile(autoConf, []byte(after))
 }
 
-// atLeast has the new primary's values of the settings that a standby must not have lower: its replay would stop, and the
-// log that it still receives fill the disk.
+// atLeast reads the new primary's values of the settings that a standby must not set lower. With a lower value, replay
+// would pause while incoming WAL fills the disk.
 func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
 	rows, err := conn.Query(ctx, `SELECT name, setting FROM pg_settings WHERE name IN ('max_connections',
 		'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions', 'max_locks_per_transaction')`)
@@ -276,7 +277,8 @@ func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
 	return set, err
 }
 
-// conninfo is how the old primary reaches the new one: as the agent does, at its present address.
+// conninfo returns the old primary's primary_conninfo: the agent's connection string with the new primary's current
+// address.
 func (w *work) conninfo(f *Follower) (string, error) {
 	cfg, err := conninfo.Parse(w.s.o.DSN)
 	if err != nil {
@@ -307,7 +309,7 @@ func (w *work) conninfo(f *Follower) (string, error) {
 	return dsn, nil
 }
 
-// host is the one at which the agent reaches the primary, of those that its connection string lists.
+// host returns the host in the agent's connection string that belongs to the old primary's port.
 func (w *work) host(cfg *pgx.ConnConfig) string {
 	for _, f := range cfg.Fallbacks {
 		if int(cfg.Port) != w.j.Old.Port && int(f.Port) == w.j.Old.Port {

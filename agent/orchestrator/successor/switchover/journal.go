@@ -13,33 +13,34 @@ import (
 	"foreshadow/sql/history"
 )
 
-// journal is all that a switch has to know after a crash. It is written before what it announces.
+// journal holds everything needed to finish a switchover after a crash. Each entry is written before the action that it
+// announces.
 type journal struct {
 	Request   uint64  `json:"request"`
-	Claim     string  `json:"claim"` // stands in the old primary's data directory while the switch may touch it
+	Claim     string  `json:"claim"` // content of claimFile
 	Plan      Plan    `json:"plan"`
 	Old       primary `json:"old"`
-	Promoting bool    `json:"promoting"` // from here on it goes forward; before, it goes back
+	Promoting bool    `json:"promoting"` // once set, recovery goes forward; before, it rolls back
 	Ended     bool    `json:"ended"`
-	Failed    string  `json:"failed,omitempty"` // why it went back
+	Failed    string  `json:"failed,omitempty"` // reason for the rollback
 	Receipt   string  `json:"receipt,omitempty"`
 
 	Before   string      `json:"before"`   // the successor's postgresql.auto.conf
-	After    string      `json:"after"`    // the same once it is the primary
-	Slots    []Slot      `json:"slots"`    // of capture, which a next start may not know; nil in old journals
-	Standbys []string    `json:"standbys"` // slots of others that followed it too
-	Mark     history.LSN `json:"mark"`     // where the old primary's log was shortly before it stopped
-	Last     controlFile `json:"last"`     // of the old primary when it had stopped
-	Stopped  time.Time   `json:"stopped"`  // when its stop began
-	Opened   time.Time   `json:"opened"`   // when clients could write to the new one
-	Handed   bool        `json:"handed"`   // its slots stand, and clients may have written since
+	After    string      `json:"after"`    // the same file after the promotion
+	Slots    []Slot      `json:"slots"`    // capture slots, possibly unknown after a restart; nil in old journals
+	Standbys []string    `json:"standbys"` // slots of the old primary's other standbys
+	Mark     history.LSN `json:"mark"`     // the old primary's flush LSN shortly before it stopped
+	Last     controlFile `json:"last"`     // the old primary's control file after it stopped
+	Stopped  time.Time   `json:"stopped"`  // when the stop began
+	Opened   time.Time   `json:"opened"`   // when the new primary began to accept writes
+	Handed   bool        `json:"handed"`   // the new slots exist, and clients may have written since
 
 	Handovers map[string]capture.Handover `json:"handovers,omitempty"` // by slot
 }
 
 const journalFile = "switchover.json"
 
-// readJournal returns nil if there was no switch yet.
+// readJournal returns nil if there has been no switchover.
 func readJournal(dir string) (*journal, error) {
 	b, err := os.ReadFile(filepath.Join(dir, journalFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,12 +51,12 @@ func readJournal(dir string) (*journal, error) {
 		err = json.Unmarshal(b, j)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the journal of switches: %w", err)
+		return nil, fmt.Errorf("read the switchover journal: %w", err)
 	}
 	return j, nil
 }
 
-// write changes the journal, and makes that durable before it returns. After an error it counts until this process ends.
+// write changes the journal and stores it durably. If storing fails, the change still applies in this process.
 func (s *Switcher) write(j *journal, change func(*journal)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,12 +67,12 @@ func (s *Switcher) write(j *journal, change func(*journal)) error {
 		err = replaceFile(filepath.Join(s.o.Dir, journalFile), b)
 	}
 	if err != nil {
-		return fmt.Errorf("write the journal of switches: %w", err)
+		return fmt.Errorf("write the switchover journal: %w", err)
 	}
 	return nil
 }
 
-// replaceFile replaces a file as a whole, also across a power cut.
+// replaceFile replaces a file atomically and durably.
 func replaceFile(path string, content []byte) error {
 	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -88,7 +89,7 @@ func replaceFile(path string, content []byte) error {
 	return syncPath(filepath.Dir(path))
 }
 
-// syncPath makes a file or what a directory lists durable.
+// syncPath calls fsync on a file or directory.
 func syncPath(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

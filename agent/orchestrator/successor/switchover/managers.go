@@ -14,8 +14,8 @@ import (
 
 const patroniName = "Patroni"
 
-// managers decide which server is the primary, and would undo a switch that they have not made. file is one that they
-// keep, relative to the data directory; way is how to switch with them.
+// managers lists the cluster managers that would revert a switchover made without them. file is a file that the manager
+// keeps, relative to the data directory. way is a hint on how to switch over with the manager.
 var managers = []struct{ name, file, way string }{
 	{"CloudNativePG", "", "Switch with it: kubectl cnpg promote CLUSTER INSTANCE."},
 	{"Crunchy Postgres for Kubernetes", "", "Switch with it: set spec.patroni.switchover of the PostgresCluster and trigger " +
@@ -30,7 +30,7 @@ var managers = []struct{ name, file, way string }{
 //go:embed managers.sql
 var managersSQL string
 
-// refuseManaged refuses a primary that something else manages.
+// refuseManaged returns an error if a cluster manager controls the primary.
 func refuseManaged(ctx context.Context, conn *pgx.Conn, dir string) error {
 	var name, trace string
 	if err := conn.QueryRow(ctx, managersSQL).Scan(&name, &trace); err != nil && !errors.Is(err, pgx.ErrNoRows) {

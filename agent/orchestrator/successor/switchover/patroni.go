@@ -17,7 +17,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// cluster is Patroni's answer to GET /cluster.
+// cluster is Patroni's response to GET /cluster.
 type cluster struct {
 	Members []member `json:"members"`
 	Pause   bool     `json:"pause"`
@@ -73,8 +73,8 @@ func (f TLSFiles) client() (*http.Client, error) {
 		DisableKeepAlives: true}}, nil
 }
 
-// streaming checks that a replica receives WAL from the primary. The state "running" means that it does not, but
-// Patroni before 3.0.4 has no other state for a replica, so the primary is asked in that case.
+// streaming checks that a replica receives WAL from the primary. The state "running" normally means that it does not.
+// Patroni before 3.0.4 reports that state for every replica, so the primary is queried in that case.
 func (s *Switcher) streaming(ctx context.Context, m member) Item {
 	item := Item{Name: "replica", OK: m.State == "streaming", Found: m.State, Needed: "streaming"}
 	if m.State != "running" {
@@ -97,7 +97,7 @@ func (s *Switcher) streaming(ctx context.Context, m member) Item {
 	return item
 }
 
-// askPatroniFor sends one request and returns the answer's status and text.
+// askPatroniFor sends one request and returns the response's status and body.
 func (s *Switcher) askPatroniFor(ctx context.Context, method, path string, body any) (int, []byte, error) {
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -132,7 +132,7 @@ func (s *Switcher) cluster(ctx context.Context) (c cluster, err error) {
 	return c, err
 }
 
-// planPatroni plans a switch to a replica of Patroni's own. One that it does not know cannot become its primary.
+// planPatroni plans a switchover to one of Patroni's replicas. Patroni cannot promote a server that is not a member.
 func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -152,7 +152,7 @@ func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 	case from.Name == "":
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "Patroni's cluster has no leader")
 	case !there:
-		return Plan{}, sqlerr.New(sqlerr.UndefinedObject, "%q is no member of Patroni's cluster", name).
+		return Plan{}, sqlerr.New(sqlerr.UndefinedObject, "%q is not a member of Patroni's cluster", name).
 			WithHint("Patroni runs this primary and switches to its own replicas: %s.", strings.Join(replicas, ", "))
 	case to.Name == from.Name:
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "%q is the leader already", name)
@@ -163,7 +163,8 @@ func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 		Notes:   []string{"capture continues without a gap only if its slots are permanent slots of Patroni"}}, nil
 }
 
-// askPatroni has Patroni switch, and waits until the replica is its leader. It may be called again after a crash.
+// askPatroni asks Patroni to switch over, and waits until the replica is the leader. It may be called again after a
+// crash.
 func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
 	limit, err := time.ParseDuration(p.Limit)
 	if err != nil {
@@ -175,7 +176,7 @@ func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if from := c.leader(); from.Name != p.Name && from.Name != "" { // without a leader, it is switching
+	if from := c.leader(); from.Name != p.Name && from.Name != "" { // no leader means that a switchover is in progress
 		if at(from.Host, from.Port) != p.From || p.Timeline != 0 && from.Timeline != p.Timeline {
 			return "", otherPrimary(p.Name)
 		}
@@ -188,7 +189,7 @@ func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
 			map[string]string{"leader": from.Name, "candidate": p.Name})
 		switch {
 		case err != nil || status == http.StatusServiceUnavailable && bytes.Contains(said, []byte("status unknown")):
-			s.o.Log.Warn("Patroni does not say whether it switches; looking at its cluster", "answer", oneLine(string(said)),
+			s.o.Log.Warn("Patroni did not confirm the switchover; checking its cluster state", "answer", oneLine(string(said)),
 				"error", err)
 		case status != http.StatusOK:
 			return "", sqlerr.New(sqlerr.ObjectNotInState, "Patroni did not switch: %s", oneLine(string(said)))
@@ -207,7 +208,7 @@ func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
 			continue
 		}
 		if m.Name == p.Name || m.State != "running" {
-			return "", fmt.Errorf("%w: Patroni is still at it: %w", ErrUndecided, context.Cause(ctx))
+			return "", fmt.Errorf("%w: Patroni is still switching over: %w", ErrUndecided, context.Cause(ctx))
 		}
 		return "", sqlerr.New(sqlerr.ObjectNotInState, "Patroni did not make %s its leader: %v", p.Name, context.Cause(ctx)).
 			WithHint("Look at patronictl list.")

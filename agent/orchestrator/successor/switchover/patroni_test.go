@@ -92,7 +92,7 @@ func TestPatroni(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]string{"next": `"next" is no member of Patroni's cluster`, "pg1": `"pg1" is the leader already`} {
+	for name, want := range map[string]string{"next": `"next" is not a member of Patroni's cluster`, "pg1": `"pg1" is the leader already`} {
 		if _, err := s.Plan(t.Context(), name, nil); sqlerr.From(err).Message != want {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -18,23 +18,23 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Plan is what approvers see and approve.
+// Plan is the switchover plan that approvers review.
 type Plan struct {
 	Name     string   `json:"switch_over_to"`
-	Manager  string   `json:"manager,omitempty"` // who switches, if not this agent
+	Manager  string   `json:"manager,omitempty"` // the cluster manager that performs it, if any
 	SystemID string   `json:"system_id,omitempty"`
 	Timeline int32    `json:"timeline,omitempty"`
-	From     string   `json:"from"` // where clients reach the primary now
-	To       string   `json:"to"`   // and afterwards
+	From     string   `json:"from"` // the primary's current address
+	To       string   `json:"to"`   // its address afterward
 	Clients  string   `json:"clients"`
 	Limit    string   `json:"limit,omitempty"`
 	Checked  []Item   `json:"checked,omitempty"`
 	Notes    []string `json:"notes"`
 
-	TakeAddress bool `json:"take_address"` // the successor gets the old primary's address, which gets the successor's
+	TakeAddress bool `json:"take_address"` // the two servers swap addresses
 }
 
-// ParsePlan reads an approved plan.
+// ParsePlan parses an approved plan.
 func ParsePlan(text string) (p Plan, err error) {
 	d := json.NewDecoder(strings.NewReader(text))
 	d.DisallowUnknownFields()
@@ -44,13 +44,13 @@ func ParsePlan(text string) (p Plan, err error) {
 	return p, nil
 }
 
-// Text is what is hashed and approved: JSON with fields in a fixed order.
+// Text returns the JSON that is hashed and approved. Its field order is fixed.
 func (p *Plan) Text() string {
-	b, _ := json.Marshal(p) // of strings, numbers and lists
+	b, _ := json.Marshal(p) // cannot fail
 	return string(b)
 }
 
-// request is what WITH asks for.
+// request holds the parameters of SWITCH OVER.
 type request struct {
 	take  bool
 	limit time.Duration
@@ -80,8 +80,8 @@ var checkSQL string
 //go:embed notes.sql
 var notesSQL string
 
-// Plan says what SWITCH OVER TO name would do. It refuses what could not be carried out, but not a successor that is not
-// ready yet: that is looked at again before the switch begins.
+// Plan returns the plan for SWITCH OVER TO name, or an error if it cannot be carried out. A successor that is not yet
+// ready is not an error, because readiness is checked again before the switchover begins.
 func (s *Switcher) Plan(ctx context.Context, name string, params map[string]string) (Plan, error) {
 	r := request{take: s.o.Clients == "", limit: s.o.Limit}
 	if err := parameters.Read(&r, "switch", params); err != nil {
@@ -109,7 +109,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	if err := s.refuseUnit(&old, os.Geteuid()); err != nil {
 		return Plan{}, err
 	}
-	if r.take && old.Fixed { // it would fight for its address with the new primary when the host starts
+	if r.take && old.Fixed { // after a reboot, both servers would compete for the address
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "the primary's address is on its command line, so a successor cannot take it").
 			WithHint("Write port, listen_addresses and unix_socket_directories into postgresql.conf and restart it, " +
 				"or use WITH (address = keep).")
@@ -146,7 +146,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	return p, err
 }
 
-// identify compares both servers on disk.
+// identify verifies from the control files that the standby belongs to this primary.
 func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) error {
 	control, err := old.control()
 	if err != nil {
@@ -161,13 +161,13 @@ func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) erro
 		return err
 	}
 	if a.SystemID != b.SystemID || control.Dir() == standby.Control().Dir() {
-		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is no standby of this primary", p.Name)
+		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is not a standby of this primary", p.Name)
 	}
 	p.SystemID, p.Timeline = a.SystemID, old.Timeline
 	return nil
 }
 
-// wayOfClients tells people how clients get to the new primary.
+// wayOfClients describes how clients will reach the new primary.
 func (s *Switcher) wayOfClients(take bool) string {
 	var ways []string
 	if s.o.Pooler != "" {
@@ -184,7 +184,7 @@ func (s *Switcher) wayOfClients(take bool) string {
 	return strings.Join(ways, "; ")
 }
 
-// check looks at everything that must be in order, as it is now.
+// check evaluates all preconditions of a switchover.
 func (s *Switcher) check(ctx context.Context, conn *pgx.Conn, name, slot string) ([]Item, error) {
 	rows, err := conn.Query(ctx, checkSQL, s.slotNames(), slot)
 	if err != nil {
@@ -205,7 +205,7 @@ func (s *Switcher) slotNames() []string {
 	return names
 }
 
-// leadsTo says whether the agent's own connection string lists a successor.
+// leadsTo reports whether the agent's connection string lists a successor.
 func (s *Switcher) leadsTo(standby Standby) bool {
 	cfg, err := conninfo.Parse(s.o.DSN)
 	if err != nil {
@@ -219,7 +219,7 @@ func (s *Switcher) leadsTo(standby Standby) bool {
 	return there
 }
 
-// at writes an address for people.
+// at formats an address for display.
 func at(host string, port int) string {
 	if strings.HasPrefix(host, "/") {
 		return fmt.Sprintf("%s, port %d", host, port)

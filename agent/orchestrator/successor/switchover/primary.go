@@ -20,20 +20,20 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// primary is the server that is replaced: where it is on this host, and how clients reach it.
+// primary describes the server to be replaced: its location on this host and its client addresses.
 type primary struct {
 	Dir     string `json:"dir"`
 	BinDir  string `json:"bin_dir"`
 	OSUser  string `json:"os_user"`
-	Log     string `json:"log"`  // where its standard error goes
-	Unit    string `json:"unit"` // of systemd, which starts and stops it; "" if that runs it not, or with the agent
+	Log     string `json:"log"`  // destination of its standard error
+	Unit    string `json:"unit"` // its systemd unit; "" if it has none or shares the agent's
 	Port    int    `json:"port"`
 	Listen  string `json:"listen"`
 	Sockets string `json:"sockets"`
-	Group   string `json:"socket_group"` // who may connect to the sockets
+	Group   string `json:"socket_group"` // unix_socket_group
 	Mode    string `json:"socket_mode"`
-	Fixed   bool   `json:"fixed"`   // its command line has its address, which no file changes
-	Archive bool   `json:"archive"` // it archives its log
+	Fixed   bool   `json:"fixed"`   // the address is set on the command line, which overrides the files
+	Archive bool   `json:"archive"` // WAL archiving is on
 
 	Timeline int32 `json:"timeline"`
 }
@@ -41,7 +41,6 @@ type primary struct {
 //go:embed primary.sql
 var primarySQL string
 
-// connect opens one of the agent's own sessions.
 func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	cfg, err := conninfo.Session(dsn, conninfo.Settings{"application_name": "foreshadow switchover"})
 	if err != nil {
@@ -51,7 +50,7 @@ func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	return pgx.ConnectConfig(ctx, cfg)
 }
 
-// database is one that the agent may enter, which it may not know of postgres.
+// database returns a database that the agent may connect to. The database postgres may be closed to it.
 func (s *Switcher) database() string {
 	cfg, err := conninfo.Parse(s.o.DSN)
 	if err != nil {
@@ -60,13 +59,14 @@ func (s *Switcher) database() string {
 	return cmp.Or(cfg.Database, cfg.User)
 }
 
-// findPrimary finds the server behind a session on this host. Only here can it be stopped, and be seen to have stopped.
+// findPrimary locates the session's server on this host. The agent can stop only a local server and verify that it has
+// stopped.
 func findPrimary(ctx context.Context, conn *pgx.Conn) (p primary, err error) {
 	var backend int
 	var standby bool
 	if err := conn.QueryRow(ctx, primarySQL).Scan(&backend, &standby, &p.Dir, &p.Port, &p.Listen, &p.Sockets,
 		&p.Group, &p.Mode, &p.Fixed, &p.Archive, &p.Timeline); err != nil {
-		return p, fmt.Errorf("read where the primary is: %w", err)
+		return p, fmt.Errorf("read the primary's location: %w", err)
 	}
 	if standby {
 		return p, sqlerr.New(sqlerr.ObjectNotInState, "the server in source.dsn is a standby").
@@ -77,15 +77,15 @@ func findPrimary(ctx context.Context, conn *pgx.Conn) (p primary, err error) {
 	if err != nil || !sameFile(cwd, p.Dir) {
 		return p, notHere(p.Dir)
 	}
-	p.Dir = cwd // without links
+	p.Dir = cwd // symlinks resolved
 	program, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", postmaster))
 	if err != nil {
 		return p, notHere(p.Dir)
 	}
-	p.BinDir = filepath.Dir(strings.TrimSuffix(program, " (deleted)")) // upgraded since it started
+	p.BinDir = filepath.Dir(strings.TrimSuffix(program, " (deleted)")) // the binary was upgraded after the start
 	p.Log, _ = os.Readlink(fmt.Sprintf("/proc/%d/fd/2", postmaster))
 	if st, err := os.Stat(p.Log); err != nil || !st.Mode().IsRegular() {
-		p.Log = os.DevNull // the server has a log of its own, or its supervisor has
+		p.Log = os.DevNull // the logging collector or a service manager handles the log
 	}
 	if p.Unit = unitOf(postmaster); p.Unit == unitOf(os.Getpid()) {
 		p.Unit = ""
@@ -94,7 +94,7 @@ func findPrimary(ctx context.Context, conn *pgx.Conn) (p primary, err error) {
 		return p, err
 	}
 	c, err := p.control()
-	if err == nil && c.PID() != postmaster { // as in a container, whose numbers of processes are others
+	if err == nil && c.PID() != postmaster { // for example, in a different PID namespace
 		err = notHere(p.Dir)
 	}
 	return p, err
@@ -108,11 +108,11 @@ func sameFile(a, b string) bool {
 
 func notHere(dir string) error {
 	return sqlerr.New(sqlerr.FeatureNotSupported, "the agent cannot control the primary's server").
-		WithDetail("It looked for a server of its own host in %q.", dir).
+		WithDetail("No local server was found in %q.", dir).
 		WithHint("Run the agent on the primary's host, as root or as the OS user that runs PostgreSQL.")
 }
 
-// parent is the process that started another one; 0 if there is none.
+// parent returns the parent PID of a process, or 0.
 func parent(pid int) int {
 	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	for line := range strings.Lines(string(b)) {
@@ -124,7 +124,7 @@ func parent(pid int) int {
 	return 0
 }
 
-// owner is the name of the OS user that a data directory belongs to, and so of who runs its server.
+// owner returns the OS user that owns a data directory and therefore runs its server.
 func owner(dir string) (string, error) {
 	st, err := os.Stat(dir)
 	if err != nil {
@@ -145,7 +145,7 @@ func (p *primary) control() (*postgres.Control, error) {
 	return postgres.NewControl(p.BinDir, p.Dir, p.OSUser)
 }
 
-// address is where its clients are led afterwards, as HOST and PORT.
+// address returns the primary's client host and port.
 func (p *primary) address() (host string, port int) {
 	host, _, _ = strings.Cut(p.Listen, ",")
 	switch host = strings.TrimSpace(host); host {
@@ -157,7 +157,7 @@ func (p *primary) address() (host string, port int) {
 	return strings.TrimSpace(host), p.Port
 }
 
-// position is the end of the log that a primary has on disk.
+// position returns a primary's WAL flush LSN.
 func position(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
 	return scanLSN(conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text"))
 }

@@ -15,13 +15,13 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// run runs a command of the user's in a shell. It ends with ctx, with all that it has started.
+// run runs a user-configured command in a shell. When ctx ends, it kills the command's process group.
 func run(ctx context.Context, command string, env ...string) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = time.Second // what it leaves in the background may keep its output open
+	cmd.WaitDelay = time.Second // background processes may keep the output open
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	err := cmd.Run()
@@ -34,7 +34,7 @@ func run(ctx context.Context, command string, env ...string) error {
 	return fmt.Errorf("%w: %s", err, oneLine(said.String()))
 }
 
-// tellPooler runs a command on PgBouncer's console, which knows only the simple protocol.
+// tellPooler runs a command on PgBouncer's console, which supports only the simple query protocol.
 func (s *Switcher) tellPooler(ctx context.Context, command string) error {
 	cfg, err := conninfo.Parse(s.o.Pooler)
 	if err != nil {
@@ -49,7 +49,7 @@ func (s *Switcher) tellPooler(ctx context.Context, command string) error {
 	return err
 }
 
-// releaseClients ends what holdClients began, also if it never came to that.
+// releaseClients undoes holdClients. It is safe to call if holdClients never ran.
 func (w *work) releaseClients(ctx context.Context) error {
 	if w.s.o.Pooler == "" {
 		return nil
@@ -57,7 +57,7 @@ func (w *work) releaseClients(ctx context.Context) error {
 	var err error
 	for range 10 {
 		err = w.s.tellPooler(ctx, "RESUME")
-		if answer := (*pgconn.PgError)(nil); err == nil || errors.As(err, &answer) { // it was not paused
+		if answer := (*pgconn.PgError)(nil); err == nil || errors.As(err, &answer) { // a PgError means that it was not paused
 			return nil
 		}
 		if sleep(ctx, time.Second) != nil {

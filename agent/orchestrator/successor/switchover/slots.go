@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// handOver makes the slots of the new primary while clients cannot write yet: those of capture in each database, and
-// one for each standby that will follow. What fails here costs a copy of all tables, with the gap recorded, and never
-// keeps clients waiting.
+// handOver creates the slots on the new primary while clients cannot yet write: the capture slot of each database, and
+// one for each standby that will follow. A failure does not delay clients. It forces capture to copy all tables again
+// and record a gap.
 func (w *work) handOver(ctx context.Context, conn *pgx.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -26,14 +26,15 @@ func (w *work) handOver(ctx context.Context, conn *pgx.Conn) {
 		found, err = w.makeCaptureSlots(ctx, conn)
 	}
 	if err != nil {
-		w.s.o.Log.Error("capture cannot go on without a gap on the new primary", "error", err)
+		w.s.o.Log.Error("could not hand capture over to the new primary; the history will have a gap", "error", err)
 	}
 	if err := w.s.write(w.j, func(j *journal) { j.Handovers, j.Handed = found, true }); err != nil {
-		w.s.o.Log.Error("capture goes on without a gap only if the agent does not end now", "error", err)
+		w.s.o.Log.Error("could not record the handover; stopping the agent now would leave a gap in the history", "error", err)
 	}
 }
 
-// makeStandbySlots makes the old primary's slot, and those of its other standbys if they find the new one at its address.
+// makeStandbySlots creates a slot for the old primary. If the new primary takes over the address, it also creates the
+// slots of the other standbys.
 func (w *work) makeStandbySlots(ctx context.Context, conn *pgx.Conn) error {
 	names := []string{followerSlot}
 	if w.j.Plan.TakeAddress {
@@ -47,7 +48,7 @@ func (w *work) makeStandbySlots(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// makeCaptureSlots makes a slot in each database and proves that nothing was committed that capture would miss.
+// makeCaptureSlots creates a slot in each database and verifies that capture misses no commit.
 func (w *work) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string]capture.Handover, error) {
 	slots := w.j.Slots
 	if slots == nil {
@@ -65,7 +66,8 @@ func (w *work) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	// The next transaction ID is still that of the old primary's last record, so no transaction has written since.
+	// If the next transaction ID still equals that of the old primary's last checkpoint, no transaction has written
+	// since.
 	var next uint64
 	var timeline int32
 	if err := conn.QueryRow(ctx, `SELECT pg_snapshot_xmax(pg_current_snapshot())::text::int8,
@@ -73,7 +75,7 @@ func (w *work) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string
 		return nil, err
 	}
 	if next != w.j.Last.NextXID {
-		return nil, fmt.Errorf("transactions %d to %d ran on the new primary before its slots stood", w.j.Last.NextXID, next-1)
+		return nil, fmt.Errorf("transactions %d to %d ran on the new primary before its slots existed", w.j.Last.NextXID, next-1)
 	}
 	from, err := w.lastCommit(ctx)
 	if err != nil {
@@ -88,7 +90,8 @@ func (w *work) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string
 	return found, nil
 }
 
-// makeCaptureSlot returns where the slot begins; 0 for one that the standby kept in step, which needs no proof.
+// makeCaptureSlot returns the slot's start LSN. It returns 0 for a slot that the standby synchronized, which needs no
+// verification.
 func (w *work) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, error) {
 	conn, err := w.connectNew(ctx, slot.Database)
 	if err != nil {
@@ -101,7 +104,7 @@ func (w *work) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, err
 	switch {
 	case synced:
 		return 0, nil
-	case err == nil: // a first try before a crash made it, or it is older than that
+	case err == nil: // left by an attempt before a crash, or older
 		_, err = conn.Exec(ctx, "SELECT pg_drop_replication_slot($1)", slot.Name)
 	case errors.Is(err, pgx.ErrNoRows):
 		err = nil
@@ -117,24 +120,24 @@ func (w *work) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, err
 	return at, nil
 }
 
-// commit finds where a record of a commit begins, in a line of pg_waldump.
+// commit extracts the LSN of a commit record from a line of pg_waldump.
 var commit = regexp.MustCompile(`lsn: ([0-9A-F]+/[0-9A-F]+), .*desc: COMMIT`)
 
-// lastCommit is where the last commit of the old primary begins. It reads its log from shortly before the stop on: a
-// subscriber that was told of everything may still lack what was not yet on disk at that moment.
+// lastCommit returns the start LSN of the old primary's last commit. It scans the WAL from shortly before the stop,
+// because a subscriber that seemed up to date may lack commits that were not yet flushed then.
 func (w *work) lastCommit(ctx context.Context) (history.LSN, error) {
-	last := w.j.Mark - 1 // who has everything up to the mark misses nothing
+	last := w.j.Mark - 1 // if no commit follows, having everything up to the mark suffices
 	if w.j.Mark >= w.j.Last.Checkpoint {
 		return last, nil
 	}
-	const header = 64 // pg_waldump wants the beginning of the record at which it ends
+	const header = 64 // pg_waldump needs the header of the final record
 	cmd := w.old.Command(ctx, "pg_waldump", "--path="+w.old.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", w.j.Last.Timeline),
 		"--start="+w.j.Mark.String(), "--end="+(w.j.Last.Checkpoint+header).String(), "--rmgr=Transaction")
 	cmd.Env = append(cmd.Env, "LC_ALL=C")
 	var out, said strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Run(); err != nil {
-		return 0, fmt.Errorf("read the end of the old primary's log: %w: %s", err, oneLine(said.String()))
+		return 0, fmt.Errorf("read the end of the old primary's WAL: %w: %s", err, oneLine(said.String()))
 	}
 	for line := range strings.Lines(out.String()) {
 		if m := commit.FindStringSubmatch(line); m != nil {

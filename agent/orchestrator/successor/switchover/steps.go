@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// begin is the first thing that a next start of the agent would have to undo.
+// begin is the first step that recovery would have to undo.
 func (w *work) begin(context.Context, *pgx.Conn) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
 		return err
@@ -27,8 +27,8 @@ func (w *work) begin(context.Context, *pgx.Conn) error {
 	return w.new.Begin()
 }
 
-// checkpoint writes now what both servers would have to write while they stop, and clients wait. A role that may not do
-// that makes the pause longer.
+// checkpoint flushes both servers in advance, to shorten the shutdown during which clients wait. If the role may not
+// run CHECKPOINT, the pause is longer.
 func (w *work) checkpoint(ctx context.Context, conn *pgx.Conn) error {
 	successor, err := w.connectNew(ctx, w.s.database())
 	if err != nil {
@@ -47,7 +47,7 @@ func (w *work) checkpoint(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// holdClients lets the pooler finish what runs and keep the rest waiting.
+// holdClients pauses the pooler, which finishes running work and queues the rest.
 func (w *work) holdClients(ctx context.Context, _ *pgx.Conn) error {
 	if w.s.o.Pooler == "" {
 		return nil
@@ -63,7 +63,7 @@ func (w *work) holdClients(ctx context.Context, _ *pgx.Conn) error {
 	return nil
 }
 
-// stop stops the old primary cleanly. It sends its standbys and subscribers everything before it ends.
+// stop shuts the old primary down cleanly, which sends all WAL to its standbys and subscribers.
 func (w *work) stop(ctx context.Context, conn *pgx.Conn) error {
 	mark, err := position(ctx, conn)
 	if err != nil {
@@ -93,7 +93,7 @@ func (w *work) stopOld(ctx context.Context) error {
 
 const pollEvery = 5 * time.Millisecond
 
-// confirm holds that the old primary ended cleanly, and that the archive and the successor have all that it ever wrote.
+// confirm verifies that the old primary shut down cleanly, and that the archive and the successor have all its WAL.
 func (w *work) confirm(ctx context.Context, _ *pgx.Conn) error {
 	last, err := readControlFile(ctx, w.old)
 	if err != nil {
@@ -111,24 +111,25 @@ func (w *work) confirm(ctx context.Context, _ *pgx.Conn) error {
 	return w.replayed(ctx)
 }
 
-// archived holds that no file of the log still waits to be archived: the archiver ends with the primary also where it has
-// failed, and neither a standby nor the new primary archives that file, so that no backup could be restored past it.
+// archived verifies that no WAL segment is waiting to be archived. The archiver exits with the primary even after a
+// failure, and neither a standby nor the new primary would archive that segment, so no backup could be recovered past
+// it.
 func (w *work) archived() error {
 	if !w.j.Old.Archive {
 		return nil
 	}
 	waiting, err := filepath.Glob(filepath.Join(w.old.Dir(), "pg_wal", "archive_status", "*.ready"))
 	if err == nil && len(waiting) > 0 {
-		err = sqlerr.New(sqlerr.ObjectNotInState, "the primary stopped before its log was archived; files missing: %d", len(waiting)).
+		err = sqlerr.New(sqlerr.ObjectNotInState, "the primary stopped before its WAL was archived; files missing: %d", len(waiting)).
 			WithHint("Its server log says why they could not be archived.")
 	}
 	return err
 }
 
-// arrives is how long the last of the log may be on its way after the old primary has ended.
+// arrives is how long the last WAL may take to reach the successor after the old primary has stopped.
 const arrives = 2 * time.Second
 
-// replayed waits until the successor has applied the old primary's last record, its checkpoint at the end.
+// replayed waits until the successor has replayed the old primary's shutdown checkpoint.
 func (w *work) replayed(ctx context.Context) error {
 	conn, err := w.connectNew(ctx, w.s.database())
 	if err != nil {
@@ -139,13 +140,13 @@ func (w *work) replayed(ctx context.Context) error {
 		var received, replayed bool
 		if err := conn.QueryRow(ctx, `SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) > $1::pg_lsn,
 			pg_last_wal_replay_lsn() > $1::pg_lsn`, w.j.Last.Checkpoint.String()).Scan(&received, &replayed); err != nil {
-			return fmt.Errorf("ask the successor what it has: %w", err)
+			return fmt.Errorf("read the successor's WAL position: %w", err)
 		}
 		if replayed {
 			return nil
 		}
 		if !received && time.Since(began) > arrives {
-			return fmt.Errorf("the successor did not receive the end of the primary's log, at %s", w.j.Last.Checkpoint)
+			return fmt.Errorf("the successor did not receive the end of the primary's WAL, at %s", w.j.Last.Checkpoint)
 		}
 		if err := sleep(ctx, pollEvery); err != nil {
 			return err
@@ -153,14 +154,15 @@ func (w *work) replayed(ctx context.Context) error {
 	}
 }
 
-// closed are settings of the successor while there is no primary. Clients cannot write before capture has its slots.
-// Autovacuum would use transaction IDs, whose absence is the proof that nobody wrote. And the successor looks for no more
-// log: at the old primary's address it would find itself, and a promotion could wait five seconds for the next try.
+// closed holds the successor's settings while there is no primary. Clients must not write before the capture slots
+// exist. Autovacuum is off because it would consume transaction IDs, and an unchanged ID proves that nothing was
+// written. Streaming is off because at the old primary's address the successor would connect to itself, and a retry
+// could delay promotion by five seconds.
 const closed = "default_transaction_read_only = 'on'\nautovacuum = 'off'\nprimary_conninfo = ''\n" +
 	"wal_retrieve_retry_interval = '10ms'\n"
 
-// planSettings computes the successor's settings before and after the switch. All are in postgresql.auto.conf, which
-// wins over its other files.
+// planSettings computes the successor's settings before and after the switchover. They are in postgresql.auto.conf,
+// which overrides the other files.
 func (w *work) planSettings(sockets string) error {
 	before, err := w.new.Control().ReadFile(autoConf)
 	if err != nil {
@@ -177,7 +179,7 @@ func (w *work) planSettings(sockets string) error {
 	return err
 }
 
-// together joins lists of folders, each of them once.
+// together merges comma-separated lists of directories and removes duplicates.
 func together(lists ...string) string {
 	var all []string
 	seen := map[string]bool{"": true}
@@ -191,7 +193,7 @@ func together(lists ...string) string {
 
 const autoConf = "postgresql.auto.conf"
 
-// withSettings changes some settings in the text of a postgresql.auto.conf.
+// withSettings replaces settings in the text of a postgresql.auto.conf.
 func withSettings(text string, set map[string]string) (string, error) {
 	var kept strings.Builder
 	for line := range strings.Lines(text) {
@@ -204,7 +206,7 @@ func withSettings(text string, set map[string]string) (string, error) {
 	return kept.String() + added, err
 }
 
-// takeAddress closes the successor to writers and gives it the address of the old primary, where that is planned.
+// takeAddress makes the successor read-only and, if planned, gives it the old primary's address.
 func (w *work) takeAddress(ctx context.Context, _ *pgx.Conn) error {
 	c := w.new.Control()
 	if err := c.WriteFile(autoConf, []byte(w.j.After+closed)); err != nil {
@@ -217,7 +219,7 @@ func (w *work) takeAddress(ctx context.Context, _ *pgx.Conn) error {
 		return err
 	}
 	err := c.Start(ctx)
-	if err != nil && w.old.Running() { // it has its address again
+	if err != nil && w.old.Running() { // the old primary holds the address again
 		return errStartedAgain
 	}
 	return err
@@ -228,11 +230,11 @@ var errStartedAgain = sqlerr.New(sqlerr.ObjectNotInState, "something has started
 
 const standbySignal = "standby.signal"
 
-// endless keeps a standby from becoming a primary by itself, where it reaches what an earlier restore was to stop at.
+// endless clears any recovery target left by an earlier restore, at which the standby could promote itself.
 const endless = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +
 	"recovery_target_name = ''\nrecovery_target_time = ''\nrecovery_target_xid = ''\nrecovery_target_timeline = 'latest'\n"
 
-// makeStandby has the old primary start as a standby.
+// makeStandby configures the old primary to start as a standby.
 func (w *work) makeStandby() error {
 	text, err := w.old.ReadFile(autoConf)
 	if err != nil {
@@ -259,7 +261,8 @@ func (w *work) makePrimary() error {
 	return err
 }
 
-// fence makes the old primary a standby for whoever starts it from now on: a supervisor, or the host's next start.
+// fence ensures that the old primary starts as a standby from now on, for example under a service manager or after a
+// reboot.
 func (w *work) fence(ctx context.Context, _ *pgx.Conn) error {
 	if err := w.makeStandby(); err != nil {
 		return err
@@ -267,13 +270,13 @@ func (w *work) fence(ctx context.Context, _ *pgx.Conn) error {
 	if err := w.fenced(ctx); err != nil {
 		return err
 	}
-	if err := w.replayed(ctx); err != nil { // the successor may have been started again
+	if err := w.replayed(ctx); err != nil { // the successor may have been restarted
 		return err
 	}
 	return w.s.write(w.j, func(j *journal) { j.Promoting = true })
 }
 
-// fenced holds that the old primary has not run since it stopped.
+// fenced verifies that the old primary has not run since it stopped.
 func (w *work) fenced(ctx context.Context) error {
 	now, err := readControlFile(ctx, w.old)
 	if err == nil && (w.old.Running() || now != w.j.Last) {
@@ -282,7 +285,7 @@ func (w *work) fenced(ctx context.Context) error {
 	return err
 }
 
-// dsn leads to the successor, at the address that it has at the moment.
+// dsn returns the connection string for the successor at its current address.
 func (w *work) dsn(database string) string {
 	dsn := w.new.DSN(database)
 	now, err := w.new.Control().ReadFile(autoConf)
@@ -292,7 +295,7 @@ func (w *work) dsn(database string) string {
 	dsn = conninfo.With(dsn, "port", strconv.Itoa(w.j.Old.Port))
 	own, err1 := conninfo.Parse(dsn)
 	agent, err2 := conninfo.Parse(w.s.o.DSN)
-	if err1 == nil && err2 == nil && !strings.HasPrefix(own.Host, "/") { // it may no longer listen there
+	if err1 == nil && err2 == nil && !strings.HasPrefix(own.Host, "/") { // it may no longer listen on that host
 		dsn = conninfo.With(dsn, "host", w.host(agent))
 	}
 	return dsn

@@ -16,10 +16,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// patience is how long clients of the pooler may take to finish what they do.
+// patience is how long the pooler's clients may take to finish their work.
 const patience = 10 * time.Second
 
-// work is one switch.
+// work holds the state of one switchover.
 type work struct {
 	s   *Switcher
 	j   *journal
@@ -27,8 +27,8 @@ type work struct {
 	new Standby
 }
 
-// Execute switches, once for each request. An error means that the old primary goes on, unchanged, unless it is
-// ErrUndecided.
+// Execute performs a switchover, at most once per request. After any error other than ErrUndecided, the old primary
+// remains the primary.
 func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string, err error) {
 	s.working.Lock()
 	defer s.working.Unlock()
@@ -63,11 +63,11 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 		}
 		return "", w.back(context.WithoutCancel(ctx), err)
 	}
-	return w.forward(context.WithoutCancel(ctx)) // the agent may stop, but not in between
+	return w.forward(context.WithoutCancel(ctx)) // a shutdown of the agent must not interrupt this
 }
 
-// Recover ends what an earlier life of the agent has begun. It comes before anything else uses the primary, and needs no
-// other agent: there may be no primary until it is done.
+// Recover finishes or rolls back a switchover that an earlier process began. Call it before anything else uses the
+// primary, because there may be no primary until it returns. It needs no other agent.
 func (s *Switcher) Recover(ctx context.Context) error {
 	s.working.Lock()
 	defer s.working.Unlock()
@@ -81,13 +81,13 @@ func (s *Switcher) Recover(ctx context.Context) error {
 		return nil
 	}
 	_, err := s.finish(context.WithoutCancel(ctx))
-	if s.journal.Ended { // its request hears how
+	if s.journal.Ended { // Execute reports the outcome to the request
 		return nil
 	}
 	return err
 }
 
-// finish ends the switch in the journal, or says how it ended.
+// finish completes the switchover in the journal, or returns its recorded outcome.
 func (s *Switcher) finish(ctx context.Context) (string, error) {
 	j := s.journal
 	if j.Ended {
@@ -98,10 +98,10 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
 	w := &work{s: s, j: j, old: old}
-	if w.new, err = s.o.Standby(j.Plan.Name); err != nil && j.Promoting { // it may have the last writes
+	if w.new, err = s.o.Standby(j.Plan.Name); err != nil && j.Promoting { // the successor may hold the latest writes
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	if err != nil { // its disk is gone, and the old primary needs it not
+	if err != nil { // the successor's disk is gone; a rollback does not need it
 		w.new = nil
 	}
 	ours, err := w.claimed()
@@ -124,7 +124,7 @@ func (j *journal) failure() error {
 	return sqlerr.New(sqlerr.ObjectNotInState, "%s", j.Failed)
 }
 
-// prepare checks everything once more. It touches nothing.
+// prepare checks all preconditions again. It has no side effects.
 func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*work, *pgx.Conn, error) {
 	standby, err := s.o.Standby(plan.Name)
 	if err != nil {
@@ -148,7 +148,7 @@ func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*wor
 	return w, conn, nil
 }
 
-// compare refuses a plan that was approved for another primary, or for this one at another place.
+// compare rejects a plan that was approved for another primary or another address.
 func (w *work) compare(ctx context.Context, conn *pgx.Conn) (err error) {
 	if w.j.Old, err = findPrimary(ctx, conn); err != nil {
 		return err
@@ -175,8 +175,8 @@ func otherPrimary(successor string) error {
 		WithHint("Ask for it again: SWITCH OVER TO %s.", pgx.Identifier{successor}.Sanitize())
 }
 
-// ready waits for what passes by itself, such as an open transaction or a check that has not been made yet. Nobody else
-// waits meanwhile.
+// ready waits for transient conditions to clear, such as an open transaction or a pending check. Clients are not
+// blocked meanwhile.
 func (w *work) ready(ctx context.Context, conn *pgx.Conn) error {
 	for end := time.Now().Add(w.s.unready); ; {
 		items, err := w.s.check(ctx, conn, w.j.Plan.Name, w.new.Slot())
@@ -197,7 +197,7 @@ func (w *work) ready(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// remember notes what cannot be asked any more once the old primary has stopped.
+// remember records the state that cannot be queried once the old primary has stopped.
 func (w *work) remember(ctx context.Context, conn *pgx.Conn) error {
 	successor, err := connect(ctx, w.new.DSN(w.s.database()))
 	if err != nil {
@@ -220,7 +220,7 @@ func (w *work) remember(ctx context.Context, conn *pgx.Conn) error {
 	return w.planSettings(sockets)
 }
 
-// replace does everything up to the promotion. Until it returns without an error, the old primary can go on.
+// replace runs all steps before the promotion. Until it succeeds, the switchover can be rolled back.
 func (w *work) replace(ctx context.Context, conn *pgx.Conn) error {
 	for _, step := range []struct {
 		name string
@@ -237,13 +237,13 @@ func (w *work) replace(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// enter tells the log where a switch is, so that its times show what clients waited for.
+// enter logs the start of a step. The timestamps show what clients waited for.
 func (s *Switcher) enter(step string) {
 	s.o.Log.Info("switching over", "step", step)
 	s.at(step)
 }
 
-// sleep returns early, with the reason, if ctx ends.
+// sleep waits for d, or returns the cause if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -253,7 +253,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// oneLine makes what a program said fit into a message.
+// oneLine shortens a program's output for use in a message.
 func oneLine(text string) string {
 	text = strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " ")
 	const longest = 300

@@ -1,7 +1,7 @@
-// Package switchover makes a successor the primary, after two accounts have approved it: the old primary is stopped
-// cleanly, which is the only fence that counts, the successor is promoted once it has everything, and the old one
-// follows it. A journal on disk tells the next start of the agent whether to go on or back. The package builds no
-// standby: agent/orchestrator/successor does. See DESIGN.md.
+// Package switchover makes a successor the primary after two accounts have approved it. It shuts the old primary down
+// cleanly, which is the only reliable fence, promotes the successor once it has all WAL, and makes the old primary its
+// standby. After a crash, a journal on disk determines whether the switchover is completed or rolled back. Package
+// successor builds the standby. See DESIGN.md.
 package switchover
 
 import (
@@ -18,30 +18,30 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// Standby is a successor, as its keeper knows it.
+// Standby is a successor as provided by its keeper.
 type Standby interface {
 	Control() *postgres.Control
-	Address() (host string, port int) // where clients reach it until it takes over
-	DSN(database string) string       // of the agent's role, over the server's own socket
-	Slot() string                     // that the primary keeps for it
-	Begin() error                     // its keeper leaves it alone until one of the next two, also after a crash
-	Abandon() error                   // it is a standby as before, or has to be built anew
-	TookOver() error                  // it is the primary; may be said twice
+	Address() (host string, port int) // client address before the switchover
+	DSN(database string) string       // for the agent's role, over the server's socket
+	Slot() string                     // its slot on the primary
+	Begin() error                     // suspends the keeper until Abandon or TookOver, even across a crash
+	Abandon() error                   // returns it to the keeper as a standby
+	TookOver() error                  // marks it as the primary; idempotent
 }
 
-// Follower is the old primary after a switch: a standby of the new one.
+// Follower is the old primary after a switchover, now a standby of the new one.
 type Follower struct {
 	Of     string // the successor that took over
-	Dir    string // its data directory, which was the user's
+	Dir    string // data directory
 	BinDir string
 	OSUser string
-	Host   string // where it listens now
+	Host   string // current listen address
 	Port   int
-	Slot   string // that the new primary keeps for it
-	Pass   string // the file with the password by which it follows; "" if it needs none
+	Slot   string // its slot on the new primary
+	Pass   string // replication password file; "" if none is needed
 }
 
-// Item is a line of what is checked before a switch.
+// Item is one precondition of a switchover.
 type Item struct {
 	Name   string `json:"item"`
 	OK     bool   `json:"ok"`
@@ -49,42 +49,43 @@ type Item struct {
 	Needed string `json:"needed"`
 }
 
-// Slot is a replication slot of capture.
+// Slot is a replication slot used by capture.
 type Slot struct{ Database, Name string }
 
-// Options say how the primary and its clients are led over. Dir, DSN, Slots, Standby and Ready are required.
+// Options configures a Switcher. Dir, DSN, Slots, Standby and Ready are required.
 type Options struct {
 	Dir     string                             // for the journal
 	DSN     string                             // of the primary, with the password
-	Slots   func() []Slot                      // of capture
+	Slots   func() []Slot                      // returns the capture slots
 	Standby func(name string) (Standby, error) // finds a successor
-	Ready   func(name string) []Item           // what its keeper has checked
-	Follow  func(Follower) error               // hears of the old primary, perhaps twice; may be nil
-	Stop    string                             // command that stops the primary cleanly; its own pg_ctl when empty
-	Start   string                             // command that starts it again; its own pg_ctl when empty
-	Clients string                             // command that leads clients to HOST and PORT
+	Ready   func(name string) []Item           // returns the keeper's checklist
+	Follow  func(Follower) error               // registers the old primary; must be idempotent; may be nil
+	Stop    string                             // command that stops the primary cleanly; default pg_ctl or systemctl
+	Start   string                             // command that starts it again; default pg_ctl or systemctl
+	Clients string                             // command that redirects clients to HOST and PORT
 	Pooler  string                             // connection string of PgBouncer's console
 	Patroni string                             // URL of its REST API
-	Limit   time.Duration                      // for a switch up to the promotion; default a minute
+	Limit   time.Duration                      // timeout for the steps before promotion; default 1 minute
 	Log     *slog.Logger
 
 	PatroniTLS TLSFiles
 }
 
-// ErrUndecided is wrapped by errors of Execute and Recover after which neither server is the primary yet. Call them again.
+// ErrUndecided is wrapped by errors of Execute and Recover if the switchover is neither complete nor rolled back. The
+// caller must retry.
 var ErrUndecided = errors.New("the switch is neither done nor undone yet")
 
-// Switcher carries out switches, one at a time.
+// Switcher performs switchovers, one at a time.
 type Switcher struct {
 	o       Options
-	working sync.Mutex // held while a switch is carried out
+	working sync.Mutex // held during a switchover
 
 	mu      sync.Mutex
-	journal *journal      // of the last switch; nil before the first one
-	over    chan struct{} // closed while no switch is between two primaries
+	journal *journal      // of the last switchover; nil before the first
+	over    chan struct{} // closed unless a switchover may have left no primary
 
-	unready time.Duration     // how long a switch waits for its successor to be ready
-	at      func(step string) // tests cause faults here
+	unready time.Duration     // how long to wait for the successor to become ready
+	at      func(step string) // fault injection hook for tests
 }
 
 // New reads the journal. Call Recover before anything else uses the primary.
@@ -97,9 +98,9 @@ func New(o Options) (*Switcher, error) {
 		o.Follow = func(Follower) error { return nil }
 	}
 	s := &Switcher{o: o, over: make(chan struct{}), unready: 2 * time.Minute, at: func(string) {}}
-	err := os.MkdirAll(o.Dir, 0o711) // the old primary reads its password below
+	err := os.MkdirAll(o.Dir, 0o711) // the old primary must reach its password file in a subdirectory
 	if err != nil {
-		return nil, fmt.Errorf("make the folder of switches: %w", err)
+		return nil, fmt.Errorf("create the switchover directory: %w", err)
 	}
 	if s.journal, err = readJournal(o.Dir); err != nil {
 		return nil, err
@@ -110,8 +111,8 @@ func New(o Options) (*Switcher, error) {
 	return s, nil
 }
 
-// Handover is for ingest.Options: it waits while a switch is between two primaries, and returns what the last one has
-// proven about a slot of capture.
+// Handover implements the hook in ingest.Options. It waits while a switchover may have left no primary, and returns the
+// last switchover's verified handover for a capture slot.
 func (s *Switcher) Handover(ctx context.Context, slot string) (capture.Handover, bool) {
 	s.mu.Lock()
 	over := s.over
@@ -130,7 +131,7 @@ func (s *Switcher) Handover(ctx context.Context, slot string) (capture.Handover,
 	return h, ok
 }
 
-// between says whether there may be no primary at the moment.
+// between sets whether there may currently be no primary.
 func (s *Switcher) between(is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

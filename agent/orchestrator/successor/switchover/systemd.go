@@ -12,13 +12,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// unitOf is the service of systemd that a process belongs to; "" if there is none.
+// unitOf returns the systemd service of a process, or "".
 func unitOf(pid int) string {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	return parseUnit(string(text))
 }
 
-// parseUnit reads /proc/PID/cgroup, whose lines are ID:CONTROLLERS:PATH.
+// parseUnit parses /proc/PID/cgroup, whose lines are ID:CONTROLLERS:PATH.
 func parseUnit(text string) string {
 	for line := range strings.Lines(text) {
 		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
@@ -29,13 +29,13 @@ func parseUnit(text string) string {
 	return ""
 }
 
-// killMode says which processes of a service systemd ends when it stops that; "" where it does not tell.
+// killMode returns a service's KillMode, or "" if it is unknown.
 func killMode(ctx context.Context, unit string) string {
 	mode, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=KillMode", "--value", unit).Output()
 	return strings.TrimSpace(string(mode))
 }
 
-// unitNotes say what becomes of a primary that runs in a service, the agent's.
+// unitNotes describes the consequences of running the new primary in the agent's systemd service.
 func unitNotes(unit, killMode string) []string {
 	notes := []string{fmt.Sprintf("the new primary runs in %s, whose limits bind it: memory, processors, and the "+
 		"folders that it and its archive_command may write to; see systemctl show %[1]s", unit)}
@@ -46,8 +46,8 @@ func unitNotes(unit, killMode string) []string {
 	return notes
 }
 
-// systemctl is the command that has systemd start or stop the primary: systemd would start again what ends without it, and
-// what the agent starts would be bound by the agent's limits.
+// systemctl returns the command that starts or stops the primary through systemd. Systemd would restart a server that
+// was stopped directly, and a server started by the agent would inherit the agent's limits.
 func (p *primary) systemctl(action string) string {
 	if p.Unit == "" {
 		return ""
@@ -58,7 +58,7 @@ func (p *primary) systemctl(action string) string {
 func (s *Switcher) stopCommand(p *primary) string  { return cmp.Or(s.o.Stop, p.systemctl("stop")) }
 func (s *Switcher) startCommand(p *primary) string { return cmp.Or(s.o.Start, p.systemctl("start")) }
 
-// refuseUnit refuses a primary that only systemd may start and stop, where the agent may not ask it.
+// refuseUnit returns an error if systemd runs the primary and the agent may not control the unit.
 func (s *Switcher) refuseUnit(p *primary, uid int) error {
 	if p.Unit == "" || uid == 0 || s.o.Stop != "" && s.o.Start != "" {
 		return nil

@@ -15,7 +15,7 @@ import (
 //go:embed unlogged.sql
 var unloggedSQL string
 
-// noteUnlogged names the unlogged tables of every database: no standby has their rows.
+// noteUnlogged reports the unlogged tables of every database, which are empty on a standby.
 func (s *Switcher) noteUnlogged(ctx context.Context, conn *pgx.Conn, p *Plan) error {
 	rows, err := conn.Query(ctx, "SELECT datname::text FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY 1")
 	if err != nil {
