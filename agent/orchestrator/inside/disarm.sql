@@ -1,4 +1,4 @@
--- Foreign tables keep their definition but reach nothing.
+-- Foreign tables keep their definitions but cannot connect to any server.
 DO $$
 DECLARE w name;
 BEGIN
@@ -7,8 +7,7 @@ BEGIN
   END LOOP;
 END
 $$;
--- Code in untrusted languages would run with the rights of this host's server, and some extensions connect to others:
--- neither runs at all.
+-- Disable code in untrusted languages, which would run as the server's OS user, and extensions that open connections.
 DO $$
 DECLARE f oid;
 BEGIN
@@ -24,7 +23,7 @@ BEGIN
   END LOOP;
 END
 $$;
--- A parent could not be read with a partition or child that reaches nothing.
+-- Detach foreign partitions and children, which would make their parents unreadable.
 CREATE TEMPORARY TABLE foreign_children AS
 SELECT i.inhrelid::regclass::text AS child, i.inhparent::regclass::text AS parent, c.relispartition AS partition
 FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid WHERE c.relkind = 'f';

@@ -1,5 +1,5 @@
--- The filler may do everything with all tables, whatever their owners may; it owns those of extensions until it is
--- dropped.
+-- Gives the filler all privileges on all tables, regardless of their owners' privileges. The filler owns the tables of
+-- extensions until it is dropped.
 DO $$
 DECLARE sql text;
 BEGIN

@@ -1,5 +1,5 @@
--- The role that fills the tables, past triggers and row security. It owns what the primary's roles own, but is no
--- superuser: defaults, constraints and indexes may call anything.
+-- Creates the role that loads the tables, bypassing triggers and row security. It has the privileges of the primary's
+-- roles. It is not a superuser, because defaults, constraints and indexes may call any function.
 CREATE ROLE foreshadow_filler LOGIN BYPASSRLS;
 ALTER ROLE foreshadow_filler SET session_replication_role = replica;
 GRANT pg_read_all_data, pg_write_all_data TO foreshadow_filler;

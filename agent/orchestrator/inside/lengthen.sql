@@ -1,5 +1,5 @@
--- The planner asks for the length of files. What is added is a hole, which occupies no disk; PostgreSQL takes it for
--- pages that were never used. Only a sample has files that are shorter than the catalog says.
+-- Extends relation files to the size in the catalog, because the planner reads the file size. The added part is sparse
+-- and reads as unused pages. Only a sample has files shorter than the catalog says.
 COPY (
   SELECT pg_relation_filepath(c.oid), l.length
   FROM pg_class c CROSS JOIN LATERAL (SELECT relpages * current_setting('block_size')::bigint AS length) l

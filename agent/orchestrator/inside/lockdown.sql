@@ -1,6 +1,5 @@
--- An instance is a sandbox on the agent's host. The roles of the primary keep what they may do with its data, but none
--- is a superuser or reaches the host, and no stored password leads back to another server. Each may log in: the agent
--- has authenticated its client before it connects.
+-- Sandboxes an instance. The primary's roles keep their privileges on data, but none is a superuser or can access the
+-- host, and no password for another server remains. All roles may log in, because the agent authenticates clients.
 DO $$
 DECLARE
   r record;

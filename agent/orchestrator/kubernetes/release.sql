@@ -1,4 +1,3 @@
--- What the primary's role owns and may do goes with it. The operator gets a role of its own back, which no other is a
--- member of.
+-- The primary's role keeps its objects and privileges under the new name. The operator gets a new role without members.
 ALTER ROLE postgres RENAME TO foreshadow_postgres;
 CREATE ROLE postgres SUPERUSER LOGIN;

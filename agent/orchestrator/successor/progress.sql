@@ -1,4 +1,4 @@
--- How far the copy is, and how much log the primary keeps for it. The bytes are 0 while they are not known.
+-- Returns the progress of the base backup and the WAL retained for it. Byte counts are 0 while they are unknown.
 SELECT coalesce(b.phase, ''), coalesce(b.backup_streamed, 0)::int8, coalesce(b.backup_total, 0)::int8,
   coalesce(pg_current_wal_lsn() - s.restart_lsn, 0)::int8
 FROM (SELECT $1::text AS slot) x

@@ -1,5 +1,5 @@
--- Settings that are not the default's, and those that a session of ours does not see as the server has them: a role, a
--- database or the connection string overrides them. Such rows have no value.
+-- Returns the non-default settings. Settings that a role, database or connection string overrides in this session are
+-- returned without a value.
 SELECT name, context, CASE WHEN source IN ('configuration file', 'command line', 'environment variable')
   THEN current_setting(name) ELSE '' END, source NOT IN ('configuration file', 'command line', 'environment variable')
 FROM pg_settings

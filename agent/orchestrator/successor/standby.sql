@@ -1,5 +1,5 @@
--- How a successor sees itself: whether it is a standby that receives, whether its replay is held, and whether it waits
--- for a restart.
+-- Returns a successor's state: whether it is a standby that receives WAL, whether replay is blocked, and whether a
+-- restart is pending.
 SELECT pg_is_in_recovery(),
   (SELECT greatest(c.timeline_id, r.min_recovery_end_timeline) FROM pg_control_checkpoint() c, pg_control_recovery() r),
   coalesce((SELECT status FROM pg_stat_wal_receiver), 'not connected'),

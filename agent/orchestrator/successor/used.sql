@@ -1,5 +1,5 @@
--- What a database needs of its host: extensions, and the collations of the database and its columns, by whose versions
--- text is ordered. A locale is a collation that initdb made, so that every server on a host with the locale has it.
+-- Returns a database's dependencies on its host: extensions, and the collations of the database and its columns with
+-- their versions. A locale is a collation created by initdb, so every server on a host with that locale has it.
 SELECT 'extension', x.extname::text, coalesce(a.default_version, '')
 FROM pg_extension x LEFT JOIN pg_available_extensions a ON a.name = x.extname
 UNION

@@ -12,8 +12,7 @@ var rateText = regexp.MustCompile(`(?m)^[ \t]*([0-9]+(?:\.[0-9]+)?)[ \t]*/[ \t]*
 
 // ParseList parses a list of statements with rates. Each begins on a new line and may span several lines:
 //
-// \t5/s: SELECT * FROM orders WHERE id = $1
-//
+//	5/s: SELECT * FROM orders WHERE id = $1
 //	30/min: UPDATE products SET stock = stock - 1
 //	        WHERE id = $1
 func ParseList(text string) ([]Statement, error) {

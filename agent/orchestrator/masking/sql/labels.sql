@@ -1,6 +1,6 @@
--- The labels of PostgreSQL Anonymizer on columns of tables, each as a JSON object. A masking policy is a provider of
--- its own: policy anon, which always exists, counts first, and then one that masks the column. What says only that a
--- column helps to identify somebody is no rule.
+-- Returns the PostgreSQL Anonymizer labels on table columns as JSON objects. Each masking policy is a separate
+-- provider. The policy anon, which always exists, takes precedence, followed by any that masks the column. Labels that
+-- only mark an indirect identifier are ignored.
 SELECT json_build_object('Schema', n.nspname, 'Table', c.relname, 'Column', a.attname, 'Text', s.label)::text
 FROM (
   SELECT DISTINCT ON (objoid, objsubid) objoid, objsubid, label FROM pg_catalog.pg_seclabel

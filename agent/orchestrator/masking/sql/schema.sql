@@ -1,5 +1,5 @@
--- Every table and composite type with what masking must respect, as a JSON object. Domains are followed to their base
--- types, and their constraints count as the column's.
+-- Returns every table and composite type, with the constraints that masking must preserve, as a JSON object. Domains
+-- are resolved to their base types, and their constraints count as the column's.
 WITH RECURSIVE base AS (
   SELECT a.attrelid, a.attnum, a.attname, a.atttypid AS typid, a.atttypmod AS typmod, a.attnotnull AS notnull
   FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_class c ON c.oid = a.attrelid

@@ -1,4 +1,3 @@
--- Extended statistics in their stored form, which PostgreSQL takes from nobody: so bytes must pass for them for a
--- moment.
+-- The types of extended statistics accept no input, so temporary casts from bytea are needed to store them.
 CREATE CAST (bytea AS pg_ndistinct) WITHOUT FUNCTION;
 CREATE CAST (bytea AS pg_dependencies) WITHOUT FUNCTION;

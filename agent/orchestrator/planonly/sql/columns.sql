@@ -1,9 +1,9 @@
--- Column statistics as ANALYZE stores them: values as arrays of the column's type, with the operators of its default
--- B-tree operator class. Each kind has a slot of its own, which is empty if there is none.
+-- Stores column statistics like ANALYZE: values as arrays of the column's type, with the operators of its default
+-- B-tree operator class. Each statistics kind has a fixed slot, which may be empty.
 --
--- A value of a domain is checked when it is read, by functions of the primary's users, which a superuser must not call:
--- so it is stored as one of the base type, which makes no difference to the planner. Composite types and arrays or
--- ranges of domains keep only their counts.
+-- Reading a domain value runs its constraints, which may call user-defined functions that a superuser must not run.
+-- Such values are stored as the base type, which is equivalent for the planner. Composite types, and arrays or ranges
+-- of domains, keep only their counts.
 WITH given AS (
   SELECT r.*, a.attnum, b.oid AS type, a.attcollation AS collation, e.oid AS element,
          b.oid = 'tsvector'::regtype AS search,

@@ -1,6 +1,6 @@
--- To plan a statement, PostgreSQL may call functions of the primary's users. A superuser must not, not even one that
--- has set another role, which a function could reset. So a function of an ordinary role does it, within which roles
--- cannot be changed. All of this is rolled back.
+-- Planning a statement may call user-defined functions. A superuser must not do that, even after SET ROLE, which a
+-- function could reset. Statements are therefore planned in a function that runs as an unprivileged role, where the
+-- role cannot be changed. The caller rolls all of this back.
 CREATE ROLE foreshadow_explains BYPASSRLS IN ROLE pg_read_all_data, pg_write_all_data;
 CREATE SCHEMA foreshadow_explains AUTHORIZATION foreshadow_explains;
 CREATE FUNCTION foreshadow_explains.plan(sql text) RETURNS json LANGUAGE plpgsql SECURITY DEFINER AS $$

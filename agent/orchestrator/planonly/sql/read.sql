@@ -1,6 +1,5 @@
--- What the planner knows of each table of this database, as one JSON object a table. Reads catalogs only, so it waits
--- for no lock on a table. The views show a role the columns that it may read, and extended statistics of tables that it
--- owns.
+-- Returns the planner statistics of each table as a JSON object. It reads only catalogs, so it waits for no table lock.
+-- The views show a role only the columns that it may read and the extended statistics of tables that it owns.
 WITH relations AS (
   SELECT c.oid, n.nspname, c.relname, c.relkind, c.reltoastrelid,
          -- PostgreSQL 18 can have infinite counts and NaN there.
@@ -33,7 +32,7 @@ WITH relations AS (
                          FROM unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, place)
                          LEFT JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum AND k.attnum > 0
                         WHERE k.place <= i.indnkeyatts),
-           -- as the b-tree decides it: equal values must have equal bytes, which support function 4 says
+           -- B-tree deduplication requires that equal values have equal bytes (support function 4).
            'deduplicated', NOT i.indisunique AND i.indnatts = i.indnkeyatts
                            AND coalesce(array_to_string(c.reloptions, ',')
                                         !~ 'deduplicate_items=(off|false|no|0)', true)

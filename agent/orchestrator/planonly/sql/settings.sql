@@ -1,5 +1,5 @@
--- The settings that decide about plans and costs, as sessions begin with them; this one has changed some for itself.
--- Their category would tell them too, but in the language of lc_messages.
+-- Returns the planner settings with their values at session start, because this session has changed some. They are
+-- selected by name because the category depends on lc_messages.
 SELECT name, reset_val FROM pg_settings
  WHERE name ~ ('^(enable_[a-z_]+|[a-z_]+_cost|jit|geqo[a-z_]*|[a-z]+_collapse_limit|min_parallel_[a-z_]+_scan_size|'
                || 'constraint_exclusion|cursor_tuple_fraction|recursive_worktable_factor|default_statistics_target|'

@@ -1,5 +1,4 @@
--- Every relation with files that belongs to a table: the table, its indexes and its TOAST table.
--- pg_nextoid gives numbers for new files that no other file has had since the server was created.
+-- Returns each table, its indexes and its TOAST table. pg_nextoid supplies unused numbers for the new files.
 WITH tables AS (
   SELECT c.oid, n.nspname, c.relname, c.reltoastrelid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
    WHERE c.relkind IN ('r', 'm', 'p') AND c.relpersistence <> 't'

@@ -1,5 +1,5 @@
--- Foreign keys and checks that are valid, with the owners of their tables. A constraint may call
--- functions of anybody, which must not run as a superuser.
+-- Returns the validated foreign keys and check constraints with their table owners. A constraint may call user-defined
+-- functions, which must not run as a superuser.
 SELECT c.oid::int8, c.conrelid::regclass::text, quote_ident(c.conname), r.rolname, r.rolsuper AND EXISTS (
     SELECT FROM pg_depend d WHERE d.classid = 'pg_constraint'::regclass AND d.objid = c.oid
       AND d.refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass))

@@ -1,6 +1,6 @@
--- All indexes that outlive a crash, those of the catalog too. Those that are no B-trees have a line for each column of
--- their keys, with an operator by which a search for a row's own value finds the row. An index may call functions of
--- anybody, which must not run as a superuser.
+-- Returns all indexes that survive a crash, including catalog indexes. Indexes other than B-trees have one row per key
+-- column, with an operator that matches a value with itself. An index may call user-defined functions, which must not
+-- run as a superuser.
 SELECT i.indexrelid::int8, i.indexrelid::regclass::text, i.indrelid::int8, i.indrelid::regclass::text, a.amname,
   i.indisvalid AND i.indisready, r.rolname,
   r.rolsuper AND EXISTS (

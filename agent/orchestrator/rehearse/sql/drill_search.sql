@@ -1,4 +1,4 @@
--- How many of the rows at places $1 a search for their values finds.
+-- Counts the rows with the ctids $1 that a search for their values finds.
 SELECT count(*)
 FROM (SELECT ctid AS place, /*value*/ AS value FROM ONLY /*table*/ WHERE ctid = ANY ($1::text[]::tid[])) latest
 WHERE (SELECT true FROM ONLY /*table*/ AS searched

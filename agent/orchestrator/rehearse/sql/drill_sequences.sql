@@ -1,4 +1,4 @@
--- Columns that take their values from a rising sequence, by a default or as an identity.
+-- Returns the columns that use an ascending sequence as a default or identity.
 SELECT DISTINCT u.oid::regclass::text, t.oid::regclass::text, quote_ident(a.attname)
 FROM (
   SELECT objid AS sequence, refobjid AS relation, refobjsubid AS attribute FROM pg_depend

@@ -1,4 +1,4 @@
--- The tables with rows, and how often rows of each were written since the server started.
+-- Returns the tables that store rows, with their write counts since the server started.
 SELECT c.oid, c.oid::regclass::text, c.relpersistence = 'u',
   pg_stat_get_tuples_inserted(c.oid) + pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace

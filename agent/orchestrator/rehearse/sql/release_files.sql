@@ -1,4 +1,4 @@
--- The file of each table and index, its size, and the table that it belongs to. An ordinary table's includes its TOAST.
+-- Returns the file, size and owning table of each table and index. A table's size includes its TOAST table.
 SELECT c.oid, c.relfilenode, coalesce(i.indrelid, c.oid)::regclass::text,
        coalesce(CASE WHEN c.relkind = 'i' THEN pg_relation_size(c.oid) ELSE pg_table_size(c.oid) END, 0)
   FROM pg_class c

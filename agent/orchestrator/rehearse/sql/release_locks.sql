@@ -1,5 +1,5 @@
--- The locks on tables, indexes and sequences that session $1 has or waits for, and all other sessions that wait, with
--- those that they wait for. A file that grows, and a row, have locks of the same modes, which hold up nobody else.
+-- Returns the relation locks that session $1 holds or awaits, and all other waiting sessions with their blockers.
+-- Extension and tuple locks use the same modes but are not relation locks, so they are omitted.
 SELECT now.at, now.wal, l.*
   FROM (SELECT clock_timestamp() AS at, (pg_current_wal_insert_lsn() - '0/0')::bigint AS wal) now
   LEFT JOIN LATERAL (

@@ -1,4 +1,4 @@
--- How many keys and foreign keys each table has, and how many of them are not proven.
+-- Counts each table's keys and foreign keys, and those that are not valid.
 SELECT r.oid,
        (SELECT count(*) FROM pg_index i WHERE i.indrelid = r.oid AND i.indisunique),
        (SELECT count(*) FROM pg_index i WHERE i.indrelid = r.oid AND i.indisunique AND NOT i.indisvalid),

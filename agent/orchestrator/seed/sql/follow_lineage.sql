@@ -1,4 +1,4 @@
--- New rows get the path of their parent and their own name, from the roots down.
+-- Sets the path of each new row to its parent's path plus its own name, from the roots down.
 WITH RECURSIVE r AS (
   SELECT n.%[4]s AS key, coalesce(p.%[1]s::text || %[7]s, %[8]s) || n.%[2]s::text AS path
   FROM %[6]s n LEFT JOIN %[5]s p ON p.%[4]s = n.%[3]s WHERE n.%[3]s IS NULL OR p.%[4]s IS NOT NULL

@@ -1,4 +1,4 @@
--- For how many seconds a table keeps its rows, by the times of all but the oldest and youngest; NULL if no row is of lately.
+-- Estimates a table's row lifetime in seconds, ignoring the oldest and newest rows. NULL if there are no recent rows.
 SELECT CASE WHEN low IS NULL THEN NULL WHEN high >= %[3]s - greatest(kept / 10, interval '1 day')
   THEN extract(epoch FROM greatest(kept, %[3]s - low, interval '1 minute'))::float8 END
 FROM (SELECT at[1] AS low, at[2] AS high, (at[2] - at[1]) / 0.9 AS kept FROM (

@@ -1,4 +1,5 @@
--- Whether a path is that of the parent, a separator and a name; which separator, and whether roots begin with it.
+-- Tests whether a path is the parent's path, a separator and a name. Also returns the separator, and whether root paths
+-- begin with it.
 WITH s AS (SELECT %[1]s::text AS path, %[2]s::text AS name, %[3]s AS up FROM %[5]s ORDER BY %[4]s DESC LIMIT 5000),
 c AS (
   SELECT s.path, s.name, p.%[1]s::text AS above, substr(s.path, length(p.%[1]s::text) + 1, 1) AS separator

@@ -1,5 +1,5 @@
--- Members of JSON objects that repeat a column of their row, by some rows: the path and the number of the column. A
--- member that is the same in all rows repeats nothing.
+-- Finds, in a sample, the JSON members that duplicate a column of their row. Returns the path and the column number.
+-- Members that are constant across rows are ignored.
 WITH RECURSIVE s AS (
   SELECT row_number() OVER () AS r, %[1]s::text AS v, ARRAY[%[2]s]::text[] AS own FROM (SELECT * FROM %[3]s WHERE %[1]s IS NOT NULL LIMIT 200) t
 ), m(r, path, value) AS (

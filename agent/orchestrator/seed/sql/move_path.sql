@@ -1,5 +1,5 @@
--- The path of a copy of a row. From the row upwards, each key of the table becomes that of the copy to which the row
--- below belongs. From the first ancestor without a copy on, the path stays.
+-- Computes the path of a copied row. From the row upward, each key is replaced with the key of the corresponding copy.
+-- The path is unchanged from the first ancestor without a copy.
 CREATE FUNCTION %[1]s(path text, wanted bigint, copy bigint) RETURNS text LANGUAGE plpgsql STABLE STRICT AS
 $$
 DECLARE

@@ -1,4 +1,4 @@
--- A row's left border comes before all that is below it, its right one after it.
+-- A row's left bound precedes all its descendants, and its right bound follows them.
 WITH RECURSIVE s AS (
   SELECT %[4]s AS key, %[3]s AS up, row_number() OVER (ORDER BY %[1]s, %[4]s) AS n FROM %[5]s
 ), r AS (

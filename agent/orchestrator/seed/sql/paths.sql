@@ -1,5 +1,5 @@
--- How a column is made of its table's keys, by the youngest rows: those that hold something, those that end in their
--- own key, those with nothing above them, and those whose next part is the key of a row whose own path they continue.
+-- Tests on the newest rows whether a column consists of the table's keys. Counts the rows that are non-empty, that end
+-- in their own key, that are roots, and that extend the path of the row named by their next part.
 WITH s AS (
   SELECT k, p, parts, (foreshadow_seed.end_key(p, k) > 0)::integer AS own
   FROM (SELECT %[1]s::text AS k, %[2]s::text AS p FROM %[3]s WHERE %[2]s IS NOT NULL ORDER BY %[1]s DESC LIMIT 5000) r,

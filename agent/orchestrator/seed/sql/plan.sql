@@ -1,8 +1,8 @@
 -- Decides how many copies each candidate gets, so that the table gets %[3]d new rows.
 --
--- A candidate starts with as many copies as its owner has, or with the mean of those that have an owner. Each week is
--- then scaled to its share of the new rows. Thinning spares the needed rows for as long as others are left. Fractions
--- are rounded in a random order, because every n-th row of a regular pattern would not be a fair choice.
+-- A candidate starts with its owner's number of copies, or with the mean of the candidates that have an owner. Each
+-- week is then scaled to its share of the new rows. Thinning removes needed rows last. Fractions are rounded in random
+-- order, because taking every n-th row of a regular pattern would be biased.
 CREATE UNLOGGED TABLE foreshadow_seed.next_plan AS
 WITH based AS (
   SELECT *, CASE WHEN week < 0 THEN 0 ELSE coalesce(owned, nullif(avg(owned) OVER (PARTITION BY week), 0), 1) END AS base

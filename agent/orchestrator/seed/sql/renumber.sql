@@ -1,4 +1,4 @@
--- Colliding rows continue after the highest number that the other columns of the key have.
+-- Renumbers colliding rows after the highest number among the rows with the same other key columns.
 UPDATE %[1]s n SET %[3]s = s.top + s.nth::integer
 FROM (
   SELECT "fs$j" AS j, max(%[3]s) OVER (PARTITION BY %[4]s) AS top,

@@ -1,6 +1,6 @@
--- Gives the planner of a sample the sizes that its tables would have with all rows, from $1: for each table how many
--- times more rows there would be, and for each reference how many times more keys of parents. Files are made as long as relpages says when the server restarts, up to one segment
--- of 1 GB, so that scans stay quick. On average half of the last page is empty.
+-- Scales the planner statistics of a sample to the full tables. $1 has each table's row factor, and $2 each foreign
+-- key's factor of distinct parents. The files are later extended to relpages, up to one 1 GB segment so that scans stay
+-- fast. On average, the last page is half empty.
 WITH given AS (
   SELECT oid, factor FROM json_to_recordset($1) r(oid oid, factor float8)
 ), tables AS (
@@ -9,11 +9,11 @@ WITH given AS (
 ), relations AS (
   SELECT oid, factor, 0 AS first FROM tables
   UNION ALL SELECT i.indexrelid, factor, 1 FROM tables t JOIN pg_index i ON i.indrelid = t.oid
-), keys AS ( -- a parent that came with all its children is rarer among all rows; of another one some children are here
+), keys AS ( -- a parent sampled with all its children is rarer in the full table; others have only some here
   UPDATE pg_statistic s SET
     stadistinct = CASE WHEN stadistinct > 0 THEN stadistinct * k.factor
                        ELSE greatest(-1, stadistinct * k.factor / t.factor) END,
-    stanumbers1 = CASE WHEN stakind1 <> 1 THEN stanumbers1 -- 1 are the most common values
+    stanumbers1 = CASE WHEN stakind1 <> 1 THEN stanumbers1 -- kind 1 is the most common values
                        ELSE (SELECT array_agg(greatest(f / k.factor, CASE WHEN NOT k.whole THEN f - sqrt(f / k.rows) END) ORDER BY n)
                              FROM unnest(stanumbers1) WITH ORDINALITY u(f, n)) END
   FROM tables t JOIN pg_attribute a ON a.attrelid = t.oid

@@ -1,5 +1,5 @@
--- The states of a column that rows leave again, the most common other state, and for how many seconds rows stay in the
--- former. Rows leave a state if 19 in 20 of those that have it are in the youngest tenth of the table's history.
+-- Returns a column's transient states, the most common other state, and the seconds that rows stay in the former. A
+-- state is transient if 19 in 20 of its rows are in the newest tenth of the table's history.
 WITH states AS (
   SELECT t.%[1]s::text AS state, count(*) AS n,
     percentile_disc(0.95) WITHIN GROUP (ORDER BY date_part('epoch', %[4]s) - date_part('epoch', %[2]s)) AS age

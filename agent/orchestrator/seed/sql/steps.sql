@@ -1,4 +1,4 @@
--- The length of the steps of a path, 0 if it has none, and the number of the highest last step.
+-- Returns the step length of a path (0 if it has none) and the number of the highest last step.
 WITH r AS (
   SELECT %[1]s::text AS path, length(%[1]s)::numeric / nullif(depth, 0) AS step FROM %[2]s
 ), s AS (

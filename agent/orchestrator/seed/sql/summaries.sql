@@ -1,4 +1,4 @@
--- Values of 200 parents that have children, beside aggregates over these children.
+-- Returns the values of 200 parents that have children, with aggregates over those children.
 WITH p AS MATERIALIZED (
   SELECT p.ctid AS "fs$tid", p.tableoid AS "fs$rel", p.*
   FROM (SELECT * FROM (SELECT DISTINCT %[1]s FROM %[2]s WHERE ROW(%[1]s) IS NOT NULL%[3]s) k

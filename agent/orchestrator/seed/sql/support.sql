@@ -11,8 +11,8 @@ SET synchronize_seqscans = off;
 SET enable_nestloop = off;
 SET enable_mergejoin = off;
 
--- Rounds fractional numbers of copies so that their sum stays the same. running is the running sum of the fractions.
--- The offset keeps that sum away from whole numbers, where rounding errors would count.
+-- Rounds fractional copy counts while preserving their sum. running is the running sum of the fractions. The offset
+-- keeps that sum away from whole numbers, where rounding errors would matter.
 CREATE FUNCTION fraction(weight float8) RETURNS float8 LANGUAGE sql IMMUTABLE AS
 $$ SELECT greatest(0, weight - floor(weight + 1e-9)) $$;
 CREATE FUNCTION rounded(weight float8, running float8) RETURNS bigint LANGUAGE sql IMMUTABLE AS
@@ -22,7 +22,7 @@ $$ SELECT (floor(weight + 1e-9) + floor(running + 0.41421356) - floor(running - 
 CREATE FUNCTION numbered(v text) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS
 $$ SELECT CASE WHEN strpos(v, '@') > 1 THEN left(v, strpos(v, '@') - 1) ELSE v END $$;
 
--- The last run of digits in it, NULL when there is none or it is no counter.
+-- The last run of digits in that part, or NULL if there is none or it is not a counter.
 CREATE FUNCTION number_in(v text) RETURNS bigint LANGUAGE plpgsql IMMUTABLE STRICT AS
 $$
 DECLARE digits text := (regexp_match(foreshadow_seed.numbered(v), '(\d+)\D*$'))[1];
@@ -31,8 +31,7 @@ BEGIN
 END
 $$;
 
--- The same text with another number, as long as fits in room characters (0: any length). Different numbers give
--- different texts.
+-- Replaces the number in a text, within room characters (0 means unlimited). Different numbers give different texts.
 CREATE FUNCTION renumber(v text, n bigint, room integer) RETURNS text LANGUAGE plpgsql IMMUTABLE STRICT AS
 $$
 DECLARE
@@ -64,8 +63,8 @@ BEGIN
 END
 $$;
 
--- Where a text ends in a key: the place of the key's last occurrence if no digits follow it and only zeros and a
--- non-digit stand before it, otherwise 0. A regular expression would be compiled for each key.
+-- Returns the position of the key's last occurrence if no digits follow it and only zeros and a non-digit precede it,
+-- and 0 otherwise. A regular expression would have to be compiled for each key.
 CREATE FUNCTION end_key(v text, key text) RETURNS integer LANGUAGE plpgsql IMMUTABLE STRICT AS
 $$
 DECLARE
@@ -79,7 +78,7 @@ BEGIN
 END
 $$;
 
--- A text that ends in the row's own key, with another key.
+-- Replaces the key at the end of a text.
 CREATE FUNCTION replace_last(v text, old text, new text) RETURNS text LANGUAGE plpgsql IMMUTABLE STRICT AS
 $$
 DECLARE
@@ -94,12 +93,12 @@ BEGIN
 END
 $$;
 
--- JSON with another value where it repeats the old one.
+-- Replaces a JSON member if it equals the old value.
 CREATE FUNCTION replace_member(v text, path text[], old text, new text) RETURNS text LANGUAGE sql IMMUTABLE AS
 $$ SELECT CASE WHEN new IS NULL OR strpos(v, '\u0000') > 0 OR v::jsonb #>> path IS DISTINCT FROM old THEN v
   ELSE jsonb_set(v::jsonb, path, CASE jsonb_typeof(v::jsonb #> path) WHEN 'number' THEN to_jsonb(new::numeric) ELSE to_jsonb(new) END)::text END $$;
 
--- A path of steps of a fixed length, such as 0001000A, with another last step.
+-- Replaces the last step of a fixed-width path such as 0001000A.
 CREATE FUNCTION sibling(path text, n bigint, step integer) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS
 $$ SELECT left(path, -step) || (SELECT string_agg(substr('0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ', (n / (36 ^ i)::bigint % 36)::integer + 1, 1), '' ORDER BY i DESC)
   FROM generate_series(0, step - 1) i) $$;
@@ -108,13 +107,13 @@ $$ SELECT left(path, -step) || (SELECT string_agg(substr('0123456789ABCDEFGHIJKL
 CREATE FUNCTION renew(v bytea, kind text, n bigint) RETURNS bytea LANGUAGE sql IMMUTABLE STRICT AS
 $$ SELECT overlay(v PLACING substr(sha512(convert_to(kind || n, 'UTF8')), 1, least(64, greatest(8, length(v)))) FROM 1) $$;
 
--- A random-looking text of the same length that differs for each n. That of a UUID is one again.
+-- A random-looking text of the same length that differs for each n. A UUID remains a UUID.
 CREATE FUNCTION renew(v text, kind text, n bigint) RETURNS text LANGUAGE sql IMMUTABLE STRICT AS
 $$ SELECT left(CASE WHEN v = upper(v) THEN upper(h) ELSE h END || substr(v, 129), length(v))
   FROM (SELECT encode(sha512(convert_to(kind || n, 'UTF8')), 'hex')) s(hex),
     LATERAL (SELECT CASE WHEN length(v) = 36 AND v ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN left(hex, 32)::uuid::text ELSE hex END) t(h) $$;
 
--- Ranges moved on by whole units, or days.
+-- Shifts a range by whole units or days.
 CREATE FUNCTION bounds(v anyrange) RETURNS text LANGUAGE sql IMMUTABLE AS
 $$ SELECT CASE WHEN lower_inc(v) THEN '[' ELSE '(' END || CASE WHEN upper_inc(v) THEN ']' ELSE ')' END $$;
 CREATE FUNCTION shift(v int4range, n bigint) RETURNS int4range LANGUAGE sql IMMUTABLE AS

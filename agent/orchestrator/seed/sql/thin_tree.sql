@@ -1,5 +1,5 @@
--- Deletes rows of a sampled tree until it has %[5]d. The picked ones, before transaction %[6]d, get a random order;
--- each comes with its ancestors, for as long as there is room.
+-- Deletes rows of a sampled tree until it has %[5]d. The sampled rows, loaded before transaction %[6]d, are kept in
+-- random order, each with its ancestors, until the limit is reached.
 WITH RECURSIVE c AS (
   SELECT row_number() OVER (ORDER BY hashtextextended(c.%[1]s::text, %[4]d), c.%[1]s) AS place,
     c.%[1]s AS key, c.%[2]s AS up

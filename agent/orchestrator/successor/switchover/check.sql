@@ -1,4 +1,4 @@
--- What would be lost or hold up a stop of this primary. $1 are the slots of capture, $2 is the successor's.
+-- Checks for anything that a shutdown would lose or wait for. $1 lists the capture slots; $2 is the successor's slot.
 WITH client AS (
   SELECT extract(epoch FROM clock_timestamp() - xact_start) AS age, application_name FROM pg_stat_activity
   WHERE backend_type = 'client backend' AND application_name NOT LIKE 'foreshadow%' AND xact_start IS NOT NULL

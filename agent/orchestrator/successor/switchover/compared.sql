@@ -1,5 +1,5 @@
--- Settings that should be the same on two servers, as an application sees them. Left out are those of a server's place,
--- its size, its logs, and what it follows.
+-- Returns the settings that should match on both servers. Settings for locations, sizing, logging and replication
+-- sources are omitted.
 SELECT name, current_setting(name) FROM pg_settings
 WHERE context IN ('user', 'superuser', 'superuser-backend', 'backend', 'sighup') AND name !~
   '^(transaction_|primary_|recovery_|restore_|promote_|archive_cleanup_|sync|hot_standby|ssl_.*file$|krb_|log_(dir|file|trunc)|pg_prewarm)'

@@ -1,5 +1,5 @@
--- What shows that something else decides which server is the primary: sessions, settings and slots of now, since roles
--- and schemas also come with a restored backup.
+-- Detects a cluster manager from current sessions, settings and slots. Roles and schemas are not evidence, because a
+-- restored backup has them too.
 WITH patroni AS (SELECT application_name FROM pg_stat_activity WHERE application_name LIKE 'Patroni%' LIMIT 1)
 SELECT name, trace FROM (
   SELECT 'CloudNativePG', 'archive_command ' || current_setting('archive_command')

@@ -1,5 +1,5 @@
--- What a switch does to others. $1 are the slots of capture, $2 is the successor's; $3 says that the successor takes the
--- primary's address.
+-- Describes a switchover's effects on other consumers. $1 lists the capture slots, $2 is the successor's slot, and $3
+-- is true if the successor takes the primary's address.
 SELECT text FROM (
   SELECT 0, format('clients wait longer, as role %s may write no checkpoint beforehand: GRANT pg_checkpoint TO %1$I',
     current_user)

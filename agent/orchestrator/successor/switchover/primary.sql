@@ -4,5 +4,5 @@ SELECT pg_backend_pid(), pg_is_in_recovery(), current_setting('data_directory'),
   EXISTS (SELECT FROM pg_settings WHERE name IN ('port', 'listen_addresses', 'unix_socket_directories')
     AND source = 'command line'),
   current_setting('archive_mode') <> 'off',
-  -- the control file has it only since the next checkpoint
+  -- The control file shows the timeline only after the next checkpoint.
   CASE WHEN pg_is_in_recovery() THEN 0 ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int END

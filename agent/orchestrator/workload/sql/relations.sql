@@ -1,4 +1,4 @@
--- The relations that the names $1 stand for, with their number of rows and the bytes of a row.
+-- Resolves the relation names in $1 and returns their row counts and row widths.
 SELECT r.name, r.oid::oid, r.oid::text, size.rows, size.bytes / greatest(size.rows, 1)
   FROM (SELECT name, to_regclass(name) AS oid FROM unnest($1::text[]) name) r
   CROSS JOIN LATERAL (SELECT coalesce(sum(greatest(CASE WHEN p.reltuples < 1e13 THEN p.reltuples END,
