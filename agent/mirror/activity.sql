@@ -1,5 +1,5 @@
--- How often rows of the catalogs were written, from the cumulative statistics: no table is read. These can come ten
--- seconds late, so the newest relation counts too, which an index tells, in other bits.
+-- Write counters of the system catalogs, from the cumulative statistics, so no table is read. The counters can be ten
+-- seconds late, so the result also encodes the newest relation, found by an index scan.
 SELECT (SELECT pg_catalog.max(oid)::pg_catalog.int8 << 31 FROM pg_catalog.pg_class)
   # coalesce(sum(pg_catalog.pg_stat_get_tuples_inserted(c) + pg_catalog.pg_stat_get_tuples_updated(c)
   + pg_catalog.pg_stat_get_tuples_deleted(c)), 0)::bigint

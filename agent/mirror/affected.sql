@@ -1,5 +1,5 @@
--- Relations that cannot stay as they are when the given ones are dropped and created again: those that read them or are
--- their partitions or children, and with a sequence the table that owns it. Foreign keys are restored by themselves.
+-- Relations that must be recreated with the given ones: relations that read them, their partitions and children, and
+-- the owning table of a sequence. Foreign keys are restored separately.
 WITH RECURSIVE affected(oid) AS (
   SELECT pg_catalog.unnest($1::pg_catalog.oid[])
   UNION

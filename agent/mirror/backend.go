@@ -15,11 +15,11 @@ import (
 const (
 	// cancelGrace bounds the wait for a busy backend when a session ends, and the wait for a cancel request.
 	cancelGrace = 5 * time.Second
-	// cancelPatience is how long a canceled statement may run before its connection is closed, which ends the session.
+	// cancelTimeout is how long a canceled statement may run before its connection is closed, which ends the session.
 	// It is long to allow for a busy host.
-	cancelPatience = 30 * time.Second
-	// cancelEach is the interval between cancel requests for the same statement.
-	cancelEach = 100 * time.Millisecond
+	cancelTimeout = 30 * time.Second
+	// cancelInterval is the interval between cancel requests for the same statement.
+	cancelInterval = 100 * time.Millisecond
 )
 
 // backend is a connection to the catalog server. It uses the wire protocol directly, because a client library would

@@ -138,8 +138,8 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 	})
 }
 
-// describeLater saves the database's properties for a later dumpBase.
-func (g *generation) describeLater(i int, db database) error {
+// saveProperties saves the database's properties for a later dumpBase.
+func (g *generation) saveProperties(i int, db database) error {
 	b, err := json.Marshal(db)
 	if err != nil {
 		return err

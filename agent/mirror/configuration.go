@@ -50,7 +50,7 @@ func (m *Mirror) ReadPrimary(ctx context.Context, database, sql string, params [
 func readRows(ctx context.Context, o Options, database, sql string, params [][]byte, oids []uint32) (
 	rows [][][]byte, err error) {
 	o.Databases = []string{database}
-	err = yielding(ctx, o, func(reading context.Context, reader Options) error {
+	err = withLockRetry(ctx, o, func(reading context.Context, reader Options) error {
 		conn, err := connectWith(reading, reader, database, rowSession)
 		if err != nil {
 			return err

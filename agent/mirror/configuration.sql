@@ -1,4 +1,4 @@
--- The configuration tables of extensions that are copied: the agent may read all their rows, and they are small.
+-- The extension configuration tables to copy: those that are small and fully readable by the agent.
 SELECT c.oid::text, c.oid::regclass::text, (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum)
   FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '')
 FROM pg_class c

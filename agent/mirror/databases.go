@@ -147,9 +147,9 @@ type droppedDatabase struct {
 	index    int // in from.info.Databases
 }
 
-// refuseUnfit refuses sessions on dropped databases that cannot be restored, because a server cannot mix dumps with and
+// refuseUnrestorable refuses sessions on dropped databases that cannot be restored, because a server cannot mix dumps with and
 // without OIDs. An empty database would wrongly suggest that it never had tables.
-func (g *generation) refuseUnfit(src *source) {
+func (g *generation) refuseUnrestorable(src *source) {
 	for _, d := range src.databases {
 		if d.dropped != nil && d.dropped.oidsKept != g.info.OIDsKept {
 			g.info.Refused = append(g.info.Refused, d.Name)

@@ -1,5 +1,5 @@
--- The databases to replicate: the named ones, or all but "postgres". The second column says why the agent may not
--- connect to one; it is empty where it may. A limit of -2 marks a database whose DROP was interrupted.
+-- The databases to mirror: the named ones, or all but "postgres". The second column is the reason why the agent may not
+-- connect, or empty. A connection limit of -2 marks a database whose DROP was interrupted.
 SELECT datname, CASE WHEN NOT datallowconn OR datconnlimit = -2 THEN 'it does not allow connections'
   WHEN datistemplate THEN 'it is a template'
   WHEN NOT pg_catalog.has_database_privilege(oid, 'CONNECT') THEN 'the agent''s role lacks the CONNECT privilege'

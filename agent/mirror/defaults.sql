@@ -1,7 +1,7 @@
--- Stores what ALTER DATABASE SET and ALTER ROLE SET have stored on the primary: those that change answers and custom
--- ones, but not the agent's own. Values that this host does not accept are left out. search_path is never tried out: a
--- superuser would run what others have put there. Nor is the role, which would change who runs this block; one that is
--- set for all roles is left out, as it would also be that of the agent's own sessions.
+-- Copies the primary's ALTER DATABASE SET and ALTER ROLE SET values: settings that affect results and custom settings,
+-- except the agent's own. Values that this host rejects are skipped. search_path is not validated by setting it,
+-- because the superuser could then run user code. Neither is role, which would change who runs this block. A role
+-- setting for all roles is skipped, because it would apply to the agent's sessions too.
 DO $$
 DECLARE
   here pg_catalog.oid := (SELECT oid FROM pg_catalog.pg_database WHERE datname = pg_catalog.current_database());

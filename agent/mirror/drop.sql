@@ -1,5 +1,5 @@
--- Drops relations and functions. Functions that others need are emptied of privileges, to be replaced. It fails when
--- something else goes with them that the update does not create again, but for foreign keys on these relations.
+-- Drops relations and functions. Functions with dependents only lose their privileges, and are replaced later. Fails if
+-- the drop cascades to anything that the update does not recreate, except foreign keys on these relations.
 DO $$
 DECLARE
   gone pg_catalog.oid[] := :relations;

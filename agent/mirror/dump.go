@@ -26,7 +26,7 @@ const maxLockWait = time.Second
 func (g *generation) readPrimary(
 	ctx context.Context, o Options, old *generation,
 ) (src *source, dumps []string, err error) {
-	err = yielding(ctx, o, func(dumping context.Context, dumper Options) error {
+	err = withLockRetry(ctx, o, func(dumping context.Context, dumper Options) error {
 		if src, err = readSource(ctx, o, old, nil); err != nil {
 			return err
 		}
@@ -37,10 +37,10 @@ func (g *generation) readPrimary(
 	return src, dumps, err
 }
 
-// yielding runs read, which locks tables on the primary. If the application waits for one of these locks, read is
+// withLockRetry runs read, which locks tables on the primary. If the application waits for one of these locks, read is
 // canceled and retried with backoff. The allowed wait grows with each attempt, so that the copy succeeds even if the
 // primary's schema changes constantly.
-func yielding(ctx context.Context, o Options, read func(dumping context.Context, dumper Options) error) error {
+func withLockRetry(ctx context.Context, o Options, read func(dumping context.Context, dumper Options) error) error {
 	pause := &backoff.ExponentialBackOff{
 		InitialInterval: 100 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 1.7, MaxInterval: 15 * time.Second,
 	}
@@ -116,9 +116,9 @@ func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *gen
 		var all []string
 		switch {
 		case db.dropped == nil && g.info.Exact:
-			err = g.describeLater(i, db)
+			err = g.saveProperties(i, db)
 		case db.dropped == nil:
-			err = yielding(ctx, o, func(dumping context.Context, dumper Options) (err error) {
+			err = withLockRetry(ctx, o, func(dumping context.Context, dumper Options) (err error) {
 				all, err = instanceSections(dumping, dumper, old, db)
 				return err
 			})
@@ -278,7 +278,7 @@ func runPgDump(ctx context.Context, o Options, old *generation, src *source, arg
 	for i, db := range src.databases {
 		if db.dropped != nil {
 			dump := ""
-			if db.dropped.oidsKept == (len(args) > 0) { // see refuseUnfit
+			if db.dropped.oidsKept == (len(args) > 0) { // see refuseUnrestorable
 				dump = db.dropped.dump
 			}
 			out = append(out, dump)

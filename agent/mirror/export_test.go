@@ -50,7 +50,7 @@ func (m *Mirror) Looks(ctx context.Context) func() error {
 			w.now, err = w.readSnapshot(ctx)
 		}
 		if err == nil {
-			err = w.look(ctx)
+			err = w.refresh(ctx)
 		}
 		if err != nil {
 			return err

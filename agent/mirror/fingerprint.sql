@@ -1,14 +1,14 @@
--- Hashes that change with the schema, its privileges and roles: one for each relation with all that belongs to it, one
--- for each function (its negative OID), one for roles (1) and one for the rest (0). Temporary tables, statistics and a
--- table's new file (TRUNCATE, REFRESH MATERIALIZED VIEW, VACUUM FULL) change none; for that reason TOAST tables are
--- left out. So is what is never copied: schema foreshadow, which the agent creates at its first start, and comments on
--- event triggers and publications. hash_record_extended adds up the fields, so its result is hashed once more: a sum
--- would hide two fields that change places.
+-- Hashes of the schema, privileges and roles: one per relation with its dependent objects, one per function (by negated
+-- OID), one for roles (1) and one for the rest (0). Temporary tables, statistics and table rewrites (TRUNCATE, REFRESH
+-- MATERIALIZED VIEW, VACUUM FULL) must not change them, so TOAST tables are excluded. So are objects that are never
+-- copied: schema foreshadow, which the agent creates at its first start, and comments on event triggers and
+-- publications. hash_record_extended sums the fields, which would hide two swapped fields, so its result is hashed
+-- again.
 --
--- Unless :all is true, only those relations are read of which the transaction $1 or a later one has written a row.
--- Deleted rows leave no trace, so one more hash (2) changes when relations come or go, or parts of them that can be
--- dropped without a new version of another row, and when roles get other names. A frozen row keeps its xmin: one of four billion transactions ago is
--- taken for a new one, which costs a little time.
+-- Unless :all is true, only relations with a catalog row written by transaction $1 or later are read. Deleted rows
+-- leave no trace, so an extra hash (2) covers the existence of relations and of parts that can be dropped without
+-- updating another row, and the names of roles. A frozen row keeps its xmin, so after XID wraparound it may be mistaken
+-- for a new one, which only costs a little time.
 WITH written(oid, version) AS (
   SELECT attrelid, xmin FROM pg_catalog.pg_attribute WHERE attnum > 0
   UNION ALL SELECT oid, xmin FROM pg_catalog.pg_class

@@ -20,9 +20,9 @@ const (
 	keepFiles   = time.Minute
 	stopTimeout = 20 * time.Second
 	// Each kind of catalog read on the primary may take at most 1/checkShare of the time. Checks triggered by writes on
-	// the primary may take at most 1/lookShare.
-	checkShare = 50
-	lookShare  = 25
+	// the primary may take at most 1/writeCheckShare.
+	checkShare      = 50
+	writeCheckShare = 25
 )
 
 // follow builds the first copy if there is none, rebuilds it after schema changes, and restarts a server that died.

@@ -1,4 +1,4 @@
--- Statements that create the foreign keys of other tables on the given ones again.
+-- Statements that recreate the foreign keys from other tables to the given ones.
 SELECT pg_catalog.format('ALTER TABLE %s%s ADD CONSTRAINT %I %s;', CASE relkind WHEN 'p' THEN '' ELSE 'ONLY ' END,
     conrelid::pg_catalog.regclass, conname, pg_catalog.pg_get_constraintdef(f.oid))
   || coalesce(pg_catalog.format(' COMMENT ON CONSTRAINT %I ON %s IS %L;', conname, conrelid::pg_catalog.regclass,

@@ -1,4 +1,4 @@
--- Functions by their negative OIDs, each with its statement name and as pg_dump names it.
+-- Functions by negated OID, each with its SQL signature and its name in pg_dump's headers.
 SELECT -p.oid::pg_catalog.int8 AS part, pg_catalog.format('%I.%I(%s)', nspname, proname, args) AS signature,
   CASE prokind WHEN 'p' THEN 'PROCEDURE' WHEN 'a' THEN 'AGGREGATE' ELSE 'FUNCTION' END AS kind,
   proname || '(' || args || ')' AS name, nspname AS schema

@@ -140,7 +140,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	if err != nil {
 		return err
 	}
-	g.refuseUnfit(src)
+	g.refuseUnrestorable(src)
 	if err := g.saveDatabases(src, dumps); err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 		}
 	}
 	if old != nil {
-		if err := g.begin(ctx, o, old); err != nil {
+		if err := g.continueXIDs(ctx, o, old); err != nil {
 			return err
 		}
 	}
@@ -231,9 +231,9 @@ func (g *generation) save() error {
 	return os.WriteFile(g.file("info.json"), append(b, '\n'), 0o600)
 }
 
-// hide makes the generation's files private, which earlier versions did not do. The server's OS user only needs the
+// restrictFiles makes the generation's files private, which earlier versions did not do. The server's OS user only needs the
 // data directory.
-func (g *generation) hide() error {
+func (g *generation) restrictFiles() error {
 	files, err := filepath.Glob(g.file("*.*"))
 	for _, file := range files {
 		info, missing := os.Stat(file)
@@ -258,7 +258,7 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 	if o.fixed && !slices.Equal(g.info.Databases, o.Databases) {
 		return nil, fmt.Errorf("it was built for the databases %q", g.info.Databases)
 	}
-	if err := g.hide(); err != nil {
+	if err := g.restrictFiles(); err != nil {
 		return nil, err
 	}
 	if boot := bootID(); g.info.Boot != boot {

@@ -1,6 +1,6 @@
--- Relations that nobody can read now, because somebody holds or waits for an ACCESS EXCLUSIVE lock, and those that
--- pg_dump cannot describe without them: their views, partitions and partitioned tables, sequences, and tables whose
--- policies read them. With each come statements that set its current owner and privileges.
+-- Relations on which an ACCESS EXCLUSIVE lock is held or awaited, and relations that pg_dump cannot dump without them:
+-- their views, partitions, parents and sequences, and tables whose policies read them. Each comes with the statements
+-- that set its current owner and privileges.
 WITH RECURSIVE locked(oid) AS (
   SELECT relation FROM pg_catalog.pg_locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock'
     AND database = (SELECT oid FROM pg_catalog.pg_database WHERE datname = pg_catalog.current_database())

@@ -22,8 +22,8 @@ var (
 	statisticsSQL string
 )
 
-// namesAtOnce limits the relations per pg_dump call, because the OS limits the length of the arguments.
-const namesAtOnce = 10_000
+// maxDumpNames limits the relations per pg_dump call, because the OS limits the length of the arguments.
+const maxDumpNames = 10_000
 
 // readParts determines whether the database must be dumped in parts.
 func (d *database) readParts(ctx context.Context, conn *pgx.Conn) error {
@@ -60,7 +60,7 @@ func dumpParts(ctx context.Context, o Options, db database, read func(dump *exec
 		return nil, err
 	}
 	for _, names := range db.Parts {
-		for names := range slices.Chunk(names, namesAtOnce) {
+		for names := range slices.Chunk(names, maxDumpNames) {
 			var tables []string
 			for _, name := range names {
 				tables = append(tables, "-t", name)

@@ -1,5 +1,4 @@
--- The relations in groups, each of which needs at most a third of the lock table that all sessions share. A sequence
--- that belongs to a column comes with its table.
+-- Relations in groups that each need at most a third of the shared lock table. An owned sequence stays with its table.
 SELECT array_agg(name ORDER BY oid) FROM (
   SELECT c.oid, c.relkind, format('%I.%I', n.nspname, c.relname) AS name,
     3 * row_number() OVER (ORDER BY c.oid) / (current_setting('max_locks_per_transaction')::int8

@@ -1,4 +1,4 @@
--- The relations that are not in their database's own tablespace. $1 are their tables, NULL for all.
+-- The relations outside their database's default tablespace. $1 lists their tables; NULL means all.
 SELECT c.relname::text, n.nspname::text, s.spcname::text
 FROM pg_catalog.pg_class c JOIN pg_catalog.pg_tablespace s ON s.oid = c.reltablespace
 JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_catalog.pg_index i ON i.indexrelid = c.oid

@@ -1,7 +1,7 @@
--- The stored generated columns whose values may have been computed by an earlier version of a function or text search
--- configuration, as "table.column" in numbers. A parent's column counts with its descendants'. PostgreSQL records no
--- dependencies of a function body that is a string, so every name in such a body is taken for one. Functions of
--- extensions are trusted to be immutable across updates.
+-- Stored generated columns whose values may have been computed by an earlier version of a function or text search
+-- configuration, as "OID.attnum". A parent's column includes its descendants'. PostgreSQL records no dependencies for a
+-- function body given as a string, so every name in such a body counts as one. Extension functions are trusted to be
+-- immutable across updates.
 WITH RECURSIVE used (definition, classid, objid) AS (
   SELECT d.oid, root.*
   FROM pg_attrdef d JOIN pg_attribute a ON a.attrelid = d.adrelid AND a.attnum = d.adnum AND a.attgenerated = 's',
@@ -29,11 +29,11 @@ WITH RECURSIVE used (definition, classid, objid) AS (
     SELECT xmin, cmin FROM pg_depend WHERE classid = 'pg_proc'::regclass AND classid = u.classid AND objid = u.objid
       AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = u.classid AND objid = u.objid AND deptype = 'e')
     UNION ALL SELECT xmin, cmin FROM pg_ts_dict WHERE tableoid = u.classid AND oid = u.objid
-    -- Each change of a mapping, also DROP MAPPING, writes the configuration's dependencies anew.
+    -- Each change of a mapping, including DROP MAPPING, rewrites the configuration's dependencies.
     UNION ALL SELECT xmin, cmin FROM pg_depend WHERE classid = 'pg_ts_config'::regclass AND classid = u.classid
       AND objid = u.objid
   ) changed
-  -- Ages are compared without their sign, which is right for four billion transactions.
+  -- Ages are compared as unsigned numbers, which is correct for four billion transactions.
   WHERE changed.xmin::text::int8 >= 3 AND (age(changed.xmin)::int8 & 4294967295, d.cmin::text::int8)
     < (age(d.xmin)::int8 & 4294967295, changed.cmin::text::int8)
   UNION SELECT i.inhparent, r.name FROM redefined r JOIN pg_inherits i ON i.inhrelid = r.relation

@@ -41,7 +41,7 @@ type rows struct {
 	count     int64
 	tag       string
 	err       error
-	asked     context.Context // context of the last Next; also bounds Close
+	lastCtx   context.Context // context of the last Next; also bounds Close
 }
 
 // Fields describes the columns, also for COPY. It returns nil if the statement returns no rows.
@@ -57,7 +57,7 @@ func (r *rows) Copy() bool { return r.copying }
 func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
 	r.wire.mu.Lock()
 	defer r.wire.mu.Unlock()
-	r.asked = ctx
+	r.lastCtx = ctx
 	for {
 		if len(r.held) > 0 {
 			b := r.held[0]
@@ -139,7 +139,7 @@ func (r *rows) readBatch() error {
 		case *pgproto3.DataRow:
 			b.add(m.Values)
 		case *pgproto3.CopyOutResponse:
-			r.copying, r.fields = true, copied(m)
+			r.copying, r.fields = true, copyFields(m)
 		case *pgproto3.CopyData:
 			b.add([][]byte{m.Data})
 		case *pgproto3.CopyInResponse:
@@ -162,8 +162,8 @@ func (r *rows) readBatch() error {
 	return nil
 }
 
-// copied returns a field for each column of a COPY: bytea in binary format, otherwise text.
-func copied(m *pgproto3.CopyOutResponse) []result.Field {
+// copyFields returns a field for each column of a COPY: bytea in binary format, otherwise text.
+func copyFields(m *pgproto3.CopyOutResponse) []result.Field {
 	out := make([]result.Field, len(m.ColumnFormatCodes))
 	for i := range out {
 		out[i].TypeOID = types.Text
@@ -281,8 +281,8 @@ func (r *rows) Close() error {
 	if r.wire.dead != nil {
 		return nil
 	}
-	if r.wire.active == r && r.asked != nil {
-		defer r.wire.watch(r.asked)()
+	if r.wire.active == r && r.lastCtx != nil {
+		defer r.wire.watch(r.lastCtx)()
 	}
 	for r.wire.active == r {
 		if err := r.readBatch(); err != nil {

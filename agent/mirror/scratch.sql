@@ -1,7 +1,7 @@
--- Makes a database a template for scripts. Their role owns what superusers own and is a member of every role, but is no
--- superuser itself. Schema foreshadow is not the primary's.
+-- Turns a database into a template for scripts. The script role takes over the superusers' objects and is a member of
+-- every role, but is not a superuser. Schema foreshadow is not part of the primary's schema.
 DROP SCHEMA IF EXISTS foreshadow CASCADE;
--- A script can read any table, so the configuration tables of extensions keep their rows only if everybody may read them.
+-- A script can read any table, so extension configuration tables keep their rows only if all roles may read them.
 DO $$
 DECLARE t pg_catalog.regclass;
 BEGIN
@@ -55,7 +55,7 @@ BEGIN
   END LOOP;
 END $$;
 UPDATE pg_catalog.pg_extension SET extowner = 'foreshadow_scratch'::pg_catalog.regrole WHERE oid >= 16384;
--- Functions of extensions that do more than compute could reach files, other servers or programs.
+-- Extension functions with side effects could reach files, other servers or programs.
 UPDATE pg_catalog.pg_proc SET prolang = (SELECT oid FROM pg_catalog.pg_language WHERE lanname = 'plpgsql'), probin = NULL,
   prosrc = 'BEGIN RAISE insufficient_privilege USING MESSAGE = ''this function is disabled in scratch databases''; END'
 WHERE oid IN (SELECT p.oid FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_language l ON l.oid = p.prolang

@@ -1,5 +1,5 @@
--- Size functions that read pg_class. PostgreSQL runs its own code for the OIDs of its own functions whatever pg_proc
--- says, so these get other OIDs.
+-- Size functions that read pg_class. They need new OIDs, because PostgreSQL ignores pg_proc for the OIDs of built-in
+-- functions.
 SET allow_system_table_mods = on;
 DO $$
 DECLARE

@@ -1,5 +1,5 @@
--- One row for each membership, whoever granted it. Only since PostgreSQL 16 does each have its own INHERIT and SET
--- options; to_jsonb makes them NULL where the columns do not exist.
+-- One row per membership, regardless of the grantor. The INHERIT and SET options exist since PostgreSQL 16; to_jsonb
+-- makes them NULL in older versions.
 SELECT g.rolname, m.rolname, bool_or(a.admin_option),
   bool_or((o ->> 'inherit_option')::bool), bool_or((o ->> 'set_option')::bool)
 FROM pg_catalog.pg_auth_members a JOIN pg_catalog.pg_roles g ON g.oid = a.roleid

@@ -1,8 +1,7 @@
--- What sessions of this database start with: the settings stored by ALTER DATABASE SET and ALTER ROLE SET, and, of the
--- settings in $1 and of those that match $2, what the server's own files and defaults say, unless this session has others.
--- Also whether the event triggers exist that let schema changes of published tables succeed, and which publications and
--- event triggers the primary has besides the agent's. The search_path of the agent's session is reset first, until the end of
--- the transaction.
+-- The settings that sessions of this database start with: values from ALTER DATABASE SET and ALTER ROLE SET, and the
+-- server's values of the settings in $1 or matching $2, unless this session overrides them. Also whether the event
+-- triggers for schema changes of published tables exist, and the primary's other publications and event triggers. The
+-- session's search_path is first reset for this transaction.
 SELECT coalesce((SELECT pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object(
       'role', coalesce(r.rolname, ''), 'global', s.setdatabase = 0, 'values', s.setconfig) ORDER BY s.setdatabase,
         s.setrole)

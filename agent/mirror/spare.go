@@ -46,7 +46,7 @@ func (m *Mirror) takeSpare(g *generation, startup map[string]string) *Session {
 	m.mu.Unlock()
 	s.expiry.Stop()
 	<-s.begun
-	if s.session != nil && (s.changes != g.changes.Load() || !untouched(s.session.wire.be.conn)) {
+	if s.session != nil && (s.changes != g.changes.Load() || !openAndQuiet(s.session.wire.be.conn)) {
 		_ = s.session.Close()
 		return nil
 	}
@@ -104,9 +104,9 @@ func (m *Mirror) discard(s *spare) {
 	})
 }
 
-// untouched reports whether conn is open and has no pending input. The server sends input when it reloads its settings
+// openAndQuiet reports whether conn is open and has no pending input. The server sends input when it reloads its settings
 // or shuts down.
-func untouched(conn net.Conn) bool {
+func openAndQuiet(conn net.Conn) bool {
 	raw, err := conn.(*net.UnixConn).SyscallConn()
 	if err != nil {
 		return false

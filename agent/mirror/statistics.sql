@@ -1,4 +1,4 @@
--- Extended statistics as entries of a dump. pg_dump leaves them out when it describes some tables only.
+-- Extended statistics as dump entries. pg_dump omits them when it dumps only some tables.
 SELECT coalesce(string_agg(concat(
     format(E'--\n-- Name: %s; Type: STATISTICS; Schema: -; Owner: -\n--\n\n%s;\nALTER STATISTICS %s OWNER TO %I;\n',
       translate(name, E'\n\r', '  '), pg_get_statisticsobjdef(s.oid), name, o.rolname),

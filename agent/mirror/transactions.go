@@ -11,17 +11,17 @@ import (
 // Clients such as DataGrip record a transaction ID when they read the catalog, and later ask for newer objects. A new
 // generation must therefore restore its objects with higher transaction IDs than the previous generation has assigned.
 
-// transactionPage is the number of transactions per pg_xact page. The server only creates a page for its first ID.
-const transactionPage = 32768
+// xidsPerPage is the number of transactions per pg_xact page. The server only creates a page for its first ID.
+const xidsPerPage = 32768
 
-// transactionsAhead is a margin for transactions that clients begin before the new generation takes over.
-const transactionsAhead = 1000
+// xidMargin is a margin for transactions that clients begin before the new generation takes over.
+const xidMargin = 1000
 
-// oldestTransaction is the highest starting transaction ID. Soon above it, autovacuum would freeze every new catalog.
-const oldestTransaction = 150_000_000
+// maxStartXID is the highest starting transaction ID. Soon above it, autovacuum would freeze every new catalog.
+const maxStartXID = 150_000_000
 
-// given returns a transaction ID that g has not assigned and will not assign soon.
-func (g *generation) given(ctx context.Context) (next int, err error) {
+// nextXID returns a transaction ID that g has not assigned and will not assign soon.
+func (g *generation) nextXID(ctx context.Context) (next int, err error) {
 	err = g.administer(ctx, "template1", func(conn *pgconn.PgConn) error {
 		rows, err := query(ctx, conn, "SELECT pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot())")
 		if err == nil {
@@ -29,26 +29,26 @@ func (g *generation) given(ctx context.Context) (next int, err error) {
 		}
 		return err
 	})
-	return next + transactionsAhead, err
+	return next + xidMargin, err
 }
 
-// begin makes the transaction IDs of a new, stopped server continue after those of old.
-func (g *generation) begin(ctx context.Context, o Options, old *generation) error {
-	next, err := old.given(ctx)
-	if err != nil || next > oldestTransaction {
+// continueXIDs makes the transaction IDs of a new, stopped server continue after those of old.
+func (g *generation) continueXIDs(ctx context.Context, o Options, old *generation) error {
+	next, err := old.nextXID(ctx)
+	if err != nil || next > maxStartXID {
 		o.Log.Debug("clients may have to read the whole catalog again", "transaction", next, "error", err)
 		return nil
 	}
-	return reserve(ctx, g.server, "-x", (next/transactionPage+1)*transactionPage)
+	return reserve(ctx, g.server, "-x", (next/xidsPerPage+1)*xidsPerPage)
 }
 
-// transactionsSpent limits how many transaction IDs spend consumes. This many take about two seconds.
-const transactionsSpent = 200_000
+// maxConsumedXIDs limits how many transaction IDs spend consumes. This many take about two seconds.
+const maxConsumedXIDs = 200_000
 
-// spend returns a statement that consumes the transaction IDs below next, and fails if there are too many.
-func spend(next int) string {
+// consumeXIDsSQL returns a statement that consumes the transaction IDs below next, and fails if there are too many.
+func consumeXIDsSQL(next int) string {
 	return fmt.Sprintf(`DO $$BEGIN
 		IF pg_catalog.txid_current() < %d THEN RAISE 'too many transactions to spend'; END IF;
 		WHILE pg_catalog.txid_current() < %d LOOP COMMIT; END LOOP;
-	END$$`, next-transactionsSpent, next)
+	END$$`, next-maxConsumedXIDs, next)
 }

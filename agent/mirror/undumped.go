@@ -50,7 +50,7 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	var b strings.Builder
 	b.WriteString(dump)
 	for _, i := range invalid {
-		entry(&b, i.Name, "INDEX", i.Schema)
+		writeEntryHeader(&b, i.Name, "INDEX", i.Schema)
 		for _, set := range []struct{ told, function, value string }{
 			{"set_next_heap_pg_class_oid(", "set_next_index_pg_class_oid", i.OID},
 			{"set_next_heap_relfilenode(", "set_next_index_relfilenode", i.File}, // since version 15
@@ -63,7 +63,7 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 			"WHERE indexrelid = %s::pg_catalog.regclass;\n\n", i.Definition, i.Ready, literal(ident(i.Schema)+"."+ident(i.Name)))
 	}
 	for _, p := range all { // an old server version may have failed to create the tablespace
-		entry(&b, p.Name, "TABLESPACE", p.Schema)
+		writeEntryHeader(&b, p.Name, "TABLESPACE", p.Schema)
 		fmt.Fprintf(&b, "DO $do$ BEGIN\n  IF EXISTS (SELECT FROM pg_catalog.pg_tablespace WHERE spcname = %s) THEN\n"+
 			"    ALTER TABLE %s.%s SET TABLESPACE %s;\n  END IF;\nEND $do$;\n\n", literal(p.Tablespace), ident(p.Schema),
 			ident(p.Name), ident(p.Tablespace))
@@ -71,8 +71,8 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 	return b.String(), nil
 }
 
-// entry writes the header of a dump entry.
-func entry(b *strings.Builder, name, kind, schema string) {
+// writeEntryHeader writes the header of a dump entry.
+func writeEntryHeader(b *strings.Builder, name, kind, schema string) {
 	line := strings.NewReplacer("\n", " ", "\r", " ")
 	fmt.Fprintf(b, "--\n-- Name: %s; Type: %s; Schema: %s; Owner: -\n--\n\n", line.Replace(name), kind, line.Replace(schema))
 }

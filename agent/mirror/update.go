@@ -28,7 +28,7 @@ var (
 	dropSQL string
 )
 
-var errWhole = errors.New("the schema has to be copied as a whole")
+var errFullCopy = errors.New("the schema has to be copied as a whole")
 
 // update holds the changes that bring a base up to a newer schema.
 type update struct {
@@ -60,17 +60,17 @@ func updateGeneration(ctx context.Context, o Options, old *generation, now []fin
 	*generation, *update, error) {
 	if old == nil || !old.info.Exact || old.info.Dropped > 0 || !slices.Equal(o.Databases, old.info.Databases) ||
 		slices.ContainsFunc(old.info.Locked, func(names []string) bool { return len(names) > 0 }) {
-		return nil, nil, errWhole
+		return nil, nil, errFullCopy
 	}
 	before, err := old.loadFingerprints()
 	if err != nil || len(before) != len(now) {
-		return nil, nil, errors.Join(errWhole, err)
+		return nil, nil, errors.Join(errFullCopy, err)
 	}
 	changed := make([][]int64, len(now))
 	for i := range now {
 		changed[i] = before[i].changed(now[i])
 		if slices.Contains(changed[i], otherPart) || len(changed[i]) > max(smallUpdate, len(now[i])/updateShare) {
-			return nil, nil, errWhole
+			return nil, nil, errFullCopy
 		}
 	}
 	g, err := newGeneration(ctx, o, old)
@@ -108,7 +108,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 		if err != nil {
 			return err
 		}
-		return yielding(within, o, func(dumping context.Context, dumper Options) (err error) {
+		return withLockRetry(within, o, func(dumping context.Context, dumper Options) (err error) {
 			u, err = old.readUpdate(dumping, dumper, changed)
 			return err
 		})
@@ -167,11 +167,11 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 	}
 	g.describe(o, src)
 	if !slices.EqualFunc(g.info.Unreadable, old.info.Unreadable, slices.Equal) {
-		return fmt.Errorf("%w: the set of relations that the agent's role may read has changed", errWhole)
+		return fmt.Errorf("%w: the set of relations that the agent's role may read has changed", errFullCopy)
 	}
 	for _, w := range g.info.Warnings {
 		if !slices.Contains(old.info.Warnings, w) {
-			return fmt.Errorf("%w: %s", errWhole, w)
+			return fmt.Errorf("%w: %s", errFullCopy, w)
 		}
 	}
 	g.info.OIDsKept, g.info.Configured = true, old.info.Configured
@@ -183,7 +183,7 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 		return err
 	}
 	for i, db := range src.databases {
-		if err := g.describeLater(i, db); err != nil {
+		if err := g.saveProperties(i, db); err != nil {
 			return err
 		}
 	}
@@ -198,7 +198,7 @@ func (g *generation) apply(ctx context.Context, u *update) error {
 		}
 		return g.administer(ctx, "template1", func(conn *pgconn.PgConn) error { return restore.Exec(ctx, conn, sql) })
 	}
-	if err := alter(spend(u.after)); err != nil {
+	if err := alter(consumeXIDsSQL(u.after)); err != nil {
 		return fmt.Errorf("spend transactions: %w", err)
 	}
 	if err := alter(u.roles); err != nil {
@@ -248,7 +248,7 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 		lost = append(lost, f.Title()+": "+f.Reason())
 	}
 	if len(lost) > 0 {
-		return fmt.Errorf("%w: %s", errWhole, lost[0])
+		return fmt.Errorf("%w: %s", errFullCopy, lost[0])
 	}
 	return restore.Exec(ctx, conn, restore.Unguard)
 }

@@ -25,12 +25,12 @@ var (
 
 // readUpdate finds all affected objects in g, the last generation, and dumps them from the primary.
 func (g *generation) readUpdate(ctx context.Context, o Options, changed [][]int64) (*update, error) {
-	after, err := g.given(ctx)
+	after, err := g.nextXID(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if after > oldestTransaction {
-		return nil, fmt.Errorf("%w: transaction IDs must be reset", errWhole)
+	if after > maxStartXID {
+		return nil, fmt.Errorf("%w: transaction IDs must be reset", errFullCopy)
 	}
 	u := &update{after: after}
 	for i, name := range o.Databases {
@@ -122,7 +122,7 @@ func (g *generation) readDatabaseUpdate(ctx context.Context, o Options, conn *pg
 		return u, err
 	}
 	if len(u.relations) > max(smallUpdate, len(changed)/updateShare) {
-		return u, errWhole
+		return u, errFullCopy
 	}
 	entries, err := dumpRelations(ctx, o, conn, name, u.relations)
 	u.entries = append(u.entries, entries...)
@@ -148,7 +148,7 @@ func dumpRelations(ctx context.Context, o Options, conn *pgx.Conn, database stri
 	}
 	for _, t := range locked {
 		if slices.Contains(oids, t.OID) {
-			return nil, fmt.Errorf("%w: %s is locked", errWhole, t.Name)
+			return nil, fmt.Errorf("%w: %s is locked", errFullCopy, t.Name)
 		}
 	}
 	args := []string{"--binary-upgrade"}
@@ -255,7 +255,7 @@ func (g *generation) readFunctions(ctx context.Context, o Options, conn *pgx.Con
 		u.entries = append(u.entries, e)
 	}
 	if found != len(wanted) { // such as aggregates, and the functions of extensions
-		return errWhole
+		return errFullCopy
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// lookInterval is how often the fingerprint is read while the counters are unchanged. PostgreSQL updates them late.
-	lookInterval = 5 * time.Second
+	// fingerprintInterval is how often the fingerprint is read while the counters are unchanged. PostgreSQL updates them late.
+	fingerprintInterval = 5 * time.Second
 	// quickTimeout bounds queries that read no table. Statements wait for these, so an outage must be detected quickly.
 	quickTimeout = 5 * time.Second
 	// unpromptedFactor makes periodic fingerprint reads rarer, which leaves time for reads triggered by a change.
@@ -50,11 +50,11 @@ type watcher struct {
 	configurationCost time.Duration
 }
 
-// lookDue reports whether to read the fingerprint. The first triggered read is immediate; later ones are rate-limited.
-func (w *watcher) lookDue(prompted bool) bool {
-	rest := lookShare * w.checkCost
+// refreshDue reports whether to read the fingerprint. The first triggered read is immediate; later ones are rate-limited.
+func (w *watcher) refreshDue(prompted bool) bool {
+	rest := writeCheckShare * w.checkCost
 	if !prompted {
-		rest = max(lookInterval, unpromptedFactor*rest)
+		rest = max(fingerprintInterval, unpromptedFactor*rest)
 	}
 	return prompted && !w.prompted || time.Since(w.checked) >= rest
 }
@@ -78,19 +78,19 @@ func (w *watcher) schemaChanged(ctx context.Context, o Options, known string) (b
 	}
 	spent := time.Since(began)
 	prompted := w.hinted || !slices.Equal(counters, w.counters)
-	if !w.hinted && !w.lookDue(prompted) {
+	if !w.hinted && !w.refreshDue(prompted) {
 		return false, spent, nil
 	}
 	w.hinted = false
 	w.counters, w.prompted, w.checked = counters, prompted, time.Now()
-	if err := w.look(ctx); err != nil {
+	if err := w.refresh(ctx); err != nil {
 		return false, 0, err
 	}
 	return joinFingerprints(o, w.fingerprints) != known, spent, nil
 }
 
-// look refreshes the fingerprints.
-func (w *watcher) look(ctx context.Context) (err error) {
+// refresh refreshes the fingerprints.
+func (w *watcher) refresh(ctx context.Context) (err error) {
 	since, _, _ := strings.Cut(w.snapshot, ":") // the oldest transaction that the last read may have missed
 	last := w.fingerprints
 	w.snapshot, w.fingerprints, w.checkCost = w.now, make([]fingerprint, len(w.conns)), 0
@@ -158,7 +158,7 @@ func (w *watcher) close() {
 }
 
 // Hinted checks of the primary's schema may take 1/hintedCheckShare of the time. If the next check is more than
-// maxCheckDelay away, a waiting caller is told immediately that the copy may be outdated.
+// maxCheckDelay away, a waiting caller learns immediately that the copy may be outdated.
 const (
 	hintedCheckShare = 5
 	maxCheckDelay    = 2 * time.Second

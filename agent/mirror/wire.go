@@ -24,7 +24,7 @@ type wire struct {
 	dirty         bool       // something was sent since the last Sync
 	ran           bool       // a client statement, not only internal queries, ran since the last Sync
 	listens       bool       // notifications may arrive at the end of a transaction
-	owed          bool       // the response to a Sync is still unread
+	syncPending   bool       // the response to a Sync is still unread
 	epoch         int        // incremented when prepared statements are lost
 	txEpoch       int        // incremented when portals are lost
 	active        *rows      // the result with rows in flight
@@ -51,7 +51,7 @@ func (w *wire) connect(ctx context.Context, g *generation, startup map[string]st
 		conn.Close()
 		return err
 	}
-	w.be, w.generation, w.owed = b, g.info.Number, false
+	w.be, w.generation, w.syncPending = b, g.info.Number, false
 	w.running.Store(b)
 	return nil
 }
@@ -98,7 +98,7 @@ func (w *wire) open() bool { return w.be != nil && w.dead == nil }
 func (w *wire) idle() bool { return w.tx == 'I' && !w.dirty && w.active == nil && w.dead == nil }
 
 // watch cancels the running statement when ctx ends. It closes the connection, which loses the session's settings, only
-// after cancelPatience. The cancel request is repeated, because one that arrives before the statement has no effect.
+// after cancelTimeout. The cancel request is repeated, because one that arrives before the statement has no effect.
 // After the returned function has ended the watch, no further cancel request can arrive.
 func (w *wire) watch(ctx context.Context) func() {
 	if ctx.Done() == nil {
@@ -111,8 +111,8 @@ func (w *wire) watch(ctx context.Context) func() {
 		if b == nil {
 			return
 		}
-		_ = b.conn.SetReadDeadline(time.Now().Add(cancelPatience))
-		again := time.NewTicker(cancelEach)
+		_ = b.conn.SetReadDeadline(time.Now().Add(cancelTimeout))
+		again := time.NewTicker(cancelInterval)
 		defer again.Stop()
 		for {
 			b.cancel()
@@ -207,12 +207,12 @@ func (w *wire) receive() (pgproto3.BackendMessage, error) {
 		switch m := msg.(type) {
 		case *pgproto3.CloseComplete:
 		case *pgproto3.ReadyForQuery:
-			if !w.owed {
+			if !w.syncPending {
 				return m, nil
 			}
-			w.owed = false
+			w.syncPending = false
 		case *pgproto3.ErrorResponse:
-			if e := fromWire(m); !w.late(e) {
+			if e := fromWire(m); !w.lateCancel(e) {
 				return nil, w.failed(e)
 			}
 		default:
@@ -221,9 +221,9 @@ func (w *wire) receive() (pgproto3.BackendMessage, error) {
 	}
 }
 
-// late reports whether an error precedes the response to a Sync that was not awaited. It comes from a cancel request
+// lateCancel reports whether an error precedes the response to a Sync that was not awaited. It comes from a cancel request
 // that missed its query, which had already completed.
-func (w *wire) late(e *sqlerr.Error) bool { return w.owed && e.Severity == "ERROR" }
+func (w *wire) lateCancel(e *sqlerr.Error) bool { return w.syncPending && e.Severity == "ERROR" }
 
 // maxNotices limits the notices buffered for a statement that raises them in a loop.
 const maxNotices = 1000
@@ -267,9 +267,9 @@ func (w *wire) sync() error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	if w.tx == 'I' && !w.ran && !w.listens && !w.owed {
+	if w.tx == 'I' && !w.ran && !w.listens && !w.syncPending {
 		w.txEpoch++
-		w.dirty, w.active, w.owed = false, nil, true
+		w.dirty, w.active, w.syncPending = false, nil, true
 		return nil
 	}
 	var failed error
@@ -284,15 +284,15 @@ func (w *wire) sync() error {
 		switch m := msg.(type) {
 		case *pgproto3.ErrorResponse: // the commit itself failed
 			e := fromWire(m)
-			if w.late(e) {
+			if w.lateCancel(e) {
 				continue
 			}
 			if failed = e; e.Severity == "FATAL" {
 				return w.failed(e)
 			}
 		case *pgproto3.ReadyForQuery:
-			if w.owed {
-				w.owed = false
+			if w.syncPending {
+				w.syncPending = false
 				continue
 			}
 			if m.TxStatus != 'T' || w.tx != 'T' {

@@ -155,7 +155,7 @@ func (c *Control) ctl(ctx context.Context, action string, args ...string) error 
 		"--timeout=" + strconv.Itoa(int(patience/time.Second))}, args...)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	defer usualTimers()()
+	defer defaultTimerSlack()()
 	cmd := c.Command(ctx, "pg_ctl", args...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s server in %q: %w: %s", action, c.dir, errors.Join(ctx.Err(), err), lastLines(string(out), 5))

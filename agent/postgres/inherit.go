@@ -24,9 +24,9 @@ func closeFilesOnExec() error {
 	return nil
 }
 
-// usualTimers sets the default timer slack for processes started by the calling thread, which would otherwise inherit
+// defaultTimerSlack sets the default timer slack for processes started by the calling thread, which would otherwise inherit
 // the agent's larger slack (see agent/shadow/capture). restore resets the thread's slack.
-func usualTimers() (restore func()) {
+func defaultTimerSlack() (restore func()) {
 	const slack = 50_000 // nanoseconds
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, slack, 0, 0, 0)
 	return func() { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) }

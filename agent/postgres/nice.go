@@ -11,11 +11,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// giveWay lowers the priority of a server's current and future processes until the server exits. Failures are ignored.
+// lowerPriority lowers the priority of a server's current and future processes until the server exits. Failures are ignored.
 //
 // An inherited nice value is not enough: with sched_autogroup, Linux weighs sessions instead of processes, and each
 // child of a postmaster starts a new session. The postmaster stays in the agent's session, which keeps its weight.
-func (p *process) giveWay(nice int) {
+func (p *process) lowerPriority(nice int) {
 	postmaster := p.cmd.Process.Pid
 	lowerProcess(postmaster, nice)
 	tick := time.NewTicker(100 * time.Millisecond)

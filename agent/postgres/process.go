@@ -37,7 +37,7 @@ func (s *Server) Start(ctx context.Context) error {
 	if err := s.EndStray(ctx); err != nil {
 		return err
 	}
-	narrow(s.opts.Dir)
+	restrictPermissions(s.opts.Dir)
 	if err := s.writeSettings(); err != nil {
 		return fmt.Errorf("write settings: %w", err)
 	}
@@ -67,7 +67,7 @@ func (s *Server) Start(ctx context.Context) error {
 	}
 	s.proc = p
 	if s.opts.Expendable {
-		p.expend()
+		p.raiseOOMScore()
 	}
 	if err := s.waitReady(ctx, p); err != nil {
 		s.killTree(p)
@@ -75,14 +75,14 @@ func (s *Server) Start(ctx context.Context) error {
 		return fmt.Errorf("start postgres in %q: %w: %s", s.opts.Dir, err, tail(logged.Name(), before, 12))
 	}
 	if s.opts.Nice > 0 {
-		go p.giveWay(s.opts.Nice)
+		go p.lowerPriority(s.opts.Nice)
 	}
 	return nil
 }
 
-// narrow removes the permissions that would make PostgreSQL reject a data directory. Kubernetes grants them to the
+// restrictPermissions removes the permissions that would make PostgreSQL reject a data directory. Kubernetes grants them to the
 // volume's group at each pod start. If chmod fails, PostgreSQL reports the problem.
-func narrow(dir string) {
+func restrictPermissions(dir string) {
 	if st, err := os.Stat(dir); err == nil && st.Mode()&0o027 != 0 {
 		_ = os.Chmod(dir, st.Mode()&^0o027)
 	}
@@ -110,7 +110,7 @@ func launch(cmd *exec.Cmd) (*process, error) {
 		defer runtime.UnlockOSThread()
 		err := closeFilesOnExec()
 		if err == nil {
-			restore := usualTimers()
+			restore := defaultTimerSlack()
 			err = cmd.Start()
 			restore()
 		}

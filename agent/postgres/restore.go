@@ -73,8 +73,8 @@ func EndInside(dir string) {
 	}
 }
 
-// kept matches the settings of a backup that recovery needs.
-var kept = regexp.MustCompile(`(?mi)^\s*(restore_command|recovery_target(_name|_time|_xid|_lsn|_inclusive|_timeline)?)\s*=.*$`)
+// recoverySettings matches the settings of a backup that recovery needs.
+var recoverySettings = regexp.MustCompile(`(?mi)^\s*(restore_command|recovery_target(_name|_time|_xid|_lsn|_inclusive|_timeline)?)\s*=.*$`)
 
 // isolate replaces the configuration of a restored data directory.
 func (s *Server) isolate() error {
@@ -85,7 +85,7 @@ func (s *Server) isolate() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	settings := strings.Join(kept.FindAllString(string(auto), -1), "\n") + "\n"
+	settings := strings.Join(recoverySettings.FindAllString(string(auto), -1), "\n") + "\n"
 	archived := false
 	for _, name := range []string{"standby.signal", "recovery.signal", "postmaster.pid"} { // the PID may be the original server's
 		err := os.Remove(filepath.Join(s.opts.Dir, name))

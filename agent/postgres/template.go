@@ -62,7 +62,7 @@ func (s *Server) template(ctx context.Context) (string, error) {
 	if err := copyTree(made, filepath.Join(staged, "data"), everything); err != nil {
 		return "", fmt.Errorf("cache template: %w", err)
 	}
-	if err := emptyLog(filepath.Join(staged, "data", "pg_wal")); err != nil {
+	if err := sparsifyWAL(filepath.Join(staged, "data", "pg_wal")); err != nil {
 		return "", fmt.Errorf("cache template: %w", err)
 	}
 	err = os.Rename(filepath.Join(staged, "data"), final)
@@ -72,8 +72,8 @@ func (s *Server) template(ctx context.Context) (string, error) {
 	return "", fmt.Errorf("cache template: %w", err)
 }
 
-// emptyLog replaces the trailing zeros of the WAL, which are most of a new data directory, with holes that copies skip.
-func emptyLog(dir string) error {
+// sparsifyWAL replaces the trailing zeros of the WAL, which are most of a new data directory, with holes that copies skip.
+func sparsifyWAL(dir string) error {
 	segments, err := filepath.Glob(filepath.Join(dir, strings.Repeat("[0-9A-F]", 24)))
 	for _, path := range segments {
 		b, err := os.ReadFile(path)

@@ -14,8 +14,8 @@ import (
 // stream stores the primary's transactions and catalog observations in commit order.
 type stream struct{ *state }
 
-// known caches the data that Append derives from a relation message.
-type known struct {
+// relationCache caches the data that Append derives from a relation message.
+type relationCache struct {
 	message *change.Relation
 	t       *table.Table
 	version int32
@@ -31,7 +31,7 @@ type known struct {
 func (d stream) Append(ctx context.Context, txs []change.Tx) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.cut {
+	if d.partsLost {
 		return errors.New("the first parts of a transaction were lost when the shadow's file was opened again")
 	}
 	began := d.open
@@ -96,7 +96,7 @@ func (d stream) finish() error {
 func (d stream) Abort() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.cut = false
+	d.partsLost = false
 	if d.open {
 		d.rollback()
 	}
@@ -122,7 +122,7 @@ func (d stream) Advance(_ context.Context, to history.LSN) error {
 	}
 	d.pos.End = to
 	if err := d.w.Exec("UPDATE position SET end_lsn = $1, looked_lsn = $2, looked_time = $3", uint64(to),
-		uint64(d.looked.LSN), d.looked.Time); err != nil {
+		uint64(d.polled.LSN), d.polled.Time); err != nil {
 		d.pos.End = d.stored.End
 		return err
 	}
@@ -149,7 +149,7 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if d.pendingBytes >= mostPending { // rows can grow far beyond their streamed size; see table.Writer.Complete
+		if d.pendingBytes >= maxPendingBytes { // rows can grow far beyond their streamed size; see table.Writer.Complete
 			if err := d.mergePending(d.pos.Commit, nil); err != nil {
 				return err
 			}
@@ -169,7 +169,7 @@ func (d stream) appendTx(ctx context.Context, txs []change.Tx) error {
 		d.open = false
 		d.pos.Commit, d.pos.End = tx.CommitLSN, tx.EndLSN
 		if !tx.CommitTime.IsZero() { // a non-transactional message has no time and may not be resent
-			d.pos.Proof, d.pos.Time, d.heard = tx.CommitLSN, tx.CommitTime, time.Now()
+			d.pos.Proof, d.pos.Time, d.lastCommitAt = tx.CommitLSN, tx.CommitTime, time.Now()
 		}
 		d.pos.Transactions++
 	}
@@ -202,7 +202,7 @@ func (d stream) appendMessage(tx *change.Tx, c *change.Change) error {
 		c.Op = messageOp(c)
 	}
 	if !d.replaying {
-		if _, _, err := d.apart(d.valueWriter(), nil, c.After, true); err != nil {
+		if _, _, err := d.externalize(d.valueWriter(), nil, c.After, true); err != nil {
 			return err
 		}
 	}
@@ -221,7 +221,8 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 	if err != nil {
 		return fmt.Errorf("table %s.%s: %w", c.Relation.Schema, c.Relation.Name, err)
 	}
-	if err := errors.Join(d.keepApart(k, c.Relation, c.Before, true), d.keepApart(k, c.Relation, c.After, true)); err != nil {
+	if err := errors.Join(d.externalizeChange(k, c.Relation, c.Before, true),
+		d.externalizeChange(k, c.Relation, c.After, true)); err != nil {
 		return err
 	}
 	after := c.After
@@ -229,7 +230,7 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 		if after, _, err = k.t.Writer(d.w).Complete(d.pendingOf(k.t), txs, i); err != nil {
 			return err
 		}
-		if err := d.keepApart(k, c.Relation, after, false); err != nil { // releases before format 4 stored large values inline
+		if err := d.externalizeChange(k, c.Relation, after, false); err != nil { // releases before format 4 stored large values inline
 			return err
 		}
 	}
@@ -241,7 +242,7 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 	kind, rows := journalLogged, d.out.pack(stored)
 	if applies {
 		kind = journalApplied
-		d.keep(k.t, table.Entry{N: d.pos.N + 1, LSN: tx.CommitLSN, Op: c.Op, Before: rows[0], After: rows[1]})
+		d.addPending(k.t, table.Entry{N: d.pos.N + 1, LSN: tx.CommitLSN, Op: c.Op, Before: rows[0], After: rows[1]})
 	}
 	octal, err := d.record(k.form, tx, c, kind, rows, stored)
 	if octal {
@@ -252,7 +253,7 @@ func (d stream) appendChange(txs []change.Tx, i int) error {
 
 // applies reports whether a change must be applied to its table. It is not applied if the table's copy already includes
 // it or is still pending. If the change's values are not sure, the table must be copied again.
-func (d stream) applies(k *known, tx *change.Tx, after []change.Value, sure bool) (bool, error) {
+func (d stream) applies(k *relationCache, tx *change.Tx, after []change.Value, sure bool) (bool, error) {
 	if !k.t.Synced || k.t.Unlogged || k.t.Dropped != 0 { // an unlogged or dropped table has reappeared in the stream
 		k.t.AwaitTx(tx)
 		k.t.Changed = true
@@ -263,7 +264,7 @@ func (d stream) applies(k *known, tx *change.Tx, after []change.Value, sure bool
 	}
 	if !sure {
 		k.t.AwaitTx(tx)
-		return false, d.happenDoubted(k.t)
+		return false, d.journalAmbiguous(k.t)
 	}
 	if err := d.fit(k, tx, after); err != nil {
 		return false, err

@@ -160,12 +160,12 @@ func (a archived) Forget(p archive.Place) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	upTo := min(p.N, d.pos.mergedN)
-	if d.open || upTo <= d.forgot || d.events <= d.forgot {
+	if d.open || upTo <= d.journalDeleted || d.events <= d.journalDeleted {
 		return nil // left for the next seal
 	}
 	if err := d.transact(func() error { return d.w.Exec("DELETE FROM journal WHERE n <= $1", upTo) }); err != nil {
 		return err
 	}
-	d.forgot = upTo
+	d.journalDeleted = upTo
 	return nil
 }

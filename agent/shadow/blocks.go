@@ -17,11 +17,11 @@ const smallBlock = 64 << 10
 
 var errBlocks = errors.New("a table has too many columns for the blocks of the shadow's file")
 
-// adding returns the memory in bytes that DuckDB needs to insert into a table.
-func adding(columns int, block int64) float64 { return 2 * float64(columns) * float64(block) }
+// insertMemory returns the memory in bytes that DuckDB needs to insert into a table.
+func insertMemory(columns int, block int64) float64 { return 2 * float64(columns) * float64(block) }
 
 func (d *state) tooWide(columns int) bool {
-	return d.block > smallBlock && adding(columns, d.block) > d.memory/4
+	return d.block > smallBlock && insertMemory(columns, d.block) > d.memory/4
 }
 
 // TooWideError means that DuckDB cannot insert into a table within its memory limit.
@@ -35,11 +35,11 @@ func (e *TooWideError) Error() string {
 	return fmt.Sprintf("table %s has too many columns (%d) for the shadow: %s", e.Table, e.Columns, e.Do)
 }
 
-// holds returns an error if a table needs too much memory even with small blocks, or if there is no disk space to
+// checkWidth returns an error if a table needs too much memory even with small blocks, or if there is no disk space to
 // rewrite the file with them.
-func (d *state) holds(rel *change.Relation) error {
+func (d *state) checkWidth(rel *change.Relation) error {
 	e := &TooWideError{Table: rel.Schema + "." + rel.Name, Columns: len(rel.Columns)}
-	if need := 2 * adding(e.Columns, smallBlock); need > d.memory {
+	if need := 2 * insertMemory(e.Columns, smallBlock); need > d.memory {
 		e.Do = fmt.Sprintf("set shadow.memory to %dMB or more", int(need/1e6)+1)
 		return e
 	}
@@ -52,7 +52,7 @@ func (d *state) holds(rel *change.Relation) error {
 
 // hasRoom reports whether there is disk space to rewrite the file, and no earlier rewrite has failed.
 func (d *state) hasRoom() bool {
-	if d.options.stays {
+	if d.options.keepBlockSize {
 		return false
 	}
 	free, err := d.Free()
@@ -60,8 +60,8 @@ func (d *state) hasRoom() bool {
 	return err == nil && missing == nil && free > 2*file.Size()
 }
 
-// suit triggers a rewrite of the file if a table needs smaller blocks. Nothing can be stored until then.
-func (d *state) suit(rel *change.Relation) error {
+// ensureBlockSize triggers a rewrite of the file if a table needs smaller blocks. Nothing can be stored until then.
+func (d *state) ensureBlockSize(rel *change.Relation) error {
 	if !d.tooWide(len(rel.Columns)) {
 		return nil
 	}
@@ -76,8 +76,8 @@ func (d *state) suit(rel *change.Relation) error {
 	return duckdb.ErrInvalid
 }
 
-// suitAll fails if the file must be rewritten before anything is added to it.
-func (d *state) suitAll() error {
+// checkBlockSize fails if the file must be rewritten before anything is added to it.
+func (d *state) checkBlockSize() error {
 	needs := d.options.small && d.block > smallBlock
 	for _, t := range d.tables {
 		needs = needs || t.Dropped == 0 && len(t.Gens) > 0 && d.tooWide(len(t.Current().Types))
@@ -90,15 +90,15 @@ func (d *state) suitAll() error {
 
 // shrinkBlocks rewrites the shadow's file with small blocks. The file must not be open.
 func shrinkBlocks(o Options) error {
-	file, anew := filepath.Join(o.Dir, fileName), filepath.Join(o.Dir, rebuildName)
+	file, rewritten := filepath.Join(o.Dir, fileName), filepath.Join(o.Dir, rebuildName)
 	o.Log.Info("rewriting the shadow's file with smaller blocks for a table with many columns", "file", file)
 	if err := removeFile(o.Dir, rebuildName); err != nil {
 		return err
 	}
-	if err := copyFile(o, file, anew); err != nil {
+	if err := copyFile(o, file, rewritten); err != nil {
 		return errors.Join(fmt.Errorf("write the shadow's file in smaller blocks: %w", err), removeFile(o.Dir, rebuildName))
 	}
-	if err := os.Rename(anew, file); err != nil {
+	if err := os.Rename(rewritten, file); err != nil {
 		return err
 	}
 	return archive.SyncDir(o.Dir)
@@ -118,10 +118,10 @@ func copyFile(o Options, from, to string) error {
 		return err
 	}
 	defer c.Close()
-	if err := c.ExecAlone(fmt.Sprintf("CHECKPOINT; ATTACH %s AS anew (BLOCK_SIZE %d)", duckdb.Quote(to), smallBlock)); err != nil {
+	if err := c.ExecAlone(fmt.Sprintf("CHECKPOINT; ATTACH %s AS rewritten (BLOCK_SIZE %d)", duckdb.Quote(to), smallBlock)); err != nil {
 		return err
 	}
-	if err := c.Exec("COPY FROM DATABASE shadow TO anew (SCHEMA)"); err != nil {
+	if err := c.Exec("COPY FROM DATABASE shadow TO rewritten (SCHEMA)"); err != nil {
 		return err
 	}
 	tables, err := c.Rows("SELECT table_name FROM duckdb_tables() WHERE database_name = 'shadow'")
@@ -129,9 +129,9 @@ func copyFile(o Options, from, to string) error {
 		return err
 	}
 	for _, t := range tables {
-		if err := c.Exec(fmt.Sprintf("INSERT INTO anew.%s FROM shadow.%[1]s", t[0])); err != nil {
+		if err := c.Exec(fmt.Sprintf("INSERT INTO rewritten.%s FROM shadow.%[1]s", t[0])); err != nil {
 			return err
 		}
 	}
-	return c.ExecAlone("CHECKPOINT anew; DETACH anew")
+	return c.ExecAlone("CHECKPOINT rewritten; DETACH rewritten")
 }

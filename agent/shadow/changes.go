@@ -27,8 +27,8 @@ const changesRows = 500_000
 //go:embed changes.sql
 var changesSQL string
 
-// changesForm uses Parquet version 1, because some readers lack the encodings of version 2.
-const changesForm = "PARQUET_VERSION v1, COMPRESSION zstd, ROW_GROUP_SIZE_BYTES 33554432, " +
+// changesParquetOptions uses Parquet version 1, because some readers lack the encodings of version 2.
+const changesParquetOptions = "PARQUET_VERSION v1, COMPRESSION zstd, ROW_GROUP_SIZE_BYTES 33554432, " +
 	"FIELD_IDS {commit_time: 1, lsn: 2, seq: 3, xid: 4, relation: 5, transaction_type: 6, primary_key: 7, before: 8, " +
 	"after: 9, unknown_columns: 10, schema_version: 11}"
 
@@ -65,11 +65,11 @@ func (d reader) Changes(ctx context.Context, from Changes, file string) (p Chang
 	}
 	p.First, p.Last = lsn(rows[0][0]), history.LSN(last)
 	p.From, p.To, p.At = duckdb.Time(rows[0][1]), duckdb.Time(rows[0][2]), duckdb.Time(rows[0][3])
-	if p.Rows, err = c.WriteParquet(changesSQL+where, file, changesForm); err != nil {
+	if p.Rows, err = c.WriteParquet(changesSQL+where, file, changesParquetOptions); err != nil {
 		return p, fmt.Errorf("write changes to a file: %w", err)
 	}
 	if after > 0 && !p.Broken {
-		p.Broken, err = d.lacks(c, after, p.Last)
+		p.Broken, err = d.hasGap(c, after, p.Last)
 	}
 	return p, err
 }
@@ -101,8 +101,8 @@ func has(c *duckdb.Conn, at history.LSN, when time.Time) (bool, error) {
 	return ok, err
 }
 
-// lacks reports whether changes between two commits were not captured, or have expired.
-func (d reader) lacks(c *duckdb.Conn, after, last history.LSN) (bool, error) {
+// hasGap reports whether changes between two commits were not captured, or have expired.
+func (d reader) hasGap(c *duckdb.Conn, after, last history.LSN) (bool, error) {
 	gap, _, err := duckdb.One[bool](c, "SELECT count(*) > 0 FROM gaps WHERE relation IS NULL AND to_lsn > $1 AND "+
 		"from_lsn < $2", uint64(after), uint64(last))
 	if err != nil || gap {

@@ -273,7 +273,7 @@ func TestCompactsWhatIsRead(t *testing.T) {
 	for _, read := range []uint32{numbers.OID, items().OID} {
 		source(t, d, history.Ref{OID: read})
 		d.lastAsked.Store(time.Now().Add(time.Hour).UnixNano()) // however slow the test is
-		if due, err := d.due(); err != nil || (due != nil) != (read == items().OID) {
+		if due, err := d.nextToCompact(); err != nil || (due != nil) != (read == items().OID) {
 			t.Errorf("after table %d was read, %v is due: %v", read, due, err)
 		}
 	}

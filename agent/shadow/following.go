@@ -55,7 +55,7 @@ func (d reader) Stored() time.Time {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	// A poll carries the LSN of the previous poll, which is rarely more than a minute older.
-	if at := d.looked.Time.Add(-time.Minute); d.looked.LSN <= d.stored.End && at.After(d.stored.Time) {
+	if at := d.polled.Time.Add(-time.Minute); d.polled.LSN <= d.stored.End && at.After(d.stored.Time) {
 		return at
 	}
 	return d.stored.Time
@@ -135,7 +135,7 @@ func (d stream) Follow(_ context.Context, id Identity, from history.LSN, gap *Ga
 				t.Transfer()
 			}
 		}
-		if err := d.happen(event{Follow: &from}); err != nil {
+		if err := d.addEvent(event{Follow: &from}); err != nil {
 			return err
 		}
 		if err := d.w.Exec("DELETE FROM copies; DELETE FROM copied"); err != nil {
@@ -177,8 +177,8 @@ func (d stream) Promoted(_ context.Context, id Identity, left history.LSN) error
 	d.archive.Lower(left, false)
 	err := d.transact(func() error {
 		d.pos.End, d.passed = min(d.pos.End, left), min(d.passed, left)
-		if d.looked.LSN > left {
-			d.looked.LSN = left
+		if d.polled.LSN > left {
+			d.polled.LSN = left
 		}
 		return d.identify(id)
 	})
@@ -202,14 +202,14 @@ func (d *state) setMeta(words map[string]string) error {
 			return err
 		}
 	}
-	return d.happen(event{Meta: words})
+	return d.addEvent(event{Meta: words})
 }
 
 func (d *state) addGap(g *Gap) error {
 	if g == nil || d.replaying { // the journal has a separate record of the gap
 		return nil
 	}
-	if err := d.happen(event{Gap: g}); err != nil {
+	if err := d.addEvent(event{Gap: g}); err != nil {
 		return err
 	}
 	return d.insertGap(g)
@@ -237,10 +237,10 @@ func (d stream) Drop(_ context.Context, oid uint32, at table.Mark) error {
 func (d stream) drop(t *table.Table, at table.Mark) error {
 	return d.transactMerged(func() error {
 		clear(d.known)
-		if err := t.Writer(d.w).Drop(d.looked, at); err != nil {
+		if err := t.Writer(d.w).Drop(d.polled, at); err != nil {
 			return err
 		}
-		if err := d.happen(event{Drop: &dropped{OID: t.OID, At: t.Dropped}}); err != nil {
+		if err := d.addEvent(event{Drop: &dropped{OID: t.OID, At: t.Dropped}}); err != nil {
 			return err
 		}
 		return forgetCopies(d.w, t.OID)
@@ -257,8 +257,8 @@ func (d stream) SetLogged(_ context.Context, oid uint32, logged bool) error {
 		return nil
 	}
 	return d.transactMerged(func() error {
-		if t.SetLogged(logged, d.looked) {
-			if err := d.happen(event{Lose: &t.OID}); err != nil {
+		if t.SetLogged(logged, d.polled) {
+			if err := d.addEvent(event{Lose: &t.OID}); err != nil {
 				return err
 			}
 		}
@@ -277,7 +277,7 @@ func (d stream) Recognize(ctx context.Context, copied, others []*change.Relation
 	var found []int
 	d.mu.Read()
 	for i, rel := range all {
-		if d.taken(rel, i < len(copied), back) {
+		if d.reusesOID(rel, i < len(copied), back) {
 			found = append(found, i)
 		}
 	}
@@ -285,7 +285,7 @@ func (d stream) Recognize(ctx context.Context, copied, others []*change.Relation
 	if found == nil {
 		return nil
 	}
-	if err := d.lockWhole(ctx); err != nil {
+	if err := d.lockBetweenTransactions(ctx); err != nil {
 		return err
 	}
 	defer d.mu.Unlock()
@@ -306,8 +306,8 @@ func (d stream) Recognize(ctx context.Context, copied, others []*change.Relation
 	return nil
 }
 
-// taken reports whether rel has the OID of a different, earlier table.
-func (d *state) taken(rel *change.Relation, copied, back bool) bool {
+// reusesOID reports whether rel has the OID of a different, earlier table.
+func (d *state) reusesOID(rel *change.Relation, copied, back bool) bool {
 	t := d.tables[rel.OID]
 	switch {
 	case t == nil || t.Latest() == nil || t.Had(rel.Schema, rel.Name):

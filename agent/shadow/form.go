@@ -53,10 +53,10 @@ func (f *form) row(b []byte, op change.Op, row []change.Value) []byte {
 func (f *form) size(op change.Op, row []change.Value) (bytes int64, valid bool) {
 	if f.oid == noTable {
 		b := appendMessage(nil, op, row)
-		return int64(len(b)) + f.beyond(row), utf8.Valid(b)
+		return int64(len(b)) + f.externalBytes(row), utf8.Valid(b)
 	}
 	n, valid := table.JSONSize(f.cols, row)
-	return int64(n) + f.beyond(row), valid && !f.octal
+	return int64(n) + f.externalBytes(row), valid && !f.octal
 }
 
 // unknown appends the names of the columns whose values were neither sent nor found. It returns nil if there are none.
@@ -114,7 +114,7 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 				return nil, fmt.Errorf("read the log: %w", err)
 			}
 			if whole {
-				if row, err = form.full(values(), row); err != nil {
+				if row, err = form.resolveReferences(values(), row); err != nil {
 					return nil, fmt.Errorf("read the log: %w", err)
 				}
 			}
@@ -122,7 +122,7 @@ func (f *forms) define(c *duckdb.Conn, values func() *archive.Values) error {
 			if b == nil {
 				return nil, nil
 			}
-			return valid(b), nil
+			return escapeInvalidUTF8(b), nil
 		}
 	}
 	types := []string{"UINTEGER", "INTEGER", "UTINYINT", "BLOB"}

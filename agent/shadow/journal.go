@@ -32,7 +32,7 @@ type event struct {
 	Drop    *dropped          `json:",omitempty"`
 	Load    *loaded           `json:",omitempty"`
 	Expire  *expired          `json:",omitempty"`
-	Left    *left             `json:",omitempty"`
+	Left    *offloaded        `json:",omitempty"`
 	Pin     *Pin              `json:",omitempty"`
 	Renew   *renewed          `json:",omitempty"`
 	Relabel *table.Relabeling `json:",omitempty"`
@@ -74,8 +74,8 @@ type expired struct {
 	Lost bool `json:",omitempty"`
 }
 
-// happen queues an event, which is written to the journal when the transaction ends.
-func (d *state) happen(e event) error {
+// addEvent queues an event, which is written to the journal when the transaction ends.
+func (d *state) addEvent(e event) error {
 	d.pos.N++
 	if d.replaying {
 		return nil
@@ -86,7 +86,7 @@ func (d *state) happen(e event) error {
 	}
 	d.events = d.pos.N
 	d.archive.Grow(len(b))
-	d.happened = append(d.happened, record{d.pos.N, b})
+	d.queuedEvents = append(d.queuedEvents, record{d.pos.N, b})
 	return nil
 }
 
@@ -97,7 +97,7 @@ type record struct {
 
 // writeEvents inserts the queued events into the journal in one statement.
 func (d *state) writeEvents() error {
-	if len(d.happened) == 0 {
+	if len(d.queuedEvents) == 0 {
 		return nil
 	}
 	w, err := d.w.Values([]string{"n", "text"}, []string{"BIGINT", "BLOB"})
@@ -105,14 +105,14 @@ func (d *state) writeEvents() error {
 		return err
 	}
 	defer w.Close()
-	for _, e := range d.happened {
+	for _, e := range d.queuedEvents {
 		duckdb.Set(w.Appender, 0, e.n)
 		w.Blob(1, e.text)
 		if err := w.Next(); err != nil {
 			return err
 		}
 	}
-	d.happened = nil
+	d.queuedEvents = nil
 	if err := w.Flush(); err != nil {
 		return err
 	}

@@ -21,10 +21,10 @@ import (
 	"foreshadow/sql/types"
 )
 
-// apart writes the large values of a row to w, replaces them with references, and returns their columns. octal is true
+// externalize writes the large values of a row to w, replaces them with references, and returns their columns. octal is true
 // if a text was not valid UTF-8. rel is nil for a message. Unless sent is set, the values came from the shadow and may
 // be references already.
-func (d *state) apart(w *archive.ValueWriter, rel *change.Relation, row []change.Value, sent bool) (cols []int, octal bool,
+func (d *state) externalize(w *archive.ValueWriter, rel *change.Relation, row []change.Value, sent bool) (cols []int, octal bool,
 	err error) {
 	for i := range row {
 		v := &row[i]
@@ -64,7 +64,7 @@ func refer(w *archive.ValueWriter, v *change.Value, bytea bool) error {
 		value = f
 	}
 	if bytea && v.State != change.Binary {
-		value = &digits{r: value}
+		value = &hexReader{r: value}
 	}
 	r, err := w.Add(value)
 	if err == nil {
@@ -73,14 +73,14 @@ func refer(w *archive.ValueWriter, v *change.Value, bytea bool) error {
 	return err
 }
 
-// digits decodes the hex format of a bytea.
-type digits struct {
+// hexReader decodes the hex format of a bytea.
+type hexReader struct {
 	r     io.Reader
 	begun bool
 	buf   [64 << 10]byte
 }
 
-func (d *digits) Read(p []byte) (int, error) {
+func (d *hexReader) Read(p []byte) (int, error) {
 	if !d.begun {
 		if _, err := io.ReadFull(d.r, d.buf[:2]); err != nil || string(d.buf[:2]) != `\x` {
 			return 0, errors.Join(errors.New("a bytea is not in its hexadecimal form"), err)
@@ -95,16 +95,16 @@ func (d *digits) Read(p []byte) (int, error) {
 	return n, cmp.Or(failed, err)
 }
 
-// named lists the array types of regclass and similar object identifier types.
-var named = []uint32{1008, 2207, 2208, 2209, 2210, 2211, 3735, 3770, 4090, 4097, 4192}
+// regArrayTypes lists the array types of regclass and similar object identifier types.
+var regArrayTypes = []uint32{1008, 2207, 2208, 2209, 2210, 2211, 3735, 3770, 4090, 4097, 4192}
 
 // relabeled reports whether a catalog change can alter a value's text (see Relabel). Such values are stored inline.
 func relabeled(c *change.Column, text []byte) bool {
-	return c.TypeOID >= firstObject && len(text) > 0 && strings.IndexByte("{([", text[0]) >= 0 || slices.Contains(named, c.TypeOID)
+	return c.TypeOID >= firstObject && len(text) > 0 && strings.IndexByte("{([", text[0]) >= 0 || slices.Contains(regArrayTypes, c.TypeOID)
 }
 
-// keepApart moves the large values of a changed row out of line.
-func (d stream) keepApart(k *known, rel *change.Relation, row []change.Value, sent bool) error {
+// externalizeChange moves the large values of a changed row out of line.
+func (d stream) externalizeChange(k *relationCache, rel *change.Relation, row []change.Value, sent bool) error {
 	var cols []int
 	if d.replaying { // segments already contain references
 		for i := range row {
@@ -113,7 +113,7 @@ func (d stream) keepApart(k *known, rel *change.Relation, row []change.Value, se
 			}
 		}
 	} else {
-		all, octal, err := d.apart(d.valueWriter(), rel, row, sent)
+		all, octal, err := d.externalize(d.valueWriter(), rel, row, sent)
 		if octal {
 			noteOctal(k.t)
 		}
@@ -146,7 +146,7 @@ func (d *state) keepValues(w *archive.ValueWriter) error {
 	if err != nil || files == nil {
 		return err
 	}
-	return d.happen(event{Values: files})
+	return d.addEvent(event{Values: files})
 }
 
 // defineValues registers the functions that resolve references to large values.
@@ -177,7 +177,7 @@ const receiptOf = "receipt_of_"
 // withReceipts wraps a query so that it returns receipts for unmodified large values. DuckDB would otherwise copy the
 // values of a whole batch of rows.
 func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bool) {
-	shown := d.showing.Load()
+	shown := d.largeValueNames.Load()
 	if shown == nil || !slices.ContainsFunc(*shown, func(name string) bool { return strings.Contains(sql, name) }) {
 		return sql, false
 	}
@@ -197,15 +197,15 @@ func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bo
 	return "SELECT " + strings.Join(columns, ", ") + " FROM (" + sql + "\n) AS r(" + strings.Join(aliases, ", ") + ")", true
 }
 
-// listShowing records the names of the functions and views through which queries read large values.
-func (d *state) listShowing() {
+// listLargeValueNames records the names of the functions and views through which queries read large values.
+func (d *state) listLargeValueNames() {
 	names := slices.Collect(maps.Values(table.ValueFunctions))
 	for _, t := range d.tables {
 		if len(t.Large) > 0 && len(t.Gens) > 0 {
 			names = append(names, t.Stored().View)
 		}
 	}
-	d.showing.Store(&names)
+	d.largeValueNames.Store(&names)
 }
 
 // redeem replaces receipts with their large values.
@@ -223,8 +223,8 @@ func redeem(values *archive.Values, b *result.Batch) {
 	}
 }
 
-// full replaces the references in a change log row with their large values.
-func (f *form) full(values *archive.Values, row []change.Value) ([]change.Value, error) {
+// resolveReferences replaces the references in a change log row with their large values.
+func (f *form) resolveReferences(values *archive.Values, row []change.Value) ([]change.Value, error) {
 	for i := range row {
 		r, ok := table.ReferenceText(row[i].Text, f.bytea(i))
 		if !ok {
@@ -242,8 +242,8 @@ func (f *form) full(values *archive.Values, row []change.Value) ([]change.Value,
 	return row, nil
 }
 
-// beyond returns the total size of a row's out-of-line values.
-func (f *form) beyond(row []change.Value) (bytes int64) {
+// externalBytes returns the total size of a row's out-of-line values.
+func (f *form) externalBytes(row []change.Value) (bytes int64) {
 	for i := range row {
 		if len(row[i].Text) < table.LeastApart {
 			continue

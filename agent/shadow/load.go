@@ -55,10 +55,10 @@ func (d loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at
 	if d.open {
 		return nil, errors.New("load a table: a transaction is open")
 	}
-	if err := d.holds(rel); err != nil {
+	if err := d.checkWidth(rel); err != nil {
 		return nil, err
 	}
-	if err := d.suit(rel); err != nil {
+	if err := d.ensureBlockSize(rel); err != nil {
 		return nil, err
 	}
 	t := d.tableOf(rel.OID)
@@ -110,7 +110,7 @@ func (d loads) Unfinished(oid uint32) (*Load, error) {
 	if l.Stood != (Stood{d.pos.Commit, d.pos.End}) {
 		return nil, nil
 	}
-	l.Lapsed = !sameWay(l.Member, d.members[oid])
+	l.Lapsed = !stayedPublished(l.Member, d.members[oid])
 	rows, err := d.w.Rows("SELECT file, first, past FROM copied WHERE oid = $1 ORDER BY first", oid)
 	if err != nil {
 		return nil, err
@@ -222,7 +222,7 @@ func (p *Part) remove(rows [][]change.Value) error {
 	}
 	key := table.Keys(&p.l.Relation)
 	for _, row := range rows {
-		if err := p.apart(row); err != nil {
+		if err := p.externalize(row); err != nil {
 			return err
 		}
 		for _, j := range key {
@@ -249,8 +249,8 @@ func (p *Part) asText(col int) error {
 	return ErrAsText
 }
 
-func (p *Part) apart(row []change.Value) error {
-	cols, octal, err := p.l.d.apart(p.values, &p.l.Relation, row, true)
+func (p *Part) externalize(row []change.Value) error {
+	cols, octal, err := p.l.d.externalize(p.values, &p.l.Relation, row, true)
 	for _, i := range cols {
 		if !slices.Contains(p.large, i) {
 			p.large = append(p.large, i)
@@ -278,7 +278,7 @@ func (p *Part) keep() error {
 
 // Row adds one row.
 func (p *Part) Row(row []change.Value) error {
-	if err := p.apart(row); err != nil {
+	if err := p.externalize(row); err != nil {
 		return err
 	}
 	for _, i := range p.risky {
@@ -417,7 +417,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 	}
 	l.Gen.Version = v
 	clear(d.known)
-	g, err := t.Writer(d.w).Adopt(l.Gen, l.Filter, d.looked, at)
+	g, err := t.Writer(d.w).Adopt(l.Gen, l.Filter, d.polled, at)
 	if err != nil {
 		return err
 	}
@@ -441,7 +441,7 @@ func (l *Load) install(t *table.Table, rows loaded) error {
 	}
 	rows.OID, rows.Version, rows.Gen, rows.LSN, rows.At = t.OID, t.Version, l.Gen, l.LSN, l.At
 	rows.Filter, rows.AsText, rows.Large = l.Filter, t.AsText, t.Large
-	return d.happen(event{Load: &rows})
+	return d.addEvent(event{Load: &rows})
 }
 
 // export writes the rows of a finished copy to a file before any change is applied to them.

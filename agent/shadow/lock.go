@@ -4,26 +4,26 @@ import "sync"
 
 // lock guards the state. During a DuckDB checkpoint the state is read-only: readers proceed and writers wait.
 type lock struct {
-	mu      sync.Mutex
-	resting chan struct{} // closed when the read-only period ends; nil outside one
+	mu       sync.Mutex
+	readOnly chan struct{} // closed when the read-only period ends; nil outside one
 }
 
 // Lock acquires the lock and waits until the state is writable.
 func (l *lock) Lock() {
 	l.mu.Lock()
-	l.wake()
+	l.waitWritable()
 }
 
-// Read acquires the lock for reading. Call wake before changing the state.
+// Read acquires the lock for reading. Call waitWritable before changing the state.
 func (l *lock) Read() { l.mu.Lock() }
 
 // Unlock releases the lock.
 func (l *lock) Unlock() { l.mu.Unlock() }
 
-// wake waits until the state is writable, and reports whether it released the lock to wait.
-func (l *lock) wake() (waited bool) {
-	for ; l.resting != nil; waited = true {
-		ended := l.resting
+// waitWritable waits until the state is writable, and reports whether it released the lock to wait.
+func (l *lock) waitWritable() (waited bool) {
+	for ; l.readOnly != nil; waited = true {
+		ended := l.readOnly
 		l.mu.Unlock()
 		<-ended
 		l.mu.Lock()
@@ -31,13 +31,13 @@ func (l *lock) wake() (waited bool) {
 	return waited
 }
 
-// rest releases the lock to readers only while f runs. f must not change anything that they see.
-func (l *lock) rest(f func()) {
+// whileReadOnly releases the lock to readers only while f runs. f must not change anything that they see.
+func (l *lock) whileReadOnly(f func()) {
 	ended := make(chan struct{})
-	l.resting = ended
+	l.readOnly = ended
 	l.mu.Unlock()
 	f()
 	l.mu.Lock()
-	l.resting = nil
+	l.readOnly = nil
 	close(ended)
 }

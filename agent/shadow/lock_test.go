@@ -17,8 +17,8 @@ func TestLockRests(t *testing.T) {
 		var l lock
 		changed := 0
 		l.Lock()
-		l.rest(func() {
-			for _, take := range []func(){l.Lock, func() { l.Read(); l.wake() }} {
+		l.whileReadOnly(func() {
+			for _, take := range []func(){l.Lock, func() { l.Read(); l.waitWritable() }} {
 				go func() {
 					defer l.Unlock()
 					take()
@@ -39,7 +39,7 @@ func TestLockRests(t *testing.T) {
 		}
 		l.Lock()
 		defer l.Unlock()
-		if l.wake() {
+		if l.waitWritable() {
 			t.Error("the state rests for ever")
 		}
 	})
@@ -58,7 +58,7 @@ func TestReadersBesideCheckpoint(t *testing.T) {
 	d.mu.Lock()
 	var later sync.WaitGroup
 	defer later.Wait()
-	err := d.besideReaders(func(c *duckdb.Conn) error {
+	err := d.withReaders(func(c *duckdb.Conn) error {
 		later.Go(func() {
 			if at, err := d.Moment(t.Context(), history.AsOf{Time: stamp(10)}); err != nil || at.LSN != 10 {
 				t.Errorf("the last commit is %s: %v", at.LSN, err)

@@ -23,20 +23,20 @@ func (d *state) mergeAll() error {
 	return err
 }
 
-// turnChanges is the number of changes that the background merges per turn, while others wait for the lock. The larger
-// quietChanges applies while there are no readers, because each merge has a fixed overhead.
+// mergeBatch is the number of changes that the background merges per turn, while others wait for the lock. The larger
+// idleMergeBatch applies while there are no readers, because each merge has a fixed overhead.
 const (
-	turnChanges  = 5_000
-	quietChanges = 20_000
+	mergeBatch     = 5_000
+	idleMergeBatch = 20_000
 )
 
-// spares is the number of entry slices kept for reuse.
-const spares = 4
+// maxSpareSlices is the number of entry slices kept for reuse.
+const maxSpareSlices = 4
 
 // mergeDue reports whether the background should merge. Slow merges and idle periods lengthen the interval.
 func (d *state) mergeDue() bool {
 	pause := 2*time.Second + 20*d.mergeTook
-	if d.unread() && d.pendingCount < quietChanges {
+	if d.idle() && d.pendingCount < idleMergeBatch {
 		pause = 30 * time.Second
 	}
 	return !d.open && d.pendingCount > 0 && (d.full() || time.Since(d.mergedAt) > pause)
@@ -53,7 +53,7 @@ func (d *state) inTurn(f func()) (took time.Duration) {
 	f()
 	took = time.Since(began)
 	pause := time.Millisecond // lets a waiter acquire the lock
-	if !d.unread() && !d.full() {
+	if !d.idle() && !d.full() {
 		pause = min(took, stepTime)
 	}
 	d.mu.Unlock()
@@ -103,9 +103,9 @@ func (d *state) mergePortion(upTo int64) (bool, error) {
 
 // nextTurn chooses tables with changes up to a record number, and the commit up to which to merge each.
 func (d *state) nextTurn(upTo int64) map[uint32]history.LSN {
-	now, n, together, due, most := time.Now(), 0, everything, false, turnChanges
-	if d.unread() {
-		most = quietChanges
+	now, n, together, due, most := time.Now(), 0, maxLSN, false, mergeBatch
+	if d.idle() {
+		most = idleMergeBatch
 	}
 	asked, others := map[uint32]history.LSN{}, map[uint32]history.LSN{}
 	for oid, tl := range d.pending {
@@ -114,7 +114,7 @@ func (d *state) nextTurn(upTo int64) map[uint32]history.LSN {
 		}
 		until := tl.Entries[min(len(tl.Entries), most)-1].LSN
 		switch {
-		case now.Sub(d.asked[oid]) < remembered:
+		case now.Sub(d.asked[oid]) < recentReadWindow:
 			asked[oid], together, due = 0, min(together, until), due || tl.Entries[0].N <= upTo
 		case n < most && tl.Entries[0].N <= upTo:
 			n += len(tl.Entries)
@@ -130,14 +130,14 @@ func (d *state) nextTurn(upTo int64) map[uint32]history.LSN {
 	return asked
 }
 
-const everything = ^history.LSN(0)
+const maxLSN = ^history.LSN(0)
 
-// remembered is how long a table is merged together with the others after a statement resolved it. It exceeds the time
+// recentReadWindow is how long a table is merged together with the others after a statement resolved it. It exceeds the time
 // that any statement takes from resolving its tables to taking its snapshot.
-const remembered = time.Hour
+const recentReadWindow = time.Hour
 
-// ask records that a statement will read a table or its partitions.
-func (d *state) ask(oid uint32) {
+// noteRead records that a statement will read a table or its partitions.
+func (d *state) noteRead(oid uint32) {
 	now := time.Now()
 	d.lastAsked.Store(now.UnixNano())
 	if t := d.tables[oid]; t != nil && len(t.Gens) > 0 {
@@ -152,7 +152,7 @@ func (d *state) ask(oid uint32) {
 // Asked returns when a statement last resolved a table.
 func (d *state) Asked() time.Time { return time.Unix(0, d.lastAsked.Load()) }
 
-func (d *state) unread() bool { return time.Since(d.Asked()) > 5*time.Second }
+func (d *state) idle() bool { return time.Since(d.Asked()) > 5*time.Second }
 
 // mergeFor merges a table's pending changes in one transaction with those of all recently read tables. A statement
 // resolves its tables one by one, yet sees them at one point in time and waits for no other table. While a large
@@ -163,14 +163,14 @@ func (d *state) mergeFor(oid uint32) error {
 	}
 	now := time.Now()
 	which := func(o uint32) history.LSN {
-		if o == oid || now.Sub(d.asked[o]) < remembered {
-			return everything
+		if o == oid || now.Sub(d.asked[o]) < recentReadWindow {
+			return maxLSN
 		}
 		return 0
 	}
 	for o, tl := range d.pending {
 		if len(tl.Entries) > 0 && which(o) > 0 {
-			if d.mu.wake() {
+			if d.mu.waitWritable() {
 				return d.mergeFor(oid)
 			}
 			return d.transact(func() error { return d.mergePending(d.pos.Commit, which) })
@@ -211,7 +211,7 @@ func (d *state) mergePending(upTo history.LSN, which func(oid uint32) history.LS
 		clear(tl.Entries) // the slice is reused
 		if rest == nil {
 			delete(d.pending, oid)
-			if len(d.spare) < spares && cap(tl.Entries) <= quietChanges {
+			if len(d.spare) < maxSpareSlices && cap(tl.Entries) <= idleMergeBatch {
 				d.spare = append(d.spare, tl.Entries[:0])
 			}
 		} else {
@@ -243,7 +243,7 @@ func (d *state) readPending() error {
 		if t == nil || e.N <= t.MergedN {
 			continue
 		}
-		d.keep(t, e)
+		d.addPending(t, e)
 	}
 	return nil
 }
@@ -260,7 +260,7 @@ func (d *state) pendingOf(t *table.Table) *table.Pending {
 	return tl
 }
 
-func (d *state) keep(t *table.Table, e table.Entry) {
+func (d *state) addPending(t *table.Table, e table.Entry) {
 	d.pendingCount++
 	d.pendingBytes += d.pendingOf(t).Add(e)
 }

@@ -87,7 +87,7 @@ func TestMergesInPortions(t *testing.T) {
 		load(t, d, rel, 1, row("0", "a", "0"))
 		source(t, d, history.Ref{OID: rel.OID})
 	}
-	const transactions, each = 4, turnChanges/2 - 100 // the portion ends within the third
+	const transactions, each = 4, mergeBatch/2 - 100 // the portion ends within the third
 	for n := 1; n <= transactions; n++ {
 		changes := []change.Change{{Op: change.Update, Relation: rels[1], After: row("0", "a", strconv.Itoa(n))}}
 		for i := range each {

@@ -550,13 +550,13 @@ func TestOtherStorage(t *testing.T) {
 // TestAwayAges holds that no file of the past keeps for long what has expired.
 func TestAwayAges(t *testing.T) {
 	t.Parallel()
-	if got := awayAges(30, 0); !slices.Equal(got, []time.Duration{30}) {
+	if got := offloadAges(30, 0); !slices.Equal(got, []time.Duration{30}) {
 		t.Errorf("without an end: %v", got)
 	}
-	if got := awayAges(30, 50); !slices.Equal(got, []time.Duration{45, 40, 35, 30}) {
+	if got := offloadAges(30, 50); !slices.Equal(got, []time.Duration{45, 40, 35, 30}) {
 		t.Errorf("with an end: %v", got)
 	}
-	if got := awayAges(30, 20); !slices.Equal(got, []time.Duration{30}) {
+	if got := offloadAges(30, 20); !slices.Equal(got, []time.Duration{30}) {
 		t.Errorf("with an end before: %v", got)
 	}
 }

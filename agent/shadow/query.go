@@ -38,7 +38,7 @@ func (d reader) Query(ctx context.Context, q history.Query) (result.Rows, error)
 
 // readingOf retains the fetched files and large values that a query reads until done is called.
 func (d reader) readingOf(sql string) (done func()) {
-	fetched, values := d.options.away.Reading(sql), d.archive.Values().Reading()
+	fetched, values := d.options.offloadCache.Reading(sql), d.archive.Values().Reading()
 	return func() { fetched(); values() }
 }
 
@@ -70,11 +70,11 @@ func (d reader) Together(ctx context.Context, do func(query func(history.Query) 
 
 // Rows streams all rows and columns of a table as of an LSN; 0 means now.
 func (d reader) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.Rows, error) {
-	return d.some(ctx, oid, asOf, "true", nil)
+	return d.rowsWhere(ctx, oid, asOf, "true", nil)
 }
 
-// some streams the rows, aliased t, that satisfy a condition.
-func (d reader) some(
+// rowsWhere streams the rows, aliased t, that satisfy a condition.
+func (d reader) rowsWhere(
 	ctx context.Context, oid uint32, asOf history.LSN, where string, params []*string,
 ) (result.Rows, error) {
 	q := history.Query{Params: params, Fields: d.fields(oid)}
@@ -227,16 +227,16 @@ func (d reader) Subset(ctx context.Context, oid uint32, asOf history.LSN, p hist
 	if p.Keys != "" {
 		params = []*string{&p.Keys}
 		var err error
-		if held, err = d.heldAs(ctx, oid, asOf); err != nil {
+		if held, err = d.storageTypes(ctx, oid, asOf); err != nil {
 			return nil, err
 		}
 	}
-	return d.some(ctx, oid, asOf, condition(p, held), params)
+	return d.rowsWhere(ctx, oid, asOf, condition(p, held), params)
 }
 
-// heldAs returns the DuckDB type of each column. For a column stored as text whose equal values can have different
+// storageTypes returns the DuckDB type of each column. For a column stored as text whose equal values can have different
 // texts, it returns the PostgreSQL type instead.
-func (d reader) heldAs(ctx context.Context, oid uint32, asOf history.LSN) (map[string]string, error) {
+func (d reader) storageTypes(ctx context.Context, oid uint32, asOf history.LSN) (map[string]string, error) {
 	rows, err := d.queryOf(ctx, oid, asOf, "SELECT column_name, column_type FROM (DESCRIBE ", ")", history.Query{})
 	if err != nil {
 		return nil, err

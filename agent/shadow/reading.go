@@ -17,11 +17,11 @@ type readings struct {
 // reading protects the history from an LSN onward.
 type reading struct {
 	from    history.LSN
-	sources []present // the sources of its queries
+	sources []currentSource // the sources of its queries
 }
 
-// present is a SELECT of current rows. It names their storage, which a column change or a new copy replaces.
-type present struct {
+// currentSource is a SELECT of current rows. It names their storage, which a column change or a new copy replaces.
+type currentSource struct {
 	ref   history.Ref
 	sql   string
 	turns int64 // state.turns when sql was generated
@@ -77,7 +77,7 @@ func (s *readings) held(before history.LSN) bool {
 }
 
 // note adds a SELECT of current rows to the context's reading.
-func (s *readings) note(ctx context.Context, p present) {
+func (s *readings) note(ctx context.Context, p currentSource) {
 	if r, ok := ctx.Value(readingKey{}).(*reading); ok {
 		s.lock.Lock()
 		defer s.lock.Unlock()
@@ -94,7 +94,7 @@ func (d reader) fresh(ctx context.Context) error {
 	d.readings.lock.Lock()
 	sources := r.sources
 	d.readings.lock.Unlock()
-	if len(sources) == 0 || sources[0].turns == d.turns.Load() {
+	if len(sources) == 0 || sources[0].turns == d.sourceChanges.Load() {
 		return nil
 	}
 	d.mu.Read()

@@ -29,8 +29,8 @@ var (
 // headers is the size of DuckDB's three header blocks. A smaller file has no data.
 const headers = 3 * 4096
 
-// openSound opens the shadow's file, and rebuilds it first if that is necessary and possible.
-func openSound(ctx context.Context, o Options) (*DB, error) {
+// openOrRebuild opens the shadow's file, and rebuilds it first if that is necessary and possible.
+func openOrRebuild(ctx context.Context, o Options) (*DB, error) {
 	m, err := archive.Read(filepath.Join(o.Dir, "segments"))
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func openSound(ctx context.Context, o Options) (*DB, error) {
 		if errors.Is(err, errBlocks) {
 			if err = shrinkBlocks(o); err != nil {
 				o.Log.Warn("could not rewrite the shadow's file; keeping its block size", "error", err)
-				o.stays = true
+				o.keepBlockSize = true
 			}
 			d, err = openAt(o, fileName)
 		}
@@ -146,7 +146,7 @@ func (p Progress) Percent() int64 { return 100 * p.Done / max(p.Total, 1) }
 // Rebuild recreates the DuckDB file from the checkpoint and the segments, and returns the LSN that it reaches. The
 // shadow must not be open. The old file is kept under another name. On error, nothing changes.
 func Rebuild(ctx context.Context, o Options, progress func(Progress)) (history.LSN, error) {
-	o = o.filled()
+	o = o.withDefaults()
 	dir := filepath.Join(o.Dir, "segments")
 	m, err := archive.Read(dir)
 	if err != nil {
@@ -288,7 +288,7 @@ func (d *DB) restore(ctx context.Context, c *archive.Checkpoint, tell func(strin
 // setPlace merges all changes and stores the position.
 func (d *DB) setPlace(p archive.Place) error {
 	return d.transactMerged(func() error {
-		d.looked = p.Looked
+		d.polled = p.Looked
 		d.pos = position{Place: p, merged: p.Commit, mergedN: p.N}
 		return nil
 	})

@@ -53,7 +53,7 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 		if len(e.Texts)+len(e.Was) > 0 {
 			d.log.Info("updating stored values whose labels or names changed in the catalog", "types",
 				len(e.Texts)+len(e.Was))
-			if err := d.happen(event{Relabel: e}); err != nil {
+			if err := d.addEvent(event{Relabel: e}); err != nil {
 				return err
 			}
 			if err := d.keepFormer(e); err != nil {
@@ -68,11 +68,11 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 			}
 		}
 		rewritten := rewrittenLabels(was, writers, now)
-		doubtful, err := d.expectOld(e, rewritten, was, now)
+		doubtful, err := d.recordOldTexts(e, rewritten, was, now)
 		if err != nil {
 			return err
 		}
-		if err := d.loseDoubtful(e, rewritten, doubtful, now); err != nil {
+		if err := d.invalidateAmbiguous(e, rewritten, doubtful, now); err != nil {
 			return err
 		}
 		if err := d.setMeta(map[string]string{"labels": labels, "composites": made, "written": written,

@@ -56,15 +56,15 @@ func (e *renewed) add(row []*string, times int64, memory float64) (full bool) {
 	return len(e.Rows) >= renewBatch || e.bytes >= int(memory/renewShare)
 }
 
-// happenRenewed journals differences, split into several events.
-func (d loads) happenRenewed(e renewed) error {
+// journalRenewed journals differences, split into several events.
+func (d loads) journalRenewed(e renewed) error {
 	for rows, times := e.Rows, e.Times; ; e.Version = 0 {
 		n := 0
 		for bytes := 0; n < len(rows) && bytes < eventBytes; n++ {
 			bytes += textBytes(rows[n])
 		}
 		e.Rows, e.Times, rows, times = rows[:n], times[:n], rows[n:], times[n:]
-		if err := d.happen(event{Renew: &e}); err != nil {
+		if err := d.addEvent(event{Renew: &e}); err != nil {
 			return err
 		}
 		if len(rows) == 0 {
@@ -139,7 +139,7 @@ func (r *Renewal) Row(row []change.Value) error {
 	if r.begins || d.tables[oid].Unlogged {
 		return err
 	}
-	return errors.Join(err, d.transact(func() error { return d.happenLost(d.tables[oid]) }))
+	return errors.Join(err, d.transact(func() error { return d.journalLost(d.tables[oid]) }))
 }
 
 // Close ends a renewal, which has no effect unless it was committed.
@@ -205,7 +205,7 @@ func (r *Renewal) Commit(ctx context.Context, f table.Filter, at time.Time) (n i
 				return err
 			}
 			defer func() { e.Rows, e.Times, e.Version, e.bytes = nil, nil, 0, 0 }()
-			return d.happenRenewed(e)
+			return d.journalRenewed(e)
 		}
 		take := func(cols []result.Column, i int) error {
 			row := make([]*string, len(cols)-1)
@@ -256,7 +256,7 @@ func (d loads) renew(e *renewed) error {
 			t = d.newTable(e.OID)
 			d.tables[e.OID] = t
 		}
-		g, err := t.Writer(d.w).BeginUnlogged(e.Version, d.looked, e.At)
+		g, err := t.Writer(d.w).BeginUnlogged(e.Version, d.polled, e.At)
 		if err == nil && g != nil {
 			err = d.addGap(&Gap{Relation: table.QualifiedName(t.Shape()), From: g.From.LSN, To: e.At.LSN, At: e.At.Time,
 				Reason: "the table became unlogged, or a label in its values was renamed; it was read again"})

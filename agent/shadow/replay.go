@@ -48,7 +48,7 @@ func (r *replay) segment(ctx context.Context, s *archive.Segment, after archive.
 	}
 	defer c.Close()
 	records := "FROM (" + fmt.Sprintf(replaySQL, r.d.archive.Parquet(s.File), after.N, after.Aside) + ")"
-	parts, err := stretches(ctx, c, records)
+	parts, err := recordRanges(ctx, c, records)
 	if err != nil {
 		return err
 	}
@@ -72,11 +72,11 @@ func (r *replay) segment(ctx context.Context, s *archive.Segment, after archive.
 	return r.d.setPlace(s.Place)
 }
 
-// stretch is a range of a segment's records. Classes are replayed in order: changes and events, states, measurements.
-type stretch struct{ class, from, to int64 }
+// recordRange is a range of a segment's records. Classes are replayed in order: changes and events, states, measurements.
+type recordRange struct{ class, from, to int64 }
 
-// stretches splits a segment's records into ranges that can be sorted in memory once they are decompressed.
-func stretches(ctx context.Context, c *duckdb.Conn, records string) (all []stretch, err error) {
+// recordRanges splits a segment's records into ranges that can be sorted in memory once they are decompressed.
+func recordRanges(ctx context.Context, c *duckdb.Conn, records string) (all []recordRange, err error) {
 	bytes := int64(0)
 	sizes := "SELECT class, n, coalesce(octet_length(row_before), 0) + coalesce(octet_length(row_after), 0) " +
 		records + " ORDER BY class, n"
@@ -84,7 +84,7 @@ func stretches(ctx context.Context, c *duckdb.Conn, records string) (all []stret
 		class, n, size := cols[0].Ints[i], cols[1].Ints[i], cols[2].Ints[i]
 		k := len(all) - 1
 		if k < 0 || class != all[k].class || bytes+size > replayBytes && n > all[k].to { // states may share a number
-			all, bytes = append(all, stretch{class: class, from: n}), 0
+			all, bytes = append(all, recordRange{class: class, from: n}), 0
 			k++
 		}
 		all[k].to = n
@@ -221,7 +221,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 	}
 	switch {
 	case e.Load != nil:
-		return d.loadAgain(e.Load)
+		return d.replayLoad(e.Load)
 	case e.Drop != nil:
 		// A table dropped before its first copy finished has no state.
 		if t := d.tables[e.Drop.OID]; t != nil {
@@ -234,7 +234,7 @@ func (r *replay) event(ctx context.Context, e *event) (err error) {
 		}
 		return d.expire(d.tableOf(e.Expire.OID), *e.Expire)
 	case e.Left != nil:
-		return d.leave(d.tables[e.Left.OID], e.Left.Files, e.Left.UpTo)
+		return d.deleteOffloaded(d.tables[e.Left.OID], e.Left.Files, e.Left.UpTo)
 	case e.Pin != nil:
 		return d.setPin(*e.Pin)
 	case e.Follow != nil, e.Relabel != nil:
@@ -294,8 +294,8 @@ func (r *replay) renew() error {
 	return r.d.transactMerged(func() error { return r.d.renew(e) })
 }
 
-// loadAgain replays a finished table copy.
-func (d loads) loadAgain(e *loaded) error {
+// replayLoad replays a finished table copy.
+func (d loads) replayLoad(e *loaded) error {
 	t := d.tableOf(e.OID)
 	t.AsText, t.Large = e.AsText, e.Large
 	l := &Load{d: d, Relation: *t.ShapeVersion(e.Version), LSN: e.LSN, At: e.At, Filter: e.Filter, Gen: e.Gen}

@@ -41,16 +41,16 @@ type Options struct {
 	Checkpoint int64            // minimum segment bytes that trigger a checkpoint; 0 = 256 MB
 	MinFree    int64            // free disk bytes that capture needs; background work leaves more
 	Keep       Limit            // default retention of each table
-	KeepTables map[string]Limit // retention by schema.table; see keeping
+	KeepTables map[string]Limit // retention by schema.table; see retentionLimits
 	Offsite    *offsite.Copy    // copies the archive to object storage; may be nil
 	Local      time.Duration    // older history is only in object storage; 0 = keep all locally
 	Cache      int64            // cache size in bytes for offloaded history; 0 = 10 GB
 	Piece      int64            // target size in bytes of an offloaded file; 0 = Cache/40
 	Log        *slog.Logger
 
-	away  *offsite.Cache // nil without object storage
-	small bool           // use small blocks
-	stays bool           // keep the block size, because rewriting the file failed
+	offloadCache  *offsite.Cache // nil without object storage
+	small         bool           // use small blocks
+	keepBlockSize bool           // keep the block size, because rewriting the file failed
 }
 
 // DB is an open shadow. It opens and closes the file and runs background maintenance. Its embedded parts share the
@@ -85,29 +85,29 @@ const (
 // Open opens or creates the shadow in a directory and merges its pending changes. A missing or damaged DuckDB file is
 // rebuilt from the segments, if there are any. ctx only cancels this rebuild.
 func Open(ctx context.Context, o Options) (*DB, error) {
-	o = o.filled()
+	o = o.withDefaults()
 	if o.Offsite != nil {
 		var err error
-		if o.away, err = o.Offsite.Cache(filepath.Join(o.Dir, fetchedName), o.Cache); err != nil {
+		if o.offloadCache, err = o.Offsite.Cache(filepath.Join(o.Dir, fetchedName), o.Cache); err != nil {
 			return nil, fmt.Errorf("open shadow: %w", err)
 		}
 	}
-	d, err := openSound(ctx, o)
+	d, err := openOrRebuild(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("open shadow: %w", err)
 	}
 	ctx, d.stop = context.WithCancel(context.WithoutCancel(ctx))
 	d.parts.Go(func() { d.background(ctx) })
-	d.parts.Go(func() { d.compacting(ctx) })
+	d.parts.Go(func() { d.compactLoop(ctx) })
 	d.parts.Go(func() { d.archive.Run(ctx) })
-	d.parts.Go(func() { d.expiring(ctx) })
+	d.parts.Go(func() { d.expireLoop(ctx) })
 	if o.Offsite != nil {
 		d.parts.Go(func() { o.Offsite.Run(ctx, d.archive) })
 	}
 	return d, nil
 }
 
-func (o Options) filled() Options {
+func (o Options) withDefaults() Options {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -211,7 +211,7 @@ func (d *DB) prepare() (err error) {
 	if err := d.defineValues(d.w); err != nil {
 		return err
 	}
-	if err := d.keepOlder(); err != nil {
+	if err := d.renameOldLog(); err != nil {
 		return err
 	}
 	if err := d.w.ExecAlone(schemaSQL + measurements.Schema); err != nil {
@@ -231,7 +231,7 @@ func (d *DB) prepare() (err error) {
 	if err := d.reload(); err != nil {
 		return err
 	}
-	if err := d.suitAll(); err != nil {
+	if err := d.checkBlockSize(); err != nil {
 		return err
 	}
 	for _, t := range d.tables {
@@ -243,8 +243,8 @@ func (d *DB) prepare() (err error) {
 	return d.mergeAll()
 }
 
-// keepOlder renames the table log of releases before format 3. The view log replaces it and still shows its rows.
-func (d *DB) keepOlder() error {
+// renameOldLog renames the table log of releases before format 3. The view log replaces it and still shows its rows.
+func (d *DB) renameOldLog() error {
 	older, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM duckdb_tables() WHERE table_name = 'log'")
 	if err != nil || !older {
 		return err
@@ -270,15 +270,15 @@ func (d *DB) Close() error {
 		err = d.Seal()
 	}
 	if err == nil {
-		d.leaveOffsite()
+		d.flushOffsite()
 		err = d.w.ExecAlone("CHECKPOINT")
 	}
 	d.shut()
 	return err
 }
 
-// leaveOffsite briefly tries to upload the remaining history to object storage. The next start uploads the rest.
-func (d *DB) leaveOffsite() {
+// flushOffsite briefly tries to upload the remaining history to object storage. The next start uploads the rest.
+func (d *DB) flushOffsite() {
 	c := d.options.Offsite
 	if c == nil {
 		return
@@ -313,7 +313,7 @@ func (d *DB) background(ctx context.Context) {
 		if d.db.Load().Invalid() {
 			d.tryReopen()
 		} else if !d.open {
-			d.relieve()
+			d.checkpointIfDue()
 		}
 		due := d.mergeDue()
 		d.mu.Unlock()
@@ -326,28 +326,28 @@ func (d *DB) background(ctx context.Context) {
 	}
 }
 
-// longLog is the size in bytes of DuckDB's WAL that triggers a checkpoint. At twice this size, DuckDB runs an automatic
+// maxDuckDBWAL is the size in bytes of DuckDB's WAL that triggers a checkpoint. At twice this size, DuckDB runs an automatic
 // checkpoint, which blocks readers.
-const longLog = 256e6
+const maxDuckDBWAL = 256e6
 
-// relieve runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds longLog.
-func (d *state) relieve() {
-	if d.relieved == d.stored.N {
+// checkpointIfDue runs a checkpoint if unwritten rows use a quarter of DuckDB's memory or its WAL exceeds maxDuckDBWAL.
+func (d *state) checkpointIfDue() {
+	if d.checkpointChecked == d.stored.N {
 		return
 	}
 	used, _, err := duckdb.One[float64](d.w, "SELECT sum(memory_usage_bytes)::DOUBLE FROM duckdb_memory() WHERE tag = "+
 		"'IN_MEMORY_TABLE'")
-	if err == nil && (used > d.memory/4 || d.logged() > longLog) {
-		err = d.besideReaders((*duckdb.Conn).Checkpoint)
+	if err == nil && (used > d.memory/4 || d.walSize() > maxDuckDBWAL) {
+		err = d.withReaders((*duckdb.Conn).Checkpoint)
 	}
 	if err != nil {
 		d.log.Debug("a checkpoint was postponed", "error", err) // another transaction is writing
 		return
 	}
-	d.relieved = d.stored.N
+	d.checkpointChecked = d.stored.N
 }
 
-func (d *state) logged() int64 {
+func (d *state) walSize() int64 {
 	info, err := os.Stat(filepath.Join(d.options.Dir, fileName+".wal"))
 	if err != nil {
 		return 0
@@ -355,8 +355,8 @@ func (d *state) logged() int64 {
 	return info.Size()
 }
 
-// besideReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.
-func (d *state) besideReaders(f func(*duckdb.Conn) error) error {
+// withReaders merges the recently read tables, then lets readers proceed while f runs. f must not change any data.
+func (d *state) withReaders(f func(*duckdb.Conn) error) error {
 	if err := d.mergeFor(noTable); err != nil {
 		return err
 	}
@@ -365,7 +365,7 @@ func (d *state) besideReaders(f func(*duckdb.Conn) error) error {
 		return err
 	}
 	defer c.Close()
-	d.mu.rest(func() { err = f(c) })
+	d.mu.whileReadOnly(func() { err = f(c) })
 	return err
 }
 
@@ -387,7 +387,7 @@ func memoryLimit(c *duckdb.Conn) (bytes float64, err error) {
 	return 0, fmt.Errorf("read memory_limit %q: the unit is not known", text)
 }
 
-const mostPending = 128 << 20
+const maxPendingBytes = 128 << 20
 
 // full reports whether the pending changes have reached their limit. The limit is low because readers wait for the
 // merge. It is higher if merges are expensive, as with thousands of tables or a large table without a key, and during a
@@ -397,7 +397,7 @@ func (d *state) full() bool {
 	if d.open || d.mergeEach > 20*time.Microsecond {
 		bound = 100_000
 	}
-	return d.pendingCount >= bound || d.pendingBytes >= mostPending/2
+	return d.pendingCount >= bound || d.pendingBytes >= maxPendingBytes/2
 }
 
 // Free returns the free bytes on the shadow's disk.
@@ -441,19 +441,19 @@ func (d *DB) reopen() error {
 	if n := d.db.Load().Interrupt(d.w); n > 0 {
 		return fmt.Errorf("%d statements must end first", n)
 	}
-	d.cut, d.open, d.before = d.cut || d.open, false, nil
+	d.partsLost, d.open, d.before = d.partsLost || d.open, false, nil
 	d.values.Abort()
-	d.values, d.happened, d.shaped = nil, nil, nil
+	d.values, d.queuedEvents, d.shaped = nil, nil, nil
 	d.shut()
-	n, err := openSound(context.Background(), d.options)
+	n, err := openOrRebuild(context.Background(), d.options)
 	if err != nil {
 		return err
 	}
 	// The file, not the state in memory, determines whether the last commit happened.
-	d.w, d.pos, d.stored, d.events, d.forgot = n.w, n.pos, n.stored, n.events, 0
+	d.w, d.pos, d.stored, d.events, d.journalDeleted = n.w, n.pos, n.stored, n.events, 0
 	d.forms, d.memory, d.block = n.forms, n.memory, n.block
 	d.tables, d.shapes, d.known, d.placed, d.parents = n.tables, n.shapes, n.known, n.placed, n.parents
-	d.options.stays = n.options.stays
+	d.options.keepBlockSize = n.options.keepBlockSize
 	d.pending, d.pendingCount, d.pendingBytes = n.pending, n.pendingCount, n.pendingBytes
 	d.archive.Follow(n.archive)
 	d.measured.Continue(n.measured.Last())

@@ -16,7 +16,7 @@ import (
 )
 
 // resolve finds a change's table and version, and alters the table if the definition is new.
-func (d stream) resolve(message *change.Relation, tx *change.Tx) (*known, error) {
+func (d stream) resolve(message *change.Relation, tx *change.Tx) (*relationCache, error) {
 	if k := d.known[message.OID]; k != nil && k.message == message {
 		return k, nil
 	}
@@ -42,7 +42,7 @@ func (d stream) resolve(message *change.Relation, tx *change.Tx) (*known, error)
 		d.tables[rel.OID] = t
 		t.Changed = true
 	}
-	k := &known{message: message, t: t, version: v, form: d.forms.of(shapeKey{rel.OID, v}), labeled: d.labeled(rel)}
+	k := &relationCache{message: message, t: t, version: v, form: d.forms.of(shapeKey{rel.OID, v}), labeled: d.labeled(rel)}
 	if t.Filter.Holds(tx.CommitLSN, tx.XID) {
 		return k, nil // older than the copy's definition; only the change log needs it
 	}
@@ -113,14 +113,14 @@ func (d stream) Reshape(_ context.Context, rel *change.Relation, seen *table.Fil
 // changes preceded the new definition.
 func (d stream) reshape(t *table.Table, v int32, trace *change.Trace, sure bool, in table.Mark) error {
 	lost := !sure || !t.Carries(v, trace)
-	if err := d.happen(event{Reshape: &reshaped{OID: t.OID, Version: v, Lost: lost, In: in}}); err != nil {
+	if err := d.addEvent(event{Reshape: &reshaped{OID: t.OID, Version: v, Lost: lost, In: in}}); err != nil {
 		return err
 	}
 	return d.carryOver(t, v, lost, in)
 }
 
 // fit switches a column to text storage if its DuckDB type cannot hold a value of the row.
-func (d stream) fit(k *known, tx *change.Tx, row []change.Value) error {
+func (d stream) fit(k *relationCache, tx *change.Tx, row []change.Value) error {
 	for _, i := range k.risky {
 		if i < len(row) && row[i].State == change.Set && !duckdb.Fits(k.t.Current().Types[i], row[i].Text) {
 			if err := d.widen(k.t, i, table.Mark{LSN: tx.CommitLSN, Time: tx.CommitTime}); err != nil {
@@ -161,7 +161,7 @@ func (d stream) carryOver(t *table.Table, v int32, lost bool, in table.Mark) err
 		return err
 	}
 	clear(d.known)
-	return t.Writer(d.w).Reshape(v, lost, d.last(), d.looked, in)
+	return t.Writer(d.w).Reshape(v, lost, d.last(), d.polled, in)
 }
 
 // Place records the parents of each table as of now. same is the last time at which the catalog showed the previous
@@ -211,10 +211,10 @@ type Member struct {
 	Left bool   // the publication omitted changes
 }
 
-// sameWay reports whether a table stayed published between two observations of its key. The key consists of the
+// stayedPublished reports whether a table stayed published between two observations of its key. The key consists of the
 // publication, its last change, the table's membership, the publication's owner and the partition's attachments.
 // Changing the owner also counts as a change of the publication. Keys from earlier releases lack the last two parts.
-func sameWay(was, now string) bool {
+func stayedPublished(was, now string) bool {
 	a, b := strings.Split(was, "/"), strings.Split(now, "/")
 	if len(a) < 3 || len(b) < 5 {
 		return was == now
@@ -238,8 +238,8 @@ func (d stream) Published(_ context.Context, members map[uint32]Member) (lapsed 
 			if was == "" {
 				was = d.members[oid]
 			}
-			if t.Synced && !t.Unlogged && t.Dropped == 0 && was != "" && (m.Left || !sameWay(was, cmp.Or(m.From, m.Key))) {
-				if err := d.happenLost(t); err != nil {
+			if t.Synced && !t.Unlogged && t.Dropped == 0 && was != "" && (m.Left || !stayedPublished(was, cmp.Or(m.From, m.Key))) {
+				if err := d.journalLost(t); err != nil {
 					return err
 				}
 				t.Lost.Missed = true

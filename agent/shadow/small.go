@@ -96,7 +96,7 @@ func (d loads) shapeSmall(all []*Small, copies []*Load) error {
 		return errors.New("load small tables: a transaction is open")
 	}
 	for i, l := range copies {
-		if err := errors.Join(d.holds(&l.Relation), d.suit(&l.Relation)); err != nil {
+		if err := errors.Join(d.checkWidth(&l.Relation), d.ensureBlockSize(&l.Relation)); err != nil {
 			return err
 		}
 		t := *d.tableOf(l.Relation.OID)

@@ -27,7 +27,7 @@ type reader struct {
 // Source returns the DuckDB SELECT for a relation, with the relation's column names. It first merges pending changes,
 // so that all relations show the same, latest point in time. Call it and start its query within a Reading.
 func (d reader) Source(ctx context.Context, ref history.Ref) (sql string, err error) {
-	return d.fetched(ctx, ofThePast(ref), func(log table.Log) (string, error) { return d.source(ctx, ref, log) })
+	return d.fetched(ctx, readsHistory(ref), func(log table.Log) (string, error) { return d.source(ctx, ref, log) })
 }
 
 func (d reader) source(ctx context.Context, ref history.Ref, log table.Log) (string, error) {
@@ -38,13 +38,13 @@ func (d reader) source(ctx context.Context, ref history.Ref, log table.Log) (str
 	if ref.Name != "" {
 		return d.view(ref)
 	}
-	d.ask(ref.OID)
+	d.noteRead(ref.OID)
 	if err := d.mergeFor(ref.OID); err != nil {
 		return "", err
 	}
 	sql, err := d.committed().Rows(log, ref)
-	if err == nil && sql != "" && !ofThePast(ref) {
-		d.note(ctx, present{ref, sql, d.turns.Load()})
+	if err == nil && sql != "" && !readsHistory(ref) {
+		d.note(ctx, currentSource{ref, sql, d.sourceChanges.Load()})
 	}
 	if err == nil && sql == "" {
 		err = sqlerr.New(sqlerr.UndefinedTable, "the table is not captured").
@@ -62,7 +62,7 @@ func (d reader) Diff(ctx context.Context, oid uint32, before, after history.AsOf
 
 func (d reader) diff(ctx context.Context, oid uint32, before, after history.AsOf, log table.Log) (string, error) {
 	d.hold(ctx, before, after)
-	d.ask(oid)
+	d.noteRead(oid)
 	if err := d.mergeFor(oid); err != nil {
 		return "", err
 	}
@@ -74,13 +74,13 @@ func (d reader) diff(ctx context.Context, oid uint32, before, after history.AsOf
 	return t.History(log).Diff(before, after)
 }
 
-func ofThePast(ref history.Ref) bool { return ref.Versions || ref.AsOf != (history.AsOf{}) }
+func readsHistory(ref history.Ref) bool { return ref.Versions || ref.AsOf != (history.AsOf{}) }
 
 // lockFor acquires the lock for a reader. A reader of history first waits for a running checkpoint, because its change
 // log queries would otherwise wait while holding the lock.
 func (d reader) lockFor(past bool) {
 	if d.mu.Read(); past {
-		d.mu.wake()
+		d.mu.waitWritable()
 	}
 }
 
@@ -92,18 +92,18 @@ func (d reader) fetched(ctx context.Context, past bool, write func(table.Log) (s
 		defer d.mu.Unlock() // a panic must not leave the lock held
 		log := d.history()
 		log.Fetch = func(a *table.Away) string {
-			f := awayFile(a)
+			f := offloadedFile(a)
 			if !slices.Contains(files, f) {
 				files = append(files, f)
 			}
-			return duckdb.ReadParquet(d.options.away.Path(&f))
+			return duckdb.ReadParquet(d.options.offloadCache.Path(&f))
 		}
 		return write(log)
 	}()
 	if err != nil || len(files) == 0 {
 		return sql, err
 	}
-	return sql, d.options.away.Fetch(ctx, files)
+	return sql, d.options.offloadCache.Fetch(ctx, files)
 }
 
 // Moment resolves a time to the LSN of the last commit at or before it, so that all tables of a statement agree. An LSN
@@ -187,7 +187,7 @@ var includedViews = map[string]string{"/*errors*/": "views/forecast_errors.sql",
 func (d reader) view(ref history.Ref) (string, error) {
 	name := strings.TrimPrefix(ref.Name, "foreshadow.")
 	if name == "tables" && !ref.Omissions {
-		d.mu.wake()
+		d.mu.waitWritable()
 		if !d.open {
 			if err := d.mergeAll(); err != nil {
 				return "", err

@@ -30,59 +30,59 @@ type state struct {
 	memory   float64 // DuckDB's memory limit in bytes
 	block    int64   // the file's block size in bytes
 
-	moving    sync.Mutex // held while offloading history; taken before mu
-	turn      sync.Mutex // see inTurn; taken before mu
-	mu        lock
-	w         *duckdb.Conn
-	out       *writer              // recreated after a rollback
-	values    *archive.ValueWriter // large values of the open transaction
-	open      bool                 // a large transaction is partly appended
-	cut       bool                 // its parts were lost; Append fails until Abort
-	replaying bool                 // rebuilding from the segments
-	pos       position
-	stored    position    // as committed
-	passed    history.LSN // see Passed
-	heard     time.Time   // when the last transaction arrived, or the process started
-	events    int64       // record number of the last event
-	happened  []record    // events of the open transaction
-	shaped    [][]any     // rows that the open transaction adds to table shapes
-	forgot    int64       // journal records up to this number are deleted
-	tables    table.Set
-	before    table.Set // the tables as committed, while a large transaction is open
-	shapes    map[uint32]*table.Shapes
-	forms     *forms
-	known     map[uint32]*known
-	adopted   map[uint32]*change.Relation // the last relation message applied to each table
-	old       oldTexts
-	relabels  int               // number of relabelings since startup
-	placed    table.Mark        // when the parents of all tables were last known
-	looked    table.Mark        // when the catalog was last seen unchanged
-	parents   table.Parents     // the partitioned tables
-	members   map[uint32]string // each table's last observed Member.Key
+	moving         sync.Mutex // held while offloading history; taken before mu
+	turn           sync.Mutex // see inTurn; taken before mu
+	mu             lock
+	w              *duckdb.Conn
+	out            *writer              // recreated after a rollback
+	values         *archive.ValueWriter // large values of the open transaction
+	open           bool                 // a large transaction is partly appended
+	partsLost      bool                 // its parts were lost; Append fails until Abort
+	replaying      bool                 // rebuilding from the segments
+	pos            position
+	stored         position    // as committed
+	passed         history.LSN // see Passed
+	lastCommitAt   time.Time   // when the last transaction arrived, or the process started
+	events         int64       // record number of the last event
+	queuedEvents   []record    // events of the open transaction
+	shaped         [][]any     // rows that the open transaction adds to table shapes
+	journalDeleted int64       // journal records up to this number are deleted
+	tables         table.Set
+	before         table.Set // the tables as committed, while a large transaction is open
+	shapes         map[uint32]*table.Shapes
+	forms          *forms
+	known          map[uint32]*relationCache
+	adopted        map[uint32]*change.Relation // the last relation message applied to each table
+	old            oldTexts
+	relabels       int               // number of relabelings since startup
+	placed         table.Mark        // when the parents of all tables were last known
+	polled         table.Mark        // when the catalog was last seen unchanged
+	parents        table.Parents     // the partitioned tables
+	members        map[uint32]string // each table's last observed Member.Key
 
-	pending      map[uint32]*table.Pending
-	pendingCount int
-	pendingBytes int
-	spare        [][]table.Entry      // empty slices for reuse
-	asked        map[uint32]time.Time // when a statement last resolved each table
-	mergeTook    time.Duration
-	mergeEach    time.Duration // per change
-	mergedAt     time.Time
-	compactTook  time.Duration
-	compactedAt  time.Time
-	relieved     int64 // stored.N at the last successful relieve
+	pending           map[uint32]*table.Pending
+	pendingCount      int
+	pendingBytes      int
+	spare             [][]table.Entry      // empty slices for reuse
+	asked             map[uint32]time.Time // when a statement last resolved each table
+	mergeTook         time.Duration
+	mergeEach         time.Duration // per change
+	mergedAt          time.Time
+	compactTook       time.Duration
+	compactedAt       time.Time
+	checkpointChecked int64 // stored.N at the last successful relieve
 
-	gaps      atomic.Pointer[Gaps]
-	octal     atomic.Pointer[[]string] // tables that contain invalid UTF-8
-	showing   atomic.Pointer[[]string] // see listShowing
-	copied    atomic.Uint64            // see Copied
-	turns     atomic.Int64             // counts changes of any table's SELECT; see reader.fresh
-	lastAsked atomic.Int64             // Unix nanoseconds
-	kick      chan struct{}            // wakes the background merge
+	gaps            atomic.Pointer[Gaps]
+	octal           atomic.Pointer[[]string] // tables that contain invalid UTF-8
+	largeValueNames atomic.Pointer[[]string] // see listLargeValueNames
+	copied          atomic.Uint64            // see Copied
+	sourceChanges   atomic.Int64             // counts changes of any table's SELECT; see reader.fresh
+	lastAsked       atomic.Int64             // Unix nanoseconds
+	kick            chan struct{}            // wakes the background merge
 }
 
 func newState(o Options) *state {
-	return &state{log: o.Log, options: o, heard: time.Now(), members: map[uint32]string{}, asked: map[uint32]time.Time{},
+	return &state{log: o.Log, options: o, lastCommitAt: time.Now(), members: map[uint32]string{}, asked: map[uint32]time.Time{},
 		adopted: map[uint32]*change.Relation{},
 		forms:   &forms{all: map[shapeKey]*form{}},
 		kick:    make(chan struct{}, 1)}
@@ -92,8 +92,8 @@ func newState(o Options) *state {
 func (d stream) Looked(m table.Mark) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if m.After(d.looked) {
-		d.looked = m
+	if m.After(d.polled) {
+		d.polled = m
 	}
 }
 
@@ -107,12 +107,12 @@ func (d *state) committed() table.Set {
 func (d *state) last() table.Mark { return table.Mark{LSN: d.pos.Commit, Time: d.pos.Time} }
 
 // lose marks a table's rows as unknown until they are copied again.
-func (d *state) lose(t *table.Table) { t.Lose(d.last(), d.looked) }
+func (d *state) lose(t *table.Table) { t.Lose(d.last(), d.polled) }
 
-// happenLost is lose with a journal event.
-func (d *state) happenLost(t *table.Table) error {
+// journalLost is lose with a journal event.
+func (d *state) journalLost(t *table.Table) error {
 	d.lose(t)
-	return d.happen(event{Lose: &t.OID})
+	return d.addEvent(event{Lose: &t.OID})
 }
 
 // reach returns the last commit, or a later copy or renewal.
@@ -149,7 +149,7 @@ func (d *state) reload() error {
 		t.EndCompaction()
 	}
 	d.tables, d.shapes = table.Set{}, map[uint32]*table.Shapes{}
-	d.known, d.pending = map[uint32]*known{}, map[uint32]*table.Pending{}
+	d.known, d.pending = map[uint32]*relationCache{}, map[uint32]*table.Pending{}
 	d.pendingCount, d.pendingBytes = 0, 0
 	p, err := archived{d}.Place(d.w, 0)
 	if err != nil {
@@ -161,8 +161,8 @@ func (d *state) reload() error {
 	}
 	d.pos = position{Place: p, merged: lsn(rows[0][0]), mergedN: rows[0][1].(int64)}
 	d.stored = d.pos
-	if p.Looked.LSN > d.looked.LSN {
-		d.looked = p.Looked
+	if p.Looked.LSN > d.polled.LSN {
+		d.polled = p.Looked
 	}
 	if d.events, _, err = duckdb.One[int64](d.w, "SELECT max(n) FROM journal"); err != nil {
 		return err
@@ -193,7 +193,7 @@ func (d *state) reload() error {
 		d.tables[t.OID], octal, large = t, octal || t.Octal, large || len(t.Large) > 0
 	}
 	if large {
-		d.listShowing()
+		d.listLargeValueNames()
 	}
 	if octal {
 		d.listOctal()
@@ -266,8 +266,8 @@ func (d *state) save() error {
 	p := d.pos
 	return d.w.Exec("UPDATE position SET commit_lsn = $1, end_lsn = $2, commit_time = $3, folded_lsn = $4, changes = "+
 		"$5, transactions = $6, looked_lsn = $7, looked_time = $8, n = $9, folded_n = $10, proof_lsn = $11",
-		uint64(p.Commit), uint64(p.End), p.Time, uint64(p.merged), p.Changes, p.Transactions, uint64(d.looked.LSN),
-		d.looked.Time, p.N, p.mergedN, uint64(p.Proof))
+		uint64(p.Commit), uint64(p.End), p.Time, uint64(p.merged), p.Changes, p.Transactions, uint64(d.polled.LSN),
+		d.polled.Time, p.N, p.mergedN, uint64(p.Proof))
 }
 
 // transact runs f in a new writer transaction, or in the open one. An error rolls back a new transaction, including the
@@ -309,7 +309,7 @@ func (d *state) transactMerged(f func() error) error {
 func (d *state) commit() error {
 	for _, t := range d.tables {
 		if t.Changed && t.Turned() {
-			d.turns.Add(1) // before the commit becomes visible
+			d.sourceChanges.Add(1) // before the commit becomes visible
 			d.noteCopy(t)
 		}
 	}
@@ -325,7 +325,7 @@ func (d *state) commit() error {
 		t.Changed = false
 	}
 	if large {
-		d.listShowing()
+		d.listLargeValueNames()
 	}
 	if octal {
 		d.listOctal()
@@ -336,7 +336,7 @@ func (d *state) commit() error {
 func (d *state) rollback() {
 	d.out.close()
 	d.values.Abort()
-	d.out, d.values, d.happened, d.shaped = nil, nil, nil, nil
+	d.out, d.values, d.queuedEvents, d.shaped = nil, nil, nil, nil
 	d.open, d.before = false, nil
 	if err := d.w.Rollback(); err != nil {
 		d.log.Debug("rolling back", "error", err)
@@ -358,7 +358,7 @@ func (d *state) version(rel *change.Relation) (int32, error) {
 			return int32(i + 1), nil
 		}
 	}
-	if err := d.suit(rel); err != nil {
+	if err := d.ensureBlockSize(rel); err != nil {
 		return 0, err
 	}
 	r := *rel
@@ -371,7 +371,7 @@ func (d *state) version(rel *change.Relation) (int32, error) {
 	*all = append(*all, r)
 	d.forms.add(&r, r.Version)
 	d.shaped = append(d.shaped, []any{r.OID, int(r.Version), r.Schema + "." + r.Name, string(b)})
-	return r.Version, d.happen(event{Shape: &r})
+	return r.Version, d.addEvent(event{Shape: &r})
 }
 
 func noteOctal(t *table.Table) {
@@ -396,9 +396,9 @@ func (d *state) LostValues() (names []string) {
 	return names
 }
 
-// valid escapes invalid UTF-8 in JSON strings, as the tables do. Such bytes can come from a "char" before PostgreSQL 16
+// escapeInvalidUTF8 escapes invalid UTF-8 in JSON strings, as the tables do. Such bytes can come from a "char" before PostgreSQL 16
 // or from an SQL_ASCII database.
-func valid(b []byte) []byte {
+func escapeInvalidUTF8(b []byte) []byte {
 	if utf8.Valid(b) {
 		return b
 	}

@@ -24,10 +24,10 @@ var timeouts = []string{
 	"transaction_timeout",
 }
 
-// considerate holds settings that reduce a session's impact on the primary. JIT compilation would take longer than
+// lowImpactSettings holds settings that reduce a session's impact on the primary. JIT compilation would take longer than
 // reading the catalog of 10,000 tables. The TCP settings end the session if the agent's host is gone or the agent reads
 // nothing for two minutes; its locks and snapshots would otherwise last for hours.
-var considerate = Settings{
+var lowImpactSettings = Settings{
 	"jit": "off", "max_parallel_workers_per_gather": "0",
 	"tcp_keepalives_idle": "10", "tcp_keepalives_interval": "5", "tcp_keepalives_count": "4", "tcp_user_timeout": "2min",
 }
@@ -41,8 +41,8 @@ func Options(superuser bool) (text string) {
 	if superuser {
 		text = " -c " + track + "=none"
 	}
-	for _, name := range slices.Sorted(maps.Keys(considerate)) {
-		text += " -c " + name + "=" + considerate[name]
+	for _, name := range slices.Sorted(maps.Keys(lowImpactSettings)) {
+		text += " -c " + name + "=" + lowImpactSettings[name]
 	}
 	return text
 }
@@ -79,7 +79,7 @@ func (s Settings) sql(replication bool) string {
 	for _, name := range timeouts {
 		all[name] = "0"
 	}
-	maps.Copy(all, considerate)
+	maps.Copy(all, lowImpactSettings)
 	if replication {
 		delete(all, "tcp_user_timeout")
 	}

@@ -40,7 +40,7 @@ func (d *Detached) Asked(t testing.TB) *Server {
 // StartDetached runs a new server with the settings of Start until the test ends.
 func StartDetached(t testing.TB, port int, settings ...string) *Detached {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	dir := filepath.Join(Dir(t), "data")
 	if _, err := postgres.Create(ctx, postgres.Options{Dir: dir}); err != nil {
@@ -52,7 +52,7 @@ func StartDetached(t testing.TB, port int, settings ...string) *Detached {
 // Follow starts a standby of d. It stops d to copy its files, because some distributions lack pg_basebackup.
 func (d *Detached) Follow(t testing.TB, port int, slot string, settings ...string) *Detached {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	d.Value(t, "postgres", "SELECT slot_name::text FROM pg_create_physical_replication_slot($1, true)", slot)
 	host := Dir(t)
@@ -107,7 +107,7 @@ func detach(t testing.TB, dir string, port int, slot string, settings map[string
 			t.Error(err)
 		}
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	if err := c.Start(ctx); err != nil {
 		t.Fatal(err)
@@ -118,7 +118,7 @@ func detach(t testing.TB, dir string, port int, slot string, settings map[string
 // Value runs a statement and returns its only value as text.
 func (d *Detached) Value(t testing.TB, db, sql string, args ...any) (text string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, d.DSN(db))
 	if err != nil {

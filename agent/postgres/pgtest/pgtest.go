@@ -18,8 +18,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// patience bounds every step. It is long to allow for a loaded machine.
-const patience = 5 * time.Minute
+// stepTimeout bounds every step. It is long to allow for a loaded machine.
+const stepTimeout = 5 * time.Minute
 
 // Null is how Query shows NULL.
 const Null = "NULL"
@@ -83,7 +83,7 @@ func Major(t testing.TB) int {
 // StartWith runs a new server with exactly these options. If Dir is empty, a temporary directory is used.
 func StartWith(t testing.TB, o postgres.Options) *Server {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	if o.Dir == "" {
 		o.Dir = filepath.Join(Dir(t), "data")
@@ -97,10 +97,10 @@ func StartWith(t testing.TB, o postgres.Options) *Server {
 
 func start(t testing.TB, s *postgres.Server) *Server {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 		defer cancel()
 		if t.Failed() {
 			t.Logf("log of PostgreSQL: %s", s.LogTail(20))
@@ -136,7 +136,7 @@ func Dir(t testing.TB) string {
 // Restart stops the server as an administrator would and starts it again.
 func (s *Server) Restart(t testing.TB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	if err := s.Stop(ctx, true); err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func (s *Server) Conn(t testing.TB, db string) *pgx.Conn {
 
 func (s *Server) connect(t testing.TB, db string) *pgx.Conn {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, s.DSN(postgres.Superuser, db))
 	if err != nil {
@@ -185,21 +185,21 @@ func (s *Server) Exec(t testing.TB, db, sql string, args ...any) {
 // a new session costs more than most queries.
 func (s *Server) Query(t testing.TB, db, sql string, args ...any) [][]string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
-	alone := lasting.MatchString(sql)
+	alone := needsFreshSession.MatchString(sql)
 	if alone {
-		s.leave(ctx)
+		s.closeIdle(ctx)
 	}
-	conn := s.take(ctx, t, db)
+	conn := s.idleOrNew(ctx, t, db)
 	out := query(ctx, t, conn, sql, args)
-	if alone || !clean(ctx, conn, sql) || !s.give(conn, db) {
+	if alone || !clean(ctx, conn, sql) || !s.keepIdle(conn, db) {
 		_ = conn.Close(ctx)
 	}
 	return out
 }
 
-func (s *Server) take(ctx context.Context, t testing.TB, db string) *pgx.Conn {
+func (s *Server) idleOrNew(ctx context.Context, t testing.TB, db string) *pgx.Conn {
 	t.Helper()
 	s.mu.Lock()
 	conn := s.idle[db]
@@ -214,10 +214,10 @@ func (s *Server) take(ctx context.Context, t testing.TB, db string) *pgx.Conn {
 	return s.connect(t, db)
 }
 
-// lasting matches statements that affect only new sessions or that other sessions would block.
-var lasting = regexp.MustCompile(`(?i)\b(DATABASE|SYSTEM|ROLE|EXTENSION|pg_reload_conf|pg_replication_origin\w*)\b`)
+// needsFreshSession matches statements that affect only new sessions or that other sessions would block.
+var needsFreshSession = regexp.MustCompile(`(?i)\b(DATABASE|SYSTEM|ROLE|EXTENSION|pg_reload_conf|pg_replication_origin\w*)\b`)
 
-func (s *Server) give(conn *pgx.Conn, db string) bool {
+func (s *Server) keepIdle(conn *pgx.Conn, db string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.idle[db] != nil {
@@ -227,7 +227,7 @@ func (s *Server) give(conn *pgx.Conn, db string) bool {
 	return true
 }
 
-func (s *Server) leave(ctx context.Context) {
+func (s *Server) closeIdle(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for db, conn := range s.idle {

@@ -1,5 +1,5 @@
--- Functions and operators that a user may make in public, and that fit some calls better than PostgreSQL's own. They fail
--- in every session of the agent.
+-- Functions and operators that a user could create in public, and that match some calls better than the built-in ones.
+-- They fail in every session of the agent.
 CREATE FUNCTION trap() RETURNS void LANGUAGE plpgsql AS $$ BEGIN
   IF current_setting('application_name') LIKE 'foreshadow%' THEN
     RAISE EXCEPTION 'a user''s function ran in the session %', current_setting('application_name');

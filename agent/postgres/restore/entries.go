@@ -20,9 +20,9 @@ var (
 	restrictLine = regexp.MustCompile(`(?m)^\\(?:un)?restrict .*\n`)
 )
 
-// leftOut matches statements that must be skipped. The primary's relfrozenxid would make VACUUM fail, and a foreign
+// skippedStatement matches statements that must be skipped. The primary's relfrozenxid would make VACUUM fail, and a foreign
 // data wrapper needs a superuser as its owner, which no restored role is.
-var leftOut = regexp.MustCompile(`(?s)^(?:UPDATE pg_catalog\.pg_class\s+SET relfrozenxid = |` +
+var skippedStatement = regexp.MustCompile(`(?s)^(?:UPDATE pg_catalog\.pg_class\s+SET relfrozenxid = |` +
 	`ALTER FOREIGN DATA WRAPPER .* OWNER TO )`)
 
 // excludedKinds are objects that would act outside of this server or hold secrets.
@@ -43,7 +43,7 @@ func Entries(dump string) []Entry {
 			out = append(out, Entry{Name: before[h[2]:h[3]], Kind: before[h[4]:h[5]], SQL: before[h[0]:h[1]]})
 			e, before = &out[len(out)-1], before[h[1]:]
 		}
-		if leftOut.MatchString(sql) {
+		if skippedStatement.MatchString(sql) {
 			sql = ""
 		}
 		if strings.HasSuffix(e.Kind, "VIEW") || e.Kind == "RULE" || e.Kind == "FUNCTION" {

@@ -1,6 +1,6 @@
--- PostgreSQL evaluates the constant parts of a constraint when it first needs them, as in ATTACH PARTITION, with the
--- rights of the current user: here a superuser. So until the schema is restored, functions run with their owner's
--- rights. A negative cost, which no function has, marks those that are not SECURITY DEFINER by themselves.
+-- PostgreSQL evaluates the constant parts of a constraint on first use, as in ATTACH PARTITION, as the current user,
+-- which here is a superuser. Until the schema is restored, all functions are therefore made SECURITY DEFINER. A
+-- negative cost marks those that were not SECURITY DEFINER originally.
 CREATE SCHEMA foreshadow_restore;
 CREATE FUNCTION foreshadow_restore.guard() RETURNS event_trigger LANGUAGE plpgsql SET search_path = pg_catalog,
   pg_temp AS $$

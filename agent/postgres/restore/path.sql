@@ -1,5 +1,5 @@
--- Functions find tables and other functions by the application's search_path, which may be that of a role or a session.
--- So all other schemas come after the database's own path.
+-- Functions rely on the application's search_path, which may be set per role or session. All other schemas are
+-- therefore appended to the database's path.
 SELECT pg_catalog.set_config('search_path', :own || coalesce((
   SELECT pg_catalog.string_agg(', ' || pg_catalog.quote_ident(nspname), '' ORDER BY nspname)
     FROM pg_catalog.pg_namespace

@@ -1,6 +1,6 @@
--- Writes the settings of the primary's own files to the file that this server reads last. Values that this host does
--- not accept, such as an unknown time zone, are left out: the server would not start with them. COPY escapes text as
--- that file needs it.
+-- Writes the primary's server settings to the configuration file that this server reads last. Values that this host
+-- rejects, such as an unknown time zone, are skipped, because they would prevent startup. COPY escapes text as the file
+-- requires.
 DO $$
 DECLARE
   s pg_catalog.record;

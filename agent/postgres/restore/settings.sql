@@ -1,5 +1,5 @@
--- Written to the catalog as on the primary: ALTER DATABASE SET would need another quoting for each kind of setting. What the
--- database has already stays, as that of an instance without rows.
+-- Writes directly to the catalog, because ALTER DATABASE SET needs different quoting for each kind of setting. Existing
+-- settings, such as those of an instance without rows, are kept.
 WITH given AS (
   SELECT CASE WHEN s."global" THEN 0 ELSE d.oid END AS db, coalesce(r.oid, 0) AS role, s."values"
   FROM pg_catalog.jsonb_to_recordset(:settings) AS s(role pg_catalog.text, "global" pg_catalog.bool,

@@ -1,10 +1,10 @@
-SET search_path = pg_catalog, pg_temp; -- not an operator of some user's
-SET standard_conforming_strings = on; -- for what is sent next
+SET search_path = pg_catalog, pg_temp; -- excludes user-defined operators
+SET standard_conforming_strings = on; -- for the following statements
 DROP EVENT TRIGGER foreshadow_restore;
 DROP SCHEMA foreshadow_restore CASCADE;
 UPDATE pg_catalog.pg_proc SET prosecdef = false, procost = -procost WHERE procost < 0;
--- Some of PostgreSQL's own functions read and write files, which only their privileges prevent. Who has been granted them
--- on the primary may not use them here: only the roles that PostgreSQL itself lets do so.
+-- Some built-in functions read and write files, and are protected only by privileges. Grants from the primary are
+-- revoked here; only PostgreSQL's default grants remain.
 DO $$
 DECLARE r record;
 BEGIN

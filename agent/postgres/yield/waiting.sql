@@ -1,7 +1,7 @@
--- Which of these sessions block another one, and whether they wait for a lock themselves. What holds up the lock manager
--- is asked only while somebody waits for a table lock or for a snapshot to end: pg_locks, and pg_blocking_pids for those
--- who wait for something that one of these sessions has locked or waits for too. For sessions whose wait events the role
--- may not see, pg_locks tells whether they wait.
+-- Which of these sessions block another session, and whether they are waiting for a lock themselves. pg_locks and
+-- pg_blocking_pids stall the lock manager, so they are read only while a session waits for a table lock or a snapshot.
+-- pg_blocking_pids is called only for waiters on an object that these sessions hold or await. For sessions whose wait
+-- events the role may not see, pg_locks shows whether they wait.
 WITH ours AS MATERIALIZED (
   SELECT pid, application_name, wait_event_type FROM pg_stat_activity
   WHERE application_name = ANY ($1) AND usename = session_user

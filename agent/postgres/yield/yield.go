@@ -95,7 +95,7 @@ func (g *Guard) start(ctx context.Context) (stop func()) {
 			for _, r := range g.active() { // empty after stop
 				r.end(err)
 			}
-			if errors.As(err, new(refused)) { // do not hammer a primary that is out of connections
+			if errors.As(err, new(connectError)) { // do not hammer a primary that is out of connections
 				select {
 				case <-ctx.Done():
 				case <-time.After(retryPause):
@@ -112,10 +112,10 @@ func (g *Guard) active() map[string]*reading {
 	return maps.Clone(g.readings)
 }
 
-// refused wraps a connection error.
-type refused struct{ error }
+// connectError wraps a connection error.
+type connectError struct{ error }
 
-func (r refused) Unwrap() error { return r.error }
+func (r connectError) Unwrap() error { return r.error }
 
 // watch polls for blocked sessions. Reads that end before the first check need no connection.
 func (g *Guard) watch(ctx context.Context) error {
@@ -147,7 +147,7 @@ func (g *Guard) ensureSession(ctx context.Context, known bool) error {
 	}
 	c, err := g.connect(ctx)
 	if err != nil {
-		return refused{err}
+		return connectError{err}
 	}
 	// The login's default role may lack the right to terminate its sessions. Planning takes far longer than the check.
 	_, err = c.PgConn().Exec(ctx, "SET ROLE NONE; SET plan_cache_mode = force_generic_plan").ReadAll()

@@ -71,16 +71,16 @@ type Archive struct {
 	mu       sync.Mutex               // held while replacing the manifest
 	manifest atomic.Pointer[Manifest] // the durable manifest
 
-	// bare is true if the shadow cannot be rebuilt from the archive until the next checkpoint.
-	bare          atomic.Bool
-	lowered       atomic.Pointer[lowered]
-	grown         atomic.Int64 // approximate journal bytes since the last seal
-	checkpointing atomic.Bool
-	unsealed      atomic.Pointer[error]   // error of the last seal
-	failed        atomic.Pointer[failure] // failure of the last checkpoint, or nil
-	exporting     sync.Mutex              // held while a checkpoint is written
-	hurry         chan struct{}
-	parts         sync.WaitGroup
+	// needsCheckpoint is true if the shadow cannot be rebuilt from the archive until the next checkpoint.
+	needsCheckpoint atomic.Bool
+	lowered         atomic.Pointer[lowered]
+	grown           atomic.Int64 // approximate journal bytes since the last seal
+	checkpointing   atomic.Bool
+	unsealed        atomic.Pointer[error]   // error of the last seal
+	failed          atomic.Pointer[failure] // failure of the last checkpoint, or nil
+	exporting       sync.Mutex              // held while a checkpoint is written
+	sealNow         chan struct{}
+	parts           sync.WaitGroup
 
 	holding sync.Mutex
 	holders int      // active calls of Hold
@@ -98,21 +98,21 @@ func Open(o Options, source Source) *Archive {
 	if o.OnStep == nil {
 		o.OnStep = func(string) {}
 	}
-	a := &Archive{Options: o, source: source, hurry: make(chan struct{}, 1)}
+	a := &Archive{Options: o, source: source, sealNow: make(chan struct{}, 1)}
 	a.values.Store(newValues(&a.Options))
 	return a
 }
 
 // Start continues from a manifest that matches the database. bare is true if the manifest is not enough for a rebuild.
 func (a *Archive) Start(m *Manifest, bare bool) {
-	a.bare.Store(bare)
+	a.needsCheckpoint.Store(bare)
 	a.manifest.Store(m)
 }
 
 // Follow takes over the state of another Archive for the same directory.
 func (a *Archive) Follow(o *Archive) {
 	a.manifest.Store(o.manifest.Load())
-	a.bare.Store(o.bare.Load())
+	a.needsCheckpoint.Store(o.needsCheckpoint.Load())
 	a.values.Swap(o.Values()).leave()
 }
 
@@ -127,7 +127,7 @@ func (a *Archive) Manifest() *Manifest { return a.manifest.Load() }
 func (a *Archive) Share(common *Place, next time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	m := a.manifest.Load().copyOf()
+	m := a.manifest.Load().clone()
 	if m.Common != nil && *m.Common == *common && m.Copied.Equal(next) {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (a *Archive) Grow(bytes int) { a.grown.Add(int64(bytes)) }
 // the primary. It returns zero while an older shadow is waiting for its first checkpoint.
 func (a *Archive) Sealed() (history.LSN, time.Time) {
 	m := a.manifest.Load()
-	if a.bare.Load() {
+	if a.needsCheckpoint.Load() {
 		return 0, time.Time{}
 	}
 	end := m.Place.End
@@ -159,7 +159,7 @@ func (a *Archive) Sealed() (history.LSN, time.Time) {
 // SealSoon requests a seal without waiting for it.
 func (a *Archive) SealSoon() {
 	select {
-	case a.hurry <- struct{}{}:
+	case a.sealNow <- struct{}{}:
 	default:
 	}
 }
@@ -176,7 +176,7 @@ func (a *Archive) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-a.hurry:
+		case <-a.sealNow:
 			now = true
 		}
 		if !now && a.grown.Load() <= sealBytes && time.Since(last) < a.Options.Seal {
@@ -206,7 +206,7 @@ func (a *Archive) Unsealed() error {
 func (a *Archive) Seal() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.bare.Load() {
+	if a.needsCheckpoint.Load() {
 		return nil // segments need a preceding checkpoint
 	}
 	if err := a.sealOnce(); err != nil {
@@ -240,7 +240,7 @@ func (a *Archive) sealOnce() error {
 	if to.N == now.Place.N && to.Aside == now.Place.Aside && to.End == now.Place.End && to.Commit == now.Place.Commit {
 		return nil
 	}
-	next := now.copyOf()
+	next := now.clone()
 	if to.N > now.Place.N || to.Aside > now.Place.Aside {
 		s := Segment{From: now.Place.N, FromAside: now.Place.Aside, Place: to}
 		var values []File
@@ -292,7 +292,7 @@ func (a *Archive) merge() error {
 		size += now.Segments[first].Bytes
 	}
 	old := now.Segments[first:]
-	if len(old) < MergeSegments || size > mergeBytes || a.room(a.Reserve()) != nil {
+	if len(old) < MergeSegments || size > mergeBytes || a.checkFree(a.Reserve()) != nil {
 		return nil
 	}
 	c, err := a.source.Connect()
@@ -312,7 +312,7 @@ func (a *Archive) merge() error {
 		return err
 	}
 	s.File = *f
-	next := now.copyOf()
+	next := now.clone()
 	next.Segments = append(next.Segments[:first:first], s)
 	if err := a.switchTo(next); err != nil {
 		return err

@@ -27,9 +27,9 @@ const longestPause = time.Hour
 // disk has room for two checkpoints. After a failure, it backs off exponentially from one minute.
 func (a *Archive) CheckpointIfDue(ctx context.Context) {
 	m := a.manifest.Load()
-	segments, worth := m.worth()
-	due := a.bare.Load() || segments > max(a.Options.Checkpoint, worth) ||
-		m.purgeDue(time.Now()) && a.room(a.Reserve()+m.Checkpoint.size()) == nil
+	segments, worth := m.checkpointSizes()
+	due := a.needsCheckpoint.Load() || segments > max(a.Options.Checkpoint, worth) ||
+		m.purgeDue(time.Now()) && a.checkFree(a.Reserve()+m.Checkpoint.size()) == nil
 	last := a.failed.Load()
 	if !due || last != nil && time.Now().Before(last.next) || a.checkpointing.Swap(true) {
 		return
@@ -217,7 +217,7 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.manifest.Load()
-	m := now.copyOf()
+	m := now.clone()
 	m.Checkpoint, m.Segments, m.Values = next, nil, slices.Clone(values)
 	for _, f := range values {
 		next.Values += f.Bytes
@@ -238,7 +238,7 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 	if err := a.switchTo(m); err != nil {
 		return err
 	}
-	a.bare.Store(false)
+	a.needsCheckpoint.Store(false)
 	a.OnStep("checkpointed")
 	a.discardBut(m, now)
 	for _, f := range were {
@@ -249,17 +249,17 @@ func (a *Archive) adopt(next *Checkpoint, were, values []File) error {
 	return nil
 }
 
-// parquetForm holds the Parquet options for the archive. Version 2 encodings leave little for zstd to do, so its
+// parquetOptions holds the Parquet options for the archive. Version 2 encodings leave little for zstd to do, so its
 // fastest level suffices. Columns with more than a few thousand distinct values skip the dictionary. Row groups are
 // small because they are buffered in memory, and reusing that memory costs less CPU than allocating more.
-const parquetForm = "PARQUET_VERSION v2, COMPRESSION zstd, COMPRESSION_LEVEL 1, " +
+const parquetOptions = "PARQUET_VERSION v2, COMPRESSION zstd, COMPRESSION_LEVEL 1, " +
 	"DICTIONARY_SIZE_LIMIT 4096, ROW_GROUP_SIZE_BYTES 8388608, USE_TMP_FILE false"
 
 // Export durably writes the result of a SELECT to a Parquet file in the segment directory. The file is not part of the
 // archive until the manifest or the journal references it.
 func (a *Archive) Export(c *duckdb.Conn, name, sql string) (*File, error) {
 	f := &File{Name: name}
-	rows, err := c.WriteParquet(sql, filepath.Join(a.Dir, name+".new"), parquetForm)
+	rows, err := c.WriteParquet(sql, filepath.Join(a.Dir, name+".new"), parquetOptions)
 	if err == nil {
 		f.Rows = rows
 		a.OnStep("written")

@@ -104,9 +104,9 @@ func (m *Manifest) purgeDue(now time.Time) bool {
 	return m.Place.Expired > purged && now.Sub(at).Abs() >= purgeAfter // the clock may have been ahead
 }
 
-// worth returns the bytes added since the last checkpoint, and the size at which a new one pays off: half of what it
+// checkpointSizes returns the bytes added since the last checkpoint, and the size at which a new one pays off: half of what it
 // would write. This bounds write amplification.
-func (m *Manifest) worth() (segments, base int64) {
+func (m *Manifest) checkpointSizes() (segments, base int64) {
 	for i := range m.Segments {
 		segments += m.Segments[i].Bytes
 		for _, f := range m.Segments[i].Copies {
@@ -246,7 +246,7 @@ func (m *Manifest) Write(dir string) error {
 	return SyncDir(dir)
 }
 
-func (m *Manifest) copyOf() *Manifest {
+func (m *Manifest) clone() *Manifest {
 	c := *m
 	c.Segments, c.Values = slices.Clone(m.Segments), slices.Clone(m.Values)
 	return &c

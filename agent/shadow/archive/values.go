@@ -31,14 +31,14 @@ import (
 type Values struct {
 	o *Options
 
-	mu      sync.Mutex
-	files   map[string]*valueFile
-	came    int
-	at      map[[sha256.Size]byte][]*span // several files can contain the same value
-	readers map[*reader]bool
-	mapped  map[int]*valueFile // by n
-	secret  string             // prefix of every receipt
-	left    bool               // no new readers will start
+	mu         sync.Mutex
+	files      map[string]*valueFile
+	lastNumber int
+	at         map[[sha256.Size]byte][]*span // several files can contain the same value
+	readers    map[*reader]bool
+	mapped     map[int]*valueFile // by n
+	secret     string             // prefix of every receipt
+	left       bool               // no new readers will start
 }
 
 // valueFile is a file of large values. It stays mapped until all readers that may use it have finished.
@@ -53,8 +53,8 @@ type valueFile struct {
 // span locates a value in a file.
 type span struct {
 	entry
-	in    *valueFile
-	sound atomic.Bool // the checksum has been verified
+	in       *valueFile
+	verified atomic.Bool // the checksum has been verified
 }
 
 // reader is an active Reading. left lists the files dropped since it began.
@@ -129,8 +129,8 @@ func (v *Values) add(f File, all []entry) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	old := v.files[f.Name]
-	v.came++
-	in := &valueFile{File: f, n: v.came}
+	v.lastNumber++
+	in := &valueFile{File: f, n: v.lastNumber}
 	v.files[f.Name] = in
 	for _, e := range all {
 		v.at[e.sum] = append(v.at[e.sum], &span{entry: e, in: in})
@@ -305,11 +305,11 @@ func (v *Values) Value(r table.Reference) ([]byte, error) {
 }
 
 func (v *Values) read(s *span) ([]byte, error) {
-	if !s.sound.Load() {
+	if !s.verified.Load() {
 		if err := v.compare(s); err != nil {
 			return nil, err
 		}
-		s.sound.Store(true)
+		s.verified.Store(true)
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -350,7 +350,7 @@ func (v *Values) release() {
 	}
 }
 
-// Receipt returns a short token that stands in for a value in a mapped file, or nil for any other value.
+// Receipt returns a short token that represents a value in a mapped file, or nil for any other value.
 func (v *Values) Receipt(value []byte) []byte {
 	if len(value) == 0 {
 		return nil

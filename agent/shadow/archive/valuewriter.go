@@ -127,8 +127,8 @@ func (w *ValueWriter) Abort() {
 	*w = ValueWriter{v: w.v}
 }
 
-// kept is a file with its live values that no earlier file has.
-type kept struct {
+// liveValues is a file with its live values that no earlier file has.
+type liveValues struct {
 	file    File
 	entries []entry
 }
@@ -139,7 +139,7 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 	if live == nil {
 		return files, nil
 	}
-	var again []kept
+	var again []liveValues
 	var lost []File
 	for _, f := range files {
 		all, err := v.index(&f)
@@ -150,7 +150,7 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 			lost = append(lost, f)
 			continue
 		}
-		k, bytes := kept{file: f}, int64(0)
+		k, bytes := liveValues{file: f}, int64(0)
 		for _, e := range all {
 			if live[e.sum] {
 				delete(live, e.sum) // a later file may have it too
@@ -186,26 +186,26 @@ func (v *Values) collect(ctx context.Context, files []File, live map[[sha256.Siz
 	return append(left, joined...), err
 }
 
-type ending struct {
+type contextReader struct {
 	io.Reader
 	ctx context.Context
 }
 
-func (r ending) Read(p []byte) (int, error) {
+func (r contextReader) Read(p []byte) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
 	return r.Reader.Read(p)
 }
 
-func (v *Values) copyTo(ctx context.Context, w *ValueWriter, k *kept) error {
+func (v *Values) copyTo(ctx context.Context, w *ValueWriter, k *liveValues) error {
 	h, err := os.Open(filepath.Join(v.o.Dir, k.file.Name))
 	if err != nil {
 		return fmt.Errorf("read large values: %w", err)
 	}
 	defer h.Close()
 	for _, e := range k.entries {
-		r, err := w.Add(ending{io.NewSectionReader(h, e.at, e.size), ctx})
+		r, err := w.Add(contextReader{io.NewSectionReader(h, e.at, e.size), ctx})
 		if err != nil {
 			return err
 		}

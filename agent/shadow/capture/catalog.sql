@@ -1,5 +1,5 @@
 WITH RECURSIVE base (oid, base, typmod) AS (
-  -- The types below each domain, of which the last one is no domain.
+  -- The chain of base types of each domain; the last one is not a domain.
   SELECT oid, typbasetype, typtypmod FROM pg_type WHERE typtype = 'd'
   UNION ALL
   SELECT b.oid, d.typbasetype, CASE WHEN b.typmod >= 0 THEN b.typmod ELSE d.typtypmod END
@@ -44,7 +44,7 @@ LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisd
 LEFT JOIN base ON base.oid = a.atttypid AND NOT EXISTS (SELECT FROM base d WHERE d.oid = base.base)
 LEFT JOIN pg_type y ON y.oid = a.atttypid
 LEFT JOIN (
-  -- The hash leaves out where the expression's parts stood in its text, and whether they were casts or function calls.
+  -- The hash ignores token locations, and whether a call was written as a cast or a function.
   SELECT d.adrelid, jsonb_agg(jsonb_build_object('AttNum', v.attnum, 'Name', v.attname, 'Expression', hashtextextended(
     regexp_replace(d.adbin::text, ' :(location|[a-z_]*format) -?[0-9]+', '', 'g'), 0)) ORDER BY v.attnum) AS list
   FROM pg_attrdef d JOIN pg_attribute v ON v.attrelid = d.adrelid AND v.attnum = d.adnum AND v.attgenerated <> ''

@@ -62,7 +62,7 @@ func (s *Source) Explain(ctx context.Context) (found []Finding, err error) {
 type inspection struct {
 	s        *Source
 	c        *pgx.Conn
-	place    *place // nil for a self-managed server
+	platform *platform // nil for a self-managed server
 	database string
 	standbys []standbySlot
 	found    []Finding
@@ -102,8 +102,8 @@ func (i *inspection) server(ctx context.Context) error {
 		return err
 	}
 	answered := time.Now()
-	i.place = places[place]
-	set := i.place.set
+	i.platform = platforms[place]
+	set := i.platform.set
 	i.add(version < minVersion*10000, Error, unsupported(int(version/10000)).Error(), "-- upgrade the server")
 	i.add(keepsStaleCatalog(version), Warning, "this minor release can omit changes of a newly captured table from the "+
 		"stream if a transaction had already written to the table", "-- upgrade to the latest minor release")
@@ -111,7 +111,7 @@ func (i *inspection) server(ctx context.Context) error {
 		"-- connect to the primary, or list all servers: host=a,b target_session_attrs=read-write")
 	i.add(level != "logical", Error, "wal_level is "+level+", but must be logical",
 		set("wal_level", "'logical'", true))
-	trusted := listed(plugins)
+	trusted := splitList(plugins)
 	i.add(!slices.Contains(trusted, "pgoutput"), Error, "output_plugin_libraries lacks pgoutput, which decodes the WAL for "+
 		"the agent", set("output_plugin_libraries", "'"+strings.Join(append(trusted, "pgoutput"), "', '")+"'", false))
 	i.add(usedSlots >= slots, Error, fmt.Sprintf("all %d replication slots are in use", slots),
@@ -134,10 +134,10 @@ func (i *inspection) server(ctx context.Context) error {
 		"are by the primary's clock", skew.Round(time.Second)), "-- synchronize both clocks, as chrony does")
 	i.failover(hasStandby, syncSlots != "")
 	i.add(!hasStatStatements, Warning, "extension pg_stat_statements is not installed, so query load cannot be forecast",
-		i.place.statStatements())
-	if i.place != nil && i.place.roots != "" && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
-		i.add(true, Warning, "the certificate of "+i.place.name+" is not verified, so another server could impersonate it",
-			"-- add sslmode=verify-full sslrootcert=FILE to the connection string; for the file see "+i.place.roots)
+		i.platform.statStatements())
+	if i.platform != nil && i.platform.roots != "" && unverified(i.c.PgConn().Conn(), i.c.Config().TLSConfig) {
+		i.add(true, Warning, "the certificate of "+i.platform.name+" is not verified, so another server could impersonate it",
+			"-- add sslmode=verify-full sslrootcert=FILE to the connection string; for the file see "+i.platform.roots)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (i *inspection) server(ctx context.Context) error {
 // maxSkew is the tolerated clock difference. If the agent's clock is ahead, current-time queries wait that much longer.
 const maxSkew = 2 * time.Second
 
-func listed(setting string) (names []string) {
+func splitList(setting string) (names []string) {
 	for name := range strings.SplitSeq(setting, ",") {
 		if name = strings.Trim(name, "\" "); name != "" {
 			names = append(names, name)
@@ -185,15 +185,15 @@ func (i *inspection) slot(ctx context.Context) error {
 		"copied again", name, slot.Lost), "-- nothing to do; the agent creates the slot again")
 	i.add(slot.Left >= 0 && slot.Retained > slot.Left, Warning, fmt.Sprintf("replication slot %q retains %d MB of WAL "+
 		"and is invalidated after another %d MB", name, slot.Retained>>20, slot.Left>>20),
-		i.place.set("max_slot_wal_keep_size", fmt.Sprintf("'%dMB'", 4*(slot.Retained+slot.Left)>>20), false)+
-			i.place.comment("or start the agent"))
+		i.platform.set("max_slot_wal_keep_size", fmt.Sprintf("'%dMB'", 4*(slot.Retained+slot.Left)>>20), false)+
+			i.platform.comment("or start the agent"))
 	return err
 }
 
 // synchronous detects commits that wait for the agent as a synchronous standby. Creating a slot then deadlocks:
 // PostgreSQL waits for these commits, and they wait for the stream.
 func (i *inspection) synchronous(slot SlotState) {
-	remedy := i.place.set("synchronous_standby_names", "'...'", false) + i.place.comment("name your standbys")
+	remedy := i.platform.set("synchronous_standby_names", "'...'", false) + i.platform.comment("name your standbys")
 	makes := !slot.Exists || slot.Lost != ""
 	i.add(slot.Needed && makes, Error, "synchronous_standby_names makes commits wait for the agent alone, and its slot "+
 		"cannot be created while a commit waits: all commits could block forever", remedy)
@@ -213,7 +213,7 @@ func (i *inspection) role(ctx context.Context) error {
 		return err
 	}
 	i.add(!replication, Error, fmt.Sprintf("role %s lacks the REPLICATION attribute", quote(role)),
-		i.place.replicate(quote(role)))
+		i.platform.replicate(quote(role)))
 	i.add(!create, Warning, fmt.Sprintf("role %s lacks the privilege to create publications in database %s", quote(role),
 		db), fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s;", quote(db), quote(role)))
 	return nil
@@ -233,7 +233,7 @@ func (i *inspection) publications(ctx context.Context) error {
 			"DROP PUBLICATION "+quote(name)+"; -- the agent creates it again, table by table")
 		i.add(!owned, Warning, fmt.Sprintf("publication %q belongs to another role, so the agent cannot add tables to it",
 			name), "ALTER PUBLICATION "+quote(name)+" OWNER TO "+quote(i.c.Config().User)+"; -- as "+
-			i.place.administrator())
+			i.platform.administrator())
 		return nil
 	})
 	return err
@@ -266,7 +266,7 @@ func (i *inspection) triggers(ctx context.Context) error {
 	}
 	i.add(!exists && !(allowed && i.s.o.Triggers), Warning, "without event triggers ALTER TABLE SET UNLOGGED fails, and "+
 		"so do UPDATE and DELETE right after a table loses its primary key",
-		script("publication_trigger.sql")+"in psql, as "+i.place.administrator())
+		script("publication_trigger.sql")+"in psql, as "+i.platform.administrator())
 	var identities string
 	if err := i.c.QueryRow(ctx, identitiesSQL).Scan(&identities); err != nil {
 		return err
@@ -334,9 +334,9 @@ func (i *inspection) tables(ctx context.Context) error {
 		i.add(kind == "u", Warning, name+" is unlogged, so its changes are not in WAL: the agent reads it again when it "+
 			"changes", "ALTER TABLE "+name+" SET LOGGED;")
 		i.add(kind == "r" && rls && !bypass, Error, name+" has row-level security, which hides rows from the agent",
-			"ALTER ROLE "+role+" BYPASSRLS; -- as "+i.place.administrator()+"; or: GRANT "+owner+" TO "+role+";")
+			"ALTER ROLE "+role+" BYPASSRLS; -- as "+i.platform.administrator()+"; or: GRANT "+owner+" TO "+role+";")
 		i.add(kind == "r" && !owned, Warning, name+" belongs to another role, so the agent cannot add it to a publication",
-			script("publication.sql")+"in psql, as the table's owner or "+i.place.administrator()+"; or grant the "+
+			script("publication.sql")+"in psql, as the table's owner or "+i.platform.administrator()+"; or grant the "+
 				"owner's role to the agent's")
 		return nil
 	})

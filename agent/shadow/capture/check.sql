@@ -2,7 +2,7 @@ SELECT current_setting('server_version_num')::int8, pg_is_in_recovery(), current
   current_setting('max_replication_slots')::int8, (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> $1),
   current_setting('max_wal_senders')::int8, (SELECT count(*) FROM pg_stat_replication),
   current_setting('max_connections')::int8,
-  -- Those that are left for clients and the agent, as not all roles see the type of others' sessions.
+  -- Free connections for clients and the agent. Not all roles can see the type of other sessions.
   current_setting('max_connections')::int8 - current_setting('superuser_reserved_connections')::int8
     - coalesce(current_setting('reserved_connections', true)::int8, 0)
     - (SELECT count(*) FROM pg_stat_activity WHERE coalesce(application_name, '') NOT LIKE 'foreshadow%'

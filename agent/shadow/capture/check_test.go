@@ -143,7 +143,7 @@ func TestCheckHarm(t *testing.T) {
 	pg.Exec(t, "postgres", "SELECT pg_create_logical_replication_slot('foreshadow', 'pgoutput')")
 	said("foreshadow", Warning, "makes commits wait for the agent alone") // an agent that runs has its slot
 	for setting, want := range map[string]string{"pgoutput, test_decoding": "pgoutput|test_decoding", `wal2json , "pgoutput"`: "wal2json|pgoutput", "": ""} {
-		if got := strings.Join(listed(setting), "|"); got != want {
+		if got := strings.Join(splitList(setting), "|"); got != want {
 			t.Errorf("plugins in %q: %s", setting, got)
 		}
 	}

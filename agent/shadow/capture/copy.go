@@ -37,16 +37,16 @@ var ErrDropped = errors.New("table no longer exists")
 // blocks DDL but not writes.
 type TableReader struct {
 	Copied
-	s        *Source
-	name     string // application_name of its sessions
-	cause    func(error) error
-	bound    func(context.Context) (within context.Context, stop func()) // cancels a read when the guard ends it
-	release  func()
-	leader   *pgx.Conn   // session that holds the lock and the snapshot
-	busy     sync.Mutex  // held while leader runs a COPY
-	rest     func()      // stops keepAwake
-	snapshot string      // exported for the other sessions
-	rawText  atomic.Bool // read text in the server's encoding
+	s         *Source
+	name      string // application_name of its sessions
+	cause     func(error) error
+	bound     func(context.Context) (within context.Context, stop func()) // cancels a read when the guard ends it
+	release   func()
+	leader    *pgx.Conn   // session that holds the lock and the snapshot
+	busy      sync.Mutex  // held while leader runs a COPY
+	stopPings func()      // stops keepAwake
+	snapshot  string      // exported for the other sessions
+	rawText   atomic.Bool // read text in the server's encoding
 }
 
 // ErrRetry means that the same pages must be read again, because the primary cannot convert their text to UTF-8. The
@@ -76,7 +76,7 @@ func (s *Source) Open(ctx context.Context, oid uint32, in *SlotSnapshot, maxWait
 		err = r.prepare(within, oid, in)
 	}
 	if err == nil {
-		r.rest = r.keepAwake(leaderIdle / 4)
+		r.stopPings = r.keepAwake(leaderIdle / 4)
 		return r, nil
 	}
 	err = r.cause(err)
@@ -90,9 +90,9 @@ func (s *Source) Open(ctx context.Context, oid uint32, in *SlotSnapshot, maxWait
 // Close releases the lock and the snapshot.
 func (r *TableReader) Close() {
 	r.release()
-	if r.rest != nil {
-		r.rest()
-		r.rest = nil
+	if r.stopPings != nil {
+		r.stopPings()
+		r.stopPings = nil
 	}
 	if r.leader != nil {
 		r.s.sessions.release(r.leader)
@@ -103,7 +103,7 @@ func (r *TableReader) Close() {
 // leaderIdle is how long the primary keeps the leader's lock and snapshot if the agent hangs.
 const leaderIdle = time.Minute
 
-// keepAwake pings the leader session periodically until rest is called.
+// keepAwake pings the leader session periodically until the returned function is called.
 func (r *TableReader) keepAwake(every time.Duration) (rest func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var pinging sync.WaitGroup
@@ -151,7 +151,7 @@ func (r *TableReader) prepare(ctx context.Context, oid uint32, in *SlotSnapshot)
 // rewritten later and would appear empty, or the table or its columns were renamed.
 func (r *TableReader) lock(ctx context.Context, oid uint32, name string, in *SlotSnapshot) (same bool, err error) {
 	sql := fmt.Sprintf("SET LOCAL lock_timeout = %d; SET LOCAL idle_in_transaction_session_timeout = %d; "+
-		"LOCK TABLE ONLY %s IN ACCESS SHARE MODE", autovacuumYields.Milliseconds(), leaderIdle.Milliseconds(), name)
+		"LOCK TABLE ONLY %s IN ACCESS SHARE MODE", autovacuumCancelWait.Milliseconds(), leaderIdle.Milliseconds(), name)
 	if _, err := r.leader.PgConn().Exec(ctx, sql).ReadAll(); err != nil {
 		switch {
 		case isUndefined(err):

@@ -1,6 +1,6 @@
--- A text that differs after any update or delete of a table's rows, apart from what WAL tells. PostgreSQL's statistics
--- include a transaction once its session reports them. Before 15 an idle session does not, so the text changes
--- every ten seconds there.
+-- A string that changes after any update or delete in a table, independently of the WAL. The statistics include a
+-- transaction once its session reports them. Before PostgreSQL 15 an idle session does not, so the string changes every
+-- ten seconds there.
 SELECT c.oid::int8, concat_ws(' ', pg_relation_filenode(c.oid),
   pg_stat_get_tuples_updated(c.oid), pg_stat_get_tuples_deleted(c.oid),
   CASE WHEN c.relkind = 'm' OR c.relpersistence = 'u' THEN pg_stat_get_tuples_inserted(c.oid) END,

@@ -1,7 +1,6 @@
--- The texts that the catalog has for values of some types, by type and value: labels of enums, with the transaction that wrote
--- each, and names of objects for those reg types that a column or a domain has.
--- Rows with type 0 describe types made of others: arrays, composites (with
--- their attribute numbers), domains, ranges and multiranges; also a table's row type if a column has it.
+-- Value texts from the catalog, by type and value: enum labels, with the transaction that wrote each, and object names
+-- for the reg types that a column or domain uses. Rows with type 0 describe container types: arrays, composites (with
+-- attribute numbers), domains, ranges, multiranges, and table row types that a column uses.
 WITH used AS (
   SELECT DISTINCT coalesce(nullif(t.typelem, 0), t.oid) AS typ FROM (
     SELECT atttypid AS typ FROM pg_attribute WHERE attrelid >= 16384 AND attnum > 0 AND NOT attisdropped

@@ -20,18 +20,18 @@ const largeMessage = 1 << 20
 // messages filters the server's messages for pgx. It reads a large CopyData message into off-heap memory, which is
 // freed at the next message, and gives pgx an empty message instead.
 type messages struct {
-	r       *bufio.Reader
-	left    int    // unread bytes of the current message
-	instead []byte // unread bytes of the substitute for a large message
-	large   []byte
-	bytes   *atomic.Int64 // total bytes received
+	r          *bufio.Reader
+	left       int    // unread bytes of the current message
+	substitute []byte // unread bytes of the substitute for a large message
+	large      []byte
+	bytes      *atomic.Int64 // total bytes received
 }
 
 const messagesKey = "messages"
 
 func newMessages(r io.Reader) *messages {
 	bytes := &atomic.Int64{}
-	m := &messages{r: bufio.NewReaderSize(&counted{r, bytes}, 32<<10), bytes: bytes}
+	m := &messages{r: bufio.NewReaderSize(&countingReader{r, bytes}, 32<<10), bytes: bytes}
 	runtime.SetFinalizer(m, (*messages).free)
 	return m
 }
@@ -51,19 +51,19 @@ func messagesOf(c *pgconn.PgConn) *messages {
 	return m
 }
 
-type counted struct {
+type countingReader struct {
 	r     io.Reader
 	bytes *atomic.Int64
 }
 
-func (c *counted) Read(p []byte) (int, error) {
+func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.bytes.Add(int64(n))
 	return n, err
 }
 
-// whole returns the real content of the last CopyData message. It is valid until the next message is read.
-func (m *messages) whole(data []byte) []byte {
+// payload returns the real content of the last CopyData message. It is valid until the next message is read.
+func (m *messages) payload(data []byte) []byte {
 	if m != nil && m.large != nil {
 		return m.large
 	}
@@ -81,9 +81,9 @@ func (m *messages) free() {
 func (m *messages) Read(p []byte) (n int, err error) {
 	const header = 5 // type byte and 4-byte length
 	for n < len(p) {
-		if len(m.instead) > 0 {
-			k := copy(p[n:], m.instead)
-			m.instead = m.instead[k:]
+		if len(m.substitute) > 0 {
+			k := copy(p[n:], m.substitute)
+			m.substitute = m.substitute[k:]
 			return n + k, nil // pgx must handle the large message before the next read
 		}
 		if n > 0 && m.r.Buffered() < header {
@@ -130,7 +130,7 @@ func (m *messages) take(size int) (err error) {
 		m.free()
 		return err
 	}
-	m.instead = []byte{'d', 0, 0, 0, 4}
+	m.substitute = []byte{'d', 0, 0, 0, 4}
 	return nil
 }
 

@@ -39,8 +39,8 @@ func TestMessages(t *testing.T) {
 					t.Fatal(err)
 				}
 				d, ok := m.(*pgproto3.CopyData)
-				if !ok || !bytes.Equal(all.whole(d.Data), content(i, size)) {
-					t.Fatalf("message %d of %d bytes came as %T of %d", i, size, m, len(all.whole(d.Data)))
+				if !ok || !bytes.Equal(all.payload(d.Data), content(i, size)) {
+					t.Fatalf("message %d of %d bytes came as %T of %d", i, size, m, len(all.payload(d.Data)))
 				}
 				if apart := len(d.Data) < size; apart != (size+4 > largeMessage) {
 					t.Errorf("a message of %d bytes was read apart: %t", size, apart)

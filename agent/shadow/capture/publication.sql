@@ -1,5 +1,5 @@
--- A publication's options, the schemas in it, and the comment that it still needs: the event triggers recognize a
--- publication with an unusual name by it. The schemas come from pg_depend, as PostgreSQL 14 has no catalog for them.
+-- A publication's options, its schemas, and the comment that it still needs. The event triggers recognize a
+-- custom-named publication by this comment. The schemas come from pg_depend, as PostgreSQL 14 has no catalog for them.
 SELECT p.puballtables, NOT p.pubviaroot AND coalesce(to_jsonb(p) ->> 'pubgencols', 'n') = 'n' AND concat_ws(', ',
     CASE WHEN p.pubinsert THEN 'insert' END, CASE WHEN p.pubupdate THEN 'update' END,
     CASE WHEN p.pubdelete THEN 'delete' END, CASE WHEN p.pubtruncate THEN 'truncate' END) = $2,

@@ -49,7 +49,7 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 	})
 	interrupted := false
 	if err == nil && len(r.locked) > 0 {
-		r.waitUntil = time.Now().Add(autovacuumYields)
+		r.waitUntil = time.Now().Add(autovacuumCancelWait)
 		err = s.sessions.guarded(ctx, "foreshadow publish", FirstWait, r.run)
 		if interrupted = errors.Is(err, yield.ErrWaitedFor); interrupted {
 			err = nil
@@ -66,8 +66,8 @@ func (s *Source) Publish(ctx context.Context, all []*Table) (p Published, err er
 	return r.Published, err
 }
 
-// autovacuumYields slightly exceeds deadlock_timeout, after which PostgreSQL cancels a blocking autovacuum.
-const autovacuumYields = 1200 * time.Millisecond
+// autovacuumCancelWait slightly exceeds deadlock_timeout, after which PostgreSQL cancels a blocking autovacuum.
+const autovacuumCancelWait = 1200 * time.Millisecond
 
 // placement moves tables into their publications, possibly over several sessions.
 type placement struct {
@@ -111,7 +111,7 @@ func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 			moves = append(moves, m)
 		}
 		placed = false
-		for group := range slices.Chunk(moves, movesAtOnce) {
+		for group := range slices.Chunk(moves, movesPerTransaction) {
 			some, err := r.place(ctx, c, group)
 			if err != nil {
 				return err
@@ -122,15 +122,15 @@ func (r *placement) run(ctx context.Context, c *pgx.Conn) error {
 	return nil
 }
 
-// movesAtOnce is the number of tables moved per transaction. Few transactions are better: for each catalog change,
+// movesPerTransaction is the number of tables moved per transaction. Few transactions are better: for each catalog change,
 // every logical slot stores a snapshot per open transaction, which lists the earlier catalog changes.
-const movesAtOnce = 50
+const movesPerTransaction = 50
 
 // place moves tables together or, if that fails, one by one. It reports whether another pass is needed.
 func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (placed bool, err error) {
 	wait := time.Millisecond
 	if time.Now().Before(r.waitUntil) {
-		wait = autovacuumYields
+		wait = autovacuumCancelWait
 	}
 	together := wait == time.Millisecond && len(group) > 1 && moveTables(ctx, c, group, wait) == nil
 	for _, m := range group {
@@ -225,9 +225,9 @@ func (s *Source) Unpublish(ctx context.Context, t *Table) error {
 		}
 		for _, p := range in {
 			sql := changePublication(p, "DROP", t)
-			err := alterPublications(ctx, c, t, sql, autovacuumYields)
+			err := alterPublications(ctx, c, t, sql, autovacuumCancelWait)
 			if errors.Is(err, errAltered) {
-				err = alterPublications(ctx, c, t, sql, autovacuumYields)
+				err = alterPublications(ctx, c, t, sql, autovacuumCancelWait)
 			}
 			if errors.Is(err, errLocked) {
 				s.publishAgain.Store(true)

@@ -1,6 +1,6 @@
--- The tables of a publication, listed themselves or as partitions of a listed table. The key changes whenever a table
--- may have been out of the publication: with the publication, but not with its owner alone, with the table's place in it,
--- and with a partition's ways up to the table that is listed.
+-- The tables of a publication, listed directly or as partitions of a listed table. The key changes whenever a table may
+-- have been unpublished: when the publication changes (other than its owner), when the table's membership changes, and
+-- when a partition's attachment to the listed table changes.
 WITH rel AS (
   SELECT r.prrelid, format('%s/%s/%s/%s/', p.oid, p.xmin, r.oid, p.pubowner) AS key,
     coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NULL AS complete

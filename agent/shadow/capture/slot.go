@@ -139,8 +139,8 @@ func (s *Source) Raise(n *SlotSnapshot, above history.LSN) history.LSN {
 	return history.LSN(s.positions.offset.Load())
 }
 
-// creating is the application_name prefix of a session that creates a slot.
-const creating = "foreshadow snapshot"
+// createSlotSessionName is the application_name prefix of a session that creates a slot.
+const createSlotSessionName = "foreshadow snapshot"
 
 //go:embed waits.sql
 var waitsSQL string
@@ -150,7 +150,7 @@ func (s *Source) SlotWaits(ctx context.Context) (what string, err error) {
 	var pid int64
 	var since *time.Time
 	err = s.sessions.with(ctx, func(c *pgx.Conn) error {
-		return c.QueryRow(ctx, waitsSQL, creating).Scan(&pid, &since)
+		return c.QueryRow(ctx, waitsSQL, createSlotSessionName).Scan(&pid, &since)
 	})
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -170,7 +170,7 @@ func (s *Source) SlotWaits(ctx context.Context) (what string, err error) {
 // CreateSlot replaces the slot with a new one and exports its initial snapshot. It fails if the old slot is active.
 // PostgreSQL waits for all open transactions to end.
 func (s *Source) CreateSlot(ctx context.Context) (*SlotSnapshot, error) {
-	within, name, release := s.sessions.guard.Hold(ctx, creating, FirstWait)
+	within, name, release := s.sessions.guard.Hold(ctx, createSlotSessionName, FirstWait)
 	c, err := s.sessions.replicate(within, name)
 	if err != nil {
 		err = causeOf(within, err)

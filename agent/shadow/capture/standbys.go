@@ -115,19 +115,19 @@ func (i *inspection) staleSlots(standbys []standbySlot) {
 // synchronized_standby_slots is set.
 func (i *inspection) failover(hasStandby, synchronized bool) {
 	native := serverVersion(i.c.PgConn()) >= failoverSince
-	if i.place != nil && i.place.patroni {
+	if i.platform != nil && i.platform.patroni {
 		copied := len(i.standbys) > 0 &&
 			!slices.ContainsFunc(i.standbys, func(st standbySlot) bool { return !st.exists || st.stale })
 		i.add(!copied, Warning, "Patroni runs this primary, and no copy of the agent's slot was seen on its standbys: "+
 			"unless it is a permanent slot, every table is copied again after a restart or a switchover",
-			i.place.permanentSlot(i.s.o.Slot, i.database, native && i.s.o.Failover))
+			i.platform.permanentSlot(i.s.o.Slot, i.database, native && i.s.o.Failover))
 		return
 	}
 	lost := hasStandby && !synchronized
 	i.add(lost && !native, Warning, "this primary has a standby: after a failover every table is copied again, because "+
 		"standbys have no failover slots before PostgreSQL 17", "-- upgrade the servers to 17")
 	i.add(lost && native && i.s.o.Failover, Warning, "this primary has a standby: capture continues after a failover "+
-		"only if the standby synchronizes the slot", i.place.synchronize())
+		"only if the standby synchronizes the slot", i.platform.synchronize())
 }
 
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -282,7 +282,7 @@ func (st *stream) handle(ctx context.Context, m pgproto3.BackendMessage) error {
 			return &Broken{Reason: "the publication did not exist when changes were made: " + m.Message}
 		}
 	case *pgproto3.CopyData:
-		return st.copyData(ctx, messagesOf(st.c).whole(m.Data))
+		return st.copyData(ctx, messagesOf(st.c).payload(m.Data))
 	case *pgproto3.CopyDone:
 		return errors.New("the primary ended the replication stream")
 	}

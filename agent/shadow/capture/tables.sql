@@ -1,6 +1,6 @@
--- The tables that a check names, with u as the kind of an unlogged one; whether the role may add them to a
--- publication, or finds them in one; whether it sees all rows; and the owner. Who has the owner's privileges sees all
--- rows too, unless the table forces row-level security on its owner.
+-- The tables to check: their kind (u for unlogged), whether the role may publish them or they are published, whether
+-- the role sees all rows, and the owner. A role with the owner's privileges sees all rows, unless the table has FORCE
+-- ROW LEVEL SECURITY.
 SELECT n.nspname::text, c.relname::text,
   CASE WHEN c.relkind = 'r' AND c.relpersistence = 'u' THEN 'u' ELSE c.relkind::text END, c.relrowsecurity,
   pg_has_role(c.relowner, 'USAGE') OR EXISTS (

@@ -26,7 +26,7 @@ var errTuple = errors.New("invalid binary COPY data")
 // Write accepts the COPY data in pieces of any size.
 func (t *tuples) Write(p []byte) (int, error) {
 	n := len(p)
-	p = t.messages.whole(p)
+	p = t.messages.payload(p)
 	if len(t.rest) > 0 {
 		t.rest = append(t.rest, p...)
 		p = t.rest

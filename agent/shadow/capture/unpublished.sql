@@ -1,5 +1,5 @@
--- Whether there are tables that are in no publication of the agent, and that it cannot publish itself: it has no
--- privileges of their owner's, who is not among those whose member it becomes.
+-- Whether any table is outside the agent's publications and cannot be published by the agent, because the agent neither
+-- has nor will be granted its owner's role.
 SELECT EXISTS (
   SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   WHERE c.relkind = 'r' AND c.relpersistence = 'p'

@@ -16,8 +16,8 @@ var fingerprintSQL string
 // Watch's catalog reads may use at most 1/watchShare of one CPU on the primary.
 const watchShare = 20
 
-// longestRead caps the time that a full catalog read counts toward watchShare, so that changes are noticed promptly.
-const longestRead = 250 * time.Millisecond
+// maxCountedRead caps the time that a full catalog read counts toward watchShare, so that changes are noticed promptly.
+const maxCountedRead = 250 * time.Millisecond
 
 // Watch polls a hash of the catalog, less often if the query is slow. It calls changed at the start, when the catalog
 // may have changed, and when Publish skipped a table. Otherwise it calls unchanged with an LSN and a time on the
@@ -46,7 +46,7 @@ func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(
 				if err != nil {
 					return err
 				}
-				took = max(took, min(time.Since(began), longestRead))
+				took = max(took, min(time.Since(began), maxCountedRead))
 				cat.UnchangedLSN, cat.UnchangedTime = same.lsn, same.at
 				if err := changed(cat); err != nil {
 					return err
@@ -68,20 +68,20 @@ type fingerprint struct {
 	at       time.Time
 }
 
-// planned makes the primary cache the plan of a repeated query, because planning takes longer than running it.
-const planned = pgx.QueryExecModeCacheStatement
+// cachedPlan makes the primary cache the plan of a repeated query, because planning takes longer than running it.
+const cachedPlan = pgx.QueryExecModeCacheStatement
 
 const snapshotSQL = "SELECT pg_current_snapshot()::text, pg_current_wal_insert_lsn()::text, statement_timestamp()"
 
 // fingerprint rereads the hash only if a transaction has ended since last, so polling an idle primary is cheap.
 func (s *Source) fingerprint(ctx context.Context, c *pgx.Conn, last fingerprint) (l fingerprint, err error) {
 	var pos string
-	if err := c.QueryRow(ctx, snapshotSQL, planned).Scan(&l.snapshot, &pos, &l.at); err != nil {
+	if err := c.QueryRow(ctx, snapshotSQL, cachedPlan).Scan(&l.snapshot, &pos, &l.at); err != nil {
 		return l, err
 	}
 	if l.snapshot == last.snapshot {
 		l.hash = last.hash
-	} else if err := c.QueryRow(ctx, fingerprintSQL, planned).Scan(&l.hash, &pos); err != nil {
+	} else if err := c.QueryRow(ctx, fingerprintSQL, cachedPlan).Scan(&l.hash, &pos); err != nil {
 		return l, err
 	}
 	if l.lsn, err = s.positions.parseInsert(pos); err == nil {

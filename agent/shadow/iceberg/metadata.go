@@ -52,7 +52,7 @@ type metadata struct {
 	CurrentSnapshot int64                   `json:"current-snapshot-id"`
 	Refs            map[string]ref          `json:"refs"`
 	Snapshots       []snapshot              `json:"snapshots"`
-	SnapshotLog     []logged                `json:"snapshot-log"`
+	SnapshotLog     []snapshotLogEntry      `json:"snapshot-log"`
 }
 
 type sorting struct {
@@ -75,7 +75,7 @@ type snapshot struct {
 	Schema   int               `json:"schema-id"`
 }
 
-type logged struct {
+type snapshotLogEntry struct {
 	Snapshot int64 `json:"snapshot-id"`
 	At       int64 `json:"timestamp-ms"`
 }
@@ -95,7 +95,7 @@ func (m *metadata) last() (c Changes, err error) {
 	return c, err
 }
 
-func created(location, system string) *metadata {
+func newMetadata(location, system string) *metadata {
 	b := make([]byte, 16)
 	_, _ = rand.Read(b)                  // never fails
 	b[6], b[8] = b[6]&15|64, b[8]&63|128 // UUID version 4
@@ -105,8 +105,8 @@ func created(location, system string) *metadata {
 		Properties: map[string]string{systemProperty: system}}
 }
 
-// follow returns the metadata with one more snapshot, and the snapshots that this expires.
-func (m *metadata) follow(s snapshot, c *Changes) (next *metadata, expired []snapshot) {
+// withSnapshot returns the metadata with one more snapshot, and the snapshots that this expires.
+func (m *metadata) withSnapshot(s snapshot, c *Changes) (next *metadata, expired []snapshot) {
 	n := *m
 	n.LastSequence, n.LastUpdated, n.CurrentSnapshot = s.Sequence, s.At, s.ID
 	n.Refs = map[string]ref{"main": {s.ID, "branch"}}
@@ -121,7 +121,7 @@ func (m *metadata) follow(s snapshot, c *Changes) (next *metadata, expired []sna
 	}
 	n.SnapshotLog = nil
 	for _, s := range n.Snapshots {
-		n.SnapshotLog = append(n.SnapshotLog, logged{s.ID, s.At})
+		n.SnapshotLog = append(n.SnapshotLog, snapshotLogEntry{s.ID, s.At})
 	}
 	return &n, expired
 }

@@ -39,7 +39,7 @@ func (t *Table) add(ctx context.Context, file string, c *Changes) (s snapshot, e
 	if err != nil {
 		return s, err
 	}
-	if manifests, err = t.name(ctx, manifests, s.ID, data); err != nil {
+	if manifests, err = t.addToManifest(ctx, manifests, s.ID, data); err != nil {
 		return s, err
 	}
 	var list bytes.Buffer
@@ -55,8 +55,8 @@ func (t *Table) add(ctx context.Context, file string, c *Changes) (s snapshot, e
 	return s, err
 }
 
-// name adds a file to a rewritten last manifest, or to a new manifest if the last is full.
-func (t *Table) name(ctx context.Context, manifests []iceberg.ManifestFile, id int64, data iceberg.DataFile) (
+// addToManifest adds a file to a rewritten last manifest, or to a new manifest if the last is full.
+func (t *Table) addToManifest(ctx context.Context, manifests []iceberg.ManifestFile, id int64, data iceberg.DataFile) (
 	[]iceberg.ManifestFile, error) {
 	var b bytes.Buffer
 	w, err := iceberg.NewManifestWriter(2, &b, *iceberg.UnpartitionedSpec, columns, id)

@@ -116,7 +116,7 @@ func (t *Table) Append(ctx context.Context) error {
 }
 
 func (t *Table) append(ctx context.Context, system string) (more bool, err error) {
-	if err := t.look(ctx, system); err != nil {
+	if err := t.refresh(ctx, system); err != nil {
 		return false, err
 	}
 	last, err := t.state.last()
@@ -138,7 +138,7 @@ func (t *Table) append(ctx context.Context, system string) (more bool, err error
 			"appended", "after", last.Last.String(), "before", c.First.String())
 		s.Summary[brokenSummary] = last.Last.String()
 	}
-	next, expired := t.state.follow(s, &c)
+	next, expired := t.state.withSnapshot(s, &c)
 	b, err := json.Marshal(next)
 	if err != nil {
 		return false, err
@@ -164,15 +164,15 @@ func stateName(version int) string { return fmt.Sprintf("metadata/v%d.metadata.j
 
 const hintName = "metadata/version-hint.text"
 
-// look reads the table's latest metadata, which another agent may have written.
-func (t *Table) look(ctx context.Context, system string) error {
+// refresh reads the table's latest metadata, which another agent may have written.
+func (t *Table) refresh(ctx context.Context, system string) error {
 	if t.state == nil {
 		b, err := t.read(ctx, hintName)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		t.hinted, _ = strconv.Atoi(strings.TrimSpace(string(b)))
-		t.version, t.state = max(t.hinted-1, 0), created(strings.TrimSuffix(t.Store.String(), "/"), system)
+		t.version, t.state = max(t.hinted-1, 0), newMetadata(strings.TrimSuffix(t.Store.String(), "/"), system)
 	}
 	for {
 		b, err := t.read(ctx, stateName(t.version+1))

@@ -72,7 +72,7 @@ func open(t *testing.T, s Store, end *int) *Table {
 func content(t *testing.T, s *objectstore.Store) string {
 	t.Helper()
 	reader := open(t, s, new(int))
-	if err := reader.look(t.Context(), "1"); err != nil {
+	if err := reader.refresh(t.Context(), "1"); err != nil {
 		t.Fatal(err)
 	}
 	all, err := reader.manifests(t.Context(), reader.state.current())

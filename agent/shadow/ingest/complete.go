@@ -67,7 +67,7 @@ func (g *Ingest) Copied(ctx context.Context) error {
 // awaitCopies waits until the shadow has applied the primary's current catalog and copied its tables. It returns that
 // catalog, or an empty one if capture is not running or the primary does not respond.
 func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
-	current, end := g.lookAgain(), time.Now().Add(partitionWait)
+	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
 	for pause := time.Duration(0); sleep(ctx, pause) == nil; {
 		state, late := g.Status().State, time.Now().After(end)
 		if state == stopped || state == "retrying" {

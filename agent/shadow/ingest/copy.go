@@ -77,11 +77,11 @@ func (g *Ingest) copyTables(ctx context.Context, cat capture.Catalog, snap *capt
 	return !g.deferred && !later, err
 }
 
-// A copy that blocks the application is canceled and retried. After maxFutile attempts without progress, it waits for
+// A copy that blocks the application is canceled and retried. After maxStalledAttempts attempts without progress, it waits for
 // yieldPause while the stream continues.
 const (
-	maxFutile  = 8
-	yieldPause = 5 * time.Second
+	maxStalledAttempts = 8
+	yieldPause         = 5 * time.Second
 )
 
 // copyAll copies tables and returns those deferred by the WAL budget. A copy that blocks the application is canceled
@@ -100,7 +100,7 @@ func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
 		if !c.advanced || c.discarded {
 			futile++
 		}
-		if futile == maxFutile {
+		if futile == maxStalledAttempts {
 			for _, t := range todo {
 				g.tables.fail(t.Relation.OID, fault{reason: "copying it keeps blocking the application; it is retried soon"},
 					yieldPause)
@@ -162,8 +162,8 @@ func (c *copier) run(ctx context.Context, todo []*capture.Table) error {
 	return group.Wait()
 }
 
-// inTurn runs f in one of the copy slots that all sources share.
-func (c *copier) inTurn(ctx context.Context, f func(context.Context) error) error {
+// withCopySlot runs f in one of the copy slots that all sources share.
+func (c *copier) withCopySlot(ctx context.Context, f func(context.Context) error) error {
 	select {
 	case c.o.Copying <- struct{}{}:
 		defer func() { <-c.o.Copying }()
@@ -188,7 +188,7 @@ func (c *copier) work(ctx context.Context) error {
 		if do == nil {
 			return ctx.Err()
 		}
-		err := c.inTurn(ctx, do)
+		err := c.withCopySlot(ctx, do)
 		c.update(func() { c.busy-- })
 		if err != nil {
 			return err
@@ -246,7 +246,7 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 	load, err := c.o.Store.Load(ctx, &r.Relation, r.LSN, r.Time, filter(r.Bounds))
 	if errors.Is(err, shadow.ErrUnseen) {
 		r.Close()
-		if c.seenTooLate(t.Relation.OID) { // the commit may itself wait for the stream, as for a synchronous standby
+		if c.visibilityTimedOut(t.Relation.OID) { // the commit may itself wait for the stream, as for a synchronous standby
 			const why = "a transaction that changed it waits for a standby"
 			c.progress.updateCopy(t, func(o *Operation) { o.Phase, o.Message = "failed", why })
 			c.tables.fail(t.Relation.OID, fault{reason: why}, yieldPause)
@@ -264,8 +264,8 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 	return nil
 }
 
-// seenTooLate reports whether a copy has waited too long for an already streamed commit to become visible.
-func (c *copier) seenTooLate(oid uint32) (late bool) {
+// visibilityTimedOut reports whether a copy has waited too long for an already streamed commit to become visible.
+func (c *copier) visibilityTimedOut(oid uint32) (late bool) {
 	c.update(func() {
 		if c.unseen[oid].IsZero() {
 			c.unseen[oid] = time.Now()

@@ -18,9 +18,9 @@ func (g *Ingest) sharedPosition(sys capture.System, slot capture.SlotState, st s
 		return 0, false
 	case sys.Timeline != st.Identity.Timeline:
 		return fork, fork > 0
-	case !g.back:
+	case !g.rewound:
 		return st.Commit, true
-	case g.putBack || slot.Confirmed > min(sys.LSN, st.End): // the slot may have moved since the restore
+	case g.restored || slot.Confirmed > min(sys.LSN, st.End): // the slot may have moved since the restore
 		return 0, false
 	}
 	return slot.Confirmed, false // the slot was restored with the primary
@@ -30,7 +30,7 @@ func (g *Ingest) sharedPosition(sys capture.System, slot capture.SlotState, st s
 // gap begins before the first of them. The caller sets the end and the time.
 func (g *Ingest) describeGap(ctx context.Context, sys capture.System, st shadow.State, why string) (*shadow.Gap, error) {
 	gap := &shadow.Gap{Source: g.o.Name, From: st.Commit, Reason: why}
-	if !g.back || sys.ID != st.Identity.SystemID {
+	if !g.rewound || sys.ID != st.Identity.SystemID {
 		return gap, nil
 	}
 	lostFrom, bound := g.shared, ""

@@ -89,7 +89,7 @@ func (g *Ingest) identify(ctx context.Context) (sys capture.System, st shadow.St
 	if st.Identity.SystemID != "" && g.broken != "" {
 		why = g.broken
 	}
-	g.back = why != "" && (g.putBack || wentBack(sys, st, fork))
+	g.rewound = why != "" && (g.restored || wentBack(sys, st, fork))
 	g.shared, g.exact = g.sharedPosition(sys, slot, st, fork)
 	if why == "" && promoted {
 		g.o.Log.Warn("the primary was promoted and has all captured changes; capture continues", "timeline",
@@ -128,7 +128,7 @@ func (g *Ingest) handedOver(ctx context.Context, sys capture.System, st shadow.S
 func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys capture.System, st shadow.State,
 	why string) (*capture.SlotSnapshot, error) {
 	// Do this first: creating the slot can take long, and a later session would not know about the restore.
-	if err := g.recognize(ctx, &cat, g.back); err != nil {
+	if err := g.detectReusedOIDs(ctx, &cat, g.rewound); err != nil {
 		return nil, err
 	}
 	gap, err := g.describeGap(ctx, sys, st, why)
@@ -157,13 +157,13 @@ func (g *Ingest) replaceSlot(ctx context.Context, cat capture.Catalog, sys captu
 		g.o.Log.Error("replication cannot continue; copying every table again and recording the gap", "reason", gap.Reason)
 		g.o.Gap(*gap)
 	}
-	g.broken, g.putBack = "", false
+	g.broken, g.restored = "", false
 	g.progress.update(func(s *Status) { s.Retained = 0 })
 	return snap, nil
 }
 
-// recognize starts a new history for relations that reuse the OID of an earlier table.
-func (g *Ingest) recognize(ctx context.Context, cat *capture.Catalog, back bool) error {
+// detectReusedOIDs starts a new history for relations that reuse the OID of an earlier table.
+func (g *Ingest) detectReusedOIDs(ctx context.Context, cat *capture.Catalog, back bool) error {
 	var copied, others []*change.Relation
 	for i := range cat.Tables {
 		copied = append(copied, &cat.Tables[i].Relation)

@@ -70,8 +70,8 @@ type Ingest struct {
 
 	// Only Run uses these fields.
 	broken       string      // why the stream cannot continue, until the gap is recorded
-	putBack      bool        // the cause of broken is a restore of the primary
-	back         bool        // the primary lost captured WAL, and this session starts over
+	restored     bool        // the cause of broken is a restore of the primary
+	rewound      bool        // the primary lost captured WAL, and this session starts over
 	shared       history.LSN // see sharedPosition
 	exact        bool
 	unsynced     []uint32 // tables that are to be copied
@@ -159,7 +159,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 			continue
 		}
 		if broken := (*capture.Broken)(nil); errors.As(err, &broken) {
-			g.broken, g.putBack = broken.Reason, broken.Back
+			g.broken, g.restored = broken.Reason, broken.Back
 		}
 		now := g.Status()
 		g.countFailure(err, now.Received > began.Received)
@@ -233,7 +233,7 @@ func (g *Ingest) session(ctx context.Context) error {
 	if snap != nil {
 		g.tables.skipWriters()
 	}
-	if err := g.recognize(ctx, &cat, false); err != nil {
+	if err := g.detectReusedOIDs(ctx, &cat, false); err != nil {
 		return err
 	}
 	if err := g.o.Store.NoteLabels(ctx, cat.Labels); err != nil {
@@ -315,7 +315,7 @@ func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p captu
 				"table", fullName(&t.Relation))
 		}
 	}
-	skip, err := g.leaveOut(ctx, cat, p.Refused)
+	skip, err := g.noteSkipped(ctx, cat, p.Refused)
 	if err != nil {
 		return err
 	}
@@ -324,8 +324,8 @@ func (g *Ingest) notePublished(ctx context.Context, cat capture.Catalog, p captu
 	return nil
 }
 
-// leaveOut notes the uncaptured and insert-only tables in the status and the shadow, and returns the uncaptured ones.
-func (g *Ingest) leaveOut(ctx context.Context, cat capture.Catalog, refused map[uint32]string) (skip map[uint32]bool,
+// noteSkipped notes the uncaptured and insert-only tables in the status and the shadow, and returns the uncaptured ones.
+func (g *Ingest) noteSkipped(ctx context.Context, cat capture.Catalog, refused map[uint32]string) (skip map[uint32]bool,
 	err error) {
 	before := g.tables.skipped()
 	skip = make(map[uint32]bool, len(cat.Tables))

@@ -19,21 +19,21 @@ type limits struct {
 	overruns int           // consecutive copies that exceeded the budget
 	seen     time.Time     // when the slot was last measured
 	allowed  int64         // tolerated retention while above the budget
-	ahead    logEnd        // an end of WAL that the stream has not reached yet
+	ahead    walEnd        // an end of WAL that the stream has not reached yet
 	soon     chan struct{} // triggers a measurement
 }
 
-// logEnd is the end of the primary's WAL at a point in time.
-type logEnd struct {
+// walEnd is the end of the primary's WAL at a point in time.
+type walEnd struct {
 	lsn history.LSN
 	at  time.Time
 }
 
 const (
-	budgetInterval  = 2 * time.Second // how often the WAL that the slot retains is measured
-	awayAfter       = time.Minute     // a longer gap between measurements means the agent was down
-	standbyInterval = time.Minute     // how often the slot is read on the standbys
-	diskInterval    = 500 * time.Millisecond
+	budgetInterval    = 2 * time.Second // how often the WAL that the slot retains is measured
+	downtimeThreshold = time.Minute     // a longer gap between measurements means the agent was down
+	standbyInterval   = time.Minute     // how often the slot is read on the standbys
+	diskInterval      = 500 * time.Millisecond
 )
 
 var (
@@ -84,7 +84,7 @@ func (l *limits) watchBudget(ctx context.Context) (exceeded string) {
 		if slot, err := l.o.Source.SlotState(ctx); err == nil {
 			l.measure(slot)
 			l.warn(slot)
-			l.warnOfCommits(slot)
+			l.warnSyncStandby(slot)
 			if l.exceeds(ctx, slot, time.Now()) {
 				return fmt.Sprintf("the primary retained %d MB of WAL for capture, more than the budget of %d MB; the slot "+
 					"was dropped", slot.Retained>>20, l.o.Budget>>20)
@@ -103,7 +103,7 @@ func (l *limits) watchBudget(ctx context.Context) (exceeded string) {
 // disk is known to be low. An agent that was down may catch up as long as the retained WAL shrinks. If the disk is
 // known to have space, WAL that is retained only for a long-running transaction is tolerated.
 func (l *limits) exceeds(ctx context.Context, slot capture.SlotState, now time.Time) bool {
-	away := now.Sub(l.seen) > awayAfter
+	away := now.Sub(l.seen) > downtimeThreshold
 	l.seen = now
 	if l.o.Budget <= 0 || slot.Retained <= l.o.Budget {
 		l.allowed = 0
@@ -144,12 +144,12 @@ func (l *limits) measure(slot capture.SlotState) {
 	if !slot.Exists || slot.Confirmed == 0 {
 		return
 	}
-	now := logEnd{slot.Confirmed + history.LSN(slot.Behind), slot.Time}
+	now := walEnd{slot.Confirmed + history.LSN(slot.Behind), slot.Time}
 	l.progress.update(func(s *Status) {
 		s.Behind = slot.Behind
 		switch {
 		case s.Received >= now.lsn:
-			s.Reached, l.ahead = now.at, logEnd{}
+			s.Reached, l.ahead = now.at, walEnd{}
 		case l.ahead.at.IsZero():
 			l.ahead = now
 		case s.Received >= l.ahead.lsn:
@@ -183,8 +183,8 @@ func (l *limits) warn(slot capture.SlotState) {
 	l.progress.update(func(s *Status) { s.Retained, s.Warning = slot.Retained, warning })
 }
 
-// warnOfCommits warns if commits on the primary wait for the agent while it is not streaming.
-func (l *limits) warnOfCommits(slot capture.SlotState) {
+// warnSyncStandby warns if commits on the primary wait for the agent while it is not streaming.
+func (l *limits) warnSyncStandby(slot capture.SlotState) {
 	before, text := l.progress.now(), ""
 	if slot.Needed && before.State != "streaming" {
 		text = "commits on the primary wait for the agent, which must first copy tables or create its slot: remove the agent from " +

@@ -169,7 +169,7 @@ func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
 	if !g.isReady() {
 		return false
 	}
-	looked := g.lookAgain()
+	looked := g.awaitPoll()
 	for asked := time.Now(); time.Since(asked) < partitionWait; {
 		skip, current := g.tables.skipped()[oid], looked()
 		st, err := g.o.Store.State(ctx)

@@ -34,7 +34,7 @@ func TestCollect(t *testing.T) {
 		changes int
 		backlog bool
 		want    time.Duration
-	}{{1, false, batchDelay}, {batchChanges - 1, false, batchDelay}, {1, true, askDelay}, {batchChanges, false, 0}} {
+	}{{1, false, batchDelay}, {batchChanges - 1, false, batchDelay}, {1, true, readerPollInterval}, {batchChanges, false, 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			q, began := newQueue(), time.Now()
 			q.put(capture.Event{Tx: &change.Tx{Changes: make([]change.Change, c.changes), Last: true}})

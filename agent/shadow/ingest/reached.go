@@ -50,7 +50,7 @@ func (g *Ingest) flush(ctx context.Context) {
 
 // CatchUp waits up to partitionWait for the shadow to apply the primary's current catalog.
 func (g *Ingest) CatchUp(ctx context.Context) error {
-	current, end := g.lookAgain(), time.Now().Add(partitionWait)
+	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
 	for !current() && g.Status().State != stopped && time.Now().Before(end) {
 		if err := sleep(ctx, partitionPoll); err != nil {
 			return err
@@ -59,8 +59,8 @@ func (g *Ingest) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// lookAgain returns a function that reports whether the shadow has a catalog that was read after this call.
-func (g *Ingest) lookAgain() (current func() bool) {
+// awaitPoll returns a function that reports whether the shadow has a catalog that was read after this call.
+func (g *Ingest) awaitPoll() (current func() bool) {
 	before := g.current.Load()
 	return func() bool { return g.current.Load() > before+1 } // the first poll to finish may have begun earlier
 }

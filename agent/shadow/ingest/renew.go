@@ -21,12 +21,12 @@ import (
 // unstreamed rereads tables whose changes are not all streamed: tables without a replica identity, unlogged tables and
 // materialized views. It rereads a table when its counters change and, if that is quick, when the table is queried.
 type unstreamed struct {
-	o        *Options
-	progress *progress
-	reading  chan struct{} // held while a table is reread
-	rest     time.Time     // no background reads until then; only run uses it
-	unasked  time.Time     // no overdue reads until then; only run uses it
-	waited   atomic.Int64  // total time.Duration that reads waited for the stream
+	o           *Options
+	progress    *progress
+	reading     chan struct{} // held while a table is reread
+	pauseUntil  time.Time     // no background reads until then; only run uses it
+	nextOverdue time.Time     // no overdue reads until then; only run uses it
+	waited      atomic.Int64  // total time.Duration that reads waited for the stream
 
 	mu     sync.Mutex
 	tables map[uint32]*unstreamedTable
@@ -47,17 +47,17 @@ type unstreamedTable struct {
 const tooLargeFor = 24 * time.Hour
 
 const (
-	renewShare    = 20                     // rereads take at most 1/20 of the time
-	renewQuick    = 500 * time.Millisecond // slower tables are not reread for a query
-	renewPatience = 2 * time.Second        // how long a query waits for a reread
-	renewHold     = time.Minute            // how long a snapshot may last on the primary
+	renewShare        = 20                     // rereads take at most 1/20 of the time
+	renewQuick        = 500 * time.Millisecond // slower tables are not reread for a query
+	renewQueryTimeout = 2 * time.Second        // how long a query waits for a reread
+	renewHold         = time.Minute            // how long a snapshot may last on the primary
 )
 
 // Counters miss changes if track_counts is off, and while the writing session stays in its next transaction. A table is
-// therefore overdue after overdueLooks checks. Overdue tables are read for at most 1/overdueShare of the time.
+// therefore overdue after overdueChecks checks. Overdue tables are read for at most 1/overdueShare of the time.
 const (
-	overdueLooks = 30
-	overdueShare = 500
+	overdueChecks = 30
+	overdueShare  = 500
 )
 
 func (u *unstreamed) list(cat capture.Catalog, skip map[uint32]bool) {
@@ -131,15 +131,15 @@ func (u *unstreamed) changed(counters map[uint32]string, stored []uint32) (missi
 		case time.Since(t.tooLarge) <= tooLargeFor:
 		case t.changed:
 			changed = append(changed, oid)
-		case time.Since(t.tried) > overdueLooks*u.o.Renew:
+		case time.Since(t.tried) > overdueChecks*u.o.Renew:
 			overdue = append(overdue, oid)
 		}
 	}
 	longest := func(a, b uint32) int { return u.tables[a].tried.Compare(u.tables[b].tried) }
 	slices.SortFunc(changed, longest)
-	if len(overdue) > 0 && time.Now().After(u.unasked) && time.Until(u.rest) < u.o.Renew {
+	if len(overdue) > 0 && time.Now().After(u.nextOverdue) && time.Until(u.pauseUntil) < u.o.Renew {
 		oid := slices.MinFunc(overdue, longest)
-		u.unasked = time.Now().Add(overdueShare * u.tables[oid].cost)
+		u.nextOverdue = time.Now().Add(overdueShare * u.tables[oid].cost)
 		changed = slices.Insert(changed, 0, oid)
 	}
 	return missing, changed
@@ -149,17 +149,17 @@ func (u *unstreamed) changed(counters map[uint32]string, stored []uint32) (missi
 func (u *unstreamed) inTurn(ctx context.Context, oids []uint32, read func(uint32) error) (err error) {
 	end := time.Now().Add(u.o.Renew)
 	for _, oid := range oids {
-		if u.rest.After(end) {
+		if u.pauseUntil.After(end) {
 			break
 		}
-		if sleep(ctx, time.Until(u.rest)) != nil {
+		if sleep(ctx, time.Until(u.pauseUntil)) != nil {
 			return ctx.Err()
 		}
 		began, before := time.Now(), u.waited.Load()
 		err = errors.Join(err, read(oid))
 		// Waiting for the stream only holds a snapshot on the primary, so it does not count as work.
 		waited := time.Duration(u.waited.Load() - before)
-		u.rest = time.Now().Add((renewShare-1)*(time.Since(began)-waited) + waited)
+		u.pauseUntil = time.Now().Add((renewShare-1)*(time.Since(began)-waited) + waited)
 	}
 	return err
 }
@@ -268,7 +268,7 @@ type Outdated struct {
 // Renew rereads a queried table or its partitions, if their changes are not all streamed and reading them is quick. It
 // returns the tables that remain outdated.
 func (g *Ingest) Renew(ctx context.Context, oid uint32) []Outdated {
-	ctx, cancel := context.WithTimeout(ctx, renewPatience)
+	ctx, cancel := context.WithTimeout(ctx, renewQueryTimeout)
 	defer cancel()
 	return g.unstreamed.forQuery(ctx, oid)
 }

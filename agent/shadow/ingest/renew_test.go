@@ -169,7 +169,7 @@ func TestRenewAfterLag(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		if rest := time.Until(u.rest).Round(time.Second); rest != (19+29)*time.Second {
+		if rest := time.Until(u.pauseUntil).Round(time.Second); rest != (19+29)*time.Second {
 			t.Errorf("it rests for %v after a second's work and 29 of waiting", rest)
 		}
 	})

@@ -18,13 +18,13 @@ import (
 
 // Limits of a batch and of the queue.
 const (
-	batchDelay      = 500 * time.Millisecond
-	askDelay        = 50 * time.Millisecond // interval of checks for querying clients
-	readDelay       = 10 * time.Millisecond // while clients are querying
-	readLately      = 2 * time.Second
-	batchChanges    = 10_000
-	queueBytes      = 16 << 20
-	advanceInterval = 5 * time.Second
+	batchDelay         = 500 * time.Millisecond
+	readerPollInterval = 50 * time.Millisecond // interval of checks for querying clients
+	readDelay          = 10 * time.Millisecond // while clients are querying
+	recentRead         = 2 * time.Second
+	batchChanges       = 10_000
+	queueBytes         = 16 << 20
+	advanceInterval    = 5 * time.Second
 )
 
 // queue holds received transactions until they are stored.
@@ -141,7 +141,7 @@ func (g *Ingest) stream(ctx context.Context) error {
 		err := g.o.Source.Watch(ctx, g.o.Watch, unchanged,
 			func(c capture.Catalog) error { return g.catalogChanged(ctx, c) })
 		if capture.Disconnected(err) {
-			_ = sleep(ctx, lastChanges) // ctx ends with the stream
+			_ = sleep(ctx, shutdownDrain) // ctx ends with the stream
 		}
 		return err
 	})
@@ -153,9 +153,9 @@ func stored(store *shadow.DB, st shadow.State) capture.Stored {
 	return capture.Stored{Commit: st.Proof, Time: st.CommitTime, End: st.End, Sealed: min(sealed, st.End)}
 }
 
-// lastChanges is how long the stream may outlive the other sessions. A stopping primary ends those first, and then
+// shutdownDrain is how long the stream may outlive the other sessions. A stopping primary ends those first, and then
 // streams its remaining WAL.
-const lastChanges = 5 * time.Second
+const shutdownDrain = 5 * time.Second
 
 // The sealed LSN is polled often, because a stopping primary waits for the confirmation, and less often when idle.
 const (
@@ -227,9 +227,9 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 // collect waits for more transactions to batch into one commit. It returns sooner while clients are querying, and at
 // the end of a backlog. Other pauses do not end a batch, because asynchronous commits arrive five times a second.
 func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
-	read := func() bool { return time.Since(g.o.Store.Asked()) < readLately }
+	read := func() bool { return time.Since(g.o.Store.Asked()) < recentRead }
 	for began := time.Now(); !q.batchReady(); {
-		pause, before := askDelay, q.waiting()
+		pause, before := readerPollInterval, q.waiting()
 		if read() {
 			pause = readDelay
 		}
@@ -279,7 +279,7 @@ func (g *Ingest) appendBatch(ctx context.Context, txs []change.Tx) error {
 // catalogChanged updates the publications immediately, because UPDATE fails on a published table that has lost its
 // replica identity. Column changes are applied when the stream reaches them.
 func (g *Ingest) catalogChanged(ctx context.Context, cat capture.Catalog) error {
-	if err := g.recognize(ctx, &cat, false); err != nil { // before the new privileges take effect
+	if err := g.detectReusedOIDs(ctx, &cat, false); err != nil { // before the new privileges take effect
 		return err
 	}
 	g.o.Changed()

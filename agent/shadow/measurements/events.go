@@ -21,11 +21,11 @@ func (s *Store) AppendSchemaEvents(_ context.Context, events []forecast.SchemaEv
 		}
 		have := map[forecast.SchemaEvent]bool{}
 		for _, e := range stored {
-			have[once(e)] = true
+			have[eventKey(e)] = true
 		}
 		var fresh []forecast.SchemaEvent
 		for _, e := range events {
-			if key := once(e); !have[key] {
+			if key := eventKey(e); !have[key] {
 				have[key] = true
 				fresh = append(fresh, e)
 			}
@@ -44,8 +44,8 @@ func (s *Store) AppendSchemaEvents(_ context.Context, events []forecast.SchemaEv
 	return n, nil
 }
 
-// once returns the deduplication key of an event, which ignores its source.
-func once(e forecast.SchemaEvent) forecast.SchemaEvent {
+// eventKey returns the deduplication key of an event, which ignores its source.
+func eventKey(e forecast.SchemaEvent) forecast.SchemaEvent {
 	e.At, e.Source = e.At.UTC().Truncate(time.Microsecond), ""
 	return e
 }

@@ -176,7 +176,7 @@ func (s *Store) results(id int64) ([]forecast.Result, error) {
 	}
 	out := make([]forecast.Result, len(rows))
 	for i, r := range rows {
-		s := describedBy(r)
+		s := scanSeries(r)
 		s.Step, s.Start = time.Duration(r[7].(int64))*time.Microsecond, duckdb.Time(r[8])
 		out[i] = forecast.Result{Series: s, Model: r[9].(string), Level: r[10].(float64), From: duckdb.Time(r[11]),
 			To: duckdb.Time(r[12]),

@@ -103,7 +103,7 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 	}
 	about := make(map[string]forecast.Series, len(rows))
 	for _, r := range rows {
-		one := describedBy(r)
+		one := scanSeries(r)
 		one.Step = time.Duration(r[7].(int64)) * time.Microsecond
 		about[one.ID] = one
 	}
@@ -133,7 +133,7 @@ func (s *Store) Series(ctx context.Context, f forecast.SeriesFilter) ([]forecast
 	return out, err
 }
 
-func describedBy(r []any) forecast.Series {
+func scanSeries(r []any) forecast.Series {
 	return forecast.Series{ID: r[0].(string), Kind: r[1].(string), Object: r[2].(string), Measure: r[3].(string),
 		Unit: r[4].(string), Source: r[5].(string), Text: r[6].(string)}
 }

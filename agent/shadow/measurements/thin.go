@@ -24,11 +24,11 @@ func thinRuns(c *duckdb.Conn, last int64, now time.Time) error {
 	return c.Exec(fmt.Sprintf(thinRunsSQL, last-keptRuns, now.Unix(), keptDays, keptWeeks))
 }
 
-// One call thins at most thinnedDays days and examines at most lookedAt. A backlog exists only after startup or in a
+// One call thins at most thinnedDays days and examines at most examinedDays. A backlog exists only after startup or in a
 // file that was never thinned.
 const (
-	thinnedDays = 7
-	lookedAt    = 60
+	thinnedDays  = 7
+	examinedDays = 60
 )
 
 // hoursSQL aggregates each hour that has several samples, and records the range that it replaces.
@@ -49,7 +49,7 @@ func (s *Store) Thin(_ context.Context, now time.Time) error {
 			}
 			next = first.Truncate(day)
 		}
-		for thinned, looked := 0, 0; next.Before(end) && thinned < thinnedDays && looked < lookedAt; looked++ {
+		for thinned, looked := 0, 0; next.Before(end) && thinned < thinnedDays && looked < examinedDays; looked++ {
 			found, err := thinDay(c, next, next.Add(day))
 			if err != nil {
 				return err

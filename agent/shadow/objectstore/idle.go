@@ -11,8 +11,8 @@ const maxIdle = time.Minute
 
 type dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// idling wraps a dialer so that its connections time out when idle.
-func idling(dial dialer, most time.Duration) dialer {
+// withIdleTimeout wraps a dialer so that its connections time out when idle.
+func withIdleTimeout(dial dialer, most time.Duration) dialer {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := dial(ctx, network, addr)
 		if err != nil {

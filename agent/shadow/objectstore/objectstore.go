@@ -71,7 +71,7 @@ func New(o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open object storage: %w", err)
 	}
-	transport.DialContext = idling(transport.DialContext, maxIdle)
+	transport.DialContext = withIdleTimeout(transport.DialContext, maxIdle)
 	if err := trust(transport, o.CAFile); err != nil {
 		return nil, err
 	}
@@ -139,18 +139,18 @@ func (s *Store) Put(ctx context.Context, name, file string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return worded("store", name, err)
+	return wrapError("store", name, err)
 }
 
 // Read opens an object and returns its ETag. A missing object is fs.ErrNotExist.
 func (s *Store) Read(ctx context.Context, name string) (io.ReadCloser, string, error) {
 	o, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
-		return nil, "", worded("read", name, err)
+		return nil, "", wrapError("read", name, err)
 	}
 	info, err := o.Stat()
 	if err != nil {
-		return nil, "", worded("read", name, errors.Join(err, o.Close()))
+		return nil, "", wrapError("read", name, errors.Join(err, o.Close()))
 	}
 	return o, info.ETag, nil
 }
@@ -165,22 +165,22 @@ func (s *Store) Swap(ctx context.Context, name string, content []byte, tag strin
 		o.SetMatchETag(tag)
 	}
 	info, err := s.client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(content), int64(len(content)), o)
-	if r := answer(err); r.StatusCode == http.StatusPreconditionFailed || r.StatusCode == http.StatusConflict {
+	if r := errorResponse(err); r.StatusCode == http.StatusPreconditionFailed || r.StatusCode == http.StatusConflict {
 		return "", false, nil
 	}
-	return info.ETag, err == nil, worded("store", name, err)
+	return info.ETag, err == nil, wrapError("store", name, err)
 }
 
 // Delete removes an object. A missing object is not an error.
 func (s *Store) Delete(ctx context.Context, name string) error {
-	return worded("delete", name, s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
+	return wrapError("delete", name, s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
 }
 
 // List returns the names of the objects under the prefix.
 func (s *Store) List(ctx context.Context) (names []string, err error) {
 	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix, Recursive: true}) {
 		if o.Err != nil {
-			return nil, worded("list", "", o.Err)
+			return nil, wrapError("list", "", o.Err)
 		}
 		names = append(names, strings.TrimPrefix(o.Key, s.prefix))
 	}
@@ -206,17 +206,17 @@ func (s *Store) Try(ctx context.Context) (exclusive bool, err error) {
 	return !again, err
 }
 
-func answer(err error) (r minio.ErrorResponse) {
+func errorResponse(err error) (r minio.ErrorResponse) {
 	_ = errors.As(err, &r)
 	return r
 }
 
-// worded reduces a storage error to its status, code and message. The library's errors also show the request.
-func worded(what, name string, err error) error {
+// wrapError reduces a storage error to its status, code and message. The library's errors also show the request.
+func wrapError(what, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	r := answer(err)
+	r := errorResponse(err)
 	switch {
 	case r.Code == minio.NoSuchKey:
 		return fmt.Errorf("%s %s: %w", what, name, fs.ErrNotExist)

@@ -33,18 +33,17 @@ type cached struct {
 	err     error
 }
 
-// A file is kept for planned if a statement has requested it but not begun. After a query, it is kept for between, for
-// the statement's next query.
+// How long a file is kept for a statement that has requested it but not begun, and for a statement's next query.
 const (
-	planned = 10 * time.Minute
-	between = 10 * time.Second
+	keepForPlanned = 10 * time.Minute
+	keepAfterQuery = 10 * time.Second
 )
 
 func (f *cached) free() bool {
 	if f.waiting > 0 {
-		return f.readers == 0 && time.Since(f.used) > planned
+		return f.readers == 0 && time.Since(f.used) > keepForPlanned
 	}
-	return f.readers == 0 && time.Since(f.used) > between
+	return f.readers == 0 && time.Since(f.used) > keepAfterQuery
 }
 
 // Cache empties a directory and returns a cache of at most size bytes in it.

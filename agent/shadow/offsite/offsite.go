@@ -52,12 +52,12 @@ type Copy struct {
 	Options
 	writer string // identifies this process
 
-	mu     sync.Mutex // held while the storage is changed
-	tag    string     // tag of the last manifest written; empty unless this process owns the location
-	stored map[string]bool
-	only   []string // stored objects that have no local copy
-	rival  rival
-	system string // the primary's system identifier in the stored manifest
+	mu         sync.Mutex // held while the storage is changed
+	tag        string     // tag of the last manifest written; empty unless this process owns the location
+	stored     map[string]bool
+	remoteOnly []string // stored objects that have no local copy
+	rival      rival
+	system     string // the primary's system identifier in the stored manifest
 
 	status  sync.Mutex
 	current Status
@@ -76,8 +76,8 @@ type Status struct {
 	Problem error       // error of the last attempt, if any
 }
 
-// silences is the number of intervals without an update after which a writer counts as gone.
-const silences = 3
+// missedHeartbeats is the number of intervals without an update after which a writer counts as gone.
+const missedHeartbeats = 3
 
 // New returns a Copy without contacting the storage.
 func New(o Options) *Copy {
@@ -148,7 +148,7 @@ func (c *Copy) Update(ctx context.Context, a *archive.Archive) error {
 }
 
 func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manifest) error {
-	last, err := c.own(ctx, a, m)
+	last, err := c.acquire(ctx, a, m)
 	if err != nil {
 		return err
 	}
@@ -157,14 +157,14 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 		return err
 	}
 	needed := map[string]bool{}
-	c.only = nil
+	c.remoteOnly = nil
 	for _, f := range away {
-		needed[object(&f)], c.only = true, append(c.only, object(&f))
+		needed[object(&f)], c.remoteOnly = true, append(c.remoteOnly, object(&f))
 	}
 	for _, f := range m.Files() {
 		needed[object(&f)] = true
 	}
-	if err := c.meanwhile(ctx, last, func(ctx context.Context) error { return c.putAll(ctx, a, m) }); err != nil {
+	if err := c.withHeartbeat(ctx, last, func(ctx context.Context) error { return c.putAll(ctx, a, m) }); err != nil {
 		return err
 	}
 	c.OnStep("stored")
@@ -200,7 +200,7 @@ func (c *Copy) update(ctx context.Context, a *archive.Archive, m *archive.Manife
 
 // putAll uploads the files of a manifest that are not stored yet.
 func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manifest) error {
-	lost := c.find(ctx, a)
+	lost := c.recoverLostValues(ctx, a)
 	for _, f := range m.Files() {
 		if c.stored[object(&f)] || lost[f.Name] {
 			continue
@@ -210,7 +210,8 @@ func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manife
 			continue // upload the rest of the history anyway
 		}
 		if errors.Is(err, fs.ErrNotExist) && c.Thin { // the file was uploaded to a different storage
-			return errors.Join(errors.New("the last checkpoint exists neither locally nor in object storage: writing a new one"), a.CheckpointAnew(ctx))
+			return errors.Join(errors.New("the last checkpoint exists neither locally nor in object storage: writing a new one"),
+				a.CheckpointAnew(ctx))
 		}
 		if err != nil {
 			return err
@@ -220,8 +221,8 @@ func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manife
 	return nil
 }
 
-// find fetches locally lost files of large values, and returns the names of those that stay lost.
-func (c *Copy) find(ctx context.Context, a *archive.Archive) (lost map[string]bool) {
+// recoverLostValues fetches locally lost files of large values, and returns the names of those that stay lost.
+func (c *Copy) recoverLostValues(ctx context.Context, a *archive.Archive) (lost map[string]bool) {
 	lost = map[string]bool{}
 	for _, f := range a.Values().Lost() {
 		if lost[f.Name] = true; !c.stored[object(&f)] {
@@ -255,7 +256,7 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 	if c.tag == "" || tag != c.tag {
 		return errors.New("this agent does not own the object storage location yet")
 	}
-	err = c.meanwhile(ctx, m, func(ctx context.Context) error {
+	err = c.withHeartbeat(ctx, m, func(ctx context.Context) error {
 		for i := range files {
 			if err := c.put(ctx, dir, &files[i]); err != nil {
 				return err
@@ -268,7 +269,7 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 		return err
 	}
 	for i := range files {
-		c.only = append(c.only, object(&files[i]))
+		c.remoteOnly = append(c.remoteOnly, object(&files[i]))
 	}
 	if err := c.write(ctx, m, false); err != nil {
 		return err
@@ -280,16 +281,16 @@ func (c *Copy) Add(ctx context.Context, dir string, files []archive.File, commit
 // object returns a file's object name. It includes the checksum, so that files of different agents cannot collide.
 func object(f *archive.File) string { return fmt.Sprintf("%.16s-%s", f.SHA256, f.Name) }
 
-// slowest is the transfer rate in bytes per second below which a request times out.
-const slowest = 100_000
+// minTransferRate is the transfer rate in bytes per second below which a request times out.
+const minTransferRate = 100_000
 
-func patient(ctx context.Context, f *archive.File) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, time.Minute+time.Duration(f.Bytes/slowest)*time.Second)
+func transferTimeout(ctx context.Context, f *archive.File) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, time.Minute+time.Duration(f.Bytes/minTransferRate)*time.Second)
 }
 
 // put uploads a file and verifies it by reading it back.
 func (c *Copy) put(ctx context.Context, dir string, f *archive.File) error {
-	ctx, cancel := patient(ctx, f)
+	ctx, cancel := transferTimeout(ctx, f)
 	defer cancel()
 	if err := c.Store.Put(ctx, object(f), filepath.Join(dir, f.Name)); err != nil {
 		return err
@@ -347,7 +348,7 @@ func (c *Copy) head(ctx context.Context) (h head, m *archive.Manifest, tag strin
 // write replaces the head. After an error, the write may have succeeded anyway; the next read shows it.
 func (c *Copy) write(ctx context.Context, m *archive.Manifest, released bool) error {
 	host, _ := os.Hostname()
-	h := head{Writer: c.writer, Host: host, At: time.Now().UTC(), Released: released, Only: c.only,
+	h := head{Writer: c.writer, Host: host, At: time.Now().UTC(), Released: released, Only: c.remoteOnly,
 		System: cmp.Or(c.System(), c.system)}
 	if m != nil {
 		stored := *m

@@ -24,7 +24,7 @@ func (c *Copy) Restore(ctx context.Context, dir string) (found bool, err error) 
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return false, fmt.Errorf("create the segment directory: %w", err)
 	}
-	if err := c.meanwhile(ctx, m, func(ctx context.Context) error { return c.Complete(ctx, dir, m) }); err != nil {
+	if err := c.withHeartbeat(ctx, m, func(ctx context.Context) error { return c.Complete(ctx, dir, m) }); err != nil {
 		return false, err
 	}
 	m.Common = &m.Place
@@ -74,7 +74,7 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 			return nil, fmt.Errorf("%s is in use by an agent on host %s: give this agent a different cluster.id or storage.url",
 				c.Store, h.Host)
 		}
-		err = c.gone(h, tag)
+		err = c.checkWriterGone(h, tag)
 		if err == nil {
 			return m, c.take(ctx, h, m, tag)
 		}
@@ -93,7 +93,7 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 
 // fetch downloads an object to a file atomically. The file is durable once its directory is synced.
 func (c *Copy) fetch(ctx context.Context, f *archive.File, name string) error {
-	ctx, cancel := patient(ctx, f)
+	ctx, cancel := transferTimeout(ctx, f)
 	defer cancel()
 	w, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

@@ -1,5 +1,5 @@
--- What transactions wrote, by the tables and kinds of changes in the order of the first of each kind. Of many changes
--- every n-th transaction is counted, so that about a million are read.
+-- The writes of each transaction, as tables and kinds of change in order of first occurrence. With many changes, every
+-- n-th transaction is sampled, so that about a million changes are read.
 WITH part AS (SELECT 1 + count(*) // 1000000 AS n FROM log WHERE commit_time >= $1),
 writes AS (
   SELECT xid, oid, op, min(seq) AS first FROM log, part

@@ -17,7 +17,7 @@ const (
 
 // choose decides whether the merge changes the table in place.
 func (f *merger) choose() error {
-	f.beside = false
+	f.useDeltas = false
 	if f.keys == nil {
 		return nil
 	}
@@ -28,12 +28,12 @@ func (f *merger) choose() error {
 	}
 	var prepare []string
 	if f.t.Delta == 0 && f.t.Merges == 0 { // an earlier release may have created them without merge numbers
-		prepare = f.t.Current().createBeside(f.t.OID, f.keys)
+		prepare = f.t.Current().createDeltas(f.t.OID, f.keys)
 	}
 	if f.t.Delta == 0 {
-		prepare = append(prepare, f.t.show(f.t.beside()))
+		prepare = append(prepare, f.t.createViewSQL(f.t.currentWithDeltas()))
 	}
-	f.beside, f.t.Merges, f.t.Changed = true, f.t.Merges+1, true
+	f.useDeltas, f.t.Merges, f.t.Changed = true, f.t.Merges+1, true
 	return f.t.w.ExecAll(prepare...)
 }
 
@@ -61,9 +61,9 @@ func (t Writer) Compact() error {
 			t.newerEnds(s.Newer, s.Ended), kept("b.lo", "e.hi", t.Expired)), most),
 		duckdb.InsertSQL(s.Base, t.newerCurrent(), most),
 		"DROP TABLE victims",
-		t.show("FROM " + s.Base),
+		t.createViewSQL("FROM " + s.Base),
 		// Recreate the delta tables, because deleted rows use memory until the next checkpoint.
-	}, t.Current().createBeside(t.OID, k)...)...)
+	}, t.Current().createDeltas(t.OID, k)...)...)
 }
 
 // kept returns the SQL condition for a version to enter the history: it was once visible and has not expired.

@@ -66,7 +66,7 @@ var ErrRenumbered = errors.New("a checkpoint changed the row IDs")
 // about most delta rows.
 func (t *Table) Compaction(ctx context.Context, c *duckdb.Conn, most int64) *Compaction {
 	s, keys := t.Stored(), Keys(t.Shape())
-	m := &Compaction{OID: t.OID, stored: s, columns: list("b.c%d, ", t.Current().places()) + "b.lo", upTo: t.Merges,
+	m := &Compaction{OID: t.OID, stored: s, columns: list("b.c%d, ", t.Current().columnIndexes()) + "b.lo", upTo: t.Merges,
 		expired: t.Expired, c: c}
 	newer, ended := s.Newer, s.Ended
 	if t.Delta > most {
@@ -235,6 +235,6 @@ func (t Writer) Finish() error {
 	if left > 0 {
 		return rewriteSmall(t.w, s.Newer, s.Ended) // deleted rows use memory until the next checkpoint
 	}
-	return t.w.ExecAll(append(t.Current().createBeside(t.OID, Keys(t.Shape())),
-		t.show("FROM "+s.Base))...)
+	return t.w.ExecAll(append(t.Current().createDeltas(t.OID, Keys(t.Shape())),
+		t.createViewSQL("FROM "+s.Base))...)
 }

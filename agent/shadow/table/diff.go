@@ -79,7 +79,7 @@ func diffByKey(a, b *side, key []int) string {
 // diffByRow compares multisets of whole rows, which must have the same columns. A deleted and an inserted row count as
 // an update if no other differing row has their primary key.
 func diffByRow(a, b *side) (string, error) {
-	if plan, ok := carry(a.rel, b.rel); !ok || plan != nil {
+	if plan, ok := columnMapping(a.rel, b.rel); !ok || plan != nil {
 		return "", sqlerr.New(sqlerr.FeatureNotSupported,
 			"cannot compare table %q: its columns changed, and the two states share no key", b.rel.Name)
 	}

@@ -1,5 +1,5 @@
--- The last commit up to a time ($1) where others of a later time ($2), which does not lie in the future ($3), come before it:
--- the log is cut where the fewest commits stand on the wrong side, and as early as that allows.
+-- The last commit up to a time ($1), when commits of a later time ($2) that is not in the future ($3) precede it. The
+-- change log is cut at the earliest point that leaves the fewest commits on the wrong side.
 WITH votes AS (
   SELECT lsn, CASE WHEN any_value(commit_time) <= $1 THEN 1 ELSE -1 END AS vote FROM log
   WHERE (commit_time <= $1 OR commit_time > $2 AND commit_time <= $3)

@@ -23,7 +23,7 @@ func (t Writer) newGen(version int32) error {
 	return t.ShowLarge()
 }
 
-func (g *Generation) places() []int {
+func (g *Generation) columnIndexes() []int {
 	all := make([]int, len(g.Types))
 	for i := range all {
 		all[i] = i
@@ -34,7 +34,7 @@ func (g *Generation) places() []int {
 // Define returns the definitions of the given columns (nil = all), each followed by a comma.
 func (g *Generation) Define(cols []int) string {
 	if cols == nil {
-		cols = g.places()
+		cols = g.columnIndexes()
 	}
 	var b strings.Builder
 	for _, i := range cols {
@@ -63,7 +63,7 @@ func (g *Generation) Create(oid uint32, keys []int) []string {
 		"CREATE OR REPLACE TABLE " + s.Past + " (" + cols + "lo UBIGINT, hi UBIGINT)",
 		"CREATE OR REPLACE VIEW " + s.View + " AS FROM " + s.Base,
 	}
-	return append(made, g.createBeside(oid, keys)...)
+	return append(made, g.createDeltas(oid, keys)...)
 }
 
 // Outward lists a generation's columns for Parquet export, followed by more. Parquet would truncate intervals, so each
@@ -105,7 +105,7 @@ func (t Writer) refill(old string, plan []int, to *change.Relation) error {
 		}
 	}
 	// One row with the values that older rows have in the added columns.
-	added, err := given(t.w, t.Current(), t.Current().places(), [][]change.Value{row}, nil)
+	added, err := sqlValues(t.w, t.Current(), t.Current().columnIndexes(), [][]change.Value{row}, nil)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (t Writer) Widen(col int, last, in Mark) error {
 	if err := t.newGen(t.Version); err != nil {
 		return err
 	}
-	t.turn(last, in)
+	t.beginEpoch(last, in)
 	replaced := fmt.Sprintf("* REPLACE (%s AS c%d)", asText(fmt.Sprintf("c%d", col), types[col]), col)
 	return t.w.Exec("INSERT INTO " + t.Stored().Base + " SELECT " + replaced + " FROM " + old)
 }
@@ -131,7 +131,7 @@ func (t Writer) Widen(col int, last, in Mark) error {
 // Carries reports whether the rows for another version of the table can be derived from its current rows.
 func (t *Table) Carries(version int32, trace *change.Trace) bool {
 	from, to := t.Shape(), t.ShapeVersion(version)
-	plan, ok := carry(from, to)
+	plan, ok := columnMapping(from, to)
 	// Without a replica identity, updates were not sent.
 	if !ok || len(to.Columns) == 0 || identified(to) && !identified(from) {
 		return false
@@ -145,8 +145,8 @@ func (t *Table) Carries(version int32, trace *change.Trace) bool {
 func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error {
 	t.Changed = true
 	from, to := t.Shape(), t.ShapeVersion(version)
-	still := stillText(t.AsText, from, to)
-	t.Large = union(t.Large, stillText(t.Large, from, to))
+	still := followRenames(t.AsText, from, to)
+	t.Large = union(t.Large, followRenames(t.Large, from, to))
 	last := t.lastSeen(looked)
 	if lost {
 		t.AsText = union(t.AsText, still) // the old definition stays until the copy
@@ -159,7 +159,7 @@ func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 		t.Note = "the table is copied again after a change of its columns"
 		return nil
 	}
-	plan, _ := carry(from, to)
+	plan, _ := columnMapping(from, to)
 	sameKeys := slices.Equal(Keys(from), Keys(to))
 	if plan != nil || !sameKeys {
 		if err := t.Compact(); err != nil {
@@ -169,12 +169,12 @@ func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 	t.AsText = still
 	if plan == nil {
 		t.Version, t.Current().Version = version, version
-		t.turn(last, in)
+		t.beginEpoch(last, in)
 		if sameKeys {
 			return nil
 		}
 		// The table of ended keys needs the new key columns.
-		return t.w.ExecAll(append(t.Current().createBeside(t.OID, Keys(to)), t.show(t.current()))...)
+		return t.w.ExecAll(append(t.Current().createDeltas(t.OID, Keys(to)), t.createViewSQL(t.current()))...)
 	}
 	for i, j := range plan {
 		if c := &to.Columns[i]; j < 0 && c.Missing != nil && !duckdb.Fits(FieldType(c).DuckDB, []byte(*c.Missing)) {
@@ -185,7 +185,7 @@ func (t Writer) Reshape(version int32, lost bool, stored, looked, in Mark) error
 	if err := t.newGen(version); err != nil {
 		return err
 	}
-	t.turn(last, in)
+	t.beginEpoch(last, in)
 	return t.refill(old, plan, to)
 }
 
@@ -209,14 +209,14 @@ func (t Writer) Adopt(g Generation, f *Filter, looked, at Mark) (closed *gap, er
 	last, closed := t.knownUntil(g.Version, looked, at)
 	t.Gens, t.Version, t.Synced, t.Filter, t.Await, t.Note = append(t.Gens, g), g.Version, true, f, nil, ""
 	t.Shaped, t.Unlogged, t.Unfilled, t.Merges, t.Changed = nil, false, false, 0, true
-	t.turn(last, at)
+	t.beginEpoch(last, at)
 	return closed, t.ShowLarge()
 }
 
 // knownUntil returns until when the stored rows were certain, now that they are replaced, and any gap that this closes.
 func (t *Table) knownUntil(version int32, looked, at Mark) (last Mark, closed *gap) {
 	if t.Version > 0 {
-		closed = t.found(t.Shape(), t.ShapeVersion(version), at)
+		closed = t.closeLoss(t.Shape(), t.ShapeVersion(version), at)
 	}
 	if closed != nil {
 		return closed.From, closed
@@ -236,13 +236,13 @@ func (t Writer) BeginUnlogged(version int32, looked, at Mark) (closed *gap, err 
 	if err := t.newGen(version); err != nil {
 		return nil, err
 	}
-	t.turn(last, at)
+	t.beginEpoch(last, at)
 	t.Synced, t.Unlogged, t.Note = true, true, unlogged
 	return closed, nil
 }
 
-// spent reports whether all of an earlier generation has expired.
-func (t *Table) spent(g *Generation) bool { return t.Epochs.left(g.N) <= t.Expired }
+// fullyExpired reports whether all of an earlier generation has expired.
+func (t *Table) fullyExpired(g *Generation) bool { return t.Epochs.left(g.N) <= t.Expired }
 
 // LostBefore reports whether the table's rows have been unknown since before a commit.
 func (t *Table) LostBefore(upTo history.LSN) bool {
@@ -253,7 +253,7 @@ func (t *Table) LostBefore(upTo history.LSN) bool {
 func (t Writer) Expires(upTo history.LSN) (bool, error) {
 	if t.Dropped != 0 && t.Dropped <= upTo || t.Before > t.Expired && t.Before <= upTo ||
 		slices.ContainsFunc(t.Away, func(a Away) bool { return a.Last <= upTo }) ||
-		slices.ContainsFunc(t.Gens, func(g Generation) bool { return !t.spent(&g) && t.Epochs.left(g.N) <= upTo }) {
+		slices.ContainsFunc(t.Gens, func(g Generation) bool { return !t.fullyExpired(&g) && t.Epochs.left(g.N) <= upTo }) {
 		return true, nil
 	}
 	var ended []string
@@ -282,7 +282,7 @@ func (t Writer) Expire(upTo Mark, lost bool) error {
 		}
 	}
 	for _, g := range t.Gens {
-		if t.spent(&g) {
+		if t.fullyExpired(&g) {
 			continue
 		}
 		s := g.Stored(t.OID)
@@ -297,7 +297,7 @@ func (t Writer) Expire(upTo Mark, lost bool) error {
 	if upTo.LSN > t.Since && len(t.Epochs) > 0 { // no epochs: not yet copied, with data of an earlier table
 		t.Since, t.SinceTime = upTo.LSN, upTo.Time
 	}
-	t.forgetAway(upTo.LSN)
+	t.dropExpiredOffloads(upTo.LSN)
 	t.Expired, t.Changed = upTo.LSN, true
 	return nil
 }
@@ -306,7 +306,7 @@ func (t Writer) Expire(upTo Mark, lost bool) error {
 func (t Writer) Forget(upTo history.LSN) error {
 	for _, g := range t.Gens {
 		s := g.Stored(t.OID)
-		if err := t.w.ExecAll(append(s.dropBeside(), "DROP TABLE "+s.Base, "DROP TABLE "+s.Past)...); err != nil {
+		if err := t.w.ExecAll(append(s.dropDeltas(), "DROP TABLE "+s.Base, "DROP TABLE "+s.Past)...); err != nil {
 			return err
 		}
 	}
@@ -341,7 +341,7 @@ func (t Writer) Drop(looked, at Mark) error {
 	}
 	t.Dropped, t.DroppedTime, t.Note, t.Changed = at.LSN, at.Time, "dropped on the primary", true
 	copied := (&Generation{N: len(t.Gens) + 1}).Stored(t.OID) // a copy in progress
-	if err := t.w.ExecAll(append(copied.dropBeside(), "DROP TABLE IF EXISTS "+copied.Base,
+	if err := t.w.ExecAll(append(copied.dropDeltas(), "DROP TABLE IF EXISTS "+copied.Base,
 		"DROP TABLE IF EXISTS "+copied.Past)...); err != nil || len(t.Gens) == 0 {
 		return err
 	}
@@ -355,14 +355,14 @@ func (t Writer) Drop(looked, at Mark) error {
 // DropLeftovers drops the views and delta tables of earlier generations, which were kept for running statements.
 func (t Writer) DropLeftovers() error {
 	for _, g := range t.Gens[:max(len(t.Gens)-1, 0)] {
-		if err := t.w.ExecAll(g.Stored(t.OID).dropBeside()...); err != nil {
+		if err := t.w.ExecAll(g.Stored(t.OID).dropDeltas()...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s Stored) dropBeside() []string {
+func (s Stored) dropDeltas() []string {
 	return []string{"DROP VIEW IF EXISTS " + s.View, "DROP TABLE IF EXISTS " + s.Newer, "DROP TABLE IF EXISTS " + s.Ended}
 }
 
@@ -373,13 +373,13 @@ type Export struct{ Name, SQL string }
 func (t *Table) Exports() (all []Export) {
 	for i := range t.Gens {
 		g := &t.Gens[i]
-		if t.spent(g) {
+		if t.fullyExpired(g) {
 			continue
 		}
 		s := g.Stored(t.OID)
 		now, past := "SELECT "+g.Outward("lo")+" FROM "+s.Base, "SELECT "+g.Outward("lo", "hi")+" FROM "+s.Past
 		if i == len(t.Gens)-1 && t.Delta > 0 { // export the deltas as if they were compacted
-			now = "SELECT " + g.Outward("lo") + " FROM (" + t.beside() + ")"
+			now = "SELECT " + g.Outward("lo") + " FROM (" + t.currentWithDeltas() + ")"
 			past += " UNION ALL SELECT " + g.Outward("lo", "hi") + " FROM (" + t.uncompacted(g) + ") WHERE " +
 				kept("lo", "hi", t.Expired)
 		}
@@ -394,7 +394,7 @@ func (t Writer) Restore(fill func(name, columns string) error) error {
 	for i := range t.Gens {
 		g, s := &t.Gens[i], t.Gens[i].Stored(t.OID)
 		err := t.w.ExecAll(g.Create(t.OID, Keys(t.ShapeVersion(g.Version)))...)
-		if err == nil && t.spent(g) {
+		if err == nil && t.fullyExpired(g) {
 			continue
 		}
 		if err == nil {
@@ -422,7 +422,7 @@ func (g *Generation) texts() (cols []int) {
 
 // Remove deletes the current rows with the given keys without recording history. Columns in large may hold references.
 func (g *Generation) Remove(w *duckdb.Conn, oid uint32, key, large []int, rows [][]change.Value) error {
-	wanted, err := given(w, g, key, rows, nil)
+	wanted, err := sqlValues(w, g, key, rows, nil)
 	if err != nil {
 		return err
 	}

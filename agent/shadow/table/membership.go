@@ -36,7 +36,7 @@ func (t *Table) Place(of []uint32, now, before Mark) (changed bool) {
 // ended closes a membership if the table was dropped.
 func (t *Table) ended(p part) part {
 	if p.Out == (Mark{}) && t.Dropped != 0 && len(t.Epochs) > 0 {
-		p.Last, p.Out = t.Epochs.Last().Last, t.gone()
+		p.Last, p.Out = t.Epochs.Last().Last, t.droppedAt()
 	}
 	return p
 }
@@ -68,7 +68,7 @@ func (t *Table) partAt(of uint32, at history.AsOf) (bool, error) {
 		default:
 			return false, sqlerr.New(sqlerr.SnapshotTooOld,
 				"it is not known whether table %q was a partition at this AS OF time", t.Shape().Name).
-				WithHint("Use an AS OF time since %s, or before %s.", precise(p.In.Time), precise(p.NotYet.Time))
+				WithHint("Use an AS OF time since %s, or before %s.", formatTime(p.In.Time), formatTime(p.NotYet.Time))
 		}
 	}
 	return false, nil
@@ -90,7 +90,7 @@ func (t *Table) stayedPart(p history.Ref) (history.Ref, error) {
 	}
 	if !notBefore(p.Since, in) {
 		return p, sqlerr.New(sqlerr.SnapshotTooOld, "table %q became a partition within the interval", t.Shape().Name).
-			WithHint("Use an interval that begins at %s or later, or query the partitions themselves.", precise(in.Time))
+			WithHint("Use an interval that begins at %s or later, or query the partitions themselves.", formatTime(in.Time))
 	}
 	return p, nil
 }

@@ -20,12 +20,12 @@ type version struct {
 // merger computes the net effect of a table's pending changes. made holds the versions that they created, in commit
 // order, and ended the stored rows that they replaced.
 type merger struct {
-	t      Writer
-	direct int64 // see Direct
-	keys   []int
-	beside bool // write to the delta tables
-	made   []version
-	ended  []version
+	t         Writer
+	direct    int64 // see Direct
+	keys      []int
+	useDeltas bool // write to the delta tables
+	made      []version
+	ended     []version
 	// slots maps a key, or the whole row if there is none, to an index in newest. It is used only if removes is set.
 	slots map[string]int
 	// newest holds 1 + the index in made of each key's current version. 0 means none; any stored row is then in ended.
@@ -57,14 +57,14 @@ func (f *merger) apply(entries []Entry) error {
 		}
 	}
 	// Large deltas are not worth counting, and a running compaction needs its tables to stay.
-	if err := f.write(); err != nil || f.t.Delta > 2*small || f.t.Compacting() != nil {
+	if err := f.write(); err != nil || f.t.Delta > 2*maxRewriteRows || f.t.Compacting() != nil {
 		return err
 	}
 	return rewriteSmall(f.t.w, f.added...)
 }
 
-// small is the row count up to which a table is rewritten after an insert.
-const small = 5_000
+// maxRewriteRows is the row count up to which a table is rewritten after an insert.
+const maxRewriteRows = 5_000
 
 // rewriteSmall recreates small tables that the open transaction inserted into. DuckDB would otherwise hold a 256 kB
 // block per column until the next checkpoint, which is megabytes for a single row. A new table avoids this.
@@ -77,7 +77,7 @@ func rewriteSmall(w *duckdb.Conn, tables ...string) error {
 		return err
 	}
 	for i, t := range tables {
-		if n := counts[0][i].(int64); n > 0 && n <= small {
+		if n := counts[0][i].(int64); n > 0 && n <= maxRewriteRows {
 			if err := w.Exec(fmt.Sprintf("CREATE OR REPLACE TABLE %s AS FROM %[1]s", t)); err != nil {
 				return err
 			}
@@ -176,7 +176,7 @@ func (f *merger) write() error {
 		return err
 	}
 	current := func(v *version) bool { return v.hi == 0 }
-	if !f.beside {
+	if !f.useDeltas {
 		_, err := f.load(s.Base, current, nil)
 		return err
 	}
@@ -189,9 +189,9 @@ func (f *merger) write() error {
 func (f *merger) endOlderRows() error {
 	cols := f.keys
 	if cols == nil {
-		cols = f.t.Current().places()
+		cols = f.t.Current().columnIndexes()
 	}
-	ended, err := givenBy(f.t.w, f.t.Current(), cols, len(f.ended), func(k int) ([]change.Value, int64, error) {
+	ended, err := sqlValuesFrom(f.t.w, f.t.Current(), cols, len(f.ended), func(k int) ([]change.Value, int64, error) {
 		row, err := f.unpack(f.ended[k].row)
 		return row, int64(f.ended[k].hi), err
 	})
@@ -200,7 +200,7 @@ func (f *merger) endOlderRows() error {
 	}
 	defer ended.Close()
 	s, g, n := f.t.Stored(), f.t.Current(), int64(len(f.ended))
-	if f.beside {
+	if f.useDeltas {
 		f.adds(s.Ended)
 		f.t.Delta += n
 		return f.t.w.Exec(duckdb.InsertSQL(s.Ended, fmt.Sprintf("SELECT *, %d FROM %s", f.t.Merges, ended.SQL("w")), n))
@@ -319,9 +319,9 @@ func SetRow(w *duckdb.Appender, row []change.Value) error {
 	return nil
 }
 
-// given exposes some columns of rows to SQL, with an extra column n from numbers, or 0 if numbers is nil.
-func given(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value, numbers []int64) (*duckdb.Values, error) {
-	return givenBy(c, g, cols, len(rows), func(k int) ([]change.Value, int64, error) {
+// sqlValues exposes some columns of rows to SQL, with an extra column n from numbers, or 0 if numbers is nil.
+func sqlValues(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value, numbers []int64) (*duckdb.Values, error) {
+	return sqlValuesFrom(c, g, cols, len(rows), func(k int) ([]change.Value, int64, error) {
 		if numbers == nil {
 			return rows[k], 0, nil
 		}
@@ -329,8 +329,8 @@ func given(c *duckdb.Conn, g *Generation, cols []int, rows [][]change.Value, num
 	})
 }
 
-// givenBy is like given, but gets each row and number from a function.
-func givenBy(c *duckdb.Conn, g *Generation, cols []int, rows int,
+// sqlValuesFrom is like sqlValues, but gets each row and number from a function.
+func sqlValuesFrom(c *duckdb.Conn, g *Generation, cols []int, rows int,
 	tell func(k int) ([]change.Value, int64, error)) (*duckdb.Values, error) {
 	names, types := make([]string, len(cols)+1), make([]string, len(cols)+1)
 	for i, j := range cols {
@@ -393,7 +393,7 @@ func (t Writer) Correct(at history.LSN, rows [][]*string, times []int64) error {
 			}
 		}
 	}
-	given, err := given(t.w, texts, texts.places(), differing, times)
+	given, err := sqlValues(t.w, texts, texts.columnIndexes(), differing, times)
 	if err != nil {
 		return err
 	}

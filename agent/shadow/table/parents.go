@@ -77,7 +77,7 @@ func (p Parents) named(schema, name string, at history.AsOf) (oid uint32, err er
 		case !named && e.OID != oid || later && notAfter(at, e.Before):
 		case later:
 			return 0, sqlerr.New(sqlerr.SnapshotTooOld, "it is not known which table was called %q at this AS OF time", name).
-				WithHint("Use an AS OF time since %s, or before %s.", precise(e.Since.Time), precise(e.Before.Time))
+				WithHint("Use an AS OF time since %s, or before %s.", formatTime(e.Since.Time), formatTime(e.Before.Time))
 		case named:
 			oid = e.OID
 		default:
@@ -136,5 +136,5 @@ func (s Set) partitionsAt(oid uint32, at history.AsOf) (parts, show []*Table, er
 		return parts, nil, nil
 	}
 	return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when the table had its first partition",
-		precise(first.Time)).WithHint("Use a later AS OF time.")
+		formatTime(first.Time)).WithHint("Use a later AS OF time.")
 }

@@ -223,7 +223,7 @@ func (tl *Pending) fetch(t Writer, txs []change.Tx, from int) error {
 			}
 		}
 	}
-	wanted, err := given(t.w, t.Current(), cols, want, numbers)
+	wanted, err := sqlValues(t.w, t.Current(), cols, want, numbers)
 	if err != nil {
 		return err
 	}

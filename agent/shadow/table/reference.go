@@ -21,35 +21,35 @@ type Reference struct {
 	Size int64
 }
 
-// mark is the prefix of every reference. A value with this prefix is stored out of line regardless of its size.
-const mark = "\x1aforeshadow value "
+// referencePrefix is the prefix of every reference. A value with this prefix is stored out of line regardless of its size.
+const referencePrefix = "\x1aforeshadow value "
 
 // LeastApart is the minimum size of an out-of-line value.
-const LeastApart = len(mark)
+const LeastApart = len(referencePrefix)
 
-const referenceSize = len(mark) + 2*(32+8)
+const referenceSize = len(referencePrefix) + 2*(32+8)
 
 // Marked reports whether a value in text format could be mistaken for a reference.
 func Marked(text []byte, bytea bool) bool {
 	if bytea {
 		return bytes.HasPrefix(text, hexMark)
 	}
-	return bytes.HasPrefix(text, []byte(mark))
+	return bytes.HasPrefix(text, []byte(referencePrefix))
 }
 
-var hexMark = hex.AppendEncode([]byte(`\x`), []byte(mark))
+var hexMark = hex.AppendEncode([]byte(`\x`), []byte(referencePrefix))
 
 // String returns the reference as columns store it.
 func (r Reference) String() string {
-	return mark + hex.EncodeToString(binary.BigEndian.AppendUint64(r.Sum[:], uint64(r.Size)))
+	return referencePrefix + hex.EncodeToString(binary.BigEndian.AppendUint64(r.Sum[:], uint64(r.Size)))
 }
 
 // ReferenceIn parses a stored value. ok is false if it is not a reference.
 func ReferenceIn(v []byte) (r Reference, ok bool) {
-	if len(v) != referenceSize || string(v[:len(mark)]) != mark {
+	if len(v) != referenceSize || string(v[:len(referencePrefix)]) != referencePrefix {
 		return r, false
 	}
-	b, err := hex.DecodeString(string(v[len(mark):]))
+	b, err := hex.DecodeString(string(v[len(referencePrefix):]))
 	if err != nil {
 		return r, false
 	}
@@ -99,7 +99,8 @@ func reading(column, typ string) string {
 // compared returns SQL for comparing a column that may hold references. Large values that releases before format 4
 // stored inline are converted to their references.
 func compared(column, typ string) string {
-	first, next := duckdb.Quote(mark), duckdb.Quote(mark[:len(mark)-1]+"!") // bounds of all values with the prefix
+	// All values with the prefix sort between first and next.
+	first, next := duckdb.Quote(referencePrefix), duckdb.Quote(referencePrefix[:len(referencePrefix)-1]+"!")
 	sum := fmt.Sprintf("%s || sha256(%s) || printf('%%016x', %s(%[2]s))", first, column, sizeFunctions[typ])
 	if typ == "BLOB" {
 		first, next, sum = "encode("+first+")", "encode("+next+")", "encode("+sum+")"
@@ -165,8 +166,8 @@ func (t *Table) read(rows string) string {
 	return "SELECT * REPLACE (" + strings.Join(columns, ", ") + ") FROM (" + rows + ")"
 }
 
-// show returns the statement that creates the view of the current rows.
-func (t *Table) show(rows string) string {
+// createViewSQL returns the statement that creates the view of the current rows.
+func (t *Table) createViewSQL(rows string) string {
 	return "CREATE OR REPLACE VIEW " + t.Stored().View + " AS " + t.read(rows)
 }
 
@@ -200,7 +201,7 @@ func (t Writer) ShowLarge() error {
 	if len(t.Large) == 0 || len(t.Gens) == 0 {
 		return nil
 	}
-	return t.w.Exec(t.show(t.current()))
+	return t.w.Exec(t.createViewSQL(t.current()))
 }
 
 // References returns SELECTs of all references in the table's rows.

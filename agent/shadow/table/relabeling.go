@@ -280,7 +280,7 @@ func relabelColumn(w *duckdb.Conn, table string, k int, typ uint32, r *Relabelin
 		rows = append(rows, []change.Value{{State: change.Set, Text: []byte(old)}, {State: change.Set, Text: []byte(now)}})
 	}
 	texts := &Generation{Types: []string{"VARCHAR", "VARCHAR"}}
-	changed, err := given(w, texts, texts.places(), rows, nil)
+	changed, err := sqlValues(w, texts, texts.columnIndexes(), rows, nil)
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ func (t History) Rows(p history.Ref) (Rows, error) {
 	lost := t.Lost != nil && p.AsOf != (history.AsOf{}) && !t.LostBefore(t.Expired)
 	if lost && !notAfter(p.AsOf, t.Lost.Looked) {
 		return Rows{}, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q after %s%s", t.Shape().Name,
-			precise(t.Lost.Looked.Time), t.reason()).
+			formatTime(t.Lost.Looked.Time), t.reason()).
 			WithDetail("Its changes after position %s are not known, so it must be copied from the primary again.",
 				t.Lost.Looked.LSN).
 			WithHint("Use an earlier AS OF time, or try again when foreshadow.operations shows the copy as done.")
@@ -144,7 +144,7 @@ func (t History) asOf(i int, at history.LSN, then bool) (Rows, error) {
 		cols[k] = c + " AS " + duckdb.Ident(types.Column(name))
 	}
 	r.SQL = fmt.Sprintf("SELECT %[1]s FROM (%[2]s) WHERE lo <= %[4]d AND (hi IS NULL OR hi > %[4]d) UNION ALL SELECT "+
-		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), t.uncompacted(g), t.past(g, at, at), uint64(at))
+		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), t.uncompacted(g), t.historySource(g, at, at), uint64(at))
 	return r, nil
 }
 
@@ -206,7 +206,7 @@ func (v Snapshot) Contains(column string) string {
 
 // counted selects each version with its count in a snapshot. Older generations ended earlier and are not read.
 func (t *Table) counted(v Snapshot) string {
-	cols := list("c%d, ", t.Current().places())
+	cols := list("c%d, ", t.Current().columnIndexes())
 	return t.read(fmt.Sprintf("SELECT * FROM (SELECT %[1]s%[2]s - CASE WHEN hi IS NULL THEN 0 ELSE %[3]s END AS times FROM "+
 		"(%[4]s) WHERE lo <= %[5]d UNION ALL SELECT %[1]s%[2]s - %[3]s AS times FROM %[6]s WHERE lo <= %[5]d) WHERE times <> 0",
 		cols, v.Contains("lo"), v.Contains("hi"), t.uncompacted(t.Current()), uint64(v.UpTo), t.Stored().Past))
@@ -245,7 +245,7 @@ func (t *Table) InSnapshot(s Snapshot) (string, error) {
 		return "", sqlerr.New(sqlerr.UndefinedTable, "the table was dropped on the primary")
 	case s.UpTo < begun || len(s.Hidden) > 0 && s.Hidden[0] <= begun: // the columns changed after or just before the snapshot
 		return "", ErrMoved
-	case t.hidden(history.AsOf{LSN: s.UpTo}) != nil || len(s.Hidden) > 0 && t.Filter != nil && s.Hidden[0] <= t.Filter.LSN:
+	case t.gapAt(history.AsOf{LSN: s.UpTo}) != nil || len(s.Hidden) > 0 && t.Filter != nil && s.Hidden[0] <= t.Filter.LSN:
 		return "", ErrMoved
 	}
 	return t.counted(s), nil

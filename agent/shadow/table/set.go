@@ -115,9 +115,9 @@ func (s Set) PartsOf(oid uint32) []*Table {
 // partsAt returns all current and former partitions of a table, and in show those at a point in time.
 func (s Set) partsAt(oid uint32, at history.AsOf) (parts, show []*Table, err error) {
 	for _, t := range s {
-		if t.Forgotten() && t.WasPartOf(oid) && at != (history.AsOf{}) && !notBefore(at, t.gone()) {
+		if t.Forgotten() && t.WasPartOf(oid) && at != (history.AsOf{}) && !notBefore(at, t.droppedAt()) {
 			return nil, nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history before %s, when a partition was dropped whose history has "+
-				"expired", precise(t.DroppedTime)).WithHint("Use a later AS OF time.")
+				"expired", formatTime(t.DroppedTime)).WithHint("Use a later AS OF time.")
 		}
 	}
 	parts = s.PartsOf(oid)

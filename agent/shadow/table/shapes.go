@@ -98,8 +98,8 @@ func Risky(g *Generation) []int {
 	return cols
 }
 
-// stillText maps column names from one definition to the next, following renames.
-func stillText(names []string, from, to *change.Relation) []string {
+// followRenames maps column names from one definition to the next, following renames.
+func followRenames(names []string, from, to *change.Relation) []string {
 	var out []string
 	for i := range to.Columns {
 		if j := origin(from, &to.Columns[i]); j >= 0 && slices.Contains(names, from.Columns[j].Name) {
@@ -118,9 +118,9 @@ func union(a, b []string) []string {
 	return a
 }
 
-// carry returns, for each new column, the index of its old column, or -1 if it was added. plan is nil if the columns
+// columnMapping returns, for each new column, the index of its old column, or -1 if it was added. plan is nil if the columns
 // are the same. ok is false if the values of older rows cannot be derived.
-func carry(from, to *change.Relation) (plan []int, ok bool) {
+func columnMapping(from, to *change.Relation) (plan []int, ok bool) {
 	plan = make([]int, len(to.Columns))
 	same := len(from.Columns) == len(to.Columns)
 	for i := range to.Columns {
@@ -142,7 +142,7 @@ func carry(from, to *change.Relation) (plan []int, ok bool) {
 	return plan, true
 }
 
-// RowsKept reports whether older rows still have their known values, given two catalog traces and the plan from carry.
+// RowsKept reports whether older rows still have their known values, given two catalog traces and a columnMapping.
 // They do not if a rewrite coincided with a column change, as in ALTER COLUMN TYPE ... USING. An added column is also
 // unknown if a rewrite stored its default in the rows, or if it used to be a generated column.
 func RowsKept(was, now *change.Trace, plan []int, to *change.Relation) bool {
@@ -192,8 +192,8 @@ func origin(from *change.Relation, c *change.Column) int {
 	})
 }
 
-// turned returns the schema events that began epoch i. first is when capture began.
-func (t *Table) turned(i int, first Mark) []forecast.SchemaEvent {
+// epochEvents returns the schema events that began epoch i. first is when capture began.
+func (t *Table) epochEvents(i int, first Mark) []forecast.SchemaEvent {
 	to := t.shapeOf(i)
 	var out []forecast.SchemaEvent
 	add := func(kind, object string) {
@@ -235,7 +235,7 @@ func (t *Table) turned(i int, first Mark) []forecast.SchemaEvent {
 
 func (t *Table) events(began Mark) (all []forecast.SchemaEvent) {
 	for i := range t.Epochs {
-		all = append(all, t.turned(i, began)...)
+		all = append(all, t.epochEvents(i, began)...)
 	}
 	if t.Dropped != 0 && len(t.Epochs) > 0 {
 		all = append(all, forecast.SchemaEvent{At: t.DroppedTime,

@@ -204,8 +204,8 @@ func (t *Table) SetLogged(logged bool, looked Mark) (had bool) {
 	return had
 }
 
-// found ends a loss with a new copy, and returns the resulting gap.
-func (t *Table) found(old, now *change.Relation, at Mark) *gap {
+// closeLoss ends a loss with a new copy, and returns the resulting gap.
+func (t *Table) closeLoss(old, now *change.Relation, at Mark) *gap {
 	if t.Lost == nil {
 		return nil
 	}
@@ -217,13 +217,13 @@ func (t *Table) found(old, now *change.Relation, at Mark) *gap {
 	return &g
 }
 
-// awaited is the number of transactions that a copy is checked against. Fewer can be streamed but invisible at once.
-const awaited = 1000
+// maxAwaited is the number of transactions that a copy is checked against. Fewer can be streamed but invisible at once.
+const maxAwaited = 1000
 
 // AwaitTx records a transaction that changed the table before its copy.
 func (t *Table) AwaitTx(tx *change.Tx) {
 	if n := len(t.Await); n == 0 || t.Await[n-1].LSN != tx.CommitLSN {
-		t.Await = append(t.Await[max(0, n-awaited):], Xact{tx.CommitLSN, tx.XID})
+		t.Await = append(t.Await[max(0, n-maxAwaited):], Xact{tx.CommitLSN, tx.XID})
 	}
 }
 

@@ -54,7 +54,7 @@ func (g *Generation) Differing(rows string) string {
 		texts, same = texts+fmt.Sprintf("%s AS %s, ", text, c), same+fmt.Sprintf(", %s AS k%d", key, i)
 	}
 	return fmt.Sprintf("SELECT %sn FROM (SELECT %s%ssum(n)::BIGINT AS n FROM (SELECT *%s FROM (%s)) GROUP BY ALL HAVING sum(n) <> 0)",
-		texts, list("k%d, ", g.places()), whole, same, rows)
+		texts, list("k%d, ", g.columnIndexes()), whole, same, rows)
 }
 
 // pgText returns SQL that prints a DuckDB value as PostgreSQL does.

@@ -42,8 +42,8 @@ type Log struct {
 	Fetch  func(*Away) string // returns SQL that reads a file, and has the file fetched
 }
 
-// disorder is how far commit times can be out of LSN order while the primary's clock is correct.
-const disorder = time.Minute
+// maxCommitDisorder is how far commit times can be out of LSN order while the primary's clock is correct.
+const maxCommitDisorder = time.Minute
 
 // Read runs a query. All calls should see the same state of the change log.
 type Read func(sql string, args ...any) ([][]any, error)
@@ -56,7 +56,7 @@ func LastCommit(read Read, at time.Time) (Mark, error) {
 	if err != nil || !disordered {
 		return m, err
 	}
-	return marked(read(disorderedSQL, at, at.Add(disorder), time.Now()))
+	return scanMark(read(disorderedSQL, at, at.Add(maxCommitDisorder), time.Now()))
 }
 
 // SurelyCommitted is a conservative LastCommit for irreversible actions. It excludes commits that follow one with a
@@ -80,14 +80,14 @@ func lastCommit(read Read, at time.Time) (m Mark, disordered bool, err error) {
 		return uint64(rows[0][0].(int64))
 	}
 	later := bound(^history.LSN(0), "SELECT lsn FROM log WHERE commit_time > $1 AND commit_time <= $2 ORDER BY lsn LIMIT 1",
-		at.Add(disorder), time.Now())
+		at.Add(maxCommitDisorder), time.Now())
 	// Avoid the view log, which DuckDB would scan from the start. Its extra rows are older.
 	near := bound(0, "SELECT lsn FROM changes WHERE commit_time <= $1 AND lsn < $2 ORDER BY commit_time DESC LIMIT 1", at, later)
 	if err != nil {
 		return m, false, err
 	}
 	rows, err := read(lastCommitSQL, at, later, near)
-	if m, err = marked(rows, err); err == nil {
+	if m, err = scanMark(rows, err); err == nil {
 		disordered, _ = rows[0][2].(bool)
 	}
 	return m, disordered, err
@@ -96,9 +96,9 @@ func lastCommit(read Read, at time.Time) (m Mark, disordered bool, err error) {
 const lastRenewalSQL = "SELECT max(lsn), max(read_at) FROM renewals WHERE read_at <= $1"
 
 // LastRenewal returns the last renewal that changed any table at or before a time, or zero.
-func LastRenewal(read Read, at time.Time) (Mark, error) { return marked(read(lastRenewalSQL, at)) }
+func LastRenewal(read Read, at time.Time) (Mark, error) { return scanMark(read(lastRenewalSQL, at)) }
 
-func marked(rows [][]any, err error) (m Mark, _ error) {
+func scanMark(rows [][]any, err error) (m Mark, _ error) {
 	if err == nil && rows[0][0] != nil {
 		m = Mark{LSN: history.LSN(rows[0][0].(int64)), Time: duckdb.Time(rows[0][1])}
 	}
@@ -178,9 +178,9 @@ func (t *Table) lastSeen(looked Mark) Mark {
 	return m
 }
 
-// turn ends the current epoch at last, and begins one for the current generation and version. It also revives a dropped
+// beginEpoch ends the current epoch at last, and begins one for the current generation and version. It also revives a dropped
 // table, which can return after the primary was restored.
-func (t *Table) turn(last, in Mark) {
+func (t *Table) beginEpoch(last, in Mark) {
 	if e := t.Epochs.Last(); e != nil && t.Dropped != 0 {
 		t.Gaps = append(t.Gaps, gap{From: e.Last, To: in})
 	} else if e != nil {
@@ -201,7 +201,7 @@ func (t History) certain(i int, a history.AsOf) error {
 	if a == (history.AsOf{}) || i == len(t.Epochs)-1 && t.Dropped == 0 || notAfter(a, e.Last) {
 		return nil
 	}
-	what, to := "dropped", t.gone()
+	what, to := "dropped", t.droppedAt()
 	if i < len(t.Epochs)-1 {
 		if alike(t.shapeOf(i), t.shapeOf(i+1)) {
 			return nil
@@ -210,16 +210,16 @@ func (t History) certain(i int, a history.AsOf) error {
 	}
 	return sqlerr.New(sqlerr.SnapshotTooOld, "the columns of table %q at this AS OF time are not known",
 		t.shapeOf(i).Name).
-		WithDetail("The table was %s between %s (%s) and %s (%s).", what, precise(e.Last.Time), e.Last.LSN,
-			precise(to.Time), to.LSN).
+		WithDetail("The table was %s between %s (%s) and %s (%s).", what, formatTime(e.Last.Time), e.Last.LSN,
+			formatTime(to.Time), to.LSN).
 		WithHint("Use an AS OF time before or after.")
 }
 
-// gone returns when the table's drop was noticed.
-func (t *Table) gone() Mark { return Mark{LSN: t.Dropped, Time: t.DroppedTime} }
+// droppedAt returns when the table's drop was noticed.
+func (t *Table) droppedAt() Mark { return Mark{LSN: t.Dropped, Time: t.DroppedTime} }
 
-// hidden returns the gap that contains a point in time, or nil.
-func (t *Table) hidden(a history.AsOf) *gap {
+// gapAt returns the gap that contains a point in time, or nil.
+func (t *Table) gapAt(a history.AsOf) *gap {
 	for i := range t.Gaps {
 		if g := &t.Gaps[i]; !notAfter(a, g.From) && !notBefore(a, g.To) {
 			return g
@@ -233,9 +233,9 @@ func (t History) within(a history.AsOf) (at history.LSN, i int, err error) {
 	if at, err = t.position(a); err != nil {
 		return 0, 0, err
 	}
-	if t.Dropped != 0 && (a == (history.AsOf{}) || notBefore(a, t.gone())) {
+	if t.Dropped != 0 && (a == (history.AsOf{}) || notBefore(a, t.droppedAt())) {
 		return 0, 0, sqlerr.New(sqlerr.UndefinedTable, "table %q was dropped before this AS OF time", t.Shape().Name).
-			WithHint("Use an AS OF time before %s.", precise(t.DroppedTime))
+			WithHint("Use an AS OF time before %s.", formatTime(t.DroppedTime))
 	}
 	i = t.Epochs.at(at)
 	return at, i, t.certain(i, a)
@@ -246,7 +246,7 @@ func (t History) position(a history.AsOf) (history.LSN, error) {
 	if len(t.Epochs) == 0 { // any stored data belongs to an earlier table with this OID
 		return 0, sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q", t.Shape().Name)
 	}
-	if g := t.hidden(a); g != nil {
+	if g := t.gapAt(a); g != nil {
 		return 0, t.notKnown(g)
 	}
 	at := a.LSN
@@ -275,7 +275,7 @@ func (t History) position(a history.AsOf) (history.LSN, error) {
 		if notBefore(a, t.Renewed) {
 			return max(at, t.Renewed.LSN), nil
 		}
-		m, err := marked(t.log.Read(lastRenewalSQL+" AND oid = $2", a.Time, t.OID))
+		m, err := scanMark(t.log.Read(lastRenewalSQL+" AND oid = $2", a.Time, t.OID))
 		return max(at, m.LSN), err
 	}
 	if at < t.Since {
@@ -299,16 +299,16 @@ func RefuseFuture(a history.AsOf) error {
 
 func (t History) notKnown(g *gap) error {
 	return sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q between %s and %s", t.Shape().Name,
-		precise(g.From.Time), precise(g.To.Time)).
+		formatTime(g.From.Time), formatTime(g.To.Time)).
 		WithDetail("Changes between positions %s and %s are not known, so the table was copied again.", g.From.LSN,
 			g.To.LSN).
 		WithHint("See foreshadow.capture_gaps for the reason, and foreshadow.change_log for the changes that are known.")
 }
 
-func precise(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000000+00") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000000+00") }
 
 // TooOld returns the error for a time before the table's history.
 func (t *Table) TooOld() error {
-	return sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q before %s", t.Shape().Name, precise(t.SinceTime)).
+	return sqlerr.New(sqlerr.SnapshotTooOld, "no history for table %q before %s", t.Shape().Name, formatTime(t.SinceTime)).
 		WithDetail("The table's history begins at position %s.", t.Since).WithHint("Use a later AS OF time.")
 }

@@ -30,7 +30,7 @@ func (t History) versions(p history.Ref) (Rows, error) {
 	now := &t.Gens[last-1]
 	r := named(shape, now)
 	parts := []string{fmt.Sprintf("SELECT %slo, coalesce(hi, %s)::UBIGINT AS hi FROM (%s) WHERE lo <= %d AND (hi IS "+
-		"NULL OR hi > %d AND hi > lo)", list("c%d, ", now.places()), ended, t.uncompacted(now), uint64(to), uint64(from))}
+		"NULL OR hi > %d AND hi > lo)", list("c%d, ", now.columnIndexes()), ended, t.uncompacted(now), uint64(to), uint64(from))}
 	for n := range last {
 		g := &t.Gens[n]
 		if t.Epochs.left(g.N) <= from {
@@ -40,7 +40,7 @@ func (t History) versions(p history.Ref) (Rows, error) {
 		if err != nil {
 			return r, err
 		}
-		parts = append(parts, fmt.Sprintf("SELECT %slo, hi FROM %s WHERE lo <= %d AND hi > %d", cols, t.past(g, from, to),
+		parts = append(parts, fmt.Sprintf("SELECT %slo, hi FROM %s WHERE lo <= %d AND hi > %d", cols, t.historySource(g, from, to),
 			uint64(to), uint64(from)))
 	}
 	cols := ""
@@ -104,7 +104,7 @@ func (t History) through(i int) (n int, ended string) {
 	n = t.Epochs[i].N
 	for k := i + 1; k < len(t.Epochs); k++ {
 		e := &t.Epochs[k]
-		if plan, ok := carry(t.shapeOf(k-1), t.shapeOf(k)); e.N != n && (!ok || plan != nil) {
+		if plan, ok := columnMapping(t.shapeOf(k-1), t.shapeOf(k)); e.N != n && (!ok || plan != nil) {
 			return n, fmt.Sprint(uint64(e.In.LSN))
 		}
 		n = e.N
@@ -153,10 +153,10 @@ func (t History) times() string {
 		marks = append(marks, e.In)
 	}
 	if t.Dropped != 0 {
-		marks = append(marks, t.gone())
+		marks = append(marks, t.droppedAt())
 	}
 	for _, m := range marks {
-		parts = append(parts, fmt.Sprintf("SELECT %d::UBIGINT AS lsn, TIMESTAMPTZ '%s' AS at", uint64(m.LSN), precise(m.Time)))
+		parts = append(parts, fmt.Sprintf("SELECT %d::UBIGINT AS lsn, TIMESTAMPTZ '%s' AS at", uint64(m.LSN), formatTime(m.Time)))
 	}
 	return strings.Join(parts, " UNION ALL ")
 }

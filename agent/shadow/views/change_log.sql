@@ -10,7 +10,7 @@ WITH expected AS (
 )
 SELECT l.commit_time, l.lsn, l.seq, l.xid, s.relation, ['insert', 'update', 'delete', 'truncate', 'message',
   'ddl'][l.op] AS transaction_type,
-  -- a condition may be computed before the last line leaves a row out: an error would show the values
+  -- a user's condition may run before the final filter, and its error would reveal the values
   CASE WHEN /*shown*/ THEN l.pk END AS primary_key, CASE WHEN /*shown*/ THEN l.before END AS before,
   CASE WHEN /*shown*/ THEN l.after END AS after,
   l.unknown AS unknown_columns, l.version AS schema_version, c.run_id AS forecast_run, c.surprise,

@@ -1,6 +1,6 @@
--- Every stored point whose time has come, beside what was measured and what the seasonal naive would have said.
--- Volumes are levels at a moment, everything else is a step's value, which is known when the step is over. The naive
--- knows what the run knew: the last level, or the same hour of its last day.
+-- Every stored forecast point that is due, with the measured value and the seasonal naive forecast. A volume is a level
+-- at an instant; any other value covers a step and is known when the step ends. The naive forecast uses only data that
+-- the run had: the last level, or the same hour of the last day.
 WITH p AS (
   SELECT p.run_id, r.started_at, r.model_version, s.id, s.kind, s.object, s.measure, s.unit, s.model, s.level,
     s.trained_from, s.trained_to, p.ts, p.mean, p.lo, p.hi,

@@ -19,8 +19,8 @@ type retention struct {
 	*readings
 }
 
-// lockWhole acquires the lock at a time when no large transaction is open.
-func (d *state) lockWhole(ctx context.Context) error {
+// lockBetweenTransactions acquires the lock at a time when no large transaction is open.
+func (d *state) lockBetweenTransactions(ctx context.Context) error {
 	for {
 		if d.mu.Lock(); !d.open {
 			return nil
@@ -45,14 +45,14 @@ type Pin struct {
 // expireEvery is the interval between expiry runs. Changes newer than youngest never expire, because a snapshot of the
 // primary may not show them yet and VERIFY then needs them from the change log.
 const (
-	expireEvery = time.Minute
-	youngest    = 10 * time.Second
+	expireEvery  = time.Minute
+	minRetention = 10 * time.Second
 )
 
 // Expire removes the history that exceeds its age or size limit at now, except for pinned history.
 func (d retention) Expire(ctx context.Context, now time.Time) error {
 	d.mu.Lock()
-	limits, kept := map[uint32]Limit{}, d.keeping()
+	limits, kept := map[uint32]Limit{}, d.retentionLimits()
 	for oid, t := range d.tables {
 		if l := kept.of(t); l != (Limit{}) && !t.Forgotten() {
 			limits[oid] = l
@@ -107,7 +107,7 @@ func (c cutoffs) logged(limits map[uint32]Limit) (map[uint32]logged, error) {
 	upTo := history.LSN(0)
 	for _, l := range limits {
 		if l.Bytes > 0 {
-			upTo = everything
+			upTo = maxLSN
 			break
 		}
 		m, err := c.aged(l.Age)
@@ -177,7 +177,7 @@ func (d retention) cutoffs(now time.Time) cutoffs {
 
 // aged returns the last commit that is at least age old, or zero.
 func (c cutoffs) aged(age time.Duration) (table.Mark, error) {
-	age = max(age, youngest)
+	age = max(age, minRetention)
 	if m, ok := c.ages[age]; ok {
 		return m, nil
 	}
@@ -208,7 +208,7 @@ func (c cutoffs) beyond(oid uint32, l Limit, bytes int64) (m table.Mark, err err
 	}
 	rows, err := c.read("SELECT lsn, moment FROM (SELECT lsn, any_value(commit_time) AS moment, sum(sum(bytes)) OVER "+
 		"(ORDER BY lsn DESC) AS size FROM log WHERE oid = $1 GROUP BY lsn) "+
-		"WHERE size > $2 AND moment <= $3 ORDER BY lsn DESC LIMIT 1", oid, l.Bytes, c.now.Add(-youngest))
+		"WHERE size > $2 AND moment <= $3 ORDER BY lsn DESC LIMIT 1", oid, l.Bytes, c.now.Add(-minRetention))
 	if err == nil && len(rows) > 0 && lsn(rows[0][0]) > m.LSN {
 		m = table.Mark{LSN: lsn(rows[0][0]), Time: duckdb.Time(rows[0][1])}
 	}
@@ -262,7 +262,7 @@ func (d retention) expire(t *table.Table, e expired) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(d.happen(event{Expire: &e}), d.noteExpired())
+		return errors.Join(d.addEvent(event{Expire: &e}), d.noteExpired())
 	})
 }
 
@@ -299,7 +299,7 @@ func (d retention) Pin(ctx context.Context, name string, at history.LSN) error {
 
 // PinFor is like Pin, but only fails if the history of one of the given tables has expired; nil means all tables.
 func (d retention) PinFor(ctx context.Context, name string, at history.LSN, tables []uint32) error {
-	if err := d.lockWhole(ctx); err != nil {
+	if err := d.lockBetweenTransactions(ctx); err != nil {
 		return err
 	}
 	defer d.mu.Unlock()
@@ -313,7 +313,7 @@ func (d retention) PinFor(ctx context.Context, name string, at history.LSN, tabl
 
 // Unpin removes a pin.
 func (d retention) Unpin(ctx context.Context, name string) error {
-	if err := d.lockWhole(ctx); err != nil {
+	if err := d.lockBetweenTransactions(ctx); err != nil {
 		return err
 	}
 	defer d.mu.Unlock()
@@ -325,7 +325,7 @@ func (d retention) setPin(p Pin) error {
 		if err := d.w.Exec("DELETE FROM pins WHERE name = $1", p.Name); err != nil {
 			return err
 		}
-		if err := d.happen(event{Pin: &p}); err != nil || p.Off {
+		if err := d.addEvent(event{Pin: &p}); err != nil || p.Off {
 			return err
 		}
 		return d.w.Exec("INSERT INTO pins VALUES ($1, $2, $3)", p.Name, uint64(p.LSN), p.At)
@@ -351,9 +351,9 @@ func (d retention) confirmed() time.Time {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	now := time.Now()
-	at := d.stored.Time.Add(now.Sub(d.heard))
-	if d.looked.Time.After(at) {
-		at = d.looked.Time
+	at := d.stored.Time.Add(now.Sub(d.lastCommitAt))
+	if d.polled.Time.After(at) {
+		at = d.polled.Time
 	}
 	if at.Before(now) {
 		return at
@@ -361,7 +361,7 @@ func (d retention) confirmed() time.Time {
 	return now
 }
 
-func (d retention) expiring(ctx context.Context) {
+func (d retention) expireLoop(ctx context.Context) {
 	tick := time.NewTicker(expireEvery)
 	defer tick.Stop()
 	told := false
@@ -374,7 +374,7 @@ func (d retention) expiring(ctx context.Context) {
 		if err := d.boundSpill(); err != nil {
 			d.log.Debug("could not update the limit on temporary files", "error", err)
 		}
-		told = told || d.tellUnknown()
+		told = told || d.logUnknownKeepTables()
 		if err := d.Expire(ctx, d.confirmed()); err != nil && ctx.Err() == nil {
 			d.log.Warn("could not remove expired history; retrying", "error", err)
 		}
@@ -384,14 +384,14 @@ func (d retention) expiring(ctx context.Context) {
 	}
 }
 
-// tellUnknown logs the names in KeepTables that match no table. It returns false while some tables are still unknown.
-func (d retention) tellUnknown() bool {
+// logUnknownKeepTables logs the names in KeepTables that match no table. It returns false while some tables are still unknown.
+func (d retention) logUnknownKeepTables() bool {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	if d.placed == (table.Mark{}) {
 		return false
 	}
-	kept := d.keeping()
+	kept := d.retentionLimits()
 	for _, name := range kept.unknown() {
 		d.log.Info("shadow.keep-table names a table that does not exist in this database", "table", name, "folder", d.options.Dir)
 	}

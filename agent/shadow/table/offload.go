@@ -38,12 +38,12 @@ func (t Writer) Leave(files []Away, upTo history.LSN) error {
 	return nil
 }
 
-func (t *Table) forgetAway(upTo history.LSN) {
+func (t *Table) dropExpiredOffloads(upTo history.LSN) {
 	t.Away = slices.DeleteFunc(t.Away, func(a Away) bool { return a.Last <= upTo })
 }
 
-// past returns a FROM item for a generation's ended versions, including offloaded files that overlap an LSN range.
-func (t History) past(g *Generation, from, to history.LSN) string {
+// historySource returns a FROM item for a generation's ended versions, including offloaded files that overlap an LSN range.
+func (t History) historySource(g *Generation, from, to history.LSN) string {
 	here := g.Stored(t.OID).Past
 	parts := []string{"FROM " + here}
 	for i := range t.Away {

@@ -10,8 +10,8 @@ import (
 // to Newer. A row of Base ends at the first entry for its key in Ended, and a row of Newer at the first entry from a
 // later merge.
 
-// createBeside returns the statements that create the delta tables, or nil for a table without a key.
-func (g *Generation) createBeside(oid uint32, keys []int) []string {
+// createDeltas returns the statements that create the delta tables, or nil for a table without a key.
+func (g *Generation) createDeltas(oid uint32, keys []int) []string {
 	if keys == nil {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (t Writer) Number() error {
 		return nil
 	}
 	s, column := t.Stored(), " ADD COLUMN IF NOT EXISTS m UBIGINT DEFAULT 0"
-	return t.w.ExecAll("ALTER TABLE "+s.Newer+column, "ALTER TABLE "+s.Ended+column, t.show(t.beside()))
+	return t.w.ExecAll("ALTER TABLE "+s.Newer+column, "ALTER TABLE "+s.Ended+column, t.createViewSQL(t.currentWithDeltas()))
 }
 
 // current returns a SELECT of the current rows, compacted or not.
@@ -35,11 +35,11 @@ func (t *Table) current() string {
 	if t.Delta == 0 {
 		return "FROM " + t.Stored().Base
 	}
-	return t.beside()
+	return t.currentWithDeltas()
 }
 
-// beside is current for a table with deltas.
-func (t *Table) beside() string {
+// currentWithDeltas is current for a table with deltas.
+func (t *Table) currentWithDeltas() string {
 	s := t.Stored()
 	return fmt.Sprintf("SELECT * FROM %s b ANTI JOIN %s e ON %s UNION ALL %s", s.Base, s.Ended, t.sameKey(), t.newerCurrent())
 }

@@ -9,12 +9,12 @@ import (
 	"foreshadow/agent/shadow/archive"
 )
 
-// own ensures that this process owns the location for the history of ours, and returns the stored manifest or nil.
+// acquire ensures that this process owns the location for the history of ours, and returns the stored manifest or nil.
 //
 // A process may take over a location only if its data directory has all of the stored history. Record numbers cannot
 // show this: after a restore from a backup, or after another agent continued from the location, the directory can be
 // further along on a diverged history. The common state is therefore recorded before each upload.
-func (c *Copy) own(ctx context.Context, a *archive.Archive, ours *archive.Manifest) (*archive.Manifest, error) {
+func (c *Copy) acquire(ctx context.Context, a *archive.Archive, ours *archive.Manifest) (*archive.Manifest, error) {
 	if a.Manifest().Common == nil { // nothing was uploaded yet, or only by an earlier release
 		if err := a.Share(&ours.Place, time.Time{}); err != nil {
 			return nil, err
@@ -36,7 +36,7 @@ func (c *Copy) own(ctx context.Context, a *archive.Archive, ours *archive.Manife
 		return nil, errors.New("the location has a later state of this history than the data directory: start with an " +
 			"empty data directory to continue from it, or set another storage.url")
 	}
-	if err := c.gone(h, tag); err != nil {
+	if err := c.checkWriterGone(h, tag); err != nil {
 		return nil, err
 	}
 	if err := c.take(ctx, h, m, tag); err != nil {
@@ -45,8 +45,8 @@ func (c *Copy) own(ctx context.Context, a *archive.Archive, ours *archive.Manife
 	return m, nil
 }
 
-// meanwhile runs f and rewrites the head at every interval as a heartbeat. It cancels f if another agent takes over.
-func (c *Copy) meanwhile(ctx context.Context, m *archive.Manifest, f func(context.Context) error) error {
+// withHeartbeat runs f and rewrites the head at every interval as a heartbeat. It cancels f if another agent takes over.
+func (c *Copy) withHeartbeat(ctx context.Context, m *archive.Manifest, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stop, stopped := make(chan struct{}), make(chan struct{})
@@ -58,7 +58,7 @@ func (c *Copy) meanwhile(ctx context.Context, m *archive.Manifest, f func(contex
 				return
 			case <-time.After(c.Interval):
 			}
-			if err := c.remain(ctx, m); err != nil {
+			if err := c.heartbeat(ctx, m); err != nil {
 				cancel(err)
 				return
 			}
@@ -73,8 +73,8 @@ func (c *Copy) meanwhile(ctx context.Context, m *archive.Manifest, f func(contex
 	return err
 }
 
-// remain sends one heartbeat. It fails only if another agent has taken over; other errors wait for the next interval.
-func (c *Copy) remain(ctx context.Context, m *archive.Manifest) error {
+// heartbeat sends one heartbeat. It fails only if another agent has taken over; other errors wait for the next interval.
+func (c *Copy) heartbeat(ctx context.Context, m *archive.Manifest) error {
 	h, _, tag, err := c.head(ctx)
 	if err == nil && h.Writer != c.writer {
 		c.tag = ""
@@ -92,15 +92,15 @@ func (c *Copy) remain(ctx context.Context, m *archive.Manifest) error {
 
 var errTaken = errors.New("another agent has taken over the location")
 
-// gone returns nil if the location's writer has released it or has been silent for long enough.
-func (c *Copy) gone(h head, tag string) error {
+// checkWriterGone returns nil if the location's writer has released it or has been silent for long enough.
+func (c *Copy) checkWriterGone(h head, tag string) error {
 	if tag == "" || h.Released {
 		return nil
 	}
 	if c.rival.tag != tag {
 		c.rival = rival{tag, time.Now()}
 	}
-	if left := silences*c.Interval - time.Since(c.rival.since); left > 0 {
+	if left := missedHeartbeats*c.Interval - time.Since(c.rival.since); left > 0 {
 		return busy{h.Host, h.At, left}
 	}
 	return nil
@@ -134,7 +134,7 @@ func (c *Copy) take(ctx context.Context, h head, m *archive.Manifest, tag string
 	for _, name := range h.Only {
 		c.stored[name] = true
 	}
-	c.tag, c.only = tag, h.Only
+	c.tag, c.remoteOnly = tag, h.Only
 	if err := c.write(ctx, m, false); err != nil {
 		c.tag = "" // the other writer still owns the location
 		return err

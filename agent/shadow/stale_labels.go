@@ -48,10 +48,10 @@ func rewrittenLabels(was map[uint32]map[uint32]string, writers map[uint32]uint32
 	return out
 }
 
-// expectOld records the result of a catalog poll, and returns the texts that it made ambiguous, as map keys. These are
+// recordOldTexts records the result of a catalog poll, and returns the texts that it made ambiguous, as map keys. These are
 // all written labels of an enum in which several were written, texts that moved to another value along with the first
 // value's new text, and composites with more than one change.
-func (d labels) expectOld(e *table.Relabeling, labels rewrites, was map[uint32]map[uint32]string,
+func (d labels) recordOldTexts(e *table.Relabeling, labels rewrites, was map[uint32]map[uint32]string,
 	now change.Labels) (map[uint32]map[string]string, error) {
 	o, doubtful, changed := &d.old, map[uint32]map[string]string{}, len(e.Texts)+len(e.Was) > 0
 	doubt := func(typ uint32, texts ...string) {
@@ -123,7 +123,7 @@ func putText[K string | uint32, V any](byType map[uint32]map[K]V, typ uint32, ke
 	byType[typ][key] = v
 }
 
-// readOld loads the state saved by expectOld, and the current labels.
+// readOld loads the state saved by recordOldTexts, and the current labels.
 func (d *state) readOld() error {
 	clear(d.known)
 	d.old = oldTexts{Doubtful: map[uint32]map[string]history.LSN{},
@@ -131,7 +131,7 @@ func (d *state) readOld() error {
 	if stored, err := d.readMeta("renamed", &d.old); err != nil || stored == "" {
 		return err
 	}
-	d.old.Until = cmp.Or(d.old.Until, max(d.pos.End, d.looked.LSN)) // earlier releases did not store Until
+	d.old.Until = cmp.Or(d.old.Until, max(d.pos.End, d.polled.LSN)) // earlier releases did not store Until
 	var now map[uint32]map[uint32]string
 	_, err := d.readMeta("labels", &now)
 	for typ := range d.old.Texts {
@@ -153,7 +153,7 @@ func (d *state) labeled(rel *change.Relation) (cols []int) {
 }
 
 // translate updates the texts in a change's rows to their current form. sure is false if a text is ambiguous.
-func (o *oldTexts) translate(k *known, tx *change.Tx, rows pair) (_ pair, sure bool) {
+func (o *oldTexts) translate(k *relationCache, tx *change.Tx, rows pair) (_ pair, sure bool) {
 	older := tx.FirstLSN < o.Until
 	if k.labeled == nil || !older && !tx.Stale {
 		return rows, true
@@ -183,11 +183,11 @@ func structural(text string) bool { return text == "" || text == "NULL" || text 
 // visibleWithin is how long a streamed commit may stay invisible to catalog polls, as when it waits for a standby.
 const visibleWithin = time.Minute
 
-// loseDoubtful schedules a new copy of each table whose rows are uncertain after a catalog poll:
+// invalidateAmbiguous schedules a new copy of each table whose rows are uncertain after a catalog poll:
 //   - a changed text is part of the row identity, and rows may have been changed under the new text unnoticed;
 //   - the table has an ambiguous text that may have arrived since the last poll;
 //   - the table has an unknown label, renamed twice between two polls or before the first.
-func (d labels) loseDoubtful(e *table.Relabeling, labels rewrites, doubtful map[uint32]map[string]string,
+func (d labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doubtful map[uint32]map[string]string,
 	now change.Labels) error {
 	doubted := &table.Relabeling{Texts: doubtful, Made: e.Made}
 	known := &table.Relabeling{Texts: map[uint32]map[string]string{}, Made: e.Made}
@@ -202,16 +202,16 @@ func (d labels) loseDoubtful(e *table.Relabeling, labels rewrites, doubtful map[
 		if !t.Synced || t.Dropped != 0 {
 			continue
 		}
-		lost, err := d.cameSince(t, doubted, e, again)
+		lost, err := d.receivedAmbiguous(t, doubted, e, again)
 		if err == nil && !lost {
-			lost, err = t.Writer(d.w).Has(known, d.looked.LSN, func(typ uint32, text string) bool {
+			lost, err = t.Writer(d.w).Has(known, d.polled.LSN, func(typ uint32, text string) bool {
 				_, ok := known.Texts[typ][text]
 				return !ok && !structural(text)
 			})
 		}
 		if err == nil && lost {
-			err = d.happenDoubted(t)
-			t.Doubt(d.looked)
+			err = d.journalAmbiguous(t)
+			t.Doubt(d.polled)
 		}
 		if err != nil {
 			return err
@@ -220,9 +220,9 @@ func (d labels) loseDoubtful(e *table.Relabeling, labels rewrites, doubtful map[
 	return nil
 }
 
-// cameSince reports whether, since the last poll, a table may have received an ambiguous text or changes whose key has
+// receivedAmbiguous reports whether, since the last poll, a table may have received an ambiguous text or changes whose key has
 // a changed text.
-func (d labels) cameSince(t *table.Table, doubted *table.Relabeling, changed ...*table.Relabeling) (bool, error) {
+func (d labels) receivedAmbiguous(t *table.Table, doubted *table.Relabeling, changed ...*table.Relabeling) (bool, error) {
 	rel, affected, telling := t.Shape(), false, false
 	for _, c := range rel.Columns {
 		affected = affected || doubted.Affects(c.TypeOID)
@@ -233,7 +233,7 @@ func (d labels) cameSince(t *table.Table, doubted *table.Relabeling, changed ...
 	if !affected && !telling {
 		return false, nil
 	}
-	since := table.Mark{LSN: d.looked.LSN, Time: d.looked.Time.Add(-visibleWithin)}
+	since := table.Mark{LSN: d.polled.LSN, Time: d.polled.Time.Add(-visibleWithin)}
 	came, _, err := duckdb.One[bool](d.w, "SELECT count(*) > 0 FROM log WHERE oid = $1 AND (lsn > $2 OR commit_time > $3)", t.OID,
 		uint64(since.LSN), since.Time)
 	if err != nil || came && telling {
@@ -251,8 +251,8 @@ func (d labels) cameSince(t *table.Table, doubted *table.Relabeling, changed ...
 	})
 }
 
-func (d *state) happenDoubted(t *table.Table) error {
+func (d *state) journalAmbiguous(t *table.Table) error {
 	d.log.Warn("copying a table again because it changed while a label or name in its values was renamed", "table",
 		table.QualifiedName(t.Shape()))
-	return d.happenLost(t)
+	return d.journalLost(t)
 }

@@ -35,14 +35,14 @@ func (l Limit) wider(o Limit) Limit {
 	return l
 }
 
-// keeping resolves the retention limit of each table.
-type keeping struct {
+// retentionLimits resolves the retention limit of each table.
+type retentionLimits struct {
 	Options
 	named map[string][]uint32 // for each name in KeepTables, the tables that ever had it
 }
 
-func (d *state) keeping() keeping {
-	k := keeping{d.options, map[string][]uint32{}}
+func (d *state) retentionLimits() retentionLimits {
+	k := retentionLimits{d.options, map[string][]uint32{}}
 	for name := range k.KeepTables {
 		schema, relation, _ := strings.Cut(name, ".")
 		k.named[name] = d.parents.Had(schema, relation)
@@ -56,7 +56,7 @@ func (d *state) keeping() keeping {
 }
 
 // unknown returns the configured names that no table ever had.
-func (k *keeping) unknown() (names []string) {
+func (k *retentionLimits) unknown() (names []string) {
 	for name, oids := range k.named {
 		if len(oids) == 0 {
 			names = append(names, name)
@@ -68,7 +68,7 @@ func (k *keeping) unknown() (names []string) {
 
 // of returns a table's limit: the one for its name, or else the widest for its former names and its current or former
 // parents.
-func (k *keeping) of(t *table.Table) Limit {
+func (k *retentionLimits) of(t *table.Table) Limit {
 	if rel := t.Latest(); rel != nil {
 		if l, ok := k.KeepTables[rel.Schema+"."+rel.Name]; ok {
 			return l

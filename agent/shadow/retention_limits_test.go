@@ -47,7 +47,7 @@ func TestKeptByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	got, kept := map[uint32]Limit{}, d.keeping()
+	got, kept := map[uint32]Limit{}, d.retentionLimits()
 	for oid, tl := range d.tables {
 		got[oid] = kept.of(tl)
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// place is a managed service or a cluster manager. Settings are changed in its console or manifest instead of by ALTER
+// platform is a managed service or a cluster manager. Settings are changed in its console or manifest instead of by ALTER
 // SYSTEM. The administrators of a service are members of a role instead of superusers; docs/managed.md has the sources.
-type place struct {
+type platform struct {
 	name     string
 	console  string            // where settings are changed; empty for patronictl
 	settings map[string]string // instructions for settings with another name or a fixed value
@@ -20,8 +20,8 @@ type place struct {
 
 const amazonRoots = "https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/UsingWithRDS.SSL.html"
 
-// places lists the known services by the names that check.sql returns.
-var places = map[string]*place{
+// platforms lists the known services by the names that check.sql returns.
+var platforms = map[string]*platform{
 	"rds": {name: "Amazon RDS", console: "the DB parameter group", admin: "rds_superuser", roots: amazonRoots,
 		settings: map[string]string{"wal_level": "set rds.logical_replication to 1 in the DB parameter group, then reboot"}},
 	"aurora": {name: "Amazon Aurora", console: "the DB cluster parameter group", admin: "rds_superuser",
@@ -55,7 +55,7 @@ var places = map[string]*place{
 }
 
 // set returns the instruction for changing a setting. value is an SQL literal.
-func (p *place) set(name, value string, restart bool) string {
+func (p *platform) set(name, value string, restart bool) string {
 	switch {
 	case p == nil && restart:
 		return fmt.Sprintf("ALTER SYSTEM SET %s = %s; -- then restart the server", name, value)
@@ -80,7 +80,7 @@ const editConfig = "patronictl edit-config --force"
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // comment formats a remark to append to the result of set.
-func (p *place) comment(text string) string {
+func (p *platform) comment(text string) string {
 	if p != nil && p.console == "" {
 		return " # " + text
 	}
@@ -89,7 +89,7 @@ func (p *place) comment(text string) string {
 
 // permanentSlot returns the instruction that makes Patroni keep a slot and copy it to the standbys. It changes only
 // that slot's entry. Patroni does not copy failover slots.
-func (p *place) permanentSlot(slot, database string, failover bool) string {
+func (p *platform) permanentSlot(slot, database string, failover bool) string {
 	entry := fmt.Sprintf("{type: logical, plugin: pgoutput, database: %q}", database)
 	effect := "this restarts each standby once"
 	if failover {
@@ -103,7 +103,7 @@ func (p *place) permanentSlot(slot, database string, failover bool) string {
 		p.comment(effect+"; under an operator, put it in the manifest instead")
 }
 
-func (p *place) statStatements() string {
+func (p *platform) statStatements() string {
 	if p != nil && p.settings["pg_stat_statements"] != "" {
 		return "-- " + p.settings["pg_stat_statements"]
 	}
@@ -111,7 +111,7 @@ func (p *place) statStatements() string {
 }
 
 // synchronize returns the instruction for synchronizing failover slots to a standby.
-func (p *place) synchronize() string {
+func (p *platform) synchronize() string {
 	if p == nil {
 		return p.set("synchronized_standby_slots", "'...'", false) + " -- the standby's slot; on the standby itself: " +
 			"ALTER SYSTEM SET sync_replication_slots = on; " +
@@ -125,14 +125,14 @@ func (p *place) synchronize() string {
 }
 
 // replicate returns SQL that allows a role to replicate. Amazon uses a role, since only superusers grant the attribute.
-func (p *place) replicate(role string) string {
+func (p *platform) replicate(role string) string {
 	if p != nil && p.admin == "rds_superuser" {
 		return "GRANT rds_replication TO " + role + ";"
 	}
 	return "ALTER ROLE " + role + " REPLICATION;"
 }
 
-func (p *place) administrator() string {
+func (p *platform) administrator() string {
 	if p == nil || p.admin == "" {
 		return "a superuser"
 	}

@@ -13,17 +13,17 @@ import (
 	"foreshadow/sql/history"
 )
 
-// left records that the older part of a table's history was offloaded to object storage.
-type left struct {
+// offloaded records that the older part of a table's history was offloaded to object storage.
+type offloaded struct {
 	OID   uint32
 	UpTo  history.LSN
 	Files []table.Away
 }
 
-// awayShare delays offloading by 1/awayShare of the local retention period, which avoids many small files.
-const awayShare = 10
+// offloadShare delays offloading by 1/offloadShare of the local retention period, which avoids many small files.
+const offloadShare = 10
 
-func awayFile(a *table.Away) archive.File {
+func offloadedFile(a *table.Away) archive.File {
 	return archive.File{Name: a.File, Rows: a.Rows, Bytes: a.Bytes, SHA256: a.SHA256}
 }
 
@@ -37,7 +37,7 @@ func (a archived) Away() (files []archive.File, err error) {
 	}
 	for _, t := range a.d.tables {
 		for i := range t.Away {
-			files = append(files, awayFile(&t.Away[i]))
+			files = append(files, offloadedFile(&t.Away[i]))
 		}
 	}
 	return files, nil
@@ -53,17 +53,17 @@ func (d retention) MoveAway(ctx context.Context, now time.Time) error {
 	d.moving.Lock() // concurrent runs would export duplicate versions
 	defer d.moving.Unlock()
 	return d.archive.WithRoom(ctx, d.options.MinFree/2, func(ctx context.Context) error { // half the reserve, because offloading frees space
-		return d.moveAway(ctx, local, d.cutoffs(now))
+		return d.offload(ctx, local, d.cutoffs(now))
 	})
 }
 
-func (d retention) moveAway(ctx context.Context, local time.Duration, all cutoffs) error {
-	late, err := all.aged(local + local/awayShare)
+func (d retention) offload(ctx context.Context, local time.Duration, all cutoffs) error {
+	late, err := all.aged(local + local/offloadShare)
 	if err != nil {
 		return err
 	}
 	d.mu.Lock()
-	due, kept, limits := map[uint32]history.LSN{}, map[uint32]time.Duration{}, d.keeping()
+	due, kept, limits := map[uint32]history.LSN{}, map[uint32]time.Duration{}, d.retentionLimits()
 	for oid, t := range d.tables {
 		if t.Synced && t.Left < late.LSN && len(t.Large) == 0 { // large values must stay local while a version references them
 			due[oid], kept[oid] = t.Left, limits.of(t).Age
@@ -71,11 +71,11 @@ func (d retention) moveAway(ctx context.Context, local time.Duration, all cutoff
 	}
 	d.mu.Unlock()
 	for oid, left := range due {
-		for _, age := range awayAges(local, kept[oid]) {
+		for _, age := range offloadAges(local, kept[oid]) {
 			upTo, err := all.aged(age)
 			if err == nil && upTo.LSN > left {
 				left = upTo.LSN
-				err = d.moveTable(ctx, oid, left)
+				err = d.offloadTable(ctx, oid, left)
 			}
 			if err != nil {
 				return fmt.Errorf("move the history of table %d to object storage: %w", oid, err)
@@ -85,19 +85,19 @@ func (d retention) moveAway(ctx context.Context, local time.Duration, all cutoff
 	return nil
 }
 
-// awayAges returns the age cutoffs at which to offload, oldest first. A long history is split, because a file is
+// offloadAges returns the age cutoffs at which to offload, oldest first. A long history is split, because a file is
 // deleted only when all of it has expired.
-func awayAges(local, keep time.Duration) (ages []time.Duration) {
-	for age := local; age == local || age < keep; age += max(keep/awayShare, 1) {
+func offloadAges(local, keep time.Duration) (ages []time.Duration) {
+	for age := local; age == local || age < keep; age += max(keep/offloadShare, 1) {
 		ages = append(ages, age)
 	}
 	slices.Reverse(ages)
 	return ages
 }
 
-// moveTable offloads the versions that ended at or before upTo. It does nothing while a large transaction is open.
-func (d retention) moveTable(ctx context.Context, oid uint32, upTo history.LSN) error {
-	c, gens, relabels, err := d.leaving(oid, upTo)
+// offloadTable offloads the versions that ended at or before upTo. It does nothing while a large transaction is open.
+func (d retention) offloadTable(ctx context.Context, oid uint32, upTo history.LSN) error {
+	c, gens, relabels, err := d.prepareOffload(oid, upTo)
 	if err != nil || c == nil {
 		return err
 	}
@@ -105,40 +105,40 @@ func (d retention) moveTable(ctx context.Context, oid uint32, upTo history.LSN) 
 	var files []table.Away
 	defer func() {
 		for i := range files {
-			f := awayFile(&files[i])
+			f := offloadedFile(&files[i])
 			d.archive.Discard(&f)
 		}
 	}()
 	for i := range gens.Gens {
-		more, err := d.exportPast(ctx, c, gens, &gens.Gens[i], upTo)
+		more, err := d.exportHistory(ctx, c, gens, &gens.Gens[i], upTo)
 		if files = append(files, more...); err != nil {
 			return err
 		}
 	}
-	return d.options.Offsite.Add(ctx, d.archive.Dir, awayFiles(files), func() error {
+	return d.options.Offsite.Add(ctx, d.archive.Dir, offloadedFiles(files), func() error {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		t := d.tables[oid]
 		if t == nil || d.open || d.relabels != relabels || d.held(upTo) || t.Expired > gens.Expired {
 			return errChanged
 		}
-		return d.leave(t, files, upTo)
+		return d.deleteOffloaded(t, files, upTo)
 	})
 }
 
 // errChanged means that a table's history must be exported again.
 var errChanged = errors.New("the table changed during the export")
 
-func awayFiles(all []table.Away) (files []archive.File) {
+func offloadedFiles(all []table.Away) (files []archive.File) {
 	for i := range all {
-		files = append(files, awayFile(&all[i]))
+		files = append(files, offloadedFile(&all[i]))
 	}
 	return files
 }
 
-// leaving moves all versions that ended by upTo into the table's history, and opens a snapshot. c is nil if there is
+// prepareOffload moves all versions that ended by upTo into the table's history, and opens a snapshot. c is nil if there is
 // nothing to do.
-func (d retention) leaving(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *table.Table, relabels int, err error) {
+func (d retention) prepareOffload(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *table.Table, relabels int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.tables[oid]
@@ -164,8 +164,8 @@ func (d retention) leaving(oid uint32, upTo history.LSN) (c *duckdb.Conn, t *tab
 	return c, &seen, d.relabels, nil
 }
 
-// exportPast exports a generation's history. A large one is split, so that statements fetch only the files they need.
-func (d retention) exportPast(ctx context.Context, c *duckdb.Conn, t *table.Table, g *table.Generation,
+// exportHistory exports a generation's history. A large one is split, so that statements fetch only the files they need.
+func (d retention) exportHistory(ctx context.Context, c *duckdb.Conn, t *table.Table, g *table.Generation,
 	upTo history.LSN) ([]table.Away, error) {
 	defer c.Within(ctx)()
 	name := fmt.Sprintf("past-%d_%d-%d", t.OID, g.N, uint64(upTo))
@@ -176,7 +176,7 @@ func (d retention) exportPast(ctx context.Context, c *duckdb.Conn, t *table.Tabl
 	if whole.Bytes <= d.options.Piece {
 		return []table.Away{*whole}, nil
 	}
-	f := awayFile(whole)
+	f := offloadedFile(whole)
 	d.archive.Discard(&f)
 	pieces := whole.Bytes/d.options.Piece + 1
 	ends, err := c.Rows(fmt.Sprintf("SELECT max(hi) FROM (SELECT hi, ntile(%d) OVER (ORDER BY hi) AS piece FROM (%s)) "+
@@ -213,12 +213,12 @@ func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, 
 		SHA256: f.SHA256}, nil
 }
 
-// leave deletes the local history that has been offloaded to files.
-func (d *state) leave(t *table.Table, files []table.Away, upTo history.LSN) error {
+// deleteOffloaded deletes the local history that has been offloaded to files.
+func (d *state) deleteOffloaded(t *table.Table, files []table.Away, upTo history.LSN) error {
 	return d.transactMerged(func() error {
 		if err := t.Writer(d.w).Leave(files, upTo); err != nil {
 			return err
 		}
-		return d.happen(event{Left: &left{OID: t.OID, UpTo: upTo, Files: files}})
+		return d.addEvent(event{Left: &offloaded{OID: t.OID, UpTo: upTo, Files: files}})
 	})
 }

@@ -29,7 +29,7 @@ func queryError(ctx context.Context, err error) error {
 	case e.Type == duckdb.Interrupted:
 		return context.Canceled
 	}
-	return worded(e)
+	return postgresError(e)
 }
 
 // raised matches a PostgreSQL error raised by translated SQL: FS, the SQLSTATE and the message.
@@ -38,16 +38,16 @@ var raised = regexp.MustCompile(`(?s)^FS([0-9A-Z]{5}):(.*)`)
 // quoted matches from the first to the last quotation mark of a message, where DuckDB shows values.
 var quoted = regexp.MustCompile(`(?s)'.*'|".*"`)
 
-// lacks matches DuckDB's errors for a table whose columns have changed or whose new storage is not committed yet.
-var lacks = regexp.MustCompile(`^Values list "s" does not have a column named|^Table with name [bhnev]\d+_\d+ does not exist`)
+// staleStorageError matches DuckDB's errors for a table whose columns have changed or whose new storage is not committed yet.
+var staleStorageError = regexp.MustCompile(`^Values list "s" does not have a column named|^Table with name [bhnev]\d+_\d+ does not exist`)
 
 // integers matches the type names in an overflow error. The last one is the target type.
 var integers = regexp.MustCompile(`INT(16|32|64)\b`)
 
 const hintMemory = "Sort, group or aggregate fewer rows or smaller values at a time, or raise shadow.memory."
 
-// worded maps a DuckDB error to a PostgreSQL error, by its type and then by its message with values removed.
-func worded(e *duckdb.Error) error {
+// postgresError maps a DuckDB error to a PostgreSQL error, by its type and then by its message with values removed.
+func postgresError(e *duckdb.Error) error {
 	own := e.Message
 	if i := strings.LastIndex(own, "\n\nLINE "); i >= 0 {
 		own = own[:i] // a line of the statement follows
@@ -64,11 +64,11 @@ func worded(e *duckdb.Error) error {
 			}
 			return r
 		}
-		if v := wordedValue(e.Type, own); v != nil {
+		if v := valueError(e.Type, own); v != nil {
 			return v
 		}
 	case duckdb.Binder, duckdb.Catalog:
-		if lacks.MatchString(e.Message) {
+		if staleStorageError.MatchString(e.Message) {
 			return history.ErrColumns
 		}
 	case duckdb.InvalidType, duckdb.MismatchType, duckdb.Parser, duckdb.Syntax, duckdb.NotImplemented, duckdb.Internal,
@@ -81,8 +81,8 @@ func worded(e *duckdb.Error) error {
 		WithHint("PostgreSQL accepts this, the shadow's engine does not.").WithDetail("%s", line)
 }
 
-// wordedValue maps errors about a value, and returns nil for others. own is the message with values removed.
-func wordedValue(typ duckdb.ErrorType, own string) error {
+// valueError maps errors about a value, and returns nil for others. own is the message with values removed.
+func valueError(typ duckdb.ErrorType, own string) error {
 	if all := integers.FindAllStringSubmatch(own, -1); all != nil {
 		name := map[string]string{"16": "smallint", "32": "integer", "64": "bigint"}[all[len(all)-1][1]]
 		return sqlerr.New(sqlerr.NumericOutOfRange, "%s out of range", name)

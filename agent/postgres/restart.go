@@ -12,7 +12,7 @@ func (c *Control) StartAgain(ctx context.Context, log string) error {
 	if err := closeFilesOnExec(); err != nil {
 		return err
 	}
-	narrow(c.dir)
+	restrictPermissions(c.dir)
 	return c.ctl(ctx, "start", "--log="+log, "--options="+c.options())
 }
 

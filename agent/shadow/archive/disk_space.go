@@ -21,7 +21,7 @@ func Free(dir string) (int64, error) {
 // capture pauses below MinFree.
 func (a *Archive) Reserve() int64 { return a.MinFree + a.MinFree/4 }
 
-func (a *Archive) room(reserve int64) error {
+func (a *Archive) checkFree(reserve int64) error {
 	free, err := Free(a.Dir)
 	if err == nil && free < reserve {
 		err = fmt.Errorf("the disk of %s has only %d MB left", a.Dir, free>>20)
@@ -29,11 +29,11 @@ func (a *Archive) room(reserve int64) error {
 	return err
 }
 
-const roomEvery = 100 * time.Millisecond
+const diskPollInterval = 100 * time.Millisecond
 
 // WithRoom runs f and cancels it if the free disk space falls below reserve.
 func (a *Archive) WithRoom(ctx context.Context, reserve int64, f func(context.Context) error) error {
-	return within(ctx, func() error { return a.room(reserve) }, f)
+	return within(ctx, func() error { return a.checkFree(reserve) }, f)
 }
 
 func within(ctx context.Context, room func() error, f func(context.Context) error) error {
@@ -47,7 +47,7 @@ func within(ctx context.Context, room func() error, f func(context.Context) erro
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(roomEvery):
+			case <-time.After(diskPollInterval):
 			}
 			if err := room(); err != nil {
 				end(err)

@@ -8,25 +8,25 @@ import (
 	"foreshadow/agent/shadow/table"
 )
 
-// stepTime is the target time for which a compaction step holds the lock to commit. The longer quietStep applies while
+// stepTime is the target time for which a compaction step holds the lock to commit. The longer idleStepTime applies while
 // there are no readers, because each step has a fixed overhead.
 const (
-	stepTime  = 25 * time.Millisecond
-	quietStep = 150 * time.Millisecond
+	stepTime     = 25 * time.Millisecond
+	idleStepTime = 150 * time.Millisecond
 )
 
 // The minimum, initial and maximum number of rows per step.
 const (
-	fewestRows = 100
-	firstRows  = 2_000
-	mostRows   = 500_000
+	minStepRows     = 100
+	initialStepRows = 2_000
+	maxStepRows     = 500_000
 )
 
 // rowMemory is the DuckDB memory in bytes required per row of a compaction. It includes room for sealing and readers.
 const rowMemory = 100
 
-// compacting compacts large tables in the background, one at a time.
-func (d *state) compacting(ctx context.Context) {
+// compactLoop compacts large tables in the background, one at a time.
+func (d *state) compactLoop(ctx context.Context) {
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -44,10 +44,10 @@ func (d *state) compacting(ctx context.Context) {
 	}
 }
 
-// due returns the table to compact next, preferring the largest backlog. A table is due if many changes are waiting.
+// nextToCompact returns the table to compact next, preferring the largest backlog. A table is due if many changes are waiting.
 // While compaction is cheap, it is also due if it is being read, or if its history must expire or be offloaded, which
 // requires compaction.
-func (d *state) due() (*table.Table, error) {
+func (d *state) nextToCompact() (*table.Table, error) {
 	cheap := !d.full() && (d.compactTook == 0 || time.Since(d.compactedAt) >= 2*time.Second+20*d.compactTook)
 	stays := d.options.Offsite == nil && d.options.Keep == (Limit{}) && len(d.options.KeepTables) == 0
 	var due *table.Table
@@ -55,7 +55,7 @@ func (d *state) due() (*table.Table, error) {
 		if t.Delta == 0 || due != nil && t.Delta <= due.Delta {
 			continue
 		}
-		if read := !d.unread() && time.Since(d.asked[oid]) < remembered; cheap && (read || !stays) {
+		if read := !d.idle() && time.Since(d.asked[oid]) < recentReadWindow; cheap && (read || !stays) {
 			due = t
 		} else if many, err := t.Writer(d.w).CompactDue(); err != nil {
 			return nil, err
@@ -75,7 +75,7 @@ func (d *state) compactDue(ctx context.Context) error {
 	began := time.Now()
 	err = m.Find()
 	took := time.Since(began)
-	for rows := int64(firstRows); rows > 0; {
+	for rows := int64(initialStepRows); rows > 0; {
 		if began = time.Now(); err == nil {
 			err = m.Step(rows)
 		}
@@ -101,7 +101,7 @@ func (d *state) beginCompaction(ctx context.Context) (*table.Compaction, error) 
 	if d.open || d.db.Load().Invalid() {
 		return nil, nil
 	}
-	t, err := d.due()
+	t, err := d.nextToCompact()
 	if t == nil {
 		return nil, err
 	}
@@ -130,13 +130,13 @@ func (d *state) endStep(m *table.Compaction, rows int64, failed error) (next int
 		return 0, d.transact(func() error { return t.Writer(d.w).Finish() })
 	}
 	wanted := stepTime
-	if d.unread() {
-		wanted = quietStep
+	if d.idle() {
+		wanted = idleStepTime
 	}
 	factor := float64(wanted) / float64(time.Since(began)+1)
-	d.relieve() // the steps leave no other time for a checkpoint
+	d.checkpointIfDue() // the steps leave no other time for a checkpoint
 	if staged {
-		return firstRows, nil
+		return initialStepRows, nil
 	}
-	return min(max(fewestRows, int64(float64(rows)*min(2, factor))), mostRows), nil
+	return min(max(minStepRows, int64(float64(rows)*min(2, factor))), maxStepRows), nil
 }
