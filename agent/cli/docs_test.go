@@ -2,7 +2,9 @@ package cli
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -104,6 +106,44 @@ func TestDocsNames(t *testing.T) {
 	for m := range metrics {
 		if !named[m] {
 			t.Errorf("docs/ does not name the metric %s", m)
+		}
+	}
+}
+
+// TestDocsInstalled installs the manual into a temporary directory and checks every link there, including the one in
+// the systemd unit.
+func TestDocsInstalled(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	install := exec.CommandContext(t.Context(), "../../scripts/install", "LICENSE") // any file can serve as the program
+	install.Env = append(os.Environ(), "DESTDIR="+root, "PREFIX=/usr")
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("scripts/install: %v\n%s", err, out)
+	}
+	err := filepath.WalkDir(root, func(name string, _ fs.DirEntry, err error) error {
+		if err == nil && strings.HasSuffix(name, ".md") {
+			links(t, name, read(t, name))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, page, _ := strings.Cut(read(t, root+"/usr/lib/systemd/system/foreshadow.service"), "Documentation=file:")
+	page, _, _ = strings.Cut(page, "\n")
+	if read(t, root+page) == "" {
+		t.Errorf("the unit's documentation %s is empty", page)
+	}
+}
+
+// TestDocsIndex checks that the index of the manual links to every page.
+func TestDocsIndex(t *testing.T) {
+	t.Parallel()
+	index := read(t, "../../docs/README.md")
+	for file := range pages(t) {
+		name, ok := strings.CutPrefix(file, "../../docs/")
+		if ok && name != "README.md" && !strings.Contains(index, "]("+name+")") {
+			t.Errorf("docs/README.md does not link to %s", name)
 		}
 	}
 }
