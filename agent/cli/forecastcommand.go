@@ -25,8 +25,10 @@ type seriesFlags struct {
 }
 
 func (f seriesFlags) options(t terminal) (ForecastOptions, error) {
-	opt := ForecastOptions{Model: f.Model, Horizon: f.Horizon, Level: f.Level, Season: f.Season, Format: f.Format,
-		Hints: t.err}
+	opt := ForecastOptions{Model: f.Model, Horizon: f.Horizon, Level: f.Level, Season: f.Season, Format: f.Format}
+	if isTerminal(t.err) { // a script that merges both streams would find a hint among the lines of CSV
+		opt.Hints = t.err
+	}
 	if f.Model == modelVolume && (f.Events != "" || len(f.Season) > 0) {
 		return opt, errors.New("--events and --season apply only to --model load")
 	}

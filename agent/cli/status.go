@@ -112,8 +112,12 @@ func (c statusCommand) show(ctx context.Context, t terminal, settings *config.Se
 
 // colors says that the output is a terminal whose user has not declined them.
 func colors(out io.Writer) bool {
+	return isTerminal(out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+}
+
+func isTerminal(out io.Writer) bool {
 	f, ok := out.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd())) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 func (c statusCommand) ask(ctx context.Context, t terminal) (*agentStatus, error) {
