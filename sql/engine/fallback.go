@@ -50,7 +50,11 @@ func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (
 	if err := checkBuiltIn(st.q.Functions()); err != nil {
 		return nil, err
 	}
-	if err := checkUserDefined(ctx, st.s.mirror, st.q.MayCall(), st.analysed, st.params); err != nil {
+	analysed := st.analysed
+	if st.q.Inlined() { // it does not show what the bodies call
+		analysed = ""
+	}
+	if err := checkUserDefined(ctx, st.s.mirror, st.q.MayCall(), analysed, st.params); err != nil {
 		return nil, err
 	}
 	out, err := st.tryFallback(ctx, refusal, false)

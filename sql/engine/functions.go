@@ -1,8 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +17,9 @@ import (
 
 //go:embed functions.sql
 var functionsSQL string
+
+//go:embed inlinable.sql
+var inlinableSQL string
 
 // writing lists built-in functions that write even in a read-only transaction, or once it is made READ WRITE.
 var writing = strings.Fields("nextval setval lo_creat lo_create lo_from_bytea lo_put lo_open lowrite lo_unlink " +
@@ -73,7 +80,41 @@ func checkUserDefined(
 		return sqlerr.New(sqlerr.FeatureNotSupported, "function %s needs its schema", name).
 			WithHint("Write foreshadow.%s(...).", name)
 	}
-	return sqlerr.New(sqlerr.FeatureNotSupported, "function %s.%s is not supported", schema, name).
+	return readsTables{sqlerr.New(sqlerr.FeatureNotSupported, "function %s.%s is not supported", schema, name).
 		WithDetail("It may read tables, which are empty here.").
-		WithHint("Inline the function's query, or call it in a predictive instance.")
+		WithHint("Inline the function's query, or call it in a predictive instance.")}
+}
+
+// readsTables is the refusal of a function that inlining may make possible.
+type readsTables struct{ error }
+
+func (e readsTables) Unwrap() error { return e.error }
+
+// maxInlined bounds the depth of functions that call functions. Deeper calls remain, and are refused.
+const maxInlined = 8
+
+// inline replaces calls in FROM with the functions' bodies, and resolves the relations in these. The mirror checks the
+// privileges of the statement as it was written, which omits the bodies, so the role must be able to read every
+// relation in full.
+func (s *querySession) inline(ctx context.Context, q *rewrite.Query, m *meaning) (err error) {
+	define := func(c rewrite.Call) (f *rewrite.Function) {
+		rows, failed := s.mirror.Query(ctx, inlinableSQL, c.Schema, c.Name, fmt.Sprint(c.Args), c.Alias,
+			fmt.Sprint(c.Ordinality), fmt.Sprint(c.WholeRow), arrayOf(c.Columns), arrayOf(c.Types))
+		if len(rows) == 1 {
+			failed = json.Unmarshal([]byte(text(rows[0][0])), &f)
+		}
+		err = cmp.Or(err, failed)
+		return f
+	}
+	for depth := 0; depth < maxInlined && err == nil && q.Inline(define); depth++ {
+		more, failed := s.relations.resolve(ctx, s.mirror, q, m.key)
+		maps.Copy(m.relations, more)
+		err = cmp.Or(err, failed)
+	}
+	for _, r := range m.relations {
+		if err == nil && q.Inlined() && !r.system {
+			err = mayRead(ctx, s.mirror, r.OID, r.Name, []int{0}) // no column has this number
+		}
+	}
+	return err
 }

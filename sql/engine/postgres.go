@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"unicode/utf8"
@@ -41,6 +42,7 @@ type meaning struct {
 	schemas   map[int]string    // schemas of unqualified captured tables and views, by byte offset
 	captured  bool              // the statement uses captured tables or the agent's relations
 	private   bool              // the statement modifies only temporary objects
+	inline    bool              // functions in FROM are to be replaced with their bodies
 	past      *past             // historical table definitions; nil until looked up
 }
 
@@ -55,12 +57,22 @@ func (s *querySession) prepareRouted(
 			return st, err
 		}
 	}
+	st, err := s.prepareAnew(ctx, t, oids, given, false)
+	if errors.As(err, new(readsTables)) {
+		return s.prepareAnew(ctx, t, oids, given, true)
+	}
+	return st, err
+}
+
+func (s *querySession) prepareAnew(
+	ctx context.Context, t session.Text, oids []uint32, given map[ast.Period]span, inline bool,
+) (session.Statement, error) {
 	p, err := s.parsed(t)
 	if err != nil {
 		return nil, err
 	}
 	p.oids, p.given = oids, given
-	m := &meaning{}
+	m := &meaning{inline: inline && p.q.Kind != rewrite.Write}
 	r := route(p, m)
 	if r.to != postgres && s.mirror.TxStatus() == 'E' {
 		return nil, errAborted
@@ -125,13 +137,18 @@ func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *meaning) (e
 	if m.relations, err = s.relations.resolve(ctx, s.mirror, p.q, m.key); err != nil {
 		return err
 	}
+	if m.inline && p.q.Kind == rewrite.Select {
+		if err := s.inline(ctx, p.q, m); err != nil {
+			return err
+		}
+	}
 	m.schemas = map[int]string{}
 	for _, n := range names {
 		if found := m.relations[n.Key()]; n.Schema == "" && !found.system {
 			m.schemas[n.Location] = found.Schema
 		}
 	}
-	m.captured = p.q.Touches()
+	m.captured = p.q.Touches() || m.inline
 	for _, n := range p.q.Relations() {
 		m.captured = m.captured || !m.relations[n.Key()].system
 	}

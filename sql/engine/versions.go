@@ -43,6 +43,9 @@ func (st *shadowStatement) ownVersions(ctx context.Context) (map[string]bool, er
 		all = versions{st.schema, names}
 		s.e.versions.Store(key, all)
 	}
+	if st.q.Inlined() { // the analysed statement does not show what the bodies call
+		return all.names, nil
+	}
 	for name := range all.names {
 		// Operator and cast names have no letters, and can be called implicitly.
 		if !strings.ContainsFunc(name, unicode.IsLetter) || st.calls(name) {

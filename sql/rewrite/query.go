@@ -68,6 +68,7 @@ type Query struct {
 	funcs    []FunctionName
 	hiding   bool                // a view filters out rows that must not leak
 	expanded int                 // bytes of expanded view definitions
+	inlined  bool                // see Inlined
 	printed  map[*pg.Node]string // the texts found by Constants
 	// tableOIDs means that tables have tableoid as an ordinary column where it is needed.
 	tableOIDs bool

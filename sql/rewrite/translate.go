@@ -129,6 +129,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 	if len(q.names) > maxRelations {
 		raise(sqlerr.StatementTooComplex, fmt.Sprintf("the statement names more than %d relations", maxRelations))
 	}
+	refuseIf(q.inlined, -1, "functions that read tables are not supported by the shadow")
 	asked := &constants{list: slices.Clone(in.Constants), places: map[string]int{}, values: in.Values, printed: q.printed}
 	for i, c := range in.Constants {
 		asked.places[c.SQL] = i

@@ -67,18 +67,22 @@ func (q *Query) expand(key, definition string, secret, inherited bool, schemas m
 			put = typed.GetSelectStmt().FromClause[0]
 		}
 		put = proto.CloneOf(put)
-		at := rv.Location
-		if at >= 0 {
-			at = -at - 2
-		}
-		// The view's tables get the view's location. All other locations are cleared, so that they are not mistaken for
-		// the statement's.
-		relocate(put, func(int32) int32 { return -1 })
-		each(put, func(read *pg.RangeVar) { read.Location = at })
+		moveTo(put, rv.Location)
 		return put
 	})
 	q.collect()
 	return nil
+}
+
+// moveTo gives the tables and calls in a definition the location of its name, and thereby its FOR SYSTEM_TIME. No other
+// node keeps a location, which would be mistaken for one in the statement.
+func moveTo(definition *pg.Node, at int32) {
+	if at >= 0 {
+		at = -at - 2
+	}
+	relocate(definition, func(int32) int32 { return -1 })
+	each(definition, func(read *pg.RangeVar) { read.Location = at })
+	each(definition, func(call *pg.FuncCall) { call.Location = at })
 }
 
 // replace substitutes queries or functions for table references.

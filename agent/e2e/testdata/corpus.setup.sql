@@ -114,7 +114,20 @@ BEGIN
 EXCEPTION WHEN no_data_found THEN RETURN 'none';
 END $$;
 CREATE FUNCTION code_label() RETURNS text LANGUAGE sql RETURN 'code ' || first_code();
-GRANT SELECT ON edges, walk, dated_walk, walked TO reader;
+-- Functions in SQL that read tables. The parameter count is hidden by the column of that name.
+CREATE FUNCTION tallies_from(low int, count int) RETURNS SETOF tallies LANGUAGE sql
+  AS 'SELECT * FROM tallies WHERE id >= low AND count > tallies_from.count ORDER BY id DESC;';
+CREATE FUNCTION tally(int) RETURNS numeric STRICT STABLE LANGUAGE sql
+  AS 'SELECT count FROM tallies WHERE id >= $1 OR $1 IS NULL ORDER BY id';
+CREATE FUNCTION tally_labels(low int) RETURNS TABLE (id bigint, label text) LANGUAGE sql
+  BEGIN ATOMIC SELECT t.id, 'n' || t.count FROM tallies_from(low, 0) t; END;
+CREATE FUNCTION tally_pairs() RETURNS SETOF record LANGUAGE sql AS 'SELECT id, count::text FROM tallies';
+CREATE FUNCTION tally_json() RETURNS SETOF json LANGUAGE sql AS 'SELECT to_json(t) FROM tallies t';
+CREATE FUNCTION tally_codes() RETURNS SETOF text LANGUAGE sql AS 'SELECT first_code() FROM tallies';
+CREATE FUNCTION tally_forever(n int) RETURNS SETOF int LANGUAGE sql
+  AS 'SELECT f FROM tallies, tally_forever(n - 1) f WHERE false';
+CREATE VIEW tallied AS SELECT * FROM tally_labels(2);
+GRANT SELECT ON edges, walk, dated_walk, walked, tallied TO reader;
 CREATE TABLE unknowns (b boolean, n int);
 INSERT INTO unknowns VALUES (NULL, NULL);
 GRANT SELECT ON unknowns TO reader;

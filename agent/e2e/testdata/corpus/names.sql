@@ -120,3 +120,29 @@ SELECT first_code() FROM tallies;
 
 -- refused
 SELECT code_label();
+
+SELECT * FROM tallies_from(1, 7);
+
+SELECT * FROM public.tallies_from('1', 0) WITH ORDINALITY t (a, b) ORDER BY ordinality;
+
+WITH tallies AS (SELECT 5 AS id) SELECT * FROM tallies, tally_labels(id - 4) l ORDER BY l.id;
+
+SELECT low, tally FROM (VALUES (1), (2), (3), (NULL)) v (low), tally(low) ORDER BY low;
+
+SELECT t.id, f.count FROM tallies t LEFT JOIN tallies_from(t.id + 1, 0) f ON true ORDER BY 1;
+
+SELECT * FROM tally_pairs() AS (id int, count text) ORDER BY count;
+
+SELECT * FROM tallied;
+
+-- refused
+SELECT * FROM (SELECT 1 AS t) s, tally_json();
+
+-- refused
+SELECT to_json(t) FROM tallies_from(1, 0) t (a, b);
+
+-- refused
+SELECT * FROM tally_codes();
+
+-- refused
+SELECT * FROM tally_forever(1);
