@@ -51,16 +51,16 @@ func (o *Orchestrator) backend(r *record) backend {
 	if r.Config.Backend == onKubernetes {
 		return &o.cluster
 	}
-	return host{&o.opts, o.opts.clock(r)}
+	return hostBackend{&o.opts, o.opts.clock(r)}
 }
 
-// host is the backend that runs servers on the agent's host.
-type host struct {
+// hostBackend is the backend that runs servers on the agent's host.
+type hostBackend struct {
 	opts  *Options
 	clock postgres.Clock
 }
 
-func (h host) create(ctx context.Context, c *InstanceConfig, _ func(string)) (server, error) {
+func (h hostBackend) create(ctx context.Context, c *InstanceConfig, _ func(string)) (server, error) {
 	to := h.opts.server(c.Name, c.InstanceSize.Settings)
 	to.Nice, to.Clock = h.opts.Nice, h.clock
 	return createLocal(ctx, c, to)
@@ -78,8 +78,8 @@ func createLocal(ctx context.Context, c *InstanceConfig, to local.Options) (serv
 	return s, nil
 }
 
-func (h host) open(ctx context.Context, c *InstanceConfig) (server, error) {
-	if err := h.opts.spareDisk(restartRoom); err != nil {
+func (h hostBackend) open(ctx context.Context, c *InstanceConfig) (server, error) {
+	if err := h.opts.requireDiskSpace(restartDiskSpace); err != nil {
 		return nil, err
 	}
 	options := h.opts.server(c.Name, c.InstanceSize.Settings)
@@ -91,7 +91,7 @@ func (h host) open(ctx context.Context, c *InstanceConfig) (server, error) {
 	return s, s.Start(ctx)
 }
 
-func (h host) remove(ctx context.Context, c *InstanceConfig, running server) error {
+func (h hostBackend) remove(ctx context.Context, c *InstanceConfig, running server) error {
 	if s, ok := running.(*local.Server); ok {
 		if err := s.Destroy(ctx); err != nil {
 			return err
@@ -100,16 +100,16 @@ func (h host) remove(ctx context.Context, c *InstanceConfig, running server) err
 	return errors.Join(local.Remove(ctx, h.opts.server(c.Name, nil)), os.RemoveAll(h.opts.schemaDir(c.Name)))
 }
 
-// cluster is the backend that runs servers in Kubernetes.
-type cluster struct {
+// kubernetesBackend is the backend that runs servers in Kubernetes.
+type kubernetesBackend struct {
 	opts *Options
 	// changing is held while an instance's objects are created or swept, so that the cleanup of an earlier instance
 	// with the same name cannot delete the objects of a new one.
 	changing sync.Mutex
 }
 
-// in returns a client for the approved namespace.
-func (k *cluster) in(c *InstanceConfig) (*kubernetes.Cluster, error) {
+// client returns a client for the approved namespace.
+func (k *kubernetesBackend) client(c *InstanceConfig) (*kubernetes.Cluster, error) {
 	all, err := k.opts.Kubernetes()
 	if err != nil {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "backend \"kubernetes\" is not available").
@@ -123,8 +123,8 @@ func (k *cluster) in(c *InstanceConfig) (*kubernetes.Cluster, error) {
 
 // place adds the instance's placement to a plan. The volume is 25% larger than max_size, because writes continue until
 // the next size check.
-func (k *cluster) place(ctx context.Context, c *InstanceConfig) error {
-	in, err := k.in(c)
+func (k *kubernetesBackend) place(ctx context.Context, c *InstanceConfig) error {
+	in, err := k.client(c)
 	if err != nil {
 		return err
 	}
@@ -134,8 +134,8 @@ func (k *cluster) place(ctx context.Context, c *InstanceConfig) error {
 	return err
 }
 
-func (k *cluster) create(ctx context.Context, c *InstanceConfig, tell func(string)) (server, error) {
-	in, err := k.in(c)
+func (k *kubernetesBackend) create(ctx context.Context, c *InstanceConfig, tell func(string)) (server, error) {
+	in, err := k.client(c)
 	if err != nil {
 		return nil, err
 	}
@@ -152,8 +152,8 @@ func (k *cluster) create(ctx context.Context, c *InstanceConfig, tell func(strin
 	return made, made.Wait(ctx)
 }
 
-func (k *cluster) open(ctx context.Context, c *InstanceConfig) (server, error) {
-	in, err := k.in(c)
+func (k *kubernetesBackend) open(ctx context.Context, c *InstanceConfig) (server, error) {
+	in, err := k.client(c)
 	if err != nil {
 		return nil, err
 	}
@@ -164,8 +164,8 @@ func (k *cluster) open(ctx context.Context, c *InstanceConfig) (server, error) {
 	return s, nil
 }
 
-func (k *cluster) remove(ctx context.Context, c *InstanceConfig, _ server) error {
-	in, err := k.in(c)
+func (k *kubernetesBackend) remove(ctx context.Context, c *InstanceConfig, _ server) error {
+	in, err := k.client(c)
 	if err != nil {
 		return err
 	}
@@ -196,7 +196,7 @@ func (o *Orchestrator) sweep(ctx context.Context) error {
 
 // sweepNamespace sweeps the namespace of the instance like.
 func (o *Orchestrator) sweepNamespace(ctx context.Context, like *InstanceConfig) error {
-	in, err := o.cluster.in(like)
+	in, err := o.cluster.client(like)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ const (
 	fromCreationTimes = "creation_times"
 )
 
-const backtestsKept = 400 * 24 * time.Hour
+const backtestRetention = 400 * 24 * time.Hour
 
 // Backtest is the part of a plan that makes the instance a prediction of today from an earlier time, the cut. The
 // plan's horizon is then the time of the proposal. The planned growth is an estimate: the build repeats the forecast
@@ -50,7 +50,7 @@ type PastPredictor interface {
 	VolumesFrom(ctx context.Context, cut, horizon time.Time, measured bool, rows map[string]int64) ([]forecast.TableVolume, error)
 }
 
-func readBacktest(w *wanted, v string) error {
+func readBacktest(w *requestParams, v string) error {
 	var on bool
 	switch {
 	case strings.EqualFold(v, fromCreationTimes):
@@ -63,8 +63,8 @@ func readBacktest(w *wanted, v string) error {
 	return nil
 }
 
-// placeBacktest sets the cut, the LSNs and the growth of a backtest.
-func placeBacktest(ctx context.Context, source Source, r Request, basis string, c *InstanceConfig) error {
+// planBacktest sets the cut, the LSNs and the growth of a backtest.
+func planBacktest(ctx context.Context, source Source, r Request, basis string, c *InstanceConfig) error {
 	switch {
 	case r.Horizon == 0 || r.AsOf != history.AsOf{}:
 		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"backtest\" needs a horizon").
@@ -73,11 +73,11 @@ func placeBacktest(ctx context.Context, source Source, r Request, basis string, 
 		return sqlerr.New(sqlerr.FeatureNotSupported, "a backtest needs fidelity = full and the forecast's own volume").
 			WithHint("Omit the parameters fidelity and volume.")
 	}
-	if _, err := end(r.Horizon, c.PlannedAt); err != nil {
+	if _, err := horizonEnd(r.Horizon, c.PlannedAt); err != nil {
 		return err
 	}
 	r.Horizon, c.Backtest = 0, &Backtest{Cut: c.PlannedAt.Add(-r.Horizon.Truncate(time.Second)), Basis: fromCreationTimes}
-	if err := place(ctx, source, r, c); err != nil { // as a copy of today
+	if err := planSeed(ctx, source, r, c); err != nil { // as a copy of today
 		return err
 	}
 	b := c.Backtest
@@ -111,7 +111,7 @@ func forecastFromCut(ctx context.Context, source Source, c *InstanceConfig, rows
 func (o *Orchestrator) loadBacktests() error {
 	all, err := o.backtests.load()
 	for name, r := range all {
-		if r.Backtest != nil && o.opts.Now().Sub(r.Backtest.Today) < backtestsKept {
+		if r.Backtest != nil && o.opts.Now().Sub(r.Backtest.Today) < backtestRetention {
 			o.results[name] = r.Backtest
 		} else {
 			err = errors.Join(err, o.backtests.remove(name))

@@ -25,7 +25,7 @@ const (
 
 const noClockLibrary = "the package datefudge is not installed on the agent's host"
 
-func readClock(w *wanted, v string) error {
+func readClock(w *requestParams, v string) error {
 	if w.clock = strings.ToLower(v); w.clock != clockHorizon && w.clock != clockReal {
 		return parameter.Invalid("clock", v, "Valid values are horizon and real.")
 	}
@@ -97,7 +97,7 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 	for _, e := range entries {
 		if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
 			name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
-			bodies[name] += code(e)
+			bodies[name] += entryBody(e)
 		} else if name, ok := strings.CutPrefix(e.Name, "TABLE "); ok && e.Kind == "ACL" {
 			granted[strings.Trim(name, `"`)] = true
 		}
@@ -108,7 +108,7 @@ func findTimeGates(files ...string) (gates timeGates, err error) {
 		if e.Kind == "POLICY" && gates.policy == "" && masking.ReadsClock(e.SQL, bodies) {
 			gates.policy = fmt.Sprintf("row security depends on the current time (%s)", e.Title())
 		}
-		if (definer || e.Kind == "VIEW" && granted[e.Name]) && gates.view == "" && masking.ReadsClock(code(e), bodies) {
+		if (definer || e.Kind == "VIEW" && granted[e.Name]) && gates.view == "" && masking.ReadsClock(entryBody(e), bodies) {
 			gates.view = fmt.Sprintf("%s may hide rows by the current time; if it does not, ask for clock = horizon", e.Title())
 		}
 	}

@@ -49,7 +49,7 @@ func (o *Orchestrator) claim(c InstanceConfig, hash string, requestID int64, can
 		if old.record.Hash == hash && old.record.State != Dropping {
 			return old, false, nil
 		}
-		return nil, false, exists(c.Name)
+		return nil, false, errInstanceExists(c.Name)
 	}
 	now := o.opts.Now().UTC().Truncate(time.Second)
 	i = &instance{cancel: cancel, done: make(chan struct{}),
@@ -88,7 +88,7 @@ func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 		o.opts.Log.Debug("could not measure the size of an instance", "instance", name, "error", err)
 		return nil
 	}
-	err := whilst(ctx, tooLarge, func(ctx context.Context) error {
+	err := withWatchdog(ctx, tooLarge, func(ctx context.Context) error {
 		return o.build(ctx, i, op)
 	})
 	if err != nil {
@@ -119,23 +119,23 @@ func (o *Orchestrator) discard(i *instance, why error) error {
 
 // build holds the state of one instance build.
 type build struct {
-	opts       *Options
-	config     InstanceConfig
-	op         *operation
-	masker     *masking.Masker // nil masks nothing
-	server     server
-	searchPath string            // the database's search_path
-	post       string            // path of the post-data dump
-	code       map[string]string // SQL of functions, views and generated columns, by name
-	policies   []string          // SQL of row security policies
-	closed     []string          // policies changed to deny all rows because of masking
+	opts           *Options
+	config         InstanceConfig
+	op             *operation
+	masker         *masking.Masker // nil masks nothing
+	server         server
+	searchPath     string            // the database's search_path
+	post           string            // path of the post-data dump
+	code           map[string]string // SQL of functions, views and generated columns, by name
+	policies       []string          // SQL of row security policies
+	deniedPolicies []string          // policies changed to deny all rows because of masking
 
 	timedPolicies bool // a row security policy reads the clock
 }
 
 func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) error {
 	c := i.record.Config
-	if err := o.opts.fits(c); err != nil {
+	if err := o.opts.checkCapacity(c); err != nil {
 		return err
 	}
 	if err := o.update(i, func(r *record) { r.State = Building }); err != nil {
@@ -168,7 +168,7 @@ func (o *Orchestrator) build(ctx context.Context, i *instance, op *operation) er
 // runFor builds a server and registers it with the instance, so that its size is monitored and a failed build removes
 // it.
 func (b *build) runFor(ctx context.Context, i *instance, in backend) (seed.Report, error) {
-	return b.run(ctx, func(ctx context.Context) (server, error) { return in.create(ctx, &b.config, b.op.say) },
+	return b.run(ctx, func(ctx context.Context) (server, error) { return in.create(ctx, &b.config, b.op.setMessage) },
 		func() { i.setServer(b.server) })
 }
 
@@ -215,7 +215,7 @@ func (b *build) run(ctx context.Context, create func(context.Context) (server, e
 	for _, n := range notes {
 		report.Note(n.Object, n.Text)
 	}
-	for _, policy := range b.closed {
+	for _, policy := range b.deniedPolicies {
 		report.Note(policy, "lets no row through: it depends on masked values")
 	}
 	for _, object := range properties.Absent {
@@ -343,12 +343,12 @@ func reportRows(c InstanceConfig, r seed.Report, size int64) []ReportRow {
 		// Below 1 MB, page granularity and empty indexes dominate the size.
 		if bytes := planned[s.Relation]; s.Check == seed.CheckSize && bytes >= 1<<20 {
 			row.Result = fmt.Sprintf("%+.0f %% compared with the forecast of %s",
-				100*(float64(s.Bytes)/float64(bytes)-1), pretty(bytes))
+				100*(float64(s.Bytes)/float64(bytes)-1), formatBytes(bytes))
 		}
 		rows = append(rows, row)
 	}
 	rows = append(rows, maskingRows(c)...)
 	return append(rows, ReportRow{Name: c.Name, SourceRows: -1, ProjectedRows: -1, ActualRows: -1, SizeBytes: size,
 		CheckName: "instance size",
-		Result:    fmt.Sprintf("%s of at most %s", pretty(size), pretty(c.StorageCapacity.Max))})
+		Result:    fmt.Sprintf("%s of at most %s", formatBytes(size), formatBytes(c.StorageCapacity.Max))})
 }

@@ -28,7 +28,7 @@ type Connection struct {
 // Dial connects to an instance as a role and forwards the startup parameters that a client may set. It returns 57P03 if
 // the instance is not ready, 55000 if its build failed, and 53300 at the connection limit.
 func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[string]string) (*Connection, error) {
-	i, release, err := o.enter(name)
+	i, release, err := o.acquireSlot(name)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 	case err != nil:
 		err = sqlerr.New(sqlerr.CannotConnectNow, "predictive instance %q is not running", name).WithDetail("%s", err.Error())
 	case server == nil:
-		err = unknown(name)
+		err = errUnknownInstance(name)
 	default:
 		client, err = server.Dial(ctx, name, role, params)
 		if role == inside.Approver && sqlerr.Code(err) == sqlerr.InvalidAuthorization {
@@ -57,18 +57,18 @@ func (o *Orchestrator) Dial(ctx context.Context, name, role string, params map[s
 	if notice := clockNotice(&i.record.Config, server); notice != "" {
 		client.Start = append(inside.Notice(notice), client.Start...)
 	}
-	return &Connection{Proxy: &session.Proxy{Conn: &counted{client.Conn, release}, Start: client.Start},
+	return &Connection{Proxy: &session.Proxy{Conn: &countedConn{client.Conn, release}, Start: client.Start},
 		Cancel: client.Cancel}, nil
 }
 
-// enter takes one of the instance's connection slots until release is called.
-func (o *Orchestrator) enter(name string) (i *instance, release func(), err error) {
+// acquireSlot takes one of the instance's connection slots until release is called.
+func (o *Orchestrator) acquireSlot(name string) (i *instance, release func(), err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	i, ok := o.instances[name]
 	switch {
 	case !ok:
-		return nil, nil, unknown(name)
+		return nil, nil, errUnknownInstance(name)
 	case i.record.State == Failed:
 		return nil, nil, sqlerr.New(sqlerr.ObjectNotInState, "build of predictive instance %q failed", name).
 			WithDetail("%s", i.record.Message)
@@ -82,14 +82,14 @@ func (o *Orchestrator) enter(name string) (i *instance, release func(), err erro
 	return i, sync.OnceFunc(func() { o.mu.Lock(); i.open--; o.mu.Unlock() }), nil
 }
 
-// counted releases its connection slot on Close.
-type counted struct {
+// countedConn releases its connection slot on Close.
+type countedConn struct {
 	net.Conn
 	release func()
 }
 
 // Close may be called repeatedly.
-func (c *counted) Close() error {
+func (c *countedConn) Close() error {
 	c.release()
 	err := c.Conn.Close()
 	if errors.Is(err, net.ErrClosed) {
@@ -100,14 +100,14 @@ func (c *counted) Close() error {
 
 // Use leases a ready instance for the agent's internal use. The lease counts as a connection.
 func (o *Orchestrator) Use(ctx context.Context, name string) (*inside.Lease, error) {
-	i, release, err := o.enter(name)
+	i, release, err := o.acquireSlot(name)
 	if err != nil {
 		return nil, err
 	}
 	running, err := o.ensureRunning(ctx, i)
 	if running == nil {
 		release()
-		return nil, cmp.Or(err, unknown(name))
+		return nil, cmp.Or(err, errUnknownInstance(name))
 	}
 	l := lease(&i.record.Config, running)
 	l.Release = release
@@ -127,12 +127,12 @@ func lease(c *InstanceConfig, running server) *inside.Lease {
 	return l
 }
 
-// use is like Use for a local instance, and also gives access to its files, processes and record. The lease does not
+// useLocal is like Use for a local instance, and also gives access to its files, processes and record. The lease does not
 // prevent the instance from being dropped.
-func (o *Orchestrator) use(ctx context.Context, name string) (*local.Lease, *instance, error) {
+func (o *Orchestrator) useLocal(ctx context.Context, name string) (*local.Lease, *instance, error) {
 	i, err := o.lookup(name)
 	if err == nil {
-		err = onThisHost(i)
+		err = requireLocal(i)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -146,14 +146,14 @@ func (o *Orchestrator) use(ctx context.Context, name string) (*local.Lease, *ins
 	server, ok := i.server.(*local.Server)
 	if !ok {
 		l.Release()
-		return nil, nil, unknown(name)
+		return nil, nil, errUnknownInstance(name)
 	}
 	return &local.Lease{Server: server, Name: name, Source: l.Source, Horizon: l.Horizon, Load: l.Load, Empty: l.Empty,
 		Release: l.Release}, i, nil
 }
 
-// onThisHost returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
-func onThisHost(i *instance) error {
+// requireLocal returns an error if the instance runs in Kubernetes, where its files and processes are inaccessible.
+func requireLocal(i *instance) error {
 	if i.record.Config.Backend != onKubernetes {
 		return nil
 	}
@@ -164,7 +164,7 @@ func onThisHost(i *instance) error {
 // Copy copies a ready instance to a separate server, which Release removes. Run Copy and all work on the copy under
 // SparingDisk. The same applies to Restore and Rebuild.
 func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, error) {
-	original, i, err := o.use(ctx, name)
+	original, i, err := o.useLocal(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -177,12 +177,12 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 	if err != nil {
 		return nil, err
 	}
-	if room, err := o.opts.room(); err != nil || room < size+size/4 {
+	if room, err := o.opts.availableDisk(); err != nil || room < size+size/4 {
 		return nil, errors.Join(err, sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q",
-			name).WithDetail("The copy needs about %s, and %s is available.", pretty(size+size/4), pretty(room)))
+			name).WithDetail("The copy needs about %s, and %s is available.", formatBytes(size+size/4), formatBytes(room)))
 	}
 	c := *original
-	c.Server, c.Release, err = o.beside(ctx, i, "copy", original.Server.Copy)
+	c.Server, c.Release, err = o.auxiliaryServer(ctx, i, "copy", original.Server.Copy)
 	if err != nil {
 		return nil, err
 	}
@@ -194,14 +194,14 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 func (o *Orchestrator) Restore(ctx context.Context, name, command string) (*local.Lease, error) {
 	i, err := o.lookup(name)
 	if err == nil {
-		err = onThisHost(i)
+		err = requireLocal(i)
 	}
 	if err != nil {
 		return nil, err
 	}
 	source := i.record.Config.Source
 	l := &local.Lease{Name: source, Source: source}
-	l.Server, l.Release, err = o.beside(ctx, i, "restored", func(ctx context.Context, to local.Options) (
+	l.Server, l.Release, err = o.auxiliaryServer(ctx, i, "restored", func(ctx context.Context, to local.Options) (
 		*local.Server, error) {
 		return local.Restore(ctx, to, command)
 	})
@@ -218,17 +218,17 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	l *local.Lease, at history.LSN, err error) {
 	i, err := o.lookup(name)
 	if err == nil {
-		err = onThisHost(i)
+		err = requireLocal(i)
 	}
 	if err != nil {
 		return nil, 0, err
 	}
 	entered("plan")
 	source := i.record.Config.Source
-	c, err := o.Plan(ctx, Request{Name: fmt.Sprintf("rebuilt_%d", servers.Add(1)), Source: source,
+	c, err := o.Plan(ctx, Request{Name: fmt.Sprintf("rebuilt_%d", auxiliaryCount.Add(1)), Source: source,
 		Params: map[string]string{"backend": onHost}})
 	if err == nil {
-		err = o.opts.fits(c)
+		err = o.opts.checkCapacity(c)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -239,7 +239,7 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	op := o.operations.begin("rebuild", source)
 	op.entered = entered
 	l = &local.Lease{Name: c.Name, Source: source}
-	l.Server, l.Release, err = o.beside(ctx, i, "rebuilt", func(ctx context.Context, to local.Options) (
+	l.Server, l.Release, err = o.auxiliaryServer(ctx, i, "rebuilt", func(ctx context.Context, to local.Options) (
 		*local.Server, error) {
 		c.InstanceSize.Settings = to.Settings
 		b := &build{opts: &o.opts, config: c, op: op}
@@ -254,15 +254,15 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	return l, at, nil
 }
 
-// servers numbers the auxiliary servers.
-var servers atomic.Int64
+// auxiliaryCount numbers the auxiliary servers.
+var auxiliaryCount atomic.Int64
 
-// beside creates an auxiliary server with an instance's settings. Auxiliary servers left by an earlier process are
+// auxiliaryServer creates an auxiliary server with an instance's settings. Auxiliary servers left by an earlier process are
 // removed at startup.
-func (o *Orchestrator) beside(ctx context.Context, i *instance, kind string,
+func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind string,
 	create func(context.Context, local.Options) (*local.Server, error)) (server *local.Server, release func(), err error) {
 	c := &i.record.Config
-	options := o.opts.server(fmt.Sprintf("%s.%s%d", c.Name, kind, servers.Add(1)), c.InstanceSize.Settings)
+	options := o.opts.server(fmt.Sprintf("%s.%s%d", c.Name, kind, auxiliaryCount.Add(1)), c.InstanceSize.Settings)
 	release = func() {
 		if server != nil {
 			_ = server.Kill()

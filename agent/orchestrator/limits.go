@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	watchEvery = 300 * time.Millisecond
-	failedKept = 24 * time.Hour // how long failed builds are listed
+	watchEvery      = 300 * time.Millisecond
+	failedRetention = 24 * time.Hour // how long failed builds are listed
 )
 
-// whilst runs do while calling check periodically, and cancels do's context if check fails. If do then fails, whilst
+// withWatchdog runs do while calling check periodically, and cancels do's context if check fails. If do then fails, withWatchdog
 // returns the error from check, or the cause with which the caller canceled ctx.
-func whilst(ctx context.Context, check func() error, do func(context.Context) error) error {
+func withWatchdog(ctx context.Context, check func() error, do func(context.Context) error) error {
 	checked, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stop, ended := make(chan struct{}), make(chan struct{})
@@ -66,28 +66,28 @@ func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 	o.mu.Unlock()
 	if size > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance exceeds its max_size").
-			WithDetail("The instance uses %s, and the limit is %s.", pretty(size), pretty(limit)).
+			WithDetail("The instance uses %s, and the limit is %s.", formatBytes(size), formatBytes(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
 	}
 	if i.record.Config.Backend == onKubernetes { // it has a dedicated volume
 		return nil
 	}
-	return o.opts.spareDisk(0)
+	return o.opts.requireDiskSpace(0)
 }
 
-// room returns the number of bytes that may still be written. The primary and the agent may share the disk, so 3% of it
+// availableDisk returns the number of bytes that may still be written. The primary and the agent may share the disk, so 3% of it
 // (at least 256 MB, at most 10 GB) is reserved.
-func (o *Options) room() (int64, error) {
+func (o *Options) availableDisk() (int64, error) {
 	free, all, err := o.Disk()
 	return max(0, free-min(max(all*3/100, 256<<20), 10<<30)), err
 }
 
-// restartRoom is the disk space required to restart an instance, so that it is not immediately stopped again.
-const restartRoom = 256 << 20
+// restartDiskSpace is the disk space required to restart an instance, so that it is not immediately stopped again.
+const restartDiskSpace = 256 << 20
 
-// spareDisk returns an error unless more than least bytes may still be written.
-func (o *Options) spareDisk(least int64) error {
-	room, err := o.room()
+// requireDiskSpace returns an error unless more than least bytes may still be written.
+func (o *Options) requireDiskSpace(least int64) error {
+	room, err := o.availableDisk()
 	if err != nil || room > least {
 		return err
 	}
@@ -98,11 +98,11 @@ func (o *Options) spareDisk(least int64) error {
 
 // SparingDisk runs do and cancels its context when disk space runs low.
 func (o *Orchestrator) SparingDisk(ctx context.Context, do func(context.Context) error) error {
-	return whilst(ctx, func() error { return o.opts.spareDisk(0) }, do)
+	return withWatchdog(ctx, func() error { return o.opts.requireDiskSpace(0) }, do)
 }
 
 // guardDisk stops the local instances when disk space runs low. The periodic check restarts them once space is
-// available. All other writers are guarded by whilst.
+// available. All other writers are guarded by withWatchdog.
 func (o *Orchestrator) guardDisk(ctx context.Context) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -114,7 +114,7 @@ func (o *Orchestrator) guardDisk(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if sqlerr.Code(o.opts.spareDisk(0)) != sqlerr.DiskFull {
+		if sqlerr.Code(o.opts.requireDiskSpace(0)) != sqlerr.DiskFull {
 			continue
 		}
 		o.mu.Lock()
@@ -123,14 +123,14 @@ func (o *Orchestrator) guardDisk(ctx context.Context) {
 		var stopping sync.WaitGroup
 		for _, i := range all {
 			if i.record.Config.Backend != onKubernetes {
-				stopping.Go(func() { o.halt(ctx, i) })
+				stopping.Go(func() { o.stopForDiskSpace(ctx, i) })
 			}
 		}
 		stopping.Wait()
 	}
 }
 
-func (o *Orchestrator) halt(ctx context.Context, i *instance) {
+func (o *Orchestrator) stopForDiskSpace(ctx context.Context, i *instance) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	o.mu.Lock()
@@ -172,7 +172,7 @@ func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) e
 	o.mu.Unlock()
 	now := o.opts.Now()
 	switch {
-	case r.State == Failed && now.Sub(r.CreatedAt) > failedKept:
+	case r.State == Failed && now.Sub(r.CreatedAt) > failedRetention:
 		return o.forget(name, i)
 	case r.State == Dropping && !now.Before(r.ExpiresAt): // an earlier attempt failed
 		return o.Drop(ctx, name)
@@ -185,7 +185,7 @@ func (o *Orchestrator) checkOne(ctx context.Context, name string, i *instance) e
 	if _, err := o.ensureRunning(ctx, i); err != nil {
 		return err
 	}
-	return o.enforce(ctx, i)
+	return o.enforceMaxSize(ctx, i)
 }
 
 // ensureRunning returns a ready instance's server, and starts it after a crash or an agent restart. It returns nil if
@@ -212,8 +212,8 @@ func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (server, 
 	return s, nil
 }
 
-// enforce makes an instance read-only while it exceeds its limit.
-func (o *Orchestrator) enforce(ctx context.Context, i *instance) error {
+// enforceMaxSize makes an instance read-only while it exceeds its limit.
+func (o *Orchestrator) enforceMaxSize(ctx context.Context, i *instance) error {
 	err := o.checkSize(ctx, i)
 	over := sqlerr.Code(err) == sqlerr.ConfigurationLimit
 	if err != nil && !over {

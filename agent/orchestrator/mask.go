@@ -25,7 +25,7 @@ import (
 // completely. An empty mode selects the default.
 type Masking func(ctx context.Context, source string, o masking.Options) (masking.Plan, error)
 
-func readMasking(w *wanted, v string) error {
+func readMasking(w *requestParams, v string) error {
 	w.masking.Mode = masking.Mode(strings.ToLower(v))
 	if !slices.Contains([]masking.Mode{masking.Rules, masking.Strict, masking.Off}, w.masking.Mode) {
 		return parameter.Invalid("masking", v, "Valid values are rules, strict and off.")
@@ -91,7 +91,7 @@ func (m Masking) masker(ctx context.Context, c InstanceConfig) (*masking.Masker,
 		if err != nil {
 			return nil, err
 		}
-		if err := unchanged(approved, *now); err != nil {
+		if err := checkMaskingUnchanged(approved, *now); err != nil {
 			return nil, err
 		}
 		c.Masking = now // unlike the stored plan, it includes the domains
@@ -109,8 +109,8 @@ func newMasker(c InstanceConfig) (*masking.Masker, error) {
 	return masking.New(approved, masking.NewKey())
 }
 
-// unchanged returns an error if the current masking plan differs from the approved one.
-func unchanged(approved, now masking.Plan) error {
+// checkMaskingUnchanged returns an error if the current masking plan differs from the approved one.
+func checkMaskingUnchanged(approved, now masking.Plan) error {
 	before, err := approved.JSON()
 	if err != nil {
 		return err
@@ -144,9 +144,9 @@ func method(using string) string {
 // generated matches the definitions of generated columns in a dump.
 var generated = regexp.MustCompile(`(?m)^    "?(.+?)"? .* GENERATED ALWAYS AS (\(.*)$`)
 
-// code returns the body of a function or view. It omits the signature and ALTER statements, whose identifiers could be
+// entryBody returns the body of a function or view. It omits the signature and ALTER statements, whose identifiers could be
 // mistaken for column names.
-func code(e restore.Entry) (out string) {
+func entryBody(e restore.Entry) (out string) {
 	for _, sql := range lexer.Statements(e.SQL) {
 		if _, body, ok := strings.Cut(sql, "\n    LANGUAGE "); ok && e.Kind == "FUNCTION" {
 			sql = body
@@ -166,7 +166,7 @@ func (b *build) maskDump(dump []byte) []byte {
 	for _, e := range entries {
 		name, _, _ := strings.Cut(strings.TrimSuffix(e.Name, " _RETURN"), "(")
 		if slices.Contains([]string{"FUNCTION", "VIEW", "MATERIALIZED VIEW", "RULE"}, e.Kind) {
-			b.code[name] += code(e)
+			b.code[name] += entryBody(e)
 		}
 		if e.Kind == "POLICY" { // every read of the table evaluates the policy
 			b.code[masking.PolicyTable(e.SQL)] += e.SQL
@@ -180,7 +180,7 @@ func (b *build) maskDump(dump []byte) []byte {
 		closed, ok := e.Closed()
 		if ok && b.config.DataSeed.Fidelity != fidelityPlan && !b.masker.Secures(e.SQL, b.code) {
 			e = closed
-			b.closed = append(b.closed, e.Title())
+			b.deniedPolicies = append(b.deniedPolicies, e.Title())
 		}
 		entries[i].SQL = b.masker.Definition(e.SQL)
 	}

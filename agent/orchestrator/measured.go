@@ -40,7 +40,7 @@ func addLastWeek(ctx context.Context, p Predictor, state forecast.PredictedState
 func lastWeekRows(growth []TableGrowth) map[string]int64 {
 	rows := map[string]int64{}
 	for _, g := range growth {
-		rows[g.Relation] = whole(g.LastWeek * float64(g.Rows-g.RowsNow))
+		rows[g.Relation] = roundCount(g.LastWeek * float64(g.Rows-g.RowsNow))
 	}
 	return rows
 }

@@ -53,7 +53,7 @@ func (op *operation) step(phase string, done, total int64, unit, message string)
 	}
 }
 
-func (op *operation) say(message string) {
+func (op *operation) setMessage(message string) {
 	op.of.mu.Lock()
 	defer op.of.mu.Unlock()
 	op.Message, op.UpdatedAt = message, op.of.now()

@@ -53,7 +53,7 @@ type Orchestrator struct {
 	operations operations
 	records    records
 	backtests  records
-	cluster    cluster
+	cluster    kubernetesBackend
 	closed     chan struct{}
 
 	mu        sync.Mutex

@@ -18,12 +18,12 @@ import (
 
 // Constants for cost estimates. The build report compares actual values with the estimates.
 const (
-	emptyServer    = 64 << 20 // data directory without user rows, including WAL
-	minMaxSize     = 1 << 30
-	rowsPerSecond  = 120_000 // conservative; includes indexes and constraints
-	bytesPerRow    = 160     // fallback without a size forecast
-	longestHorizon = 20 * 366 * 24 * time.Hour
-	mostPlanned    = 64 << 40 // limit for fidelity = plan, which needs one sparse file per gigabyte
+	emptyServer     = 64 << 20 // data directory without user rows, including WAL
+	minMaxSize      = 1 << 30
+	rowsPerSecond   = 120_000 // conservative; includes indexes and constraints
+	bytesPerRow     = 160     // fallback without a size forecast
+	maxHorizon      = 20 * 366 * 24 * time.Hour
+	maxPlanOnlySize = 64 << 40 // limit for fidelity = plan, which needs one sparse file per gigabyte
 )
 
 // Plan returns the plan for a request, or an error if it cannot be built. It has no side effects.
@@ -33,7 +33,7 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 		return c, err
 	}
 	if o.Exists(r.Name) {
-		return c, exists(r.Name)
+		return c, errInstanceExists(r.Name)
 	}
 	w, err := readParameters(r.Params, false, o.opts.MaxSize)
 	if err != nil {
@@ -59,9 +59,9 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	}
 	source, err := o.opts.Source(r.Source)
 	if err == nil && w.backtest != "" {
-		err = placeBacktest(ctx, source, r, w.backtest, &c)
+		err = planBacktest(ctx, source, r, w.backtest, &c)
 	} else if err == nil {
-		err = place(ctx, source, r, &c)
+		err = planSeed(ctx, source, r, &c)
 	}
 	if err == nil && r.Horizon != 0 && c.Backtest == nil {
 		c.BacktestVerdict = o.quoteBacktest(r.Source, r.Horizon)
@@ -70,13 +70,13 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 		err = whatIf(ctx, source, r, &c)
 	}
 	if err == nil && c.DataSeed.Fidelity == fidelitySample {
-		expectShares(c.DataSeed.Growth, c.DataSeed.Share, called(source.References), called(source.Partitions))
+		expectShares(c.DataSeed.Growth, c.DataSeed.Share, callOrNil(source.References), callOrNil(source.Partitions))
 	}
 	if err == nil {
 		err = o.opts.size(w, &c)
 	}
 	if err == nil {
-		err = locks(ctx, source, &c)
+		err = sizeLockTable(ctx, source, &c)
 	}
 	if err == nil && c.Backend == onKubernetes {
 		err = o.cluster.place(ctx, &c)
@@ -88,13 +88,13 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 		err = o.opts.planClock(ctx, w.clock, &c)
 	}
 	if err == nil && !r.Later {
-		err = o.opts.fits(c)
+		err = o.opts.checkCapacity(c)
 	}
 	return c, err
 }
 
-// place sets the LSN, the horizon and the growth of each table.
-func place(ctx context.Context, source Source, r Request, c *InstanceConfig) error {
+// planSeed sets the LSN, the horizon and the growth of each table.
+func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) error {
 	now, past := c.PlannedAt, r.AsOf != history.AsOf{}
 	if past && r.Horizon != 0 {
 		return sqlerr.New(sqlerr.SyntaxError, "AT HORIZON and AS OF cannot be combined")
@@ -104,14 +104,14 @@ func place(ctx context.Context, source Source, r Request, c *InstanceConfig) err
 			return err
 		}
 	}
-	lsn, err := position(ctx, source.Store, r.AsOf, now)
+	lsn, err := seedLSN(ctx, source.Store, r.AsOf, now)
 	if err != nil {
 		return err
 	}
 	c.DataSeed.LSN = lsn.String()
 	horizon := now
 	if r.Horizon != 0 {
-		if horizon, err = end(r.Horizon, now); err != nil {
+		if horizon, err = horizonEnd(r.Horizon, now); err != nil {
 			return err
 		}
 	}
@@ -134,8 +134,8 @@ func place(ctx context.Context, source Source, r Request, c *InstanceConfig) err
 	return addLastWeek(ctx, source.Predictor, state, now, c.DataSeed.Growth)
 }
 
-// position returns the LSN at which an instance's rows are read.
-func position(ctx context.Context, store Store, at history.AsOf, now time.Time) (history.LSN, error) {
+// seedLSN returns the LSN at which an instance's rows are read.
+func seedLSN(ctx context.Context, store Store, at history.AsOf, now time.Time) (history.LSN, error) {
 	h, ok := store.(History)
 	switch {
 	case at.LSN != 0:
@@ -157,14 +157,14 @@ func position(ctx context.Context, store Store, at history.AsOf, now time.Time) 
 	return h.LSNAt(ctx, at.Time)
 }
 
-// end validates a horizon and returns the time at which it ends.
-func end(horizon time.Duration, now time.Time) (time.Time, error) {
+// horizonEnd validates a horizon and returns the time at which it ends.
+func horizonEnd(horizon time.Duration, now time.Time) (time.Time, error) {
 	horizon = horizon.Truncate(time.Second)
 	if horizon <= 0 {
 		return now, sqlerr.New(sqlerr.InvalidParameterValue, "horizon \"%.0f seconds\" is not in the future", horizon.Seconds()).
 			WithHint("Use AS OF for the past.")
 	}
-	if horizon > longestHorizon {
+	if horizon > maxHorizon {
 		return now, sqlerr.New(sqlerr.InvalidParameterValue, "horizon \"%.0f seconds\" is too far ahead", horizon.Seconds()).
 			WithHint("The maximum is 20 years.")
 	}
@@ -176,11 +176,11 @@ func end(horizon time.Duration, now time.Time) (time.Time, error) {
 func growth(state forecast.PredictedState, q float64, ahead bool) []TableGrowth {
 	out := []TableGrowth{}
 	for _, v := range state.ProjectedDataVolume {
-		g := TableGrowth{Relation: v.Relation, RowsNow: whole(v.RowsNow), Rows: whole(v.RowsNow)}
+		g := TableGrowth{Relation: v.Relation, RowsNow: roundCount(v.RowsNow), Rows: roundCount(v.RowsNow)}
 		if ahead {
-			g.Rows = whole(v.Rows.At(q))
+			g.Rows = roundCount(v.Rows.At(q))
 		}
-		g.Bytes = whole(v.Heap.At(q) + v.Index.At(q) + v.Toast.At(q))
+		g.Bytes = roundCount(v.Heap.At(q) + v.Index.At(q) + v.Toast.At(q))
 		if g.Bytes == 0 {
 			g.Bytes = g.Rows * bytesPerRow
 		}
@@ -190,7 +190,7 @@ func growth(state forecast.PredictedState, q float64, ahead bool) []TableGrowth 
 	return slices.CompactFunc(out, func(a, b TableGrowth) bool { return a.Relation == b.Relation })
 }
 
-func whole(v float64) int64 {
+func roundCount(v float64) int64 {
 	if math.IsNaN(v) || v <= 0 {
 		return 0
 	}
@@ -198,7 +198,7 @@ func whole(v float64) int64 {
 }
 
 // size derives storage, CPU, memory and settings.
-func (o *Options) size(w wanted, c *InstanceConfig) error {
+func (o *Options) size(w requestParams, c *InstanceConfig) error {
 	var rows int64
 	estimate := int64(emptyServer)
 	full := estimate
@@ -208,9 +208,9 @@ func (o *Options) size(w wanted, c *InstanceConfig) error {
 		rows += int64(part * float64(g.Rows))
 		estimate += int64(part * float64(g.Bytes))
 	}
-	if c.DataSeed.Fidelity == fidelityPlan && full > mostPlanned {
-		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would plan for more than %s", c.Name, pretty(mostPlanned)).
-			WithDetail("Its tables would have %s.", pretty(full)).WithHint("Choose a nearer horizon or a smaller volume.")
+	if c.DataSeed.Fidelity == fidelityPlan && full > maxPlanOnlySize {
+		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would plan for more than %s", c.Name, formatBytes(maxPlanOnlySize)).
+			WithDetail("Its tables would have %s.", formatBytes(full)).WithHint("Choose a nearer horizon or a smaller volume.")
 	}
 	if c.DataSeed.Fidelity == fidelityPlan {
 		rows, estimate = 0, emptyServer
@@ -252,9 +252,9 @@ func settings(cpu int, memory int64, connections int) map[string]string {
 	}
 }
 
-// locks raises max_locks_per_transaction so that one transaction can lock all tables and their indexes, as a query on a
+// sizeLockTable raises max_locks_per_transaction so that one transaction can lock all tables and their indexes, as a query on a
 // table with many partitions does.
-func locks(ctx context.Context, source Source, c *InstanceConfig) error {
+func sizeLockTable(ctx context.Context, source Source, c *InstanceConfig) error {
 	const each, usual = 8, 64 // locks per table; PostgreSQL's default
 	tables, err := source.Store.Relations(ctx, 0)
 	if err != nil {
@@ -266,24 +266,24 @@ func locks(ctx context.Context, source Source, c *InstanceConfig) error {
 	return nil
 }
 
-// fits returns an error if the estimated size exceeds max_size or the available disk space.
-func (o *Options) fits(c InstanceConfig) error {
+// checkCapacity returns an error if the estimated size exceeds max_size or the available disk space.
+func (o *Options) checkCapacity(c InstanceConfig) error {
 	need, limit := c.StorageCapacity.Estimate, c.StorageCapacity.Max
 	if need > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would exceed its max_size", c.Name).
-			WithDetail("The instance needs about %s, and the limit is %s.", pretty(need), pretty(limit)).
+			WithDetail("The instance needs about %s, and the limit is %s.", formatBytes(need), formatBytes(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
 	}
 	if c.Backend == onKubernetes { // Kubernetes provisions the volume or reports an error
 		return nil
 	}
-	room, err := o.room()
+	room, err := o.availableDisk()
 	if err != nil {
 		return err
 	}
 	if peak := need + need/4; peak > room { // index builds sort on disk
 		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for predictive instance %q", c.Name).
-			WithDetail("The build needs about %s, and %s is available.", pretty(peak), pretty(room)).
+			WithDetail("The build needs about %s, and %s is available.", formatBytes(peak), formatBytes(room)).
 			WithHint("Free disk space, drop another instance, or choose a nearer horizon or a lower quantile.")
 	}
 	return nil
@@ -300,7 +300,7 @@ func ParseConfig(plan string) (InstanceConfig, error) {
 	return c, nil
 }
 
-func pretty(bytes int64) string {
+func formatBytes(bytes int64) string {
 	v, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
 	i := 0
 	for v >= 1024 && i < len(units)-1 {

@@ -19,9 +19,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// planner returns the primary's planner statistics, masked if m is not nil. Masking casts values to column types, which
+// plannerStatistics returns the primary's planner statistics, masked if m is not nil. Masking casts values to column types, which
 // can run user-defined code, so connect must open a session that is not a superuser.
-func planner(
+func plannerStatistics(
 	ctx context.Context, source Source, connect func(context.Context, string) (*pgx.Conn, error), name string, m *masking.Masker,
 ) (planonly.Statistics, error) {
 	s, err := statistics(ctx, source)
@@ -58,7 +58,7 @@ func (b *build) plan(ctx context.Context) (report seed.Report, err error) {
 		return report, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	to, err := planner(ctx, source, server.ConnectToFill, c.Name, b.masker)
+	to, err := plannerStatistics(ctx, source, server.ConnectToFill, c.Name, b.masker)
 	if err != nil {
 		return report, err
 	}
@@ -83,7 +83,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 	}
 	c := i.record.Config
 	if c.Source != of {
-		return nil, unknown(name)
+		return nil, errUnknownInstance(name)
 	}
 	if c.DataSeed.Fidelity != fidelityPlan || !c.Horizon.After(o.opts.Now()) {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q has no query plans for a future time", name).
@@ -97,7 +97,7 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 	if err != nil {
 		return nil, err
 	}
-	lease, _, err := o.use(ctx, name)
+	lease, _, err := o.useLocal(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -114,12 +114,12 @@ func (o *Orchestrator) PlanChanges(ctx context.Context, of, name string) ([]plan
 	ordinary := func(ctx context.Context, name string) (*pgx.Conn, error) {
 		return lease.ConnectAs(ctx, inside.Approver, name)
 	}
-	from, err := planner(ctx, source, ordinary, name, m)
+	from, err := plannerStatistics(ctx, source, ordinary, name, m)
 	if err != nil {
 		return nil, err
 	}
 	server := planonly.Server{Conn: conn, Dir: lease.DataDir(), SearchPath: o.opts.properties(c.Source).SearchPath()}
-	rows, failed := outlook(ctx, source, c, state, from.At)
+	rows, failed := rowsOverTime(ctx, source, c, state, from.At)
 	all, err := server.Changes(ctx, planonly.Outlook{From: from, Until: c.Horizon, Rows: rows, Statements: statements(state)})
 	if err == nil {
 		err = *failed
@@ -159,10 +159,10 @@ func statements(state forecast.PredictedState) []planonly.Statement {
 	return out
 }
 
-// outlook returns a function that gives each table's row count at any time up to the instance's horizon. Any difference
+// rowsOverTime returns a function that gives each table's row count at any time up to the instance's horizon. Any difference
 // between the planned counts and the forecast in state is interpolated linearly, so the counts at the horizon equal the
 // plan's.
-func outlook(ctx context.Context, source Source, c InstanceConfig, state forecast.PredictedState,
+func rowsOverTime(ctx context.Context, source Source, c InstanceConfig, state forecast.PredictedState,
 	from time.Time) (rows func(time.Time) map[string]float64, failed *error) {
 	failed = new(error)
 	planned := map[string]int64{}

@@ -20,8 +20,8 @@ const (
 	fidelityFull   = "full"
 )
 
-// wanted holds parsed parameters.
-type wanted struct {
+// requestParams holds parsed parameters.
+type requestParams struct {
 	fidelity, backend string
 	share, load       float64
 	volume, clock     string
@@ -37,23 +37,25 @@ type wanted struct {
 }
 
 // parameters lists the parameters of CREATE and ALTER PREDICTIVE INSTANCE, in the order shown in hints.
-var parameters = parameter.List[wanted]{
+var parameters = parameter.List[requestParams]{
 	{Name: "fidelity", Read: readFidelity},
 	{Name: "share", Read: readShare},
-	{Name: "quantile", Read: func(w *wanted, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
+	{Name: "quantile", Read: func(w *requestParams, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
 	{Name: "ttl", Alter: true, Read: readTTL},
-	{Name: "max_size", Alter: true, Read: func(w *wanted, v string) error {
+	{Name: "max_size", Alter: true, Read: func(w *requestParams, v string) error {
 		return readSize(v, "max_size", "1MB", "20GB", &w.maxSize)
 	}},
-	{Name: "cpu", Read: func(w *wanted, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
-	{Name: "memory", Read: func(w *wanted, v string) error { return readSize(v, "memory", "64MB", "1GB", &w.memory) }},
-	{Name: "connections", Read: func(w *wanted, v string) error { return parameter.Int(v, "connections", 1, 1000, &w.connections) }},
+	{Name: "cpu", Read: func(w *requestParams, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
+	{Name: "memory", Read: func(w *requestParams, v string) error { return readSize(v, "memory", "64MB", "1GB", &w.memory) }},
+	{Name: "connections", Read: func(w *requestParams, v string) error {
+		return parameter.Int(v, "connections", 1, 1000, &w.connections)
+	}},
 	{Name: "seed", Read: readSeed},
 	{Name: "backend", Read: readBackend},
 	{Name: "masking", Read: readMasking},
-	{Name: "reason", Read: func(w *wanted, v string) error { w.masking.Reason = v; return nil }},
-	{Name: "apply", Read: func(w *wanted, v string) error { w.apply = v; return nil }},
-	{Name: "volume", Read: func(w *wanted, v string) error { w.volume = v; return nil }}, // parsed once the tables are known
+	{Name: "reason", Read: func(w *requestParams, v string) error { w.masking.Reason = v; return nil }},
+	{Name: "apply", Read: func(w *requestParams, v string) error { w.apply = v; return nil }},
+	{Name: "volume", Read: func(w *requestParams, v string) error { w.volume = v; return nil }}, // parsed once the tables are known
 	{Name: "load", Read: readLoad},
 	{Name: "clock", Read: readClock},
 	{Name: "backtest", Read: readBacktest},
@@ -61,8 +63,8 @@ var parameters = parameter.List[wanted]{
 
 // readParameters parses a WITH or SET list; largest is the agent's limit of max_size. Unknown names and invalid values
 // fail with 22023.
-func readParameters(params map[string]string, altering bool, largest int64) (wanted, error) {
-	w := wanted{fidelity: fidelityFull, quantile: 0.5, seed: 1}
+func readParameters(params map[string]string, altering bool, largest int64) (requestParams, error) {
+	w := requestParams{fidelity: fidelityFull, quantile: 0.5, seed: 1}
 	read := parameters.Read
 	if altering {
 		read = parameters.Alter
@@ -72,7 +74,7 @@ func readParameters(params map[string]string, altering bool, largest int64) (wan
 	}
 	switch {
 	case w.maxSize > largest:
-		return w, sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", pretty(largest))
+		return w, sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", formatBytes(largest))
 	case w.fidelity == fidelitySample && w.share == 0:
 		w.share = 0.05
 	case w.fidelity != fidelitySample && w.share != 0:
@@ -82,7 +84,7 @@ func readParameters(params map[string]string, altering bool, largest int64) (wan
 	return w, nil
 }
 
-func readFidelity(w *wanted, v string) error {
+func readFidelity(w *requestParams, v string) error {
 	w.fidelity = strings.ToLower(v)
 	if !slices.Contains([]string{fidelityPlan, fidelitySample, fidelityFull}, w.fidelity) {
 		return parameter.Invalid("fidelity", v, "Valid values are plan, sample and full.")
@@ -90,7 +92,7 @@ func readFidelity(w *wanted, v string) error {
 	return nil
 }
 
-func readShare(w *wanted, v string) error {
+func readShare(w *requestParams, v string) error {
 	share, err := strconv.ParseFloat(v, 64)
 	if err != nil || !(share >= 0.001 && share <= 0.9) {
 		return parameter.Invalid("share", v, "Give a fraction of the rows from 0.001 to 0.9, such as 0.05.")
@@ -99,7 +101,7 @@ func readShare(w *wanted, v string) error {
 	return nil
 }
 
-func readTTL(w *wanted, v string) error {
+func readTTL(w *requestParams, v string) error {
 	s, err := parameter.ParseInterval(v)
 	start := time.Unix(0, 0).UTC()
 	if err != nil || s.Add(start).Sub(start) < time.Second {
@@ -119,7 +121,7 @@ func readSize(v, name, least, example string, to *int64) error {
 	return nil
 }
 
-func readSeed(w *wanted, v string) error {
+func readSeed(w *requestParams, v string) error {
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil {
 		return parameter.Invalid("seed", v, "Give a whole number.")
@@ -128,7 +130,7 @@ func readSeed(w *wanted, v string) error {
 	return nil
 }
 
-func readBackend(w *wanted, v string) error {
+func readBackend(w *requestParams, v string) error {
 	w.backend = strings.ToLower(v)
 	if w.backend != onHost && w.backend != onKubernetes {
 		return parameter.Invalid("backend", v, "Valid values are local and kubernetes.")
@@ -138,7 +140,7 @@ func readBackend(w *wanted, v string) error {
 
 // chooseBackend decides where an instance runs. Features that need the server's files select the local backend, and
 // fail if the request names Kubernetes.
-func (o *Options) chooseBackend(w *wanted, tested bool) error {
+func (o *Options) chooseBackend(w *requestParams, tested bool) error {
 	onlyHere := ""
 	switch {
 	case w.fidelity == fidelityPlan:

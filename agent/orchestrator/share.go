@@ -8,8 +8,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// lookup is a foreign key from a sampled table to another table.
-type lookup struct {
+// sampleReference is a foreign key from a sampled table to another table.
+type sampleReference struct {
 	child, parent string
 	owner         bool // child rows are sampled through this key, so their parents are present
 }
@@ -71,11 +71,11 @@ func roots(partitions []forecast.Reference) func(relation string) string {
 
 // findLookups returns the foreign keys between sampled tables. As in a build, a table's rows are sampled through its
 // largest parent.
-func findLookups(rows map[string]float64, root func(string) string, references []forecast.Reference) []lookup {
-	var out []lookup
+func findLookups(rows map[string]float64, root func(string) string, references []forecast.Reference) []sampleReference {
+	var out []sampleReference
 	largest := map[string]int{}
 	for _, r := range references {
-		l := lookup{child: root(r.Child), parent: root(r.Parent)}
+		l := sampleReference{child: root(r.Child), parent: root(r.Parent)}
 		if l.child == l.parent || rows[l.child] == 0 || rows[l.parent] <= seed.SmallTable || slices.Contains(out, l) {
 			continue
 		}

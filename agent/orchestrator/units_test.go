@@ -18,8 +18,8 @@ func TestQuantiles(t *testing.T) {
 			t.Errorf("at %v: %v", q, got)
 		}
 	}
-	if p.At(0.95) <= 150 || p.At(0.3) <= 80 || p.At(0.3) >= 100 || whole(-3) != 0 || whole(math.NaN()) != 0 ||
-		whole(2.5) != 3 {
+	if p.At(0.95) <= 150 || p.At(0.3) <= 80 || p.At(0.3) >= 100 || roundCount(-3) != 0 || roundCount(math.NaN()) != 0 ||
+		roundCount(2.5) != 3 {
 		t.Error("quantiles in between are wrong")
 	}
 }
@@ -40,7 +40,7 @@ func TestLocks(t *testing.T) {
 	for n, want := range map[int]string{200: "", 3000: "800"} {
 		c := InstanceConfig{InstanceSize: InstanceSize{Settings: map[string]string{}},
 			NetworkConfiguration: NetworkConfiguration{MaxConnections: 20}}
-		err := locks(t.Context(), Source{Store: tables{n: n}}, &c)
+		err := sizeLockTable(t.Context(), Source{Store: tables{n: n}}, &c)
 		if got := c.InstanceSize.Settings["max_locks_per_transaction"]; err != nil || got != want {
 			t.Errorf("%d tables: %q, %v", n, got, err)
 		}

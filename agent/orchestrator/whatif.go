@@ -18,8 +18,8 @@ import (
 
 const (
 	volumeHint = "Write it like 'orders=+50%, events=x3, public.items=2000000'."
-	largest    = 1000.0 // maximum factor
-	mostRows   = 1e12
+	maxFactor  = 1000.0 // maximum factor
+	maxRows    = 1e12
 )
 
 // Syntax of the volume parameter: each item is an SQL table name with a percentage, a factor or a row count.
@@ -39,10 +39,10 @@ func factor(text string) (float64, bool) {
 	if m[1] != "" {
 		f = 1 + f/100
 	}
-	return math.Round(f*1e6) / 1e6, err == nil && f >= 0 && f <= largest
+	return math.Round(f*1e6) / 1e6, err == nil && f >= 0 && f <= maxFactor
 }
 
-func readLoad(w *wanted, v string) error {
+func readLoad(w *requestParams, v string) error {
 	f, ok := factor(v)
 	if !ok || f == 0 {
 		return parameter.Invalid("load", v, "Give a change of the forecast load, such as '+30%' or 'x2'.")
@@ -69,11 +69,11 @@ func whatIf(ctx context.Context, source Source, r Request, c *InstanceConfig) er
 		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"volume\" needs a horizon").
 			WithHint("Add AT HORIZON with an interval, such as '90 days'.")
 	}
-	return changeVolume(c.Volume, c.DataSeed.Growth, called(source.Partitions))
+	return changeVolume(c.Volume, c.DataSeed.Growth, callOrNil(source.Partitions))
 }
 
-// called returns f(), or nil if f is nil.
-func called(f func() []forecast.Reference) []forecast.Reference {
+// callOrNil returns f(), or nil if f is nil.
+func callOrNil(f func() []forecast.Reference) []forecast.Reference {
 	if f == nil {
 		return nil
 	}
@@ -96,10 +96,10 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 			return parameter.Invalid("volume", text, volumeHint)
 		}
 		rest = rest[len(m[0]):]
-		tables, hint := named(m[1], growth, partitions)
+		tables, hint := resolveTable(m[1], growth, partitions)
 		f, isFactor := factor(m[2])
 		rows, err := strconv.ParseInt(m[2], 10, 64)
-		if !isFactor && (err != nil || rows < 0 || rows > mostRows) {
+		if !isFactor && (err != nil || rows < 0 || rows > maxRows) {
 			hint = m[2] + " is not a valid volume change. " + volumeHint
 		}
 		var before int64
@@ -119,7 +119,7 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 		for _, i := range tables {
 			g := &growth[i]
 			if isFactor {
-				g.Rows, g.Bytes = whole(float64(g.Rows)*f), whole(float64(g.Bytes)*f)
+				g.Rows, g.Bytes = roundCount(float64(g.Rows)*f), roundCount(float64(g.Bytes)*f)
 			} else {
 				g.Rows = rows / int64(len(tables))
 				g.Bytes = g.Rows * bytesPerRow
@@ -129,9 +129,9 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 	return nil
 }
 
-// named returns the indexes in growth of a table or its partitions. An unqualified name prefers the schema public. If
+// resolveTable returns the indexes in growth of a table or its partitions. An unqualified name prefers the schema public. If
 // the name cannot be resolved, hint explains why.
-func named(name string, growth []TableGrowth, partitions []forecast.Reference) (tables []int, hint string) {
+func resolveTable(name string, growth []TableGrowth, partitions []forecast.Reference) (tables []int, hint string) {
 	parts := namePart.FindAllString(name, -1)
 	for i, p := range parts {
 		if strings.HasPrefix(p, `"`) {

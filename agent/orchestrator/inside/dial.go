@@ -24,8 +24,8 @@ type Client struct {
 	Cancel func()
 }
 
-// withheld are startup parameters that are not settings or that clients must not choose.
-var withheld = []string{"user", "database", "replication", "password"}
+// droppedParams are startup parameters that are not settings or that clients must not choose.
+var droppedParams = []string{"user", "database", "replication", "password"}
 
 // Dial connects a client as its role, which must not be Owner. Errors from the instance's server are passed through.
 func (s *Server) Dial(ctx context.Context, database, role string, params map[string]string) (*Client, error) {
@@ -39,13 +39,13 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 	cfg := &pgx.Config
 	cfg.RuntimeParams = map[string]string{}
 	for name, value := range params {
-		if !slices.Contains(withheld, strings.ToLower(name)) && !strings.HasPrefix(name, "_pq_.") {
+		if !slices.Contains(droppedParams, strings.ToLower(name)) && !strings.HasPrefix(name, "_pq_.") {
 			cfg.RuntimeParams[name] = value
 		}
 	}
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {
-		return nil, refused(err)
+		return nil, connectError(err)
 	}
 	h, err := conn.Hijack()
 	if err != nil {
@@ -56,8 +56,8 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 		Cancel: func() { cancel(cfg, pid, secret) }}, nil
 }
 
-// refused converts a connection failure to an error for the client.
-func refused(err error) error {
+// connectError converts a connection failure to an error for the client.
+func connectError(err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) {
 		return sqlerr.New(sqlerr.CannotConnectNow, "could not connect to the predictive instance")

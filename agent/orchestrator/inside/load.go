@@ -25,8 +25,8 @@ const filler = "foreshadow_filler"
 
 const statisticsTarget = "default_statistics_target"
 
-// together is the number of dump entries that run in one implicit transaction, as long as none fails.
-const together = 100
+// dumpBatchSize is the number of dump entries that run in one implicit transaction, as long as none fails.
+const dumpBatchSize = 100
 
 // Prepare loads the roles and creates the database and its tables, without indexes and constraints. Objects that this
 // host does not support are skipped and returned as notes. Afterward nothing in the database can connect to other
@@ -72,7 +72,7 @@ func (s *Server) Prepare(ctx context.Context, database string, d restore.Databas
 	if err := restore.Exec(ctx, conn.PgConn(), restore.Guard); err != nil {
 		return nil, fmt.Errorf("prepare to load the schema: %w", err)
 	}
-	r := restore.Run{Conn: conn.PgConn(), SearchPath: d.SearchPath(), BatchSize: together,
+	r := restore.Run{Conn: conn.PgConn(), SearchPath: d.SearchPath(), BatchSize: dumpBatchSize,
 		Replaced: func(object, what string) { notes = append(notes, restore.Note{Object: object, Text: what}) }}
 	left, err := r.Do(ctx, restore.Entries(string(dump)))
 	if err != nil {
@@ -112,7 +112,7 @@ func (s *Server) Complete(ctx context.Context, database, searchPath, post string
 		return nil, err
 	}
 	defer ordinary.Close(context.WithoutCancel(ctx))
-	r := restore.Run{Conn: admin.PgConn(), Ordinary: ordinary.PgConn(), SearchPath: searchPath, BatchSize: together}
+	r := restore.Run{Conn: admin.PgConn(), Ordinary: ordinary.PgConn(), SearchPath: searchPath, BatchSize: dumpBatchSize}
 	failed, err := r.Do(ctx, restore.Entries(string(dump))[1:]) // skip the dump's SET statements
 	var notes []restore.Note
 	for _, f := range failed {

@@ -25,10 +25,10 @@ const (
 	statusPort         = 8000                  // port of the operator's instance manager
 	// superuser is the operator's role in each instance. The primary's role with the same name is renamed in the
 	// instance.
-	superuser = "postgres"
-	renamed   = "foreshadow_postgres"
-	// unused names the role and the database that the operator always creates.
-	unused = "foreshadow_unused"
+	superuser        = "postgres"
+	renamedSuperuser = "foreshadow_postgres"
+	// placeholderName names the role and the database that the operator always creates.
+	placeholderName = "foreshadow_unused"
 	// startSetting identifies a set of settings, as startAnnotation does for pods.
 	startSetting = "foreshadow.start"
 )
@@ -40,8 +40,8 @@ var (
 	releaseSQL string
 )
 
-// reaches describes, for approvers, the additional network access of an operator-managed instance.
-const reaches = "the Kubernetes API server; CloudNativePG's manager in the pod needs it, and is a superuser of the instance"
+// operatorEgress describes, for approvers, the additional network access of an operator-managed instance.
+const operatorEgress = "the Kubernetes API server; CloudNativePG's manager in the pod needs it, and is a superuser of the instance"
 
 func (c *Cluster) clusters() api.Resource { return c.resource("postgresql.cnpg.io/v1", "clusters") }
 
@@ -99,14 +99,14 @@ func (o *objects) cluster(s size, settings map[string]string, start string) api.
 	spec := api.Object{
 		"instances": 1, "imageName": o.place.Image, "storage": storage, "resources": s.resources(),
 		"enableSuperuserAccess": false, "enablePDB": false, "smartShutdownTimeout": 1,
-		"bootstrap": api.Object{"initdb": api.Object{"database": unused, "owner": unused, "encoding": "UTF8",
+		"bootstrap": api.Object{"initdb": api.Object{"database": placeholderName, "owner": placeholderName, "encoding": "UTF8",
 			"localeCollate": "C.UTF-8", "localeCType": "C.UTF-8"}},
 		"certificates": api.Object{"serverCASecret": o.name, "serverTLSSecret": o.name, "clientCASecret": o.name,
 			"replicationTLSSecret": o.name},
 		"postgresql": api.Object{"parameters": parameters, "pg_hba": []string{strings.TrimSpace(hba), "host all all all reject"}},
 	}
-	if o.by != nil && o.by.Spec.ImagePullSecrets != nil {
-		spec["imagePullSecrets"] = o.by.Spec.ImagePullSecrets
+	if o.agentPod != nil && o.agentPod.Spec.ImagePullSecrets != nil {
+		spec["imagePullSecrets"] = o.agentPod.Spec.ImagePullSecrets
 	}
 	if o.place.PriorityClass != "" {
 		spec["priorityClassName"] = o.place.PriorityClass

@@ -76,7 +76,7 @@ func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 		PriorityClass: c.opts.PriorityClass, Volume: volume}
 	if p.Operator = c.opts.Operator; p.Operator == CloudNativePG {
 		p.Image = cmp.Or(p.Image, fmt.Sprintf("ghcr.io/cloudnative-pg/postgresql:%d-standard-trixie", c.opts.Major))
-		p.User, p.Reaches = operatorUser, reaches
+		p.User, p.Reaches = operatorUser, operatorEgress
 		return p, nil
 	}
 	pod, err := c.agent(ctx)

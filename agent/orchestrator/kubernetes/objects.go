@@ -36,7 +36,7 @@ var startScript string
 type objects struct {
 	name, instance, agent string
 	place                 Place
-	by                    *agentPod  // nil if the agent runs outside the cluster
+	agentPod              *agentPod  // nil if the agent runs outside the cluster
 	egress                api.Object // egress rule for an operator's pod; nil for none
 }
 
@@ -47,7 +47,7 @@ func (o *objects) object(version, kind string, content api.Object) api.Object {
 		annotations[operatorAnnotation], annotations["cnpg.io/skipWalArchiving"] = CloudNativePG, "enabled"
 	}
 	meta := api.Object{"name": o.name, "namespace": o.place.Namespace, "labels": o.labels(), "annotations": annotations}
-	if owners := o.by.owners(o.place.Namespace); owners != nil {
+	if owners := o.agentPod.owners(o.place.Namespace); owners != nil {
 		meta["ownerReferences"] = owners
 	}
 	out := api.Object{"apiVersion": version, "kind": kind, "metadata": meta}
@@ -73,7 +73,7 @@ func (o *objects) selector() api.Object {
 // operator's status requests and allows egress to the API server.
 func (o *objects) policy() api.Object {
 	in := api.Object{"ports": []api.Object{{"protocol": "TCP", "port": port}}}
-	if peers := o.by.peers(); peers != nil {
+	if peers := o.agentPod.peers(); peers != nil {
 		in["from"] = peers
 	}
 	ingress, egress := []api.Object{in}, []api.Object{}
@@ -138,8 +138,8 @@ func (o *objects) statefulSet(major int, s size, settings map[string]string, sta
 			{"name": "tmp", "emptyDir": api.Object{}},
 			{"name": "shm", "emptyDir": api.Object{"medium": "Memory"}}}, // the default of 64 MB is too small for parallel queries
 	}
-	if o.by != nil && o.by.Spec.ImagePullSecrets != nil {
-		pod["imagePullSecrets"] = o.by.Spec.ImagePullSecrets
+	if o.agentPod != nil && o.agentPod.Spec.ImagePullSecrets != nil {
+		pod["imagePullSecrets"] = o.agentPod.Spec.ImagePullSecrets
 	}
 	if o.place.PriorityClass != "" {
 		pod["priorityClassName"] = o.place.PriorityClass
@@ -149,8 +149,8 @@ func (o *objects) statefulSet(major int, s size, settings map[string]string, sta
 		"selector": o.selector(), "template": api.Object{"metadata": meta, "spec": pod}}})
 }
 
-// logSize returns a max_wal_size that fits in the part of the volume beyond the instance's size limit.
-func (p Place) logSize(most int64) string {
+// maxWALSize returns a max_wal_size that fits in the part of the volume beyond the instance's size limit.
+func (p Place) maxWALSize(most int64) string {
 	return strconv.FormatInt(max(64, min(most, p.Volume/5)>>20), 10) + "MB"
 }
 

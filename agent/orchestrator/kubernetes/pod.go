@@ -46,8 +46,8 @@ func (p *pod) runs(start string) bool {
 	return false
 }
 
-// trouble returns the reason, as Kubernetes reports it, why the pod is not ready.
-func (p *pod) trouble() string {
+// waitReason returns the reason, as Kubernetes reports it, why the pod is not ready.
+func (p *pod) waitReason() string {
 	for _, c := range p.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil && w.Reason != "" && w.Reason != "ContainerCreating" {
 			if t := c.LastState.Terminated; t != nil {
@@ -94,7 +94,7 @@ const failedCreate = "FailedCreate"
 
 // ready waits until the pod with the settings identified by start accepts connections. An empty start matches any.
 func (s *Server) ready(ctx context.Context, start string) error {
-	waiting, cancel := context.WithTimeout(ctx, patience)
+	waiting, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	trouble, began := "", time.Now()
 	c, ofPod := s.cluster, start
@@ -107,22 +107,22 @@ func (s *Server) ready(ctx context.Context, start string) error {
 			if trouble = err.Error(); api.Is(err, "NotFound") {
 				trouble, err = s.noPod(waiting, start == loadingStart && time.Since(began) > refusalTimeout)
 			}
-			s.tell(trouble)
+			s.onWait(trouble)
 			return false, err
 		}
 		if !p.runs(ofPod) {
-			trouble = p.trouble()
-			s.tell(trouble)
+			trouble = p.waitReason()
+			s.onWait(trouble)
 			return false, nil
 		}
 		trouble = "PostgreSQL does not accept connections"
 		return s.accepts(waiting, start), nil
 	})
 	if api.Is(err, failedCreate) {
-		return refused(c.pods(), err)
+		return rejectionError(c.pods(), err)
 	}
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
-		return sqlerr.New(sqlerr.CannotConnectNow, "pod %q in namespace %q is not ready after %v", s.pod, c.opts.Namespace, patience).
+		return sqlerr.New(sqlerr.CannotConnectNow, "pod %q in namespace %q is not ready after %v", s.pod, c.opts.Namespace, startTimeout).
 			WithDetail("%s", trouble).WithHint("For details, run kubectl describe %s %s and inspect its pod.", s.kind().Plural, s.name)
 	}
 	return err

@@ -24,7 +24,7 @@ func TestTrouble(t *testing.T) {
 		if err := json.Unmarshal([]byte(`{"status": `+status+`}`), &p); err != nil {
 			t.Fatal(err)
 		}
-		if got := p.trouble(); got != want || p.runs("") {
+		if got := p.waitReason(); got != want || p.runs("") {
 			t.Errorf("%s: %q, runs: %v", status, got, p.runs(""))
 		}
 	}
@@ -64,7 +64,7 @@ func TestPoll(t *testing.T) {
 
 func TestRefused(t *testing.T) {
 	t.Parallel()
-	err := sqlerr.From(refused(api.Resource{Plural: "persistentvolumeclaims", Namespace: "n"},
+	err := sqlerr.From(rejectionError(api.Resource{Plural: "persistentvolumeclaims", Namespace: "n"},
 		&api.Error{Code: 403, Reason: "Forbidden", Message: "exceeded quota: small"}))
 	if err.Code != sqlerr.ObjectNotInState || err.Detail != "exceeded quota: small" || err.Hint == "" {
 		t.Errorf("%+v", err)

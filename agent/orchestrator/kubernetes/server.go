@@ -39,7 +39,7 @@ type Server struct {
 	identity  *tls.Config
 	objects   *objects // nil after Open
 	size      size
-	tell      func(string)
+	onWait    func(string)
 	address   atomic.Pointer[string] // last known pod IP
 
 	mu       sync.Mutex // guards the fields below
@@ -50,8 +50,8 @@ type Server struct {
 // loadingStart identifies the bulk-load settings.
 const loadingStart = "loading"
 
-// patience is generous because the cluster may first have to add a node and pull the image.
-const patience = 10 * time.Minute
+// startTimeout is generous because the cluster may first have to add a node and pull the image.
+const startTimeout = 10 * time.Minute
 
 // Create creates an instance with bulk-load settings, replacing any remains of an earlier one. The caller must then
 // call Wait, or Remove after a failure.
@@ -63,7 +63,7 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &objects{name: c.object(i.Name), instance: i.Name, agent: c.opts.Agent, place: i.Place, by: agent}
+	o := &objects{name: c.object(i.Name), instance: i.Name, agent: c.opts.Agent, place: i.Place, agentPod: agent}
 	k, err := c.prepare(ctx, o)
 	if err != nil {
 		return nil, err
@@ -72,10 +72,10 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.objects, s.size, s.tell = o, size{i.CPU, i.Memory}, i.Tell
+	s.objects, s.size, s.onWait = o, size{i.CPU, i.Memory}, i.Tell
 	loading := inside.Loading(i.Settings, i.Memory)
 	loading["maintenance_work_mem"] = loading["work_mem"] // more could exceed the pod's memory limit
-	loading["max_wal_size"] = i.Place.logSize(4 << 30)
+	loading["max_wal_size"] = i.Place.maxWALSize(4 << 30)
 	if s.operated {
 		operatorLoading(loading)
 	}
@@ -122,17 +122,17 @@ func (s *Server) Wait(ctx context.Context) error {
 // apply creates or updates an object. It retries transient errors, so that an API server outage does not abort a long
 // build.
 func (c *Cluster) apply(ctx context.Context, kind api.Resource, name string, object api.Object) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	err := poll(ctx, func() (bool, error) {
 		err := c.opts.Client.Apply(ctx, kind, name, object)
 		return err == nil, err
 	})
-	return refused(kind, err)
+	return rejectionError(kind, err)
 }
 
-// refused converts a rejection by the API server, such as an exceeded quota, to an error for the user.
-func refused(kind api.Resource, err error) error {
+// rejectionError converts a rejection by the API server, such as an exceeded quota, to an error for the user.
+func rejectionError(kind api.Resource, err error) error {
 	var e *api.Error
 	if !errors.As(err, &e) {
 		return err
@@ -165,10 +165,10 @@ func (c *Cluster) server(name string, operated bool, k keys) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cluster: c, name: name, pod: podName(name, operated), operated: operated, identity: identity,
-		tell: func(string) {}}
+		onWait: func(string) {}}
 	s.Server = &inside.Server{Log: c.opts.Log, Config: func(role, database string) (*pgx.ConnConfig, error) {
 		if s.operated && role == superuser {
-			role = renamed
+			role = renamedSuperuser
 		}
 		return s.config(role, database)
 	}}
@@ -201,7 +201,7 @@ func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) 
 	case err != nil && (ip == nil || !api.Away(err)):
 		return nil, err
 	case *ip == "":
-		return nil, fmt.Errorf("pod %q is not running: %s", s.pod, p.trouble())
+		return nil, fmt.Errorf("pod %q is not running: %s", s.pod, p.waitReason())
 	}
 	return (&net.Dialer{}).DialContext(ctx, network, net.JoinHostPort(*ip, strconv.Itoa(port)))
 }
@@ -240,8 +240,8 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 		}
 	}
 	settings = maps.Clone(settings)
-	settings["max_wal_size"] = s.objects.place.logSize(1 << 30) // PostgreSQL's default
-	s.mu.Lock()                                                 // blocks Size during the restart
+	settings["max_wal_size"] = s.objects.place.maxWALSize(1 << 30) // PostgreSQL's default
+	s.mu.Lock()                                                    // blocks Size during the restart
 	defer s.mu.Unlock()
 	if err := s.apply(ctx, "ready", settings); err != nil {
 		return err

@@ -54,13 +54,13 @@ func newServer(o Options, pg *postgres.Server) *Server {
 // hba admits every user with access to the socket directory: the agent and the server's OS user.
 const hba = "local all all trust\n"
 
-func (o Options) place() postgres.Options {
+func (o Options) postgresOptions() postgres.Options {
 	return postgres.Options{BinDir: o.BinDir, Dir: o.Dir, SocketDir: o.SocketDir, Settings: o.Settings, HBA: hba,
 		OSUser: o.OSUser, Nice: o.Nice, Expendable: true, Clock: o.Clock, Log: o.Log}
 }
 
-// hasty adds the bulk-load settings that can be reverted without a restart.
-func hasty(settings map[string]string) map[string]string {
+// withFastLoading adds the bulk-load settings that can be reverted without a restart.
+func withFastLoading(settings map[string]string) map[string]string {
 	out := maps.Clone(settings)
 	maps.Copy(out, map[string]string{"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "autovacuum": "off"})
 	return out
@@ -72,9 +72,9 @@ func Create(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	if o.Light {
-		o.Settings, o.Nice = hasty(o.Settings), 0
+		o.Settings, o.Nice = withFastLoading(o.Settings), 0
 	}
-	pg, err := postgres.Create(ctx, o.place())
+	pg, err := postgres.Create(ctx, o.postgresOptions())
 	if err != nil {
 		return nil, fmt.Errorf("create instance server: %w", err)
 	}
@@ -91,7 +91,7 @@ func Create(ctx context.Context, o Options) (*Server, error) {
 
 // Open returns the server of a ready instance without starting it.
 func Open(o Options) (*Server, error) {
-	pg, err := postgres.Open(o.place())
+	pg, err := postgres.Open(o.postgresOptions())
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (s *Server) Destroy(ctx context.Context) error {
 // Remove deletes a server that was killed or left by an earlier process. The server may be running or incomplete.
 func Remove(ctx context.Context, o Options) error {
 	if _, err := os.Stat(filepath.Join(o.Dir, "postmaster.pid")); err == nil {
-		if pg, err := postgres.Open(o.place()); err == nil {
+		if pg, err := postgres.Open(o.postgresOptions()); err == nil {
 			_ = pg.Start(ctx) // only to stop a stray server and free its shared memory
 			if err := errors.Join(pg.Quit(ctx), pg.Destroy(ctx)); err != nil {
 				return err
@@ -147,7 +147,7 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 		return err
 	}
 	if s.opts.Light {
-		return s.settle(ctx, settings)
+		return s.finishWithoutRestart(ctx, settings)
 	}
 	if err := s.Lengthen(ctx, database); err != nil {
 		return err
@@ -159,7 +159,7 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 		return err
 	}
 	s.opts.Settings, s.opts.Nice = settings, 0
-	pg, err := postgres.Open(s.opts.place())
+	pg, err := postgres.Open(s.opts.postgresOptions())
 	if err != nil {
 		return err
 	}
@@ -170,8 +170,8 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 	return nil
 }
 
-// settle completes Finish without a restart.
-func (s *Server) settle(ctx context.Context, settings map[string]string) error {
+// finishWithoutRestart completes Finish without a restart.
+func (s *Server) finishWithoutRestart(ctx context.Context, settings map[string]string) error {
 	if err := s.Exec(ctx, inside.Owner, "postgres", "CHECKPOINT"); err != nil {
 		return err
 	}

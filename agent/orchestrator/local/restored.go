@@ -15,9 +15,9 @@ import (
 //go:embed restored.sql
 var restoredSQL string
 
-// isolated holds the settings of a restored server. Hot standby is off because PostgreSQL would otherwise require
+// restoredSettings holds the settings of a restored server. Hot standby is off because PostgreSQL would otherwise require
 // settings as high as those of the original server.
-var isolated = map[string]string{
+var restoredSettings = map[string]string{
 	"hot_standby": "off", "recovery_target_action": "promote", "max_prepared_transactions": "1000",
 	"max_logical_replication_workers": "0", "archive_mode": "off", "primary_conninfo": "",
 }
@@ -25,10 +25,10 @@ var isolated = map[string]string{
 // Restore creates a server from the backup that a shell command fetches; see postgres.Restore. The caller must then
 // call Start and Adopt, or Remove after a failure.
 func Restore(ctx context.Context, o Options, command string) (*Server, error) {
-	settings := maps.Clone(isolated)
+	settings := maps.Clone(restoredSettings)
 	maps.Copy(settings, o.Settings)
 	o.Settings = settings
-	pg, err := postgres.Restore(ctx, o.place(), command)
+	pg, err := postgres.Restore(ctx, o.postgresOptions(), command)
 	if err != nil {
 		return nil, err
 	}

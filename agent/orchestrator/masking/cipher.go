@@ -32,7 +32,7 @@ type symbol struct{ value, radix uint32 }
 type permutation struct {
 	block   cipher.Block
 	digest  []byte // HMAC key
-	back    bool   // apply the inverse permutation
+	inverse bool   // apply the inverse permutation
 	in, out [aes.BlockSize]byte
 	fill    int // bytes used in the current block
 	pair    [2]symbol
@@ -73,7 +73,7 @@ func (p *permutation) permute(label uint32, s []symbol) {
 	}
 	halves := [2][]symbol{s[:len(s)/2], s[len(s)/2:]}
 	for i := range rounds {
-		if p.back {
+		if p.inverse {
 			i = rounds - 1 - i
 		}
 		p.round(label, byte(i), len(s), halves[1-i&1], halves[i&1])
@@ -145,7 +145,7 @@ func (p *permutation) add(to []symbol) {
 		left -= need
 		drawn, rest := bits.Mul64(word, uint64(to[i].radix))
 		word = rest
-		if p.back {
+		if p.inverse {
 			drawn = uint64(to[i].radix) - drawn
 		}
 		sum := uint64(to[i].value) + drawn
@@ -170,7 +170,7 @@ func (p *permutation) number(label uint32, x, n uint64) uint64 {
 	for {
 		p.pair = [2]symbol{{uint32(x / b), uint32(a)}, {uint32(x % b), uint32(b)}}
 		for i := range 10 {
-			if p.back {
+			if p.inverse {
 				i = 9 - i
 			}
 			p.round(label, byte(i), 2, p.pair[1-i&1:2-i&1], p.pair[i&1:1+i&1])

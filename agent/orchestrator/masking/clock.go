@@ -13,7 +13,7 @@ var clockWords = []string{"now", "current_date", "current_time", "current_timest
 
 // ReadsClock reports whether a policy may depend on the current time, directly or through the code that it calls.
 func ReadsClock(policy string, code map[string]string) bool {
-	return reaches(policy, code, map[string]bool{}, func(t lexer.Token) bool {
+	return searchCode(policy, code, map[string]bool{}, func(t lexer.Token) bool {
 		return slices.Contains(clockWords, strings.ToLower(t.Value))
 	})
 }

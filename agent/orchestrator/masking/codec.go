@@ -12,9 +12,9 @@ import (
 	"foreshadow/sql/result"
 )
 
-// slowly masks a column by converting each value to text and back. Only constants, noise, hashes and fractional numbers
+// maskAsText masks a column by converting each value to text and back. Only constants, noise, hashes and fractional numbers
 // need this slow path.
-func (c *Column) slowly(p *permuter, in *result.Column, n int) (result.Column, error) {
+func (c *Column) maskAsText(p *permuter, in *result.Column, n int) (result.Column, error) {
 	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: in.Nulls}
 	var text []byte
 	for i := range n {

@@ -113,8 +113,8 @@ func (c condition) mentions(tokens []lexer.Token) bool {
 	return slices.ContainsFunc(tokens, func(t lexer.Token) bool { return c.column(t) != nil })
 }
 
-// holds reports whether masking preserves the result of a condition.
-func (c condition) holds(tokens []lexer.Token) bool {
+// preserved reports whether masking preserves the result of a condition.
+func (c condition) preserved(tokens []lexer.Token) bool {
 	tokens = strip(tokens)
 	if !c.mentions(tokens) {
 		return true
@@ -127,10 +127,10 @@ func (c condition) holds(tokens []lexer.Token) bool {
 		if len(parts) == 1 || keyword != "or" && keyword != "and" && slices.ContainsFunc(parts, isValue) {
 			continue
 		}
-		return !slices.ContainsFunc(parts, func(part []lexer.Token) bool { return !c.holds(part) })
+		return !slices.ContainsFunc(parts, func(part []lexer.Token) bool { return !c.preserved(part) })
 	}
 	if tokens[0].Is("not") {
-		return c.holds(tokens[1:])
+		return c.preserved(tokens[1:])
 	}
 	return c.comparison(tokens)
 }
@@ -138,8 +138,8 @@ func (c condition) holds(tokens []lexer.Token) bool {
 // isValue reports whether an operand is anything other than a parenthesized condition.
 func isValue(tokens []lexer.Token) bool { return len(tokens) == 0 || len(strip(tokens)) == len(tokens) }
 
-// written normalizes a comparison, with x and y for masked columns, L for strings and N for numbers.
-func (c condition) written(tokens []lexer.Token) (shape string, columns []*Column, constants []string) {
+// normalize normalizes a comparison, with x and y for masked columns, L for strings and N for numbers.
+func (c condition) normalize(tokens []lexer.Token) (shape string, columns []*Column, constants []string) {
 	var out []string
 	for _, t := range tokens {
 		col := c.column(t)
@@ -179,7 +179,7 @@ var (
 
 // comparison reports whether masking preserves the result of a single comparison.
 func (c condition) comparison(tokens []lexer.Token) bool {
-	shape, columns, constants := c.written(tokens)
+	shape, columns, constants := c.normalize(tokens)
 	if slices.ContainsFunc(columns, func(col *Column) bool { return col.method == Null }) {
 		return becomesUnknown(tokens)
 	}
@@ -233,7 +233,7 @@ func becomesUnknown(tokens []lexer.Token) bool {
 }
 
 func hasLetters(s string) bool {
-	return strings.ContainsFunc(s, func(r rune) bool { return placeOf(r).radix > 0 })
+	return strings.ContainsFunc(s, func(r rune) bool { return positionOf(r).radix > 0 })
 }
 
 // keepsSide reports whether masking keeps numbers on the same side of a bound. That is the case if the bound is zero or
@@ -308,7 +308,7 @@ func listed(tokens []lexer.Token, column string) []string {
 	var values []string
 	for _, part := range split(tokens, "or") {
 		c := condition{masked: map[string]*Column{column: {}}}
-		shape, _, constants := c.written(slices.DeleteFunc(slices.Clone(part), func(t lexer.Token) bool {
+		shape, _, constants := c.normalize(slices.DeleteFunc(slices.Clone(part), func(t lexer.Token) bool {
 			return t.Is("(") || t.Is(")")
 		}))
 		if shape == "x is null" {

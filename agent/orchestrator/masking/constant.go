@@ -48,8 +48,8 @@ func (r *rewriter) number(v string, column *Column) string {
 	switch {
 	case strings.ContainsAny(v, "xXoObB_"), digits < 5 && f.function != "" && f.given != "" && !f.takesValues():
 		return v // such as the 2 of round(amount, 2)
-	case column != nil && (column.method == Null || column.method == Constant) && column.formed().number():
-		return string(column.formed().literal(r.permuter, v))
+	case column != nil && (column.method == Null || column.method == Constant) && column.formatPreserving().number():
+		return string(column.formatPreserving().literal(r.permuter, v))
 	case column != nil && column.method != Null && (column.number() || column.array || column.family == documents):
 		return string(column.literal(r.permuter, v))
 	case digits < 5 || column != nil && column.family != textual:
@@ -67,8 +67,8 @@ func (r *rewriter) pattern(v string) string {
 	return regexp.QuoteMeta(string(r.permuter.text(nil, []byte(v))))
 }
 
-// formed returns a copy of c that uses a format-preserving method.
-func (c *Column) formed() *Column {
+// formatPreserving returns a copy of c that uses a format-preserving method.
+func (c *Column) formatPreserving() *Column {
 	out := *c
 	if !c.keepsForm() {
 		out.method, out.arguments = Default, nil
@@ -87,10 +87,10 @@ func (r *rewriter) harmless(i int) bool {
 	masked := map[string]*Column{}
 	for _, t := range expression {
 		if column, known := r.lookUp(t.Value); t.Name() && known && column != nil {
-			masked[t.Value] = column.formed()
+			masked[t.Value] = column.formatPreserving()
 		}
 	}
-	return condition{masked: masked}.holds(expression)
+	return condition{masked: masked}.preserved(expression)
 }
 
 // literal masks a constant that is compared with a column, or with a part of it.
@@ -128,7 +128,7 @@ func (r *rewriter) column(i int) (column *Column, known bool) {
 	if f.row && f.argument < len(r.columns) {
 		name = r.columns[f.argument]
 	} else if !f.compared {
-		name = r.behind(i)
+		name = r.columnAfter(i)
 	}
 	return r.lookUp(name)
 }
@@ -149,8 +149,8 @@ func (r *rewriter) lookUp(name string) (column *Column, known bool) {
 	return column, known
 }
 
-// behind returns the column that follows a constant in a comparison, as in 'vip' = ANY (tags).
-func (r *rewriter) behind(i int) (name string) {
+// columnAfter returns the column that follows a constant in a comparison, as in 'vip' = ANY (tags).
+func (r *rewriter) columnAfter(i int) (name string) {
 	before := r.at(i)
 	if i++; r.at(i).Is("::") {
 		i = r.afterCast(i) + 1
@@ -196,23 +196,23 @@ func (m *Masker) rename(column lexer.Token, name string) {
 	}
 }
 
-// words maps functions to the zero-based index of an argument that is syntax rather than data.
-var words = map[string]int{"date_trunc": 0, "date_part": 0, "extract": 0, "to_char": 1, "to_date": 1, "to_timestamp": 1,
+// syntaxArguments maps functions to the zero-based index of an argument that is syntax rather than data.
+var syntaxArguments = map[string]int{"date_trunc": 0, "date_part": 0, "extract": 0, "to_char": 1, "to_date": 1, "to_timestamp": 1,
 	"to_number": 1, "nextval": 0, "currval": 0, "setval": 0, "set_config": 0, "current_setting": 0, "encode": 1,
 	"decode": 1, "digest": 1, "jsonb_build_object": 0, "json_build_object": 0, "convert_from": 1, "convert_to": 1,
 	"regexp_replace": 3}
 
-// searches lists the text search functions whose first argument can be a configuration name.
-var searches = []string{"to_tsvector", "to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery"}
+// textSearchFunctions lists the text search functions whose first argument can be a configuration name.
+var textSearchFunctions = []string{"to_tsvector", "to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery"}
 
 // syntax reports whether a constant is syntax rather than data: a unit, a format, an object name or a JSON key.
 func (r *rewriter) syntax(i int) bool {
 	t, f, before, after := r.tokens[i], r.top(), r.at(i-1), r.at(i+1)
-	if place, ok := words[f.function]; ok && place == f.argument && !f.row {
+	if place, ok := syntaxArguments[f.function]; ok && place == f.argument && !f.row {
 		return true
 	}
 	switch {
-	case slices.Contains(searches, f.function) && f.argument == 0 && after.Is(","),
+	case slices.Contains(textSearchFunctions, f.function) && f.argument == 0 && after.Is(","),
 		before.Is("interval"), before.Is("limit"), before.Is("offset"), before.Is("language"), before.Is("first"):
 		return true
 	case before.Is("->") || before.Is("->>") || before.Is("?") || before.Is("#>") || before.Is("#>>"):

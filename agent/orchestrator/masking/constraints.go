@@ -9,11 +9,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// first returns the first masked column in an expression.
-func (p *planner) first(r *Relation, c condition, tokens []lexer.Token) *cell {
+// firstMasked returns the first masked column in an expression.
+func (p *planner) firstMasked(r *Relation, c condition, tokens []lexer.Token) *columnState {
 	for _, t := range tokens {
 		if c.column(t) != nil {
-			return p.cells[spot{r.Label(), t.Value}]
+			return p.cells[columnKey{r.Label(), t.Value}]
 		}
 	}
 	return nil
@@ -30,7 +30,7 @@ func (c condition) keepsDistinct(tokens []lexer.Token) bool {
 		call := t.Name() && i+1 < len(tokens) && tokens[i+1].Is("(")
 		switch d := c.column(t); {
 		case call && t.Is("coalesce"): // a masked value could become the constant
-			if _, _, constants := c.written(tokens[i : i+2+matching(tokens[i+1:])]); hasLetters(strings.Join(constants, "")) {
+			if _, _, constants := c.normalize(tokens[i : i+2+matching(tokens[i+1:])]); hasLetters(strings.Join(constants, "")) {
 				return false
 			}
 		case call || !t.Name() && t.Kind != lexer.Literal && t.Kind != lexer.Numeral:
@@ -46,25 +46,25 @@ func (c condition) keepsDistinct(tokens []lexer.Token) bool {
 	return true
 }
 
-// keys verifies that unique indexes and exclusion constraints remain valid.
-func (p *planner) keys(r *Relation, c condition) {
+// verifyKeys verifies that unique indexes and exclusion constraints remain valid.
+func (p *planner) verifyKeys(r *Relation, c condition) {
 	for _, k := range r.Keys {
 		code, what := uniqueViolation, fmt.Sprintf("unique index \"%s\"", k.Name)
 		if k.Exclusion {
 			code, what = exclusionViolation, fmt.Sprintf("exclusion constraint \"%s\"", k.Name)
 		}
 		predicate := parse(k.Predicate)
-		if k.Predicate != "" && !c.holds(predicate) {
-			at := p.first(r, c, predicate)
-			p.refuse(at, code, fmt.Sprintf("The condition of %s depends on the column's values.", what), k.Name, instead(at))
+		if k.Predicate != "" && !c.preserved(predicate) {
+			at := p.firstMasked(r, c, predicate)
+			p.refuse(at, code, fmt.Sprintf("The condition of %s depends on the column's values.", what), k.Name, keepHint(at))
 		}
 		for i, term := range k.Terms {
 			tokens := strip(p.expand(r, parse(term)))
-			at := p.first(r, c, tokens)
+			at := p.firstMasked(r, c, tokens)
 			if at == nil {
 				continue
 			}
-			shape, columns, _ := c.written(tokens)
+			shape, columns, _ := c.normalize(tokens)
 			d := columns[0]
 			equal := !k.Exclusion || i < len(k.Operators) && k.Operators[i] == "="
 			plain := shape == "x" || c.keepsDistinct(tokens)
@@ -72,7 +72,7 @@ func (p *planner) keys(r *Relation, c condition) {
 			case d.method == Null && !k.NullsEqual && shape == "x":
 			case !equal || !plain:
 				p.refuse(at, code, fmt.Sprintf("Masking does not preserve how the column is compared in %s.", what), k.Name,
-					instead(at))
+					keepHint(at))
 			case !d.injective():
 				p.refuse(at, code, fmt.Sprintf("Masking could produce duplicates, which %s forbids.", what), k.Name,
 					"Use a method that preserves uniqueness, such as text or digits.")
@@ -95,8 +95,8 @@ func (p *planner) expand(r *Relation, tokens []lexer.Token) []lexer.Token {
 	return out
 }
 
-// checks verifies that check constraints remain valid.
-func (p *planner) checks(r *Relation, table condition) {
+// verifyChecks verifies that check constraints remain valid.
+func (p *planner) verifyChecks(r *Relation, table condition) {
 	for _, check := range r.Checks {
 		c, name := table, ""
 		if check.Domain != "" {
@@ -107,12 +107,12 @@ func (p *planner) checks(r *Relation, table condition) {
 			}
 		}
 		tokens := p.expand(r, parse(check.Expression))
-		if !check.Valid || c.holds(tokens) {
+		if !check.Valid || c.preserved(tokens) {
 			continue
 		}
-		at := p.first(r, c, tokens)
+		at := p.firstMasked(r, c, tokens)
 		if name != "" {
-			at = p.cells[spot{r.Label(), name}]
+			at = p.cells[columnKey{r.Label(), name}]
 		}
 		d := at.decision
 		if d.method == Constant && slices.Contains(listed(tokens, map[bool]string{true: "value", false: d.Name}[name != ""]),
@@ -120,27 +120,27 @@ func (p *planner) checks(r *Relation, table condition) {
 			continue
 		}
 		p.refuse(at, checkViolation, fmt.Sprintf("Check constraint \"%s\" could fail for masked values.", check.Name),
-			check.Name, instead(at))
+			check.Name, keepHint(at))
 	}
 }
 
-// partitions verifies that rows remain in their partitions.
-func (p *planner) partitions(r *Relation, c condition) {
-	if at := p.first(r, c, parse(r.PartitionKey)); at != nil {
+// verifyPartitions verifies that rows remain in their partitions.
+func (p *planner) verifyPartitions(r *Relation, c condition) {
+	if at := p.firstMasked(r, c, parse(r.PartitionKey)); at != nil {
 		p.refuse(at, sqlerr.FeatureNotSupported, "The column is part of the partition key, and masked rows could belong to other partitions.",
-			"", instead(at))
+			"", keepHint(at))
 	}
 }
 
-// references verifies that foreign keys remain valid.
-func (p *planner) references(r *Relation, c condition) {
+// verifyReferences verifies that foreign keys remain valid.
+func (p *planner) verifyReferences(r *Relation, c condition) {
 	for _, f := range r.References {
 		for _, name := range f.Columns {
 			d := c.masked[name]
 			if d == nil || d.injective() || d.method == Null && !f.Full {
 				continue
 			}
-			p.refuse(p.cells[spot{r.Label(), name}], foreignKeyViolation,
+			p.refuse(p.cells[columnKey{r.Label(), name}], foreignKeyViolation,
 				fmt.Sprintf("Foreign key \"%s\" requires a method that preserves uniqueness.", f.Name), f.Name,
 				"Use a method that preserves uniqueness, such as text or digits.")
 		}

@@ -157,7 +157,7 @@ func isIBAN(v []byte) bool {
 		return false
 	}
 	for _, b := range v {
-		if b != ' ' && placeOf(rune(b)).radix == 0 {
+		if b != ' ' && positionOf(rune(b)).radix == 0 {
 			return false
 		}
 	}
@@ -169,7 +169,7 @@ func ibanCheck(v []byte) int {
 	rest := 0
 	take := func(part []byte) {
 		for _, b := range part {
-			p := placeOf(rune(b))
+			p := positionOf(rune(b))
 			switch p.alphabet {
 			case digits:
 				rest = (rest*10 + int(p.index)) % 97

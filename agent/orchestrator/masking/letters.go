@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// place is the position of a character in its alphabet. A character without an alphabet has radix 0 and is never
+// charPosition is the position of a character in its alphabet. A character without an alphabet has radix 0 and is never
 // changed.
-type place struct {
+type charPosition struct {
 	index, radix uint32
 	alphabet     uint32
 }
@@ -22,26 +22,26 @@ const (
 	others // the first non-ASCII alphabet
 )
 
-// placeOf returns a character's place. Non-ASCII letters keep their script, UTF-8 length and case, and Latin-1 letters
+// positionOf returns a character's place. Non-ASCII letters keep their script, UTF-8 length and case, and Latin-1 letters
 // stay in Latin-1.
-func placeOf(r rune) place {
+func positionOf(r rune) charPosition {
 	switch {
 	case r >= '0' && r <= '9':
-		return place{uint32(r - '0'), 10, digits}
+		return charPosition{uint32(r - '0'), 10, digits}
 	case r >= 'a' && r <= 'z':
-		return place{uint32(r - 'a'), 26, small}
+		return charPosition{uint32(r - 'a'), 26, small}
 	case r >= 'A' && r <= 'Z':
-		return place{uint32(r - 'A'), 26, capital}
+		return charPosition{uint32(r - 'A'), 26, capital}
 	case r < 0x80:
-		return place{}
+		return charPosition{}
 	case r < 0x10000:
 		return scripts().places[r]
 	}
-	return beyond(r)
+	return supplementaryPosition(r)
 }
 
-// at is the inverse of placeOf.
-func (p place) at(index uint32) rune {
+// at is the inverse of positionOf.
+func (p charPosition) at(index uint32) rune {
 	switch {
 	case p.alphabet == digits:
 		return '0' + rune(index)
@@ -55,23 +55,23 @@ func (p place) at(index uint32) rune {
 	return scripts().alphabets[p.alphabet-others][index]
 }
 
-// beyond handles characters outside the Basic Multilingual Plane. Its alphabets are fixed-size blocks, which include
+// supplementaryPosition handles characters outside the Basic Multilingual Plane. Its alphabets are fixed-size blocks, which include
 // unassigned code points. Symbols and emoji are kept.
-func beyond(r rune) place {
+func supplementaryPosition(r rune) charPosition {
 	size := rune(0x100)
 	switch {
 	case r >= 0x1D400 && r < 0x1D800: // mathematical alphanumeric symbols
 		size = 0x400
 	case r >= 0x1BC00 && r < 0x1E000, r >= 0x1EC00 && r < 0x20000, r >= 0x40000:
-		return place{}
+		return charPosition{}
 	}
 	first := r &^ (size - 1)
-	return place{uint32(r - first), uint32(size), uint32(first)}
+	return charPosition{uint32(r - first), uint32(size), uint32(first)}
 }
 
 // table holds the non-ASCII letters and digits of the Basic Multilingual Plane.
 type table struct {
-	places    [0x10000]place
+	places    [0x10000]charPosition
 	alphabets [][]rune
 }
 
@@ -92,7 +92,7 @@ var scripts = sync.OnceValue(func() *table {
 			numbers[g] = n
 			t.alphabets = append(t.alphabets, nil)
 		}
-		t.places[r] = place{index: uint32(len(t.alphabets[n])), alphabet: n + others}
+		t.places[r] = charPosition{index: uint32(len(t.alphabets[n])), alphabet: n + others}
 		t.alphabets[n] = append(t.alphabets[n], r)
 	}
 	script := scriptNames()

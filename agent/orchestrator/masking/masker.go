@@ -15,15 +15,15 @@ import (
 
 // Masker applies an approved plan with the key of one instance. It is safe for concurrent use.
 type Masker struct {
-	off     bool
-	strict  bool
-	ids     map[string]ColumnID
-	tables  map[string]map[string]*Column // nil for columns without a decision
-	names   map[string][]*Column          // by unqualified name, for statements; nil if not masked
-	words   map[string]bool               // words that occur in table and column names
-	aliases sync.Map                      // masked columns by their aliases in views
-	workers sync.Pool
-	back    sync.Pool
+	off            bool
+	strict         bool
+	ids            map[string]ColumnID
+	tables         map[string]map[string]*Column // nil for columns without a decision
+	names          map[string][]*Column          // by unqualified name, for statements; nil if not masked
+	words          map[string]bool               // words that occur in table and column names
+	aliases        sync.Map                      // masked columns by their aliases in views
+	workers        sync.Pool
+	inverseWorkers sync.Pool
 }
 
 // domainPrefix marks a domain in Masker.tables, where it appears as a table with the single column "value".
@@ -35,9 +35,9 @@ func New(plan Plan, key Key) (*Masker, error) {
 	m := &Masker{off: plan.Mode == Off, strict: plan.Mode == Strict, tables: map[string]map[string]*Column{},
 		names: map[string][]*Column{}, words: map[string]bool{}, ids: plan.ids}
 	m.workers.New = func() any { return newPermuter(key) }
-	m.back.New = func() any {
+	m.inverseWorkers.New = func() any {
 		p := newPermuter(key)
-		p.back = true
+		p.inverse = true
 		return p
 	}
 	for _, t := range plan.Tables {
@@ -129,8 +129,8 @@ func (m *Masker) Unmask(relation, column, value string) (string, bool) {
 	if err != nil || !c.keepsForm() {
 		return "", false
 	}
-	p := m.back.Get().(*permuter)
-	defer m.back.Put(p)
+	p := m.inverseWorkers.Get().(*permuter)
+	defer m.inverseWorkers.Put(p)
 	original := string(c.mask(p, nil, []byte(value)))
 	return original, m.Mask(relation, column, original) == value
 }
@@ -141,12 +141,12 @@ func (m *Masker) Masked(relation, column string) bool {
 	return !m.off && (c != nil || err != nil)
 }
 
-// whole lists the possible first characters of a complete value, for families whose values have parts.
-var whole = map[family]string{documents: "{[", lexemes: "'", pairs: `"`}
+// valuePrefixes lists the possible first characters of a complete value, for families whose values have parts.
+var valuePrefixes = map[family]string{documents: "{[", lexemes: "'", pairs: `"`}
 
 // part masks a value or an isolated part of one: an array element, a lexeme or a JSON member.
 func (c *Column) part(p *permuter, v []byte) []byte {
-	begins, composed := whole[c.family]
+	begins, composed := valuePrefixes[c.family]
 	if c.array {
 		begins, composed = "{[", true
 	}
@@ -240,7 +240,7 @@ func (c *Column) hash(p *permuter, dst, v []byte) []byte {
 	return append(dst, digest...)
 }
 
-var highest = map[string]float64{"int2": math.MaxInt16, "int4": math.MaxInt32, "int8": math.MaxInt64}
+var maxByType = map[string]float64{"int2": math.MaxInt16, "int4": math.MaxInt32, "int8": math.MaxInt64}
 
 // noise changes a number by at most the rule's ratio, and a time by at most its interval. A number that would gain
 // digits or overflow its type is decreased instead.
@@ -259,7 +259,7 @@ func (c *Column) noise(p *permuter, dst, v []byte) []byte {
 		return strconv.AppendFloat(dst, x*(1+at*amount.share), 'g', precision(64), 64)
 	}
 	out := strconv.AppendFloat(nil, x*(1+at*amount.share), 'f', len(fraction), 64)
-	if most, ok := highest[c.Type]; len(out) > len(v) || ok && math.Abs(x*(1+at*amount.share)) >= most {
+	if most, ok := maxByType[c.Type]; len(out) > len(v) || ok && math.Abs(x*(1+at*amount.share)) >= most {
 		out = strconv.AppendFloat(nil, x*(1-math.Abs(at)*amount.share), 'f', len(fraction), 64)
 	}
 	return append(dst, out...)

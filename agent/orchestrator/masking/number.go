@@ -9,17 +9,17 @@ import (
 
 func appendUint(dst []byte, v uint64) []byte { return strconv.AppendUint(dst, v, 10) }
 
-// edges holds the maximum values of PostgreSQL's integer types. Masking never moves a number across one of them, so the
+// integerLimits holds the maximum values of PostgreSQL's integer types. Masking never moves a number across one of them, so the
 // result is the same in columns of any integer type.
-var edges = [...]uint64{math.MaxInt16, math.MaxInt32, math.MaxUint32, math.MaxInt64}
+var integerLimits = [...]uint64{math.MaxInt16, math.MaxInt32, math.MaxUint32, math.MaxInt64}
 
-// span returns the range of possible results for x: the numbers with the same digit count, within the same edges.
+// span returns the range of possible results for x: the numbers with the same digit count, within the same integerLimits.
 func span(x uint64, negative bool) (low, high uint64) {
 	low, high = 1, 9
 	for x > high {
 		low, high = low*10, high*10+9
 	}
-	for _, edge := range edges {
+	for _, edge := range integerLimits {
 		if negative {
 			edge++
 		}

@@ -124,7 +124,7 @@ func Make(schema Schema, rules []Rule, o Options) (Plan, error) {
 func decided(schema Schema, rules []Rule, mode Mode) *planner {
 	p := newPlanner(schema, mode)
 	p.apply(rules)
-	p.spread()
+	p.groupAndDecide()
 	p.verify()
 	return p
 }
@@ -133,7 +133,7 @@ func decided(schema Schema, rules []Rule, mode Mode) *planner {
 // appear in planner statistics and in the constants of statements.
 func (p *planner) computed(r *Relation, info ColumnInfo) Rule {
 	for _, t := range parse(info.Expression) {
-		c := p.cells[spot{r.Label(), t.Value}]
+		c := p.cells[columnKey{r.Label(), t.Value}]
 		if !t.Name() || c == nil || c.decision == nil || c.decision.method == Keep {
 			continue
 		}
@@ -143,7 +143,7 @@ func (p *planner) computed(r *Relation, info ColumnInfo) Rule {
 			return Rule{Method: Keep}
 		case f == unknown:
 			return Rule{Method: Null}
-		case slices.Contains([]Method{Name, Digits, Hash}, method) && slices.Contains(suited[method], f):
+		case slices.Contains([]Method{Name, Digits, Hash}, method) && slices.Contains(supportedFamilies[method], f):
 			return Rule{Method: method}
 		}
 		return Rule{}
@@ -169,7 +169,7 @@ func (p *planner) plan() Plan {
 		t := Table{Relation: r.Label(), Partitions: partitions[r], types: map[string]string{}}
 		slices.Sort(t.Partitions)
 		for _, info := range r.Columns {
-			c := p.cells[spot{r.Label(), info.Name}]
+			c := p.cells[columnKey{r.Label(), info.Name}]
 			if c.decision == nil && info.Generated {
 				p.set(c, p.computed(r, info), "computed from other columns")
 			}

@@ -10,22 +10,22 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-type spot struct{ relation, column string }
+type columnKey struct{ relation, column string }
 
-// cell is the planner's state for one column. Columns that must be masked alike form a group, such as both sides of a
+// columnState is the planner's state for one column. Columns that must be masked alike form a group, such as both sides of a
 // foreign key, or a table and its partitions.
-type cell struct {
+type columnState struct {
 	relation *Relation
 	info     ColumnInfo
 	rule     *Rule
 	decision *Column
 
-	nulled bool   // set to NULL by its own or an inherited rule
-	leader *cell  // union-find parent; nil for the group's root
-	link   string // the relationship that joined the column to its group
+	nulled bool         // set to NULL by its own or an inherited rule
+	leader *columnState // union-find parent; nil for the group's root
+	link   string       // the relationship that joined the column to its group
 }
 
-func (c *cell) lead() *cell {
+func (c *columnState) lead() *columnState {
 	for c.leader != nil {
 		c = c.leader
 	}
@@ -37,14 +37,14 @@ type planner struct {
 	mode       Mode
 	relations  map[string]*Relation
 	composites map[string]*Relation // composite types and the row types of tables
-	cells      map[spot]*cell
-	order      []*cell // in schema order, for deterministic decisions
+	cells      map[columnKey]*columnState
+	order      []*columnState // in schema order, for deterministic decisions
 	refusals   []*sqlerr.Error
 }
 
 func newPlanner(schema Schema, mode Mode) *planner {
 	p := &planner{schema: schema, mode: mode, relations: map[string]*Relation{}, composites: map[string]*Relation{},
-		cells: map[spot]*cell{}}
+		cells: map[columnKey]*columnState{}}
 	for i := range schema.Composites {
 		p.composites[schema.Composites[i].Label()] = &schema.Composites[i]
 	}
@@ -52,8 +52,8 @@ func newPlanner(schema Schema, mode Mode) *planner {
 		r := &schema.Relations[i]
 		p.relations[r.Label()], p.composites[r.Label()] = r, r
 		for _, info := range r.Columns {
-			c := &cell{relation: r, info: info}
-			p.cells[spot{r.Label(), info.Name}] = c
+			c := &columnState{relation: r, info: info}
+			p.cells[columnKey{r.Label(), info.Name}] = c
 			p.order = append(p.order, c)
 		}
 	}
@@ -71,16 +71,16 @@ func (p *planner) root(r *Relation) *Relation {
 // apply attaches each rule to its column.
 func (p *planner) apply(rules []Rule) {
 	for _, r := range rules {
-		c := p.cells[spot{r.Relation(), r.Column}]
+		c := p.cells[columnKey{r.Relation(), r.Column}]
 		switch {
 		case c == nil && r.Elsewhere:
 		case p.relations[r.Relation()] == nil:
 			p.refusals = append(p.refusals, sqlerr.New(sqlerr.UndefinedTable, "relation \"%s\" does not exist",
 				r.Relation()).WithDetail("A masking rule names it: %s", r).
-				WithHint("Rules apply to tables only; views show the masked values of their tables. %s", dropped(r)))
+				WithHint("Rules apply to tables only; views show the masked values of their tables. %s", droppedColumnHint(r)))
 		case c == nil:
 			e := sqlerr.New(sqlerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Column,
-				r.Relation()).WithDetail("A masking rule names it: %s", r).WithHint("%s", dropped(r))
+				r.Relation()).WithDetail("A masking rule names it: %s", r).WithHint("%s", droppedColumnHint(r))
 			e.Schema, e.Table, e.Column = r.Schema, r.Table, r.Column
 			p.refusals = append(p.refusals, e)
 		default:
@@ -89,17 +89,17 @@ func (p *planner) apply(rules []Rule) {
 	}
 }
 
-// dropped returns the hint for a rule whose column does not exist.
-func dropped(r Rule) string {
+// droppedColumnHint returns the hint for a rule whose column does not exist.
+func droppedColumnHint(r Rule) string {
 	r.Method, r.Arguments = Default, nil
 	return fmt.Sprintf("If the column was dropped, mask any copies of its values and remove the rule with UN%s.", r)
 }
 
-// spread forms the column groups and decides on each group.
-func (p *planner) spread() {
+// groupAndDecide forms the column groups and decides on each group.
+func (p *planner) groupAndDecide() {
 	for _, c := range p.order {
 		for _, parent := range c.relation.Parents {
-			p.join(c, p.cells[spot{parent, c.info.Name}], "inheritance")
+			p.join(c, p.cells[columnKey{parent, c.info.Name}], "inheritance")
 		}
 	}
 	for _, c := range p.order {
@@ -114,7 +114,7 @@ func (p *planner) spread() {
 			p.joinReference(r, f)
 		}
 	}
-	groups := map[*cell][]*cell{}
+	groups := map[*columnState][]*columnState{}
 	for _, c := range p.order {
 		groups[c.lead()] = append(groups[c.lead()], c)
 	}
@@ -128,19 +128,19 @@ func (p *planner) spread() {
 // joinReference groups both sides of a foreign key, unless the referencing side is set to NULL.
 func (p *planner) joinReference(r *Relation, f Reference) {
 	for _, name := range f.Columns {
-		if p.cells[spot{r.Label(), name}].nulled && !f.Full {
+		if p.cells[columnKey{r.Label(), name}].nulled && !f.Full {
 			return
 		}
 	}
 	for i, name := range f.Columns {
 		if i < len(f.To) {
-			p.join(p.cells[spot{r.Label(), name}], p.cells[spot{f.Relation, f.To[i]}],
+			p.join(p.cells[columnKey{r.Label(), name}], p.cells[columnKey{f.Relation, f.To[i]}],
 				fmt.Sprintf("foreign key \"%s\"", f.Name))
 		}
 	}
 }
 
-func (p *planner) join(a, b *cell, link string) {
+func (p *planner) join(a, b *columnState, link string) {
 	if a == nil || b == nil || a.lead() == b.lead() {
 		return
 	}
@@ -155,8 +155,8 @@ func (p *planner) join(a, b *cell, link string) {
 
 // decide applies the rule of any column in a group to the whole group. Without a rule, strict mode masks sensitive
 // columns, and all other columns are left unmasked.
-func (p *planner) decide(group []*cell) {
-	var from *cell
+func (p *planner) decide(group []*columnState) {
+	var from *columnState
 	for _, c := range group {
 		switch {
 		case c.rule == nil:
@@ -181,7 +181,7 @@ func (p *planner) decide(group []*cell) {
 			}
 			p.set(c, *from.rule, why)
 		}
-	case p.mode == Strict && slices.ContainsFunc(group, p.strictly):
+	case p.mode == Strict && slices.ContainsFunc(group, p.maskedWhenStrict):
 		rule, why := Rule{}, "strict"
 		if len(group) == 1 && inLedger(group[0]) {
 			rule, why = Rule{Method: Keep}, "migration ledger"
@@ -206,11 +206,11 @@ func (p *planner) decide(group []*cell) {
 // alike reports whether two rules produce the same values. Default, Email and Text are equivalent.
 func alike(a, b Rule) bool {
 	whole := []Method{Default, Email, Text}
-	return a.how() == b.how() || slices.Contains(whole, a.Method) && slices.Contains(whole, b.Method)
+	return a.usingClause() == b.usingClause() || slices.Contains(whole, a.Method) && slices.Contains(whole, b.Method)
 }
 
-func (p *planner) set(c *cell, r Rule, from string) {
-	using := r.how()
+func (p *planner) set(c *columnState, r Rule, from string) {
+	using := r.usingClause()
 	if using == "" {
 		using = "default"
 	}
@@ -226,7 +226,7 @@ func (p *planner) set(c *cell, r Rule, from string) {
 
 // listedBy describes the constraint that restricts a column to values listed in the schema, or returns "". Such values
 // are not secret, just like enum labels.
-func (p *planner) listedBy(c *cell) string {
+func (p *planner) listedBy(c *columnState) string {
 	for _, check := range c.relation.Checks {
 		name := c.info.Name
 		if check.Domain != "" {

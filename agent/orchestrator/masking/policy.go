@@ -41,7 +41,7 @@ func (m *Masker) Secures(policy string, code map[string]string) bool {
 			masked[name] = c
 		}
 	}
-	return condition{masked: masked, constants: true}.holds(tokens) &&
+	return condition{masked: masked, constants: true}.preserved(tokens) &&
 		!slices.ContainsFunc(tokens, func(t lexer.Token) bool {
 			return t.Is("select") || t.Is("*") || t.Name() && code[t.Value] != "" || address.MatchString(t.Value)
 		})
@@ -50,7 +50,7 @@ func (m *Masker) Secures(policy string, code map[string]string) bool {
 // reads reports whether text may read a masked column or contains an email address, which is always masked.
 func (m *Masker) reads(text string, code map[string]string) bool {
 	r := rewriter{masker: m, definition: true}
-	return reaches(text, code, map[string]bool{}, func(t lexer.Token) bool {
+	return searchCode(text, code, map[string]bool{}, func(t lexer.Token) bool {
 		column, _ := r.lookUp(t.Value)
 		return t.Name() && column != nil || address.MatchString(t.Value)
 	})
@@ -58,24 +58,24 @@ func (m *Masker) reads(text string, code map[string]string) bool {
 
 // GoesBy reports whether a policy refers to a setting, directly or through the code that it calls.
 func GoesBy(policy string, code map[string]string, setting string) bool {
-	return reaches(policy, code, map[string]bool{}, func(t lexer.Token) bool {
+	return searchCode(policy, code, map[string]bool{}, func(t lexer.Token) bool {
 		return t.Kind == lexer.Literal && strings.EqualFold(t.Value, setting)
 	})
 }
 
-// reaches searches for a token in text, in the code that text calls, and in its string literals, which may contain code
+// searchCode searches for a token in text, in the code that text calls, and in its string literals, which may contain code
 // too.
-func reaches(text string, code map[string]string, seen map[string]bool, found func(lexer.Token) bool) bool {
+func searchCode(text string, code map[string]string, seen map[string]bool, found func(lexer.Token) bool) bool {
 	return slices.ContainsFunc(parse(text), func(t lexer.Token) bool {
 		switch {
 		case found(t):
 			return true
 		case t.Kind == lexer.Literal || t.Kind == lexer.QuotedName && strings.Contains(t.Value, " "):
-			return reaches(t.Value, code, seen, found)
+			return searchCode(t.Value, code, seen, found)
 		case !t.Name() || seen[t.Value]:
 			return false
 		}
 		seen[t.Value] = true
-		return reaches(code[t.Value], code, seen, found)
+		return searchCode(code[t.Value], code, seen, found)
 	})
 }

@@ -34,14 +34,14 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 	if err != nil {
 		return nil, err
 	}
-	strict, proposed := decided(schema, rules, Strict), map[spot]Proposal{}
+	strict, proposed := decided(schema, rules, Strict), map[columnKey]Proposal{}
 	err = plan.sample(ctx, store, relations, asOf, func(t Table, name string, values *result.Column, n int) {
-		c := strict.cells[spot{t.Relation, name}]
+		c := strict.cells[columnKey{t.Relation, name}]
 		if c.decision != nil && c.decision.method == Keep {
 			return
 		}
 		p := Proposal{Rule: c.ruleUsing(Keep), Reason: codes(c, values, n)}
-		if s, ok := look(name, c.info.Type, values, n); ok && (p.Reason == "" || s.inValues || !codeName.MatchString(name)) {
+		if s, ok := detect(name, c.info.Type, values, n); ok && (p.Reason == "" || s.inValues || !codeName.MatchString(name)) {
 			if c.decision == nil && c.link != "" { // a key that only resembles personal data
 				return
 			}
@@ -53,7 +53,7 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 			p.Arguments = names
 		}
 		if p.Reason != "" {
-			proposed[spot{t.Relation, name}] = p
+			proposed[columnKey{t.Relation, name}] = p
 		}
 	})
 	if err != nil {
@@ -62,7 +62,7 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 	return reconcile(schema, rules, proposed), nil
 }
 
-func (c *cell) ruleUsing(m Method) Rule {
+func (c *columnState) ruleUsing(m Method) Rule {
 	return Rule{Schema: c.relation.Schema, Table: c.relation.Name, Column: c.info.Name, Method: m}
 }
 
@@ -80,7 +80,7 @@ var (
 )
 
 // builtIn returns the names of built-in accounts, such as admin, which applications look up by name.
-func builtIn(c *cell, values *result.Column, n int) (names []string) {
+func builtIn(c *columnState, values *result.Column, n int) (names []string) {
 	if values.Kind != result.Text || !accountName.MatchString(c.relation.Name+"."+c.info.Name) {
 		return nil
 	}
@@ -95,7 +95,7 @@ func builtIn(c *cell, values *result.Column, n int) (names []string) {
 
 // codes explains why a column seems to hold codes that the application interprets, such as class names or time zones.
 // It returns "" if it does not.
-func codes(c *cell, values *result.Column, n int) string {
+func codes(c *columnState, values *result.Column, n int) string {
 	if f, array := familyOf(c.info.Type); f != textual || array {
 		return ""
 	}
@@ -121,17 +121,17 @@ func codes(c *cell, values *result.Column, n int) string {
 
 // reconcile adjusts the proposals until the schema allows them. For a rejected column it tries, in order: no rule, null
 // if the column may be personal, and keep.
-func reconcile(schema Schema, rules []Rule, proposed map[spot]Proposal) []Proposal {
+func reconcile(schema Schema, rules []Rule, proposed map[columnKey]Proposal) []Proposal {
 	const rounds = 12 // three per column, repeated for columns that share a constraint
-	personal := map[spot]bool{}
+	personal := map[columnKey]bool{}
 	for range rounds {
 		all := slices.Clone(rules)
 		for at, p := range proposed {
 			all, personal[at] = append(all, p.Rule), personal[at] || p.personal
 		}
-		plan, changed := decided(schema, all, Strict), map[*cell]bool{}
+		plan, changed := decided(schema, all, Strict), map[*columnState]bool{}
 		for _, e := range plan.refusals {
-			if c := plan.cells[spot{e.Schema + "." + e.Table, e.Column}]; c != nil && !changed[c.lead()] {
+			if c := plan.cells[columnKey{e.Schema + "." + e.Table, e.Column}]; c != nil && !changed[c.lead()] {
 				changed[c.lead()] = true
 				plan.relax(c, e, proposed, personal)
 			}
@@ -146,14 +146,14 @@ func reconcile(schema Schema, rules []Rule, proposed map[spot]Proposal) []Propos
 }
 
 // relax replaces the proposals for a rejected column and the rest of its group.
-func (p *planner) relax(c *cell, e *sqlerr.Error, proposed map[spot]Proposal, looksPersonal map[spot]bool) {
+func (p *planner) relax(c *columnState, e *sqlerr.Error, proposed map[columnKey]Proposal, looksPersonal map[columnKey]bool) {
 	var guessed, nulled bool
 	private := c.decision != nil && c.decision.family == unknown
 	for _, member := range p.order {
 		if member.lead() != c.lead() {
 			continue
 		}
-		at := spot{member.relation.Label(), member.info.Name}
+		at := columnKey{member.relation.Label(), member.info.Name}
 		old, ok := proposed[at]
 		if !ok && member.rule != nil {
 			return // never replace an existing rule
@@ -172,5 +172,5 @@ func (p *planner) relax(c *cell, e *sqlerr.Error, proposed map[spot]Proposal, lo
 	case private:
 		next.Reason = "may be personal, and " + next.Reason
 	}
-	proposed[spot{c.relation.Label(), c.info.Name}] = next
+	proposed[columnKey{c.relation.Label(), c.info.Name}] = next
 }

@@ -63,7 +63,7 @@ func (s maskedStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (re
 		}
 		out.columns = append(out.columns, c)
 	}
-	out.memory = make([]memory, len(out.columns))
+	out.memory = make([]columnBuffers, len(out.columns))
 	return out, nil
 }
 
@@ -79,11 +79,11 @@ type maskedRows struct {
 	worker  *permuter
 	columns []*Column // nil for unmasked columns
 	batch   result.Batch
-	memory  []memory
+	memory  []columnBuffers
 }
 
-// memory holds one column's buffers. They are reused because a batch is valid only until the next one.
-type memory struct {
+// columnBuffers holds one column's buffers. They are reused because a batch is valid only until the next one.
+type columnBuffers struct {
 	ints   []int64
 	floats []float64
 	bytes  [][]byte
@@ -123,7 +123,7 @@ func (r *maskedRows) Next(ctx context.Context) (*result.Batch, error) {
 	return &r.batch, nil
 }
 
-func (c *Column) column(p *permuter, in *result.Column, n int, m *memory) (result.Column, error) {
+func (c *Column) column(p *permuter, in *result.Column, n int, m *columnBuffers) (result.Column, error) {
 	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: in.Nulls}
 	if c.method == Null {
 		m.nulls = slices.Grow(m.nulls[:0], n)[:n]
@@ -165,7 +165,7 @@ func (c *Column) column(p *permuter, in *result.Column, n int, m *memory) (resul
 			return out, nil
 		}
 	}
-	return c.slowly(p, in, n)
+	return c.maskAsText(p, in, n)
 }
 
 // cleared returns a column of NULLs. As a precaution, it does not share the original values.
@@ -185,7 +185,7 @@ func cleared(in *result.Column, nulls []bool) result.Column {
 	return out
 }
 
-func (c *Column) texts(p *permuter, in *result.Column, n int, m *memory) [][]byte {
+func (c *Column) texts(p *permuter, in *result.Column, n int, m *columnBuffers) [][]byte {
 	m.text, m.bytes = m.text[:0], m.bytes[:0]
 	for i, v := range in.Bytes[:n] {
 		start := len(m.text)

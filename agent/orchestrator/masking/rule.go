@@ -49,13 +49,13 @@ func (r Rule) Relation() string { return r.Schema + "." + r.Table }
 func (r Rule) String() string {
 	out := "MASK COLUMN " + quote(r.Schema) + "." + quote(r.Table) + "." + quote(r.Column)
 	if r.Method != Default {
-		out += " USING " + r.how()
+		out += " USING " + r.usingClause()
 	}
 	return out
 }
 
-// how returns the method with its arguments.
-func (r Rule) how() string {
+// usingClause returns the method with its arguments.
+func (r Rule) usingClause() string {
 	var args []string
 	for _, a := range r.Arguments {
 		if _, err := strconv.ParseFloat(a, 64); err == nil && r.Method == Noise {

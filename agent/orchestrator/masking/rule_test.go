@@ -101,7 +101,7 @@ func TestLabels(t *testing.T) {
 		"MASKED WITH anon.fake_email()": "refused",
 	} {
 		r, err := Label{Schema: "public", Table: "t", Column: "c", Text: label}.Rule()
-		got := r.how()
+		got := r.usingClause()
 		if err != nil {
 			got = "refused"
 			if e := sqlerr.From(err); e.Column != "c" || !strings.Contains(e.Message, `"c"`) || e.Hint == "" {

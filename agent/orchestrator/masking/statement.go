@@ -126,19 +126,19 @@ func (r *rewriter) afterCast(i int) int {
 	return min(n, len(r.tokens)-1)
 }
 
-// comparing lists keywords that connect a column with its constants.
-var comparing = []string{"in", "like", "ilike", "similar", "to", "between", "symmetric", "any", "all", "some", "array",
+// comparisonWords lists keywords that connect a column with its constants.
+var comparisonWords = []string{"in", "like", "ilike", "similar", "to", "between", "symmetric", "any", "all", "some", "array",
 	"not", "default", "row"}
 
-// ending lists keywords that end a comparison.
-var ending = []string{"select", "from", "where", "and", "or", "set", "on", "then", "else", "end", "group", "order",
+// clauseWords lists keywords that end a comparison.
+var clauseWords = []string{"select", "from", "where", "and", "or", "set", "on", "then", "else", "end", "group", "order",
 	"having", "limit", "offset", "returning", "values", "using", "with", "as", "check", "is"}
 
 // compares reports whether a token is a comparison operator or keyword. Arithmetic operators are not: the 12 in salary
 // * 12 is not a salary.
 func compares(t lexer.Token) bool {
 	return t.Kind == lexer.Operator && !slices.Contains([]string{"+", "-", "*", "/", "%", "^", "||"}, t.Value) ||
-		t.Kind == lexer.Word && slices.Contains(comparing, t.Value)
+		t.Kind == lexer.Word && slices.Contains(comparisonWords, t.Value)
 }
 
 // follow keeps track of names, operators and parentheses.
@@ -177,7 +177,7 @@ func (r *rewriter) follow(i int) {
 		f.compared = f.subject != ""
 	case t.Kind == lexer.Operator, t.Kind == lexer.Mark, t.Is("and") && r.at(i-2).Is("between"),
 		t.Is("set") && r.at(i+1).Is("default"):
-	case t.Kind == lexer.Word && slices.Contains(ending, t.Value):
+	case t.Kind == lexer.Word && slices.Contains(clauseWords, t.Value):
 		f.subject, f.compared = "", false
 		r.clause(i)
 	default:
@@ -216,13 +216,13 @@ func (r *rewriter) declared(i int) string {
 	return ""
 }
 
-// valued lists functions that compare or combine their first argument with the others.
-var valued = []string{"nullif", "coalesce", "greatest", "least", "starts_with", "strpos", "replace", "array_append",
+// valueFunctions lists functions that compare or combine their first argument with the others.
+var valueFunctions = []string{"nullif", "coalesce", "greatest", "least", "starts_with", "strpos", "replace", "array_append",
 	"array_cat", "array_position", "array_positions", "array_prepend", "array_remove", "array_replace"}
 
 // takesValues reports whether the current argument of a call belongs to the same column as the earlier ones.
 func (f *frame) takesValues() bool {
-	return slices.Contains(valued, f.function) || strings.HasPrefix(f.function, "regexp_") && f.argument == 1
+	return slices.Contains(valueFunctions, f.function) || strings.HasPrefix(f.function, "regexp_") && f.argument == 1
 }
 
 // distinct reports whether token i is part of IS [NOT] DISTINCT FROM.
@@ -249,7 +249,7 @@ func (r *rewriter) open(i int) {
 		inner.given = r.columns[f.argument]
 	}
 	inner.subject, inner.compared = inner.given, inner.given != ""
-	if before.Name() && !inner.row && !slices.Contains(comparing, before.Value) {
+	if before.Name() && !inner.row && !slices.Contains(comparisonWords, before.Value) {
 		inner.function = before.Value
 	}
 	inner.table = len(r.frames) == 1 && r.columns == nil && (r.relation != "" && r.creates("table") ||

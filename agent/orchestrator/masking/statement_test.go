@@ -135,6 +135,6 @@ func FuzzStatement(f *testing.F) {
 		m.Definition(sql)
 		_, _ = ParseRule(sql)
 		listed(parse(sql), "value")
-		condition{masked: map[string]*Column{"value": {family: textual}}}.holds(parse(sql))
+		condition{masked: map[string]*Column{"value": {family: textual}}}.preserved(parse(sql))
 	})
 }

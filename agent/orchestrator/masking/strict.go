@@ -8,8 +8,8 @@ import (
 	"foreshadow/agent/postgres/ledger"
 )
 
-// typedLook detects one kind of personal data in non-text types. If name is nil, the type alone is sufficient.
-type typedLook struct {
+// typedDetector detects one kind of personal data in non-text types. If name is nil, the type alone is sufficient.
+type typedDetector struct {
 	what     string
 	families []family
 	name     *regexp.Regexp // matches the column name in snake case
@@ -20,7 +20,7 @@ func lastWords(words string) *regexp.Regexp {
 	return regexp.MustCompile(`(^|_)(` + words + `)(_?(no|nr|num|numbers?))?s?_?\d?$`)
 }
 
-var typedLooks = []typedLook{
+var typedDetectors = []typedDetector{
 	{"hardware address", []family{hardware}, nil, nil},
 	{"location", []family{shapes}, nil, nil},
 	{"location", []family{numerics, floats}, lastWords(`lat|latitude|lng|lon|longitude`), nil},
@@ -47,7 +47,7 @@ func snakeCase(name string) string {
 // personal returns the kind of personal data that a non-text column's name and type indicate, or "".
 func personal(name, typeName string) string {
 	f, _ := familyOf(typeName)
-	for _, l := range typedLooks {
+	for _, l := range typedDetectors {
 		if slices.Contains(l.families, f) && (l.name == nil || l.name.MatchString(snakeCase(name))) {
 			return l.what
 		}
@@ -63,15 +63,15 @@ func (p *planner) sensitive(c ColumnInfo) bool {
 	return textLike(c.Type) || personal(c.Name, c.Type) != ""
 }
 
-// strictly is like sensitive, but exempts foreign keys such as tax_id, which are not identity numbers.
-func (p *planner) strictly(c *cell) bool {
+// maskedWhenStrict is like sensitive, but exempts foreign keys such as tax_id, which are not identity numbers.
+func (p *planner) maskedWhenStrict(c *columnState) bool {
 	reference := strings.HasPrefix(c.link, "foreign key") && strings.HasSuffix(c.info.Name, "_id")
 	return p.sensitive(c.info) && (textLike(c.info.Type) || !reference)
 }
 
 // inLedger reports whether a column belongs to a migration history table. If it were masked, the application would
 // consider all migrations pending.
-func inLedger(c *cell) bool {
+func inLedger(c *columnState) bool {
 	var texts []string
 	for _, other := range c.relation.Columns {
 		if textLike(other.Type) {
@@ -107,7 +107,7 @@ func (p *planner) describeFields(c *Column, all bool) {
 			if field.compile() != nil || field.family == unknown ||
 				slices.ContainsFunc(composite.Checks, func(check Check) bool {
 					return check.Domain == info.Name &&
-						!condition{masked: map[string]*Column{"value": &field}}.holds(parse(check.Expression))
+						!condition{masked: map[string]*Column{"value": &field}}.preserved(parse(check.Expression))
 				}) {
 				return
 			}

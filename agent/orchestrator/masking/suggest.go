@@ -25,9 +25,9 @@ type Suggestion struct {
 	inValues bool // the values match, not only the name
 }
 
-// looks lists the kinds of personal data, each with patterns for column names and values and a masking method. For a
+// textDetectors lists the kinds of personal data, each with patterns for column names and values and a masking method. For a
 // strong pattern, one matching value is sufficient.
-var looks = []struct {
+var textDetectors = []struct {
 	what    string
 	name    *regexp.Regexp
 	value   func(v []byte) bool
@@ -71,7 +71,7 @@ func isCard(v []byte) bool {
 func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relation,
 	asOf history.LSN) (out []Suggestion, err error) {
 	err = p.sample(ctx, store, relations, asOf, func(t Table, name string, values *result.Column, n int) {
-		if s, ok := look(name, t.types[name], values, n); ok {
+		if s, ok := detect(name, t.types[name], values, n); ok {
 			schema, table, _ := strings.Cut(t.Relation, ".")
 			s.Relation, s.Column = t.Relation, name
 			s.Rule = Rule{Schema: schema, Table: table, Column: name, Method: Method(s.Rule)}.String()
@@ -125,15 +125,15 @@ func (t Table) sample(ctx context.Context, store Store, oid uint32, asOf history
 // measure matches the names of columns that hold long numbers other than phone numbers.
 var measure = regexp.MustCompile(`(^|_)(id|key|at|time|ms|bytes|size|count|total|amount|cents|hash|version)$`)
 
-// lookTyped implements look for non-text types.
-func lookTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
+// detectTyped implements detect for non-text types.
+func detectTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
 	f, _ := familyOf(typeName)
 	if what := personal(name, typeName); what != "" && (f == hardware || f == shapes) {
 		return Suggestion{Looks: what, Evidence: "its type"}, true
 	} else if what != "" {
 		return Suggestion{Looks: what, Evidence: "its name"}, true
 	}
-	for _, l := range typedLooks {
+	for _, l := range typedDetectors {
 		if l.value == nil || !slices.Contains(l.families, f) || measure.MatchString(snakeCase(name)) {
 			continue
 		}
@@ -154,13 +154,13 @@ func lookTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool
 	return Suggestion{}, false
 }
 
-// look returns the first kind of personal data that matches a column's name or values.
-func look(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
+// detect returns the first kind of personal data that matches a column's name or values.
+func detect(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
 	if !textLike(typeName) {
-		return lookTyped(name, typeName, c, n)
+		return detectTyped(name, typeName, c, n)
 	}
 	text := c.Kind == result.Text && c.Bytes != nil
-	for _, l := range looks {
+	for _, l := range textDetectors {
 		named := l.name.MatchString(strings.ToLower(name)) && (text || !l.textual || n == 0)
 		values, matches := 0, 0
 		for i := 0; text && i < n; i++ {

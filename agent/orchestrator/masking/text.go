@@ -11,7 +11,7 @@ import (
 // permuter performs format-preserving masking: it converts a value to symbols, permutes them and converts them back.
 type permuter struct {
 	permutation
-	seen    [512]answer
+	cache   [512]cacheEntry
 	seed    maphash.Seed
 	symbols []symbol
 }
@@ -20,8 +20,8 @@ func newPermuter(k Key) *permuter {
 	return &permuter{permutation: newPermutation(k), seed: maphash.MakeSeed()}
 }
 
-// answer caches a masked value. Many columns have few distinct values.
-type answer struct{ in, out []byte }
+// cacheEntry caches a masked value. Many columns have few distinct values.
+type cacheEntry struct{ in, out []byte }
 
 // text masks a text and preserves its form, its length and the class of each character. Digits remain digits, letters
 // keep their script and case, and other characters are unchanged. Distinct texts remain distinct.
@@ -34,20 +34,20 @@ func (p *permuter) text(dst, v []byte) []byte {
 		return append(dst, v...)
 	}
 	if end > 64 {
-		return append(p.anew(dst, v[:end]), v[end:]...)
+		return append(p.maskUncached(dst, v[:end]), v[end:]...)
 	}
-	a := &p.seen[maphash.Bytes(p.seed, v[:end])%uint64(len(p.seen))]
+	a := &p.cache[maphash.Bytes(p.seed, v[:end])%uint64(len(p.cache))]
 	if !bytes.Equal(a.in, v[:end]) {
 		start := len(dst)
-		dst = p.anew(dst, v[:end])
+		dst = p.maskUncached(dst, v[:end])
 		a.in, a.out = append(a.in[:0], v[:end]...), append(a.out[:0], dst[start:]...)
 		return append(dst, v[end:]...)
 	}
 	return append(append(dst, a.out...), v[end:]...)
 }
 
-// anew masks a text without using the cache.
-func (p *permuter) anew(dst, v []byte) []byte {
+// maskUncached masks a text without using the cache.
+func (p *permuter) maskUncached(dst, v []byte) []byte {
 	start, f := len(dst), formOf(v)
 	dst = p.shape(f, dst, v)
 	// Rarely, the result has another form. Cycle walking restores the form and keeps the mapping one-to-one.
@@ -122,7 +122,7 @@ func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
 			r, n = utf8.DecodeRune(v[i:])
 			wide = true
 		}
-		if at := placeOf(r); at.radix > 0 && (!digitsOnly || at.alphabet == digits) && (n > 1 || r < utf8.RuneSelf) {
+		if at := positionOf(r); at.radix > 0 && (!digitsOnly || at.alphabet == digits) && (n > 1 || r < utf8.RuneSelf) {
 			p.symbols = append(p.symbols, symbol{at.index, at.radix})
 		}
 		i += n
@@ -135,7 +135,7 @@ func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
 		if wide && r >= utf8.RuneSelf {
 			r, n = utf8.DecodeRune(v[i:])
 		}
-		if at := placeOf(r); at.radix > 0 && (!digitsOnly || at.alphabet == digits) && (n > 1 || r < utf8.RuneSelf) {
+		if at := positionOf(r); at.radix > 0 && (!digitsOnly || at.alphabet == digits) && (n > 1 || r < utf8.RuneSelf) {
 			utf8.EncodeRune(out[i:i+n], at.at(p.symbols[next].value))
 			next++
 		}

@@ -231,7 +231,7 @@ func FuzzText(f *testing.F) {
 	}
 	p := newPermuter(key)
 	f.Fuzz(func(t *testing.T, v string) {
-		masked := p.anew(nil, []byte(v))
+		masked := p.maskUncached(nil, []byte(v))
 		if len(masked) != len(v) || formOf(masked) != formOf([]byte(v)) {
 			t.Errorf("%q became %q", v, masked)
 		}

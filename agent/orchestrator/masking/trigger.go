@@ -20,7 +20,7 @@ func (r *rewriter) triggerArgument(t lexer.Token) string {
 		masked = masked || c.unlessKept() != nil
 	}
 	at := slices.IndexFunc(r.tokens[r.begin:], func(t lexer.Token) bool { return t.Is("execute") }) + r.begin
-	if !masked || !r.at(at+3).Is(".") || r.masker.speaksOfSchema(t.Value) {
+	if !masked || !r.at(at+3).Is(".") || r.masker.onlySchemaWords(t.Value) {
 		return r.permuter.emails(original)
 	}
 	return quoteLiteral(string(r.permuter.text(nil, []byte(t.Value))))
@@ -29,14 +29,14 @@ func (r *rewriter) triggerArgument(t lexer.Token) string {
 // Setting masks the value of a custom setting, which may be a name or a secret. Settings without a dot in their name
 // and plpgsql.* settings belong to PostgreSQL and are kept.
 func (m *Masker) Setting(name, value string) string {
-	if !strings.Contains(name, ".") || strings.HasPrefix(strings.ToLower(name), "plpgsql.") || m.speaksOfSchema(value) {
+	if !strings.Contains(name, ".") || strings.HasPrefix(strings.ToLower(name), "plpgsql.") || m.onlySchemaWords(value) {
 		return value
 	}
 	return m.Mask("", "", value)
 }
 
-// speaksOfSchema reports whether a text consists only of object names, common words and small numbers.
-func (m *Masker) speaksOfSchema(text string) bool {
+// onlySchemaWords reports whether a text consists only of object names, common words and small numbers.
+func (m *Masker) onlySchemaWords(text string) bool {
 	if count([]byte(text)).digits > 4 {
 		return false
 	}

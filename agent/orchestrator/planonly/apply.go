@@ -33,9 +33,9 @@ type Server struct {
 // Notice is sent to clients when they connect. The server cannot send it itself before PostgreSQL 17.
 const Notice = "this instance has no rows: EXPLAIN shows the plans of its time, other statements find nothing"
 
-// guard holds the defaults for all sessions. EXPLAIN of a write still works in a read-only transaction. The timeout
+// sessionDefaults holds the defaults for all sessions. EXPLAIN of a write still works in a read-only transaction. The timeout
 // ends scans of the sparse files, which could read a terabyte of zeros.
-var guard = map[string]string{"default_transaction_read_only": "on", "statement_timeout": "30s"}
+var sessionDefaults = map[string]string{"default_transaction_read_only": "on", "statement_timeout": "30s"}
 
 // Apply permanently installs relation sizes and statistics. It may be called again while no other session uses the
 // database. Tables that the server lacks are skipped, and existing rows are lost.
@@ -46,7 +46,7 @@ func (s *Server) Apply(ctx context.Context, to Statistics) error {
 	var old []string
 	err := s.prepare(ctx)
 	if err == nil {
-		old, err = s.try(ctx, to, nil)
+		old, err = s.install(ctx, to, nil)
 	}
 	if err == nil {
 		err = s.configure(ctx, to.Settings)
@@ -83,7 +83,7 @@ func (s *Server) prepare(ctx context.Context) error {
 
 // configure stores the primary's planner settings and the guard settings as database defaults.
 func (s *Server) configure(ctx context.Context, settings map[string]string) error {
-	all := maps.Clone(guard)
+	all := maps.Clone(sessionDefaults)
 	maps.Copy(all, settings)
 	database := pgx.Identifier{s.Conn.Config().Database}.Sanitize()
 	var sql strings.Builder
@@ -95,9 +95,9 @@ func (s *Server) configure(ctx context.Context, settings map[string]string) erro
 	return err
 }
 
-// try installs the statistics in a transaction. If look is not nil, try calls it and rolls back, so other sessions see
+// install installs the statistics in a transaction. If look is not nil, try calls it and rolls back, so other sessions see
 // no change. Otherwise try commits and returns the files that are no longer used.
-func (s *Server) try(ctx context.Context, to Statistics, look func(pgx.Tx) error) (old []string, err error) {
+func (s *Server) install(ctx context.Context, to Statistics, look func(pgx.Tx) error) (old []string, err error) {
 	tx, err := s.Conn.BeginTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadWrite})
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (s *Server) try(ctx context.Context, to Statistics, look func(pgx.Tx) error
 		}
 		created = append(created, x.from.path())
 		old = append(old, x.from.Path)
-		if err := lay(s.Dir, x.from, x.Pages, x.levels, checksums); err != nil {
+		if err := createFiles(s.Dir, x.from, x.Pages, x.levels, checksums); err != nil {
 			return nil, err
 		}
 	}

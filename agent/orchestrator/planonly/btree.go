@@ -23,9 +23,9 @@ const (
 	linePointerLen = 4
 )
 
-// tree returns the pages of an empty B-tree with the given height above its leaves. The planner charges for each level
+// emptyBTree returns the pages of an empty B-tree with the given height above its leaves. The planner charges for each level
 // and may descend the tree to find the lowest and highest keys. meta is the metapage of an empty index.
-func tree(meta []byte, height int, checksums bool) ([]byte, error) {
+func emptyBTree(meta []byte, height int, checksums bool) ([]byte, error) {
 	if len(meta) < pageSize || binary.LittleEndian.Uint32(meta[headerSize:]) != metaMagic {
 		return nil, fmt.Errorf("not a B-tree metapage")
 	}

@@ -38,8 +38,8 @@ type Change struct {
 //go:embed sql/explain.sql
 var explainSQL string
 
-// notable is the smallest factor of cost change that is reported.
-const notable = 1.2
+// notableFactor is the smallest factor of cost change that is reported.
+const notableFactor = 1.2
 
 // Outlook is the input of Changes.
 type Outlook struct {
@@ -59,7 +59,7 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 	}
 	c := &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)),
 		prepared: make([]string, len(o.Statements)), now: make([]node, len(o.Statements)), used: map[string]bool{}}
-	all := c.understand()
+	all := c.parseStatements()
 	now, err := c.plans(ctx, o.From.At, all)
 	var then map[int]node
 	if err == nil {
@@ -75,12 +75,12 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 		c.changes[i].CostNow, c.changes[i].CostThen = a.Cost, b.Cost
 		if c.changes[i].What = difference(&a, &b); c.changes[i].What != "" {
 			flips = append(flips, i)
-		} else if factor := b.Cost / math.Max(a.Cost, 0.01); factor > notable || factor < 1/notable {
+		} else if factor := b.Cost / math.Max(a.Cost, 0.01); factor > notableFactor || factor < 1/notableFactor {
 			c.changes[i].What = fmt.Sprintf("%.3g times the cost", factor)
 		}
 	}
 	if err == nil {
-		err = c.search(ctx, o.From.At, o.Until, flips)
+		err = c.bisect(ctx, o.From.At, o.Until, flips)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("compare plans: %w", err)
@@ -112,8 +112,8 @@ type comparison struct {
 	used     map[string]bool // tables that occur in plans; empty until all are known
 }
 
-// understand rewrites the statements for PREPARE and returns the indexes of the usable ones.
-func (c *comparison) understand() []int {
+// parseStatements rewrites the statements for PREPARE and returns the indexes of the usable ones.
+func (c *comparison) parseStatements() []int {
 	var all []int
 	for i, s := range c.Statements {
 		c.changes[i].Statement, c.changes[i].Share = s.Text, s.Share
@@ -131,8 +131,8 @@ func (c *comparison) understand() []int {
 	return all
 }
 
-// search bisects the time range to find the day on which each plan changes.
-func (c *comparison) search(ctx context.Context, from, until time.Time, statements []int) error {
+// bisect bisects the time range to find the day on which each plan changes.
+func (c *comparison) bisect(ctx context.Context, from, until time.Time, statements []int) error {
 	const day = 24 * time.Hour
 	if len(statements) == 0 {
 		return nil
@@ -156,10 +156,10 @@ func (c *comparison) search(ctx context.Context, from, until time.Time, statemen
 			late = append(late, i)
 		}
 	}
-	if err := c.search(ctx, from, middle, early); err != nil {
+	if err := c.bisect(ctx, from, middle, early); err != nil {
 		return err
 	}
-	return c.search(ctx, middle, until, late)
+	return c.bisect(ctx, middle, until, late)
 }
 
 // plans explains statements with the statistics projected to a time. A statement that fails is marked as skipped.
@@ -172,7 +172,7 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 		to.Tables = to.only(c.used)
 	}
 	out := map[int]node{}
-	_, err := c.server.try(ctx, to, func(tx pgx.Tx) error {
+	_, err := c.server.install(ctx, to, func(tx pgx.Tx) error {
 		if err := c.session(ctx, tx); err != nil {
 			return err
 		}

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// move describes how the values of a column change until the horizon.
-type move struct {
+// columnTrend describes how the values of a column change until the horizon.
+type columnTrend struct {
 	distinct float64 // growth factor of the number of distinct values
 	old      float64 // fraction of the future rows that have today's values
 	kept     float64 // fraction of today's rows that remain; the oldest are deleted first
@@ -16,16 +16,18 @@ type move struct {
 	days     bool    // the column has type date
 }
 
-// stays returns the move for a column whose distribution does not change.
-func stays() *move { return &move{distinct: 1, old: 1, kept: 1, from: math.NaN()} }
+// constantTrend returns the trend for a column whose distribution does not change.
+func constantTrend() *columnTrend {
+	return &columnTrend{distinct: 1, old: 1, kept: 1, from: math.NaN()}
+}
 
-// move classifies a column and caches the result.
-func (p *projector) move(t *Table, c *Column) *move {
+// trend classifies a column and caches the result.
+func (p *projector) trend(t *Table, c *Column) *columnTrend {
 	key := [3]string{t.Schema, t.Name, c.Name}
-	if m := p.moves[key]; m != nil {
+	if m := p.trends[key]; m != nil {
 		return m
 	}
-	p.moves[key] = stays() // breaks reference cycles
+	p.trends[key] = constantTrend() // breaks reference cycles
 	m := p.reference(t, c)
 	if m == nil {
 		m = p.clock(t, c)
@@ -34,16 +36,16 @@ func (p *projector) move(t *Table, c *Column) *move {
 		m = p.key(t, c)
 	}
 	if m == nil {
-		m = p.drawn(t, c)
+		m = p.sampledTrend(t, c)
 	}
-	p.moves[key] = m
+	p.trends[key] = m
 	return m
 }
 
-// reference derives the move of a foreign key from the parent column, consistently with how full instances generate
+// reference derives the trend of a foreign key from the parent column, consistently with how full instances generate
 // rows. If the values correlate with the row order, parents get their children soon after they are created, and new
 // parents get as many as today's. Otherwise popular parents stay popular.
-func (p *projector) reference(t *Table, c *Column) *move {
+func (p *projector) reference(t *Table, c *Column) *columnTrend {
 	for _, r := range t.References {
 		i := slices.Index(r.Columns, c.Name)
 		parent := p.tables[[2]string{r.Schema, r.Table}]
@@ -54,7 +56,7 @@ func (p *projector) reference(t *Table, c *Column) *move {
 		if pc == nil {
 			continue
 		}
-		m := *p.move(parent, pc)
+		m := *p.trend(parent, pc)
 		m.old, m.parents = math.Min(1, 1/m.distinct), true
 		m.lasting = c.Correlation != nil && math.Abs(*c.Correlation) < 0.8
 		// The more children there are for each parent, the more parents have any.
@@ -70,9 +72,9 @@ func (p *projector) reference(t *Table, c *Column) *move {
 	return nil
 }
 
-// clock returns the move of an advancing timestamp, whose maximum is near or after the present. If rows keep arriving
+// clock returns the trend of an advancing timestamp, whose maximum is near or after the present. If rows keep arriving
 // at the past rate but the row count grows less, the new rows replace the oldest.
-func (p *projector) clock(t *Table, c *Column) *move {
+func (p *projector) clock(t *Table, c *Column) *columnTrend {
 	if scales[c.Type].layout == "" {
 		return nil
 	}
@@ -92,7 +94,7 @@ func (p *projector) clock(t *Table, c *Column) *move {
 		return nil
 	}
 	added := math.Max(then-now, math.Min(now*ahead/span, then))
-	m := &move{old: 1 - added/then, kept: math.Min(1, (then-added)/now), from: high, to: math.Max(high, at) + ahead}
+	m := &columnTrend{old: 1 - added/then, kept: math.Min(1, (then-added)/now), from: high, to: math.Max(high, at) + ahead}
 	m.days = c.Type == "date"
 	m.distinct = m.kept + ahead/span
 	if c.Distinct < 0 && !m.days {
@@ -101,14 +103,14 @@ func (p *projector) clock(t *Table, c *Column) *move {
 	return m
 }
 
-// key returns the move of a unique column. Integers continue after the maximum. For other types only the distinct count
+// key returns the trend of a unique column. Integers continue after the maximum. For other types only the distinct count
 // changes.
-func (p *projector) key(t *Table, c *Column) *move {
+func (p *projector) key(t *Table, c *Column) *columnTrend {
 	if c.Distinct > -0.999*(1-c.NullFraction) && !t.unique(c.Name) {
 		return nil
 	}
 	growth := p.growth(t)
-	m := &move{distinct: growth, old: 1, kept: 1, from: math.NaN()}
+	m := &columnTrend{distinct: growth, old: 1, kept: 1, from: math.NaN()}
 	if !scales[c.Type].whole || growth <= 1 {
 		return m
 	}
@@ -126,10 +128,10 @@ func (t *Table) unique(column string) bool {
 	})
 }
 
-// drawn returns the move of any other column. A column with few distinct values keeps them. Otherwise the values are
+// sampledTrend returns the trend of any other column. A column with few distinct values keeps them. Otherwise the values are
 // modeled as random draws from a larger set, except that integers that correlate with the row order keep increasing.
-func (p *projector) drawn(t *Table, c *Column) *move {
-	m := stays()
+func (p *projector) sampledTrend(t *Table, c *Column) *columnTrend {
+	m := constantTrend()
 	now, then := p.rows(t)
 	if c.Distinct >= 0 || now == 0 || then <= now {
 		return m
@@ -166,7 +168,7 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 	if now == 0 || then == 0 || now == then && p.to.At.Equal(p.from.At) {
 		return out
 	}
-	m := p.move(t, c)
+	m := p.trend(t, c)
 	distinct := math.Min(c.count(now)*m.distinct, then*(1-c.NullFraction))
 	if c.Distinct <= -0.999*(1-c.NullFraction) && m.distinct >= 0.999*then/now {
 		distinct = -c.Distinct * then
@@ -186,15 +188,15 @@ func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 		return out
 	}
 	later := all.youngest(m.kept, m.old*(1-c.NullFraction))
-	later = append(later, stretch{m.from, m.to, (1 - m.old) * (1 - c.NullFraction)})
+	later = append(later, valueRange{m.from, m.to, (1 - m.old) * (1 - c.NullFraction)})
 	s := scales[c.Type]
 	for _, v := range out.Common { // the histogram excludes the most common values
 		x, _ := s.parse(v)
-		later = slices.DeleteFunc(later, func(r stretch) bool { return r.from == x && r.to == x })
+		later = slices.DeleteFunc(later, func(r valueRange) bool { return r.from == x && r.to == x })
 	}
 	out.Histogram = nil
 	if distinct > float64(len(out.Common)+1) {
-		out.Histogram = later.histogram(int(math.Min(distinct-float64(len(out.Common)), listed+1)), s)
+		out.Histogram = later.histogram(int(math.Min(distinct-float64(len(out.Common)), mcvLength+1)), s)
 	}
 	return out
 }

@@ -78,8 +78,8 @@ const (
 	dependencyMagic = 0xB4549A2C
 )
 
-// stored serializes combinations in PostgreSQL's binary format, using this server's attribute numbers.
-func stored(magic uint32, all []combination, number map[int]int) []byte {
+// serialize serializes combinations in PostgreSQL's binary format, using this server's attribute numbers.
+func serialize(magic uint32, all []combination, number map[int]int) []byte {
 	if len(all) == 0 {
 		return nil
 	}
@@ -194,7 +194,7 @@ func (x Extended) row(ctx context.Context, tx pgx.Tx, t Table) (extended, error)
 		return out, err
 	}
 	dependencies, err := combinations(x.Dependencies)
-	out.Distinct = hex.EncodeToString(stored(distinctMagic, distinct, numbers))
-	out.Dependencies = hex.EncodeToString(stored(dependencyMagic, dependencies, numbers))
+	out.Distinct = hex.EncodeToString(serialize(distinctMagic, distinct, numbers))
+	out.Dependencies = hex.EncodeToString(serialize(dependencyMagic, dependencies, numbers))
 	return out, err
 }

@@ -44,8 +44,8 @@ func (s *storage) path() string {
 	return filepath.Join(filepath.Dir(s.Path), strconv.FormatUint(uint64(s.File), 10))
 }
 
-// lay creates the sparse segment files of a relation. Only the first pages of an index hold data.
-func lay(dir string, s *storage, pages int64, levels int, checksums bool) error {
+// createFiles creates the sparse segment files of a relation. Only the first pages of an index hold data.
+func createFiles(dir string, s *storage, pages int64, levels int, checksums bool) error {
 	var head []byte
 	old := filepath.Join(dir, s.Path)
 	info, err := os.Stat(old)
@@ -63,7 +63,7 @@ func lay(dir string, s *storage, pages int64, levels int, checksums bool) error 
 		return err
 	}
 	if s.Method == "btree" && levels >= 0 && len(head) > 0 {
-		if head, err = tree(head, levels, checksums); err != nil {
+		if head, err = emptyBTree(head, levels, checksums); err != nil {
 			return fmt.Errorf("index %q: %w", s.Index, err)
 		}
 	}
@@ -73,7 +73,7 @@ func lay(dir string, s *storage, pages int64, levels int, checksums bool) error 
 		if segment > 0 {
 			name += "." + strconv.FormatInt(segment, 10)
 		}
-		if err := hole(name, info, min(pages-segment*segmentPages, segmentPages)*pageSize, head); err != nil {
+		if err := createSparseFile(name, info, min(pages-segment*segmentPages, segmentPages)*pageSize, head); err != nil {
 			return err
 		}
 		head = nil
@@ -93,8 +93,8 @@ func firstPages(path string, pages int64) ([]byte, error) {
 	return head[:min(len(head), (used+pageSize-1)/pageSize*pageSize)], err
 }
 
-// hole creates a sparse file that begins with head and has the same owner as model.
-func hole(name string, model fs.FileInfo, size int64, head []byte) error {
+// createSparseFile creates a sparse file that begins with head and has the same owner as model.
+func createSparseFile(name string, model fs.FileInfo, size int64, head []byte) error {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

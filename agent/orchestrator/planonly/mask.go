@@ -8,14 +8,14 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// hide masks all values in the statistics. The server behind tx sorts the masked histograms again.
-func hide(ctx context.Context, tx pgx.Tx, tables []Table, mask Mask) error {
+// maskTables masks all values in the statistics. The server behind tx sorts the masked histograms again.
+func maskTables(ctx context.Context, tx pgx.Tx, tables []Table, mask Mask) error {
 	for i := range tables {
 		t := &tables[i]
 		for j := range t.Columns {
 			c := &t.Columns[j]
 			hidden := func(v string) string { return mask(t.Relation(), c.Name, v) }
-			if err := hideColumn(ctx, tx, c, hidden); err != nil {
+			if err := maskColumn(ctx, tx, c, hidden); err != nil {
 				return err
 			}
 		}
@@ -27,7 +27,7 @@ func hide(ctx context.Context, tx pgx.Tx, tables []Table, mask Mask) error {
 				return v
 			}
 			for j := range x.Expressions {
-				if err := hideColumn(ctx, tx, &x.Expressions[j], hidden); err != nil {
+				if err := maskColumn(ctx, tx, &x.Expressions[j], hidden); err != nil {
 					return err
 				}
 			}
@@ -36,8 +36,8 @@ func hide(ctx context.Context, tx pgx.Tx, tables []Table, mask Mask) error {
 	return nil
 }
 
-// hideColumn masks each list of values in a column's statistics, with the type and order that the list requires.
-func hideColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) string) error {
+// maskColumn masks each list of values in a column's statistics, with the type and order that the list requires.
+func maskColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) string) error {
 	element, isArray := strings.CutSuffix(c.Type, "[]")
 	order := "v"
 	if !isArray { // tsvector lexemes, which PostgreSQL sorts by length first
@@ -56,7 +56,7 @@ func hideColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) s
 		if slices.Equal(masked, *list.values) {
 			continue
 		}
-		values, places, err := valid(ctx, tx, masked, list.kind, list.order)
+		values, places, err := castAndSort(ctx, tx, masked, list.kind, list.order)
 		if err != nil {
 			return err
 		}
@@ -80,9 +80,9 @@ func hideColumn(ctx context.Context, tx pgx.Tx, c *Column, hidden func(string) s
 	return nil
 }
 
-// valid normalizes and sorts values as the given type, and returns their original one-based positions. It returns
+// castAndSort normalizes and sorts values as the given type, and returns their original one-based positions. It returns
 // nothing if any value is invalid for the type.
-func valid(ctx context.Context, tx pgx.Tx, values []string, kind,
+func castAndSort(ctx context.Context, tx pgx.Tx, values []string, kind,
 	order string) (out []string, places []int, err error) {
 	inner, err := tx.Begin(ctx)
 	if err != nil {

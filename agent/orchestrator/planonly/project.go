@@ -16,7 +16,7 @@ type Projection struct {
 // Project returns the statistics that ANALYZE would compute at a later time. New rows are assumed to resemble today's,
 // with new keys, timestamps up to the horizon, and proportionally many new parents.
 func (s Statistics) Project(to Projection) Statistics {
-	p := &projector{from: s, to: to, tables: map[[2]string]*Table{}, moves: map[[3]string]*move{}}
+	p := &projector{from: s, to: to, tables: map[[2]string]*Table{}, trends: map[[3]string]*columnTrend{}}
 	for i := range s.Tables {
 		p.tables[[2]string{s.Tables[i].Schema, s.Tables[i].Name}] = &s.Tables[i]
 	}
@@ -31,7 +31,7 @@ type projector struct {
 	from   Statistics
 	to     Projection
 	tables map[[2]string]*Table
-	moves  map[[3]string]*move
+	trends map[[3]string]*columnTrend
 }
 
 // rows returns a table's current and projected row counts.

@@ -10,19 +10,19 @@ import (
 
 // ANALYZE's sample size and MCV list length at the default statistics target.
 const (
-	sampled = 30000
-	listed  = 100
+	sampleRows = 30000
+	mcvLength  = 100
 )
 
 // keepCommon projects the most common values. For a foreign key to short-lived parents, the number of hot parents grows
 // with the parent table, and the list keeps the hottest. The keys of new parents are unknown, so evenly spaced values
 // in the new key range represent them.
-func (c *Column) keepCommon(now *Column, m *move) {
+func (c *Column) keepCommon(now *Column, m *columnTrend) {
 	if m.lasting {
 		c.Common, c.CommonFreqs = slices.Clone(now.Common), slices.Clone(now.CommonFreqs)
 		return
 	}
-	size := max(listed, len(now.Common))
+	size := max(mcvLength, len(now.Common))
 	c.Common, c.CommonFreqs = nil, nil
 	copies := 1.0
 	if m.parents {
@@ -47,7 +47,7 @@ func (c *Column) keepCommon(now *Column, m *move) {
 }
 
 // addDays adds the latest new days, which have equal frequencies, to the most common values.
-func (c *Column) addDays(m *move) {
+func (c *Column) addDays(m *columnTrend) {
 	const day = 86400
 	days := math.Floor((m.to - m.from) / day)
 	share := (1 - m.old) * (1 - c.NullFraction) / days
@@ -56,7 +56,7 @@ func (c *Column) addDays(m *move) {
 	if old < 0 {
 		old = len(c.CommonFreqs)
 	}
-	added := int(math.Min(days, float64(listed-old)))
+	added := int(math.Min(days, float64(mcvLength-old)))
 	if added <= 0 {
 		return
 	}
@@ -67,7 +67,7 @@ func (c *Column) addDays(m *move) {
 	}
 	c.Common = slices.Insert(c.Common, old, values...)
 	c.CommonFreqs = slices.Insert(c.CommonFreqs, old, freqs...)
-	n := min(len(c.Common), listed)
+	n := min(len(c.Common), mcvLength)
 	c.Common, c.CommonFreqs = c.Common[:n], c.CommonFreqs[:n]
 }
 
@@ -81,14 +81,14 @@ func (c *Column) setDistinct(distinct, rows float64) {
 
 // estimate returns the distinct count that ANALYZE would estimate for a foreign key. ANALYZE underestimates skewed
 // columns of large tables. It uses the Haas and Stokes estimator (compute_scalar_stats in analyze.c).
-func (c *Column) estimate(now *Column, m *move, distinct, rows float64) float64 {
-	if !m.parents || rows <= sampled || len(now.CommonFreqs) == 0 {
+func (c *Column) estimate(now *Column, m *columnTrend, distinct, rows float64) float64 {
+	if !m.parents || rows <= sampleRows || len(now.CommonFreqs) == 0 {
 		return distinct
 	}
 	var found, once float64
 	rest, others := 1-c.NullFraction, distinct
 	group := func(values, share float64) {
-		expected := sampled * share
+		expected := sampleRows * share
 		found += values * (1 - math.Exp(-expected))
 		once += values * expected * math.Exp(-expected)
 	}
@@ -100,13 +100,13 @@ func (c *Column) estimate(now *Column, m *move, distinct, rows float64) float64 
 	if others > 0 && rest > 0 {
 		group(others, rest/others)
 	}
-	return sampled * found / (sampled - once + once*sampled/rows)
+	return sampleRows * found / (sampleRows - once + once*sampleRows/rows)
 }
 
 // dropUncommon removes the values that ANALYZE would not list as common. It requires a sample count two standard
 // deviations above the average (analyze_mcv_list in analyze.c).
 func (c *Column) dropUncommon(distinct, rows float64) {
-	sample := math.Min(rows, sampled)
+	sample := math.Min(rows, sampleRows)
 	if distinct <= float64(len(c.Common)) || sample == rows {
 		return
 	}

@@ -103,8 +103,8 @@ var (
 	settingsSQL string
 )
 
-// texts selects portable output formats, and a search_path that excludes functions created by the primary's users.
-const texts = `SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL IntervalStyle = 'postgres'; SET LOCAL TimeZone = 'UTC';
+// portableOutputSQL selects portable output formats, and a search_path that excludes functions created by the primary's users.
+const portableOutputSQL = `SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL IntervalStyle = 'postgres'; SET LOCAL TimeZone = 'UTC';
 SET LOCAL bytea_output = 'hex'; SET LOCAL extra_float_digits = 1; SET LOCAL search_path = pg_catalog, pg_temp`
 
 // Read reads the statistics of the connection's database. It reads only catalogs and locks no user table. A
@@ -125,14 +125,14 @@ func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
 		}); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, texts); err != nil {
+		if _, err := tx.Exec(ctx, portableOutputSQL); err != nil {
 			return err
 		}
 		if err := tx.QueryRow(ctx, "SELECT now()").Scan(&s.At); err != nil {
 			return err
 		}
 		s.At = s.At.UTC()
-		tables, err := tx.Query(ctx, readableBy(tx.Conn()))
+		tables, err := tx.Query(ctx, statisticsSQL(tx.Conn()))
 		if err != nil {
 			return err
 		}
@@ -143,7 +143,7 @@ func Read(ctx context.Context, conn *pgx.Conn, mask Mask) (Statistics, error) {
 		if err != nil || mask == nil {
 			return err
 		}
-		return hide(ctx, tx, s.Tables, mask)
+		return maskTables(ctx, tx, s.Tables, mask)
 	})
 	if err != nil {
 		return Statistics{}, fmt.Errorf("read the planner's statistics: %w", err)
@@ -157,10 +157,10 @@ func (s *Statistics) Mask(ctx context.Context, conn *pgx.Conn, mask Mask) error 
 		return nil
 	}
 	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, texts); err != nil {
+		if _, err := tx.Exec(ctx, portableOutputSQL); err != nil {
 			return err
 		}
-		return hide(ctx, tx, s.Tables, mask)
+		return maskTables(ctx, tx, s.Tables, mask)
 	})
 	if err != nil {
 		return fmt.Errorf("mask the planner's statistics: %w", err)
@@ -168,8 +168,8 @@ func (s *Statistics) Mask(ctx context.Context, conn *pgx.Conn, mask Mask) error 
 	return nil
 }
 
-// readableBy returns readSQL without the pg_stats columns that older servers lack.
-func readableBy(conn *pgx.Conn) string {
+// statisticsSQL returns readSQL without the pg_stats columns that older servers lack.
+func statisticsSQL(conn *pgx.Conn) string {
 	if major(conn) >= 17 {
 		return readSQL
 	}

@@ -42,11 +42,11 @@ func (s scale) format(v float64) string {
 	return strconv.FormatFloat(v, 'f', -1, 64)
 }
 
-// stretch is a fraction of the rows whose values are uniform in [from, to].
-type stretch struct{ from, to, share float64 }
+// valueRange is a fraction of the rows whose values are uniform in [from, to].
+type valueRange struct{ from, to, share float64 }
 
 // distribution describes the values of a column, in ascending order.
-type distribution []stretch
+type distribution []valueRange
 
 // values returns the distribution of a column. It is empty if the type has no scale or the column has no statistics.
 func (c *Column) values() distribution {
@@ -61,7 +61,7 @@ func (c *Column) values() distribution {
 		if !ok || i >= len(c.CommonFreqs) {
 			return nil
 		}
-		all = append(all, stretch{x, x, c.CommonFreqs[i]})
+		all = append(all, valueRange{x, x, c.CommonFreqs[i]})
 		rest -= c.CommonFreqs[i]
 	}
 	for i := 1; i < len(c.Histogram); i++ {
@@ -70,9 +70,9 @@ func (c *Column) values() distribution {
 		if !ok1 || !ok2 {
 			return nil
 		}
-		all = append(all, stretch{from, to, math.Max(0, rest) / float64(len(c.Histogram)-1)})
+		all = append(all, valueRange{from, to, math.Max(0, rest) / float64(len(c.Histogram)-1)})
 	}
-	slices.SortStableFunc(all, func(a, b stretch) int {
+	slices.SortStableFunc(all, func(a, b valueRange) int {
 		switch {
 		case a.from < b.from:
 			return -1

@@ -19,7 +19,7 @@ type DrillRequest struct {
 func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	d := &drill{Runner: r,
 		report: &Report{Kind: Drill, Instance: q.Instance, StartedAt: r.opts.Now().UTC()}}
-	d.beside = loadOptions{quantile: 0.5, projected: true}
+	d.background = loadOptions{quantile: 0.5, projected: true}
 	if err := drillList.Read(&d.drillParameters, "drill", q.Params); err != nil {
 		return nil, err
 	}
@@ -39,8 +39,8 @@ func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	err := r.opts.Instances.SparingDisk(ctx, run)
 	if err == nil {
 		d.judge()
-		d.date(ctx)
-		err = r.keep(d.report)
+		d.estimateDates(ctx)
+		err = r.save(d.report)
 		d.learnReplay()
 	}
 	if ctx.Err() != nil {
@@ -101,16 +101,16 @@ func (d *drill) judge() {
 		p.Verdict, p.Reason = Unknown, "could not judge "+strings.Join(d.unknown, "; ")
 	default:
 		p.Verdict = Pass
-		p.Reason = fmt.Sprintf("writes again after %s, and no acknowledged write is missing", short(d.rto))
+		p.Reason = fmt.Sprintf("writes again after %s, and no acknowledged write is missing", formatDuration(d.rto))
 		if d.lost > 0 {
-			p.Reason = fmt.Sprintf("writes again after %s, and the writes of the last %s are missing", short(d.rto),
-				short(d.lost))
+			p.Reason = fmt.Sprintf("writes again after %s, and the writes of the last %s are missing", formatDuration(d.rto),
+				formatDuration(d.lost))
 		}
 	}
 }
 
-// short rounds a duration for display.
-func short(t time.Duration) string {
+// formatDuration rounds a duration for display.
+func formatDuration(t time.Duration) string {
 	switch {
 	case t >= time.Minute:
 		return t.Round(time.Second).String()

@@ -42,8 +42,8 @@ const (
 	canaryRead  = "SELECT number FROM foreshadow_drill.canary"
 	// canaryPause limits the load that the canary causes.
 	canaryPause = time.Millisecond
-	// again is the delay between connection attempts. It limits the precision of the measurements.
-	again = 3 * time.Millisecond
+	// reconnectDelay is the delay between connection attempts. It limits the precision of the measurements.
+	reconnectDelay = 3 * time.Millisecond
 )
 
 func newCanary(open func(context.Context) (*pgx.Conn, error)) *canary {
@@ -60,7 +60,7 @@ func (c *canary) run(ctx context.Context) {
 	for number := int64(1); ctx.Err() == nil; number++ {
 		for conn == nil {
 			var err error
-			if conn, err = c.open(ctx); err != nil && !pause(ctx, again) {
+			if conn, err = c.open(ctx); err != nil && !pause(ctx, reconnectDelay) {
 				return
 			}
 		}
@@ -104,8 +104,8 @@ func (c *canary) fail() {
 	}
 }
 
-// slowest returns the p95 write latency in a time range. ok is false if there are too few writes.
-func (c *canary) slowest(from, to time.Time) (p95 time.Duration, ok bool) {
+// p95 returns the p95 write latency in a time range. ok is false if there are too few writes.
+func (c *canary) p95(from, to time.Time) (p95 time.Duration, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var took []time.Duration

@@ -55,7 +55,7 @@ func (d *drill) inventory(ctx context.Context, server *local.Lease) (*inventory,
 			return nil, fmt.Errorf("count the rows of %s: %w", t.name, err)
 		}
 	}
-	v.behind, err = behind(ctx, conn)
+	v.behind, err = laggingSequences(ctx, conn)
 	return &v, err
 }
 
@@ -69,8 +69,8 @@ func tablesOf(ctx context.Context, conn *pgx.Conn) ([]table, error) {
 	})
 }
 
-// behind returns the sequences whose next value is not above the highest key.
-func behind(ctx context.Context, conn *pgx.Conn) (out []string, err error) {
+// laggingSequences returns the sequences whose next value is not above the highest key.
+func laggingSequences(ctx context.Context, conn *pgx.Conn) (out []string, err error) {
 	rows, err := conn.Query(ctx, sequencesSQL)
 	if err != nil {
 		return nil, fmt.Errorf("list sequences: %w", err)
@@ -125,11 +125,11 @@ func (d *drill) compare(ctx context.Context, server *local.Lease, before *invent
 		d.add(compareRows(before.tables, after.tables))
 		d.add(compareSequences(before.behind, after.behind))
 	}
-	return d.sound(ctx, server)
+	return d.checkIntegrity(ctx, server)
 }
 
-// sound validates constraints and indexes.
-func (d *drill) sound(ctx context.Context, server *local.Lease) error {
+// checkIntegrity validates constraints and indexes.
+func (d *drill) checkIntegrity(ctx context.Context, server *local.Lease) error {
 	for _, step := range []func(context.Context, *local.Lease) Step{d.constraints, d.indexes} {
 		s := step(ctx, server)
 		if ctx.Err() != nil {

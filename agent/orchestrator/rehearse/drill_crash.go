@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	calm     = 10 * time.Second // duration of the load before the crash
-	settling = time.Minute      // maximum wait for the latency to return to normal
-	recovery = time.Hour        // maximum wait for the first write after the crash
+	loadBeforeCrash = 10 * time.Second // duration of the load before the crash
+	warmUpTimeout   = time.Minute      // maximum wait for the latency to return to normal
+	recoveryTimeout = time.Hour        // maximum wait for the first write after the crash
 )
 
 // crash kills a copy under load and measures its recovery.
@@ -53,13 +53,13 @@ func (d *drill) crash(ctx context.Context) error {
 	case <-load.done:
 	case <-ctx.Done():
 	}
-	if !pause(ctx, calm) {
+	if !pause(ctx, loadBeforeCrash) {
 		return ctx.Err()
 	}
-	normal, ok := c.slowest(time.Now().Add(-calm), time.Now())
+	normal, ok := c.p95(time.Now().Add(-loadBeforeCrash), time.Now())
 	if !ok {
 		return sqlerr.New(sqlerr.ObjectNotInState, "the instance accepts too few writes for a drill").
-			WithDetail("Fewer than 20 rows could be written in %s.", calm)
+			WithDetail("Fewer than 20 rows could be written in %s.", loadBeforeCrash)
 	}
 	if err := d.written(ctx, server, before); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (d *drill) crash(ctx context.Context) error {
 	d.add(load.wait())
 	<-writing
 	d.step("check")
-	if err := d.point(ctx, server, c, crashed); err != nil {
+	if err := d.checkLostWrites(ctx, server, c, crashed); err != nil {
 		return err
 	}
 	return d.compare(ctx, server, before)
@@ -149,8 +149,8 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 	case back = <-c.back:
 	case <-ctx.Done():
 		return back, crashed, ctx.Err()
-	case <-time.After(recovery):
-		return back, crashed, fmt.Errorf("no write succeeded within %s after the crash", recovery)
+	case <-time.After(recoveryTimeout):
+		return back, crashed, fmt.Errorf("no write succeeded within %s after the crash", recoveryTimeout)
 	}
 	if back.connected.Before(ready) {
 		ready = back.connected
@@ -166,7 +166,7 @@ func (d *drill) recover(ctx context.Context, server *local.Lease, c *canary) (ba
 }
 
 // phases splits the startup time into phases according to the server log.
-func (d *drill) phases(log recovered, took time.Duration) {
+func (d *drill) phases(log recoveryLog, took time.Duration) {
 	d.add(phase("start", max(0, took-log.flush-log.redo-log.checkpoint)))
 	d.add(phase("flush files", log.flush))
 	redo := phase("redo", log.redo)
@@ -179,7 +179,7 @@ func (d *drill) phases(log recovered, took time.Duration) {
 func (d *drill) recoveryTime() Step {
 	s := phase("recovery time", d.rto)
 	if d.goal > 0 {
-		s.Verdict, s.Detail = Pass, fmt.Sprintf("%s of at most %s", short(d.rto), short(d.goal))
+		s.Verdict, s.Detail = Pass, fmt.Sprintf("%s of at most %s", formatDuration(d.rto), formatDuration(d.goal))
 		if d.rto > d.goal {
 			s.Verdict = Fail
 		}
@@ -190,26 +190,26 @@ func (d *drill) recoveryTime() Step {
 // warm waits until writes are at most twice as slow as before the crash.
 func (d *drill) warm(ctx context.Context, c *canary, back outage, normal time.Duration) error {
 	d.step("warm up")
-	for from := back.wrote; from.Before(back.wrote.Add(settling)); from = from.Add(200 * time.Millisecond) {
+	for from := back.wrote; from.Before(back.wrote.Add(warmUpTimeout)); from = from.Add(200 * time.Millisecond) {
 		to := from.Add(time.Second)
 		if wait := time.Until(to); wait > 0 && !pause(ctx, wait) {
 			return ctx.Err()
 		}
-		if p95, ok := c.slowest(from, to); ok && p95 <= 2*normal {
+		if p95, ok := c.p95(from, to); ok && p95 <= 2*normal {
 			s := phase("warm", from.Sub(back.wrote))
-			s.Detail = fmt.Sprintf("95 of 100 writes take %s, before the crash %s", short(p95), short(normal))
+			s.Detail = fmt.Sprintf("95 of 100 writes take %s, before the crash %s", formatDuration(p95), formatDuration(normal))
 			d.add(s)
 			return nil
 		}
 	}
 	s := phase("warm", -1)
-	s.Detail = fmt.Sprintf("after %s writes were still more than twice as slow as before the crash", settling)
+	s.Detail = fmt.Sprintf("after %s writes were still more than twice as slow as before the crash", warmUpTimeout)
 	d.add(s)
 	return nil
 }
 
-// point checks the recovery point: it reports acknowledged writes that are missing.
-func (d *drill) point(ctx context.Context, server *local.Lease, c *canary, crashed time.Time) error {
+// checkLostWrites checks the recovery point: it reports acknowledged writes that are missing.
+func (d *drill) checkLostWrites(ctx context.Context, server *local.Lease, c *canary, crashed time.Time) error {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
 		return err
@@ -229,7 +229,7 @@ func (d *drill) point(ctx context.Context, server *local.Lease, c *canary, crash
 		}
 		s.Detail = fmt.Sprintf("%d of %d acknowledged rows are missing, of the last %s before the crash, "+
 			"with synchronous_commit = %s: %s",
-			n, c.outage.acks, short(d.lost), d.commit, numbers)
+			n, c.outage.acks, formatDuration(d.lost), d.commit, numbers)
 	}
 	d.add(s)
 	return nil

@@ -11,16 +11,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// date estimates the date from which recovery will take longer than the goal.
-func (d *drill) date(ctx context.Context) {
+// estimateDates estimates the date from which recovery will take longer than the goal.
+func (d *drill) estimateDates(ctx context.Context) {
 	p := d.report
-	if p.P50 = outgrown(*p, d.Reports(), d.goal); p.P50.IsZero() {
+	if p.P50 = goalExceededAt(*p, d.Reports(), d.goal); p.P50.IsZero() {
 		return
 	}
-	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", short(d.goal), p.P50.Format(time.DateOnly))
+	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", formatDuration(d.goal), p.P50.Format(time.DateOnly))
 	source, err := d.opts.Source(p.Source)
 	if err == nil {
-		p.P10, p.P90, err = d.around(ctx, source, p.P50)
+		p.P10, p.P90, err = d.dateRange(ctx, source, p.P50)
 	}
 	switch {
 	case err != nil && ctx.Err() == nil && sqlerr.Code(err) != sqlerr.ObjectNotInState: // ObjectNotInState means that there is no forecast
@@ -30,10 +30,10 @@ func (d *drill) date(ctx context.Context) {
 	}
 }
 
-// around returns an early and a late date around the median date. They are the dates on which the p90 and p10 forecasts
+// dateRange returns an early and a late date around the median date. They are the dates on which the p90 and p10 forecasts
 // of the dominant factor (load or data volume) reach its p50 value at the median date. A date is zero if the growth is
 // unknown or never reaches that value.
-func (d *drill) around(ctx context.Context, s Source, median time.Time) (early, late time.Time, err error) {
+func (d *drill) dateRange(ctx context.Context, s Source, median time.Time) (early, late time.Time, err error) {
 	now := d.opts.Now()
 	if !median.After(now) {
 		return early, late, nil
@@ -103,14 +103,14 @@ func volumeCurve(ctx context.Context, s Source, now, until time.Time) ([]workloa
 	return curve, nil
 }
 
-// size is a recovery time, measured with the database size of a given date.
-type size struct {
+// recoverySample is a recovery time, measured with the database size of a given date.
+type recoverySample struct {
 	at   time.Time
 	took time.Duration
 }
 
-// sizeOf extracts the recovery time from the report of a crash drill. ok is false for other reports.
-func sizeOf(p Report) (s size, ok bool) {
+// recoverySampleOf extracts the recovery time from the report of a crash drill. ok is false for other reports.
+func recoverySampleOf(p Report) (s recoverySample, ok bool) {
 	if p.Kind != Drill || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Phase == "restore" }) {
 		return s, false
 	}
@@ -125,16 +125,16 @@ func sizeOf(p Report) (s size, ok bool) {
 	return s, true
 }
 
-// outgrown returns the date on which the recovery time exceeds the goal. It interpolates linearly between this drill
+// goalExceededAt returns the date on which the recovery time exceeds the goal. It interpolates linearly between this drill
 // and the latest drill of the same database at another size. It never extrapolates: the result is zero unless the
 // earlier size meets the goal and the later one does not.
-func outgrown(p Report, earlier []Report, goal time.Duration) time.Time {
-	to, ok := sizeOf(p)
+func goalExceededAt(p Report, earlier []Report, goal time.Duration) time.Time {
+	to, ok := recoverySampleOf(p)
 	if !ok || goal == 0 {
 		return time.Time{}
 	}
 	for _, e := range slices.Backward(earlier) {
-		from, ok := sizeOf(e)
+		from, ok := recoverySampleOf(e)
 		if apart := to.at.Sub(from.at).Abs(); !ok || e.Source != p.Source || apart < 7*24*time.Hour {
 			continue
 		}

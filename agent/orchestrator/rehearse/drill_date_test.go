@@ -41,7 +41,7 @@ func TestOutgrown(t *testing.T) {
 		"another database":  {today, []Report{other}, 3 * time.Minute, time.Time{}},
 		"no goal was given": {later, []Report{today}, 0, time.Time{}},
 	} {
-		if got := outgrown(c.p, c.earlier, c.goal); !got.Equal(c.want) {
+		if got := goalExceededAt(c.p, c.earlier, c.goal); !got.Equal(c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
@@ -103,7 +103,7 @@ func TestOutgrownEarlyAndLate(t *testing.T) {
 		d := &drill{Runner: r, drillParameters: drillParameters{goal: 3 * time.Minute}, report: &Report{Kind: Drill,
 			StartedAt: now, Horizon: now.Add(100 * day), Steps: []Step{phase("flush files", c.flushed),
 				phase("redo", time.Second), phase("recovery time", 4*time.Minute)}}}
-		d.date(t.Context())
+		d.estimateDates(t.Context())
 		near := func(at time.Time, want time.Duration) bool {
 			return want == 0 && at.IsZero() || want != 0 && at.Sub(now.Add(want)).Abs() <= day
 		}

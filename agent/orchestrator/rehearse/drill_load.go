@@ -17,8 +17,8 @@ import (
 // drillLoad exceeds the length of any drill. The drill stops the load when it ends.
 const drillLoad = 24 * time.Hour
 
-// running is the load that runs alongside the canary.
-type running struct {
+// backgroundLoad is the load that runs alongside the canary.
+type backgroundLoad struct {
 	begun, done chan struct{}
 	load        *projection
 	report      *workload.Report // nil without a load
@@ -27,15 +27,15 @@ type running struct {
 
 // startLoad runs the projected load and the user's statements until ctx ends. If there is no forecast yet, the
 // projected load is omitted.
-func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*running, error) {
-	l := &running{begun: make(chan struct{}), done: make(chan struct{})}
+func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*backgroundLoad, error) {
+	l := &backgroundLoad{begun: make(chan struct{}), done: make(chan struct{})}
 	source, err := d.opts.Source(server.Source)
 	if err != nil {
 		return nil, err
 	}
-	t := &trial{r: d.Runner, options: d.beside, lease: server.Use(), source: source, load: &projection{high: 1}}
-	if d.beside.projected && source.Predictor != nil {
-		p, err := d.project(ctx, source, server.Horizon, d.beside)
+	t := &trial{r: d.Runner, options: d.background, lease: server.Use(), source: source, load: &projection{high: 1}}
+	if d.background.projected && source.Predictor != nil {
+		p, err := d.project(ctx, source, server.Horizon, d.background)
 		var none *sqlerr.Error
 		switch {
 		case err == nil:
@@ -44,7 +44,7 @@ func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*running, e
 			return nil, err
 		}
 	}
-	t.load.statements = append(t.load.statements, d.beside.own...)
+	t.load.statements = append(t.load.statements, d.background.own...)
 	l.load = t.load
 	if len(t.load.statements) == 0 {
 		close(l.done)
@@ -64,7 +64,7 @@ func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*running, e
 }
 
 // wait waits for the load to end and returns its report line.
-func (l *running) wait() Step {
+func (l *backgroundLoad) wait() Step {
 	<-l.done
 	s := phase("load", -1)
 	switch {
@@ -80,7 +80,7 @@ func (l *running) wait() Step {
 				return strings.HasPrefix(code, "08") || strings.HasPrefix(code, "57P")
 			})
 		}
-		if l.load.left(l.report) > 0.5 {
+		if l.load.unexecutedShare(l.report) > 0.5 {
 			s.Verdict, s.Detail = Unknown, s.Detail+"; more than half of the load did not run"
 		}
 	}

@@ -37,8 +37,8 @@ func (l serverLog) read() string {
 	return string(text)
 }
 
-// recovered holds the recovery phases from a server log.
-type recovered struct {
+// recoveryLog holds the recovery phases from a server log.
+type recoveryLog struct {
 	// PostgreSQL syncs all files before redo and writes a checkpoint afterward.
 	flush, redo, checkpoint time.Duration
 	from, last              history.LSN // first and last replayed record; zero if none
@@ -48,7 +48,7 @@ var recoveryLine = regexp.MustCompile(`(?m)^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{
 	`(database system was interrupted|redo starts|redo done|database system is ready)(?: at ([0-9A-F]+/[0-9A-F]+))?`)
 
 // recovery parses the startup log. If log_line_prefix does not begin with a timestamp, the result is zero.
-func (l serverLog) recovery() (r recovered) {
+func (l serverLog) recovery() (r recoveryLog) {
 	var before time.Time
 	for _, m := range recoveryLine.FindAllStringSubmatch(l.read(), -1) {
 		at, err := time.Parse("2006-01-02 15:04:05.000", m[1])

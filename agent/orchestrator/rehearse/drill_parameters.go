@@ -10,13 +10,13 @@ import (
 
 // drillParameters holds the parameters of RUN DRILL.
 type drillParameters struct {
-	kind   string        // crash (default) or restore
-	source string        // for a restore: backup (default) or shadow
-	damage string        // none or wal
-	beside loadOptions   // the load that runs alongside the canary
-	commit string        // the canary's synchronous_commit; defaults to the database's
-	goal   time.Duration // recovery time goal; 0 for none
-	loss   time.Duration // allowed loss of acknowledged writes
+	kind       string        // crash (default) or restore
+	source     string        // for a restore: backup (default) or shadow
+	damage     string        // none or wal
+	background loadOptions   // the load that runs alongside the canary
+	commit     string        // the canary's synchronous_commit; defaults to the database's
+	goal       time.Duration // recovery time goal; 0 for none
+	loss       time.Duration // allowed loss of acknowledged writes
 }
 
 var drillList = parameter.List[drillParameters]{
@@ -32,11 +32,11 @@ var drillList = parameter.List[drillParameters]{
 	{Name: "synchronous_commit", Read: func(d *drillParameters, v string) error {
 		return oneOf(v, "synchronous_commit", &d.commit, "on", "off")
 	}},
-	{Name: "statements", Read: func(d *drillParameters, v string) error { return readStatements(&d.beside, v) }},
-	{Name: "only_statements", Read: func(d *drillParameters, v string) error { return readOnlyStatements(&d.beside, v) }},
-	{Name: "roles", Read: func(d *drillParameters, v string) error { return readRoles(&d.beside, v) }},
+	{Name: "statements", Read: func(d *drillParameters, v string) error { return readStatements(&d.background, v) }},
+	{Name: "only_statements", Read: func(d *drillParameters, v string) error { return readOnlyStatements(&d.background, v) }},
+	{Name: "roles", Read: func(d *drillParameters, v string) error { return readRoles(&d.background, v) }},
 	{Name: "load", Read: func(d *drillParameters, v string) error {
-		return parameter.Factor(v, "load", &d.beside.factor)
+		return parameter.Factor(v, "load", &d.background.factor)
 	}},
 	{Name: "goal", Read: func(d *drillParameters, v string) error { return interval(v, "goal", &d.goal) }},
 	{Name: "max_loss", Read: func(d *drillParameters, v string) error { return interval(v, "max_loss", &d.loss) }},

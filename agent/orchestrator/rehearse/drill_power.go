@@ -29,7 +29,7 @@ const flushedSQL = `SELECT f::text, (pg_current_wal_insert_lsn() - f)::bigint, t
 // cutPower suspends the server and records its flush LSN. The server stays suspended, and the caller must kill it.
 func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
 	for range 10 {
-		p, err := askFrozen(ctx, server)
+		p, err := readFlushLSN(ctx, server)
 		if err == nil || ctx.Err() != nil {
 			return p, errors.Join(err, ctx.Err())
 		}
@@ -40,7 +40,7 @@ func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
 	return nil, errors.New("read the WAL flush LSN: suspended server processes held locks in every attempt")
 }
 
-func askFrozen(ctx context.Context, server *local.Lease) (*powerCut, error) {
+func readFlushLSN(ctx context.Context, server *local.Lease) (*powerCut, error) {
 	conn, err := server.Connect(ctx, "postgres")
 	if err != nil {
 		return nil, err

@@ -36,8 +36,8 @@ type Transaction struct {
 	Changes string // change counts by table and kind
 }
 
-// listed is the maximum number of lost transactions in a report.
-const listed = 50
+// maxLostTransactions is the maximum number of lost transactions in a report.
+const maxLostTransactions = 50
 
 // restore restores the user's backup and measures the recovery time and the data loss.
 func (d *drill) restore(ctx context.Context) error {
@@ -77,11 +77,11 @@ func (d *drill) restore(ctx context.Context) error {
 }
 
 // startRestored starts the server and writes the first row.
-func (d *drill) startRestored(ctx context.Context, server *local.Lease) (recovered, time.Duration, error) {
+func (d *drill) startRestored(ctx context.Context, server *local.Lease) (recoveryLog, time.Duration, error) {
 	d.step("recovery")
 	l, began := openLog(server.DataDir()), time.Now()
 	if err := server.Start(ctx); err != nil {
-		return recovered{}, 0, fmt.Errorf("start the restored server: %w", err)
+		return recoveryLog{}, 0, fmt.Errorf("start the restored server: %w", err)
 	}
 	log, started := l.recovery(), time.Since(began)
 	d.phases(log, started)
@@ -132,17 +132,17 @@ func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last his
 	}
 	if identifier != source.SystemID || source.Past == nil {
 		d.add(check("lost writes", Unknown, "the backup is not from this primary"))
-	} else if err := d.behind(ctx, source.Past, after, last+source.Raised); err != nil {
+	} else if err := d.reportLostTransactions(ctx, source.Past, after, last+source.Raised); err != nil {
 		return err
 	}
 	d.add(compareSequences(nil, after.behind))
-	return d.sound(ctx, server)
+	return d.checkIntegrity(ctx, server)
 }
 
-// behind reports the committed transactions that are missing, and compares the row counts at the restored LSN.
-func (d *drill) behind(ctx context.Context, past Past, after *inventory, last history.LSN) error {
+// reportLostTransactions reports the committed transactions that are missing, and compares the row counts at the restored LSN.
+func (d *drill) reportLostTransactions(ctx context.Context, past Past, after *inventory, last history.LSN) error {
 	counts, unknown := past.Counts(ctx, last)
-	b, err := past.Behind(ctx, last, listed)
+	b, err := past.Behind(ctx, last, maxLostTransactions)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -156,7 +156,7 @@ func (d *drill) behind(ctx context.Context, past Past, after *inventory, last hi
 		d.lost = max(0, d.report.StartedAt.Sub(b.Transactions[0].At))
 		s = phase("lost writes", d.lost)
 		s.Verdict, s.WAL = Pass, int64(b.LastLSN-last)
-		s.Detail = fmt.Sprintf("%d transactions are missing, the oldest of %s before the drill", b.Count, short(d.lost))
+		s.Detail = fmt.Sprintf("%d transactions are missing, the oldest of %s before the drill", b.Count, formatDuration(d.lost))
 		switch {
 		case b.Restored.IsZero() && unknown != nil:
 			d.lost, s.Duration = 0, -1

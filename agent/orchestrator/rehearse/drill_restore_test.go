@@ -119,7 +119,7 @@ func TestRestore(t *testing.T) {
 	if p.Verdict != Pass {
 		t.Errorf("%s: %s", p.Verdict, p.Reason)
 	}
-	for range listed + 10 {
+	for range maxLostTransactions + 10 {
 		b.add()
 	}
 	if p, err = b.drill(command, "1 ms"); err != nil {
@@ -135,8 +135,8 @@ func TestRestore(t *testing.T) {
 			n++
 		}
 	}
-	if n != listed {
-		t.Errorf("%d transactions are listed, want %d", n, listed)
+	if n != maxLostTransactions {
+		t.Errorf("%d transactions are listed, want %d", n, maxLostTransactions)
 	}
 	for command, want := range map[string]string{"echo secret; exit 3": "exit status 3", "true": "no data directory",
 		command + "; ln -s /tmp %d/pg_tblspc/1": "outside"} {
@@ -175,7 +175,7 @@ func TestLoss(t *testing.T) {
 			b.commits = append(b.commits, Transaction{LSN: history.LSN(i), At: began.Add(-age)})
 		}
 		d := &drill{report: &Report{StartedAt: began}, drillParameters: drillParameters{loss: 5 * time.Minute}}
-		if err := d.behind(t.Context(), b, &inventory{}, 0); err != nil {
+		if err := d.reportLostTransactions(t.Context(), b, &inventory{}, 0); err != nil {
 			t.Fatal(err)
 		}
 		if s := d.report.Steps[0]; s.Verdict != c.verdict || d.lost != c.lost {

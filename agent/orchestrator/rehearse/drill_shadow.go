@@ -15,8 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// laps accumulates the durations of consecutive phases, which may repeat.
-type laps struct {
+// phaseTimer accumulates the durations of consecutive phases, which may repeat.
+type phaseTimer struct {
 	mu    sync.Mutex
 	all   []Step
 	last  int
@@ -24,7 +24,7 @@ type laps struct {
 }
 
 // enter ends a phase and begins the next. An empty name ends the last one.
-func (l *laps) enter(name string) {
+func (l *phaseTimer) enter(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -45,7 +45,7 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 	if d.opts.Rebuild == nil {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "this agent cannot restore a database from its history")
 	}
-	times, began := &laps{}, time.Now()
+	times, began := &phaseTimer{}, time.Now()
 	var last history.LSN
 	server, err := d.server(ctx, func(ctx context.Context) (l *local.Lease, err error) {
 		l, last, err = d.opts.Rebuild(ctx, d.report.Instance, func(phase string) {
@@ -87,11 +87,11 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 		d.add(check("lost writes", Unknown, "no history of the primary is available"))
 	} else if err := renumber(ctx, server, source.Past, after); err != nil {
 		return err
-	} else if err := d.behind(ctx, source.Past, after, last); err != nil {
+	} else if err := d.reportLostTransactions(ctx, source.Past, after, last); err != nil {
 		return err
 	}
 	d.add(compareSequences(nil, after.behind))
-	return d.sound(ctx, server)
+	return d.checkIntegrity(ctx, server)
 }
 
 // renumber replaces the table OIDs in the inventory with the primary's, by which the history identifies tables. A

@@ -23,8 +23,8 @@ type LoadRequest struct {
 	Params   map[string]string // the WITH list
 }
 
-// longestLoad limits a run, because the report is written only at the end.
-const longestLoad = 7 * 24 * time.Hour
+// maxLoadDuration limits a run, because the report is written only at the end.
+const maxLoadDuration = 7 * 24 * time.Hour
 
 // trial is one run of the projected load, or a search for the headroom.
 type trial struct {
@@ -44,7 +44,7 @@ func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.Duration < time.Second || q.Duration > longestLoad {
+	if q.Duration < time.Second || q.Duration > maxLoadDuration {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "a load runs for one second to seven days, not for %v",
 			q.Duration)
 	}
@@ -77,7 +77,7 @@ func (r *Runner) Load(ctx context.Context, q LoadRequest) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.report, r.keep(t.report)
+	return t.report, r.save(t.report)
 }
 
 // reserve reserves an instance for one load until end is called. Concurrent loads would distort each other's latencies.
@@ -123,11 +123,11 @@ func (t *trial) run(ctx context.Context, duration time.Duration) (err error) {
 	return nil
 }
 
-// steps is the typical number of runs in a headroom search.
-const steps = 12
+// headroomSteps is the typical number of runs in a headroom search.
+const headroomSteps = 12
 
 func (t *trial) search(ctx context.Context, o workload.Options, duration time.Duration) error {
-	o.Duration = max(duration/steps, time.Second)
+	o.Duration = max(duration/headroomSteps, time.Second)
 	h, err := workload.FindHeadroom(ctx, o, workload.Search{Goal: t.options.goal})
 	if err != nil {
 		return err

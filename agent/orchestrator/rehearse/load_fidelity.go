@@ -24,8 +24,8 @@ type Baseline struct {
 	TimeShare   float64 `json:"time_share"`
 }
 
-// heavy is the fraction of the primary's time at which statements that find no rows make a run inconclusive.
-const heavy = 0.1
+// maxEmptyShare is the fraction of the primary's time at which statements that find no rows make a run inconclusive.
+const maxEmptyShare = 0.1
 
 // baseline returns nil for a statement that is not in the forecast. Without a forecast of execution time, the share is
 // based on calls.
@@ -91,10 +91,10 @@ func (p *projection) fidelity(runs ...*workload.Report) *Fidelity {
 	return f
 }
 
-// doubt returns the reason why a run that met its goal is inconclusive, or "".
-func (f *Fidelity) doubt() string {
+// inconclusiveReason returns the reason why a run that met its goal is inconclusive, or "".
+func (f *Fidelity) inconclusiveReason() string {
 	switch {
-	case f.empty >= heavy:
+	case f.empty >= maxEmptyShare:
 		return fmt.Sprintf("statements that take %.0f %% of the primary's time found hardly any of their rows", 100*f.empty)
 	case f.empty+f.broken > 0.5:
 		return fmt.Sprintf("statements that take %.0f %% of the primary's time failed or found no rows",

@@ -57,12 +57,12 @@ func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loa
 		rate := math.Max(0, q.CallsPerSec.At(o.quantile))
 		ms := math.Max(0, q.MsPerSec.P50)
 		switch {
-		case !q.At.Equal(p.hour) || rate == 0 || controls(q.Query):
+		case !q.At.Equal(p.hour) || rate == 0 || isTransactionControl(q.Query):
 			continue
 		case q.Query == "" || q.Fingerprint == series.Others:
 			p.unknown, p.unknownTime = p.unknown+rate, p.unknownTime+ms
 		default:
-			p.statements = append(p.statements, workload.Statement{Text: anonymous(q.Query), Rate: rate,
+			p.statements = append(p.statements, workload.Statement{Text: withoutConstants(q.Query), Rate: rate,
 				Rows: q.RowsPerCall, Measured: true, Time: ms})
 		}
 		median, total = median+q.CallsPerSec.P50, total+rate
@@ -80,7 +80,7 @@ func (r *Runner) project(ctx context.Context, s Source, horizon time.Time, o loa
 		if err != nil {
 			return nil, err
 		}
-		p.groups = together(p.statements, written)
+		p.groups = transactionGroups(p.statements, written)
 	}
 	return p, nil
 }
@@ -128,9 +128,9 @@ func restrict(load []forecast.QueryLoad, s Source, roles []string) error {
 	return nil
 }
 
-// anonymous replaces the constants of a statement with parameters. pg_stat_statements does not normalize a statement
+// withoutConstants replaces the constants of a statement with parameters. pg_stat_statements does not normalize a statement
 // that was prepared before its entry was evicted, and such a text would leak values into a masked instance.
-func anonymous(text string) string {
+func withoutConstants(text string) string {
 	s, err := statement.Parse(text)
 	if err != nil || s.Kind != statement.Read && s.Kind != statement.Write || s.Text == s.Command {
 		return text // such statements are never run
@@ -163,19 +163,19 @@ func busiest(load []forecast.QueryLoad) (hour time.Time) {
 	return hour
 }
 
-// controls reports whether a statement is a transaction control statement. Groups replace those.
-func controls(text string) bool {
+// isTransactionControl reports whether a statement is a transaction control statement. Groups replace those.
+func isTransactionControl(text string) bool {
 	s, err := statement.Parse(text)
 	return err == nil && s.Kind == statement.Transaction
 }
 
-// mostGroups is the maximum number of transaction kinds that are replayed.
-const mostGroups = 20
+// maxGroups is the maximum number of transaction kinds that are replayed.
+const maxGroups = 20
 
-// together groups the statements whose writes were observed in one transaction. If several statements make the same
+// transactionGroups groups the statements whose writes were observed in one transaction. If several statements make the same
 // kind of write, the most frequent is used. A group's rate is the lowest of its statements' rates, each scaled by the
 // transaction's share of such writes.
-func together(statements []workload.Statement, written []forecast.Transactions) (out []workload.Group) {
+func transactionGroups(statements []workload.Statement, written []forecast.Transactions) (out []workload.Group) {
 	writers := writers(statements)
 	all := map[string]int64{}
 	for _, t := range written {
@@ -186,7 +186,7 @@ func together(statements []workload.Statement, written []forecast.Transactions) 
 	for _, t := range written {
 		g := workload.Group{Rate: math.Inf(1)}
 		for _, w := range t.Writes {
-			i, known := writers[bare(w)]
+			i, known := writers[withoutSchema(w)]
 			if !known {
 				continue // written by a trigger or a statement outside the load
 			}
@@ -198,15 +198,15 @@ func together(statements []workload.Statement, written []forecast.Transactions) 
 		if len(g.Statements) > 1 {
 			out = append(out, g)
 		}
-		if len(out) == mostGroups {
+		if len(out) == maxGroups {
 			break
 		}
 	}
 	return out
 }
 
-// bare removes the schema from a change such as "insert public.orders", because most statements do not name it.
-func bare(write string) string {
+// withoutSchema removes the schema from a change such as "insert public.orders", because most statements do not name it.
+func withoutSchema(write string) string {
 	change, table, _ := strings.Cut(write, " ")
 	_, name, _ := strings.Cut(table, ".")
 	return change + " " + name

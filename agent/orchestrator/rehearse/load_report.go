@@ -16,7 +16,7 @@ func phaseOf(factor float64) string { return fmt.Sprintf("%.3g x", factor) }
 func (t *trial) judge(p *workload.Report) {
 	t.report.Statements = t.lines(p, "")
 	t.report.Fidelity = t.load.fidelity(p)
-	left, doubt := t.load.left(p), t.report.Fidelity.doubt()
+	left, doubt := t.load.unexecutedShare(p), t.report.Fidelity.inconclusiveReason()
 	switch {
 	case p.Breach != nil:
 		t.report.Verdict, t.report.Reason = Fail, missed(p.Breach)
@@ -30,7 +30,7 @@ func (t *trial) judge(p *workload.Report) {
 	default:
 		t.report.Verdict, t.report.Reason = Pass, fmt.Sprintf("%.3g calls/s kept the goal %s", p.Rate, t.options.goal)
 	}
-	t.report.Reason += t.what()
+	t.report.Reason += t.describeLoad()
 }
 
 // judgeHeadroom fills in the report of a headroom search. It lists individual statements only for the highest passing
@@ -63,7 +63,7 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	if h.Factor >= t.factor() {
 		t.report.Verdict = Pass
 	}
-	if len(h.Steps) > 0 && t.load.left(h.Steps[0].Report) > 0.5 {
+	if len(h.Steps) > 0 && t.load.unexecutedShare(h.Steps[0].Report) > 0.5 {
 		t.report.Verdict = Unknown
 	}
 	switch {
@@ -77,15 +77,15 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	}
 	if len(runs) > 0 {
 		t.report.Fidelity = t.load.fidelity(runs...)
-		if doubt := t.report.Fidelity.doubt(); doubt != "" && t.report.Verdict == Pass {
+		if doubt := t.report.Fidelity.inconclusiveReason(); doubt != "" && t.report.Verdict == Pass {
 			t.report.Verdict, t.report.Reason = Unknown, doubt+"; "+t.report.Reason
 		}
 	}
-	t.report.Reason += t.what()
+	t.report.Reason += t.describeLoad()
 }
 
-// what describes which load was replayed, and how faithfully.
-func (t *trial) what() (text string) {
+// describeLoad describes which load was replayed, and how faithfully.
+func (t *trial) describeLoad() (text string) {
 	if !t.load.hour.IsZero() {
 		text = fmt.Sprintf(" (load of %s UTC)", t.load.hour.UTC().Format("2006-01-02 15:04"))
 	}
@@ -107,8 +107,8 @@ func missed(b *workload.Breach) string {
 	return b.Reason + ": " + string(text)
 }
 
-// left returns the fraction of the load that was skipped or failed, and so has no meaningful latency.
-func (p *projection) left(r *workload.Report) float64 {
+// unexecutedShare returns the fraction of the load that was skipped or failed, and so has no meaningful latency.
+func (p *projection) unexecutedShare(r *workload.Report) float64 {
 	all, left := p.unknown, p.unknown
 	for _, s := range p.statements {
 		all += s.Rate

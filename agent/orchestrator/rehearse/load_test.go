@@ -191,7 +191,7 @@ func TestConstants(t *testing.T) {
 		"PREPARE a AS INSERT INTO people VALUES ($1, 'ann@example.org')": "INSERT INTO people VALUES ($1, $2)",
 		"SELECT * FROM people WHERE id = $1 ORDER BY 1":                  "SELECT * FROM people WHERE id = $1 ORDER BY 1",
 	} {
-		if got := anonymous(text); got != want {
+		if got := withoutConstants(text); got != want {
 			t.Errorf("%s became %s", text, got)
 		}
 	}
@@ -300,7 +300,7 @@ func TestTransactionsOfALoad(t *testing.T) {
 	statements := []workload.Statement{{Text: "INSERT INTO orders VALUES ($1)", Rate: 10},
 		{Text: "INSERT INTO orders SELECT $1", Rate: 1},
 		{Text: "UPDATE stock SET n = n - $1", Rate: 4}, {Text: "SELECT 1", Rate: 9}}
-	got := together(statements, []forecast.Transactions{{Writes: []string{"insert public.orders", "update public.stock",
+	got := transactionGroups(statements, []forecast.Transactions{{Writes: []string{"insert public.orders", "update public.stock",
 		"insert public.audit"}, Count: 30},
 		{Writes: []string{"insert public.orders"}, Count: 60}, {Writes: []string{"delete public.stock",
 			"insert public.orders"}, Count: 10}})

@@ -27,8 +27,8 @@ type ReleaseRequest struct {
 	Params   map[string]string // the WITH list
 }
 
-// settled is how long the load continues after the migration, so that blocked calls can complete.
-const settled = 300 * time.Millisecond
+// drainTime is how long the load continues after the migration, so that blocked calls can complete.
+const drainTime = 300 * time.Millisecond
 
 // release holds the state of a release test. The load alternates between two copies of the instance: the unchanged
 // baseline, and the candidate, which is migrated. Differences between baseline runs measure the noise.
@@ -86,8 +86,8 @@ func (r *Runner) Release(ctx context.Context, q ReleaseRequest) (*Report, error)
 		return nil, err
 	}
 	t.judge()
-	r.learn(t.timed...)
-	return t.report, r.keep(t.report)
+	r.saveTimings(t.timed...)
+	return t.report, r.save(t.report)
 }
 
 func (t *release) run(ctx context.Context) (err error) {
@@ -231,7 +231,7 @@ func (t *release) during(ctx context.Context) error {
 	err := t.migrate(ctx, float64(before.Server.WAL)/before.Duration.Seconds())
 	if err == nil {
 		select {
-		case <-time.After(settled):
+		case <-time.After(drainTime):
 		case <-ctx.Done():
 		}
 	}
@@ -263,7 +263,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 		}
 		defer owner[i].Close(context.WithoutCancel(ctx))
 	}
-	planned, err := works(ctx, t.script, conn)
+	planned, err := estimateWork(ctx, t.script, conn)
 	if err != nil && ctx.Err() == nil {
 		t.runner.opts.Log.Warn("could not estimate the work of a migration; its timings will not be used for calibration", "error", err)
 	}
@@ -272,7 +272,7 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	if err != nil {
 		return fmt.Errorf("measure disk space: %w", err)
 	}
-	m := &migration{parts: parts, planned: planned, whole: t.options.whole(parts), retries: t.options.retries,
+	m := &migration{parts: parts, planned: planned, singleTransaction: t.options.singleTransaction(parts), retries: t.options.retries,
 		pause: time.Second, conn: conn, watch: owner[0], idle: idle,
 		locks: newLockWatch(owner[1], conn.PgConn().PID(), t.sessions())}
 	stop := m.locks.start(ctx)

@@ -18,7 +18,7 @@ type diskWatch struct {
 // start measures periodically until stop is called. stop returns the first error.
 func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() error, err error) {
 	w.dir = filepath.Join(dataDir, "base")
-	if err := w.look(); err != nil {
+	if err := w.measure(); err != nil {
 		return nil, err
 	}
 	w.before, w.peak = w.last, w.last
@@ -30,7 +30,7 @@ func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() erro
 		if err := <-ended; err != nil {
 			return err
 		}
-		return w.look()
+		return w.measure()
 	}, nil
 }
 
@@ -39,7 +39,7 @@ func (w *diskWatch) run(ctx context.Context) error {
 	const often = 50 * time.Millisecond
 	for rest := often; pause(ctx, rest); {
 		began := time.Now()
-		if err := w.look(); err != nil {
+		if err := w.measure(); err != nil {
 			return err
 		}
 		rest = max(often, 9*time.Since(began))
@@ -47,7 +47,7 @@ func (w *diskWatch) run(ctx context.Context) error {
 	return nil
 }
 
-func (w *diskWatch) look() (err error) {
+func (w *diskWatch) measure() (err error) {
 	w.last, err = local.Size(w.dir)
 	w.peak = max(w.peak, w.last)
 	return err
@@ -76,5 +76,5 @@ func (n *Needs) String() string {
 	if n.ReplicaLag < 0 {
 		return text + "; how far replicas fall behind is unknown until RUN DRILL has measured it"
 	}
-	return text + "; replicas fall " + lasting(n.ReplicaLag) + " behind"
+	return text + "; replicas fall " + formatMillis(n.ReplicaLag) + " behind"
 }

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	enoughCalls = 10  // calls per statement and run needed for a meaningful median
-	slowerBy    = 1.1 // minimum ratio for a slowdown
-	slowerMore  = time.Millisecond
+	minCalls   = 10  // calls per statement and run needed for a meaningful median
+	slowerBy   = 1.1 // minimum ratio for a slowdown
+	slowerMore = time.Millisecond
 )
 
 // judge fills in the verdict, its reason and the statement lines.
@@ -22,7 +22,7 @@ func (t *release) judge() {
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		if s.Verdict == "" && s.LongestBlock > inMS(t.options.maxBlock) {
-			s.Verdict, s.Detail = Fail, fmt.Sprintf("blocked a call for %s", lasting(s.LongestBlock))
+			s.Verdict, s.Detail = Fail, fmt.Sprintf("blocked a call for %s", formatMillis(s.LongestBlock))
 		}
 	}
 	p.Statements = t.lines()
@@ -49,7 +49,7 @@ func (t *release) verdict() (verdict, reason string) {
 	steps := t.report.Steps
 	if t.refused != nil {
 		last := steps[len(steps)-1]
-		if why := unjudged(t.refused, t.role); why != "" {
+		if why := environmentCause(t.refused, t.role); why != "" {
 			return Unknown, fmt.Sprintf("%s: %s; %s", oneLine(last.Text), last.Detail, why)
 		}
 		return Fail, fmt.Sprintf("%s: %s", oneLine(last.Text), last.Detail)
@@ -63,28 +63,28 @@ func (t *release) verdict() (verdict, reason string) {
 	if worst.LongestBlock > inMS(t.options.maxBlock) {
 		return Fail, fmt.Sprintf("%s blocked calls (%d), the longest for %s; it held %s for %s", oneLine(worst.Text),
 			worst.Blocked,
-			lasting(worst.LongestBlock), cmp.Or(worst.Lock, "its locks"), lasting(worst.Held))
+			formatMillis(worst.LongestBlock), cmp.Or(worst.Lock, "its locks"), formatMillis(worst.Held))
 	}
 	if broken := t.broken(); broken != "" {
 		return Fail, broken
 	}
 	if slow := t.slower(); len(slow) > 0 {
 		s := slow[0]
-		return Fail, fmt.Sprintf("%s takes %s after the migration, %s before", oneLine(s.text), lasting(inMS(s.after)),
-			lasting(inMS(s.before)))
+		return Fail, fmt.Sprintf("%s takes %s after the migration, %s before", oneLine(s.text), formatMillis(inMS(s.after)),
+			formatMillis(inMS(s.before)))
 	}
 	switch judged := t.judged(); {
 	case len(t.projection.statements) == 0:
 		return Unknown, "the migration ran, but there was no load to judge it by"
 	case judged == 0:
 		return Unknown, fmt.Sprintf("the migration ran, but no statement was called %d times in each run of the load",
-			enoughCalls)
-	case t.projection.left(t.runs[0].report) > 0.5:
+			minCalls)
+	case t.projection.unexecutedShare(t.runs[0].report) > 0.5:
 		return Unknown, "the migration ran, but more than half of the load could not"
-	case t.report.Fidelity.doubt() != "":
-		return Unknown, "the migration ran, but " + t.report.Fidelity.doubt()
+	case t.report.Fidelity.inconclusiveReason() != "":
+		return Unknown, "the migration ran, but " + t.report.Fidelity.inconclusiveReason()
 	case worst.Blocked > 0:
-		return Pass, fmt.Sprintf("the longest block was %s, by %s; no query got slower", lasting(worst.LongestBlock),
+		return Pass, fmt.Sprintf("the longest block was %s, by %s; no query got slower", formatMillis(worst.LongestBlock),
 			oneLine(worst.Text))
 	}
 	return Pass, "no call was blocked, and no query got slower"
@@ -140,7 +140,7 @@ func (t *release) each(index int, f func(loadRun, workload.Result)) bool {
 			continue
 		}
 		at := slices.IndexFunc(r.report.Statements, func(q workload.Result) bool { return q.Index == index })
-		if at < 0 || r.report.Statements[at].Calls < enoughCalls {
+		if at < 0 || r.report.Statements[at].Calls < minCalls {
 			return false
 		}
 		f(r, r.report.Statements[at])
@@ -198,7 +198,7 @@ func (t *release) fails(index int, usual map[int]float64) bool {
 		if !r.migrated || at < 0 {
 			continue
 		}
-		if q := r.report.Statements[at]; failing(q) <= limit || q.Calls < enoughCalls && failing(q) < 1 {
+		if q := r.report.Statements[at]; failing(q) <= limit || q.Calls < minCalls && failing(q) < 1 {
 			return false
 		}
 	}
@@ -220,7 +220,7 @@ func (t *release) lines() (out []Statement) {
 			case r.migrated && plans[q.Index] != "" && plans[q.Index] != q.PlanHash:
 				notes = append(notes, "plan changed")
 			}
-			if q.Calls < enoughCalls {
+			if q.Calls < minCalls {
 				notes = append(notes, "too few calls to judge")
 			}
 			out = append(out, t.projection.line(r.phase, q, notes...))
@@ -250,8 +250,8 @@ func oneLine(text string) string {
 	return text
 }
 
-// lasting formats a duration given in milliseconds.
-func lasting(ms float64) string {
+// formatMillis formats a duration given in milliseconds.
+func formatMillis(ms float64) string {
 	switch {
 	case ms >= 10_000:
 		return fmt.Sprintf("%.0f s", ms/1000)

@@ -19,9 +19,9 @@ import (
 //go:embed sql/release_locks.sql
 var releaseLocksSQL string
 
-// lookEvery is the polling interval for locks, and so the precision of lock times. Locks are also polled after each
+// lockPollInterval is the polling interval for locks, and so the precision of lock times. Locks are also polled after each
 // statement, so that short statements are not missed.
-const lookEvery = 10 * time.Millisecond
+const lockPollInterval = 10 * time.Millisecond
 
 // lockName identifies a lock by relation and pg_locks mode. The names of indexes and sequences have their kind as a
 // prefix.
@@ -61,18 +61,18 @@ type lockWatch struct {
 	pid  uint32
 	full int // number of load sessions; if all wait, the load stalls
 
-	mu      sync.Mutex // guards conn and the fields below
-	conn    *pgx.Conn
-	step    int
-	at      time.Time // time of the last poll, by the server's clock
-	asked   time.Time // start of that poll, by the agent's clock
-	wal     int64
-	locks   map[lockName]*lockTimes // currently held or awaited
-	past    []*lockTimes
-	told    int                     // entries of past that release has returned
-	blocks  map[string]*blockedCall // by session and start of the wait
-	stalled map[int]time.Duration
-	err     error
+	mu       sync.Mutex // guards conn and the fields below
+	conn     *pgx.Conn
+	step     int
+	at       time.Time // time of the last poll, by the server's clock
+	asked    time.Time // start of that poll, by the agent's clock
+	wal      int64
+	locks    map[lockName]*lockTimes // currently held or awaited
+	past     []*lockTimes
+	returned int                     // entries of past that release has returned
+	blocks   map[string]*blockedCall // by session and start of the wait
+	stalled  map[int]time.Duration
+	err      error
 }
 
 func newLockWatch(conn *pgx.Conn, pid uint32, full int) *lockWatch {
@@ -93,14 +93,14 @@ func (w *lockWatch) start(ctx context.Context) (stop func()) {
 }
 
 func (w *lockWatch) run(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(lockPollInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			w.look(context.WithoutCancel(ctx))
+			w.poll(context.WithoutCancel(ctx))
 		}
 	}
 }
@@ -110,7 +110,7 @@ func (w *lockWatch) begin(ctx context.Context, step int) int64 {
 	w.mu.Lock()
 	w.step = step
 	w.mu.Unlock()
-	return w.look(ctx)
+	return w.poll(ctx)
 }
 
 // lockRow is a row of sql/release_locks.sql.
@@ -124,8 +124,8 @@ type lockRow struct {
 	load     *bool
 }
 
-// look polls the locks once and returns the WAL position. The first error is kept in w.err.
-func (w *lockWatch) look(ctx context.Context) int64 {
+// poll polls the locks once and returns the WAL position. The first error is kept in w.err.
+func (w *lockWatch) poll(ctx context.Context) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	asked := time.Now()
@@ -150,8 +150,8 @@ func (w *lockWatch) look(ctx context.Context) int64 {
 		w.fail(err)
 		return w.wal
 	}
-	w.own(at, all)
-	w.others(at, all)
+	w.recordLocks(at, all)
+	w.recordBlocked(at, all)
 	w.at, w.asked = at, asked
 	return w.wal
 }
@@ -162,8 +162,8 @@ func (w *lockWatch) fail(err error) {
 	}
 }
 
-// own records the migration's locks. A new lock counts as taken at the previous poll.
-func (w *lockWatch) own(at time.Time, all []lockRow) {
+// recordLocks records the migration's locks. A new lock counts as taken at the previous poll.
+func (w *lockWatch) recordLocks(at time.Time, all []lockRow) {
 	seen := map[lockName]bool{}
 	for _, s := range all {
 		if *s.pid != int32(w.pid) || *s.relation == "" {
@@ -198,8 +198,8 @@ func (w *lockWatch) own(at time.Time, all []lockRow) {
 	}
 }
 
-// others records the load's calls that wait for the migration, directly or behind other waiters.
-func (w *lockWatch) others(at time.Time, all []lockRow) {
+// recordBlocked records the load's calls that wait for the migration, directly or behind other waiters.
+func (w *lockWatch) recordBlocked(at time.Time, all []lockRow) {
 	held := map[int32]bool{int32(w.pid): true}
 	for grown := true; grown; {
 		grown = false
@@ -249,8 +249,8 @@ func (w *lockWatch) release() []*lockTimes {
 		w.past = append(w.past, l)
 		delete(w.locks, name)
 	}
-	released := w.past[w.told:]
-	w.told = len(w.past)
+	released := w.past[w.returned:]
+	w.returned = len(w.past)
 	return released
 }
 

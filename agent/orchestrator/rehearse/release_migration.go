@@ -22,11 +22,11 @@ var releaseFilesSQL string
 
 // migration runs a script as a migration tool would, and measures each statement.
 type migration struct {
-	parts   []risk.Part
-	planned []risk.Work // per part; empty if unknown
-	whole   bool        // wrap the script in one transaction
-	retries int
-	pause   time.Duration // delay before a retry
+	parts             []risk.Part
+	planned           []risk.Work // per part; empty if unknown
+	singleTransaction bool        // wrap the script in one transaction
+	retries           int
+	pause             time.Duration // delay before a retry
 
 	conn  *pgx.Conn // runs the script
 	watch *pgx.Conn // owner's connection for queries between transactions
@@ -37,8 +37,8 @@ type migration struct {
 	files map[uint32]tableFile
 }
 
-// retried lists the errors that migration tools retry: lock timeout, deadlock and serialization failure.
-var retried = []string{"55P03", "40P01", "40001"}
+// retryableCodes lists the errors that migration tools retry: lock timeout, deadlock and serialization failure.
+var retryableCodes = []string{"55P03", "40P01", "40001"}
 
 // run runs the script. It returns a statement's error as refused, and errors unrelated to the migration as err. A
 // transaction that fails with a retryable error is restarted from its beginning.
@@ -50,14 +50,14 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 	for i := 0; i < len(m.parts); i++ {
 		if m.idleSession() {
 			first = i
-			if m.whole && i == 0 {
+			if m.singleTransaction && i == 0 {
 				if _, err := m.conn.Exec(ctx, "BEGIN"); err != nil {
 					return nil, err
 				}
 			}
 		}
 		err := m.statement(ctx, i, tries)
-		if err == nil && i == len(m.parts)-1 && m.whole && !m.idleSession() {
+		if err == nil && i == len(m.parts)-1 && m.singleTransaction && !m.idleSession() {
 			err = m.control(ctx, "COMMIT")
 		}
 		if err == nil {
@@ -67,7 +67,7 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 			return nil, err
 		}
 		m.blame(refused)
-		if m.conn.IsClosed() || tries == m.retries || !slices.Contains(retried, refused.Code) {
+		if m.conn.IsClosed() || tries == m.retries || !slices.Contains(retryableCodes, refused.Code) {
 			return refused, m.abandon(ctx)
 		}
 		if err := m.abandon(ctx); err != nil {
@@ -88,7 +88,7 @@ func (m *migration) idleSession() bool { return m.conn.PgConn().TxStatus() == 'I
 // abandon rolls back any open transaction, as the end of a tool's session would.
 func (m *migration) abandon(ctx context.Context) error {
 	if m.conn.IsClosed() || m.idleSession() {
-		return m.settle(ctx)
+		return m.afterTransaction(ctx)
 	}
 	return m.control(ctx, "ROLLBACK")
 }
@@ -120,7 +120,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	begun := time.Now()
 	err := m.send(ctx, p)
 	took := time.Since(begun)
-	wal = m.locks.look(ctx) - wal
+	wal = m.locks.poll(ctx) - wal
 	s := &m.steps[len(m.steps)-1]
 	s.Duration = inMS(took)
 	s.WAL = max(0, wal-int64(m.idle*took.Seconds()))
@@ -130,7 +130,7 @@ func (m *migration) statement(ctx context.Context, part, tries int) error {
 	case own:
 		return m.control(ctx, "COMMIT")
 	case m.idleSession():
-		return m.settle(ctx)
+		return m.afterTransaction(ctx)
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func (m *migration) control(ctx context.Context, sql string) error {
 		return err
 	}
 	if m.idleSession() {
-		return m.settle(ctx)
+		return m.afterTransaction(ctx)
 	}
 	return nil
 }
@@ -156,8 +156,8 @@ func (m *migration) send(ctx context.Context, p risk.Part) error {
 	return err
 }
 
-// settle runs after each transaction. It records the released locks and the rewritten files.
-func (m *migration) settle(ctx context.Context) error {
+// afterTransaction runs after each transaction. It records the released locks and the rewritten files.
+func (m *migration) afterTransaction(ctx context.Context) error {
 	locks := m.locks.release()
 	now, err := tableFiles(ctx, m.watch)
 	if err != nil {
@@ -214,9 +214,9 @@ var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigge
 	CreateAccessMethod DefineOpClass DefineOpFamily DefineType DoCopy set_config_option set_config_option_ext
 	set_config_with_handle`)
 
-// unjudged explains an error that is caused by the instance or the test's role rather than by the migration. It returns
+// environmentCause explains an error that is caused by the instance or the test's role rather than by the migration. It returns
 // "" for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
-func unjudged(e *pgconn.PgError, role string) string {
+func environmentCause(e *pgconn.PgError, role string) string {
 	switch {
 	case e.Code == "58P01", e.Code == sqlerr.FeatureNotSupported && strings.HasSuffix(e.Routine, "extension_control_file"):
 		return "the instance's host lacks an extension or a file"

@@ -22,8 +22,8 @@ type releaseOptions struct {
 }
 
 var releaseParameters = parameter.List[releaseOptions]{
-	{Name: "duration", Read: func(o *releaseOptions, v string) error { return readMoment(v, "duration", &o.duration) }},
-	{Name: "max_block", Read: func(o *releaseOptions, v string) error { return readMoment(v, "max_block", &o.maxBlock) }},
+	{Name: "duration", Read: func(o *releaseOptions, v string) error { return readDuration(v, "duration", &o.duration) }},
+	{Name: "max_block", Read: func(o *releaseOptions, v string) error { return readDuration(v, "max_block", &o.maxBlock) }},
 	{Name: "transaction", Read: readTransaction},
 	{Name: "retries", Read: func(o *releaseOptions, v string) error {
 		return parameter.Int(v, "retries", 0, 100, &o.retries)
@@ -55,7 +55,7 @@ func readReleaseOptions(params map[string]string) (releaseOptions, error) {
 	return o, err
 }
 
-func readMoment(v, name string, to *time.Duration) error {
+func readDuration(v, name string, to *time.Duration) error {
 	i, err := parameter.ParseInterval(v)
 	start := time.Unix(0, 0).UTC()
 	if *to = i.Add(start).Sub(start); err != nil || *to < time.Millisecond || *to > 24*time.Hour {
@@ -83,9 +83,9 @@ func readStatementsAfter(o *releaseOptions, v string) (err error) {
 	return nil
 }
 
-// whole reports whether the script runs in one transaction. By default it does, unless it contains transaction control
+// singleTransaction reports whether the script runs in one transaction. By default it does, unless it contains transaction control
 // or statements that cannot run in a transaction block.
-func (o releaseOptions) whole(script []risk.Part) bool {
+func (o releaseOptions) singleTransaction(script []risk.Part) bool {
 	if o.transaction != "auto" {
 		return o.transaction == "on"
 	}

@@ -35,7 +35,7 @@ func TestSlower(t *testing.T) {
 			}{{false, c.before[i]}, {true, c.after[i]}} {
 				ms := func(f float64) time.Duration { return time.Duration(f * float64(time.Millisecond)) }
 				r.runs = append(r.runs, loadRun{"", run.migrated, &workload.Report{Statements: []workload.Result{
-					{Calls: enoughCalls, P50: ms(run.p50), Low: ms(run.p50 - c.unsure), High: ms(run.p50 + c.unsure)}}}})
+					{Calls: minCalls, P50: ms(run.p50), Low: ms(run.p50 - c.unsure), High: ms(run.p50 + c.unsure)}}}})
 			}
 		}
 		if got := r.slower(); len(got) != c.want {
@@ -68,8 +68,8 @@ func TestRefusals(t *testing.T) {
 		if !errors.As(err, &e) {
 			t.Fatalf("%s: %v", c.sql, err)
 		}
-		if got := refusal(e); c.want != "" && got != c.want || (unjudged(e, "ci") != "") != c.unjudged {
-			t.Errorf("%s: %s, %v; %+v", c.sql, got, unjudged(e, "ci"), e)
+		if got := refusal(e); c.want != "" && got != c.want || (environmentCause(e, "ci") != "") != c.unjudged {
+			t.Errorf("%s: %s, %v; %+v", c.sql, got, environmentCause(e, "ci"), e)
 		}
 	}
 }
@@ -106,7 +106,7 @@ func TestMigrationWaits(t *testing.T) {
 			t.Fatal(err)
 		}
 		conn := server.Conn(t, "postgres")
-		m := &migration{parts: s.Parts(), whole: options.whole(s.Parts()), retries: options.retries, conn: conn,
+		m := &migration{parts: s.Parts(), singleTransaction: options.singleTransaction(s.Parts()), retries: options.retries, conn: conn,
 			watch: server.Conn(t, "postgres"), locks: newLockWatch(server.Conn(t, "postgres"), conn.PgConn().PID(), 1)}
 		stop := m.locks.start(t.Context())
 		refused, err := m.run(t.Context())

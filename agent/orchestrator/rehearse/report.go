@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-const kept = 400 * 24 * time.Hour
+const reportRetention = 400 * 24 * time.Hour
 
 // Kinds of rehearsals.
 const (
@@ -101,8 +101,8 @@ func (r *Runner) Reports() []Report {
 	return slices.Clone(r.reports)
 }
 
-// keep assigns an ID to a report and stores it.
-func (r *Runner) keep(p *Report) error {
+// save assigns an ID to a report and stores it.
+func (r *Runner) save(p *Report) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p.ID, p.EndedAt = 1, r.opts.Now().UTC()
@@ -163,7 +163,7 @@ func (r *Runner) load() error {
 		if err := json.Unmarshal(raw, &p); err != nil {
 			return fmt.Errorf("read report %q: %w", path, err)
 		}
-		if r.opts.Now().Sub(p.EndedAt) > kept {
+		if r.opts.Now().Sub(p.EndedAt) > reportRetention {
 			_ = os.Remove(path)
 			continue
 		}

@@ -19,8 +19,8 @@ const measuredFile = "measured"
 // keptMeasured is the number of timings retained, enough to cover every kind of work.
 const keptMeasured = 100
 
-// learn stores timings. A failure is only logged, because it does not affect the rehearsal.
-func (r *Runner) learn(timed ...risk.Measured) {
+// saveTimings stores timings. A failure is only logged, because it does not affect the rehearsal.
+func (r *Runner) saveTimings(timed ...risk.Measured) {
 	if len(timed) == 0 {
 		return
 	}
@@ -42,11 +42,11 @@ func (r *Runner) learn(timed ...risk.Measured) {
 	}
 }
 
-// redone returns the amount of WAL that a crash drill replayed and the time that it took. ok is false if the replay was
+// replayedWAL returns the amount of WAL that a crash drill replayed and the time that it took. ok is false if the replay was
 // too short to measure, or if the drill was a restore.
-func redone(p Report) (bytes int64, took time.Duration, ok bool) {
+func replayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
 	const exact = 10 * time.Millisecond // log timestamps have millisecond resolution
-	if _, crashed := sizeOf(p); !crashed {
+	if _, crashed := recoverySampleOf(p); !crashed {
 		return 0, 0, false
 	}
 	i := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Phase == "redo" })
@@ -59,8 +59,8 @@ func redone(p Report) (bytes int64, took time.Duration, ok bool) {
 
 // learnReplay stores the WAL replay speed.
 func (d *drill) learnReplay() {
-	if bytes, took, ok := redone(*d.report); ok {
-		d.learn(risk.Measured{At: d.opts.Now().UTC(), Seconds: took.Seconds(),
+	if bytes, took, ok := replayedWAL(*d.report); ok {
+		d.saveTimings(risk.Measured{At: d.opts.Now().UTC(), Seconds: took.Seconds(),
 			Work: risk.Work{Replay: float64(bytes)}})
 	}
 }
@@ -68,7 +68,7 @@ func (d *drill) learnReplay() {
 // replayRate returns the WAL replay speed in bytes per second from the latest usable drill, or 0.
 func (r *Runner) replayRate() float64 {
 	for _, p := range slices.Backward(r.Reports()) {
-		if bytes, took, ok := redone(p); ok {
+		if bytes, took, ok := replayedWAL(p); ok {
 			return float64(bytes) / took.Seconds()
 		}
 	}

@@ -20,7 +20,7 @@ func (p *planner) planAging(ctx context.Context) error {
 			var err error
 			switch {
 			case !t.updatable(c) || t.determined(c):
-			case c.touch:
+			case c.lastModified:
 				err = p.planTouch(ctx, t, c)
 			case t.time != nil && t.holdsState(c) && !c.inView && !p.shape.secured: // a draft must not become visible
 				err = p.planSettling(ctx, t, c)
@@ -58,13 +58,13 @@ func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
 
 // holdsState reports whether a column is a status column. Columns in the predicate of a partial key are excluded.
 func (t *table) holdsState(c *column) bool {
-	return has(c.name, "status", "state", "stage") && (textual(c) || c.enum || c.measure()) && t.updatable(c) &&
+	return containsAny(c.name, "status", "state", "stage") && (textual(c) || c.enum || c.measure()) && t.updatable(c) &&
 		!slices.ContainsFunc(slices.Concat(t.keys, t.exclusions), func(k *key) bool { return strings.Contains(k.predicate, c.name) })
 }
 
 // holdsEvent reports whether a column is the time of a one-time event, such as a shipment.
 func (t *table) holdsEvent(c *column) bool {
-	return c.past && !c.touch && !c.notNull && c != t.time && t.updatable(c)
+	return c.past && !c.lastModified && !c.notNull && c != t.time && t.updatable(c)
 }
 
 //go:embed sql/states.sql
@@ -95,7 +95,7 @@ func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 		var delay *float64 // set if nearly all rows in the final state have this event
 		if err := p.db.scan(ctx, &delay, `SELECT CASE WHEN count(%[1]s) >= %[2]g * count(*) THEN percentile_disc(0.5)
 			WITHIN GROUP (ORDER BY date_part('epoch', %[1]s) - date_part('epoch', %[3]s)) END FROM %[4]s WHERE %[5]s = %[6]s`,
-			event.at("t"), almost, t.time.at("t"), p.sample(t), state, literal(*final)); err != nil {
+			event.at("t"), matchThreshold, t.time.at("t"), p.sample(t), state, literal(*final)); err != nil {
 			return err
 		}
 		if delay != nil {

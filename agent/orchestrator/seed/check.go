@@ -54,7 +54,7 @@ func (f *finisher) finish(ctx context.Context) error {
 	if err := f.storage.finish(ctx); err != nil {
 		return err
 	}
-	return f.showAll(ctx)
+	return f.scaleStatistics(ctx)
 }
 
 // analyze vacuums and analyzes tables and materialized views. The catalogs are left to autovacuum.
@@ -74,7 +74,7 @@ func (f *finisher) analyze(ctx context.Context) error {
 		return err
 	}
 	failed := make([]error, len(tables))
-	err := f.share(ctx, len(tables), func(ctx context.Context, db *session, i int) error {
+	err := f.runParallel(ctx, len(tables), func(ctx context.Context, db *session, i int) error {
 		if _, err := db.admin.Exec(ctx, "SELECT set_config('search_path', $1, false)", path); err != nil {
 			return err
 		}
@@ -92,9 +92,9 @@ func (f *finisher) analyze(ctx context.Context) error {
 //go:embed sql/show_all.sql
 var showAllSQL string
 
-// showAll scales the planner statistics of a sample to the full row counts. It must run last, because VACUUM and
+// scaleStatistics scales the planner statistics of a sample to the full row counts. It must run last, because VACUUM and
 // ANALYZE would reset them.
-func (f *finisher) showAll(ctx context.Context) error {
+func (f *finisher) scaleStatistics(ctx context.Context) error {
 	type scale struct {
 		OID    uint32  `json:"oid"`
 		Factor float64 `json:"factor"`
@@ -179,21 +179,21 @@ func (f *finisher) setCounters(ctx context.Context, filled map[string]bool) erro
 	return nil
 }
 
-// proofs counts a table's keys and foreign keys, and the invalid ones.
-type proofs struct{ keys, badKeys, fks, badFKs int64 }
+// constraintCounts counts a table's keys and foreign keys, and the invalid ones.
+type constraintCounts struct{ keys, badKeys, fks, badFKs int64 }
 
 // check counts every table's rows and reports the valid constraints.
 func (f *finisher) check(ctx context.Context) error {
-	sizes, proven := map[uint32]int64{}, map[uint32]proofs{}
+	sizes, proven := map[uint32]int64{}, map[uint32]constraintCounts{}
 	var oid uint32
 	var size int64
-	var p proofs
+	var p constraintCounts
 	if err := errors.Join(each(ctx, f.db.Conn, sizesSQL, []any{&oid, &size}, func() { sizes[oid] = size }),
 		each(ctx, f.db.Conn, constraintsSQL, []any{&oid, &p.keys, &p.badKeys, &p.fks, &p.badFKs},
 			func() { proven[oid] = p })); err != nil {
 		return err
 	}
-	if err := f.share(ctx, len(f.tables), func(ctx context.Context, db *session, i int) error {
+	if err := f.runParallel(ctx, len(f.tables), func(ctx context.Context, db *session, i int) error {
 		t := f.tables[i]
 		return db.QueryRow(ctx, fmt.Sprintf("SELECT %s::regclass::oid, count(*) FROM %s", literal(t.ident()),
 			t.from())).Scan(&t.oid, &t.actual)
@@ -209,7 +209,7 @@ func (f *finisher) check(ctx context.Context) error {
 	return nil
 }
 
-func (f *finisher) reportTable(t *table, size int64, p proofs) {
+func (f *finisher) reportTable(t *table, size int64, p constraintCounts) {
 	projected := t.target
 	if projected < 0 {
 		projected = t.source

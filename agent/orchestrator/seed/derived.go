@@ -58,7 +58,7 @@ func (p *planner) findDerived(ctx context.Context, child *table) error {
 	var all *summaries
 	for _, f := range child.fks {
 		columns := slices.DeleteFunc(slices.Clone(f.parent.columns), func(c *column) bool {
-			return !f.parent.updatable(c) || !c.measure() && !(c.past && (c != f.parent.time || c.touch))
+			return !f.parent.updatable(c) || !c.measure() && !(c.past && (c != f.parent.time || c.lastModified))
 		})
 		if len(columns) == 0 || !p.changes(child) && !p.changes(f.parent) {
 			continue
@@ -107,7 +107,7 @@ func (t *table) summaries() *summaries {
 			}
 			summed = append(summed, c)
 		}
-		if c == t.time || c.touch {
+		if c == t.time || c.lastModified {
 			s.times = append(s.times, summary{sql: "max(" + c.at("c") + ")", text: "the latest " + c.name})
 		}
 	}
@@ -188,7 +188,7 @@ func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey
 			return err
 		}
 		for i, c := range times {
-			if exact, bound := followsTime(stored[i], computed[0], c.resolution()); exact || bound && c.touch {
+			if exact, bound := followsTime(stored[i], computed[0], c.resolution()); exact || bound && c.lastModified {
 				if err := p.addDerived(ctx, &derived{column: c, child: child, ref: f, summary: s, bound: !exact}); err != nil {
 					return err
 				}
@@ -207,7 +207,7 @@ func (p *planner) addDerived(ctx context.Context, d *derived) error {
 		value = "nullif(" + value + ", 0)"
 	}
 	if err := p.db.scan(ctx, &d.partial, `SELECT count(%s) > (1 - %g) * count(*) FROM %s
-		WHERE NOT EXISTS (SELECT FROM %s c WHERE %s)`, value, almost, p.sample(t), d.child.from(), d.ref.on("t", "c")); err != nil {
+		WHERE NOT EXISTS (SELECT FROM %s c WHERE %s)`, value, matchThreshold, p.sample(t), d.child.from(), d.ref.on("t", "c")); err != nil {
 		return err
 	}
 	if d.partial && d.column.measure() && !d.child.sampled {

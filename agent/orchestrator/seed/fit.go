@@ -56,7 +56,7 @@ func agrees(stored, computed []float64) bool {
 			others, othersEqual = others+1, othersEqual+same
 		}
 	}
-	return othersEqual >= minEvidence && equal >= almost*float64(len(stored)) && othersEqual >= 0.9*others
+	return othersEqual >= minEvidence && equal >= matchThreshold*float64(len(stored)) && othersEqual >= 0.9*others
 }
 
 // zero replaces NaN, which represents NULL, with 0.

@@ -33,7 +33,7 @@ func (p *planner) makeFresh(ctx context.Context, t *table, c *column) error {
 			quote(c.name), t.from()); err == nil {
 			err = p.db.scan(ctx, &f.random, tokensSQL, quote(c.name), p.sample(t))
 		}
-		if err == nil && renewed[c.baseName] != "" {
+		if err == nil && freshValueSQL[c.baseName] != "" {
 			f.last, err = p.last(ctx, t, c)
 		}
 		if err == nil {
@@ -82,13 +82,13 @@ func preference(c *column) int {
 	switch {
 	case c.baseName == "citext" || c.baseName == "ltree" || c.baseName == "name":
 		return 6
-	case ranged(c) || renewed[c.baseName] != "":
+	case ranged(c) || freshValueSQL[c.baseName] != "":
 		return 9
 	}
 	return 100
 }
 
-func highest(c *column) int64 {
+func maxValue(c *column) int64 {
 	switch c.base {
 	case types.Int2:
 		return math.MaxInt16
@@ -111,7 +111,7 @@ func (p *planner) numberBase(ctx context.Context, t *table, c *column) (int64, e
 		return 0, err
 	}
 	top = max(top, 0)
-	limit := highest(c)
+	limit := maxValue(c)
 	if t.m <= limit-top {
 		return top, nil
 	}
@@ -144,14 +144,14 @@ func (f *fresh) value(v, j string) string {
 	case types.UUID:
 		out = fmt.Sprintf("md5(%s || %s)", f.kind, j)
 	default:
-		if form := renewed[f.column.baseName]; form != "" {
+		if form := freshValueSQL[f.column.baseName]; form != "" {
 			out = fmt.Sprintf(form, v, f.kind, j, literal(f.last), f.base)
 		} else if f.step > 0 {
 			out = fmt.Sprintf("foreshadow_seed.sibling(%s::text, %d + %s, %d)", v, f.base, j, f.step)
 		} else if f.random {
 			out = fmt.Sprintf("foreshadow_seed.renew(%s::text, %s, %s)", v, f.kind, j)
 		} else {
-			out = fmt.Sprintf("foreshadow_seed.renumber(%s::text, %d + %s, %d)", v, f.base, j, f.room())
+			out = fmt.Sprintf("foreshadow_seed.renumber(%s::text, %d + %s, %d)", v, f.base, j, f.maxLength())
 		}
 	}
 	out += "::" + f.column.typeName
@@ -164,8 +164,8 @@ func (f *fresh) value(v, j string) string {
 	return fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN %s END", v, out)
 }
 
-// room returns the maximum length of a text column, or 0 if it is unlimited.
-func (f *fresh) room() int32 {
+// maxLength returns the maximum length of a text column, or 0 if it is unlimited.
+func (f *fresh) maxLength() int32 {
 	if (f.column.base == types.Varchar || f.column.base == types.BPChar) && f.column.typmod > 4 {
 		return f.column.typmod - 4
 	}

@@ -32,18 +32,18 @@ type growth struct {
 	replay
 	turnover
 
-	fresh     map[string]*fresh // columns whose new value is a function of the donor's value and j
-	spans     map[string]*span  // columns whose values must not overlap
-	staggered bool              // a key includes the time, so copies of a donor are a microsecond apart
-	tight     []*key            // keys that copying alone cannot keep unique
-	staged    bool              // new rows go through a staging table
-	paths     map[string]path
-	lineages  map[string]*lineage // by column
-	members   map[string][]member // by JSON column
-	pathKey   *column             // the key that the paths contain
-	derived   []*derived          // columns that aggregate other tables
-	updates   map[*column]string  // SQL for last-modified times at the horizon, for row t
-	settled   map[*column]string  // SQL for final states and their event times
+	fresh      map[string]*fresh // columns whose new value is a function of the donor's value and j
+	spans      map[string]*span  // columns whose values must not overlap
+	staggered  bool              // a key includes the time, so copies of a donor are a microsecond apart
+	repairKeys []*key            // keys that copying alone cannot keep unique
+	staged     bool              // new rows go through a staging table
+	paths      map[string]path
+	lineages   map[string]*lineage // by column
+	members    map[string][]member // by JSON column
+	pathKey    *column             // the key that the paths contain
+	derived    []*derived          // columns that aggregate other tables
+	updates    map[*column]string  // SQL for last-modified times at the horizon, for row t
+	settled    map[*column]string  // SQL for final states and their event times
 
 	planName, stageName, moveName string // support objects
 
@@ -62,7 +62,7 @@ type fresh struct {
 	column *column
 	base   int64  // for numbers: new value = base + j
 	date   string // for dates: the latest existing value
-	last   string // the same for the types in renewed
+	last   string // the same for the types in freshValueSQL
 	random bool   // unordered fixed-length texts, such as tokens
 	kind   string // SQL literal that seeds this column's random values
 	blank  bool   // keep empty strings, which a partial key excludes

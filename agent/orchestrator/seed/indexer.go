@@ -9,7 +9,7 @@ import (
 )
 
 // indexer creates the indexes and keys of completed tables while other tables still grow. It handles only indexes that
-// call no user-defined functions. Failures, such as a key that new rows violate, are left for prove.
+// call no user-defined functions. Failures, such as a key that new rows violate, are left for validate.
 type indexer struct {
 	opts     Options
 	progress *progress

@@ -18,11 +18,11 @@ func (p *planner) planKeys(ctx context.Context, t *table) error {
 		if err := p.planKey(ctx, t, k); err != nil {
 			return err
 		}
-		if (k.nulls || k.complex()) && !slices.Contains(t.tight, k) {
-			t.tight = append(t.tight, k)
+		if (k.nulls || k.complex()) && !slices.Contains(t.repairKeys, k) {
+			t.repairKeys = append(t.repairKeys, k)
 		}
 	}
-	t.staged = len(t.tight) > 0 || len(t.lineages) > 0
+	t.staged = len(t.repairKeys) > 0 || len(t.lineages) > 0
 	return p.planLookups(ctx, t)
 }
 
@@ -99,13 +99,13 @@ func (p *planner) planKey(ctx context.Context, t *table, k *key) error {
 	case dated && t.time.precise():
 		t.staggered = true
 	case dated || c == nil:
-		t.tight = append(t.tight, k)
+		t.repairKeys = append(t.repairKeys, k)
 	case ranged(c):
 		t.planSpan(k, c)
 	case len(refs) > 0 && textual(c):
 		return p.planText(ctx, t, c, refs, k)
 	case len(refs) > 0 && numeric(c):
-		k.number, t.tight = c, append(t.tight, k)
+		k.number, t.repairKeys = c, append(t.repairKeys, k)
 	default:
 		if err := p.makeFresh(ctx, t, c); err != nil {
 			return err
@@ -157,6 +157,6 @@ func (p *planner) planText(ctx context.Context, t *table, c *column, refs []*for
 	}
 	k.spare, k.words = t.fresh[c.name], distinct*10 < rows
 	delete(t.fresh, c.name)
-	t.tight = append(t.tight, k)
+	t.repairKeys = append(t.repairKeys, k)
 	return nil
 }

@@ -40,7 +40,7 @@ func (l *loader) load(ctx context.Context) error {
 		err = l.loadSample(ctx)
 	} else {
 		err = l.eachRelation(ctx, func(r relation) error {
-			return unloaded(r.Schema+"."+r.Name, l.loadOne(ctx, r))
+			return loadError(r.Schema+"."+r.Name, l.loadOne(ctx, r))
 		})
 	}
 	if err != nil {
@@ -50,9 +50,9 @@ func (l *loader) load(ctx context.Context) error {
 	return l.noteLargeObjects(ctx)
 }
 
-// unloaded adds the table name to a load error, which may be nil. The name goes into the message, because users see
+// loadError adds the table name to a load error, which may be nil. The name goes into the message, because users see
 // only that part for a failed request.
-func unloaded(table string, err error) error {
+func loadError(table string, err error) error {
 	var e *sqlerr.Error
 	switch {
 	case err == nil:

@@ -33,7 +33,7 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 		}
 		var path []string
 		var i int
-		if err := each(ctx, p.db.Conn, fmt.Sprintf(membersSQL, quote(c.name), strings.Join(names, ", "), t.from(), almost),
+		if err := each(ctx, p.db.Conn, fmt.Sprintf(membersSQL, quote(c.name), strings.Join(names, ", "), t.from(), matchThreshold),
 			[]any{&path, &i}, func() {
 				t.members[c.name] = append(t.members[c.name], member{slices.Clone(path), followed[i-1]})
 			}); err != nil {

@@ -45,7 +45,7 @@ func (p *planner) chooseOwners(ctx context.Context, t *table) error {
 			best = *o
 		}
 	}
-	t.owners, t.needed = best.refs, float64(best.parents) >= almost*float64(best.donors)
+	t.owners, t.needed = best.refs, float64(best.parents) >= matchThreshold*float64(best.donors)
 	if i := slices.IndexFunc(refs, func(f *foreignKey) bool { return f.parent.tenant }); i >= 0 && t.shifts != nil {
 		t.tenantRef = refs[i]
 		t.owners = append(refs[i:i+1:i+1], slices.DeleteFunc(t.owners, func(f *foreignKey) bool { return f == refs[i] })...)
@@ -67,7 +67,7 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 				continue
 			}
 			if err := p.db.scan(ctx, &own.parent.tenant, `SELECT coalesce(avg((t.%s = p.%s)::integer) >= %g, false)
-				FROM %s JOIN %s p ON %s`, quote(own.columns[0]), quote(f.parent.fks[i].columns[0]), almost, p.sample(t),
+				FROM %s JOIN %s p ON %s`, quote(own.columns[0]), quote(f.parent.fks[i].columns[0]), matchThreshold, p.sample(t),
 				f.parent.from(), f.on("p", "t")); err != nil {
 				return err
 			}

@@ -24,8 +24,8 @@ var pathsSQL string
 //go:embed sql/move_path.sql
 var movePathSQL string
 
-// almost is the fraction of rows that must match for a pattern to be accepted.
-const almost = 0.95
+// matchThreshold is the fraction of rows that must match for a pattern to be accepted.
+const matchThreshold = 0.95
 
 // readPaths finds the columns that contain a table's single-column primary key.
 func (p *planner) readPaths(ctx context.Context, t *table) error {
@@ -47,8 +47,8 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 		if err != nil {
 			return fmt.Errorf("read path %s: %w", c.name, err)
 		}
-		found := path{own: filled > 1 && float64(own) >= almost*float64(filled), exact: own == filled}
-		found.above = filled > top && float64(below) >= almost*float64(filled-top) && (found.own || parentName(c.name))
+		found := path{own: filled > 1 && float64(own) >= matchThreshold*float64(filled), exact: own == filled}
+		found.above = filled > top && float64(below) >= matchThreshold*float64(filled-top) && (found.own || parentName(c.name))
 		if found.own || found.above {
 			t.paths[c.name] = found
 		}
@@ -79,7 +79,7 @@ func (p *planner) likelyPaths(ctx context.Context, t *table) ([]*column, error) 
 	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT %s FROM (SELECT * FROM %s OFFSET %d LIMIT 200) s",
 		strings.Join(ends, ", "), t.from(), max(0, t.n/2-100))).Scan(into...)
 	for i, c := range columns {
-		if shares[i] != nil && (*shares[i] > almost/2 || parentName(c.name)) {
+		if shares[i] != nil && (*shares[i] > matchThreshold/2 || parentName(c.name)) {
 			likely = append(likely, c)
 		}
 	}
@@ -94,7 +94,7 @@ func pathLike(c *column) bool {
 
 // parentName reports whether a name suggests keys of parent rows.
 func parentName(name string) bool {
-	return has(name, "parent", "ancest", "path", "tree", "lineage", "root", "thread", "reply", "travers", "hierarch")
+	return containsAny(name, "parent", "ancest", "path", "tree", "lineage", "root", "thread", "reply", "travers", "hierarch")
 }
 
 // partOf returns a pattern that matches a key in a text: digits, or a UUID with optional separators.
@@ -107,7 +107,7 @@ func partOf(k *column) string {
 
 // movePaths creates the SQL function that replaces the keys in a path with the keys of their copies.
 func (g *grower) movePaths(ctx context.Context, t *table) error {
-	if t.pathKey == nil || t.fresh[t.pathKey.name] == nil || !t.climbs() {
+	if t.pathKey == nil || t.fresh[t.pathKey.name] == nil || !t.remapsAncestors() {
 		return nil
 	}
 	k := t.pathKey
@@ -119,9 +119,9 @@ func (g *grower) movePaths(ctx context.Context, t *table) error {
 		fmt.Sprintf(movePathSQL, t.moveName, literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName, key, old))
 }
 
-// climbs reports whether ancestor keys in paths can be redirected to copies. All self-references must be redirected
+// remapsAncestors reports whether ancestor keys in paths can be redirected to copies. All self-references must be redirected
 // too.
-func (t *table) climbs() bool {
+func (t *table) remapsAncestors() bool {
 	for _, f := range t.fks {
 		if f.parent == t && !slices.Contains(t.active(), f) {
 			return false
@@ -142,7 +142,7 @@ func (r copies) movedPath(c *column) string {
 	switch {
 	case key == nil:
 		return own
-	case p.above && t.climbs():
+	case p.above && t.remapsAncestors():
 		return fmt.Sprintf(`%s(%s::text, d."fs$period", d."fs$u")::%s`, t.moveName, own, c.typeName)
 	case p.own:
 		old := "d." + quote(t.pathKey.name)
@@ -186,7 +186,7 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 			l := &lineage{path: path, name: name, up: up}
 			var found bool
 			err := p.db.QueryRow(ctx, fmt.Sprintf(lineageSQL, quote(path.name), quote(name.name), quote(up.columns[0]),
-				quote(up.refColumns[0]), t.from(), almost)).Scan(&found, &l.separator, &l.first)
+				quote(up.refColumns[0]), t.from(), matchThreshold)).Scan(&found, &l.separator, &l.first)
 			if err != nil {
 				return fmt.Errorf("read lineage %s: %w", path.name, err)
 			}
@@ -238,7 +238,7 @@ var (
 
 // numberNested renumbers nested sets, because each new row shifts the bounds of its neighbors. It runs after the last
 // point at which new rows can be rolled back.
-func (p *prover) numberNested(ctx context.Context) error {
+func (p *validator) numberNested(ctx context.Context) error {
 	for _, t := range p.shape.tables {
 		i := slices.IndexFunc(t.fks, func(f *foreignKey) bool { return f.parent == t && len(f.columns) == 1 })
 		if !t.grown || i < 0 {

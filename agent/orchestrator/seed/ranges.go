@@ -93,8 +93,8 @@ func (s *span) value(t *table, c *column) string {
 	return fmt.Sprintf("(d.%s + %s * interval '1 day')::%s", quote(c.name), distance, c.typeName)
 }
 
-// renewed holds, by type, SQL templates that derive a new value from the row number and the donor's value.
-var renewed = map[string]string{
+// freshValueSQL holds, by type, SQL templates that derive a new value from the row number and the donor's value.
+var freshValueSQL = map[string]string{
 	"bytea":   "foreshadow_seed.renew(%[1]s::bytea, %[2]s, %[3]s)",
 	"inet":    "(inet %[4]s + %[3]s)",
 	"cidr":    "(inet %[4]s + %[3]s)::cidr",

@@ -26,8 +26,8 @@ type repairer struct {
 
 // repair resolves the collisions of all keys that copying alone cannot keep unique.
 func (r *repairer) repair(ctx context.Context) error {
-	for range min(2, len(r.t.tight)) { // a repair may break another key with the same column
-		for _, k := range r.t.tight {
+	for range min(2, len(r.t.repairKeys)) { // a repair may break another key with the same column
+		for _, k := range r.t.repairKeys {
 			if err := r.repairKey(ctx, k); err != nil {
 				return err
 			}

@@ -24,7 +24,7 @@ func (g *grower) rewind(ctx context.Context) error {
 		if err := g.saveStates(ctx, t); err != nil {
 			return fmt.Errorf("read states of %s: %w", t.label(), err)
 		}
-		if t.time == nil || t.time.touch {
+		if t.time == nil || t.time.lastModified {
 			continue
 		}
 		if _, err := g.remove(ctx, t, "", fmt.Sprintf("%s > %s", t.time.at("c"), timestamp(g.opts.From))); err != nil {
@@ -56,16 +56,16 @@ func (g *grower) rewind(ctx context.Context) error {
 	return nil
 }
 
-// guards reports whether a column may control row visibility, as a deletion or revocation time does. Rewinding it could
+// controlsVisibility reports whether a column may control row visibility, as a deletion or revocation time does. Rewinding it could
 // expose rows that the primary hides.
-func (g *grower) guards(c *column) bool {
-	return c.inPolicy || !c.touch && (c.inView || g.shape.secured)
+func (g *grower) controlsVisibility(c *column) bool {
+	return c.inPolicy || !c.lastModified && (c.inView || g.shape.secured)
 }
 
 // stateColumn returns a table's status column if the table also has event times, or nil.
 func (g *grower) stateColumn(t *table) *column {
 	i := slices.IndexFunc(t.columns, t.holdsState)
-	if i < 0 || g.guards(t.columns[i]) || !slices.ContainsFunc(t.columns, t.holdsEvent) {
+	if i < 0 || g.controlsVisibility(t.columns[i]) || !slices.ContainsFunc(t.columns, t.holdsEvent) {
 		return nil
 	}
 	return t.columns[i]
@@ -132,7 +132,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 			quote(c.name), value, parent.stageName, join, f.on("p", "c"), condition)))
 		return err
 	}
-	optional := t.time != nil && !t.time.touch
+	optional := t.time != nil && !t.time.lastModified
 	back := slices.IndexFunc(parent.fks, func(b *foreignKey) bool { return b.parent == t && b != f && len(b.columns) == 1 })
 	if optional && back >= 0 && parent != t && parent.time != nil && len(f.columns) == 1 && !c.generated {
 		b := parent.fks[back]
@@ -143,7 +143,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 		}
 	}
 	if !optional {
-		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", quote(c.name), almost,
+		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", quote(c.name), matchThreshold,
 			t.from()); err != nil {
 			return false, err
 		}
@@ -154,7 +154,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 		}
 	}
 	removed, err = g.remove(ctx, t, " USING "+parent.stageName+" p", f.on("p", "c"))
-	if removed && t.time != nil && !t.time.touch {
+	if removed && t.time != nil && !t.time.lastModified {
 		g.report.note(t, CheckNote, "some older rows are missing, because they need a later row of %s", parent.label())
 	}
 	return removed, err
@@ -168,17 +168,17 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 	}
 	values := map[*column]string{}
 	for _, c := range t.columns {
-		if c.past && c != t.time && g.guards(c) {
+		if c.past && c != t.time && g.controlsVisibility(c) {
 			g.report.note(t, CheckNote, "%s keeps today's values, because it may decide who sees rows", c.name)
 		}
-		if !c.past || !t.updatable(c) || g.guards(c) {
+		if !c.past || !t.updatable(c) || g.controlsVisibility(c) {
 			continue
 		}
 		earlier := "NULL"
 		switch {
-		case c.ticks > 0 && !c.touch:
+		case c.ticks > 0 && !c.lastModified:
 			earlier = "0"
-		case t.time != nil && t.time != c && (c.notNull || c.touch):
+		case t.time != nil && t.time != c && (c.notNull || c.lastModified):
 			earlier = c.fromTimestamp(fmt.Sprintf("least(%s, %s)", t.time.at("t"), timestamp(g.opts.From)))
 		case c.notNull:
 			earlier = c.fromTimestamp(timestamp(g.opts.From))
@@ -192,7 +192,7 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 		values[c] = fmt.Sprintf("CASE WHEN t.%s::text <> ALL (array_remove(states.seen, NULL)) THEN states.usual::%s "+
 			"ELSE t.%[1]s END", quote(c.name), c.typeName)
 	}
-	if t.n > 0 && !t.shrunk && (t.time == nil || t.time.touch) {
+	if t.n > 0 && !t.shrunk && (t.time == nil || t.time.lastModified) {
 		g.report.note(t, CheckNote, "not rewound: no column or reference tells when its rows were created")
 	}
 	if len(values) == 0 && !t.shrunk {

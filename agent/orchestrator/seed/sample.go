@@ -25,8 +25,8 @@ type Sampler interface {
 // SmallTable is the row count up to which a sample includes the whole table.
 const SmallTable = 1000
 
-// keysAtOnce limits the keys per store request, to bound memory use.
-const keysAtOnce = 100_000
+// keyBatchSize limits the keys per store request, to bound memory use.
+const keyBatchSize = 100_000
 
 // loadSample loads a referentially consistent sample of the source. A table without a sampled parent is sampled at the
 // requested share; other tables get the children of the sampled parents. Any other referenced rows are then loaded
@@ -41,7 +41,7 @@ func (l *loader) loadSample(ctx context.Context) error {
 		n, err := store.Count(ctx, r.OID, l.opts.LSN)
 		r.place.root.total += n
 		relations[r.place.root] = append(relations[r.place.root], r)
-		return unloaded(r.Schema+"."+r.Name, err)
+		return loadError(r.Schema+"."+r.Name, err)
 	}); err != nil {
 		return err
 	}
@@ -55,11 +55,11 @@ func (l *loader) loadSample(ctx context.Context) error {
 	}
 	s := sample{l, keys, store, relations}
 	for _, t := range l.shape.tables {
-		t.sampled = t.total > SmallTable && !t.configuration && !l.shape.refersWithoutCase(t)
+		t.sampled = t.total > SmallTable && !t.configuration && !l.shape.hasCitextReference(t)
 	}
 	for _, t := range l.shape.parentsFirst() {
 		if err := s.loadTable(ctx, t); err != nil {
-			return unloaded(t.label(), err)
+			return loadError(t.label(), err)
 		}
 		if t.chosenXID, err = s.db.nextXID(ctx); err != nil {
 			return err
@@ -75,9 +75,9 @@ func (l *loader) loadSample(ctx context.Context) error {
 	return s.countParents(ctx)
 }
 
-// refersWithoutCase reports whether a foreign key refers to a citext column of t. The store compares keys
+// hasCitextReference reports whether a foreign key refers to a citext column of t. The store compares keys
 // case-sensitively and would miss such parents.
-func (sh *shape) refersWithoutCase(t *table) bool {
+func (sh *shape) hasCitextReference(t *table) bool {
 	return slices.ContainsFunc(sh.tables, func(child *table) bool {
 		return slices.ContainsFunc(child.fks, func(f *foreignKey) bool {
 			return f.parent == t && slices.ContainsFunc(f.refColumns, func(name string) bool {
@@ -170,7 +170,7 @@ func (s sample) loadKeys(ctx context.Context, t *table, columns []string, query 
 		if err := rows.Scan(&key); err != nil {
 			return err
 		}
-		if keys = append(keys, key); len(keys) == keysAtOnce {
+		if keys = append(keys, key); len(keys) == keyBatchSize {
 			if err := flush(); err != nil {
 				return err
 			}

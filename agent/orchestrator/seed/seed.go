@@ -172,11 +172,11 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	load := &loader{db: db, opts: o, shape: sh, report: report, progress: work, begun: map[string]bool{}}
 	plan := &planner{db: db, opts: o, shape: sh, report: report, progress: work}
 	grow := &grower{db, o, sh, report, work, indexes}
-	prove := &prover{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
+	prove := &validator{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
 	end := &finisher{db, o, sh.tables, report, work, space}
-	for _, step := range []func(context.Context) error{prove.setAside, load.load, plan.inspect, grow.rewind, plan.count,
+	for _, step := range []func(context.Context) error{prove.deferChecks, load.load, plan.inspect, grow.rewind, plan.count,
 		grow.sort, space.spread, plan.turnOver, grow.shrink, plan.plan, plan.planAging, end.fanOutsBefore, prove.start, grow.grow,
-		prove.prove, prove.numberNested, prove.countChildren, prove.refresh, end.finish} {
+		prove.validate, prove.numberNested, prove.countChildren, prove.refresh, end.finish} {
 		if err := step(ctx); err != nil {
 			return Report{}, err
 		}

@@ -66,7 +66,7 @@ type column struct {
 	generated        bool
 	inPolicy, inView bool  // the column may control row visibility
 	past             bool  // a time that is never in the future
-	touch            bool  // a past time that is updated repeatedly, such as updated_at
+	lastModified     bool  // a past time that is updated repeatedly, such as updated_at
 	ahead            bool  // a non-NULL time that can be in the future, such as expires_at
 	pinned           bool  // a time that must not change, because row security may compare it with the clock
 	ticks            int64 // for a Unix timestamp: units per second

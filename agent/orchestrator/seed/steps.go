@@ -40,7 +40,7 @@ func (p *planner) readSteps(ctx context.Context, t *table, f *fresh) error {
 }
 
 // countChildren recomputes numchild in trees that have grown.
-func (p *prover) countChildren(ctx context.Context) error {
+func (p *validator) countChildren(ctx context.Context) error {
 	for _, t := range p.shape.tables {
 		for _, f := range t.fresh {
 			if !t.grown || f.step == 0 {

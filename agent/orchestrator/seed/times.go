@@ -11,15 +11,15 @@ import (
 	"foreshadow/sql/types"
 )
 
-// sampled is the number of rows read to infer a column's contents.
-const sampled = 100_000
+// inspectRows is the number of rows read to infer a column's contents.
+const inspectRows = 100_000
 
 // sample returns a FROM item for a repeatable sample of a table, or for all rows of a small table.
 func (p *planner) sample(t *table) string {
-	if t.n <= 2*sampled {
+	if t.n <= 2*inspectRows {
 		return t.from() + " t"
 	}
-	return fmt.Sprintf("%s t TABLESAMPLE SYSTEM (%.3f) REPEATABLE (%d)", t.from(), 100*float64(sampled)/float64(t.n),
+	return fmt.Sprintf("%s t TABLESAMPLE SYSTEM (%.3f) REPEATABLE (%d)", t.from(), 100*float64(inspectRows)/float64(t.n),
 		p.opts.RandomSeed)
 }
 
@@ -47,7 +47,7 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 			return err
 		}
 		c.past = f.Future*1000 <= f.Rows-f.Nulls // tolerate a few wrong values
-		c.touch = c.past && has(c.name, "updat", "modif", "chang", "last", "seen", "touch", "sync")
+		c.lastModified = c.past && containsAny(c.name, "updat", "modif", "chang", "last", "seen", "touch", "sync")
 		c.ahead = !c.past && f.Nulls == 0
 		columns = append(columns, f)
 	}
@@ -57,7 +57,7 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 	}
 	if name == "" {
 		i := slices.IndexFunc(columns, func(c forecast.TimeColumn) bool {
-			return c.Nulls == 0 && c.Future == 0 && has(c.Name, "updat", "modif", "chang")
+			return c.Nulls == 0 && c.Future == 0 && containsAny(c.Name, "updat", "modif", "chang")
 		})
 		if i >= 0 {
 			name = columns[i].Name
@@ -65,7 +65,7 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 	}
 	t.time = t.column(name)
 	for _, c := range t.columns { // a policy may also read a column through a function, which records no dependency
-		c.pinned = p.opts.TimedPolicies && (c.inPolicy || c != t.time && !c.touch)
+		c.pinned = p.opts.TimedPolicies && (c.inPolicy || c != t.time && !c.lastModified)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func (c *column) timestamp(v string) string {
 	return fmt.Sprintf("to_timestamp(CASE WHEN %s > 0 THEN %[1]s::float8 / %d END)", v, c.ticks)
 }
 
-func has(name string, words ...string) bool {
+func containsAny(name string, words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(name), w) })
 }
 

@@ -19,11 +19,11 @@ import (
 // turnover describes how the rows of a table with expiring rows are replaced until the horizon. The primary deletes old
 // rows as new ones arrive, so the row count does not show this.
 type turnover struct {
-	rounds  float64 // number of times that all rows are replaced
-	renewed int64   // number of oldest rows to replace
-	moved   bool    // all rows are shifted in time instead, because few of today's would remain
-	still   bool    // fallback for the current batch: shift only the keys
-	step    int64   // offset added to the key
+	rounds   float64 // number of times that all rows are replaced
+	renewed  int64   // number of oldest rows to replace
+	moved    bool    // all rows are shifted in time instead, because few of today's would remain
+	keysOnly bool    // fallback for the current batch: shift only the keys
+	step     int64   // offset added to the key
 }
 
 // turnOver plans the state of tables with expiring rows at the horizon. If at least half of today's rows remain, shrink
@@ -59,7 +59,7 @@ func (p *planner) turnOver(ctx context.Context) error {
 		}
 	}
 	for _, t := range moving {
-		if err := p.moveOn(ctx, t); err != nil {
+		if err := p.shiftRows(ctx, t); err != nil {
 			return fmt.Errorf("shift rows of %s: %w", t.label(), err)
 		}
 		p.report.note(t, CheckNote, "its rows expire: those of today stand for those of the horizon, with later times")
@@ -79,7 +79,7 @@ func (p *planner) expires(t *table) bool {
 
 // clock returns the column that indicates a row's age: the creation time, or else an expiry time.
 func (t *table) clock() *column {
-	if t.time != nil && !t.time.touch {
+	if t.time != nil && !t.time.lastModified {
 		return t.time
 	}
 	i := slices.IndexFunc(t.columns, func(c *column) bool { return c.ahead })
@@ -141,7 +141,7 @@ func (p *planner) canMove(ctx context.Context, t *table) bool {
 	if c := t.clock(); c != nil {
 		order = " ORDER BY " + quote(c.name) + " DESC NULLS LAST"
 	}
-	names, values := p.later(t)
+	names, values := p.shiftedRow(t)
 	err := p.db.exec(ctx, fmt.Sprintf("BEGIN; INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE "+
 		"SELECT %s FROM (SELECT * FROM %s%s LIMIT 1000) d; ROLLBACK", t.ident(), names, values, t.from(), order))
 	if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
@@ -156,7 +156,7 @@ func (p *planner) canMove(ctx context.Context, t *table) bool {
 // unshifted rows refer to it.
 func (p *planner) planStep(ctx context.Context, t *table) error {
 	k := t.counter()
-	if k == nil || k.name == t.partitionColumn() || slices.ContainsFunc(p.shape.tables, func(u *table) bool { return u.holds(t, k) }) {
+	if k == nil || k.name == t.partitionColumn() || slices.ContainsFunc(p.shape.tables, func(u *table) bool { return u.pinsKey(t, k) }) {
 		return nil
 	}
 	var low, high int64
@@ -165,13 +165,13 @@ func (p *planner) planStep(ctx context.Context, t *table) error {
 		return err
 	}
 	step := t.rounds * (float64(high-low) + 1)
-	if float64(high)+step > float64(highest(k)) {
-		p.report.note(t, CheckKey, "%s runs out before the horizon (%d of %d used)", k.name, high, highest(k))
+	if float64(high)+step > float64(maxValue(k)) {
+		p.report.note(t, CheckKey, "%s runs out before the horizon (%d of %d used)", k.name, high, maxValue(k))
 		return nil
 	}
 	for _, u := range p.shape.tables {
 		for _, f := range u.fks { // a reference can have a smaller type than the key
-			if f.parent == t && float64(high)+step > float64(highest(u.column(f.columns[0]))) {
+			if f.parent == t && float64(high)+step > float64(maxValue(u.column(f.columns[0]))) {
 				return nil
 			}
 		}
@@ -189,9 +189,9 @@ func (t *table) counter() *column {
 	return k
 }
 
-// holds reports whether t prevents shifting the key k of parent. That is the case if t is not shifted, if its column
+// pinsKey reports whether t prevents shifting the key k of parent. That is the case if t is not shifted, if its column
 // refers to two tables, or if only a column name suggests the reference.
-func (t *table) holds(parent *table, k *column) bool {
+func (t *table) pinsKey(parent *table, k *column) bool {
 	for _, f := range t.fks {
 		shared := slices.ContainsFunc(f.columns, func(c string) bool { return t.reference(c) != f })
 		if f.parent == parent && (!t.moved || shared || f.tag != "") {
@@ -204,20 +204,20 @@ func (t *table) holds(parent *table, k *column) bool {
 	})
 }
 
-// later returns the column names and the SQL values of row d, shifted to the horizon.
-func (p *planner) later(t *table) (names, values string) {
+// shiftedRow returns the column names and the SQL values of row d, shifted to the horizon.
+func (p *planner) shiftedRow(t *table) (names, values string) {
 	var columns, all []string
 	for _, c := range t.columns {
 		if !c.generated {
-			columns, all = append(columns, quote(c.name)), append(all, p.laterValue(t, c))
+			columns, all = append(columns, quote(c.name)), append(all, p.shiftedValue(t, c))
 		}
 	}
 	return strings.Join(columns, ", "), strings.Join(all, ", ")
 }
 
-// laterValue returns the shifted value of one column. A foreign key is shifted like the key that it refers to.
-func (p *planner) laterValue(t *table, c *column) string {
-	own, typeName, ahead, still := "d."+quote(c.name), c.typeName, p.opts.To.Sub(p.opts.From), t.still
+// shiftedValue returns the shifted value of one column. A foreign key is shifted like the key that it refers to.
+func (p *planner) shiftedValue(t *table, c *column) string {
+	own, typeName, ahead, still := "d."+quote(c.name), c.typeName, p.opts.To.Sub(p.opts.From), t.keysOnly
 	for range p.shape.tables { // bounded, because references may form a cycle
 		if f := t.reference(c.name); f != nil {
 			t, c = f.parent, f.parent.column(f.refColumns[slices.Index(f.columns, c.name)])
@@ -252,15 +252,15 @@ func (p *planner) laterValue(t *table, c *column) string {
 	return "(" + moved + ")::" + typeName
 }
 
-// A table is shifted in at least moves batches of at most mostPages pages. Each batch reuses the space that the
+// A table is shifted in at least shiftBatches batches of at most maxBatchPages pages. Each batch reuses the space that the
 // previous one freed.
 const (
-	moves     = 16
-	mostPages = 1 << 15
+	shiftBatches  = 16
+	maxBatchPages = 1 << 15
 )
 
-// moveOn shifts all rows of a table to the horizon. In a batch where that fails, only the keys are shifted.
-func (p *planner) moveOn(ctx context.Context, t *table) error {
+// shiftRows shifts all rows of a table to the horizon. In a batch where that fails, only the keys are shifted.
+func (p *planner) shiftRows(ctx context.Context, t *table) error {
 	p.progress.step("plan", t.label())
 	first, err := p.db.nextXID(ctx)
 	if err != nil {
@@ -271,11 +271,11 @@ func (p *planner) moveOn(ctx context.Context, t *table) error {
 		"FROM pg_partition_tree(%[1]s))) / current_setting('block_size')::bigint + 1", literal(t.ident())); err != nil {
 		return err
 	}
-	names, values := p.later(t)
-	t.still = true
-	_, keys := p.later(t)
+	names, values := p.shiftedRow(t)
+	t.keysOnly = true
+	_, keys := p.shiftedRow(t)
 	var why *pgconn.PgError
-	part := min(pages/moves, mostPages) + 1
+	part := min(pages/shiftBatches, maxBatchPages) + 1
 	for page := int64(0); page < pages; page += part {
 		move := func(values string) error {
 			return p.db.exec(ctx, fmt.Sprintf("WITH d AS (DELETE FROM %s d WHERE ctid >= '(%d,0)' AND ctid < '(%d,0)' "+

@@ -128,7 +128,7 @@ func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]strin
 			(LIKE %s INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING COMPRESSION, "fs$new" boolean);
 		INSERT INTO foreshadow_seed.rewritten (%s, "fs$new") SELECT %s, %s FROM %s t%s`,
 		t.ident(), list, strings.Join(expressions, ", "), t.isNew("t"), t.from(), clauses))
-	if e := (*pgconn.PgError)(nil); errors.As(err, &e) && byValues(restore.Failure{Err: err}) {
+	if e := (*pgconn.PgError)(nil); errors.As(err, &e) && causedByRow(restore.Failure{Err: err}) {
 		g.report.note(t, CheckNote, "%s: %s", consequence, restore.Reason(e))
 		return false, nil
 	}

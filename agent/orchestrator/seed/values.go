@@ -92,7 +92,7 @@ func (r copies) newTime(c *column) string {
 		moves = fmt.Sprintf(`%s BETWEEN d."fs$at" - %s - interval '400 days' AND d."fs$at" - %[2]s + interval '400 days'`,
 			own, distance)
 	}
-	if limit := c.fromTimestamp(timestamp(r.horizon)); r.censored && c != t.time && c.touch {
+	if limit := c.fromTimestamp(timestamp(r.horizon)); r.censored && c != t.time && c.lastModified {
 		moved = fmt.Sprintf("CASE WHEN %s > %s THEN %s ELSE %[1]s END", moved, limit, c.fromTimestamp(`d."fs$at"`))
 	} else if r.censored && c != t.time && c.past {
 		moved = fmt.Sprintf("least(%s, %s)", moved, limit)

@@ -129,8 +129,8 @@ func children(m protoreflect.Message) (out []protoreflect.Message) {
 	return out
 }
 
-// mirrored maps each comparison operator to its commutator.
-var mirrored = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "=", "<>": "<>"}
+// commutators maps each comparison operator to its commutator.
+var commutators = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "=", "<>": "<>"}
 
 // operation visits a comparison or an arithmetic expression. In a comparison, each side determines the use of the
 // other.
@@ -172,7 +172,7 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	switch {
 	case op == "=" || op == "<>":
 		place = Equal
-	case mirrored[op] != "":
+	case commutators[op] != "":
 		place = Range
 	case strings.Contains(op, "~"):
 		place = Pattern
@@ -188,7 +188,7 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 		r.join(sc.referred(e.Lexpr), sc.referred(e.Rexpr))
 	}
 	if place != Other {
-		r.expr(e.Lexpr, sc, r.compared(e.Rexpr, sc, place, mirrored[op]))
+		r.expr(e.Lexpr, sc, r.compared(e.Rexpr, sc, place, commutators[op]))
 		r.expr(e.Rexpr, sc, r.compared(e.Lexpr, sc, place, op))
 		return
 	}
@@ -280,7 +280,7 @@ func columns(node *pg.Node) (refs []*pg.ColumnRef, free bool) {
 
 // elements visits ARRAY[...]. Its parameters get a use only if the array's type is known.
 func (r *reader) elements(a *pg.A_ArrayExpr, sc *scope, u use) {
-	if u.list && len(a.Elements) == 1 && bare(a.Elements[0]) {
+	if u.list && len(a.Elements) == 1 && isParam(a.Elements[0]) {
 		r.sql.array(a)
 		r.expr(a.Elements[0], sc, u)
 		return

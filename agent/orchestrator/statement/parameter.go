@@ -20,7 +20,7 @@ func (r *reader) parameter(p *pg.ParamRef, u use) {
 		return
 	}
 	if u.column.name == "" && u.distance == "" && u.place <= In {
-		u = r.beside(u)
+		u = r.nearestColumn(u)
 	}
 	if old != nil && (u.place == Other || u.place == Part && old.Place != Other && u.operator == "") {
 		return
@@ -31,9 +31,9 @@ func (r *reader) parameter(p *pg.ParamRef, u use) {
 		Distance: u.distance, Negated: r.negated != negative, InArray: u.inArray}
 }
 
-// beside associates a parameter that is not compared with a column with the first column of the closest enclosing
+// nearestColumn associates a parameter that is not compared with a column with the first column of the closest enclosing
 // expression.
-func (r *reader) beside(u use) use {
+func (r *reader) nearestColumn(u use) use {
 	for _, o := range slices.Backward(r.around) {
 		refs, _ := columns(o.node)
 		if len(refs) == 0 {
@@ -55,7 +55,7 @@ func (r *reader) beside(u use) use {
 // wildcards marks the ends of a concatenated pattern, as in '%' || $1 || '%' and $1 || '%'.
 func (r *reader) wildcards(parts []*pg.Node) {
 	for i, n := range parts {
-		if bare(n) && (i > 0 && i == len(parts)-1 || i == 0 && len(parts) > 2) {
+		if isParam(n) && (i > 0 && i == len(parts)-1 || i == 0 && len(parts) > 2) {
 			r.parameter(n.GetParamRef(), use{place: Wildcard})
 		}
 	}

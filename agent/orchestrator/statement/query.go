@@ -255,15 +255,15 @@ func (r *reader) using(j *pg.JoinExpr, sc *scope) {
 // resolve resolves a column reference. Without a catalog, an unqualified name may belong to any relation of its level.
 func (sc *scope) resolve(fields []*pg.Node) column {
 	for s := sc; s != nil; s = s.outer {
-		if found := s.here(fields); found.name != "" {
+		if found := s.resolveLocal(fields); found.name != "" {
 			return found
 		}
 	}
 	return column{}
 }
 
-// here resolves a column reference at one level.
-func (sc *scope) here(fields []*pg.Node) column {
+// resolveLocal resolves a column reference at one level.
+func (sc *scope) resolveLocal(fields []*pg.Node) column {
 	var found column
 	name := fields[len(fields)-1].GetString_().GetSval()
 	for _, src := range sc.sources {
@@ -299,11 +299,11 @@ func (d *derived) resolve(name string) column {
 		last := ref.Fields[len(ref.Fields)-1]
 		if last.GetAStar() != nil {
 			fields := append(slices.Clone(ref.Fields[:len(ref.Fields)-1]), pg.MakeStrNode(name))
-			if c := d.scope.here(fields); c.name != "" {
+			if c := d.scope.resolveLocal(fields); c.name != "" {
 				return c
 			}
 		} else if as == name || as == "" && last.GetString_().GetSval() == name {
-			return d.scope.here(ref.Fields)
+			return d.scope.resolveLocal(ref.Fields)
 		}
 	}
 	return column{}

@@ -135,16 +135,16 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 		return ParseAhead(spaced, ahead)
 	}
 	switch {
-	case cut(text, err):
+	case truncated(text, err):
 		return Statement{}, ErrCut
 	case err != nil:
-		return Statement{}, fmt.Errorf("read statement: %w", anonymous(err))
+		return Statement{}, fmt.Errorf("read statement: %w", redactError(err))
 	case len(tree.Stmts) != 1:
 		return Statement{}, fmt.Errorf("read statement: there are %d statements in one text", len(tree.Stmts))
 	}
 	scanned, err := pgquery.Scan(text)
 	if err != nil {
-		return Statement{}, fmt.Errorf("read statement: %w", anonymous(err))
+		return Statement{}, fmt.Errorf("read statement: %w", redactError(err))
 	}
 	sql := &editor{text: text, ahead: ahead}
 	for _, t := range scanned.Tokens {
@@ -188,7 +188,7 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 	}
 	slices.SortFunc(r.out.Parameters, func(a, b Parameter) int { return a.Number - b.Number })
 	if _, err := pgquery.Parse(r.out.SQL); err != nil {
-		return Statement{}, fmt.Errorf("make statement runnable: %w", anonymous(err))
+		return Statement{}, fmt.Errorf("make statement runnable: %w", redactError(err))
 	}
 	return r.out, nil
 }
@@ -219,9 +219,9 @@ func kind(node *pg.Node) (Kind, string) {
 	return Utility, ""
 }
 
-// cut reports whether a text is truncated. Its syntax may be incomplete, or its length may equal a typical byte limit,
+// truncated reports whether a text is truncated. Its syntax may be incomplete, or its length may equal a typical byte limit,
 // which could leave an UPDATE without its WHERE.
-func cut(text string, err error) bool {
+func truncated(text string, err error) bool {
 	var e *parser.Error
 	if errors.As(err, &e) {
 		return strings.HasSuffix(e.Message, "at end of input") || strings.HasPrefix(e.Message, "unterminated ")
@@ -230,8 +230,8 @@ func cut(text string, err error) bool {
 	return len(text) >= smallest-1 && bits.OnesCount(uint(len(text)+1)) == 1
 }
 
-// anonymous removes the quoted text, which may be a constant, from a parser error.
-func anonymous(err error) error {
+// redactError removes the quoted text, which may be a constant, from a parser error.
+func redactError(err error) error {
 	message, _, _ := strings.Cut(err.Error(), ` at or near "`)
 	message, _, _ = strings.Cut(message, `: "`)
 	return errors.New(message)

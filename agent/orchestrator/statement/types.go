@@ -23,7 +23,7 @@ var (
 	clocks = []string{"now", "transaction_timestamp", "statement_timestamp", "clock_timestamp"}
 )
 
-func bare(n *pg.Node) bool { return n.GetParamRef() != nil }
+func isParam(n *pg.Node) bool { return n.GetParamRef() != nil }
 
 // typeArithmetic adds casts where both operands are parameters, or where a time needs an interval.
 func (x *editor) typeArithmetic(e *pg.A_Expr, op string) {
@@ -136,7 +136,7 @@ func (x *editor) typeArguments(f *pg.FuncCall, function string) {
 		return
 	}
 	if slices.Contains(numeric, function) {
-		if p := f.Args[0].GetParamRef(); p != nil && (len(f.Args) == 1 || bare(f.Args[1])) {
+		if p := f.Args[0].GetParamRef(); p != nil && (len(f.Args) == 1 || isParam(f.Args[1])) {
 			x.cast(p, "int")
 		}
 		if c := f.Args[0].GetCaseExpr(); c != nil {
@@ -158,11 +158,11 @@ func (x *editor) typeArguments(f *pg.FuncCall, function string) {
 // typeCase makes a CASE expression an integer if all its results are parameters.
 func (x *editor) typeCase(c *pg.CaseExpr) {
 	for _, n := range c.Args {
-		if !bare(n.GetCaseWhen().Result) {
+		if !isParam(n.GetCaseWhen().Result) {
 			return
 		}
 	}
-	if c.Defresult == nil || bare(c.Defresult) {
+	if c.Defresult == nil || isParam(c.Defresult) {
 		x.cast(c.Args[0].GetCaseWhen().Result.GetParamRef(), "int")
 	}
 }
@@ -175,7 +175,7 @@ func (x *editor) typeCounters(s *pg.SelectStmt) {
 			continue
 		}
 		for _, targets := range parts[:len(parts)-1] {
-			if i < len(targets) && bare(targets[i].GetResTarget().Val) {
+			if i < len(targets) && isParam(targets[i].GetResTarget().Val) {
 				x.cast(targets[i].GetResTarget().Val.GetParamRef(), "int")
 			}
 		}
@@ -220,7 +220,7 @@ func (r *reader) typeNullTests() {
 		if p.Column == "" || p.Place == Part || p.List || p.Distance != "" || p.Expression != "" || len(p.Relations) != 1 {
 			continue
 		}
-		name := n.scope.spell(p.Column, p.Relations[0])
+		name := n.scope.qualify(p.Column, p.Relations[0])
 		if name == "" {
 			continue
 		}
@@ -234,8 +234,8 @@ func (r *reader) typeNullTests() {
 	}
 }
 
-// spell returns a qualified reference to a relation's column that is valid in this scope, or "".
-func (sc *scope) spell(column string, relation int) string {
+// qualify returns a qualified reference to a relation's column that is valid in this scope, or "".
+func (sc *scope) qualify(column string, relation int) string {
 	for s := sc; s != nil; s = s.outer {
 		for _, src := range s.sources {
 			if src.derived == nil && src.relation == relation && src.name != "excluded" {

@@ -15,8 +15,8 @@ import (
 
 // Thresholds of the readiness checklist.
 const (
-	mostLag     = 16 << 20
-	longestHold = 15 * time.Second
+	maxLag                = 16 << 20
+	maxStandbyTransaction = 15 * time.Second
 )
 
 // configureEvery is the interval at which the primary's settings and authentication files are read.
@@ -25,29 +25,29 @@ const configureEvery = time.Minute
 //go:embed standby.sql
 var standbySQL string
 
-// list collects the items of a check.
-type list struct {
+// checklist collects the items of a check.
+type checklist struct {
 	at    time.Time
 	items []Status
 }
 
-func (l *list) add(item string, ok bool, found, needed string) {
+func (l *checklist) add(item string, ok bool, found, needed string) {
 	l.items = append(l.items, Status{Item: item, OK: ok, Found: found, Needed: needed, CheckedAt: l.at})
 }
 
 // check limits a successor's impact on the primary, keeps it running and configured like the primary, and updates its
 // checklist. conn is a connection to the primary, or nil if the primary is unreachable.
 func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error {
-	l := &list{at: k.opts.Now().UTC()}
-	v, err := k.view(ctx, conn, s.record.Config.Burden.Slot)
+	l := &checklist{at: k.opts.Now().UTC()}
+	v, err := k.replicationState(ctx, conn, s.record.Config.Burden.Slot)
 	if err == nil {
 		why := ""
 		if !v.slot {
 			why = fmt.Sprintf("The primary did not retain all WAL for the successor: it exceeded successor.wal-keep (%s) or the primary's "+
-				"max_slot_wal_keep_size.", pretty(s.record.Config.Burden.WALKeep))
+				"max_slot_wal_keep_size.", formatBytes(s.record.Config.Burden.WALKeep))
 		} else if free, e := freeDisk(s.control.Dir()); e == nil && free < k.reserve {
-			why = fmt.Sprintf("Only %s were free on the successor's disk.", pretty(free))
-		} else if err = k.inspect(ctx, conn, s, v, l); errors.As(err, new(lost)) {
+			why = fmt.Sprintf("Only %s were free on the successor's disk.", formatBytes(free))
+		} else if err = k.inspect(ctx, conn, s, v, l); errors.As(err, new(brokenStandbyError)) {
 			why = err.Error()
 		}
 		if why != "" {
@@ -67,26 +67,26 @@ func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error 
 	return errors.Join(err, k.publish(s, l))
 }
 
-// lost is the reason why a standby cannot continue.
-type lost string
+// brokenStandbyError is the reason why a standby cannot continue.
+type brokenStandbyError string
 
-func (l lost) Error() string { return string(l) }
+func (l brokenStandbyError) Error() string { return string(l) }
 
-// view is the state of a successor as seen from the primary.
-type view struct {
-	line  int         // the primary's timeline
-	end   history.LSN // the primary's current WAL position
-	slot  bool        // the slot exists and retains all WAL that the successor needs
-	kept  int64       // bytes of WAL retained by the slot
-	state string      // state of the replication connection
+// replicationState is the state of a successor as seen from the primary.
+type replicationState struct {
+	timeline int         // the primary's timeline
+	end      history.LSN // the primary's current WAL position
+	slot     bool        // the slot exists and retains all WAL that the successor needs
+	kept     int64       // bytes of WAL retained by the slot
+	state    string      // state of the replication connection
 }
 
-func (k *Keeper) view(ctx context.Context, conn *pgx.Conn, slot string) (v view, err error) {
+func (k *Keeper) replicationState(ctx context.Context, conn *pgx.Conn, slot string) (v replicationState, err error) {
 	if conn == nil {
 		return v, errors.New("the primary cannot be reached")
 	}
 	var end string
-	if err = conn.QueryRow(ctx, watchSQL, slot).Scan(&v.line, &end, &v.slot, &v.kept, &v.state); err == nil {
+	if err = conn.QueryRow(ctx, watchSQL, slot).Scan(&v.timeline, &end, &v.slot, &v.kept, &v.state); err == nil {
 		v.end, err = history.ParseLSN(end)
 	}
 	if err != nil {
@@ -96,7 +96,7 @@ func (k *Keeper) view(ctx context.Context, conn *pgx.Conn, slot string) (v view,
 }
 
 // inspect evaluates the checklist. It returns an error if an item could not be checked.
-func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v view, l *list) error {
+func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v replicationState, l *checklist) error {
 	managed := s.record.Follower == nil
 	var err error
 	if managed {
@@ -112,7 +112,7 @@ func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v vi
 		return err
 	}
 	defer own.Close(context.WithoutCancel(ctx))
-	restart, err := k.follows(ctx, conn, own, s.record.Config.Burden.WALKeep, v, l)
+	restart, err := k.checkReplication(ctx, conn, own, s.record.Config.Burden.WALKeep, v, l)
 	if err == nil {
 		err = compareSettings(ctx, conn, own, s, l)
 	}
@@ -123,18 +123,18 @@ func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v vi
 		return err
 	}
 	cold := k.readiness(s, l)
-	if managed && (restart || cold && time.Since(s.warmed) > rewarm) {
+	if managed && (restart || cold && time.Since(s.warmed) > rewarmInterval) {
 		k.opts.Log.Info("restarting a successor", "successor", s.record.Config.Name, "new_settings", restart, "cold_cache", cold)
-		return k.startWarm(ctx, s, s.twins.hot)
+		return k.startWarm(ctx, s, s.comparison.hot)
 	}
 	return nil
 }
 
-// settled is how long a successor must be unready before a notice is sent, so that a burst of writes causes none.
-const settled = 5 * time.Minute
+// notReadyDelay is how long a successor must be unready before a notice is sent, so that a burst of writes causes none.
+const notReadyDelay = 5 * time.Minute
 
 // publish makes a checklist visible and sends a notice if the verdict changed.
-func (k *Keeper) publish(s *successor, l *list) error {
+func (k *Keeper) publish(s *successor, l *checklist) error {
 	state := Ready
 	var lacks []string
 	for _, i := range l.items {
@@ -154,12 +154,12 @@ func (k *Keeper) publish(s *successor, l *list) error {
 		}
 	}
 	switch {
-	case state == s.told:
+	case state == s.notifiedState:
 	case state == Ready:
-		s.told = state
+		s.notifiedState = state
 		k.opts.Tell(name, "Successor "+name+" is ready", "All checks pass. SWITCH OVER TO "+name+" makes it the primary.")
-	case s.told == Ready && l.at.Sub(s.changed) >= settled:
-		s.told = state
+	case s.notifiedState == Ready && l.at.Sub(s.changed) >= notReadyDelay:
+		s.notifiedState = state
 		k.opts.Tell(name, "Successor "+name+" is not ready any more", strings.Join(lacks, "\n"))
 	}
 	return nil
@@ -185,20 +185,20 @@ func (k *Keeper) maintain(ctx context.Context, conn *pgx.Conn, s *successor) (er
 // keepFollowing gives a former primary the agent's current password for replication.
 func (k *Keeper) keepFollowing(ctx context.Context, s *successor) error {
 	if file := s.record.Follower.Pass; file != "" {
-		if _, err := renew(s.control, file, k.password()); err != nil {
+		if _, err := writeIfChanged(s.control, file, k.password()); err != nil {
 			return err
 		}
 	}
-	if k.owns(s) && s.ended() { // a former successor, which no service manager starts
+	if k.owns(s) && s.crashed() { // a former successor, which no service manager starts
 		return k.start(ctx, s)
 	}
 	return nil
 }
 
-// follows checks replication on both servers, because either one alone can look healthy while the connection is broken.
+// checkReplication checks replication on both servers, because either one alone can look healthy while the connection is broken.
 // It reports whether the successor needs a restart. While replay is paused, the successor may accumulate up to keep
 // bytes of WAL.
-func (k *Keeper) follows(ctx context.Context, conn, own *pgx.Conn, keep int64, v view, l *list) (restart bool, err error) {
+func (k *Keeper) checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v replicationState, l *checklist) (restart bool, err error) {
 	var standby, paused bool
 	var line int
 	var received string
@@ -210,18 +210,18 @@ func (k *Keeper) follows(ctx context.Context, conn, own *pgx.Conn, keep int64, v
 		fmt.Sprintf("primary: %s, successor: %s", v.state, received), "streaming on both")
 	at, err := replayed(ctx, own)
 	if err == nil && at > v.end { // the primary has advanced since, or the servers have diverged
-		v, err = k.view(ctx, conn, "")
+		v, err = k.replicationState(ctx, conn, "")
 	}
 	if err != nil {
 		return false, err
 	}
-	if at > v.end || line > v.line {
-		return false, lost("The successor has diverged from the primary.")
+	if at > v.end || line > v.timeline {
+		return false, brokenStandbyError("The successor has diverged from the primary.")
 	}
 	if paused && int64(v.end-at) > keep {
-		return false, lost(fmt.Sprintf("The successor's replay is paused, and it would have to keep more WAL than successor.wal-keep (%s).", pretty(keep)))
+		return false, brokenStandbyError(fmt.Sprintf("The successor's replay is paused, and it would have to keep more WAL than successor.wal-keep (%s).", formatBytes(keep)))
 	}
-	l.add("lag", v.end-at <= mostLag, pretty(int64(v.end-at)), "at most "+pretty(mostLag))
+	l.add("lag", v.end-at <= maxLag, formatBytes(int64(v.end-at)), "at most "+formatBytes(maxLag))
 	held := time.Duration(oldest * float64(time.Second)).Round(time.Second)
 	found := "nothing holds it"
 	if paused {
@@ -229,23 +229,23 @@ func (k *Keeper) follows(ctx context.Context, conn, own *pgx.Conn, keep int64, v
 	} else if held > 0 {
 		found = "a transaction of " + held.String()
 	}
-	l.add("replay", !paused && held <= longestHold, found,
-		"no transaction on the successor older than "+longestHold.String())
+	l.add("replay", !paused && held <= maxStandbyTransaction, found,
+		"no transaction on the successor older than "+maxStandbyTransaction.String())
 	return restart, nil
 }
 
 // compareSettings checks the settings that a hot standby must not set lower than the primary.
-func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *list) error {
-	theirs, err := atLeast(ctx, conn)
+func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *checklist) error {
+	theirs, err := readStandbyMinimums(ctx, conn)
 	if err != nil {
 		return err
 	}
-	ours, err := atLeast(ctx, own)
+	ours, err := readStandbyMinimums(ctx, own)
 	if err != nil {
 		return err
 	}
 	var low, want []string
-	for _, name := range needed {
+	for _, name := range standbyMinimums {
 		if larger(ours[name], theirs[name]) != ours[name] {
 			low, want = append(low, name+" = "+ours[name]), append(want, name+" = "+theirs[name])
 		}
@@ -261,9 +261,9 @@ func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *
 
 // readiness checks the cache, the disk and the last rehearsal, none of which needs the primary. It reports whether the
 // cache is cold.
-func (k *Keeper) readiness(s *successor, l *list) (cold bool) {
+func (k *Keeper) readiness(s *successor, l *checklist) (cold bool) {
 	c := s.record.Config
-	share, known, err := s.warmth(s.twins.hot)
+	share, known, err := s.warmth(s.comparison.hot)
 	want := fmt.Sprintf("%.0f %% of the primary's hot pages in memory", 100*warmShare)
 	switch {
 	case s.record.Follower != nil: // a former primary already has a warm cache
@@ -276,11 +276,11 @@ func (k *Keeper) readiness(s *successor, l *list) (cold bool) {
 		l.add("cache", share >= warmShare, fmt.Sprintf("%.0f %%", 100*share), want)
 	}
 	free, err := freeDisk(k.opts.Dir)
-	left := max(0, c.Size.Needed-s.twins.size)
+	left := max(0, c.Size.Needed-s.comparison.size)
 	if err != nil {
-		l.add("disk", false, err.Error(), pretty(left)+" free until the horizon")
+		l.add("disk", false, err.Error(), formatBytes(left)+" free until the horizon")
 	} else {
-		l.add("disk", free >= left, pretty(free)+" free", pretty(left)+" free until the horizon")
+		l.add("disk", free >= left, formatBytes(free)+" free", formatBytes(left)+" free until the horizon")
 	}
 	last, within := k.opts.Rehearsed(), k.opts.RehearsedWithin
 	found := "never"

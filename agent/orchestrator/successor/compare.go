@@ -13,8 +13,8 @@ import (
 // compareEvery is the interval of the per-database comparison, which opens a session in each database.
 const compareEvery = 10 * time.Minute
 
-// twins caches the results of the per-database comparison.
-type twins struct {
+// comparison caches the results of the per-database comparison.
+type comparison struct {
 	at                     time.Time
 	extensions, collations Status
 	hot                    []pages
@@ -22,9 +22,9 @@ type twins struct {
 }
 
 // compare compares the extensions and collations of every database with the primary's.
-func (k *Keeper) compare(ctx context.Context, s *successor, l *list) error {
-	if now := k.opts.Now(); now.Sub(s.twins.at) >= compareEvery {
-		t := twins{at: now}
+func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error {
+	if now := k.opts.Now(); now.Sub(s.comparison.at) >= compareEvery {
+		t := comparison{at: now}
 		var missing, versions []string
 		err := k.eachDatabase(ctx, func(name string, conn *pgx.Conn) error {
 			if err := conn.QueryRow(ctx, "SELECT $1::int8 + pg_database_size(current_database())", t.size).Scan(&t.size); err != nil {
@@ -55,13 +55,13 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *list) error {
 		}
 		if t.hot, err = k.hot(ctx, s.record.Config); err != nil {
 			k.opts.Log.Warn("could not read the primary's hot pages", "successor", s.record.Config.Name, "error", err)
-			t.hot = s.twins.hot
+			t.hot = s.comparison.hot
 		}
 		t.extensions = same("extensions", missing, "the primary's extensions in its versions")
 		t.collations = same("collations", versions, "the primary's collation versions")
-		s.twins = t
+		s.comparison = t
 	}
-	for _, i := range []Status{s.twins.extensions, s.twins.collations} {
+	for _, i := range []Status{s.comparison.extensions, s.comparison.collations} {
 		l.add(i.Item, i.OK, i.Found, i.Needed)
 	}
 	return nil

@@ -29,16 +29,16 @@ func (k *Keeper) configure(ctx context.Context, conn *pgx.Conn, s *successor) (c
 		return false, err
 	}
 	settings := k.settings(c, primary)
-	unknown, err := k.unknown(ctx, s.control, settings)
+	unknown, err := k.unknownSettings(ctx, s.control, settings)
 	if err != nil {
 		return false, err
 	}
 	maps.DeleteFunc(settings, func(name, _ string) bool { return slices.Contains(unknown, name) })
-	files, err := k.secure(ctx, conn, p, s.control, settings)
+	files, err := k.tlsFiles(ctx, conn, p, s.control, settings)
 	if err != nil {
 		return false, err
 	}
-	logins, err := k.access(ctx, conn, p, s.control)
+	logins, err := k.authFiles(ctx, conn, p, s.control)
 	if err != nil {
 		return false, err
 	}
@@ -50,7 +50,7 @@ func (k *Keeper) configure(ctx context.Context, conn *pgx.Conn, s *successor) (c
 	files["postgresql.conf"] = []byte(settingsHeader + text)
 	files[k.passwordFile(c.Name)] = k.password()
 	for name, content := range files {
-		other, err := renew(s.control, name, content)
+		other, err := writeIfChanged(s.control, name, content)
 		if changed = changed || other; err != nil {
 			return true, err
 		}
@@ -58,8 +58,8 @@ func (k *Keeper) configure(ctx context.Context, conn *pgx.Conn, s *successor) (c
 	return changed, nil
 }
 
-// renew writes a server's file if its content differs, and reports whether it did.
-func renew(c *postgres.Control, name string, content []byte) (changed bool, err error) {
+// writeIfChanged writes a server's file if its content differs, and reports whether it did.
+func writeIfChanged(c *postgres.Control, name string, content []byte) (changed bool, err error) {
 	if old, err := c.ReadFile(name); err == nil && bytes.Equal(old, content) {
 		return false, nil
 	}

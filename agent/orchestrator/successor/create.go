@@ -52,7 +52,7 @@ func (k *Keeper) claim(c Config, hash string, request int64, cancel context.Canc
 	case there && (s.cancel != nil || s.record.State != Building):
 		return s, false, nil
 	case !there:
-		s, err = k.take(record{State: Building, Config: c, Hash: hash, RequestID: request,
+		s, err = k.newSuccessor(record{State: Building, Config: c, Hash: hash, RequestID: request,
 			CreatedAt: k.opts.Now().UTC().Truncate(time.Second)})
 		if err != nil {
 			return nil, false, err
@@ -99,7 +99,7 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 		clear := k.remove
 		if s.record.Built {
 			clear = k.clear
-			s.retryAt = k.opts.Now().Add(min(retryBuild<<s.failures, longestPause))
+			s.retryAt = k.opts.Now().Add(min(retryBuild<<s.failures, maxRetryDelay))
 			s.failures = min(s.failures+1, 10)
 		}
 		if left := clear(clearing, s); left != nil {
@@ -129,15 +129,15 @@ func (k *Keeper) show(s *successor, phase string, done, total int64) {
 
 // A failed rebuild is retried with exponential backoff, because each attempt copies all data from the primary.
 const (
-	retryBuild   = 5 * time.Minute
-	longestPause = 12 * time.Hour
+	retryBuild    = 5 * time.Minute
+	maxRetryDelay = 12 * time.Hour
 )
 
 // build creates a standby of the primary.
 func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int64, int64, string)) error {
 	c := s.record.Config
-	s.twins, s.configured = twins{}, time.Time{} // discard the state of the previous build
-	if err := s.control.MakeDir(k.folder(c.Name)); err != nil {
+	s.comparison, s.configured = comparison{}, time.Time{} // discard the state of the previous build
+	if err := s.control.MakeDir(k.dir(c.Name)); err != nil {
 		return err
 	}
 	if err := k.update(s, func(r *record) { r.State = Building }); err != nil { // record the build before creating anything
@@ -148,7 +148,7 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	}
 	free, err := freeDisk(k.opts.Dir)
 	if err == nil && free < c.Size.Needed {
-		err = sqlerr.New(sqlerr.DiskFull, "%s are free in %s, but %s are needed", pretty(free), k.opts.Dir, pretty(c.Size.Needed))
+		err = sqlerr.New(sqlerr.DiskFull, "%s are free in %s, but %s are needed", formatBytes(free), k.opts.Dir, formatBytes(c.Size.Needed))
 	}
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	if err := k.makeSlot(ctx, conn, s); err != nil {
 		return err
 	}
-	return k.bounded(ctx, c, step, func(ctx context.Context) error {
+	return k.withLimits(ctx, c, step, func(ctx context.Context) error {
 		if err := k.copy(ctx, s); err != nil {
 			return err
 		}
@@ -213,7 +213,7 @@ func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	if rate := c.Burden.Rate >> 10; rate > 0 && rate <= 1<<20 { // pg_basebackup accepts no higher limit
 		args = append(args, fmt.Sprintf("--max-rate=%d", max(rate, 32)))
 	}
-	if err := s.control.Run(ctx, k.folder(c.Name), "pg_basebackup", nil, args...); err != nil {
+	if err := s.control.Run(ctx, k.dir(c.Name), "pg_basebackup", nil, args...); err != nil {
 		return err
 	}
 	if err := os.RemoveAll(s.control.Dir() + "/log"); err != nil { // the primary's server logs
@@ -232,9 +232,9 @@ func (k *Keeper) copy(ctx context.Context, s *successor) error {
 // standbySignal is the file that PostgreSQL removes on promotion.
 const standbySignal = "standby.signal"
 
-// bounded runs work and reports its progress. It cancels the work if the primary would retain too much WAL or the disk
+// withLimits runs work and reports its progress. It cancels the work if the primary would retain too much WAL or the disk
 // is nearly full.
-func (k *Keeper) bounded(ctx context.Context, c Config, step func(string, int64, int64, string),
+func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int64, int64, string),
 	work func(context.Context) error) error {
 	conn, err := session(ctx, k.opts.DSN)
 	if err != nil {
@@ -245,7 +245,7 @@ func (k *Keeper) bounded(ctx context.Context, c Config, step func(string, int64,
 	defer cancel(nil)
 	result := make(chan error, 1)
 	go func() { result <- work(working) }()
-	tick := time.NewTicker(k.lookEvery)
+	tick := time.NewTicker(k.buildPollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -257,26 +257,26 @@ func (k *Keeper) bounded(ctx context.Context, c Config, step func(string, int64,
 		var done, total, kept int64
 		if err := conn.QueryRow(working, progressSQL, c.Burden.Slot).Scan(&phase, &done, &total, &kept); err != nil {
 			cancel(fmt.Errorf("watch the slot: %w", err))
-			return firstOf(<-result, working)
+			return cancelCause(<-result, working)
 		}
 		if phase != "" {
 			step(phase, done, total, "bytes")
 		}
 		if free, err := freeDisk(k.opts.Dir); err == nil && free < k.reserve {
-			cancel(sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", pretty(free), k.opts.Dir).
+			cancel(sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", formatBytes(free), k.opts.Dir).
 				WithHint("Set successor.dir to a directory on a larger disk."))
-			return firstOf(<-result, working)
+			return cancelCause(<-result, working)
 		}
 		if kept > c.Burden.WALKeep {
-			cancel(sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor", pretty(c.Burden.WALKeep)).
+			cancel(sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor", formatBytes(c.Burden.WALKeep)).
 				WithHint("Raise successor.wal-keep or successor.rate, or build it at a quieter time."))
-			return firstOf(<-result, working)
+			return cancelCause(<-result, working)
 		}
 	}
 }
 
-// firstOf returns the cause of the cancellation if canceled work failed, and err otherwise.
-func firstOf(err error, ctx context.Context) error {
+// cancelCause returns the cause of the cancellation if canceled work failed, and err otherwise.
+func cancelCause(err error, ctx context.Context) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -285,7 +285,7 @@ func firstOf(err error, ctx context.Context) error {
 
 // catchUp waits until the standby has replayed the primary's WAL up to the position at the time of the call.
 func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step func(string, int64, int64, string)) error {
-	goal, err := k.view(ctx, conn, s.record.Config.Burden.Slot)
+	goal, err := k.replicationState(ctx, conn, s.record.Config.Burden.Slot)
 	if err != nil {
 		return err
 	}
@@ -306,7 +306,7 @@ func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step
 			first = cmp.Or(first, at)
 			step("catch up", int64(at-first), int64(goal.end-first), "bytes")
 		}
-		if err := sleep(ctx, k.lookEvery); err != nil {
+		if err := sleep(ctx, k.buildPollInterval); err != nil {
 			return err
 		}
 	}

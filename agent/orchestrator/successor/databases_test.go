@@ -36,7 +36,7 @@ func TestPausesGrow(t *testing.T) {
 	begun := time.Now()
 	s.o.Now = func() time.Time { return begun }
 	k, _ := s.open(t)
-	next, err := k.take(record{State: Building, Built: true, Config: Config{Name: "next"}}) // of no primary
+	next, err := k.newSuccessor(record{State: Building, Built: true, Config: Config{Name: "next"}}) // of no primary
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -78,9 +78,9 @@ func TestBoundsPause(t *testing.T) {
 	conn, own := primary.Asked(t).Conn(t, "postgres"), standby.Asked(t).Conn(t, "postgres")
 	k := &Keeper{}
 	check := func(keep int64) error {
-		v, err := k.view(t.Context(), conn, "next")
+		v, err := k.replicationState(t.Context(), conn, "next")
 		if err == nil {
-			_, err = k.follows(t.Context(), conn, own, keep, v, &list{})
+			_, err = k.checkReplication(t.Context(), conn, own, keep, v, &checklist{})
 		}
 		return err
 	}
@@ -93,7 +93,7 @@ func TestBoundsPause(t *testing.T) {
 	if err := check(16 << 20); err != nil {
 		t.Errorf("it is given up at once: %v", err)
 	}
-	if err := check(100 << 10); !errors.As(err, new(lost)) {
+	if err := check(100 << 10); !errors.As(err, new(brokenStandbyError)) {
 		t.Errorf("it is not given up: %v", err)
 	}
 }

@@ -54,12 +54,12 @@ const (
 	loginLine = "# The agent, known by its OS user.\nlocal all,replication %s peer map=" + loginMap + "\n"
 )
 
-// access returns pg_hba.conf and pg_ident.conf by name, with the agent's lines followed by the primary's. If a file
+// authFiles returns pg_hba.conf and pg_ident.conf by name, with the agent's lines followed by the primary's. If a file
 // cannot be read from the primary, the copy from the base backup is used.
-func (k *Keeper) access(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control) (map[string][]byte, error) {
+func (k *Keeper) authFiles(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control) (map[string][]byte, error) {
 	own := map[string]string{
 		"pg_hba.conf":   fmt.Sprintf(loginLine, quote(k.role)),
-		"pg_ident.conf": fmt.Sprintf("%s %s %s\n", loginMap, quote(k.me), quote(k.role)),
+		"pg_ident.conf": fmt.Sprintf("%s %s %s\n", loginMap, quote(k.osUser), quote(k.role)),
 	}
 	if os.Geteuid() == 0 { // the servers run as another OS user, and a former primary replicates as the agent's role
 		own["pg_ident.conf"] += fmt.Sprintf("%s %s %s\n", loginMap, quote(cmp.Or(k.opts.OSUser, "postgres")), quote(k.role))
@@ -97,15 +97,15 @@ func refuseIncludes(path string, text []byte) error {
 // quote quotes a pg_hba.conf token so that it is not read as a keyword.
 func quote(word string) string { return `"` + strings.ReplaceAll(word, `"`, `""`) + `"` }
 
-// secure points the TLS settings to files that the successor can read, and returns the files to copy by name. If both
+// tlsFiles points the TLS settings to files that the successor can read, and returns the files to copy by name. If both
 // servers are on this host, they share the primary's files, so a renewed certificate applies to both. Otherwise the
 // files are copied to the data directory. Files in the primary's data directory are always copied, because that
 // directory may be removed later.
-func (k *Keeper) secure(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control, settings map[string]string) (
+func (k *Keeper) tlsFiles(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control, settings map[string]string) (
 	map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, name := range certificates {
-		file := cmp.Or(strings.TrimPrefix(settings[name], p.dataDir+"/"), usual[name])
+		file := cmp.Or(strings.TrimPrefix(settings[name], p.dataDir+"/"), defaultTLSFiles[name])
 		if delete(settings, name); file == "" {
 			continue
 		}
@@ -121,7 +121,7 @@ func (k *Keeper) secure(ctx context.Context, conn *pgx.Conn, p primary, control 
 				settings[name] = "foreshadow_" + name
 			}
 			files[settings[name]] = text
-		case !p.here || !control.MayRead(ctx, path):
+		case !p.local || !control.MayRead(ctx, path):
 			text, err := k.read(ctx, conn, p, path)
 			if err != nil {
 				return nil, err
@@ -133,13 +133,13 @@ func (k *Keeper) secure(ctx context.Context, conn *pgx.Conn, p primary, control 
 	return files, nil
 }
 
-// usual holds PostgreSQL's default file names.
-var usual = map[string]string{"ssl_cert_file": "server.crt", "ssl_key_file": "server.key"}
+// defaultTLSFiles holds PostgreSQL's default file names.
+var defaultTLSFiles = map[string]string{"ssl_cert_file": "server.crt", "ssl_key_file": "server.key"}
 
 // readFile reads a file of a local primary as the OS user that owns its data directory. Reading as root would expose
 // any file to a user who can change the primary's settings or create symlinks there.
 func (p *primary) readFile(ctx context.Context, path string) ([]byte, error) {
-	if !p.here {
+	if !p.local {
 		return nil, fs.ErrNotExist
 	}
 	name := ""

@@ -17,11 +17,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// need is a dependency of a database on its host: an extension, a locale or a user-defined collation.
-type need struct{ kind, name string }
+// dependency is a dependency of a database on its host: an extension, a locale or a user-defined collation.
+type dependency struct{ kind, name string }
 
 // versions maps dependencies to their versions. A dependency that a host lacks is absent or has an empty version.
-type versions map[need]string
+type versions map[dependency]string
 
 //go:embed used.sql
 var usedSQL string
@@ -38,7 +38,7 @@ func readVersions(ctx context.Context, conn *pgx.Conn, sql string) (versions, er
 		return nil, err
 	}
 	all := versions{}
-	var n need
+	var n dependency
 	var version string
 	_, err = pgx.ForEachRow(rows, []any{&n.kind, &n.name, &version}, func() error {
 		all[n] = version
@@ -87,14 +87,14 @@ func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, setti
 	if err != nil {
 		return err
 	}
-	if err := has.lack(used); err != nil {
+	if err := has.require(used); err != nil {
 		return err
 	}
 	if err := findLibraries(ctx, own, settings["shared_preload_libraries"]); err != nil {
 		return err
 	}
 	c.Machine.Prewarm = findLibraries(ctx, own, prewarmLibrary) == nil
-	unknown, err := k.unknown(ctx, server, settings)
+	unknown, err := k.unknownSettings(ctx, server, settings)
 	if len(unknown) > 0 {
 		c.Notes = append(c.Notes, "It runs without settings that this host's release of PostgreSQL does not have: "+
 			strings.Join(unknown, ", ")+".")
@@ -166,14 +166,14 @@ func findBackup(ctx context.Context, server *postgres.Server) error {
 	return nil
 }
 
-func (v versions) sorted() []need {
-	return slices.SortedFunc(maps.Keys(v), func(a, b need) int {
+func (v versions) sorted() []dependency {
+	return slices.SortedFunc(maps.Keys(v), func(a, b dependency) int {
 		return cmp.Or(strings.Compare(a.kind, b.kind), strings.Compare(a.name, b.name))
 	})
 }
 
-// lack returns an error for the first dependency that the host lacks or has in another version.
-func (v versions) lack(used versions) error {
+// require returns an error for the first dependency that the host lacks or has in another version.
+func (v versions) require(used versions) error {
 	for _, n := range used.sorted() {
 		is, there := v[n]
 		switch want := used[n]; {

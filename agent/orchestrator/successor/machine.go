@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// equip plans memory, CPUs and connections: at least the primary's values, and more as the data grows.
-func (k *Keeper) equip(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w wanted,
+// planMachine plans memory, CPUs and connections: at least the primary's values, and more as the data grows.
+func (k *Keeper) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w requestParams,
 	then []forecast.PredictedState) error {
 	memory, _, err := machine.Memory("/")
 	if err != nil {
@@ -31,10 +31,10 @@ func (k *Keeper) equip(ctx context.Context, conn *pgx.Conn, c *Config, p primary
 	}
 	if buffers > memory.Available() {
 		return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for successor %q", c.Name).
-			WithDetail("The successor's shared_buffers would be %s; %s are available on this host.", pretty(buffers), pretty(memory.Available())).
+			WithDetail("The successor's shared_buffers would be %s; %s are available on this host.", formatBytes(buffers), formatBytes(memory.Available())).
 			WithHint("Give a smaller memory, or lower shared_buffers on the primary.")
 	}
-	if m.Settings, err = atLeast(ctx, conn); err != nil {
+	if m.Settings, err = readStandbyMinimums(ctx, conn); err != nil {
 		return err
 	}
 	m.Settings["shared_buffers"] = megabytes(buffers)
@@ -74,9 +74,9 @@ func (k *Keeper) note(c *Config, p primary, database string) {
 	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
 }
 
-// atLeast reads the settings that a hot standby must not set lower than the primary.
-func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
-	rows, err := conn.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name = ANY ($1)", needed)
+// readStandbyMinimums reads the settings that a hot standby must not set lower than the primary.
+func readStandbyMinimums(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
+	rows, err := conn.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name = ANY ($1)", standbyMinimums)
 	if err != nil {
 		return nil, err
 	}

@@ -23,37 +23,37 @@ import (
 // diskReserve is the space that must stay free on the successor's disk.
 const diskReserve = 256 << 20
 
-type wanted struct {
+type requestParams struct {
 	memory           int64
 	cpu, connections int
 	quantile         float64
 }
 
 // parameters lists the parameters of CREATE PREDICTIVE INSTANCE with role = successor, in the order shown in hints.
-var parameters = parameter.List[wanted]{
-	{Name: "role", Read: func(_ *wanted, v string) error {
+var parameters = parameter.List[requestParams]{
+	{Name: "role", Read: func(_ *requestParams, v string) error {
 		if strings.EqualFold(v, "successor") {
 			return nil
 		}
 		return parameter.Invalid("role", v, "The only valid value is successor.")
 	}},
-	{Name: "memory", Read: func(w *wanted, v string) error {
+	{Name: "memory", Read: func(w *requestParams, v string) error {
 		n, err := parameter.ParseSize(v)
 		if w.memory = n; err != nil || n < 64<<20 {
 			return parameter.Invalid("memory", v, "Give a size of at least 64MB, such as '32GB'.")
 		}
 		return nil
 	}},
-	{Name: "cpu", Read: func(w *wanted, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
-	{Name: "connections", Read: func(w *wanted, v string) error {
+	{Name: "cpu", Read: func(w *requestParams, v string) error { return parameter.Int(v, "cpu", 1, 1024, &w.cpu) }},
+	{Name: "connections", Read: func(w *requestParams, v string) error {
 		return parameter.Int(v, "connections", 1, 100_000, &w.connections)
 	}},
-	{Name: "quantile", Read: func(w *wanted, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
+	{Name: "quantile", Read: func(w *requestParams, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
 }
 
 // Plan returns the plan for a request, or an error with a hint if it cannot be built. It has no side effects.
 func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
-	w := wanted{quantile: 0.9}
+	w := requestParams{quantile: 0.9}
 	if err := parameters.Read(&w, "successor", r.Params); err != nil {
 		return Config{}, err
 	}
@@ -78,7 +78,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	defer conn.Close(context.WithoutCancel(ctx))
 	p, err := k.readPrimary(ctx, conn, c.Burden.Slot)
 	if err == nil {
-		err = p.refuse(k.role, c.Burden.Slot)
+		err = p.validate(k.role, c.Burden.Slot)
 	}
 	if err == nil {
 		p.systemID, err = k.identify(ctx)
@@ -94,7 +94,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	if err != nil {
 		return c, err
 	}
-	return c, k.equip(ctx, conn, &c, p, w, states)
+	return c, k.planMachine(ctx, conn, &c, p, w, states)
 }
 
 var instanceName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,49}$`)
@@ -157,7 +157,7 @@ func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *C
 }
 
 // size plans the disk space needed at the horizon.
-func (k *Keeper) size(ctx context.Context, c *Config, p primary, w wanted) (then []forecast.PredictedState, err error) {
+func (k *Keeper) size(ctx context.Context, c *Config, p primary, w requestParams) (then []forecast.PredictedState, err error) {
 	c.Size = Size{Now: p.size, AtHorizon: p.size, Quantile: w.quantile}
 	if c.Horizon.After(c.PlannedAt) && k.opts.Predicted != nil {
 		today, err := k.opts.Predicted(ctx, c.PlannedAt)
@@ -170,7 +170,7 @@ func (k *Keeper) size(ctx context.Context, c *Config, p primary, w wanted) (then
 		c.Size.AtHorizon += max(0, volume(then, w.quantile)-volume(today, w.quantile))
 	}
 	c.Size.Needed = c.Size.AtHorizon + c.Size.AtHorizon/10 + p.maxWAL + diskReserve
-	if p.here && sameDisk(k.opts.Dir, p.dataDir) {
+	if p.local && sameDisk(k.opts.Dir, p.dataDir) {
 		c.Size.Needed += c.Size.AtHorizon - c.Size.Now
 		c.Notes = append(c.Notes, "It lies on the primary's disk, which has to hold both.")
 	}
@@ -179,7 +179,7 @@ func (k *Keeper) size(ctx context.Context, c *Config, p primary, w wanted) (then
 	}
 	if c.Size.Needed > c.Size.Free {
 		return nil, sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
-			WithDetail("The successor needs %s by its horizon; %s are free in %s.", pretty(c.Size.Needed), pretty(c.Size.Free), k.opts.Dir).
+			WithDetail("The successor needs %s by its horizon; %s are free in %s.", formatBytes(c.Size.Needed), formatBytes(c.Size.Free), k.opts.Dir).
 			WithHint("Set successor.dir to a directory on a larger disk.")
 	}
 	return then, nil
@@ -214,7 +214,7 @@ func freeDisk(dir string) (int64, error) {
 
 func megabytes(n int64) string { return strconv.FormatInt(max(n>>20, 1), 10) + "MB" }
 
-func pretty(bytes int64) string {
+func formatBytes(bytes int64) string {
 	v, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
 	i := 0
 	for v >= 1024 && i < len(units)-1 {

@@ -31,7 +31,7 @@ type primary struct {
 	slotKeep                     int64 // in MB; -1 means unlimited
 	sharedBuffers, expectedCache int64
 	dataDir, hbaFile, identFile  string
-	here                         bool // runs on this host
+	local                        bool // runs on this host
 	unlogged                     bool // has unlogged tables
 	hugePages                    string
 	custom                       bool // the role may read custom settings
@@ -55,7 +55,7 @@ func (k *Keeper) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (
 	if err != nil {
 		return p, fmt.Errorf("read the primary's settings: %w", err)
 	}
-	p.here = isBackend(pid, conn.Config().User, conn.Config().Database)
+	p.local = isBackend(pid, conn.Config().User, conn.Config().Database)
 	return p, nil
 }
 
@@ -67,8 +67,8 @@ func isBackend(pid int, role, database string) bool {
 		strings.Contains(string(title), " "+role+" "+database+" ")
 }
 
-// refuse returns an error with a hint if the primary cannot have a successor.
-func (p *primary) refuse(role, slot string) error {
+// validate returns an error with a hint if the primary cannot have a successor.
+func (p *primary) validate(role, slot string) error {
 	name := pgx.Identifier{role}.Sanitize()
 	unfit := func(code, message string, args ...any) *sqlerr.Error { return sqlerr.New(code, message, args...) }
 	switch {

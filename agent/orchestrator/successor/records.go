@@ -44,27 +44,27 @@ type successor struct {
 	done    chan struct{}           // closed when the build ends
 	err     error                   // result of the build
 
-	work       sync.Mutex // held during maintenance of the server
-	complaint  string     // the last error, to log it only once
-	configured time.Time  // time of the last configure
-	warmed     time.Time  // time of the last restart for prewarming
-	told       string     // the state in the last notice
-	changed    time.Time  // time of the last state change
-	retryAt    time.Time  // when to retry a failed build
-	failures   int        // consecutive build failures
-	twins      twins
+	work          sync.Mutex // held during maintenance of the server
+	lastError     string     // the last error, to log it only once
+	configured    time.Time  // time of the last configure
+	warmed        time.Time  // time of the last restart for prewarming
+	notifiedState string     // the state in the last notice
+	changed       time.Time  // time of the last state change
+	retryAt       time.Time  // when to retry a failed build
+	failures      int        // consecutive build failures
+	comparison    comparison
 }
 
-func (k *Keeper) folder(name string) string { return filepath.Join(k.opts.Dir, name) }
+func (k *Keeper) dir(name string) string { return filepath.Join(k.opts.Dir, name) }
 
-func (k *Keeper) dataDir(name string) string { return filepath.Join(k.folder(name), "data") }
+func (k *Keeper) dataDir(name string) string { return filepath.Join(k.dir(name), "data") }
 
 // owns reports whether the agent created the data directory. It is false for the user's original primary.
 func (k *Keeper) owns(s *successor) bool { return s.control.Dir() == k.dataDir(s.record.Config.Name) }
 
 // socketDir returns the directory through which the agent connects. Only the server's OS user and root have access.
 func (k *Keeper) socketDir(name string) string {
-	dir := filepath.Join(k.folder(name), "run")
+	dir := filepath.Join(k.dir(name), "run")
 	if len(dir) <= postgres.LongestSocketDir {
 		return dir
 	}
@@ -77,7 +77,7 @@ func (k *Keeper) save(r record) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(k.folder(r.Config.Name), recordFile)
+	path := filepath.Join(k.dir(r.Config.Name), recordFile)
 	_ = os.Remove(path + ".new") // the server's OS user owns the directory and could plant a symlink
 	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -135,17 +135,17 @@ func (k *Keeper) load() error {
 		if err != nil {
 			return fmt.Errorf("read record %q: %w", path, err)
 		}
-		s, err := k.take(r)
+		s, err := k.newSuccessor(r)
 		if err != nil {
 			return err
 		}
-		s.told = r.State
+		s.notifiedState = r.State
 		k.successors[r.Config.Name] = s
 	}
 	return nil
 }
 
-func (k *Keeper) take(r record) (*successor, error) {
+func (k *Keeper) newSuccessor(r record) (*successor, error) {
 	binDir, dir, osUser := k.opts.BinDir, k.dataDir(r.Config.Name), k.opts.OSUser
 	if f := r.Follower; f != nil {
 		binDir, dir, osUser = f.BinDir, f.Dir, f.OSUser

@@ -86,7 +86,7 @@ func TestRefuses(t *testing.T) {
 func TestRefusesServers(t *testing.T) {
 	t.Parallel()
 	fit := primary{replicates: true, reads: true, walLevel: "replica", senders: 5, slots: 5}
-	if err := fit.refuse("foreshadow", "s"); err != nil {
+	if err := fit.validate("foreshadow", "s"); err != nil {
 		t.Fatal(err)
 	}
 	for says, change := range map[string]func(*primary){
@@ -99,7 +99,7 @@ func TestRefusesServers(t *testing.T) {
 	} {
 		p := fit
 		change(&p)
-		if e := sqlerr.From(p.refuse("foreshadow", "s")); e == nil || !strings.Contains(e.Message, says) || e.Hint == "" {
+		if e := sqlerr.From(p.validate("foreshadow", "s")); e == nil || !strings.Contains(e.Message, says) || e.Hint == "" {
 			t.Errorf("%s: %+v", says, e)
 		}
 	}
@@ -110,7 +110,7 @@ func TestRefusesServers(t *testing.T) {
 		"no locale":  {{"locale", "fr_FR.utf8"}: "2.36"},
 		"version 2.": {{"locale", "de_DE.utf8"}: "2.31"},
 	} {
-		if err := has.lack(used); (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
+		if err := has.require(used); (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v", says, err)
 		}
 	}

@@ -49,7 +49,7 @@ func (k *Keeper) Remove(ctx context.Context) error {
 			_ = k.Cancel(r.Config.Name)
 			_ = k.await(ctx, s)
 			s.work.Lock()
-			errs = append(errs, s.control.Quit(ctx), os.RemoveAll(k.socketDir(r.Config.Name)), os.RemoveAll(k.folder(r.Config.Name)))
+			errs = append(errs, s.control.Quit(ctx), os.RemoveAll(k.socketDir(r.Config.Name)), os.RemoveAll(k.dir(r.Config.Name)))
 			k.mu.Lock()
 			delete(k.successors, r.Config.Name)
 			k.mu.Unlock()
@@ -81,7 +81,7 @@ func (k *Keeper) remove(ctx context.Context, s *successor) error {
 		}
 		return errors.Join(err, k.update(s, func(r *record) { r.Dropped = true }))
 	}
-	if err := os.RemoveAll(k.folder(name)); err != nil {
+	if err := os.RemoveAll(k.dir(name)); err != nil {
 		return err
 	}
 	k.mu.Lock()
@@ -119,7 +119,7 @@ func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	if err := k.update(s, func(r *record) { r.Whole = false }); err != nil {
 		return err
 	}
-	postgres.EndInside(k.folder(c.Name))
+	postgres.EndInside(k.dir(c.Name))
 	if err := errors.Join(os.RemoveAll(s.control.Dir()), os.RemoveAll(k.socketDir(c.Name))); err != nil {
 		return fmt.Errorf("remove data of successor %q: %w", c.Name, err)
 	}

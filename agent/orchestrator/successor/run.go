@@ -77,7 +77,7 @@ func (k *Keeper) List() []Status {
 func (k *Keeper) Run(ctx context.Context) error {
 	var builds sync.WaitGroup
 	defer builds.Wait()
-	builds.Go(func() { k.guard(ctx) })
+	builds.Go(func() { k.limitRetainedWAL(ctx) })
 	tick := time.NewTicker(k.opts.CheckEvery)
 	defer tick.Stop()
 	var conn *pgx.Conn // to the primary, kept between checks
@@ -91,7 +91,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			if conn == nil || conn.IsClosed() {
 				conn, _ = session(ctx, k.opts.DSN) // nil if the primary is unreachable
 			}
-			k.tend(ctx, conn, s, &builds)
+			k.reconcile(ctx, conn, s, &builds)
 		}
 		select {
 		case <-ctx.Done():
@@ -118,13 +118,13 @@ func (k *Keeper) recordOf(s *successor) record {
 	return s.record
 }
 
-// patience limits a check, so that a hung server cannot keep the keeper from limiting its slot.
-const patience = 30 * time.Second
+// checkTimeout limits a check, so that a hung server cannot keep the keeper from limiting its slot.
+const checkTimeout = 30 * time.Second
 
-// tend runs one round of maintenance for a successor.
-func (k *Keeper) tend(ctx context.Context, conn *pgx.Conn, s *successor, builds *sync.WaitGroup) {
+// reconcile runs one round of maintenance for a successor.
+func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, builds *sync.WaitGroup) {
 	r := k.recordOf(s)
-	if r.State == Building && !s.leads(r) { // it may have been promoted manually before its data was removed
+	if r.State == Building && !s.isPrimary(r) { // it may have been promoted manually before its data was removed
 		k.resume(ctx, s, builds)
 		return
 	}
@@ -136,33 +136,33 @@ func (k *Keeper) tend(ctx context.Context, conn *pgx.Conn, s *successor, builds 
 		return
 	}
 	log := k.opts.Log.With("successor", r.Config.Name)
-	within, cancel := context.WithTimeout(ctx, patience)
+	within, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	var err error
 	switch r = k.recordOf(s); {
 	case r.Dropped:
 		err = k.remove(within, s)
 	case r.State == Switching: // the switchover controls it
-	case s.leads(r):
+	case s.isPrimary(r):
 		err = k.keepPrimary(within, conn, s)
 	default:
 		err = k.check(within, conn, s)
 	}
 	r = k.recordOf(s)
-	if now := boot(); s.control.Running() && (r.Boot != now || r.Replaced) { // a later stop during this boot counts as intentional
+	if now := bootID(); s.control.Running() && (r.Boot != now || r.Replaced) { // a later stop during this boot counts as intentional
 		err = errors.Join(err, k.update(s, func(r *record) { r.Boot, r.Replaced = now, false }))
 	}
-	if err != nil && ctx.Err() == nil && err.Error() != s.complaint {
+	if err != nil && ctx.Err() == nil && err.Error() != s.lastError {
 		log.Warn("could not maintain a successor; will retry", "error", err)
 	}
-	if s.complaint = ""; err != nil {
-		s.complaint = err.Error()
+	if s.lastError = ""; err != nil {
+		s.lastError = err.Error()
 	}
 }
 
-// leads reports whether a successor is now the primary, through a switchover (even an interrupted one) or manual
+// isPrimary reports whether a successor is now the primary, through a switchover (even an interrupted one) or manual
 // promotion.
-func (s *successor) leads(r record) bool {
+func (s *successor) isPrimary(r record) bool {
 	return r.State == Primary || r.State != Switching && r.Follower == nil && r.Whole && s.primary()
 }
 
@@ -188,7 +188,7 @@ func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) 
 			return k.update(s, func(r *record) { r.Replaced = true })
 		}
 	}
-	if s.record.Replaced || !s.ended() {
+	if s.record.Replaced || !s.crashed() {
 		return nil
 	}
 	if err := k.start(ctx, s); err != nil {
@@ -209,8 +209,8 @@ func Revive(ctx context.Context, o Options) (err error) {
 		err = k.load()
 	}
 	for _, s := range k.all() {
-		if s.leads(s.record) {
-			k.tend(ctx, nil, s, nil)
+		if s.isPrimary(s.record) {
+			k.reconcile(ctx, nil, s, nil)
 		}
 	}
 	return err
@@ -266,9 +266,9 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 	}
 }
 
-// guard drops the slot of a successor that retains too much WAL. It does nothing else, so a hung server cannot block
+// limitRetainedWAL drops the slot of a successor that retains too much WAL. It does nothing else, so a hung server cannot block
 // it. The next check notices that the slot is gone.
-func (k *Keeper) guard(ctx context.Context) {
+func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 	var conn *pgx.Conn
 	for sleep(ctx, k.opts.CheckEvery) == nil && !k.stopping() {
 		for _, s := range k.all() {
@@ -281,7 +281,7 @@ func (k *Keeper) guard(ctx context.Context) {
 			if conn == nil || conn.IsClosed() {
 				conn, _ = session(ctx, k.opts.DSN)
 			}
-			v, err := k.view(ctx, conn, c.Burden.Slot)
+			v, err := k.replicationState(ctx, conn, c.Burden.Slot)
 			if err == nil && v.kept > c.Burden.WALKeep {
 				k.opts.Log.Warn("dropping the slot of a successor because it retains too much WAL", "successor", c.Name,
 					"kept_bytes", v.kept, "wal_keep_bytes", c.Burden.WALKeep)

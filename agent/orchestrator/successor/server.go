@@ -101,7 +101,7 @@ func (k *Keeper) Adopt(f Follower) error {
 	if err != nil {
 		return err
 	}
-	r := record{State: Streaming, Config: of.record.Config, Built: true, Whole: true, Follower: &f, Boot: boot(),
+	r := record{State: Streaming, Config: of.record.Config, Built: true, Whole: true, Follower: &f, Boot: bootID(),
 		CreatedAt: k.opts.Now().UTC().Truncate(time.Second)}
 	r.Config.Name = f.Of + "_previous"
 	for _, s := range k.all() {
@@ -110,9 +110,9 @@ func (k *Keeper) Adopt(f Follower) error {
 		}
 	}
 	r.Config.Burden.Slot, r.Config.Machine.Prewarm = f.Slot, false
-	s, err := k.take(r)
+	s, err := k.newSuccessor(r)
 	if err == nil {
-		err = os.MkdirAll(k.folder(r.Config.Name), 0o700)
+		err = os.MkdirAll(k.dir(r.Config.Name), 0o700)
 	}
 	if err == nil {
 		err = k.save(r)
@@ -177,16 +177,16 @@ func (k *Keeper) start(ctx context.Context, s *successor) error {
 	return s.control.Start(ctx)
 }
 
-// boot returns the host's boot ID.
-func boot() string {
+// bootID returns the host's boot ID.
+func bootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(id))
 }
 
-// ended reports whether a server was stopped by a reboot or a crash rather than intentionally.
-func (s *successor) ended() bool {
+// crashed reports whether a server was stopped by a reboot or a crash rather than intentionally.
+func (s *successor) crashed() bool {
 	_, err := s.control.ReadFile("postmaster.pid")
-	return !s.control.Running() && (err == nil || s.record.Boot != boot())
+	return !s.control.Running() && (err == nil || s.record.Boot != bootID())
 }
 
 func (k *Keeper) lookup(name string) (*successor, error) {

@@ -18,9 +18,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// left lists the settings that are not copied from the primary. They name locations, or standbys that follow the
+// uncopiedSettings lists the settings that are not copied from the primary. They name locations, or standbys that follow the
 // primary rather than the successor.
-var left = []string{
+var uncopiedSettings = []string{
 	"application_name", "client_encoding",
 	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "stats_temp_directory",
 	"listen_addresses", "port", "unix_socket_directories", "unix_socket_group", "unix_socket_permissions", "bonjour",
@@ -30,8 +30,8 @@ var left = []string{
 	"recovery_min_apply_delay", "hot_standby_feedback", // would delay replay or block VACUUM on the primary
 }
 
-// needed lists the settings that a hot standby must not set lower than its primary.
-var needed = []string{"max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions",
+// standbyMinimums lists the settings that a hot standby must not set lower than its primary.
+var standbyMinimums = []string{"max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions",
 	"max_locks_per_transaction"}
 
 //go:embed settings.sql
@@ -61,7 +61,7 @@ func (k *Keeper) readSettings(ctx context.Context) (map[string]string, error) {
 	var overridden bool
 	_, err = pgx.ForEachRow(rows, []any{&name, &scope, &value, &overridden}, func() error {
 		switch {
-		case slices.Contains(left, name) || strings.HasPrefix(name, "recovery_target"):
+		case slices.Contains(uncopiedSettings, name) || strings.HasPrefix(name, "recovery_target"):
 		case overridden:
 			hidden, ask = append(hidden, name), append(ask, "SHOW "+name)
 		default:
@@ -135,9 +135,9 @@ type server interface {
 	Command(ctx context.Context, tool string, args ...string) *exec.Cmd
 }
 
-// unknown returns the settings that this host's PostgreSQL does not recognize. The primary may run a newer minor
+// unknownSettings returns the settings that this host's PostgreSQL does not recognize. The primary may run a newer minor
 // release.
-func (k *Keeper) unknown(ctx context.Context, on server, settings map[string]string) (names []string, err error) {
+func (k *Keeper) unknownSettings(ctx context.Context, on server, settings map[string]string) (names []string, err error) {
 	has := func(name string) bool {
 		return on.Command(ctx, "postgres", "-C", name, "-D", on.Dir(), "-c", "config_file=/dev/null").Run() == nil
 	}
@@ -169,7 +169,7 @@ func larger(planned, current string) string {
 
 // passwordFile returns the path of a successor's replication password file. It is outside the data directory, so that
 // backups taken after a promotion do not contain it.
-func (k *Keeper) passwordFile(name string) string { return filepath.Join(k.folder(name), "pgpass") }
+func (k *Keeper) passwordFile(name string) string { return filepath.Join(k.dir(name), "pgpass") }
 
 // primaryConnInfo returns a successor's primary_conninfo, without the password.
 func (k *Keeper) primaryConnInfo(c Config) string {

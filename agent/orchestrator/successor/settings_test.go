@@ -70,7 +70,7 @@ func TestLeavesOutSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	settings := map[string]string{"work_mem": "5MB", "from_the_next_release": "on", "pg_prewarm.autoprewarm": "on"}
-	if got, err := (&Keeper{}).unknown(t.Context(), control, settings); !slices.Equal(got, []string{"from_the_next_release"}) {
+	if got, err := (&Keeper{}).unknownSettings(t.Context(), control, settings); !slices.Equal(got, []string{"from_the_next_release"}) {
 		t.Errorf("unknown are %q, %v", got, err)
 	}
 }
@@ -136,7 +136,7 @@ func TestTakesFilesAlong(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dataDir := range []string{"/data", etc} { // from there the backup brings others along, as they are then
-		if _, err := k.access(t.Context(), s.pg.Conn(t, "shop"), primary{here: true, dataDir: dataDir,
+		if _, err := k.authFiles(t.Context(), s.pg.Conn(t, "shop"), primary{local: true, dataDir: dataDir,
 			hbaFile: filepath.Join(etc, "pg_hba.conf"), identFile: filepath.Join(etc, "pg_ident.conf")}, control); err == nil ||
 			!strings.Contains(err.Error(), "includes other files") {
 			t.Errorf("a file that includes others, with data in %s: %v", dataDir, err)
@@ -148,7 +148,7 @@ func TestTakesFilesAlong(t *testing.T) {
 // its data directory, of which the backup has older ones.
 func TestRenewsCertificates(t *testing.T) {
 	t.Parallel()
-	p := primary{here: true, dataDir: filepath.Join(pgtest.Dir(t), "data")}
+	p := primary{local: true, dataDir: filepath.Join(pgtest.Dir(t), "data")}
 	control, err := postgres.NewControl("", pgtest.Dir(t), "")
 	if err == nil {
 		err = control.MakeDir(p.dataDir)
@@ -165,7 +165,7 @@ func TestRenewsCertificates(t *testing.T) {
 		}
 	}
 	settings := map[string]string{"ssl_ca_file": p.dataDir + "/tls/ca.crt", "ssl_crl_file": "gone"}
-	files, err := (&Keeper{}).secure(t.Context(), nil, p, control, settings)
+	files, err := (&Keeper{}).tlsFiles(t.Context(), nil, p, control, settings)
 	if err != nil {
 		t.Fatal(err)
 	}

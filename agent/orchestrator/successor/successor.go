@@ -70,15 +70,15 @@ type Keeper struct {
 	opts   Options
 	host   string // of Listen
 	port   int
-	me     string // the agent's OS user
+	osUser string // the agent's OS user
 	role   string // the agent's role on the primary
 	closed chan struct{}
 
-	dumpCache time.Duration // pg_prewarm.autoprewarm_interval
-	lookEvery time.Duration // polling interval during a build
-	reserve   int64         // bytes kept free on the disk, which the primary may share
-	known     sync.Map      // settings that this host's PostgreSQL recognizes
-	building  sync.Mutex    // held during a build or its cleanup
+	dumpCache         time.Duration // pg_prewarm.autoprewarm_interval
+	buildPollInterval time.Duration // polling interval during a build
+	reserve           int64         // bytes kept free on the disk, which the primary may share
+	known             sync.Map      // settings that this host's PostgreSQL recognizes
+	building          sync.Mutex    // held during a build or its cleanup
 
 	mu         sync.Mutex
 	successors map[string]*successor
@@ -89,7 +89,7 @@ func New(o Options) (*Keeper, error) {
 	if o.Dir == "" || o.Listen == "" || o.DSN == "" {
 		return nil, errors.New("successor: Dir, Listen and DSN are required")
 	}
-	k := &Keeper{closed: make(chan struct{}), dumpCache: time.Minute, lookEvery: time.Second,
+	k := &Keeper{closed: make(chan struct{}), dumpCache: time.Minute, buildPollInterval: time.Second,
 		reserve: diskReserve, successors: map[string]*successor{}}
 	if err := k.defaults(o); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	k.role, k.me = cfg.User, me.Username
+	k.role, k.osUser = cfg.User, me.Username
 	o.WALKeep, o.CheckEvery = cmp.Or(o.WALKeep, 16<<30), cmp.Or(o.CheckEvery, 5*time.Second)
 	o.RehearsedWithin = cmp.Or(o.RehearsedWithin, 7*24*time.Hour)
 	if o.Now == nil {

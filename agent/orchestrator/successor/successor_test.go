@@ -41,7 +41,7 @@ func (s *site) open(t testing.TB) (k *Keeper, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k.dumpCache, k.lookEvery, k.reserve = time.Second, 50*time.Millisecond, cmp.Or(s.reserve, k.reserve)
+	k.dumpCache, k.buildPollInterval, k.reserve = time.Second, 50*time.Millisecond, cmp.Or(s.reserve, k.reserve)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- k.Run(ctx) }()

@@ -167,19 +167,19 @@ func TestStaysDown(t *testing.T) {
 	t.Parallel()
 	server := pgtest.StartDetached(t, 5432)
 	k := &Keeper{opts: Options{Dir: pgtest.Dir(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil))}, successors: map[string]*successor{}}
-	if err := os.Symlink(filepath.Dir(server.Dir()), k.folder("next")); err != nil {
+	if err := os.Symlink(filepath.Dir(server.Dir()), k.dir("next")); err != nil {
 		t.Fatal(err)
 	}
-	s, err := k.take(record{State: Primary, Whole: true, Config: Config{Name: "next"}})
+	s, err := k.newSuccessor(record{State: Primary, Whole: true, Config: Config{Name: "next"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	k.successors["next"] = s
-	k.tend(t.Context(), nil, s, nil)
+	k.reconcile(t.Context(), nil, s, nil)
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if k.tend(t.Context(), nil, s, nil); server.Running() {
+	if k.reconcile(t.Context(), nil, s, nil); server.Running() {
 		t.Error("it was started again")
 	}
 	restart := func() {
@@ -187,7 +187,7 @@ func TestStaysDown(t *testing.T) {
 		if err := k.update(s, func(r *record) { r.Boot = "the host's life before" }); err != nil {
 			t.Fatal(err)
 		}
-		k.tend(t.Context(), nil, s, nil)
+		k.reconcile(t.Context(), nil, s, nil)
 	}
 	if restart(); !server.Running() {
 		t.Error("it is down after the host's start")
@@ -195,14 +195,14 @@ func TestStaysDown(t *testing.T) {
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	k.tend(t.Context(), pgtest.Start(t).Conn(t, "postgres"), s, nil)
+	k.reconcile(t.Context(), pgtest.Start(t).Conn(t, "postgres"), s, nil)
 	if restart(); server.Running() {
 		t.Error("there are two primaries after the host's start")
 	}
 	if err := server.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	k.tend(t.Context(), nil, s, nil)
+	k.reconcile(t.Context(), nil, s, nil)
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ func TestRenewsPassword(t *testing.T) {
 	dir := pgtest.Dir(t)
 	file := filepath.Join(dir, "pgpass")
 	k := &Keeper{opts: Options{Dir: dir, DSN: "host=/nowhere password=ne:w"}}
-	s, err := k.take(record{Config: Config{Name: "next_previous"}, Follower: &Follower{Dir: filepath.Join(dir, "data"), Pass: file}})
+	s, err := k.newSuccessor(record{Config: Config{Name: "next_previous"}, Follower: &Follower{Dir: filepath.Join(dir, "data"), Pass: file}})
 	if err == nil {
 		err = s.control.WriteFile(file, []byte("*:*:*:*:old\n"))
 	}

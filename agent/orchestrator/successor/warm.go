@@ -32,8 +32,8 @@ const (
 	hotShare  = 0.75
 )
 
-// rewarm is the minimum interval between restarts that warm the cache.
-const rewarm = time.Hour
+// rewarmInterval is the minimum interval between restarts that warm the cache.
+const rewarmInterval = time.Hour
 
 // pages is a block range in a relation's main fork.
 type pages struct {

@@ -45,7 +45,7 @@ func (r *recipe) values(d draw) [][]byte {
 	if len(r.pool) == 0 {
 		return r.fill(make([]int, len(r.choices)), d)
 	}
-	i, _ := slices.BinarySearchFunc(r.pool, d.share(others, 5), func(c candidate, at float64) int {
+	i, _ := slices.BinarySearchFunc(r.pool, d.share(unrelatedRow, 5), func(c candidate, at float64) int {
 		return cmp.Compare(c.until, at)
 	})
 	c := r.pool[min(i, len(r.pool)-1)]
@@ -155,7 +155,7 @@ func (s *search) run(ctx context.Context) pool {
 	if s.want > 0 && chosen.mean() == 0 {
 		return nil
 	}
-	return s.release(chosen)
+	return s.unpinValues(chosen)
 }
 
 // vary tries a candidate with other rows, other sources for some parameters, or both.
@@ -271,10 +271,10 @@ func (s *search) mix(below, above []candidate) (out pool) {
 	return out
 }
 
-// release lets candidates draw new values for each call if all trials with their sources gave similar results, because
+// unpinValues lets candidates draw new values for each call if all trials with their sources gave similar results, because
 // a few fixed keys would stay cached. Writes always draw new values, because fixed keys would cause lock waits or be
 // deleted.
-func (s *search) release(chosen pool) pool {
+func (s *search) unpinValues(chosen pool) pool {
 	same := func(all []candidate, c candidate) []candidate {
 		return slices.DeleteFunc(slices.Clone(all), func(o candidate) bool { return !slices.Equal(o.picks, c.picks) })
 	}

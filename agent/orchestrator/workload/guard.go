@@ -32,22 +32,22 @@ func (g Guard) connect(ctx context.Context, open Connect, application string) (*
 // check examines the transport first, so that no query is sent to another server. A server with the primary's system
 // identifier, as happens when both were created from one template, must be the instance's own postmaster.
 func (g Guard) check(ctx context.Context, conn *pgx.Conn) error {
-	if !g.leads(conn.PgConn().Conn()) {
+	if !g.reachesInstance(conn.PgConn().Conn()) {
 		return fmt.Errorf("%w: the connection is not by an instance's socket", ErrNotAnInstance)
 	}
 	var identifier string
 	if err := conn.QueryRow(ctx, "SELECT system_identifier::text FROM pg_control_system()").Scan(&identifier); err != nil {
 		return fmt.Errorf("read the server's system identifier: %w", err)
 	}
-	if g.Primary == "" || identifier == g.Primary && !listens(conn.PgConn().Conn(), g.Postmaster) {
+	if g.Primary == "" || identifier == g.Primary && !peerIs(conn.PgConn().Conn(), g.Postmaster) {
 		return fmt.Errorf("%w: the server could be the primary", ErrNotAnInstance)
 	}
 	return nil
 }
 
-// leads reports whether a connection uses the instance's socket or, in Kubernetes, a certificate that only instances
+// reachesInstance reports whether a connection uses the instance's socket or, in Kubernetes, a certificate that only instances
 // have.
-func (g Guard) leads(c net.Conn) bool {
+func (g Guard) reachesInstance(c net.Conn) bool {
 	if g.SocketDir == "" {
 		secured, ok := c.(*tls.Conn)
 		return ok && secured.ConnectionState().PeerCertificates[0].VerifyHostname(inside.ServerName) == nil
@@ -56,8 +56,8 @@ func (g Guard) leads(c net.Conn) bool {
 	return addr != nil && addr.Network() == "unix" && filepath.Dir(addr.String()) == filepath.Clean(g.SocketDir)
 }
 
-// listens reports whether process pid is the peer of a Unix socket, according to SO_PEERCRED.
-func listens(conn net.Conn, pid int) bool {
+// peerIs reports whether process pid is the peer of a Unix socket, according to SO_PEERCRED.
+func peerIs(conn net.Conn, pid int) bool {
 	c, ok := conn.(*net.UnixConn)
 	if !ok || pid <= 0 {
 		return false

@@ -44,9 +44,9 @@ type Breach struct {
 
 const (
 	watched    = 10 // number of busiest statements to which the goal applies
-	enough     = 20 // calls per statement and step needed for a meaningful percentile
+	minCalls   = 20 // calls per statement and step needed for a meaningful percentile
 	quietCalls = 30 // calls per statement on a quiet server
-	lowest     = 1.0 / 64
+	minFactor  = 1.0 / 64
 )
 
 // FindHeadroom raises the load, starting at Options.Factor, until the goal is missed, and then bisects. Each step runs
@@ -69,7 +69,7 @@ func FindHeadroom(ctx context.Context, o Options, s Search) (*Headroom, error) {
 	}
 	h := &Headroom{}
 	broken := math.Inf(1)
-	for factor := l.o.Factor; factor >= lowest; {
+	for factor := l.o.Factor; factor >= minFactor; {
 		l.left = h.left(factor, broken, s, l.o.Duration)
 		breach, err := l.step(ctx, h, factor, s.Goal, quiet)
 		if err != nil {
@@ -147,14 +147,14 @@ func (l *load) quiet(ctx context.Context) (*baseline, error) {
 	stop := context.AfterFunc(ctx, s.cut)
 	defer stop()
 	b := &baseline{tallies: map[int]*tally{}}
-	if err := s.control(fmt.Sprintf("SET statement_timeout = %d", (2 * patience).Milliseconds())); err != nil {
+	if err := s.control(fmt.Sprintf("SET statement_timeout = %d", (2 * drainTimeout).Milliseconds())); err != nil {
 		return nil, fmt.Errorf("measure a quiet server: %w", err)
 	}
 	calls, failed := 0.0, 0.0
 	for _, i := range l.busiest[:min(watched, len(l.busiest))] {
 		t := &tally{errors: map[string]int64{}}
 		b.tallies[i] = t
-		for n, begun := 0, time.Now(); n < quietCalls && time.Since(begun) < patience && ctx.Err() == nil; n++ {
+		for n, begun := 0, time.Now(); n < quietCalls && time.Since(begun) < drainTimeout && ctx.Err() == nil; n++ {
 			at := time.Now()
 			rows, err := s.execute(i, draw(l.o.Seed).next(n))
 			t.add(time.Since(at), rows, code(err))
@@ -181,7 +181,7 @@ func (g Goal) breach(r *Report, quiet *baseline) *Breach {
 	var worst *Breach
 	excess := 1.0
 	for _, s := range r.Statements[:min(watched, len(r.Statements))] {
-		if s.Calls+s.Unfinished < enough {
+		if s.Calls+s.Unfinished < minCalls {
 			continue
 		}
 		latency, limit := g.of(s.P50, s.P95, s.P99), g.limit(quiet.tallies[s.Index])

@@ -53,7 +53,7 @@ func open(ctx context.Context, o Options) (*load, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer leave(conn)
+	defer closeSession(conn)
 	if l.watch, err = o.Guard.connect(ctx, o.Watch, "foreshadow load watch"); err != nil {
 		return nil, err
 	}
@@ -64,10 +64,10 @@ func open(ctx context.Context, o Options) (*load, error) {
 	return l, nil
 }
 
-func (l *load) close() { leave(l.watch) }
+func (l *load) close() { closeSession(l.watch) }
 
-// leave terminates an idle session and waits until the server closes the socket.
-func leave(conn *pgx.Conn) {
+// closeSession terminates an idle session and waits until the server closes the socket.
+func closeSession(conn *pgx.Conn) {
 	h, err := conn.PgConn().Hijack()
 	if err != nil {
 		_ = conn.Close(context.Background())
@@ -111,7 +111,7 @@ func (l *load) prepare(ctx context.Context, conn *pgx.Conn) error {
 		}
 		if reason := l.check(ctx, conn.PgConn(), i, s); reason != "" {
 			l.skipped = append(l.skipped, Skipped{Text: s.Text, Index: i, Reason: reason})
-		} else if l.recipes[i], err = l.cook(ctx, l.watch.PgConn(), s, l.o.Statements[i], l.types[i]); err != nil {
+		} else if l.recipes[i], err = l.newRecipe(ctx, l.watch.PgConn(), s, l.o.Statements[i], l.types[i]); err != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
 	}
@@ -132,7 +132,7 @@ func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int, s statemen
 		return "the server refuses it: " + code(err)
 	}
 	for _, r := range s.Relations {
-		if t := l.tables[spelled(r)]; t != nil && t.unreadable != "" {
+		if t := l.tables[relationName(r)]; t != nil && t.unreadable != "" {
 			return "one of its relations cannot be read on an instance: " + t.unreadable
 		}
 	}
@@ -189,7 +189,7 @@ func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.State
 		oids := make([]uint32, s.Parameters[len(s.Parameters)-1].Number)
 		for _, p := range s.Parameters {
 			for _, i := range p.Relations {
-				switch c := l.tables[spelled(s.Relations[i])].column(p.Column, p.Ordinal); {
+				switch c := l.tables[relationName(s.Relations[i])].column(p.Column, p.Ordinal); {
 				case c == nil || p.List || p.Distance != "":
 				case p.InArray:
 					if t, err := l.typeOf(ctx, conn, c.typ); err == nil {
@@ -213,8 +213,8 @@ func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.State
 	return prepared.ParamOIDs, nil
 }
 
-// lost is the SQLSTATE used for a broken connection.
-const lost = "08006"
+// connectionLost is the SQLSTATE used for a broken connection.
+const connectionLost = "08006"
 
 // code returns an error's SQLSTATE.
 func code(err error) string {
@@ -225,7 +225,7 @@ func code(err error) string {
 	case errors.As(err, &e):
 		return e.Code
 	}
-	return lost
+	return connectionLost
 }
 
 // session is one connection that runs statements.

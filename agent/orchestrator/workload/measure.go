@@ -46,7 +46,7 @@ func Measure(ctx context.Context, o Options, like []Measurement, shift time.Dura
 	if err != nil {
 		return nil, err
 	}
-	defer leave(conn)
+	defer closeSession(conn)
 	out := make([]Measurement, len(o.Statements))
 	for _, s := range l.skipped {
 		out[s.Index].Failure = s.Reason
@@ -94,7 +94,7 @@ func shifted(ctx context.Context, conn *pgconn.PgConn, times map[int][][]byte, t
 		sql := fmt.Sprintf("SELECT ($1 + interval '%.0f s')::%s", shift.Seconds(), timeTypes[types[n]])
 		for call, value := range values {
 			result := conn.ExecParams(ctx, sql, [][]byte{value}, types[n:n+1], nil, nil).Read()
-			if code(result.Err) == lost {
+			if code(result.Err) == connectionLost {
 				return nil, fmt.Errorf("shift a time range: %w", result.Err)
 			} else if result.Err == nil { // an invalid value makes the call fail
 				out[n][call] = result.Rows[0][0]
@@ -120,7 +120,7 @@ func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measu
 		if !repeated {
 			one, err = analyze(ctx, conn, l.recipes[i].SQL, values, l.types[i])
 		}
-		if code(err) == lost {
+		if code(err) == connectionLost {
 			return fmt.Errorf("measure a statement: %w", err)
 		} else if err != nil {
 			m.Failure = "its calls fail with SQLSTATE " + code(err)

@@ -55,8 +55,8 @@ func (d draw) row(s *sample, filled []int, of ...uint64) [][]byte {
 	return row
 }
 
-// asks reports whether a parameter searches for single values or parts of them.
-func asks(p statement.Parameter) bool {
+// isLookup reports whether a parameter searches for single values or parts of them.
+func isLookup(p statement.Parameter) bool {
 	return p.Place == statement.Equal || p.Place == statement.In || p.Place == statement.Pattern ||
 		p.Place == statement.Part && searches(p.Operator)
 }
@@ -79,7 +79,7 @@ func (r *recipe) origins() {
 	}
 	asked := map[int][]*mention{}
 	for _, p := range r.Parameters {
-		if m, _ := r.find(p); m != nil && asks(p) {
+		if m, _ := r.find(p); m != nil && isLookup(p) {
 			g := group[slices.Index(r.mentions, m)]
 			if !slices.Contains(asked[g], m) {
 				asked[g] = append(asked[g], m)
@@ -145,7 +145,7 @@ func (o *origin) query(join string) string {
 		from += join + o.part(next, parts, false) + " ON " + strings.Join(on, " AND ")
 		placed = append(placed, next)
 	}
-	return fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(values, ", "), from, sampled)
+	return fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(values, ", "), from, sampleRows)
 }
 
 // part returns the FROM item for one member.

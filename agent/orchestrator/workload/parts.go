@@ -108,7 +108,7 @@ func word(text source) source {
 		if len(all) == 0 {
 			return nil
 		}
-		return all[d.number(others)%uint64(len(all))]
+		return all[d.number(unrelatedRow)%uint64(len(all))]
 	}
 }
 
@@ -128,7 +128,7 @@ func patterns(operator string, value source) []source {
 	}
 	return []source{pattern(start, value, func(draw) int { return 4 }),
 		pattern(rest, first(word(value), value), func(draw) int { return 40 }),
-		pattern(start, value, func(d draw) int { return 1 + int(40*d.share(others, 3)*d.share(others, 4)) })}
+		pattern(start, value, func(d draw) int { return 1 + int(40*d.share(unrelatedRow, 3)*d.share(unrelatedRow, 4)) })}
 }
 
 // languages lists text search configurations. Those of the statement's tables come first, so that their indexes are used.

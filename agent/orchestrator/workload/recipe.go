@@ -14,14 +14,14 @@ import (
 
 const uuidOID = 2950
 
-// cook builds the recipe for a statement. oids holds the parameter types that the server inferred.
-func (l *load) cook(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, primary Statement,
+// newRecipe builds the recipe for a statement. oids holds the parameter types that the server inferred.
+func (l *load) newRecipe(ctx context.Context, conn *pgconn.PgConn, s statement.Statement, primary Statement,
 	oids []uint32) (*recipe, error) {
 	r := &recipe{Statement: s, expected: primary.Rows, measured: primary.Measured || primary.Rows > 0,
 		now: fmt.Sprintf("(now() + '%d s'::interval)", int64(l.ahead.Seconds()))}
 	seen := map[*table]uint64{}
 	for _, rel := range s.Relations {
-		t := l.tables[spelled(rel)]
+		t := l.tables[relationName(rel)]
 		r.mentions = append(r.mentions, &mention{table: t, ordinal: seen[t]})
 		seen[t]++
 	}
@@ -138,7 +138,7 @@ func (r *recipe) compared(m *mention, c *column, p statement.Parameter, typ *par
 		return append(r.ranges(m, c.name, expression, expression, r.span(p)), r.fromRow(m, p, expression))
 	case p.Place == statement.Set:
 		if len(c.unique) == 0 {
-			p.Element = others // use another row's value
+			p.Element = unrelatedRow // use another row's value
 		}
 		return []source{r.fromRow(m, p, expression)}
 	}
@@ -175,7 +175,7 @@ func (r *recipe) limit() int {
 
 // page draws an OFFSET. Most calls read the first page.
 func (r *recipe) page(d draw) []byte {
-	page := int(8 * d.share(others) * d.share(others, 1) * d.share(others, 2))
+	page := int(8 * d.share(unrelatedRow) * d.share(unrelatedRow, 1) * d.share(unrelatedRow, 2))
 	return strconv.AppendInt(nil, int64(page*r.limit()), 10)
 }
 
@@ -246,7 +246,7 @@ func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed 
 	}
 	if r.Upsert { // half of the calls hit an existing row
 		return func(d draw) []byte {
-			if old := donor(d); old != nil && d.number(others)%2 == 0 {
+			if old := donor(d); old != nil && d.number(unrelatedRow)%2 == 0 {
 				return old
 			}
 			return value(d)

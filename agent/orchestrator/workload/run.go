@@ -50,8 +50,8 @@ type run struct {
 	ended             atomic.Bool // calls that are still pending count as unfinished
 }
 
-// patience is how long calls may continue after the end of the schedule.
-const patience = 5 * time.Second
+// drainTimeout is how long calls may continue after the end of the schedule.
+const drainTimeout = 5 * time.Second
 
 // run executes the schedule once, with new sessions.
 func (l *load) run(ctx context.Context, factor float64, duration time.Duration) (*Report, error) {
@@ -87,7 +87,7 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	select {
 	case <-done:
 	case <-ctx.Done():
-	case <-time.After(patience):
+	case <-time.After(drainTimeout):
 	}
 	r.ended.Store(true)
 	cancel()

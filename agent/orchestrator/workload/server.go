@@ -43,11 +43,11 @@ var endSQL string
 
 // counters reads the server's counters. A counter that cannot be read stays 0 and does not fail the run.
 func (l *load) counters() Server {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	var s Server
 	_ = l.watch.QueryRow(ctx, countersSQL).Scan(&s.WAL, &s.Hits, &s.Reads, &s.Temp, &s.Deadlocks)
-	s.CPU = processorTime(l.o.PID)
+	s.CPU = cpuTime(l.o.PID)
 	return s
 }
 
@@ -60,8 +60,8 @@ func (s Server) since(b Server) Server {
 // tick is the unit of times in /proc on Linux.
 const tick = 10 * time.Millisecond
 
-// processorTime returns the CPU time of a process and its running and exited children.
-func processorTime(pid int) time.Duration {
+// cpuTime returns the CPU time of a process and its running and exited children.
+func cpuTime(pid int) time.Duration {
 	if pid <= 0 {
 		return 0
 	}
@@ -151,7 +151,7 @@ func (r *run) progress(duration time.Duration) Progress {
 
 // sample records the current lock waits.
 func (w *watcher) sample(l *load) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	rows, err := l.watch.Query(ctx, locksSQL, l.name)
 	if err != nil {
@@ -189,7 +189,7 @@ func (w *watcher) stop() []Lock {
 
 // end closes sessions, including busy ones, and waits until the backends have exited and so flushed their statistics.
 func (l *load) end(sessions []*session) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	for wait := time.Millisecond; ctx.Err() == nil; wait = min(2*wait, 50*time.Millisecond) {
 		var left int

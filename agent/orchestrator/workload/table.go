@@ -67,7 +67,7 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 	var names []string
 	for _, s := range statements {
 		for _, r := range s.Relations {
-			if n := spelled(r); !slices.Contains(names, n) {
+			if n := relationName(r); !slices.Contains(names, n) {
 				names = append(names, n)
 			}
 		}
@@ -126,7 +126,7 @@ func (t *table) define(d catalog.Table) {
 	}
 }
 
-func spelled(r statement.Relation) string {
+func relationName(r statement.Relation) string {
 	if r.Schema == "" {
 		return pgx.Identifier{r.Name}.Sanitize()
 	}
@@ -134,10 +134,10 @@ func spelled(r statement.Relation) string {
 }
 
 const (
-	sampled = 20_000    // rows sampled for parameter values; fewer if they are wide
-	newest  = 1000      // recent rows used as templates for new rows
-	memory  = 128 << 20 // limit per sample, in bytes
-	thinned = 20        // take one in this many rows per page, to cover more pages
+	sampleRows  = 20_000    // rows sampled for parameter values; fewer if they are wide
+	newest      = 1000      // recent rows used as templates for new rows
+	sampleBytes = 128 << 20 // limit per sample, in bytes
+	thinned     = 20        // take one in this many rows per page, to cover more pages
 )
 
 // sample holds the values of expressions over sampled rows, in text format, with nil for NULL.
@@ -184,7 +184,7 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 		}
 		from := t.from()
 		if key := t.key(); recent && key != "" {
-			from = fmt.Sprintf("%s ORDER BY %s DESC LIMIT %d", t.name, key, t.few(newest))
+			from = fmt.Sprintf("%s ORDER BY %s DESC LIMIT %d", t.name, key, t.sampleSize(newest))
 		}
 		s.rows = query(ctx, conn, "SELECT "+strings.Join(s.expressions, ", ")+" FROM "+from)
 	}
@@ -196,7 +196,7 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 		}
 	}
 	for _, c := range t.columns {
-		if c.highest != wanted {
+		if c.highest != maxNotRead {
 			continue
 		}
 		c.highest = 0
@@ -206,15 +206,15 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 	}
 }
 
-// wanted marks a column whose maximum must be read.
-const wanted = -1 << 63
+// maxNotRead marks a column whose maximum must be read.
+const maxNotRead = -1 << 63
 
-// few returns the sample size that fits in memory, at most n.
-func (t *table) few(n int) int { return max(20, min(n, int(memory/max(t.width, 1)))) }
+// sampleSize returns the sample size that fits in memory, at most n.
+func (t *table) sampleSize(n int) int { return max(20, min(n, int(sampleBytes/max(t.width, 1)))) }
 
 // from returns a FROM item with a uniform sample of the rows, so that key frequencies are preserved.
 func (t *table) from() string {
-	n := float64(t.few(sampled))
+	n := float64(t.sampleSize(sampleRows))
 	if t.kind != "r" && t.kind != "p" && t.kind != "m" {
 		return fmt.Sprintf("%s LIMIT %g", t.name, n)
 	}

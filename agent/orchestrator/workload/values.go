@@ -45,13 +45,13 @@ type recipe struct {
 	guessed  []int
 }
 
-// others is the element number for drawing rows unrelated to those that a statement targets.
-const others = 1 << 32
+// unrelatedRow is the element number for drawing rows unrelated to those that a statement targets.
+const unrelatedRow = 1 << 32
 
 // fromRow returns a source that evaluates an expression on the call's target row.
 func (r *recipe) fromRow(m *mention, p statement.Parameter, expression string) source {
 	i := m.of(expression)
-	if asks(p) {
+	if isLookup(p) {
 		m.origin.filled = append(m.origin.filled, i)
 	}
 	element := uint64(p.Element)
@@ -68,7 +68,7 @@ func (m *mention) anyRow(p statement.Parameter, expression string) source {
 	s := m.table.sampled(false)
 	filled := []int{s.of(expression)}
 	return func(d draw) []byte {
-		if row := d.row(s, filled, others, uint64(p.Number)); row != nil {
+		if row := d.row(s, filled, unrelatedRow, uint64(p.Number)); row != nil {
 			return row[filled[0]]
 		}
 		return nil
@@ -106,7 +106,7 @@ const anyNumber = -1
 func (r *recipe) list(m *mention, expression string, rows float64) source {
 	i := m.of(expression)
 	return func(d draw) []byte {
-		share := d.share(uint64(m.table.oid), others)
+		share := d.share(uint64(m.table.oid), unrelatedRow)
 		length := 1 + int(-4*math.Log(1-share))
 		if rows >= 1 {
 			length = int(rows + 0.5)
@@ -189,7 +189,7 @@ func (r *recipe) fromRange(m *mention, name, value, order string, s span, rows f
 		}
 		width := min(n-1, int(rows/max(m.table.rows, 1)*float64(n)+0.5))
 		if rows == anyNumber {
-			width = int(math.Pow(float64(n+1), d.share(id, others))) - 1
+			width = int(math.Pow(float64(n+1), d.share(id, unrelatedRow))) - 1
 		}
 		last := n - 1 - int(math.Pow(d.share(uint64(m.table.oid), m.ordinal, id), 3)*float64(n-1-width))
 		switch {
@@ -214,7 +214,7 @@ func fresh(c *column, donor source, moment int64) source {
 	prefix := strconv.FormatInt(moment, 36)
 	switch {
 	case c.category == "N":
-		c.highest = wanted
+		c.highest = maxNotRead
 		return func(draw) []byte { return strconv.AppendInt(nil, c.highest+c.fresh.Add(1), 10) }
 	case c.typ == uuidOID:
 		return func(draw) []byte {

@@ -53,7 +53,7 @@ func Away(err error) bool {
 // FieldManager is the agent's field manager name for server-side apply.
 const FieldManager = "foreshadow"
 
-const patience = 30 * time.Second
+const requestTimeout = 30 * time.Second
 
 // Client is a client of one API server. It is safe for concurrent use.
 type Client struct {
@@ -129,7 +129,7 @@ func (r Resource) path(name string) string {
 }
 
 func (c *Client) do(ctx context.Context, method, path string, query url.Values, body, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	answer, err := c.send(ctx, method, path, query, body)
 	if err != nil {

@@ -31,11 +31,11 @@ type kubelet struct {
 }
 
 type container struct {
-	ip    string
-	cmd   *exec.Cmd
-	said  bytes.Buffer
-	ended chan struct{}
-	ready bool
+	ip     string
+	cmd    *exec.Cmd
+	output bytes.Buffer
+	ended  chan struct{}
+	ready  bool
 }
 
 type pod struct {
@@ -124,7 +124,7 @@ func (k *kubelet) sync(ctx context.Context) error {
 		if running != nil {
 			select {
 			case <-running.ended: // restart it at the same address
-				k.t.Logf("a container ended: %s", running.said.String())
+				k.t.Logf("a container ended: %s", running.output.String())
 				err = k.start(ctx, &p, running.ip)
 			default:
 			}
@@ -170,7 +170,7 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 		cmd.Args = append(cmd.Args, here.Replace(a))
 	}
 	running := &container{ip: ip, cmd: cmd, ended: make(chan struct{})}
-	cmd.Stdout, cmd.Stderr = &running.said, &running.said
+	cmd.Stdout, cmd.Stderr = &running.output, &running.output
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
 	started := make(chan error)
 	go func() { // Pdeathsig fires when the forking thread exits, so keep the thread
@@ -198,7 +198,7 @@ func (k *kubelet) stop(p *container) {
 	select {
 	case <-p.ended:
 	case <-time.After(30 * time.Second):
-		k.t.Errorf("a container does not end: %s", p.said.String())
+		k.t.Errorf("a container does not end: %s", p.output.String())
 		_ = p.cmd.Process.Kill()
 	}
 }

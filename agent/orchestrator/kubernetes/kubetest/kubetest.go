@@ -23,8 +23,8 @@ import (
 // version must match scripts/kubernetes/go.mod.
 const version = "1.37.2"
 
-// patience is generous because the machine may be overloaded.
-const patience = 10 * time.Minute
+// startTimeout is generous because the machine may be overloaded.
+const startTimeout = 10 * time.Minute
 
 // ControlPlane is a running control plane that stops when its test ends.
 type ControlPlane struct {
@@ -125,7 +125,7 @@ func (p *ControlPlane) Do(method, path string, body []byte) (int, []byte, error)
 func (p *ControlPlane) wait(t testing.TB, path string) {
 	t.Helper()
 	last := ""
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(startTimeout); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if p.client == nil && !p.trust() {
 			continue
 		}

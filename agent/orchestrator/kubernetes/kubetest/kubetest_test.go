@@ -14,7 +14,7 @@ func TestKubernetes(t *testing.T) {
 	p.Node(t, "one")
 	p.Apply(t, "/apis/apps/v1/namespaces/default/deployments/web", `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {
   selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}}}`)
-	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(startTimeout); ; time.Sleep(100 * time.Millisecond) {
 		_, text, err := p.Do(http.MethodGet, "/api/v1/namespaces/default/pods", nil)
 		if err == nil && strings.Contains(string(text), `"nodeName":"one"`) {
 			return

@@ -86,7 +86,7 @@ func (a *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "NotFound")
 		return
 	case r.Method == http.MethodDelete && strings.Contains(path, "/pods/") && body["gracePeriodSeconds"] == nil:
-		end(known)
+		markDeleted(known)
 	case r.Method == http.MethodDelete:
 		delete(a.objects, path)
 	}
@@ -141,13 +141,13 @@ func (a *Memory) control() {
 	for path, o := range a.objects {
 		start := func(o object) any { return at(o, "metadata", "annotations")["foreshadow/start"] }
 		if start(o) != nil && strings.Contains(path, "/pods/") && (wanted[path] == nil || start(wanted[path]) != start(o)) {
-			end(o)
+			markDeleted(o)
 		}
 	}
 }
 
-// end marks a pod for deletion.
-func end(pod object) {
+// markDeleted marks a pod for deletion.
+func markDeleted(pod object) {
 	at(pod, "metadata")["deletionTimestamp"] = time.Now().UTC().Format(time.RFC3339)
 }
 

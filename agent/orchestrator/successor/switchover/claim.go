@@ -17,7 +17,7 @@ const claimFile = "foreshadow_switchover"
 
 // claim claims the old primary for this switchover. It also verifies, before anything is stopped, that the directory is
 // writable.
-func (w *work) claim() error {
+func (w *attempt) claim() error {
 	own := claimFile + "_" + w.j.Claim
 	if err := w.old.WriteFile(own, []byte(w.j.Claim)); err != nil {
 		return fmt.Errorf("write to the primary's data directory: %w", err)
@@ -33,7 +33,7 @@ func (w *work) claim() error {
 
 // claimed reports whether this switchover holds the claim. An error means that the data directory is currently
 // unavailable.
-func (w *work) claimed() (bool, error) {
+func (w *attempt) claimed() (bool, error) {
 	if _, err := w.old.ReadFile("PG_VERSION"); err != nil {
 		return false, err
 	}
@@ -45,7 +45,7 @@ func (w *work) claimed() (bool, error) {
 }
 
 // release removes the claim after the journal records the end of the switchover.
-func (w *work) release() {
+func (w *attempt) release() {
 	ours, err := w.claimed()
 	if ours {
 		err = removeDurably(filepath.Join(w.old.Dir(), claimFile))

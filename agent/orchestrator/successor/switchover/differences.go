@@ -40,11 +40,11 @@ func (s *Switcher) noteDifferences(ctx context.Context, conn *pgx.Conn, old *pri
 	if err != nil {
 		return err
 	}
-	before, err := logins(ctx, conn, control)
+	before, err := hbaLines(ctx, conn, control)
 	if err != nil {
 		return err
 	}
-	after, err := logins(ctx, own, standby.Control())
+	after, err := hbaLines(ctx, own, standby.Control())
 	if err != nil {
 		return err
 	}
@@ -56,12 +56,12 @@ func (s *Switcher) noteDifferences(ctx context.Context, conn *pgx.Conn, old *pri
 func (p *Plan) noteLogins(before, after []string) {
 	for _, line := range after {
 		if !slices.Contains(before, line) {
-			p.Notes = append(p.Notes, "pg_hba.conf of the new primary has a line that the old one lacks: "+public(line))
+			p.Notes = append(p.Notes, "pg_hba.conf of the new primary has a line that the old one lacks: "+redactHBALine(line))
 		}
 	}
 	for _, line := range before {
 		if !slices.Contains(after, line) {
-			p.Notes = append(p.Notes, "pg_hba.conf of the new primary lacks a line of the old one: "+public(line))
+			p.Notes = append(p.Notes, "pg_hba.conf of the new primary lacks a line of the old one: "+redactHBALine(line))
 		}
 	}
 }
@@ -110,8 +110,8 @@ func remote(listen string) bool {
 	return false
 }
 
-// public removes the authentication options, which may contain passwords, from a pg_hba.conf line.
-func public(line string) string {
+// redactHBALine removes the authentication options, which may contain passwords, from a pg_hba.conf line.
+func redactHBALine(line string) string {
 	fields := strings.Fields(line)
 	if i := slices.IndexFunc(fields, func(f string) bool { return strings.Contains(f, "=") }); i >= 0 {
 		fields = append(fields[:i], "...")
@@ -119,8 +119,8 @@ func public(line string) string {
 	return strings.Join(fields, " ")
 }
 
-// logins returns the lines of a server's pg_hba.conf, except the agent's own line on a successor.
-func logins(ctx context.Context, conn *pgx.Conn, server *postgres.Control) (lines []string, err error) {
+// hbaLines returns the lines of a server's pg_hba.conf, except the agent's own line on a successor.
+func hbaLines(ctx context.Context, conn *pgx.Conn, server *postgres.Control) (lines []string, err error) {
 	var file string
 	if err := conn.QueryRow(ctx, "SELECT current_setting('hba_file')").Scan(&file); err != nil {
 		return nil, err

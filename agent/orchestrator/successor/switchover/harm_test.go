@@ -222,7 +222,7 @@ func TestCrowded(t *testing.T) {
 		}
 	})
 	began := time.Now()
-	if _, err := p.execute(); err != nil || time.Since(began) > undecided {
+	if _, err := p.execute(); err != nil || time.Since(began) > retryTimeout {
 		t.Errorf("after %s: %v", time.Since(began), err)
 	}
 }

@@ -97,8 +97,8 @@ func (s *Switcher) streaming(ctx context.Context, m member) Item {
 	return item
 }
 
-// askPatroniFor sends one request and returns the response's status and body.
-func (s *Switcher) askPatroniFor(ctx context.Context, method, path string, body any) (int, []byte, error) {
+// patroniRequest sends one request and returns the response's status and body.
+func (s *Switcher) patroniRequest(ctx context.Context, method, path string, body any) (int, []byte, error) {
 	text, err := json.Marshal(body)
 	if err != nil {
 		return 0, nil, err
@@ -122,7 +122,7 @@ func (s *Switcher) askPatroniFor(ctx context.Context, method, path string, body 
 }
 
 func (s *Switcher) cluster(ctx context.Context) (c cluster, err error) {
-	status, said, err := s.askPatroniFor(ctx, http.MethodGet, "/cluster", nil)
+	status, said, err := s.patroniRequest(ctx, http.MethodGet, "/cluster", nil)
 	if err == nil && status != http.StatusOK {
 		err = fmt.Errorf("ask Patroni for its cluster: status %d: %s", status, oneLine(string(said)))
 	}
@@ -134,7 +134,7 @@ func (s *Switcher) cluster(ctx context.Context) (c cluster, err error) {
 
 // planPatroni plans a switchover to one of Patroni's replicas. Patroni cannot promote a server that is not a member.
 func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	c, err := s.cluster(ctx)
 	if err != nil {
@@ -157,15 +157,15 @@ func (s *Switcher) planPatroni(ctx context.Context, name string) (Plan, error) {
 	case to.Name == from.Name:
 		return Plan{}, sqlerr.New(sqlerr.ObjectNotInState, "%q is the leader already", name)
 	}
-	return Plan{Name: name, Manager: patroniName, Timeline: from.Timeline, From: at(from.Host, from.Port), To: at(to.Host, to.Port),
+	return Plan{Name: name, Manager: patroniName, Timeline: from.Timeline, From: formatAddress(from.Host, from.Port), To: formatAddress(to.Host, to.Port),
 		Clients: "as Patroni leads them", Limit: s.o.Limit.String(),
 		Checked: []Item{s.streaming(ctx, to)},
 		Notes:   []string{"capture continues without a gap only if its slots are permanent slots of Patroni"}}, nil
 }
 
-// askPatroni asks Patroni to switch over, and waits until the replica is the leader. It may be called again after a
+// executePatroni asks Patroni to switch over, and waits until the replica is the leader. It may be called again after a
 // crash.
-func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
+func (s *Switcher) executePatroni(ctx context.Context, p Plan) (string, error) {
 	limit, err := time.ParseDuration(p.Limit)
 	if err != nil {
 		return "", err
@@ -177,7 +177,7 @@ func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
 		return "", err
 	}
 	if from := c.leader(); from.Name != p.Name && from.Name != "" { // no leader means that a switchover is in progress
-		if at(from.Host, from.Port) != p.From || p.Timeline != 0 && from.Timeline != p.Timeline {
+		if formatAddress(from.Host, from.Port) != p.From || p.Timeline != 0 && from.Timeline != p.Timeline {
 			return "", otherPrimary(p.Name)
 		}
 		to, _ := c.find(p.Name)
@@ -185,7 +185,7 @@ func (s *Switcher) askPatroni(ctx context.Context, p Plan) (string, error) {
 			return "", sqlerr.New(sqlerr.ObjectNotInState, "replica %q is not ready: it is %s", p.Name,
 				cmp.Or(item.Found, "no longer a member")).WithHint("Look at patronictl list.")
 		}
-		status, said, err := s.askPatroniFor(ctx, http.MethodPost, "/switchover",
+		status, said, err := s.patroniRequest(ctx, http.MethodPost, "/switchover",
 			map[string]string{"leader": from.Name, "candidate": p.Name})
 		switch {
 		case err != nil || status == http.StatusServiceUnavailable && bytes.Contains(said, []byte("status unknown")):

@@ -118,11 +118,11 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	if err := p.identify(ctx, &old, standby); err != nil {
 		return p, err
 	}
-	p.From = at(old.address())
-	if p.To = at(standby.Address()); r.take {
+	p.From = formatAddress(old.address())
+	if p.To = formatAddress(standby.Address()); r.take {
 		p.To = p.From
 	}
-	p.Clients = s.wayOfClients(r.take)
+	p.Clients = s.describeClientRouting(r.take)
 	if p.Checked, err = s.check(ctx, conn, name, standby.Slot()); err != nil {
 		return p, err
 	}
@@ -136,7 +136,7 @@ func (s *Switcher) Plan(ctx context.Context, name string, params map[string]stri
 	if unit := unitOf(standby.Control().PID()); unit != "" {
 		p.Notes = append(p.Notes, unitNotes(unit, killMode(ctx, unit))...)
 	}
-	if !r.take && !s.leadsTo(standby) {
+	if !r.take && !s.dsnIncludes(standby) {
 		p.Notes = append(p.Notes, fmt.Sprintf("source.dsn does not name %s: capture goes on only once its address leads there",
 			p.To))
 	}
@@ -167,8 +167,8 @@ func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) erro
 	return nil
 }
 
-// wayOfClients describes how clients will reach the new primary.
-func (s *Switcher) wayOfClients(take bool) string {
+// describeClientRouting describes how clients will reach the new primary.
+func (s *Switcher) describeClientRouting(take bool) string {
 	var ways []string
 	if s.o.Pooler != "" {
 		ways = append(ways, "PgBouncer holds them back")
@@ -205,8 +205,8 @@ func (s *Switcher) slotNames() []string {
 	return names
 }
 
-// leadsTo reports whether the agent's connection string lists a successor.
-func (s *Switcher) leadsTo(standby Standby) bool {
+// dsnIncludes reports whether the agent's connection string lists a successor.
+func (s *Switcher) dsnIncludes(standby Standby) bool {
 	cfg, err := conninfo.Parse(s.o.DSN)
 	if err != nil {
 		return false
@@ -219,8 +219,8 @@ func (s *Switcher) leadsTo(standby Standby) bool {
 	return there
 }
 
-// at formats an address for display.
-func at(host string, port int) string {
+// formatAddress formats an address for display.
+func formatAddress(host string, port int) string {
 	if strings.HasPrefix(host, "/") {
 		return fmt.Sprintf("%s, port %d", host, port)
 	}

@@ -155,7 +155,7 @@ func TestSettings(t *testing.T) {
 	if want := "# Do not edit\nwork_mem = '1MB'\ncluster_name = 'it''s'\nport = '5433'\n"; err != nil || got != want {
 		t.Errorf("%q, %v", got, err)
 	}
-	if got := together("/a, /b", "/b,/c", ""); got != "/a, /b, /c" {
+	if got := mergeDirs("/a, /b", "/b,/c", ""); got != "/a, /b, /c" {
 		t.Error(got)
 	}
 }

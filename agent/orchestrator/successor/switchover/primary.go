@@ -157,8 +157,8 @@ func (p *primary) address() (host string, port int) {
 	return strings.TrimSpace(host), p.Port
 }
 
-// position returns a primary's WAL flush LSN.
-func position(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
+// flushLSN returns a primary's WAL flush LSN.
+func flushLSN(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
 	return scanLSN(conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text"))
 }
 

@@ -34,8 +34,8 @@ func run(ctx context.Context, command string, env ...string) error {
 	return fmt.Errorf("%w: %s", err, oneLine(said.String()))
 }
 
-// tellPooler runs a command on PgBouncer's console, which supports only the simple query protocol.
-func (s *Switcher) tellPooler(ctx context.Context, command string) error {
+// execPooler runs a command on PgBouncer's console, which supports only the simple query protocol.
+func (s *Switcher) execPooler(ctx context.Context, command string) error {
 	cfg, err := conninfo.Parse(s.o.Pooler)
 	if err != nil {
 		return err
@@ -50,13 +50,13 @@ func (s *Switcher) tellPooler(ctx context.Context, command string) error {
 }
 
 // releaseClients undoes holdClients. It is safe to call if holdClients never ran.
-func (w *work) releaseClients(ctx context.Context) error {
+func (w *attempt) releaseClients(ctx context.Context) error {
 	if w.s.o.Pooler == "" {
 		return nil
 	}
 	var err error
 	for range 10 {
-		err = w.s.tellPooler(ctx, "RESUME")
+		err = w.s.execPooler(ctx, "RESUME")
 		if answer := (*pgconn.PgError)(nil); err == nil || errors.As(err, &answer) { // a PgError means that it was not paused
 			return nil
 		}

@@ -17,8 +17,8 @@ import (
 // handOver creates the slots on the new primary while clients cannot yet write: the capture slot of each database, and
 // one for each standby that will follow. A failure does not delay clients. It forces capture to copy all tables again
 // and record a gap.
-func (w *work) handOver(ctx context.Context, conn *pgx.Conn) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (w *attempt) handOver(ctx context.Context, conn *pgx.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	found := map[string]capture.Handover{}
 	err := w.makeStandbySlots(ctx, conn)
@@ -35,7 +35,7 @@ func (w *work) handOver(ctx context.Context, conn *pgx.Conn) {
 
 // makeStandbySlots creates a slot for the old primary. If the new primary takes over the address, it also creates the
 // slots of the other standbys.
-func (w *work) makeStandbySlots(ctx context.Context, conn *pgx.Conn) error {
+func (w *attempt) makeStandbySlots(ctx context.Context, conn *pgx.Conn) error {
 	names := []string{followerSlot}
 	if w.j.Plan.TakeAddress {
 		names = append(names, w.j.Standbys...)
@@ -49,7 +49,7 @@ func (w *work) makeStandbySlots(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // makeCaptureSlots creates a slot in each database and verifies that capture misses no commit.
-func (w *work) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string]capture.Handover, error) {
+func (w *attempt) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string]capture.Handover, error) {
 	slots := w.j.Slots
 	if slots == nil {
 		slots = w.s.o.Slots()
@@ -92,7 +92,7 @@ func (w *work) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[string
 
 // makeCaptureSlot returns the slot's start LSN. It returns 0 for a slot that the standby synchronized, which needs no
 // verification.
-func (w *work) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, error) {
+func (w *attempt) makeCaptureSlot(ctx context.Context, slot Slot) (history.LSN, error) {
 	conn, err := w.connectNew(ctx, slot.Database)
 	if err != nil {
 		return 0, err
@@ -125,7 +125,7 @@ var commit = regexp.MustCompile(`lsn: ([0-9A-F]+/[0-9A-F]+), .*desc: COMMIT`)
 
 // lastCommit returns the start LSN of the old primary's last commit. It scans the WAL from shortly before the stop,
 // because a subscriber that seemed up to date may lack commits that were not yet flushed then.
-func (w *work) lastCommit(ctx context.Context) (history.LSN, error) {
+func (w *attempt) lastCommit(ctx context.Context) (history.LSN, error) {
 	last := w.j.Mark - 1 // if no commit follows, having everything up to the mark suffices
 	if w.j.Mark >= w.j.Last.Checkpoint {
 		return last, nil

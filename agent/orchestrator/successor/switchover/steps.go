@@ -17,7 +17,7 @@ import (
 )
 
 // begin is the first step that recovery would have to undo.
-func (w *work) begin(context.Context, *pgx.Conn) error {
+func (w *attempt) begin(context.Context, *pgx.Conn) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (w *work) begin(context.Context, *pgx.Conn) error {
 
 // checkpoint flushes both servers in advance, to shorten the shutdown during which clients wait. If the role may not
 // run CHECKPOINT, the pause is longer.
-func (w *work) checkpoint(ctx context.Context, conn *pgx.Conn) error {
+func (w *attempt) checkpoint(ctx context.Context, conn *pgx.Conn) error {
 	successor, err := w.connectNew(ctx, w.s.database())
 	if err != nil {
 		return err
@@ -48,15 +48,15 @@ func (w *work) checkpoint(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // holdClients pauses the pooler, which finishes running work and queues the rest.
-func (w *work) holdClients(ctx context.Context, _ *pgx.Conn) error {
+func (w *attempt) holdClients(ctx context.Context, _ *pgx.Conn) error {
 	if w.s.o.Pooler == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := w.s.tellPooler(ctx, "PAUSE"); err != nil {
+	if err := w.s.execPooler(ctx, "PAUSE"); err != nil {
 		if ctx.Err() != nil {
-			return sqlerr.New(sqlerr.ObjectInUse, "clients of PgBouncer did not finish within %s", patience)
+			return sqlerr.New(sqlerr.ObjectInUse, "clients of PgBouncer did not finish within %s", stepTimeout)
 		}
 		return fmt.Errorf("pause PgBouncer: %w", err)
 	}
@@ -64,8 +64,8 @@ func (w *work) holdClients(ctx context.Context, _ *pgx.Conn) error {
 }
 
 // stop shuts the old primary down cleanly, which sends all WAL to its standbys and subscribers.
-func (w *work) stop(ctx context.Context, conn *pgx.Conn) error {
-	mark, err := position(ctx, conn)
+func (w *attempt) stop(ctx context.Context, conn *pgx.Conn) error {
+	mark, err := flushLSN(ctx, conn)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (w *work) stop(ctx context.Context, conn *pgx.Conn) error {
 	return w.stopOld(ctx)
 }
 
-func (w *work) stopOld(ctx context.Context) error {
+func (w *attempt) stopOld(ctx context.Context) error {
 	command := w.s.stopCommand(&w.j.Old)
 	if command == "" {
 		return w.old.Stop(ctx)
@@ -94,7 +94,7 @@ func (w *work) stopOld(ctx context.Context) error {
 const pollEvery = 5 * time.Millisecond
 
 // confirm verifies that the old primary shut down cleanly, and that the archive and the successor have all its WAL.
-func (w *work) confirm(ctx context.Context, _ *pgx.Conn) error {
+func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
 	last, err := readControlFile(ctx, w.old)
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func (w *work) confirm(ctx context.Context, _ *pgx.Conn) error {
 // archived verifies that no WAL segment is waiting to be archived. The archiver exits with the primary even after a
 // failure, and neither a standby nor the new primary would archive that segment, so no backup could be recovered past
 // it.
-func (w *work) archived() error {
+func (w *attempt) archived() error {
 	if !w.j.Old.Archive {
 		return nil
 	}
@@ -126,11 +126,11 @@ func (w *work) archived() error {
 	return err
 }
 
-// arrives is how long the last WAL may take to reach the successor after the old primary has stopped.
-const arrives = 2 * time.Second
+// receiveTimeout is how long the last WAL may take to reach the successor after the old primary has stopped.
+const receiveTimeout = 2 * time.Second
 
 // replayed waits until the successor has replayed the old primary's shutdown checkpoint.
-func (w *work) replayed(ctx context.Context) error {
+func (w *attempt) replayed(ctx context.Context) error {
 	conn, err := w.connectNew(ctx, w.s.database())
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (w *work) replayed(ctx context.Context) error {
 		if replayed {
 			return nil
 		}
-		if !received && time.Since(began) > arrives {
+		if !received && time.Since(began) > receiveTimeout {
 			return fmt.Errorf("the successor did not receive the end of the primary's WAL, at %s", w.j.Last.Checkpoint)
 		}
 		if err := sleep(ctx, pollEvery); err != nil {
@@ -154,16 +154,16 @@ func (w *work) replayed(ctx context.Context) error {
 	}
 }
 
-// closed holds the successor's settings while there is no primary. Clients must not write before the capture slots
+// readOnlySettings holds the successor's settings while there is no primary. Clients must not write before the capture slots
 // exist. Autovacuum is off because it would consume transaction IDs, and an unchanged ID proves that nothing was
 // written. Streaming is off because at the old primary's address the successor would connect to itself, and a retry
 // could delay promotion by five seconds.
-const closed = "default_transaction_read_only = 'on'\nautovacuum = 'off'\nprimary_conninfo = ''\n" +
+const readOnlySettings = "default_transaction_read_only = 'on'\nautovacuum = 'off'\nprimary_conninfo = ''\n" +
 	"wal_retrieve_retry_interval = '10ms'\n"
 
 // planSettings computes the successor's settings before and after the switchover. They are in postgresql.auto.conf,
 // which overrides the other files.
-func (w *work) planSettings(sockets string) error {
+func (w *attempt) planSettings(sockets string) error {
 	before, err := w.new.Control().ReadFile(autoConf)
 	if err != nil {
 		return err
@@ -174,13 +174,13 @@ func (w *work) planSettings(sockets string) error {
 	}
 	old := w.j.Old
 	w.j.After, err = withSettings(w.j.Before, map[string]string{"port": strconv.Itoa(old.Port), "listen_addresses": old.Listen,
-		"unix_socket_directories": together(old.Sockets, sockets), "unix_socket_group": old.Group,
+		"unix_socket_directories": mergeDirs(old.Sockets, sockets), "unix_socket_group": old.Group,
 		"unix_socket_permissions": old.Mode})
 	return err
 }
 
-// together merges comma-separated lists of directories and removes duplicates.
-func together(lists ...string) string {
+// mergeDirs merges comma-separated lists of directories and removes duplicates.
+func mergeDirs(lists ...string) string {
 	var all []string
 	seen := map[string]bool{"": true}
 	for dir := range strings.SplitSeq(strings.Join(lists, ","), ",") {
@@ -207,9 +207,9 @@ func withSettings(text string, set map[string]string) (string, error) {
 }
 
 // takeAddress makes the successor read-only and, if planned, gives it the old primary's address.
-func (w *work) takeAddress(ctx context.Context, _ *pgx.Conn) error {
+func (w *attempt) takeAddress(ctx context.Context, _ *pgx.Conn) error {
 	c := w.new.Control()
-	if err := c.WriteFile(autoConf, []byte(w.j.After+closed)); err != nil {
+	if err := c.WriteFile(autoConf, []byte(w.j.After+readOnlySettings)); err != nil {
 		return err
 	}
 	if !w.j.Plan.TakeAddress {
@@ -230,17 +230,17 @@ var errStartedAgain = sqlerr.New(sqlerr.ObjectNotInState, "something has started
 
 const standbySignal = "standby.signal"
 
-// endless clears any recovery target left by an earlier restore, at which the standby could promote itself.
-const endless = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +
+// noRecoveryTarget clears any recovery target left by an earlier restore, at which the standby could promote itself.
+const noRecoveryTarget = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +
 	"recovery_target_name = ''\nrecovery_target_time = ''\nrecovery_target_xid = ''\nrecovery_target_timeline = 'latest'\n"
 
 // makeStandby configures the old primary to start as a standby.
-func (w *work) makeStandby() error {
+func (w *attempt) makeStandby() error {
 	text, err := w.old.ReadFile(autoConf)
 	if err != nil {
 		return err
 	}
-	if err := w.old.WriteFile(autoConf, []byte(strings.ReplaceAll(string(text), endless, "")+endless)); err != nil {
+	if err := w.old.WriteFile(autoConf, []byte(strings.ReplaceAll(string(text), noRecoveryTarget, "")+noRecoveryTarget)); err != nil {
 		return err
 	}
 	if err := w.old.WriteFile(standbySignal, nil); err != nil {
@@ -250,12 +250,12 @@ func (w *work) makeStandby() error {
 }
 
 // makePrimary undoes makeStandby.
-func (w *work) makePrimary() error {
+func (w *attempt) makePrimary() error {
 	if err := removeDurably(filepath.Join(w.old.Dir(), standbySignal)); err != nil {
 		return err
 	}
 	text, err := w.old.ReadFile(autoConf)
-	if before := strings.ReplaceAll(string(text), endless, ""); err == nil && before != string(text) {
+	if before := strings.ReplaceAll(string(text), noRecoveryTarget, ""); err == nil && before != string(text) {
 		return w.old.WriteFile(autoConf, []byte(before))
 	}
 	return err
@@ -263,7 +263,7 @@ func (w *work) makePrimary() error {
 
 // fence ensures that the old primary starts as a standby from now on, for example under a service manager or after a
 // reboot.
-func (w *work) fence(ctx context.Context, _ *pgx.Conn) error {
+func (w *attempt) fence(ctx context.Context, _ *pgx.Conn) error {
 	if err := w.makeStandby(); err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func (w *work) fence(ctx context.Context, _ *pgx.Conn) error {
 }
 
 // fenced verifies that the old primary has not run since it stopped.
-func (w *work) fenced(ctx context.Context) error {
+func (w *attempt) fenced(ctx context.Context) error {
 	now, err := readControlFile(ctx, w.old)
 	if err == nil && (w.old.Running() || now != w.j.Last) {
 		err = errStartedAgain
@@ -286,7 +286,7 @@ func (w *work) fenced(ctx context.Context) error {
 }
 
 // dsn returns the connection string for the successor at its current address.
-func (w *work) dsn(database string) string {
+func (w *attempt) dsn(database string) string {
 	dsn := w.new.DSN(database)
 	now, err := w.new.Control().ReadFile(autoConf)
 	if err != nil || !w.j.Plan.TakeAddress || string(now) == w.j.Before {
@@ -301,7 +301,7 @@ func (w *work) dsn(database string) string {
 	return dsn
 }
 
-func (w *work) connectNew(ctx context.Context, database string) (*pgx.Conn, error) {
+func (w *attempt) connectNew(ctx context.Context, database string) (*pgx.Conn, error) {
 	conn, err := connect(ctx, w.dsn(database))
 	if err != nil {
 		return nil, fmt.Errorf("connect to the successor: %w", err)

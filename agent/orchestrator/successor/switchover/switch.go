@@ -16,11 +16,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// patience is how long the pooler's clients may take to finish their work.
-const patience = 10 * time.Second
+// stepTimeout is how long the pooler's clients may take to finish their work.
+const stepTimeout = 10 * time.Second
 
-// work holds the state of one switchover.
-type work struct {
+// attempt holds the state of one switchover.
+type attempt struct {
 	s   *Switcher
 	j   *journal
 	old *postgres.Control
@@ -37,7 +37,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 		return "", err
 	}
 	if plan.Manager != "" {
-		return s.askPatroni(ctx, plan)
+		return s.executePatroni(ctx, plan)
 	}
 	if s.journal != nil && s.journal.Request == r.ID {
 		return s.finish(context.WithoutCancel(ctx))
@@ -61,7 +61,7 @@ func (s *Switcher) Execute(ctx context.Context, r state.Request) (receipt string
 		if cause := context.Cause(limited); cause != nil {
 			err = cause
 		}
-		return "", w.back(context.WithoutCancel(ctx), err)
+		return "", w.rollBack(context.WithoutCancel(ctx), err)
 	}
 	return w.forward(context.WithoutCancel(ctx)) // a shutdown of the agent must not interrupt this
 }
@@ -76,7 +76,7 @@ func (s *Switcher) Recover(ctx context.Context) error {
 	}
 	if s.journal.Ended {
 		if old, err := s.journal.Old.control(); err == nil {
-			(&work{s: s, j: s.journal, old: old}).release()
+			(&attempt{s: s, j: s.journal, old: old}).release()
 		}
 		return nil
 	}
@@ -97,7 +97,7 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	w := &work{s: s, j: j, old: old}
+	w := &attempt{s: s, j: j, old: old}
 	if w.new, err = s.o.Standby(j.Plan.Name); err != nil && j.Promoting { // the successor may hold the latest writes
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
@@ -114,7 +114,7 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 			return w.forward(ctx)
 		}
 	}
-	return "", w.back(ctx, errors.New("the agent ended in the middle"))
+	return "", w.rollBack(ctx, errors.New("the agent ended in the middle"))
 }
 
 func (j *journal) failure() error {
@@ -125,7 +125,7 @@ func (j *journal) failure() error {
 }
 
 // prepare checks all preconditions again. It has no side effects.
-func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*work, *pgx.Conn, error) {
+func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*attempt, *pgx.Conn, error) {
 	standby, err := s.o.Standby(plan.Name)
 	if err != nil {
 		return nil, nil, err
@@ -134,7 +134,7 @@ func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*wor
 	if err != nil {
 		return nil, nil, fmt.Errorf("connect to the primary: %w", err)
 	}
-	w := &work{s: s, j: &journal{Request: request, Plan: plan}, new: standby}
+	w := &attempt{s: s, j: &journal{Request: request, Plan: plan}, new: standby}
 	if err = w.compare(ctx, conn); err == nil {
 		err = w.ready(ctx, conn)
 	}
@@ -149,7 +149,7 @@ func (s *Switcher) prepare(ctx context.Context, request uint64, plan Plan) (*wor
 }
 
 // compare rejects a plan that was approved for another primary or another address.
-func (w *work) compare(ctx context.Context, conn *pgx.Conn) (err error) {
+func (w *attempt) compare(ctx context.Context, conn *pgx.Conn) (err error) {
 	if w.j.Old, err = findPrimary(ctx, conn); err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (w *work) compare(ctx context.Context, conn *pgx.Conn) (err error) {
 		return err
 	}
 	approved := &w.j.Plan
-	if now.SystemID != approved.SystemID || now.Timeline != approved.Timeline || at(w.j.Old.address()) != approved.From {
+	if now.SystemID != approved.SystemID || now.Timeline != approved.Timeline || formatAddress(w.j.Old.address()) != approved.From {
 		return otherPrimary(approved.Name)
 	}
 	return refuseManaged(ctx, conn, w.j.Old.Dir)
@@ -177,7 +177,7 @@ func otherPrimary(successor string) error {
 
 // ready waits for transient conditions to clear, such as an open transaction or a pending check. Clients are not
 // blocked meanwhile.
-func (w *work) ready(ctx context.Context, conn *pgx.Conn) error {
+func (w *attempt) ready(ctx context.Context, conn *pgx.Conn) error {
 	for end := time.Now().Add(w.s.unready); ; {
 		items, err := w.s.check(ctx, conn, w.j.Plan.Name, w.new.Slot())
 		if err != nil {
@@ -198,7 +198,7 @@ func (w *work) ready(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // remember records the state that cannot be queried once the old primary has stopped.
-func (w *work) remember(ctx context.Context, conn *pgx.Conn) error {
+func (w *attempt) remember(ctx context.Context, conn *pgx.Conn) error {
 	successor, err := connect(ctx, w.new.DSN(w.s.database()))
 	if err != nil {
 		return fmt.Errorf("connect to the successor: %w", err)
@@ -221,7 +221,7 @@ func (w *work) remember(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // replace runs all steps before the promotion. Until it succeeds, the switchover can be rolled back.
-func (w *work) replace(ctx context.Context, conn *pgx.Conn) error {
+func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) error {
 	for _, step := range []struct {
 		name string
 		do   func(context.Context, *pgx.Conn) error

@@ -131,8 +131,8 @@ func (s *Switcher) Handover(ctx context.Context, slot string) (capture.Handover,
 	return h, ok
 }
 
-// between sets whether there may currently be no primary.
-func (s *Switcher) between(is bool) {
+// setNoPrimary sets whether there may currently be no primary.
+func (s *Switcher) setNoPrimary(is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	select {

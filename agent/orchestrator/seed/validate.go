@@ -16,9 +16,9 @@ import (
 //go:embed sql/checks.sql
 var checksSQL string
 
-// prover creates the indexes, constraints and triggers, which validates the rows. New rows that cause a violation are
+// validator creates the indexes, constraints and triggers, which validates the rows. New rows that cause a violation are
 // deleted.
-type prover struct {
+type validator struct {
 	db         *session
 	searchPath string
 	shape      *shape
@@ -27,9 +27,9 @@ type prover struct {
 	indexer    *indexer
 }
 
-// setAside drops the check constraints that call user-defined functions, which may read tables that are still empty.
+// deferChecks drops the check constraints that call user-defined functions, which may read tables that are still empty.
 // They are recreated with the indexes.
-func (p *prover) setAside(ctx context.Context) error {
+func (p *validator) deferChecks(ctx context.Context) error {
 	var label, table, name, definition string
 	var drop strings.Builder
 	if err := each(ctx, p.db.Conn, checksSQL, []any{&label, &table, &name, &definition}, func() {
@@ -44,7 +44,7 @@ func (p *prover) setAside(ctx context.Context) error {
 }
 
 // start must be called before the first new row is inserted.
-func (p *prover) start(ctx context.Context) error {
+func (p *validator) start(ctx context.Context) error {
 	p.indexer.start(ctx)
 	first, err := p.db.nextXID(ctx)
 	for _, t := range p.shape.tables {
@@ -54,7 +54,7 @@ func (p *prover) start(ctx context.Context) error {
 }
 
 // restore runs entries of the dump and reports progress.
-func (p *prover) restore(ctx context.Context, phase string, entries []restore.Entry) ([]restore.Failure, error) {
+func (p *validator) restore(ctx context.Context, phase string, entries []restore.Entry) ([]restore.Failure, error) {
 	rows, ordered := map[string]int64{}, map[string]bool{} // by foreign key: rows to validate, and whether it is indexed
 	for _, t := range p.shape.tables {
 		for _, f := range t.fks {
@@ -80,8 +80,8 @@ func (p *prover) restore(ctx context.Context, phase string, entries []restore.En
 	return failed, err
 }
 
-// prove creates indexes and constraints. If a table's new rows violate one, they are deleted.
-func (p *prover) prove(ctx context.Context) error {
+// validate creates indexes and constraints. If a table's new rows violate one, they are deleted.
+func (p *validator) validate(ctx context.Context) error {
 	p.progress.step("indexes and constraints", "")
 	if err := p.db.exec(ctx, "DROP SCHEMA foreshadow_seed CASCADE"); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (p *prover) prove(ctx context.Context) error {
 			if t != nil {
 				broken = true
 				p.report.note(t, CheckNote, "not grown: its new rows would break %s (%s)", f.Title(), f.Reason())
-				if err := p.takeBack(ctx, t); err != nil {
+				if err := p.deleteNewRows(ctx, t); err != nil {
 					return fmt.Errorf("take new rows of %s back: %w", t.label(), err)
 				}
 			}
@@ -118,24 +118,24 @@ func (p *prover) prove(ctx context.Context) error {
 }
 
 // owner returns the table of an index or check constraint entry, or nil for other entries.
-func (p *prover) owner(e restore.Entry) *table {
+func (p *validator) owner(e restore.Entry) *table {
 	if t := p.shape.owners[e.Name]; t != nil {
 		return t
 	}
 	return p.shape.owners[e.Head()]
 }
 
-// byValues reports whether a failure may be caused by a row, for example one that is too long for an index or makes a
+// causedByRow reports whether a failure may be caused by a row, for example one that is too long for an index or makes a
 // function fail. It excludes missing features and resource errors.
-func byValues(f restore.Failure) bool {
+func causedByRow(f restore.Failure) bool {
 	var e *pgconn.PgError
 	return errors.As(f.Err, &e) && !slices.Contains([]string{"0A", "42", "53", "57", "58", "XX"}, e.Code[:2])
 }
 
 // brokenByNew returns the table whose new rows may have caused a failure. It returns nil if the table has no new rows
 // or the source's rows are at fault. Source rows cannot break an index, because the primary has it.
-func (p *prover) brokenByNew(ctx context.Context, f restore.Failure) (*table, error) {
-	if t := p.owner(f.Entry); !f.Violation() && t != nil && t.grown && byValues(f) {
+func (p *validator) brokenByNew(ctx context.Context, f restore.Failure) (*table, error) {
+	if t := p.owner(f.Entry); !f.Violation() && t != nil && t.grown && causedByRow(f) {
 		return t, nil
 	}
 	schema, name := f.Table()
@@ -169,8 +169,8 @@ func (f *foreignKey) orphan() string {
 		f.parent.from(), f.on("p", "c"))
 }
 
-// takeBack deletes the new rows of a table and new rows that reference them.
-func (p *prover) takeBack(ctx context.Context, t *table) error {
+// deleteNewRows deletes the new rows of a table and new rows that reference them.
+func (p *validator) deleteNewRows(ctx context.Context, t *table) error {
 	if err := p.db.exec(ctx, fmt.Sprintf("DELETE FROM %s c WHERE %s", t.from(), t.isNew("c"))); err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (f *foreignKey) row(table string) string {
 
 // accept reports the constraints that the source's rows violate. Such foreign keys and check constraints are created as
 // NOT VALID.
-func (p *prover) accept(ctx context.Context, failed []restore.Failure) error {
+func (p *validator) accept(ctx context.Context, failed []restore.Failure) error {
 	var rest []restore.Entry // includes entries that depend on those constraints
 	for _, f := range failed {
 		definition, _, ok := strings.Cut(f.SQL, ";\n")
@@ -232,7 +232,7 @@ func (p *prover) accept(ctx context.Context, failed []restore.Failure) error {
 var viewsSQL string
 
 // refresh refreshes the materialized views in dependency order.
-func (p *prover) refresh(ctx context.Context) error {
+func (p *validator) refresh(ctx context.Context) error {
 	var entries []restore.Entry
 	var name string
 	if err := each(ctx, p.db.Conn, viewsSQL, []any{&name}, func() {

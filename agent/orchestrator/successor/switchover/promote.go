@@ -17,25 +17,25 @@ import (
 )
 
 // forward promotes the successor and redirects the clients. Each step can be repeated after a crash.
-func (w *work) forward(ctx context.Context) (string, error) {
+func (w *attempt) forward(ctx context.Context) (string, error) {
 	s := w.s
-	s.between(true)
-	trying, cancel := context.WithTimeoutCause(ctx, undecided, errors.New("it was not promoted in time"))
+	s.setNoPrimary(true)
+	trying, cancel := context.WithTimeoutCause(ctx, retryTimeout, errors.New("it was not promoted in time"))
 	defer cancel()
 	s.enter("promote")
 	conn, err := w.promote(trying)
 	if err != nil {
-		return "", w.turn(ctx, err)
+		return "", w.rollBackPromotion(ctx, err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	if s.enter("slots"); !w.j.Handed {
 		w.handOver(trying, conn)
 	}
 	s.enter("open")
-	if err := w.open(trying, conn); err != nil {
+	if err := w.allowWrites(trying, conn); err != nil {
 		return "", fmt.Errorf("%w: let clients write: %w", ErrUndecided, err)
 	}
-	s.between(false)
+	s.setNoPrimary(false)
 	if w.j.Opened.IsZero() {
 		if err := s.write(w.j, func(j *journal) { j.Opened = time.Now() }); err != nil {
 			s.o.Log.Warn("could not write the switchover journal", "error", err)
@@ -44,7 +44,7 @@ func (w *work) forward(ctx context.Context) (string, error) {
 	pause := w.j.Opened.Sub(w.j.Stopped).Round(time.Millisecond)
 	s.o.Log.Info("the successor is the primary now", "successor", w.j.Plan.Name, "pause", pause)
 	s.enter("lead")
-	notes := []error{w.leadClients(ctx), w.releaseClients(ctx), w.new.TookOver()}
+	notes := []error{w.redirectClients(ctx), w.releaseClients(ctx), w.new.TookOver()}
 	s.enter("follow")
 	notes = append(notes, w.follow(ctx, conn))
 	receipt := fmt.Sprintf("%s is the primary; the old one stopped %s before", w.j.Plan.Name, pause)
@@ -63,7 +63,7 @@ func (w *work) forward(ctx context.Context) (string, error) {
 }
 
 // promote promotes the successor, restarting it if necessary, and retries until ctx ends.
-func (w *work) promote(ctx context.Context) (*pgx.Conn, error) {
+func (w *attempt) promote(ctx context.Context) (*pgx.Conn, error) {
 	for {
 		conn, err := w.promoteOnce(ctx)
 		if err == nil {
@@ -75,7 +75,7 @@ func (w *work) promote(ctx context.Context) (*pgx.Conn, error) {
 	}
 }
 
-func (w *work) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
+func (w *attempt) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
 	c := w.new.Control()
 	if err := c.Start(ctx); err != nil { // no effect if it is running
 		return nil, err
@@ -101,8 +101,8 @@ func (w *work) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
 	}
 }
 
-// turn rolls back after a failed promotion, provided that the successor never accepted a write.
-func (w *work) turn(ctx context.Context, why error) error {
+// rollBackPromotion rolls back after a failed promotion, provided that the successor never accepted a write.
+func (w *attempt) rollBackPromotion(ctx context.Context, why error) error {
 	c := w.new.Control()
 	promoted, err := w.promoted(ctx)
 	if err != nil {
@@ -124,13 +124,13 @@ func (w *work) turn(ctx context.Context, why error) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Promoting = false }); err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	return w.back(ctx, why)
+	return w.rollBack(ctx, why)
 }
 
-// open allows writes and waits until new sessions see the change: the postmaster reloads its settings before it signals
+// allowWrites allows writes and waits until new sessions see the change: the postmaster reloads its settings before it signals
 // the sessions. It uses the existing session, because clients may have taken all connections. It checks the reload time
 // because the agent's own role may be read-only.
-func (w *work) open(ctx context.Context, conn *pgx.Conn) error {
+func (w *attempt) allowWrites(ctx context.Context, conn *pgx.Conn) error {
 	const loaded = "SELECT pg_conf_load_time()::text"
 	var before string
 	if err := conn.QueryRow(ctx, loaded).Scan(&before); err != nil {
@@ -150,7 +150,7 @@ func (w *work) open(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-func (w *work) letWrite() error {
+func (w *attempt) letWrite() error {
 	c := w.new.Control()
 	if err := c.WriteFile(autoConf, []byte(w.j.After)); err != nil {
 		return err
@@ -158,8 +158,8 @@ func (w *work) letWrite() error {
 	return errors.Join(syncPath(c.Dir()), c.Reload())
 }
 
-// leadClients runs the configured command that redirects clients.
-func (w *work) leadClients(ctx context.Context) (err error) {
+// redirectClients runs the configured command that redirects clients.
+func (w *attempt) redirectClients(ctx context.Context) (err error) {
 	if w.s.o.Clients == "" {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (w *work) leadClients(ctx context.Context) (err error) {
 		}
 		_ = sleep(ctx, 200*time.Millisecond)
 	}
-	return fmt.Errorf("clients were not redirected to %s, because the command in successor.clients failed: %w", at(host, port), err)
+	return fmt.Errorf("clients were not redirected to %s, because the command in successor.clients failed: %w", formatAddress(host, port), err)
 }
 
 // followerSlot is the old primary's slot on the new primary.
@@ -185,7 +185,7 @@ const followerSlot = "foreshadow_previous"
 
 // follow makes the old primary a standby of the new one. Its WAL ends exactly where the new timeline begins, so
 // pg_rewind is not needed.
-func (w *work) follow(ctx context.Context, conn *pgx.Conn) error {
+func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("it does not stream after a minute"))
 	defer cancel()
 	f := Follower{Of: w.j.Plan.Name, Dir: w.j.Old.Dir, BinDir: w.j.Old.BinDir, OSUser: w.j.Old.OSUser, Slot: followerSlot}
@@ -212,7 +212,7 @@ func (w *work) follow(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // convert configures a stopped primary as a standby, and removes the slots that would retain WAL forever.
-func (w *work) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
+func (w *attempt) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
 	if w.old.Running() { // a service manager may have started it as a standby
 		if err := w.stopOld(ctx); err != nil {
 			return err
@@ -239,7 +239,7 @@ func (w *work) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
 	if err != nil {
 		return err
 	}
-	set, err := atLeast(ctx, conn)
+	set, err := readStandbyMinimums(ctx, conn)
 	if err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func (w *work) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
 	if w.j.Plan.TakeAddress {
 		set["port"] = strconv.Itoa(f.Port)
 		if strings.HasPrefix(f.Host, "/") {
-			set["unix_socket_directories"] = together(w.j.Old.Sockets, f.Host)
+			set["unix_socket_directories"] = mergeDirs(w.j.Old.Sockets, f.Host)
 		} else {
 			set["listen_addresses"] = f.Host
 		}
@@ -263,9 +263,9 @@ func (w *work) convert(ctx context.Context, conn *pgx.Conn, f *Follower) error {
 	return w.old.WriteFile(autoConf, []byte(after))
 }
 
-// atLeast reads the new primary's values of the settings that a standby must not set lower. With a lower value, replay
+// readStandbyMinimums reads the new primary's values of the settings that a standby must not set lower. With a lower value, replay
 // would pause while incoming WAL fills the disk.
-func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
+func readStandbyMinimums(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
 	rows, err := conn.Query(ctx, `SELECT name, setting FROM pg_settings WHERE name IN ('max_connections',
 		'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions', 'max_locks_per_transaction')`)
 	if err != nil {
@@ -279,7 +279,7 @@ func atLeast(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
 
 // conninfo returns the old primary's primary_conninfo: the agent's connection string with the new primary's current
 // address.
-func (w *work) conninfo(f *Follower) (string, error) {
+func (w *attempt) conninfo(f *Follower) (string, error) {
 	cfg, err := conninfo.Parse(w.s.o.DSN)
 	if err != nil {
 		return "", err
@@ -310,7 +310,7 @@ func (w *work) conninfo(f *Follower) (string, error) {
 }
 
 // host returns the host in the agent's connection string that belongs to the old primary's port.
-func (w *work) host(cfg *pgx.ConnConfig) string {
+func (w *attempt) host(cfg *pgx.ConnConfig) string {
 	for _, f := range cfg.Fallbacks {
 		if int(cfg.Port) != w.j.Old.Port && int(f.Port) == w.j.Old.Port {
 			return f.Host

@@ -27,7 +27,7 @@ const (
 )
 
 // refuse records why a column cannot be masked.
-func (p *planner) refuse(c *cell, code, reason, constraint, hint string) {
+func (p *planner) refuse(c *columnState, code, reason, constraint, hint string) {
 	root := p.root(c.relation)
 	for _, e := range p.refusals { // report a partitioned table's column only once
 		if e.Schema == root.Schema && e.Table == root.Name && e.Column == c.info.Name {
@@ -63,8 +63,8 @@ func (p *planner) refusal() error {
 	return first.WithDetail("%s%s", first.Detail, more.String())
 }
 
-// instead returns a hint on how to declare a column harmless.
-func instead(c *cell) string {
+// keepHint returns a hint on how to declare a column harmless.
+func keepHint(c *columnState) string {
 	return fmt.Sprintf("If its values are harmless, declare it: %s", c.ruleUsing(Keep))
 }
 
@@ -80,44 +80,44 @@ func (p *planner) verify() {
 		case c.info.NotNull && c.decision.method == Null:
 			p.refuse(c, notNullViolation, "The column is NOT NULL.", "", "Use another method, such as hash or constant.")
 		default:
-			p.suits(c)
+			p.verifyMethod(c)
 		}
 	}
 	for i := range p.schema.Relations {
 		r := &p.schema.Relations[i]
 		masked := map[string]*Column{}
 		for _, info := range r.Columns {
-			if d := p.cells[spot{r.Label(), info.Name}].decision; d != nil && d.method != Keep {
+			if d := p.cells[columnKey{r.Label(), info.Name}].decision; d != nil && d.method != Keep {
 				masked[info.Name] = d
 			}
 		}
 		if len(masked) > 0 {
-			p.keys(r, condition{masked: masked})
-			p.checks(r, condition{masked: masked})
-			p.partitions(r, condition{masked: masked})
-			p.references(r, condition{masked: masked})
+			p.verifyKeys(r, condition{masked: masked})
+			p.verifyChecks(r, condition{masked: masked})
+			p.verifyPartitions(r, condition{masked: masked})
+			p.verifyReferences(r, condition{masked: masked})
 		}
 	}
 }
 
-// suited lists the families that each method supports. Unlisted methods support all maskable families.
-var suited = map[Method][]family{
+// supportedFamilies lists the families that each method supports. Unlisted methods support all maskable families.
+var supportedFamilies = map[Method][]family{
 	Email: {textual}, Name: {textual}, Text: {textual}, Digits: {textual, integers, numerics, floats},
 	Hash: {textual, uuids, hardware, blobs}, Noise: {integers, numerics, floats, days, moments}, Paths: {documents},
 	Except: {textual},
 }
 
-// suits checks that the method, or its constant, is valid for the column's type.
-func (p *planner) suits(c *cell) {
+// verifyMethod checks that the method, or its constant, is valid for the column's type.
+func (p *planner) verifyMethod(c *columnState) {
 	d := c.decision
-	families, limited := suited[d.method]
+	families, limited := supportedFamilies[d.method]
 	switch {
 	case d.method == Null:
 	case d.method == Constant:
-		p.constant(c, d.arguments[0])
+		p.verifyConstant(c, d.arguments[0])
 	case d.family == unknown || d.family == harmless:
 		p.refuse(c, sqlerr.FeatureNotSupported, fmt.Sprintf("Values of type %s cannot be masked.", d.Type), "",
-			"Use method null, or "+strings.ToLower(instead(c)[:1])+instead(c)[1:])
+			"Use method null, or "+strings.ToLower(keepHint(c)[:1])+keepHint(c)[1:])
 	case limited && !slices.Contains(families, d.family), d.array && (d.method == Noise || d.method == Paths),
 		d.method == Noise && (strings.Contains(d.arguments[0], " ") != (d.family == days || d.family == moments)):
 		p.refuse(c, sqlerr.DatatypeMismatch, fmt.Sprintf("Method %s does not suit type %s.", d.method, d.Type), "",
@@ -129,8 +129,8 @@ func (p *planner) suits(c *cell) {
 	}
 }
 
-// constant checks that v is a valid value for the column.
-func (p *planner) constant(c *cell, v string) {
+// verifyConstant checks that v is a valid value for the column.
+func (p *planner) verifyConstant(c *columnState, v string) {
 	d := c.decision
 	var err error
 	switch d.family {

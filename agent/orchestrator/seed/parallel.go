@@ -9,9 +9,9 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// share runs n independent jobs, in order, on the build's session and one additional session. After an error, no new
+// runParallel runs n independent jobs, in order, on the build's session and one additional session. After an error, no new
 // job starts and the running one is canceled.
-func (f *finisher) share(ctx context.Context, n int, do func(ctx context.Context, db *session, job int) error) error {
+func (f *finisher) runParallel(ctx context.Context, n int, do func(ctx context.Context, db *session, job int) error) error {
 	var begun atomic.Int64
 	working, ctx := errgroup.WithContext(ctx)
 	work := func(db *session) error {

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	undecided = 2 * time.Minute // how long Execute and Recover try before they return ErrUndecided
-	stopping  = 5 * time.Second // how long a stop may take before the server is killed
+	retryTimeout = 2 * time.Minute // how long Execute and Recover try before they return ErrUndecided
+	stopTimeout  = 5 * time.Second // how long a stop may take before the server is killed
 )
 
-// back rolls the switchover back, so that the old primary continues as before. It returns the reason for the failure.
-func (w *work) back(ctx context.Context, why error) error {
+// rollBack rolls the switchover back, so that the old primary continues as before. It returns the reason for the failure.
+func (w *attempt) rollBack(ctx context.Context, why error) error {
 	s := w.s
 	s.o.Log.Warn("rolling back the switchover; the old primary remains the primary", "successor", w.j.Plan.Name, "reason", why)
-	trying, cancel := context.WithTimeoutCause(ctx, undecided, errors.New("it could not be started in time"))
+	trying, cancel := context.WithTimeoutCause(ctx, retryTimeout, errors.New("it could not be started in time"))
 	defer cancel()
 	ours, err := w.claimed()
 	if err != nil {
@@ -34,17 +34,17 @@ func (w *work) back(ctx context.Context, why error) error {
 			return unknown
 		}
 		if promoted {
-			return w.leave(trying)
+			return w.acceptExternalPromotion(trying)
 		}
-		if restart, err = w.leaveAddress(trying); err == nil {
-			err = w.revive(trying)
+		if restart, err = w.restoreSuccessorSettings(trying); err == nil {
+			err = w.restartOld(trying)
 		}
 	}
 	if err != nil {
 		s.o.Log.Error("could not restart the old primary; will retry", "directory", w.old.Dir(), "error", err)
 		return fmt.Errorf("%w: start the old primary again: %w", ErrUndecided, err)
 	}
-	s.between(false)
+	s.setNoPrimary(false)
 	reason := sqlerr.From(why)
 	text := "there was no switch, and the old primary goes on: " + oneLine(reason.Message)
 	if reason.Hint != "" {
@@ -69,7 +69,7 @@ func (w *work) back(ctx context.Context, why error) error {
 // promoted reports whether the successor has been promoted, by the agent or manually, even if it has stopped since.
 // Once promotion may have begun, an unreadable control file yields ErrUndecided, because the successor may hold the
 // latest writes.
-func (w *work) promoted(ctx context.Context) (bool, error) {
+func (w *attempt) promoted(ctx context.Context) (bool, error) {
 	if w.new == nil {
 		return false, nil
 	}
@@ -80,12 +80,12 @@ func (w *work) promoted(ctx context.Context) (bool, error) {
 	return err == nil && !f.standby(), nil
 }
 
-// leave ends a switchover during which the successor was promoted externally. The old primary is left as it is, except
+// acceptExternalPromotion ends a switchover during which the successor was promoted externally. The old primary is left as it is, except
 // that it must not start as a primary after a reboot.
-func (w *work) leave(ctx context.Context) error {
+func (w *attempt) acceptExternalPromotion(ctx context.Context) error {
 	c := w.new.Control()
 	now, err := c.ReadFile(autoConf)
-	if err == nil && string(now) == w.j.After+closed {
+	if err == nil && string(now) == w.j.After+readOnlySettings {
 		err = errors.Join(c.WriteFile(autoConf, []byte(w.j.After)), c.Reload())
 	}
 	if !w.old.Running() {
@@ -94,7 +94,7 @@ func (w *work) leave(ctx context.Context) error {
 	if err = errors.Join(err, w.new.TookOver()); err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	w.s.between(false)
+	w.s.setNoPrimary(false)
 	text := "somebody else has promoted the successor, and the old primary is left as it is"
 	if err := w.releaseClients(ctx); err != nil {
 		text += "; " + err.Error()
@@ -103,7 +103,7 @@ func (w *work) leave(ctx context.Context) error {
 }
 
 // giveUp records a failed switchover. If the record is lost, the next start repeats the rollback.
-func (w *work) giveUp(why string) error {
+func (w *attempt) giveUp(why string) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Promoting, j.Ended, j.Failed = false, true, why }); err != nil {
 		w.s.o.Log.Warn("could not record the end of a switchover", "error", err)
 	}
@@ -111,9 +111,9 @@ func (w *work) giveUp(why string) error {
 	return w.j.failure()
 }
 
-// leaveAddress restores the successor's settings. If it was to take the old primary's address, it is stopped, and
+// restoreSuccessorSettings restores the successor's settings. If it was to take the old primary's address, it is stopped, and
 // restart is true.
-func (w *work) leaveAddress(ctx context.Context) (restart bool, err error) {
+func (w *attempt) restoreSuccessorSettings(ctx context.Context) (restart bool, err error) {
 	if w.new == nil {
 		return false, nil
 	}
@@ -123,7 +123,7 @@ func (w *work) leaveAddress(ctx context.Context) (restart bool, err error) {
 		return false, err
 	}
 	if w.j.Plan.TakeAddress {
-		if err := end(ctx, c); err != nil {
+		if err := stopOrKill(ctx, c); err != nil {
 			return false, err
 		}
 	}
@@ -133,9 +133,9 @@ func (w *work) leaveAddress(ctx context.Context) (restart bool, err error) {
 	return w.j.Plan.TakeAddress, c.Reload()
 }
 
-// end stops a server cleanly, or kills it after a timeout.
-func end(ctx context.Context, c *postgres.Control) error {
-	ctx, cancel := context.WithTimeout(ctx, stopping)
+// stopOrKill stops a server cleanly, or kills it after a timeout.
+func stopOrKill(ctx context.Context, c *postgres.Control) error {
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
 	if err := c.Stop(ctx); err == nil {
 		return nil
@@ -143,8 +143,8 @@ func end(ctx context.Context, c *postgres.Control) error {
 	return c.Kill()
 }
 
-// revive makes the old primary accept clients again, whether it is running, stopping or stopped.
-func (w *work) revive(ctx context.Context) error {
+// restartOld makes the old primary accept clients again, whether it is running, stopping or stopped.
+func (w *attempt) restartOld(ctx context.Context) error {
 	var last error
 	for {
 		if err := w.makePrimary(); err != nil {
@@ -159,7 +159,7 @@ func (w *work) revive(ctx context.Context) error {
 			if status == "ready" && !f.standby() {
 				return nil
 			}
-			last = end(ctx, w.old)
+			last = stopOrKill(ctx, w.old)
 		case "":
 			last = w.startOld(ctx)
 		}
@@ -174,7 +174,7 @@ func (w *work) revive(ctx context.Context) error {
 }
 
 // startOld starts the old primary with the configured command, or else with its previous options.
-func (w *work) startOld(ctx context.Context) error {
+func (w *attempt) startOld(ctx context.Context) error {
 	if command := w.s.startCommand(&w.j.Old); command != "" {
 		return run(ctx, command)
 	}

@@ -14,9 +14,9 @@ import (
 //go:embed sql/release_tables.sql
 var releaseTablesSQL string
 
-// works estimates the work of each statement of a script. conn must be the session that runs the script, because its
+// estimateWork estimates the work of each statement of a script. conn must be the session that runs the script, because its
 // search_path resolves the names.
-func works(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]risk.Work, error) {
+func estimateWork(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]risk.Work, error) {
 	rows, _ := conn.Query(ctx, releaseTablesSQL) // ForEachRow returns the error
 	tables := map[string]risk.Table{}
 	var name string

@@ -11,12 +11,12 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-func unknown(name string) error {
+func errUnknownInstance(name string) error {
 	return sqlerr.New(sqlerr.UndefinedObject, "predictive instance %q does not exist", name).
 		WithHint("See foreshadow.instances.")
 }
 
-func exists(name string) error {
+func errInstanceExists(name string) error {
 	return sqlerr.New(sqlerr.DuplicateObject, "predictive instance %q already exists", name).
 		WithHint("Drop it first, or choose another name.")
 }
@@ -26,7 +26,7 @@ func (o *Orchestrator) lookup(name string) (*instance, error) {
 	defer o.mu.Unlock()
 	i, ok := o.instances[name]
 	if !ok {
-		return nil, unknown(name)
+		return nil, errUnknownInstance(name)
 	}
 	return i, nil
 }
@@ -54,12 +54,12 @@ func (o *Orchestrator) Drop(ctx context.Context, name string) error {
 		return err
 	}
 	op := o.operations.begin("drop", name)
-	err = o.demolish(ctx, name, i)
+	err = o.removeInstance(ctx, name, i)
 	op.end(err)
 	return err
 }
 
-func (o *Orchestrator) demolish(ctx context.Context, name string, i *instance) error {
+func (o *Orchestrator) removeInstance(ctx context.Context, name string, i *instance) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if err := o.backend(&i.record).remove(ctx, &i.record.Config, i.server); err != nil {
@@ -75,7 +75,7 @@ func (o *Orchestrator) Cancel(name string) error {
 	defer o.mu.Unlock()
 	i, ok := o.instances[name]
 	if !ok {
-		return unknown(name)
+		return errUnknownInstance(name)
 	}
 	if i.cancel == nil {
 		return sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q is not being built", name)
@@ -90,9 +90,9 @@ func (o *Orchestrator) CheckAlter(name string, params map[string]string) error {
 	return err
 }
 
-func (o *Orchestrator) readAlter(name string, params map[string]string) (wanted, error) {
+func (o *Orchestrator) readAlter(name string, params map[string]string) (requestParams, error) {
 	if !o.Exists(name) {
-		return wanted{}, unknown(name)
+		return requestParams{}, errUnknownInstance(name)
 	}
 	return readParameters(params, true, o.opts.MaxSize)
 }
@@ -109,7 +109,7 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, params map[string
 	}
 	if k := i.record.Config.Kubernetes; k != nil && w.maxSize > k.Volume {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "max_size exceeds the volume of predictive instance %q", name).
-			WithDetail("It has %s.", pretty(k.Volume)).WithHint("Create another instance with a larger max_size.")
+			WithDetail("It has %s.", formatBytes(k.Volume)).WithHint("Create another instance with a larger max_size.")
 	}
 	now := o.opts.Now().UTC().Truncate(time.Second)
 	if err := o.update(i, func(r *record) {
