@@ -257,8 +257,8 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 // auxiliaryCount numbers the auxiliary servers.
 var auxiliaryCount atomic.Int64
 
-// auxiliaryServer creates an auxiliary server with an instance's settings. Auxiliary servers left by an earlier process are
-// removed at startup.
+// auxiliaryServer creates an auxiliary server with an instance's settings. Auxiliary servers left by an earlier process
+// are removed at startup.
 func (o *Orchestrator) auxiliaryServer(ctx context.Context, i *instance, kind string,
 	create func(context.Context, local.Options) (*local.Server, error)) (server *local.Server, release func(), err error) {
 	c := &i.record.Config

@@ -15,8 +15,8 @@ const (
 	failedRetention = 24 * time.Hour // how long failed builds are listed
 )
 
-// withWatchdog runs do while calling check periodically, and cancels do's context if check fails. If do then fails, withWatchdog
-// returns the error from check, or the cause with which the caller canceled ctx.
+// withWatchdog runs do while calling check periodically, and cancels do's context if check fails. If do then fails,
+// withWatchdog returns the error from check, or the cause with which the caller canceled ctx.
 func withWatchdog(ctx context.Context, check func() error, do func(context.Context) error) error {
 	checked, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -75,8 +75,8 @@ func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 	return o.opts.requireDiskSpace(0)
 }
 
-// availableDisk returns the number of bytes that may still be written. The primary and the agent may share the disk, so 3% of it
-// (at least 256 MB, at most 10 GB) is reserved.
+// availableDisk returns the number of bytes that may still be written. The primary and the agent may share the disk, so
+// 3% of it (at least 256 MB, at most 10 GB) is reserved.
 func (o *Options) availableDisk() (int64, error) {
 	free, all, err := o.Disk()
 	return max(0, free-min(max(all*3/100, 256<<20), 10<<30)), err

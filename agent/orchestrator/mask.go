@@ -144,8 +144,8 @@ func method(using string) string {
 // generated matches the definitions of generated columns in a dump.
 var generated = regexp.MustCompile(`(?m)^    "?(.+?)"? .* GENERATED ALWAYS AS (\(.*)$`)
 
-// entryBody returns the body of a function or view. It omits the signature and ALTER statements, whose identifiers could be
-// mistaken for column names.
+// entryBody returns the body of a function or view. It omits the signature and ALTER statements, whose identifiers
+// could be mistaken for column names.
 func entryBody(e restore.Entry) (out string) {
 	for _, sql := range lexer.Statements(e.SQL) {
 		if _, body, ok := strings.Cut(sql, "\n    LANGUAGE "); ok && e.Kind == "FUNCTION" {

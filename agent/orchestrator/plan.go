@@ -252,8 +252,8 @@ func settings(cpu int, memory int64, connections int) map[string]string {
 	}
 }
 
-// sizeLockTable raises max_locks_per_transaction so that one transaction can lock all tables and their indexes, as a query on a
-// table with many partitions does.
+// sizeLockTable raises max_locks_per_transaction so that one transaction can lock all tables and their indexes, as a
+// query on a table with many partitions does.
 func sizeLockTable(ctx context.Context, source Source, c *InstanceConfig) error {
 	const each, usual = 8, 64 // locks per table; PostgreSQL's default
 	tables, err := source.Store.Relations(ctx, 0)

@@ -19,8 +19,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// plannerStatistics returns the primary's planner statistics, masked if m is not nil. Masking casts values to column types, which
-// can run user-defined code, so connect must open a session that is not a superuser.
+// plannerStatistics returns the primary's planner statistics, masked if m is not nil. Masking casts values to column
+// types, which can run user-defined code, so connect must open a session that is not a superuser.
 func plannerStatistics(
 	ctx context.Context, source Source, connect func(context.Context, string) (*pgx.Conn, error), name string, m *masking.Masker,
 ) (planonly.Statistics, error) {
@@ -159,9 +159,9 @@ func statements(state forecast.PredictedState) []planonly.Statement {
 	return out
 }
 
-// rowsOverTime returns a function that gives each table's row count at any time up to the instance's horizon. Any difference
-// between the planned counts and the forecast in state is interpolated linearly, so the counts at the horizon equal the
-// plan's.
+// rowsOverTime returns a function that gives each table's row count at any time up to the instance's horizon. Any
+// difference between the planned counts and the forecast in state is interpolated linearly, so the counts at the
+// horizon equal the plan's.
 func rowsOverTime(ctx context.Context, source Source, c InstanceConfig, state forecast.PredictedState,
 	from time.Time) (rows func(time.Time) map[string]float64, failed *error) {
 	failed = new(error)

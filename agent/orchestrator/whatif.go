@@ -129,8 +129,8 @@ func changeVolume(text string, growth []TableGrowth, partitions []forecast.Refer
 	return nil
 }
 
-// resolveTable returns the indexes in growth of a table or its partitions. An unqualified name prefers the schema public. If
-// the name cannot be resolved, hint explains why.
+// resolveTable returns the indexes in growth of a table or its partitions. An unqualified name prefers the schema
+// public. If the name cannot be resolved, hint explains why.
 func resolveTable(name string, growth []TableGrowth, partitions []forecast.Reference) (tables []int, hint string) {
 	parts := namePart.FindAllString(name, -1)
 	for i, p := range parts {

@@ -12,8 +12,8 @@ import (
 	"foreshadow/sql/result"
 )
 
-// maskAsText masks a column by converting each value to text and back. Only constants, noise, hashes and fractional numbers
-// need this slow path.
+// maskAsText masks a column by converting each value to text and back. Only constants, noise, hashes and fractional
+// numbers need this slow path.
 func (c *Column) maskAsText(p *permuter, in *result.Column, n int) (result.Column, error) {
 	out := result.Column{Kind: in.Kind, Scale: in.Scale, Nulls: in.Nulls}
 	var text []byte

@@ -55,8 +55,8 @@ func (p charPosition) at(index uint32) rune {
 	return scripts().alphabets[p.alphabet-others][index]
 }
 
-// supplementaryPosition handles characters outside the Basic Multilingual Plane. Its alphabets are fixed-size blocks, which include
-// unassigned code points. Symbols and emoji are kept.
+// supplementaryPosition handles characters outside the Basic Multilingual Plane. Its alphabets are fixed-size blocks,
+// which include unassigned code points. Symbols and emoji are kept.
 func supplementaryPosition(r rune) charPosition {
 	size := rune(0x100)
 	switch {

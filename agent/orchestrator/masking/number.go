@@ -9,8 +9,8 @@ import (
 
 func appendUint(dst []byte, v uint64) []byte { return strconv.AppendUint(dst, v, 10) }
 
-// integerLimits holds the maximum values of PostgreSQL's integer types. Masking never moves a number across one of them, so the
-// result is the same in columns of any integer type.
+// integerLimits holds the maximum values of PostgreSQL's integer types. Masking never moves a number across one of
+// them, so the result is the same in columns of any integer type.
 var integerLimits = [...]uint64{math.MaxInt16, math.MaxInt32, math.MaxUint32, math.MaxInt64}
 
 // span returns the range of possible results for x: the numbers with the same digit count, within the same integerLimits.

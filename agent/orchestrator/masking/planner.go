@@ -12,8 +12,8 @@ import (
 
 type columnKey struct{ relation, column string }
 
-// columnState is the planner's state for one column. Columns that must be masked alike form a group, such as both sides of a
-// foreign key, or a table and its partitions.
+// columnState is the planner's state for one column. Columns that must be masked alike form a group, such as both sides
+// of a foreign key, or a table and its partitions.
 type columnState struct {
 	relation *Relation
 	info     ColumnInfo

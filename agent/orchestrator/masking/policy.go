@@ -63,8 +63,8 @@ func GoesBy(policy string, code map[string]string, setting string) bool {
 	})
 }
 
-// searchCode searches for a token in text, in the code that text calls, and in its string literals, which may contain code
-// too.
+// searchCode searches for a token in text, in the code that text calls, and in its string literals, which may contain
+// code too.
 func searchCode(text string, code map[string]string, seen map[string]bool, found func(lexer.Token) bool) bool {
 	return slices.ContainsFunc(parse(text), func(t lexer.Token) bool {
 		switch {

@@ -25,8 +25,8 @@ type Suggestion struct {
 	inValues bool // the values match, not only the name
 }
 
-// textDetectors lists the kinds of personal data, each with patterns for column names and values and a masking method. For a
-// strong pattern, one matching value is sufficient.
+// textDetectors lists the kinds of personal data, each with patterns for column names and values and a masking method.
+// For a strong pattern, one matching value is sufficient.
 var textDetectors = []struct {
 	what    string
 	name    *regexp.Regexp

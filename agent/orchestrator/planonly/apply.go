@@ -33,8 +33,8 @@ type Server struct {
 // Notice is sent to clients when they connect. The server cannot send it itself before PostgreSQL 17.
 const Notice = "this instance has no rows: EXPLAIN shows the plans of its time, other statements find nothing"
 
-// sessionDefaults holds the defaults for all sessions. EXPLAIN of a write still works in a read-only transaction. The timeout
-// ends scans of the sparse files, which could read a terabyte of zeros.
+// sessionDefaults holds the defaults for all sessions. EXPLAIN of a write still works in a read-only transaction. The
+// timeout ends scans of the sparse files, which could read a terabyte of zeros.
 var sessionDefaults = map[string]string{"default_transaction_read_only": "on", "statement_timeout": "30s"}
 
 // Apply permanently installs relation sizes and statistics. It may be called again while no other session uses the
@@ -95,8 +95,8 @@ func (s *Server) configure(ctx context.Context, settings map[string]string) erro
 	return err
 }
 
-// install installs the statistics in a transaction. If look is not nil, try calls it and rolls back, so other sessions see
-// no change. Otherwise try commits and returns the files that are no longer used.
+// install installs the statistics in a transaction. If look is not nil, try calls it and rolls back, so other sessions
+// see no change. Otherwise try commits and returns the files that are no longer used.
 func (s *Server) install(ctx context.Context, to Statistics, look func(pgx.Tx) error) (old []string, err error) {
 	tx, err := s.Conn.BeginTx(ctx, pgx.TxOptions{AccessMode: pgx.ReadWrite})
 	if err != nil {

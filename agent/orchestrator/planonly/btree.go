@@ -23,8 +23,8 @@ const (
 	linePointerLen = 4
 )
 
-// emptyBTree returns the pages of an empty B-tree with the given height above its leaves. The planner charges for each level
-// and may descend the tree to find the lowest and highest keys. meta is the metapage of an empty index.
+// emptyBTree returns the pages of an empty B-tree with the given height above its leaves. The planner charges for each
+// level and may descend the tree to find the lowest and highest keys. meta is the metapage of an empty index.
 func emptyBTree(meta []byte, height int, checksums bool) ([]byte, error) {
 	if len(meta) < pageSize || binary.LittleEndian.Uint32(meta[headerSize:]) != metaMagic {
 		return nil, fmt.Errorf("not a B-tree metapage")

@@ -128,8 +128,9 @@ func (t *Table) unique(column string) bool {
 	})
 }
 
-// sampledTrend returns the trend of any other column. A column with few distinct values keeps them. Otherwise the values are
-// modeled as random draws from a larger set, except that integers that correlate with the row order keep increasing.
+// sampledTrend returns the trend of any other column. A column with few distinct values keeps them. Otherwise the
+// values are modeled as random draws from a larger set, except that integers that correlate with the row order keep
+// increasing.
 func (p *projector) sampledTrend(t *Table, c *Column) *columnTrend {
 	m := constantTrend()
 	now, then := p.rows(t)

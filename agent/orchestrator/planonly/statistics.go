@@ -103,7 +103,8 @@ var (
 	settingsSQL string
 )
 
-// portableOutputSQL selects portable output formats, and a search_path that excludes functions created by the primary's users.
+// portableOutputSQL selects portable output formats, and a search_path that excludes functions created by the primary's
+// users.
 const portableOutputSQL = `SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL IntervalStyle = 'postgres'; SET LOCAL TimeZone = 'UTC';
 SET LOCAL bytea_output = 'hex'; SET LOCAL extra_float_digits = 1; SET LOCAL search_path = pg_catalog, pg_temp`
 

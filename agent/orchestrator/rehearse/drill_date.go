@@ -30,9 +30,9 @@ func (d *drill) estimateDates(ctx context.Context) {
 	}
 }
 
-// dateRange returns an early and a late date around the median date. They are the dates on which the p90 and p10 forecasts
-// of the dominant factor (load or data volume) reach its p50 value at the median date. A date is zero if the growth is
-// unknown or never reaches that value.
+// dateRange returns an early and a late date around the median date. They are the dates on which the p90 and p10
+// forecasts of the dominant factor (load or data volume) reach its p50 value at the median date. A date is zero if the
+// growth is unknown or never reaches that value.
 func (d *drill) dateRange(ctx context.Context, s Source, median time.Time) (early, late time.Time, err error) {
 	now := d.opts.Now()
 	if !median.After(now) {
@@ -125,8 +125,8 @@ func recoverySampleOf(p Report) (s recoverySample, ok bool) {
 	return s, true
 }
 
-// goalExceededAt returns the date on which the recovery time exceeds the goal. It interpolates linearly between this drill
-// and the latest drill of the same database at another size. It never extrapolates: the result is zero unless the
+// goalExceededAt returns the date on which the recovery time exceeds the goal. It interpolates linearly between this
+// drill and the latest drill of the same database at another size. It never extrapolates: the result is zero unless the
 // earlier size meets the goal and the later one does not.
 func goalExceededAt(p Report, earlier []Report, goal time.Duration) time.Time {
 	to, ok := recoverySampleOf(p)

@@ -139,7 +139,8 @@ func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last his
 	return d.checkIntegrity(ctx, server)
 }
 
-// reportLostTransactions reports the committed transactions that are missing, and compares the row counts at the restored LSN.
+// reportLostTransactions reports the committed transactions that are missing, and compares the row counts at the
+// restored LSN.
 func (d *drill) reportLostTransactions(ctx context.Context, past Past, after *inventory, last history.LSN) error {
 	counts, unknown := past.Counts(ctx, last)
 	b, err := past.Behind(ctx, last, maxLostTransactions)

@@ -128,8 +128,8 @@ func restrict(load []forecast.QueryLoad, s Source, roles []string) error {
 	return nil
 }
 
-// withoutConstants replaces the constants of a statement with parameters. pg_stat_statements does not normalize a statement
-// that was prepared before its entry was evicted, and such a text would leak values into a masked instance.
+// withoutConstants replaces the constants of a statement with parameters. pg_stat_statements does not normalize a
+// statement that was prepared before its entry was evicted, and such a text would leak values into a masked instance.
 func withoutConstants(text string) string {
 	s, err := statement.Parse(text)
 	if err != nil || s.Kind != statement.Read && s.Kind != statement.Write || s.Text == s.Command {
@@ -172,9 +172,9 @@ func isTransactionControl(text string) bool {
 // maxGroups is the maximum number of transaction kinds that are replayed.
 const maxGroups = 20
 
-// transactionGroups groups the statements whose writes were observed in one transaction. If several statements make the same
-// kind of write, the most frequent is used. A group's rate is the lowest of its statements' rates, each scaled by the
-// transaction's share of such writes.
+// transactionGroups groups the statements whose writes were observed in one transaction. If several statements make the
+// same kind of write, the most frequent is used. A group's rate is the lowest of its statements' rates, each scaled by
+// the transaction's share of such writes.
 func transactionGroups(statements []workload.Statement, written []forecast.Transactions) (out []workload.Group) {
 	writers := writers(statements)
 	all := map[string]int64{}

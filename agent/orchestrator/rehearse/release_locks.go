@@ -19,8 +19,8 @@ import (
 //go:embed sql/release_locks.sql
 var releaseLocksSQL string
 
-// lockPollInterval is the polling interval for locks, and so the precision of lock times. Locks are also polled after each
-// statement, so that short statements are not missed.
+// lockPollInterval is the polling interval for locks, and so the precision of lock times. Locks are also polled after
+// each statement, so that short statements are not missed.
 const lockPollInterval = 10 * time.Millisecond
 
 // lockName identifies a lock by relation and pg_locks mode. The names of indexes and sequences have their kind as a

@@ -214,8 +214,8 @@ var superuserChecks = strings.Fields(`execute_extension_script CreateEventTrigge
 	CreateAccessMethod DefineOpClass DefineOpFamily DefineType DoCopy set_config_option set_config_option_ext
 	set_config_with_handle`)
 
-// environmentCause explains an error that is caused by the instance or the test's role rather than by the migration. It returns
-// "" for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
+// environmentCause explains an error that is caused by the instance or the test's role rather than by the migration. It
+// returns "" for the migration's own errors, such as an exception that it raises with SQLSTATE 42501.
 func environmentCause(e *pgconn.PgError, role string) string {
 	switch {
 	case e.Code == "58P01", e.Code == sqlerr.FeatureNotSupported && strings.HasSuffix(e.Routine, "extension_control_file"):

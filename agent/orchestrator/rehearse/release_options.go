@@ -83,8 +83,8 @@ func readStatementsAfter(o *releaseOptions, v string) (err error) {
 	return nil
 }
 
-// singleTransaction reports whether the script runs in one transaction. By default it does, unless it contains transaction control
-// or statements that cannot run in a transaction block.
+// singleTransaction reports whether the script runs in one transaction. By default it does, unless it contains
+// transaction control or statements that cannot run in a transaction block.
 func (o releaseOptions) singleTransaction(script []risk.Part) bool {
 	if o.transaction != "auto" {
 		return o.transaction == "on"

@@ -14,8 +14,8 @@ import (
 //go:embed sql/release_tables.sql
 var releaseTablesSQL string
 
-// estimateWork estimates the work of each statement of a script. conn must be the session that runs the script, because its
-// search_path resolves the names.
+// estimateWork estimates the work of each statement of a script. conn must be the session that runs the script, because
+// its search_path resolves the names.
 func estimateWork(ctx context.Context, script *risk.Script, conn *pgx.Conn) ([]risk.Work, error) {
 	rows, _ := conn.Query(ctx, releaseTablesSQL) // ForEachRow returns the error
 	tables := map[string]risk.Table{}

@@ -42,8 +42,8 @@ func (r *Runner) saveTimings(timed ...risk.Measured) {
 	}
 }
 
-// replayedWAL returns the amount of WAL that a crash drill replayed and the time that it took. ok is false if the replay was
-// too short to measure, or if the drill was a restore.
+// replayedWAL returns the amount of WAL that a crash drill replayed and the time that it took. ok is false if the
+// replay was too short to measure, or if the drill was a restore.
 func replayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
 	const exact = 10 * time.Millisecond // log timestamps have millisecond resolution
 	if _, crashed := recoverySampleOf(p); !crashed {

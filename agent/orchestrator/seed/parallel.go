@@ -9,8 +9,8 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// runParallel runs n independent jobs, in order, on the build's session and one additional session. After an error, no new
-// job starts and the running one is canceled.
+// runParallel runs n independent jobs, in order, on the build's session and one additional session. After an error, no
+// new job starts and the running one is canceled.
 func (f *finisher) runParallel(ctx context.Context, n int, do func(ctx context.Context, db *session, job int) error) error {
 	var begun atomic.Int64
 	working, ctx := errgroup.WithContext(ctx)

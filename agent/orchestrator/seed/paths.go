@@ -119,8 +119,8 @@ func (g *grower) movePaths(ctx context.Context, t *table) error {
 		fmt.Sprintf(movePathSQL, t.moveName, literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName, key, old))
 }
 
-// remapsAncestors reports whether ancestor keys in paths can be redirected to copies. All self-references must be redirected
-// too.
+// remapsAncestors reports whether ancestor keys in paths can be redirected to copies. All self-references must be
+// redirected too.
 func (t *table) remapsAncestors() bool {
 	for _, f := range t.fks {
 		if f.parent == t && !slices.Contains(t.active(), f) {

@@ -56,8 +56,8 @@ func (g *grower) rewind(ctx context.Context) error {
 	return nil
 }
 
-// controlsVisibility reports whether a column may control row visibility, as a deletion or revocation time does. Rewinding it could
-// expose rows that the primary hides.
+// controlsVisibility reports whether a column may control row visibility, as a deletion or revocation time does.
+// Rewinding it could expose rows that the primary hides.
 func (g *grower) controlsVisibility(c *column) bool {
 	return c.inPolicy || !c.lastModified && (c.inView || g.shape.secured)
 }

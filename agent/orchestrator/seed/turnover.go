@@ -252,8 +252,8 @@ func (p *planner) shiftedValue(t *table, c *column) string {
 	return "(" + moved + ")::" + typeName
 }
 
-// A table is shifted in at least shiftBatches batches of at most maxBatchPages pages. Each batch reuses the space that the
-// previous one freed.
+// A table is shifted in at least shiftBatches batches of at most maxBatchPages pages. Each batch reuses the space that
+// the previous one freed.
 const (
 	shiftBatches  = 16
 	maxBatchPages = 1 << 15

@@ -219,8 +219,8 @@ func kind(node *pg.Node) (Kind, string) {
 	return Utility, ""
 }
 
-// truncated reports whether a text is truncated. Its syntax may be incomplete, or its length may equal a typical byte limit,
-// which could leave an UPDATE without its WHERE.
+// truncated reports whether a text is truncated. Its syntax may be incomplete, or its length may equal a typical byte
+// limit, which could leave an UPDATE without its WHERE.
 func truncated(text string, err error) bool {
 	var e *parser.Error
 	if errors.As(err, &e) {

@@ -160,7 +160,7 @@ func (k *Keeper) publish(s *successor, l *checklist) error {
 		k.opts.Tell(name, "Successor "+name+" is ready", "All checks pass. SWITCH OVER TO "+name+" makes it the primary.")
 	case s.notifiedState == Ready && l.at.Sub(s.changed) >= notReadyDelay:
 		s.notifiedState = state
-		k.opts.Tell(name, "Successor "+name+" is not ready any more", strings.Join(lacks, "\n"))
+		k.opts.Tell(name, "Successor "+name+" is no longer ready", strings.Join(lacks, "\n"))
 	}
 	return nil
 }
@@ -195,9 +195,9 @@ func (k *Keeper) keepFollowing(ctx context.Context, s *successor) error {
 	return nil
 }
 
-// checkReplication checks replication on both servers, because either one alone can look healthy while the connection is broken.
-// It reports whether the successor needs a restart. While replay is paused, the successor may accumulate up to keep
-// bytes of WAL.
+// checkReplication checks replication on both servers, because either one alone can look healthy while the connection
+// is broken. It reports whether the successor needs a restart. While replay is paused, the successor may accumulate up
+// to keep bytes of WAL.
 func (k *Keeper) checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v replicationState, l *checklist) (restart bool, err error) {
 	var standby, paused bool
 	var line int

@@ -30,7 +30,7 @@ func TestBoundsLog(t *testing.T) {
 	s.o.WALKeep = 48 << 20
 	var told atomic.Int32
 	s.o.Tell = func(_, subject, _ string) {
-		if subject == "Successor next is built anew" {
+		if subject == "Successor next is being rebuilt" {
 			told.Add(1)
 		}
 	}

@@ -56,7 +56,7 @@ func TestLeavesDisk(t *testing.T) {
 	s := newSite(t)
 	var why atomic.Value
 	s.o.Tell = func(_, subject, text string) {
-		if subject == "Successor next is built anew" {
+		if subject == "Successor next is being rebuilt" {
 			why.Store(text)
 		}
 	}

@@ -266,8 +266,8 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 	}
 }
 
-// limitRetainedWAL drops the slot of a successor that retains too much WAL. It does nothing else, so a hung server cannot block
-// it. The next check notices that the slot is gone.
+// limitRetainedWAL drops the slot of a successor that retains too much WAL. It does nothing else, so a hung server
+// cannot block it. The next check notices that the slot is gone.
 func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 	var conn *pgx.Conn
 	for sleep(ctx, k.opts.CheckEvery) == nil && !k.stopping() {

@@ -18,8 +18,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// uncopiedSettings lists the settings that are not copied from the primary. They name locations, or standbys that follow the
-// primary rather than the successor.
+// uncopiedSettings lists the settings that are not copied from the primary. They name locations, or standbys that
+// follow the primary rather than the successor.
 var uncopiedSettings = []string{
 	"application_name", "client_encoding",
 	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "stats_temp_directory",

@@ -271,9 +271,9 @@ func (s *search) mix(below, above []candidate) (out pool) {
 	return out
 }
 
-// unpinValues lets candidates draw new values for each call if all trials with their sources gave similar results, because
-// a few fixed keys would stay cached. Writes always draw new values, because fixed keys would cause lock waits or be
-// deleted.
+// unpinValues lets candidates draw new values for each call if all trials with their sources gave similar results,
+// because a few fixed keys would stay cached. Writes always draw new values, because fixed keys would cause lock waits
+// or be deleted.
 func (s *search) unpinValues(chosen pool) pool {
 	same := func(all []candidate, c candidate) []candidate {
 		return slices.DeleteFunc(slices.Clone(all), func(o candidate) bool { return !slices.Equal(o.picks, c.picks) })

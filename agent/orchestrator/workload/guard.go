@@ -45,8 +45,8 @@ func (g Guard) check(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// reachesInstance reports whether a connection uses the instance's socket or, in Kubernetes, a certificate that only instances
-// have.
+// reachesInstance reports whether a connection uses the instance's socket or, in Kubernetes, a certificate that only
+// instances have.
 func (g Guard) reachesInstance(c net.Conn) bool {
 	if g.SocketDir == "" {
 		secured, ok := c.(*tls.Conn)

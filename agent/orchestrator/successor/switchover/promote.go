@@ -127,9 +127,9 @@ func (w *attempt) rollBackPromotion(ctx context.Context, why error) error {
 	return w.rollBack(ctx, why)
 }
 
-// allowWrites allows writes and waits until new sessions see the change: the postmaster reloads its settings before it signals
-// the sessions. It uses the existing session, because clients may have taken all connections. It checks the reload time
-// because the agent's own role may be read-only.
+// allowWrites allows writes and waits until new sessions see the change: the postmaster reloads its settings before it
+// signals the sessions. It uses the existing session, because clients may have taken all connections. It checks the
+// reload time because the agent's own role may be read-only.
 func (w *attempt) allowWrites(ctx context.Context, conn *pgx.Conn) error {
 	const loaded = "SELECT pg_conf_load_time()::text"
 	var before string
@@ -263,8 +263,8 @@ func (w *attempt) convert(ctx context.Context, conn *pgx.Conn, f *Follower) erro
 	return w.old.WriteFile(autoConf, []byte(after))
 }
 
-// readStandbyMinimums reads the new primary's values of the settings that a standby must not set lower. With a lower value, replay
-// would pause while incoming WAL fills the disk.
+// readStandbyMinimums reads the new primary's values of the settings that a standby must not set lower. With a lower
+// value, replay would pause while incoming WAL fills the disk.
 func readStandbyMinimums(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
 	rows, err := conn.Query(ctx, `SELECT name, setting FROM pg_settings WHERE name IN ('max_connections',
 		'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions', 'max_locks_per_transaction')`)

@@ -80,8 +80,8 @@ func (w *attempt) promoted(ctx context.Context) (bool, error) {
 	return err == nil && !f.standby(), nil
 }
 
-// acceptExternalPromotion ends a switchover during which the successor was promoted externally. The old primary is left as it is, except
-// that it must not start as a primary after a reboot.
+// acceptExternalPromotion ends a switchover during which the successor was promoted externally. The old primary is left
+// as it is, except that it must not start as a primary after a reboot.
 func (w *attempt) acceptExternalPromotion(ctx context.Context) error {
 	c := w.new.Control()
 	now, err := c.ReadFile(autoConf)
@@ -95,7 +95,7 @@ func (w *attempt) acceptExternalPromotion(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
 	w.s.setNoPrimary(false)
-	text := "somebody else has promoted the successor, and the old primary is left as it is"
+	text := "the successor was promoted externally, and the old primary is left as it is"
 	if err := w.releaseClients(ctx); err != nil {
 		text += "; " + err.Error()
 	}
@@ -111,8 +111,8 @@ func (w *attempt) giveUp(why string) error {
 	return w.j.failure()
 }
 
-// restoreSuccessorSettings restores the successor's settings. If it was to take the old primary's address, it is stopped, and
-// restart is true.
+// restoreSuccessorSettings restores the successor's settings. If it was to take the old primary's address, it is
+// stopped, and restart is true.
 func (w *attempt) restoreSuccessorSettings(ctx context.Context) (restart bool, err error) {
 	if w.new == nil {
 		return false, nil

@@ -154,8 +154,8 @@ func (w *attempt) replayed(ctx context.Context) error {
 	}
 }
 
-// readOnlySettings holds the successor's settings while there is no primary. Clients must not write before the capture slots
-// exist. Autovacuum is off because it would consume transaction IDs, and an unchanged ID proves that nothing was
+// readOnlySettings holds the successor's settings while there is no primary. Clients must not write before the capture
+// slots exist. Autovacuum is off because it would consume transaction IDs, and an unchanged ID proves that nothing was
 // written. Streaming is off because at the old primary's address the successor would connect to itself, and a retry
 // could delay promotion by five seconds.
 const readOnlySettings = "default_transaction_read_only = 'on'\nautovacuum = 'off'\nprimary_conninfo = ''\n" +
