@@ -1,4 +1,4 @@
-# What the alerts say of made-up figures; make monitoring runs it with promtool.
+# Tests the alerts with synthetic metrics; make monitoring runs it with promtool.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:

@@ -3,7 +3,7 @@
 -- text includes everything that the client sent with the statement. Without this trigger the agent still notices every
 -- change of a table's columns. Run as a superuser in the source database, in one transaction (psql -1).
 
--- Operators are named with their schema, so that nobody's own one runs as whoever changes the schema.
+-- Operators are schema-qualified, so that a user-defined operator cannot run as the role that changes the schema.
 CREATE OR REPLACE FUNCTION foreshadow_ddl() RETURNS event_trigger LANGUAGE plpgsql AS $$
 DECLARE
   objects text[];
@@ -28,6 +28,6 @@ BEGIN
   PERFORM pg_catalog.pg_logical_emit_message(true, 'foreshadow.ddl', message);
 END
 $$;
-ALTER FUNCTION foreshadow_ddl() OWNER TO CURRENT_USER; -- also if somebody else had made it
+ALTER FUNCTION foreshadow_ddl() OWNER TO CURRENT_USER; -- even if another role created it
 DROP EVENT TRIGGER IF EXISTS foreshadow_ddl;
 CREATE EVENT TRIGGER foreshadow_ddl ON ddl_command_end EXECUTE FUNCTION foreshadow_ddl();

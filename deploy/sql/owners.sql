@@ -1,6 +1,7 @@
--- Makes the agent's role a member of the roles that own tables, so that it publishes new tables by itself. Run in psql as
--- a superuser, or as the administrator of a managed service, after role.sql; again when another role owns tables. Roles
--- that administer others are left out, since their members could do so too: publication.sql publishes their tables.
+-- Makes the agent's role a member of the roles that own tables, so that it can publish new tables automatically. Run in
+-- psql after role.sql, as a superuser or the administrator of a managed service, and again when a new role owns tables.
+-- Roles that administer other roles are skipped, since members would gain that power; publication.sql publishes their
+-- tables.
 SELECT 'SET search_path = pg_catalog, pg_temp' \gexec
 SELECT DISTINCT format('GRANT %I TO foreshadow', o.rolname)
   FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_roles o ON o.oid = c.relowner

@@ -1,8 +1,8 @@
 -- Creates the agent's publications and adds every table to the right one, for sites where the agent's role may not do
--- it. Run in psql as the tables' owner. Run it again to correct the publications when there are new tables, or when a
--- table has gained or lost its replica identity. Tables whose updates cannot be published are published for inserts
--- only, because their UPDATE and DELETE would fail. Tables are published fifty at a time. While one of them stays locked,
--- these are refused after two seconds: run it again then.
+-- so. Run in psql as the tables' owner. Run it again after adding tables, or when a table has gained or lost its
+-- replica identity. Tables whose updates cannot be published are published for inserts only, because their UPDATE and
+-- DELETE would fail. Tables are published in batches of fifty. A batch fails if one of its tables stays locked for two
+-- seconds; run the script again in that case.
 SELECT 'SET search_path = pg_catalog, pg_temp' \gexec
 SELECT 'SET lock_timeout = ''2s''' \gexec
 SELECT 'CREATE PUBLICATION foreshadow'
@@ -49,8 +49,8 @@ WITH identity AS MATERIALIZED (
     publication IS NULL AS only_drops, (SELECT relowner FROM pg_class c WHERE c.oid = t.oid) AS owner, oid
   FROM (wanted FULL JOIN present USING (oid)) t WHERE publications IS DISTINCT FROM ARRAY[publication]
 )
--- Fifty tables of one owner share a transaction: each transaction that changes the catalog costs every logical slot of
--- the server a snapshot for all open transactions, with a list of the earlier ones.
+-- Fifty tables of one owner share a transaction, because each transaction that changes the catalog makes every logical
+-- slot build a snapshot for all open transactions, with a list of the earlier ones.
 SELECT string_agg(sql, E';\n  ' ORDER BY oid) FROM (
     SELECT *, row_number() OVER (PARTITION BY only_drops, owner ORDER BY oid) / 50 AS part FROM change) c
   GROUP BY only_drops, owner, part ORDER BY only_drops, min(oid) \gexec

@@ -1,7 +1,8 @@
 -- Creates the agent's role on the primary, or grants it what it lacks. Run in psql as a superuser, or as the
 -- administrator of a managed service, in the source database; it can be run again at any time:
 --   psql -d shop -v password="'...'" -f role.sql
--- The role is no superuser: it needs to replicate, pg_monitor for statistics and pg_read_all_data for the initial copy.
+-- The role is not a superuser. It needs REPLICATION, pg_monitor for statistics, and pg_read_all_data for the initial
+-- copy.
 -- Amazon's services have the role rds_replication instead of the attribute REPLICATION.
 SELECT 'SET search_path = pg_catalog, pg_temp' \gexec
 SELECT format('CREATE ROLE foreshadow LOGIN%s PASSWORD %L',
@@ -9,8 +10,8 @@ SELECT format('CREATE ROLE foreshadow LOGIN%s PASSWORD %L',
   WHERE to_regrole('foreshadow') IS NULL \gexec
 SELECT 'ALTER ROLE foreshadow REPLICATION' FROM pg_roles
   WHERE rolname = 'foreshadow' AND NOT rolreplication AND NOT rolsuper AND to_regrole('rds_replication') IS NULL \gexec
--- A switch to a successor writes a checkpoint beforehand, so that clients wait less. Only superusers grant that
--- everywhere, and managed services have no successors.
+-- A switchover runs a checkpoint first, so that clients wait less. Only a superuser can always grant that privilege,
+-- and managed services have no successors.
 SELECT format('GRANT %I TO foreshadow', granted)
   FROM unnest(ARRAY['pg_monitor', 'pg_read_all_data', 'rds_replication', 'pg_checkpoint']) granted
   WHERE to_regrole(granted) IS NOT NULL
@@ -18,15 +19,15 @@ SELECT format('GRANT %I TO foreshadow', granted)
     AND (granted <> 'pg_checkpoint' OR (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)) \gexec
 SELECT format('GRANT CONNECT, CREATE ON DATABASE %I TO foreshadow', current_database())
   WHERE NOT coalesce(has_database_privilege(to_regrole('foreshadow'), current_database(), 'CREATE'), false) \gexec
--- The agent reads the texts of statements only while they are few, which this tells it.
+-- This lets the agent check the size of the statement texts before it reads them.
 SELECT 'GRANT EXECUTE ON FUNCTION pg_stat_file(text, boolean) TO foreshadow'
   WHERE (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)
     AND NOT coalesce(has_function_privilege(to_regrole('foreshadow'), 'pg_stat_file(text, boolean)', 'EXECUTE'), false) \gexec
--- A successor gets the settings of extensions and applications too, which pg_settings hides.
+-- A successor also gets the settings of extensions and applications, which pg_settings hides.
 SELECT 'GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO foreshadow'
   WHERE (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)
     AND NOT coalesce(has_function_privilege(to_regrole('foreshadow'), 'pg_show_all_file_settings()', 'EXECUTE'), false) \gexec
--- An administrator who is no superuser must have the role's privileges, so that the event triggers of
+-- An administrator who is not a superuser needs the role's privileges, so that the event triggers of
 -- publication_trigger.sql can change its publications.
 SELECT format('GRANT foreshadow TO %I', current_user)
   WHERE NOT coalesce(pg_has_role(to_regrole('foreshadow'), 'USAGE'), false)

@@ -6,8 +6,8 @@ import "foreshadow/forecast/series"
 var Functions = []Function{
 	{
 		Name: "predicted_state",
-		Comment: "The expected volume of each table at a horizon, and the seconds for which likely schema changes would " +
-			"hold clients up",
+		Comment: "The expected volume of each table at a horizon, and how many seconds likely schema changes would " +
+			"block clients",
 		Params: []Param{{Name: "horizon", Type: "interval", Max: MaxHorizon}},
 		Columns: columns("relation text, measure text, now double precision",
 			"p10 double precision, p50 double precision, p90 double precision"),
@@ -37,8 +37,8 @@ var Functions = []Function{
 	},
 	{
 		Name: "assess_ddl",
-		Comment: "What schema changes would do: locks, work, seconds, load held up, disk, verdict, and when the " +
-			"verdict changes; a row for each relation",
+		Comment: "The impact of schema changes, one row per relation: locks, work, duration, blocked load, disk " +
+			"space, verdict, and when the verdict changes",
 		Params: []Param{
 			{Name: "sql", Type: "text"},
 			{Name: "horizon", Type: "interval", Default: "NULL", Max: MaxHorizon},
@@ -52,9 +52,9 @@ var Functions = []Function{
 	},
 	{
 		Name: "low_load_windows",
-		Comment: "The stretch with the least load expected on each of the next seven days; hit_rate is how often it " +
-			"was one with at most a tenth of the day's mean more than the least, on days as far ahead of " +
-			"earlier moments",
+		Comment: "The period with the lowest expected load on each of the next seven days. hit_rate is how often, in " +
+			"backtests with the same lead time, the chosen period's load exceeded the day's lowest by at most a " +
+			"tenth of the day's mean",
 		Params: []Param{
 			{Name: "duration", Type: "interval", Default: "'1 hour'", Max: 1},
 			{Name: "series", Type: "text", Default: "'" + series.LoadTotalTimeMS.Name + "'"},
@@ -64,15 +64,15 @@ var Functions = []Function{
 	},
 	{
 		Name: "plan_changes",
-		Comment: "The statements that get another plan or cost by the horizon of an instance made with fidelity = plan; " +
-			"first those that add most cost, last those that could not be planned",
+		Comment: "The statements whose plan or cost changes by the horizon of an instance with fidelity = plan, " +
+			"ordered by added cost; statements that could not be planned come last",
 		Params: []Param{{Name: "instance", Type: "text"}},
 		Columns: columns("statement text, plan_now text, plan_then text, cost_now double precision",
 			"cost_then double precision, flips_at timestamptz, what text, time_share double precision"),
 	},
 	{
 		Name:    "diff",
-		Comment: "What differs in a table between two moments, each a time or a position: a row for each key",
+		Comment: "The differences in a table between two points in time, each a timestamp or an LSN; one row per key",
 		Params:  []Param{{Name: "relation", Type: "text"}, {Name: "t1", Type: AnyTime}, {Name: "t2", Type: AnyTime}},
 		Columns: columns("change text, primary_key jsonb, before jsonb, after jsonb, changed_columns text[]"),
 	},

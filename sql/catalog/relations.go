@@ -12,45 +12,47 @@ import (
 var Relations = []Relation{
 	// The temporal shadow.
 
-	relation("change_log", "Every committed change since capture began, in commit order; logical messages "+
-		"(transaction_type message, ddl) for logins that may read every table",
-		"commit_time timestamptz -- By the primary's clock; NULL, as xid is, for a message outside a transaction",
-		"lsn pg_lsn -- Position of the commit: its LSN on the primary, plus an offset once the primary's WAL has gone back",
+	relation("change_log", "Every committed change since capture began, in commit order. Logical messages "+
+		"(transaction_type message or ddl) are shown only to logins that may read every table",
+		"commit_time timestamptz -- Commit time by the primary's clock; NULL, like xid, for a message outside a "+
+			"transaction",
+		"lsn pg_lsn -- Position of the commit: its LSN on the primary, plus an offset after a failover or restore "+
+			"has rewound the primary's WAL",
 		"seq bigint, xid bigint, relation text, transaction_type text",
-		"primary_key jsonb -- The columns of the replica identity; of a table whose rows are sent whole, those "+
-			"of its primary key, NULL without one",
-		"before jsonb -- The old row as far as the primary sent it: all of it under REPLICA IDENTITY FULL, "+
-			"otherwise the key where it changed",
+		"primary_key jsonb -- The replica identity columns; under REPLICA IDENTITY FULL the primary key, or NULL if "+
+			"there is none",
+		"before jsonb -- The old row as sent by the primary: all columns under REPLICA IDENTITY FULL, otherwise the "+
+			"key if it changed",
 		"after jsonb",
-		"unknown_columns text -- Names of columns whose large value was not sent and is not known, "+
-			"comma-separated; NULL when all are known",
+		"unknown_columns text -- Comma-separated columns whose TOAST value was not sent and is unknown; NULL if all "+
+			"are known",
 		"schema_version integer, forecast_run bigint",
-		"surprise double precision -- How far the change's time bucket lay from its forecast, in standard "+
-			"deviations; while it lasts, only too many changes count",
+		"surprise double precision -- Deviation of the change's time bucket from its forecast, in standard "+
+			"deviations; for the current bucket only an excess counts",
 		"primary_lsn pg_lsn -- LSN of the commit on the primary that wrote it"),
-	relation("change_profile", "Changes of each table by minute, with what the forecast in force expected",
+	relation("change_profile", "Changes per table and minute, with the forecast that applied at the time",
 		"relation text, bucket timestamptz, inserts bigint, updates bigint, deletes bigint, bytes bigint",
 		"forecast_run bigint, expected double precision, lo double precision, hi double precision",
 		"surprise double precision"),
-	relation("capture_status", "Where capture stands, one row per source; only what is sealed, in segments "+
-		"beside the database file, is confirmed; retained_bytes is the log that the primary keeps for it",
+	relation("capture_status", "Progress of capture, one row per source. WAL is confirmed to the primary only once "+
+		"its changes are sealed in a segment file; retained_bytes is the WAL that the primary keeps for the agent",
 		"source text, state text, slot text, received_lsn pg_lsn, confirmed_lsn pg_lsn, sealed_lsn pg_lsn",
 		"sealed_at timestamptz, last_commit_time timestamptz, lag_ms double precision, changes bigint",
 		"transactions bigint, retained_bytes bigint, message text",
-		"verified_at timestamptz -- When all tables were last compared with the primary, since the agent "+
-			"started; message names those that differ",
-		"verified_lsn pg_lsn -- The primary's position at the beginning of that comparison",
-		"stored_lsn pg_lsn -- Up to where the history is in the object storage too",
-		"stored_at timestamptz -- When that was sealed"),
-	relation("capture_gaps", "Stretches of the log that could not be captured and, with a relation, in which its "+
-		"rows are not known; and why",
+		"verified_at timestamptz -- When all tables were last compared with the primary since the agent started; "+
+			"message names the tables that differ",
+		"verified_lsn pg_lsn -- The primary's LSN at the start of that comparison",
+		"stored_lsn pg_lsn -- LSN up to which the history has been copied to object storage",
+		"stored_at timestamptz -- When the segment with stored_lsn was sealed"),
+	relation("capture_gaps", "Ranges of WAL that could not be captured, with the reason. If relation is set, its "+
+		"rows are unknown in that range",
 		"source text, relation text",
-		"from_lsn pg_lsn -- The gap begins after it. Without a relation, the commits of change_log between from_lsn and "+
-			"to_lsn are those that the primary lost",
+		"from_lsn pg_lsn -- Start of the gap, exclusive. If relation is NULL, the commits in change_log between "+
+			"from_lsn and to_lsn are those that the primary lost",
 		"to_lsn pg_lsn, noticed_at timestamptz, reason text"),
 	relation("tables", "The captured tables",
 		"relation text, oid oid, schema_version integer, replica_identity text, rows bigint, versions bigint",
-		"folded_lsn pg_lsn -- Up to where changes are merged into the table",
+		"folded_lsn pg_lsn -- LSN up to which changes are merged into the table",
 		"note text"),
 
 	// Forecasts.
@@ -60,14 +62,14 @@ var Relations = []Relation{
 		"first_at timestamptz, last_at timestamptz, last_value double precision, description text"),
 	relation("series_points", "The measured values of every series",
 		"series text, at timestamptz, value double precision"),
-	relation("volume_forecast", "Expected rows and bytes of each table, with the model's backtest; "+
-		"flag says where the model adds nothing",
+	relation("volume_forecast", "Expected rows and bytes of each table, with the model's backtest; flag marks a "+
+		"model that is no better than the baseline",
 		"run_id bigint, relation text, measure text, at timestamptz, p10 double precision, p50 double precision",
 		"p90 double precision, model text, trained_from timestamptz, trained_to timestamptz",
 		"backtest_origins integer, mase double precision, skill double precision, coverage double precision",
 		"flag text"),
-	relation("load_forecast", "Expected query load and host load, with the backtest that chose the model; flag "+
-		"says where the model adds nothing",
+	relation("load_forecast", "Expected query load and host load, with the backtest that chose the model; flag marks "+
+		"a model that is no better than the baseline",
 		"run_id bigint, series text, query text, measure text, at timestamptz, mean double precision",
 		"lo double precision, hi double precision, level double precision, model text, trained_from timestamptz",
 		"trained_to timestamptz, backtest_origins integer, mase double precision, skill double precision",
@@ -77,61 +79,61 @@ var Relations = []Relation{
 		"series text, object text, measure text, unit text",
 		"day_of_week integer -- 1 is Monday",
 		"hour_of_day integer, mean double precision, p50 double precision, p90 double precision",
-		"hours bigint -- How many such hours were measured"),
-	relation("limits_forecast", "When limits will be reached; p10 is the early date; flag says where the model "+
-		"adds nothing",
+		"hours bigint -- Number of hours measured"),
+	relation("limits_forecast", "When limits will be reached. p10 is the early estimate; flag marks a model that is "+
+		"no better than the baseline",
 		"run_id bigint",
 		"limit_kind text -- "+strings.Join(forecast.LimitKinds, ", "),
 		"object text, current_value double precision, max_value double precision, unit text, p10 timestamptz",
 		"p50 timestamptz, p90 timestamptz",
-		"note text -- Such as: no limit in sight",
+		"note text -- For example: no limit in sight",
 		"model text, trained_from timestamptz, trained_to timestamptz, backtest_origins integer",
 		"mase double precision, skill double precision, coverage double precision, flag text"),
-	relation("schema_changes", "The changes of tables' schemas that are known: captured since the agent began, "+
-		"or imported",
+	relation("schema_changes", "Known changes to table schemas, either captured by the agent or imported",
 		"at timestamptz",
 		"relation text -- The table's name after the change",
 		"kind text",
 		"object text -- The column, index or constraint, or the table's former name",
 		"source text"),
-	relation("schema_forecast", "How likely each table's schema is to change, and when; limits that will force a "+
-		"change are joined in",
+	relation("schema_forecast", "Probability and expected time of a schema change for each table, including changes "+
+		"that a limit will force",
 		"run_id bigint, relation text",
 		"what text -- any change, or a kind of change",
-		"p10 timestamptz -- The early date: one chance in ten that it comes sooner; NULL beyond the horizon of "+
-			"limits",
+		"p10 timestamptz -- Early estimate, with a 10% chance of an earlier change; NULL beyond the horizon of limit "+
+			"forecasts",
 		"p50 timestamptz, p90 timestamptz",
-		"probability double precision -- That at least one such change comes within the span of time in column "+
+		"probability double precision -- Probability of at least one such change in the period given by the column "+
 			"within",
 		"within interval, because text, model text, trained_from timestamptz, trained_to timestamptz",
 		"backtest_origins integer",
-		"skill double precision -- 1 - Brier score / that of the constant, at the schema's own earlier quarters; "+
-			"NULL while they are too few",
+		"skill double precision -- Brier skill score against a constant forecast, on this schema's earlier quarters; "+
+			"NULL if there are too few",
 		"flag text"),
-	relation("forecast_runs", "Each series of each run of the last five weeks, and of one run a week before them, with "+
-		"the model chosen, its backtest and the parameters in force; flag says where the model adds nothing",
+	relation("forecast_runs", "The chosen model, backtest and parameters of each series in each forecast run. All "+
+		"runs of the last five weeks are kept, and one per week before that; flag marks a model that is no "+
+		"better than the baseline",
 		"run_id bigint, started_at timestamptz, horizon interval, model_version bigint, series text, model text",
 		"trained_from timestamptz, trained_to timestamptz, backtest_origins integer, mase double precision",
 		"skill double precision, coverage double precision, parameters jsonb, flag text"),
-	relation("forecast_errors", "Every forecast whose time has come, beside what happened and what the seasonal "+
-		"naive of that run would have said",
+	relation("forecast_errors", "Every forecast for a time that has passed, with the actual value and that run's "+
+		"seasonal naive forecast",
 		"run_id bigint, model_version bigint, series text, kind text, object text, measure text, unit text",
 		"model text, trained_from timestamptz, trained_to timestamptz, started_at timestamptz, at timestamptz",
 		"lead interval, mean double precision, lo double precision, hi double precision, level double precision",
 		"actual double precision, naive double precision, error double precision, naive_error double precision",
 		"inside boolean"),
-	relation("forecast_accuracy", "How past runs did, for each series and horizon",
+	relation("forecast_accuracy", "Accuracy of past forecasts, by series and horizon",
 		"series text, kind text, object text, measure text, unit text",
-		"horizon interval -- Points up to so far ahead, and beyond the horizon before it",
+		"horizon interval -- Longest lead time in this row; the range starts at the next shorter horizon",
 		"runs bigint, first_run timestamptz, last_run timestamptz, models text, points bigint",
 		"error double precision -- Mean absolute error, in the series' unit",
 		"naive_error double precision, bias double precision, smape double precision",
-		"skill double precision -- 1 - error / naive_error; at or below zero, flagged, the model adds nothing to "+
-			"the same hour of the day before or, for volumes, the last level",
+		"skill double precision -- 1 - error / naive_error. At zero or below, the row is flagged: the model is no "+
+			"better than the same hour of the previous day or, for volumes, the last value",
 		"level double precision",
-		"coverage double precision -- Share of the points inside their intervals, which promise level, in percent",
+		"coverage double precision -- Percentage of points inside their prediction intervals; compare with level",
 		"flag text"),
-	relation("models", "The parameters in force; changed by ALTER PREDICTIVE MODEL",
+	relation("models", "The current model parameters; changed by ALTER PREDICTIVE MODEL",
 		"model text, description text, version bigint, parameter text, value text, initialized boolean",
 		"active boolean"),
 
@@ -141,149 +143,154 @@ var Relations = []Relation{
 		"request_id bigint, state text, kind text, target text, statement text, proposer text",
 		"proposed_at timestamptz, expires_at timestamptz, hash text, plan jsonb, missing text, fence bigint",
 		"message text"),
-	relation("approvals", "Approvals given, with the hash they were given on",
+	relation("approvals", "Approvals, with the hash that each one covers",
 		"request_id bigint, account text, member text, hash text, approved_at timestamptz, revoked boolean",
-		"key text -- Fingerprint of the key that signed it; NULL when it is not signed",
-		"signed text -- What the signature is of; a line feed follows",
-		"signature text -- As ssh-keygen -Y verify reads it"),
+		"key text -- Fingerprint of the signing key; NULL for an unsigned approval",
+		"signed text -- The signed text, without its final line feed",
+		"signature text -- The signature, in the format that ssh-keygen -Y verify reads"),
 	relation("accounts", "", "account text, epoch bigint, members bigint",
 		"signatures boolean -- Whether approvals must be signed"),
-	relation("keys", "Public keys by which members sign approvals; dropped ones stay for the signatures that they made",
+	relation("keys", "Public keys with which members sign approvals; dropped keys are kept to verify their signatures",
 		"account text, member text, person text, fingerprint text, public_key text",
-		"request_id bigint -- The request that registered it",
+		"request_id bigint -- The request that registered the key",
 		"dropped boolean"),
 	relation("members", "", "account text, member text, person text"),
-	relation("audit_log", "Every transition of governance; each entry's hash covers the one before",
+	relation("audit_log", "Every governance event; each entry's hash covers the previous entry",
 		"seq bigint, at timestamptz, actor text, action text, request_id bigint, detail text, prev_hash text",
 		"hash text"),
 	relation("cluster_members", "",
 		"agent text, address text, voter boolean, leader boolean, self boolean, applied_index bigint",
-		"standing text -- voting, joining (it is expected, or copies the history) or leaving",
-		"version bigint -- Of the decisions that the agent understands"),
+		"standing text -- voting, joining (not yet connected, or still copying the log) or leaving",
+		"version bigint -- The governance protocol version that the agent supports"),
 
 	// Instances.
 
-	relation("instances", "Predictive instances; connect to one by its name as database",
+	relation("instances", "Predictive instances; to connect to one, use its name as the database name",
 		"name text, state text, source text, fidelity text, horizon timestamptz, as_of_lsn pg_lsn",
 		"request_id bigint, size_bytes bigint, max_size bigint, created_at timestamptz, expires_at timestamptz",
 		"message text, share double precision",
-		"volume text -- What if: the tables with other rows than forecast; only in the database that they are in",
-		"load double precision -- What if: the factor of the forecast load",
-		"backend text -- Where it runs: local, on the agent's host, or kubernetes"),
-	relation("operations", "Long work under way or lately ended: initial copies, instance builds",
+		"volume text -- What-if scenario: the tables whose row counts override the forecast; shown only in their own "+
+			"database",
+		"load double precision -- What-if scenario: the factor applied to the forecast load",
+		"backend text -- Where the instance runs: local (on the agent's host) or kubernetes"),
+	relation("operations", "Long-running operations, current and recent: initial copies and instance builds",
 		"operation text, object text, phase text, done bigint, total bigint, unit text, percent double precision",
 		"started_at timestamptz, updated_at timestamptz, eta interval, message text"),
-	relation("instance_reports", "How true each instance is to its forecast",
+	relation("instance_reports", "How closely each instance matches its forecast",
 		"name text, relation text, source_rows bigint, projected_rows bigint, actual_rows bigint",
 		"size_bytes bigint, check_name text, result text"),
-	relation("instance_backtests", "How close each prediction of today came to today, beside a plain copy of the cut; "+
-		"results stay for 400 days, also when the instance is gone",
+	relation("instance_backtests", "Accuracy of predicting today's state from an earlier cutoff, compared with a "+
+		"plain copy taken at the cutoff. Results are kept for 400 days, even after the instance is dropped",
 		"name text, cut timestamptz, horizon timestamptz",
 		"measure text -- verdict, rows, fan-out, fan-out p99, statement rows, statement buffers, or statement plan, "+
 			"which is 1 for the same plan as today",
 		"object text -- A table, or a table and its foreign key",
 		"statement text, today double precision, predicted double precision, plain_copy double precision",
-		"note text -- The verdict, or why a line does not count for it"),
-	relation("masking_rules", "The columns with a rule of MASK COLUMN",
+		"note text -- The verdict, or why the row is excluded from it"),
+	relation("masking_rules", "The columns that have a MASK COLUMN rule",
 		"relation text, column_name text, rule text",
-		"request_id bigint -- The request that set it",
+		"request_id bigint -- The request that set the rule",
 		"decided_for text -- The column's name in that request"),
-	relation("masking_suggestions", "Columns without a rule whose names or first values look personal; only members of "+
-		"the accounts see them",
+	relation("masking_suggestions", "Columns without a rule whose names or first values suggest personal data; "+
+		"visible only to account members",
 		"relation text, column_name text",
-		"looks text -- Such as email",
+		"looks text -- The suspected kind of data, such as email",
 		"evidence text, rule text"),
-	relation("masking_proposal", "The rules that an application is expected to need on a strictly masked instance, for "+
-		"review; only members of the accounts see them",
+	relation("masking_proposal", "Proposed rules that an application is likely to need on a strictly masked "+
+		"instance; visible only to account members",
 		"relation text, column_name text",
-		"rule text -- NULL where a column cannot be masked and may be personal",
+		"rule text -- NULL if the column may hold personal data but cannot be masked",
 		"reason text"),
-	relation("test_grants", "The reading logins of this agent that may run TEST RELEASE and RUN LOAD",
+	relation("test_grants", "The read-only logins of this agent that may run TEST RELEASE and RUN LOAD",
 		"instance text, login text",
-		"role text -- The right holds while the login has this role",
-		"request_id bigint -- The request that granted it"),
-	relation("rehearsals", "What was tried out on instances: the projected load, releases, drills; reports stay for "+
-		"400 days, also when the instance is gone",
+		"role text -- The grant is valid while the login has this role",
+		"request_id bigint -- The request that made the grant"),
+	relation("rehearsals", "Load tests, release tests and drills run on instances. Reports are kept for 400 days, "+
+		"even after the instance is dropped",
 		"rehearsal bigint, kind text, instance text, source text, horizon timestamptz, started_at timestamptz",
 		"ended_at timestamptz", "verdict text -- pass, fail or unknown",
-		"reason text -- For members of the two accounts, since it can hold values of rows",
-		"headroom double precision -- How many times the load the instance bears",
-		"p10 timestamptz, p50 timestamptz, p90 timestamptz -- When the forecast reaches that; p10 is the early date",
-		"disk_peak_bytes bigint -- The most space that a release took beside what was in use before, without the log",
-		"disk_growth_bytes bigint -- How much of it stays; negative if less is in use than before",
-		"replica_lag_ms double precision -- How far a release sets replicas back; NULL until a drill has measured how "+
-			"fast log is replayed",
+		"reason text -- Visible only to account members, because it can contain row values",
+		"headroom double precision -- The multiple of the load that the instance sustains",
+		"p10 timestamptz, p50 timestamptz, p90 timestamptz -- When the forecast load reaches that limit; p10 is the "+
+			"early estimate",
+		"disk_peak_bytes bigint -- Peak additional disk space used by a release, excluding WAL",
+		"disk_growth_bytes bigint -- Net disk growth after the release; negative if space was freed",
+		"replica_lag_ms double precision -- Replica lag caused by a release; NULL until a drill has measured the WAL "+
+			"replay rate",
 		"time_covered double precision -- The share of the primary's execution time whose statements were replayed",
 		"time_matched double precision -- The share whose statements also returned the primary's rows per call, within 2x",
 		"unplanned bigint -- Queries of the load that could not be planned on the instance"),
-	relation("rehearsal_statements", "How each statement of the load did; latencies count from the time at which a call "+
-		"was due",
+	relation("rehearsal_statements", "Results for each statement of the load; latencies are measured from each "+
+		"call's scheduled time",
 		"rehearsal bigint, phase text",
-		"statement text -- NULL stands for all together",
+		"statement text -- NULL in the row for all statements together",
 		"calls bigint, errors bigint, rows bigint, p50_ms double precision, p95_ms double precision",
 		"p99_ms double precision, plan text, note text",
-		"rows_per_call double precision -- Of the successful calls",
-		"primary_rows_per_call double precision -- NULL for a statement of your own",
+		"rows_per_call double precision -- Average over the successful calls",
+		"primary_rows_per_call double precision -- NULL for a user-supplied statement",
 		"time_share double precision -- The statement's share of the primary's execution time"),
 	relation("rehearsal_steps", "The statements of each release that was tested, and the phases of each drill",
 		"rehearsal bigint, step integer, phase text",
-		"statement text -- As detail, for members of the two accounts",
-		"lock text -- The strongest that it took",
+		"statement text -- Visible only to account members, as is detail",
+		"lock text -- The strongest lock taken",
 		"duration_ms double precision, waited_ms double precision",
-		"held_ms double precision -- How long it had the lock",
-		"blocked bigint -- Calls of the load that waited for it",
+		"held_ms double precision -- How long the lock was held",
+		"blocked bigint -- Number of load calls that waited for the lock",
 		"longest_block_ms double precision, rewritten_bytes bigint, wal_bytes bigint, verdict text, detail text"),
-	relation("snapshots", "States of the database that CREATE SNAPSHOT holds, on every agent",
+	relation("snapshots", "Database states retained by CREATE SNAPSHOT, on all agents",
 		"name text, agent text, source text",
-		"position pg_lsn -- What had committed up to there is in it",
-		"committed_at timestamptz -- Of the last commit in it; NULL if that is not known",
+		"position pg_lsn -- The snapshot contains all commits up to this position",
+		"committed_at timestamptz -- Time of the snapshot's last commit; NULL if unknown",
 		"tables bigint",
-		"request_id bigint -- The request that made it",
+		"request_id bigint -- The request that created the snapshot",
 		"created_at timestamptz",
-		"digest text -- Covers all rows; it stands in the audit log since the snapshot was made"),
+		"digest text -- Hash of all rows, recorded in the audit log when the snapshot was created"),
+
 	// Policies and successors.
 
-	relation("policies", "What the agent does by itself, within what both accounts approved",
+	relation("policies", "Actions that the agent runs automatically, within limits approved by both accounts",
 		"name text, source text, agent text",
-		"state text -- watching; warned, when the early date lies within the condition's time; fired; waiting for the end of "+
-			"its pause or of a freeze, or for approvals; paused; no data; failed; ended",
+		"state text -- watching; warned (the early estimate is within the condition's window); fired; waiting (for "+
+			"its pause or a freeze to end, or for approvals); paused; no data; failed; ended",
 		"condition text -- NULL for a schedule",
 		"schedule text, time_zone text",
-		"action text -- The statement that it runs",
-		"value text -- What was found when the condition was last checked",
-		"early timestamptz -- One chance in ten that it comes true sooner",
-		"median timestamptz -- When the condition is expected to come true; the policy acts once that lies within its time",
-		"holds integer -- How many checks in a row say so; the third one acts",
+		"action text -- The statement that the policy runs",
+		"value text -- Result of the last check of the condition",
+		"early timestamptz -- Early estimate, with a 10% chance that the condition is met sooner",
+		"median timestamptz -- When the condition is expected to be met; the policy acts once this is within the "+
+			"condition's window",
+		"holds integer -- Number of consecutive checks that met the condition; the policy acts on the third",
 		"checked_at timestamptz, next_at timestamptz",
-		"runs bigint -- How many of the approved runs are used",
-		"ends_at timestamptz -- When the approval ends",
-		"request_id bigint -- The request that made it, or altered it last",
-		"message text -- Why it does not act now; of a failure only for members of the two accounts"),
-	relation("policy_runs", "Each time that a policy acted, or should have",
+		"runs bigint -- Number of approved runs used",
+		"ends_at timestamptz -- When the approval expires",
+		"request_id bigint -- The request that created or last altered the policy",
+		"message text -- Why the policy is not acting; failure reasons are visible only to account members"),
+	relation("policy_runs", "Each time that a policy ran or was due to run",
 		"run bigint, policy text, at timestamptz",
-		"cause text -- condition, schedule, or missed: made up for once, since it could not begin in time",
-		"outcome text -- running; done; requested, when it waits for both accounts; skipped, when an earlier run had not "+
-			"ended or another policy did the same; failed",
-		"request_id bigint -- The request that it made",
+		"cause text -- condition, schedule, or missed (a single catch-up for runs that could not start on time)",
+		"outcome text -- running; done; requested (waiting for both accounts); skipped (an earlier run had not "+
+			"ended, or another policy did the same); failed",
+		"request_id bigint -- The request that the run made",
 		"ended_at timestamptz, statement text",
-		"detail text -- For members of the two accounts, since it can hold values of rows"),
-	relation("notices", "The notices of policies, successors and capture, a row for each receiver",
+		"detail text -- Visible only to account members, because it can contain row values"),
+	relation("notices", "Notices from policies, successors and capture, one row per receiver",
 		"notice bigint, at timestamptz",
 		"topic text -- policy, successor or capture",
-		"object text -- Its name",
+		"object text -- Name of the object that the notice is about",
 		"subject text",
-		"statement text -- What answers it",
-		"receiver text -- webhook, command or mail; listen where none of them is set",
-		"state text -- sent; waiting, while it is tried again; dead, after a day",
+		"statement text -- The statement to run in response",
+		"receiver text -- webhook, command or mail; listen if none is configured",
+		"state text -- sent; waiting (being retried); dead (given up after a day)",
 		"tries integer",
-		"error text -- Of the last try; for members of the two accounts"),
-	relation("successors", "Standbys that can take over from the primary: what each needs for that, always current",
+		"error text -- Error of the last attempt; visible only to account members"),
+	relation("successors", "Standbys that can take over from the primary, with the current status of each readiness "+
+		"check",
 		"name text",
 		"state text -- building, streaming (not yet checked), ready, not ready, switching or primary",
 		"item text, ok boolean, found text, needed text, checked_at timestamptz"),
-	relation("metrics", "The figures that this agent gives to Prometheus; of a histogram its count and sum",
+	relation("metrics", "The metrics that this agent exports to Prometheus; histograms appear as count and sum",
 		"metric text, labels jsonb, value double precision"),
-	relation("settings", "The agent's settings and where each came from", "name text, value text, source text"),
+	relation("settings", "The agent's settings and the source of each value", "name text, value text, source text"),
 }
 
 // Hidden lists the columns that contain the application's query texts, each with a condition that selects the affected

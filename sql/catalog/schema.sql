@@ -1,5 +1,5 @@
--- Approvers who are nobody on the primary read as this role, which has no grant but those on schema foreshadow, and the
--- right to connect where not everybody has it.
+-- The role of approvers who have no role on the primary. It has only the grants on schema foreshadow, and CONNECT where
+-- PUBLIC lacks it.
 DO $$ BEGIN
   IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'foreshadow_approver') THEN CREATE ROLE foreshadow_approver LOGIN; END IF;
   IF NOT has_database_privilege('foreshadow_approver', current_database(), 'CONNECT') THEN

@@ -9,7 +9,7 @@ SELECT CASE WHEN d.closed AND t.oid = n.typ THEN pg_catalog.format_type(d.oid, d
   CASE WHEN a.attcollation = 100 THEN nullif(pg_catalog.current_setting('foreshadow.missing_collation', true), '') END,
   coalesce(d.closed, false)::text,
   (t.typcategory = 'S' AND pg_catalog.getdatabaseencoding() = 'SQL_ASCII')::text,
-  -- today's name, which the expressions of generated columns have; one that was dropped has a name like no other's
+  -- the current name, which generated columns refer to; a dropped column gets a unique name
   coalesce((SELECT o.attname FROM pg_catalog.pg_attribute o WHERE o.attrelid = $1::oid AND o.attnum = n.num), n.name),
   -- the stored values of a generated column may differ from what its expression yields today
   (a.attgenerated <> '' AND pg_catalog.concat(a.attrelid, '.', a.attnum) = ANY (
@@ -19,8 +19,8 @@ FROM ROWS FROM (pg_catalog.unnest($2::text[]), pg_catalog.unnest($3::oid[]), pg_
 LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = $1::oid AND a.attnum > 0 AND NOT a.attisdropped
   AND (a.attnum = n.num OR n.num = 0 AND a.attname = n.name)
 LEFT JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
--- What a domain is made of, or an array's of domains. It is closed where a cast to it may fail though the primary's
--- rows have been in it all along: its constraints were not tried on them, read tables, or call what the role may not.
+-- The base type of a domain or an array of domains. A domain is closed if a cast to it may fail for the primary's rows:
+-- its constraints are not validated, read tables, or call functions that the role may not execute.
 LEFT JOIN LATERAL (
   WITH RECURSIVE bases(domain, oid, mod) AS (
     SELECT e.oid, e.typbasetype, e.typtypmod FROM pg_catalog.pg_type e WHERE e.oid IN (t.oid, t.typelem)

@@ -1,6 +1,5 @@
--- The functions of these names that users wrote and that may write or read tables. A function that is not immutable is
--- accepted if its body, and that of each function which the body names, only computes. Every word counts, also in
--- strings and comments, so that a doubt leads to a refusal.
+-- The user-defined functions with these names that may write or read tables. A non-immutable function is accepted if
+-- its body, and that of each function it names, only computes. To be safe, words in strings and comments count too.
 WITH RECURSIVE called AS (
   SELECT p.proname, ns.nspname, p.oid
   FROM (SELECT pg_catalog.unnest($1::text[]) AS schema, pg_catalog.unnest($2::text[]) AS name) AS n

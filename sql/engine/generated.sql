@@ -1,4 +1,4 @@
--- The generated columns of a table, and whether those of the other columns that they are computed from were there.
+-- A table's generated columns, and whether their input columns existed at the time.
 SELECT a.attname, a.attnum, a.atttypid, a.atttypmod, (NOT EXISTS (
   SELECT FROM pg_catalog.pg_depend d
     LEFT JOIN pg_catalog.pg_attrdef e ON d.classid = 'pg_catalog.pg_attrdef'::pg_catalog.regclass AND e.oid = d.objid
@@ -6,7 +6,7 @@ SELECT a.attname, a.attnum, a.atttypid, a.atttypmod, (NOT EXISTS (
     JOIN pg_catalog.pg_type t ON t.oid = i.atttypid
   WHERE d.refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass AND d.refobjid = a.attrelid
     AND d.refobjsubid NOT IN (0, a.attnum)
-    -- before 15 the column itself depends on the others, since then its expression
+    -- before PostgreSQL 15 the dependency belongs to the column, since then to its expression
     AND (e.adrelid = a.attrelid AND e.adnum = a.attnum
       OR d.classid = d.refclassid AND d.objid = a.attrelid AND d.objsubid = a.attnum)
     AND NOT EXISTS (SELECT FROM ROWS FROM (pg_catalog.unnest($2::text[]), pg_catalog.unnest($3::int2[]),

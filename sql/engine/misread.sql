@@ -1,6 +1,6 @@
--- A table that the transaction has scanned here and that is not temporary; it holds a lock on each. Tables of
--- extensions have their rows if the mirror copies them as configuration tables, or where CREATE EXTENSION made them
--- here, and not the dump that keeps the primary's numbers.
+-- Finds a permanent table that this transaction has scanned, among the tables it has locked. Extension tables do have
+-- their rows if the mirror copies them as configuration tables, or if CREATE EXTENSION created them here instead of the
+-- OID-preserving dump.
 SELECT t.oid::pg_catalog.regclass::text
 FROM pg_catalog.pg_lock_status() l LEFT JOIN pg_catalog.pg_index i ON i.indexrelid = l.relation
 JOIN pg_catalog.pg_class t ON t.oid = coalesce(i.indrelid, l.relation)

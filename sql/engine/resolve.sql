@@ -1,7 +1,7 @@
 SELECT n.name, c.oid::bigint::text, ns.nspname, c.relname, CASE WHEN c.relpersistence = 'u' AND c.relkind = 'r' THEN 'u'
   ELSE c.relkind::text END,
-  -- A temporary view is the mirror's own only if all that it reads is: others' rows are in the shadow, as are those of
-  -- the primary's views.
+  -- A temporary view belongs to the mirror only if everything it reads does. Other views, including the primary's, are
+  -- answered from the shadow.
   ns.nspname IN ('pg_catalog', 'information_schema', 'pg_toast') OR c.relpersistence = 't' AND (c.relkind <> 'v'
     OR NOT EXISTS (
     WITH RECURSIVE read(oid) AS (
@@ -47,7 +47,7 @@ SELECT n.name, c.oid::bigint::text, ns.nspname, c.relname, CASE WHEN c.relpersis
       SELECT i.inhrelid FROM pg_catalog.pg_inherits i JOIN below b ON i.inhparent = b.oid)
     SELECT pg_catalog.min(k.oid::pg_catalog.regclass::text) FROM below JOIN pg_catalog.pg_class k USING (oid)
       WHERE k.relkind = 'f' OR k.relpersistence = 'u') END,
-  -- security_barrier says so, or the reader may not read what the view does
+  -- the view has security_barrier, or the reader may not read its tables
   CASE WHEN c.relkind = 'v' THEN (EXISTS (SELECT FROM pg_catalog.pg_options_to_table(c.reloptions)
     WHERE option_name = 'security_barrier' AND option_value::boolean) OR EXISTS (
     SELECT FROM pg_catalog.pg_rewrite w
@@ -56,7 +56,7 @@ SELECT n.name, c.oid::bigint::text, ns.nspname, c.relname, CASE WHEN c.relpersis
     WHERE w.ev_class = c.oid AND k.oid <> c.oid
       AND NOT (pg_catalog.has_table_privilege(k.oid, 'SELECT') AND pg_catalog.has_schema_privilege(k.relnamespace,
         'USAGE'))))::text END,
-  -- The schemas of what a view names without one, but for the catalog's.
+  -- The schemas of the view's unqualified tables, except for catalog tables.
   CASE WHEN c.relkind = 'v' THEN (
     SELECT coalesce(pg_catalog.json_object_agg(k.relname, s.nspname), '{}')::text
     FROM pg_catalog.pg_rewrite r JOIN pg_catalog.pg_depend u ON u.objid = r.oid
@@ -65,7 +65,7 @@ SELECT n.name, c.oid::bigint::text, ns.nspname, c.relname, CASE WHEN c.relpersis
     JOIN pg_catalog.pg_class k ON k.oid = u.refobjid JOIN pg_catalog.pg_namespace s ON s.oid = k.relnamespace
     WHERE r.ev_class = c.oid AND k.oid <> c.oid AND pg_catalog.pg_table_is_visible(k.oid)) END,
   c.relrowsecurity::text,
-  -- Policies that hold for a view's owner hold for whoever reads the view, unless it is a security_invoker.
+  -- Policies that apply to a view's owner apply to its readers, unless the view has security_invoker.
   (c.relkind = 'v' AND NOT EXISTS (SELECT FROM pg_catalog.pg_options_to_table(c.reloptions)
     WHERE option_name = 'security_invoker' AND option_value::boolean) AND EXISTS (
     SELECT FROM pg_catalog.pg_rewrite w

@@ -1,6 +1,5 @@
--- The types that a table's columns had, by the numbers that they have now: a type that was made again, as by a restore
--- from a dump, has another one. If the table is gone ($3), the old number may be another type's. A type that is gone
--- becomes text.
+-- Maps a table's historical column types to their current OIDs. A type that was re-created, as by a restore, has a new
+-- OID. If the table was dropped ($3), the old OID may belong to another type. A dropped type becomes text.
 SELECT coalesce(CASE WHEN NOT $3::boolean OR n.name = '' THEN t.oid END, pg_catalog.to_regtype(nullif(n.name, '')),
   'pg_catalog.text'::pg_catalog.regtype)::oid::text
 FROM ROWS FROM (pg_catalog.unnest($1::oid[]), pg_catalog.unnest($2::text[])) WITH ORDINALITY AS n(typ, name, place)

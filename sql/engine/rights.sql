@@ -1,5 +1,5 @@
 SELECT
-  -- The policies of row-level security hold for pg_read_all_data, too.
+  -- Row-level security also applies to pg_read_all_data.
   (SELECT rolsuper OR rolbypassrls AND EXISTS (SELECT FROM pg_catalog.pg_roles p WHERE p.rolname = 'pg_read_all_data'
     AND pg_catalog.pg_has_role(p.oid, 'USAGE'))
    FROM pg_catalog.pg_roles WHERE rolname = current_user)::text,

@@ -1,6 +1,5 @@
--- What the primary's users have versions of for PostgreSQL's own types, domains among them: functions by their names,
--- operators that DuckDB computes, all comparisons as =, and casts as ::. $1 are the functions that count; all do if it
--- is empty.
+-- User-defined overloads for built-in types and their domains: functions by name, operators that DuckDB computes, all
+-- comparisons as =, and casts as ::. $1 lists the function OIDs to consider; empty means all.
 WITH own AS MATERIALIZED (
   SELECT p.oid, p.proname, EXISTS (SELECT FROM pg_catalog.pg_proc b WHERE b.proname = p.proname AND b.oid < 16384)
     AND NOT EXISTS (SELECT FROM pg_catalog.pg_type t

@@ -1,16 +1,16 @@
-# -- How the agent runs: `standalone` beside a primary that exists; `sidecar` of a PostgreSQL that the chart makes for trying out, with logins; `embedded` in the pods of a parent chart.
+# -- How the agent runs: `standalone` beside an existing primary; `sidecar` of a trial PostgreSQL that the chart creates, with logins; `embedded` in the pods of a parent chart.
 mode: standalone
-# -- Agents: 1 decides alone, 3 go on deciding when one is lost, 5 when two are. Each one follows the primary through a slot of its own.
+# -- Number of agents. With 3, governance survives the loss of one; with 5, of two. Each agent has its own replication slot.
 replicas: 1
 
 image:
   # -- Image of the agent, with PostgreSQL's programs of the primary's major version.
   repository: foreshadow
-  # -- Its tag; the chart's `appVersion` when empty.
+  # -- Image tag; the chart's `appVersion` when empty.
   tag: ""
-  # -- Its digest, such as `sha256:...`, which takes precedence over the tag.
+  # -- Image digest, such as `sha256:...`, which takes precedence over the tag.
   digest: ""
-  # -- When it is pulled.
+  # -- Image pull policy.
   pullPolicy: IfNotPresent
 # -- Secrets for pulling images, as `name: ...`.
 imagePullSecrets: []
@@ -18,24 +18,24 @@ imagePullSecrets: []
 source:
   # -- Host of the primary; several, for a failover, as `a,b`.
   host: ""
-  # -- Its port.
+  # -- Port of the primary.
   port: 5432
-  # -- Role that the agent has there; `deploy/sql/role.sql` makes it.
+  # -- The agent's role on the primary; `deploy/sql/role.sql` creates it.
   user: foreshadow
   # -- Database to follow.
   database: ""
   # -- Secret with the role's password under the key `password`.
   secret: ""
-  # -- Secret that has the authority of the primary's certificate under the key `ca.crt`. With it, that certificate must be valid for `host`.
+  # -- Secret with the CA of the primary's certificate under the key `ca.crt`. If set, the certificate must be valid for `host`.
   caSecret: ""
-  # -- More of the connection string, such as `target_session_attrs=read-write`.
+  # -- Additional connection parameters, such as `target_session_attrs=read-write`.
   options: ""
-  # -- How the replication slots begin; with the release's name when empty.
+  # -- Prefix of the replication slots' names; the release's name when empty.
   slot: ""
 
 # -- Secret with the users file under the key `users`, as `foreshadow passwd` writes it.
 usersSecret: ""
-# -- Secret of type `kubernetes.io/tls` with the certificate that clients see; the agent makes one when empty.
+# -- Secret of type `kubernetes.io/tls` with the certificate that clients see; the agent generates one when empty.
 tlsSecret: ""
 
 # -- All other settings, as in `foreshadow.yaml`.
@@ -44,48 +44,48 @@ settings: {}
 cluster:
   # -- Name of the agents' cluster. It cannot be changed later.
   name: foreshadow
-  # -- Who makes the authority of the agents' certificates, when there are several: `helm`, `cert-manager`, or `secret` for one that exists.
+  # -- Source of the CA for a cluster of several agents: `helm`, `cert-manager`, or `secret` for an existing one.
   authority: helm
-  # -- Secret of type `kubernetes.io/tls` with that authority; `RELEASE-authority` when empty.
+  # -- Secret of type `kubernetes.io/tls` with that CA; `RELEASE-authority` when empty.
   authoritySecret: ""
-  # -- All agents as `id=host:port`, if there are some outside this release. An agent's id is its pod's name.
+  # -- All agents as `id=host:port`, if some are outside this release. An agent's ID is its pod's name.
   peers: []
 
 instances:
-  # -- Where predictive instances run: `local` in the agent's pod, or `kubernetes` in pods of their own.
+  # -- Where predictive instances run: `local` in the agent's pod, or `kubernetes` in separate pods.
   backend: local
-  # -- Namespace of these pods; the release's own when empty.
+  # -- Namespace of the instances' pods; the release's namespace when empty.
   namespace: ""
-  # -- Storage class of their volumes; the cluster's default when empty.
+  # -- Storage class of the instances' volumes; the cluster's default when empty.
   storageClass: ""
-  # -- Priority class of their pods. Take one below production's.
+  # -- Priority class of the instances' pods. Choose one below production's.
   priorityClass: ""
-  # -- Image that they run; the agent's own when empty.
+  # -- Image of the instances; the agent's image when empty.
   image: ""
-  # -- Operator that runs them: `none`, or `cloudnativepg` where it is installed.
+  # -- Operator that runs the instances: `none`, or `cloudnativepg` if it is installed.
   operator: none
-  # -- What they may use together, as `hard` of a ResourceQuota. Give them a namespace of their own for it.
+  # -- Total resource limits of the instances, as `hard` of a ResourceQuota. Use a separate namespace with it.
   quota: {}
 
 persistence:
   # -- Size of each agent's volume, for the history and for local instances.
   size: 50Gi
-  # -- Its storage class; the cluster's default when empty.
+  # -- Storage class of the volumes; the cluster's default when empty.
   storageClass: ""
-  # -- `Retain` or `Delete`: what becomes of the volumes when the StatefulSet is deleted.
+  # -- `Retain` or `Delete`: what happens to the volumes when the StatefulSet is deleted.
   whenDeleted: Retain
 
 postgresql:
-  # -- Image of the primary for trying out. Its major version must be that of the agent's image.
+  # -- Image of the trial primary. Its major version must match the agent's image.
   image: postgres:17
-  # -- Size of its volume.
+  # -- Volume size of the trial primary.
   size: 10Gi
-  # -- Its resources.
+  # -- Resources of the trial primary.
   resources:
     requests: {cpu: 500m, memory: 512Mi}
     limits: {memory: 512Mi}
 
-# -- Resources of the agent. It needs `settings.shadow.memory` (1 GB), some hundred megabytes, 3 MB for each client, and what local instances use.
+# -- Resources of the agent. It needs `settings.shadow.memory` (1 GB), a few hundred megabytes more, 3 MB per client, and the memory of local instances.
 resources:
   requests: {cpu: 500m, memory: 4Gi}
   limits: {memory: 4Gi}
@@ -93,35 +93,35 @@ resources:
 service:
   # -- Type of the Service that clients connect to.
   type: ClusterIP
-  # -- Its annotations, for load balancers.
+  # -- Annotations of the Service, for load balancers.
   annotations: {}
-  # -- Whether it also has the web console's port, 6547.
+  # -- Whether the Service also exposes the web console's port, 6547.
   console: false
 
 networkPolicy:
-  # -- Whether only the traffic below is allowed, beside that of the agents and to the primary.
+  # -- Whether to allow only the traffic below, traffic between agents, and traffic to the primary.
   enabled: true
-  # -- Who may connect to the agent, as peers of a NetworkPolicy.
+  # -- NetworkPolicy peers that may connect to the agent.
   clients: [{podSelector: {}}]
-  # -- Who may read metrics, as such peers. Nobody when empty.
+  # -- NetworkPolicy peers that may read metrics; none when empty.
   monitoring: []
-  # -- Further egress rules, such as for webhooks, object storage, or an API server on another port than 443 and 6443.
+  # -- Additional egress rules, such as for webhooks, object storage, or an API server on a port other than 443 and 6443.
   egress: []
 
 monitoring:
-  # -- Whether there is a ServiceMonitor for the Prometheus operator.
+  # -- Whether to create a ServiceMonitor for the Prometheus operator.
   serviceMonitor: false
-  # -- Whether the alerts are there as a PrometheusRule of that operator.
+  # -- Whether to create a PrometheusRule with the alerts.
   alerts: false
-  # -- Whether there is a ConfigMap with the dashboard, for Grafana's sidecar.
+  # -- Whether to create a ConfigMap with the dashboard, for Grafana's sidecar.
   dashboard: false
-  # -- Labels that your Prometheus selects the first two by.
+  # -- Labels by which Prometheus selects the ServiceMonitor and PrometheusRule.
   labels: {}
 
 serviceAccount:
-  # -- Account of the pods; made when empty.
+  # -- Service account of the pods; created when empty.
   name: ""
-  # -- Annotations of the one that is made.
+  # -- Annotations of the created service account.
   annotations: {}
 
 # -- Annotations of the pods.
@@ -130,17 +130,17 @@ podAnnotations: {}
 podLabels: {}
 # -- Priority class of the pods.
 priorityClassName: ""
-# -- Nodes that they may run on.
+# -- Node selector of the pods.
 nodeSelector: {}
-# -- Taints that they tolerate.
+# -- Tolerations of the pods.
 tolerations: []
-# -- Affinity; by itself the chart spreads agents over nodes where it can.
+# -- Affinity of the pods; by default the chart spreads agents across nodes where possible.
 affinity: {}
-# -- Whether the pods have a user namespace of their own, where nodes support it.
+# -- Whether the pods get a separate user namespace, where nodes support it.
 userNamespace: false
-# -- Further environment variables of the agent.
+# -- Additional environment variables of the agent.
 env: []
-# -- Further volumes of the pods.
+# -- Additional volumes of the pods.
 volumes: []
-# -- Where the agent mounts them.
+# -- Additional volume mounts of the agent.
 volumeMounts: []

@@ -1,4 +1,4 @@
-# Whatever the other files leave at its default.
+# Sets every value that the other files leave at its default.
 replicas: 3
 image: {digest: "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"}
 imagePullSecrets: [{name: registry}]

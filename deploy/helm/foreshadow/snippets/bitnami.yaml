@@ -5,11 +5,11 @@ primary:
   extendedConfiguration: |
     wal_level = logical
     shared_preload_libraries = 'pg_stat_statements'
-  podSecurityContext: {fsGroupChangePolicy: OnRootMismatch} # or each start opens the agent's files to their group
+  podSecurityContext: {fsGroupChangePolicy: OnRootMismatch} # otherwise each start makes the agent's files group-accessible
   networkPolicy: {extraIngress: [{ports: [{port: 6543}]}]}
   initContainers:
     - name: foreshadow
-      restartPolicy: Always # a native sidecar: it starts before PostgreSQL and gets the last of its log
+      restartPolicy: Always # a native sidecar: it starts before PostgreSQL and receives its final WAL
       image: foreshadow:0.1.0
       args: [run]
       env:

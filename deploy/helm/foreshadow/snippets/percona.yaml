@@ -10,7 +10,7 @@ spec:
   patroni:
     dynamicConfiguration:
       postgresql: {use_slots: true, parameters: {wal_level: logical}}
-      slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}} # or Patroni drops the agent's slot
+      slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}} # otherwise Patroni drops the agent's slot
   instances:
     - name: instance1
       replicas: 1

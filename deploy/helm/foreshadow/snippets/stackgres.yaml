@@ -1,4 +1,5 @@
-# StackGres. It gives its sidecars no lasting volumes, so the history ends with the pod: to keep it, run the chart beside the cluster.
+# StackGres. Its sidecars get no persistent volumes, so the history is lost with the pod. To keep it, run the chart
+# beside the cluster.
 # The Secret shop-foreshadow has `users`, as `foreshadow passwd` writes it, and `password`, that of the role foreshadow.
 apiVersion: stackgres.io/v1
 kind: SGCluster

@@ -14,10 +14,10 @@ spec:
     parameters: {wal_level: logical}
   patroni: # without a permanent slot Patroni drops the agent's slot
     slots: {foreshadow: {type: logical, plugin: pgoutput, database: shop}}
-  spiloFSGroup: 103 # or the agent cannot write to its volume
+  spiloFSGroup: 103 # otherwise the agent cannot write to its volume
   initContainers:
     - name: foreshadow
-      restartPolicy: Always # a native sidecar: it starts before PostgreSQL and gets the last of its log
+      restartPolicy: Always # a native sidecar: it starts before PostgreSQL and receives its final WAL
       image: foreshadow:0.1.0
       args: [run]
       env:

@@ -33,7 +33,7 @@ ports:
   {{- if .Values.service.console }}
   - {name: console, containerPort: 6547}
   {{- end }}
-# None of these needs the primary or a leader, so that neither's loss restarts an agent.
+# The probes need neither the primary nor a leader, so losing either does not restart an agent.
 startupProbe:
   httpGet: {path: /startupz, port: admin}
   periodSeconds: 5
@@ -71,13 +71,13 @@ capabilities: {drop: [ALL]}
 seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
-{{- /* Init containers that must have ended before the agent starts. */ -}}
+{{- /* Init containers that must finish before the agent starts. */ -}}
 {{- define "foreshadow.prepare" -}}
 {{- if include "foreshadow.several" . }}
 - name: certificate
   image: {{ include "foreshadow.image" . }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
-  # The authority's key is mounted here only.
+  # Only this container mounts the CA key.
   args: [init, --cluster, {{ .Values.cluster.name | quote }}, --ca, /authority, --out, /run/foreshadow, --renew, $(POD_NAME)=$(POD_NAME)]
   env:
     - name: POD_NAME

@@ -22,23 +22,23 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 {{- .Values.serviceAccount.name | default (include "foreshadow.name" .) }}
 {{- end }}
 
-{{- /* Secrets that the chart makes unless it is given others. */ -}}
+{{- /* Secrets that the chart creates unless others are configured. */ -}}
 {{- define "foreshadow.authority" -}}
 {{- .Values.cluster.authoritySecret | default (printf "%s-authority" (include "foreshadow.name" .)) }}
 {{- end }}
 {{- define "foreshadow.logins" -}}{{ include "foreshadow.name" . }}-logins{{- end }}
 
-{{- /* A value of a connection string. */ -}}
+{{- /* Quotes a value for a connection string. */ -}}
 {{- define "foreshadow.quoted" -}}
 {{- if regexMatch "^[A-Za-z0-9_.-]+$" . }}{{ . }}{{ else }}'{{ . | replace "\\" "\\\\" | replace "'" "\\'" }}'{{ end }}
 {{- end }}
 
-{{- /* Whether several agents decide together: "true" or nothing. */ -}}
+{{- /* "true" if the cluster has several agents, otherwise empty. */ -}}
 {{- define "foreshadow.several" -}}
 {{- if or .Values.cluster.peers (gt (int .Values.replicas) 1) }}true{{ end }}
 {{- end }}
 
-{{- /* A Secret that somebody must have made. */ -}}
+{{- /* A Secret that must already exist. */ -}}
 {{- define "foreshadow.users" -}}
 {{- required "usersSecret is missing: foreshadow passwd writes a users file, kubectl create secret generic NAME --from-file=users makes the Secret" .Values.usersSecret }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- /* The primary for trying out, beside which the agent is a sidecar. */ -}}
+{{- /* A trial primary, with the agent as its sidecar. */ -}}
 {{- define "foreshadow.postgresql" -}}
 - name: postgresql
   image: {{ .Values.postgresql.image }}

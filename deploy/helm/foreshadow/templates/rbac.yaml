@@ -44,7 +44,7 @@ subjects: [{kind: ServiceAccount, name: {{ include "foreshadow.serviceAccount" $
 {{- end }}
 {{- if eq .Values.instances.operator "cloudnativepg" }}
 ---
-# Its pods may reach the API server and nothing else, so the agent has to know where that is.
+# The agent's pods may reach only the API server, so the agent must be able to look up its address.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

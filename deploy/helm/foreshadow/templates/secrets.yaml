@@ -2,15 +2,15 @@
 {{- if eq .Values.mode "sidecar" }}
 {{- $secret := include "foreshadow.logins" . }}
 {{- $kept := (lookup "v1" "Secret" .Release.Namespace $secret).data | default dict }}
-# Passwords for trying out. Those that exist are kept. `helm template` sees none, and shows new ones each time.
+# Trial passwords. Existing ones are kept. `helm template` cannot see them, and generates new ones each time.
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $secret }}
   labels: {{- include "foreshadow.labels" . | nindent 4 }}
-  annotations: {helm.sh/resource-policy: keep} # as the volumes, whose databases know them
+  annotations: {helm.sh/resource-policy: keep} # kept like the volumes, whose databases store them
 type: Opaque
-immutable: true # so that tools that apply the output of `helm template` fail, and change no password
+immutable: true # tools that apply the output of `helm template` fail instead of changing passwords
 data:
   # `password` is that of the agent's role on the primary.
   {{- range list "password" "postgres" "alice" "bob" "analyst" }}
@@ -25,8 +25,8 @@ data:
 {{- $data = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) }}
 {{- end }}
 ---
-# The authority of the agents' certificates: who has its key can be an agent. One that exists is kept. `helm template` sees none, and
-# shows a new one each time: with tools that apply its output, set cluster.authority to cert-manager or secret.
+# The CA of the agents' certificates; its key allows impersonating an agent. An existing CA is kept. `helm template`
+# generates a new one each time, so with tools that apply its output, set cluster.authority to cert-manager or secret.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -34,7 +34,7 @@ metadata:
   labels: {{- include "foreshadow.labels" . | nindent 4 }}
   annotations: {helm.sh/resource-policy: keep}
 type: kubernetes.io/tls
-immutable: true # so that such a tool fails, and does not divide the agents
+immutable: true # such a tool fails instead of splitting the cluster
 data:
   tls.crt: {{ get $data "tls.crt" }}
   tls.key: {{ get $data "tls.key" }}
@@ -58,6 +58,6 @@ spec:
   issuerRef: {name: {{ $name }}-authority, kind: Issuer, group: cert-manager.io}
   isCA: true
   commonName: Foreshadow cluster {{ .Values.cluster.name }}
-  duration: 87600h # agents of two authorities do not trust one another
+  duration: 87600h # agents with different CAs do not trust each other
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Never}
 {{- end }}

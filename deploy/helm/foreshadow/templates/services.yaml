@@ -11,7 +11,7 @@ metadata:
 spec:
   type: {{ .Values.service.type }}
   {{- if and (include "foreshadow.several" .) (ne .Values.service.type "LoadBalancer") }}
-  sessionAffinity: ClientIP # cancel requests, and connections to an instance, are for the agent that the client has
+  sessionAffinity: ClientIP # cancel requests and instance connections must reach the client's own agent
   {{- end }}
   selector: {{- include "foreshadow.selectorLabels" . | nindent 4 }}
   ports:
@@ -23,7 +23,7 @@ spec:
     - {name: postgresql, port: 5432, targetPort: 5432}
     {{- end }}
 ---
-# Gives each agent a name, also before it is ready: the agents must meet first.
+# Gives each agent a DNS name before it is ready, because the agents must connect to each other first.
 apiVersion: v1
 kind: Service
 metadata:

@@ -12,7 +12,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-agents
-  podManagementPolicy: Parallel # a new cluster begins when all its agents have met
+  podManagementPolicy: Parallel # a new cluster starts only when all its agents are running
   persistentVolumeClaimRetentionPolicy: {whenDeleted: {{ .Values.persistence.whenDeleted }}, whenScaled: Retain}
   selector:
     matchLabels: {{- include "foreshadow.selectorLabels" . | nindent 6 }}
@@ -44,7 +44,7 @@ spec:
       securityContext:
         runAsNonRoot: true
         fsGroup: 65532
-        # PostgreSQL refuses a data folder whose rights were widened, as Always would.
+        # PostgreSQL rejects a data directory with wider permissions, which Always would set.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       {{- $first := include "foreshadow.prepare" . | trim }}

@@ -1,5 +1,5 @@
 {{- if ne .Values.mode "embedded" }}
-# `helm test` asks the agent's Service whether it takes connections.
+# `helm test` checks that the agent's Service accepts connections.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -15,7 +15,7 @@ spec:
   containers:
     - name: connect
       image: {{ include "foreshadow.image" . }}
-      # Debian's pg_isready in PATH is a script of Perl, which the image has not.
+      # Debian's pg_isready in PATH is a Perl wrapper, and the image has no Perl.
       command: [sh, -c, "/usr/lib/postgresql/*/bin/pg_isready -h {{ include "foreshadow.name" . }} -p 6543 -t 30"]
       resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 64Mi}}
       securityContext: {{- include "foreshadow.restricted" . | nindent 8 }}
