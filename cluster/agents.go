@@ -29,8 +29,8 @@ type ClusterMember struct {
 
 // ClusterMembers lists the agents and asks each for its applied index, with a timeout of 500 ms.
 func (n *Node) ClusterMembers(ctx context.Context) ([]ClusterMember, error) {
-	answers := n.link.askAll(ctx, question{Ask: askIndex}, 500*time.Millisecond)
-	decided := look(n.fsm, (*state.State).Agents)
+	answers := n.link.askAll(ctx, rpcRequest{Ask: askIndex}, 500*time.Millisecond)
+	decided := readState(n.fsm, (*state.State).Agents)
 	var out []ClusterMember
 	for _, m := range n.link.raft.Members() {
 		a, ok := answers[m.ID]
@@ -101,15 +101,15 @@ func (l *link) voters() (n int) {
 	return n
 }
 
-// keepAgents applies approved membership changes while this agent is the leader, until ctx ends.
-func (l *link) keepAgents(ctx context.Context) {
+// maintainMembership applies approved membership changes while this agent is the leader, until ctx ends.
+func (l *link) maintainMembership(ctx context.Context) {
 	said := ""
 	every(ctx, 250*time.Millisecond, func() {
 		if !l.raft.Leading() {
 			return
 		}
 		problem := ""
-		if err := l.placeAgents(ctx); err != nil {
+		if err := l.applyMembership(ctx); err != nil {
 			problem = err.Error()
 		}
 		if problem != "" && problem != said && ctx.Err() == nil {
@@ -119,10 +119,10 @@ func (l *link) keepAgents(ctx context.Context) {
 	})
 }
 
-// placeAgents applies the approved membership changes that are possible now. A sole voter also adds its configured
+// applyMembership applies the approved membership changes that are possible now. A sole voter also adds its configured
 // peers without approval, because its operator already controls the whole cluster.
-func (l *link) placeAgents(ctx context.Context) error {
-	decided := look(l.fsm, (*state.State).Agents)
+func (l *link) applyMembership(ctx context.Context) error {
+	decided := readState(l.fsm, (*state.State).Agents)
 	var errs []error
 	for _, a := range decided {
 		var err error
@@ -149,14 +149,14 @@ func (l *link) placeAgents(ctx context.Context) error {
 
 // drop removes an agent, provided that a majority of the remaining voters answers.
 func (l *link) drop(ctx context.Context, id string) error {
-	if !l.most(l.askAll(ctx, question{Ask: askIndex}, 500*time.Millisecond), id) {
+	if !l.majorityAnswered(l.askAll(ctx, rpcRequest{Ask: askIndex}, 500*time.Millisecond), id) {
 		return sqlerr.New(sqlerr.ObjectNotInState, "cannot drop agent %q: too few of the other agents are reachable", id)
 	}
 	return l.raft.Drop(ctx, id)
 }
 
-// most reports whether a majority of the voters has answered, not counting the agent named by without.
-func (l *link) most(answers map[string]answer, without string) bool {
+// majorityAnswered reports whether a majority of the voters has answered, not counting the agent named by without.
+func (l *link) majorityAnswered(answers map[string]rpcReply, without string) bool {
 	voters, there := 0, 0
 	for _, m := range l.raft.Members() {
 		if m.Voter && m.ID != without {

@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-const auditPatience = 10 * time.Second
+const auditTimeout = 10 * time.Second
 
 // VerifyAudit recomputes the audit chain and all request hashes, including the archive, and compares the chain with
 // each other agent's hash at the same entry. The other agents do not verify their archives.
@@ -19,9 +19,9 @@ func (n *Node) VerifyAudit(ctx context.Context) (state.AuditReport, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return state.AuditReport{}, err
 	}
-	s := look(n.fsm, (*state.State).Copy)
+	s := readState(n.fsm, (*state.State).Copy)
 	v := s.Verify()
-	answers := n.link.askAll(ctx, question{Ask: askAudit, Seq: v.Entries}, auditPatience)
+	answers := n.link.askAll(ctx, rpcRequest{Ask: askAudit, Seq: v.Entries}, auditTimeout)
 	if v.Err == nil {
 		v.Err = n.fsm.pages.Verify(ctx, s.Archived())
 	}
@@ -59,7 +59,7 @@ func (n *Node) VerifyAudit(ctx context.Context) (state.AuditReport, error) {
 }
 
 // sameHistory reports whether another agent's audit hash matches the local entry with the same number.
-func (n *Node) sameHistory(s *state.State, a answer) bool {
+func (n *Node) sameHistory(s *state.State, a rpcReply) bool {
 	if a.Seq == 0 {
 		return a.Hash == ""
 	}
@@ -72,22 +72,22 @@ func (n *Node) sameHistory(s *state.State, a answer) bool {
 
 // auditAt returns the hash of audit entry seq, or of the last entry if the log is shorter. It first verifies the
 // entries that are not archived.
-func (l *link) auditAt(seq uint64) answer {
-	s := look(l.fsm, (*state.State).Copy)
+func (l *link) auditAt(seq uint64) rpcReply {
+	s := readState(l.fsm, (*state.State).Copy)
 	v := s.Verify()
 	if v.Err != nil {
-		return answer{Seq: max(1, v.BrokenAt), Hash: "broken"}
+		return rpcReply{Seq: max(1, v.BrokenAt), Hash: "broken"}
 	}
 	seq = min(seq, v.Entries)
 	if seq == 0 {
-		return answer{}
+		return rpcReply{}
 	}
 	hash, known := s.EntryHash(seq)
 	if !known {
 		var err error
 		if hash, err = l.fsm.pages.EntryHash(seq); err != nil {
-			return answer{Problem: problemBad, Text: err.Error()}
+			return rpcReply{Problem: problemBad, Text: err.Error()}
 		}
 	}
-	return answer{Seq: seq, Hash: hash}
+	return rpcReply{Seq: seq, Hash: hash}
 }

@@ -203,12 +203,12 @@ func TestImpostors(t *testing.T) {
 	wantCode(t, err, sqlerr.UndefinedObject)
 	_, err = c.nodes[leader].Approve(wait(t), "alice", r.ID, "")
 	wantCode(t, err, sqlerr.ObjectNotInState)
-	a := c.nodes[rest[0]].link.answer(wait(t), rest[1], []byte(`{"ask":"shutdown"}`))
+	a := c.nodes[rest[0]].link.serveRPC(wait(t), rest[1], []byte(`{"ask":"shutdown"}`))
 	if string(a) != `{"outcome":{},"problem":"bad","text":"unknown question shutdown"}` {
 		t.Fatalf("answer %s", a)
 	}
 	// Who has just lost its disk knows nobody, and is still taken for the leader.
-	a = c.nodes[rest[0]].link.answer(wait(t), "agent-9", []byte(`{"ask":"apply"}`))
+	a = c.nodes[rest[0]].link.serveRPC(wait(t), "agent-9", []byte(`{"ask":"apply"}`))
 	if string(a) != `{"outcome":{},"problem":"not_leader"}` {
 		t.Fatalf("answer %s", a)
 	}
@@ -221,7 +221,7 @@ func TestRewrittenHistory(t *testing.T) {
 	leader := c.leader()
 	liar := c.others(leader)[0]
 	propose(t, c.nodes[liar], createRequest("analyst", "next_quarter", ""))
-	same := look(c.nodes[liar].fsm, (*state.State).History) // agents answer only those of their own cluster
+	same := readState(c.nodes[liar].fsm, (*state.State).History) // agents answer only those of their own cluster
 	entry, err := state.Encode(state.Envelope{Stamp: 1, Command: &state.Bootstrap{Cluster: same, Accounts: genesis.Accounts,
 		Members: []state.Member{{Login: "m", Account: "data_owner", Person: "m"}, {Login: "o", Account: "platform_owner", Person: "o"}},
 	}})

@@ -10,11 +10,11 @@ import (
 )
 
 // Snapshots returns the requests that created the retained snapshots of all agents.
-func (v views) Snapshots() []state.Request { return look(v.fsm, (*state.State).Snapshots) }
+func (v views) Snapshots() []state.Request { return readState(v.fsm, (*state.State).Snapshots) }
 
 // All returns all requests in ID order and the complete audit log, including the archive.
 func (v views) All(ctx context.Context) (requests []state.Request, log []state.AuditEntry, err error) {
-	s := look(v.fsm, (*state.State).Copy)
+	s := readState(v.fsm, (*state.State).Copy)
 	var pages []*state.Page
 	if err := v.fsm.pages.Read(ctx, s.Archived(), func(p *state.Page) { pages = append(pages, p) }); err != nil {
 		return nil, nil, sqlerr.New(sqlerr.ObjectNotInState, "the archive of decisions cannot be read: %s", err).
@@ -32,7 +32,7 @@ func (v views) All(ctx context.Context) (requests []state.Request, log []state.A
 }
 
 // AuditEntries is the number of the last audit entry.
-func (v views) AuditEntries() uint64 { return look(v.fsm, (*state.State).Entries) }
+func (v views) AuditEntries() uint64 { return readState(v.fsm, (*state.State).Entries) }
 
 // AuditAfter returns the next batch of audit entries after seq.
 func (v views) AuditAfter(seq uint64) (next []state.AuditEntry, err error) {

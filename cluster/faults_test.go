@@ -174,7 +174,7 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 	eventually(t, func() bool {
 		var first []byte
 		for _, n := range c.nodes {
-			b, err := look(n.fsm, (*state.State).Copy).Snapshot()
+			b, err := readState(n.fsm, (*state.State).Copy).Snapshot()
 			if err != nil {
 				t.Fatal(err)
 			}

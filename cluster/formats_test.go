@@ -42,7 +42,7 @@ func TestFormat2(t *testing.T) {
 		t.Errorf("the audit log: %+v, %v", a, err)
 	}
 	decide(t, n, policyRequest(state.CreatePolicy, 1, time.Now()))
-	if v := look(n.fsm, (*state.State).Version); len(n.Policies()) != 1 || v != 3 {
+	if v := readState(n.fsm, (*state.State).Version); len(n.Policies()) != 1 || v != 3 {
 		t.Errorf("version %d with policies %+v", v, n.Policies())
 	}
 }

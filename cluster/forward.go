@@ -24,7 +24,7 @@ const (
 	askPage  = "page"  // return archive page Seq, starting at Offset
 )
 
-type question struct {
+type rpcRequest struct {
 	Ask   string `json:"ask"`
 	Entry []byte `json:"entry,omitempty"`
 	Seq   uint64 `json:"seq,omitempty"`
@@ -33,8 +33,8 @@ type question struct {
 	Relay  bool `json:"relay,omitempty"` // the sender cannot reach the leader; forward the request
 }
 
-// answer is the reply to an RPC. Problem is one of the constants below; Text explains problemBad.
-type answer struct {
+// rpcReply is the reply to an RPC. Problem is one of the constants below; Text explains problemBad.
+type rpcReply struct {
 	Index   uint64        `json:"index,omitempty"`
 	Outcome state.Outcome `json:"outcome"`
 	Seq     uint64        `json:"seq,omitempty"`
@@ -63,11 +63,12 @@ const (
 // errBad marks a command that must not be retried.
 var errBad = errors.New("the command was refused")
 
-// attempt is the timeout of one call to the leader, so that a hung leader does not delay a retry with its successor.
-const attempt = 5 * time.Second
+// attemptTimeout is the timeout of one call to the leader, so that a hung leader does not delay a retry with its
+// successor.
+const attemptTimeout = 5 * time.Second
 
-// patience is the total time to wait for the leader when the context has no deadline.
-const patience = 10 * time.Second
+// leaderTimeout is the total time to wait for the leader when the context has no deadline.
+const leaderTimeout = 10 * time.Second
 
 // caller is implemented by commands that only one specific agent may send.
 type caller interface{ Caller() string }
@@ -82,22 +83,22 @@ type link struct {
 	raft   *raftnode.Node
 	opened chan struct{} // closed once raft is set; RPCs can arrive before New returns
 
-	version int // state machine version
-	pace    pace
-	strays  atomic.Bool // the local clock disagrees with the other agents
+	version     int // state machine version
+	pace        clockExtrapolator
+	clockSkewed atomic.Bool // the local clock disagrees with the other agents
 }
 
 // submit commits a command through the leader and waits until this agent has applied it. All retries carry the same
 // operation ID, so the command is applied once. A refusal is returned as *sqlerr.Error.
 func (l *link) submit(ctx context.Context, c state.Command) (state.Outcome, error) {
-	if err := l.understood(ctx, c); err != nil {
+	if err := l.checkVersion(ctx, c); err != nil {
 		return state.Outcome{}, err
 	}
 	entry, err := state.Encode(state.Envelope{Op: randomID(), Command: c})
 	if err != nil {
 		return state.Outcome{}, err
 	}
-	a, err := l.askLeader(ctx, question{Ask: askApply, Entry: entry})
+	a, err := l.askLeader(ctx, rpcRequest{Ask: askApply, Entry: entry})
 	if err != nil {
 		return a.Outcome, err
 	}
@@ -106,22 +107,22 @@ func (l *link) submit(ctx context.Context, c state.Command) (state.Outcome, erro
 
 // barrier waits until this agent has applied everything that was committed anywhere before the call.
 func (l *link) barrier(ctx context.Context) error {
-	_, err := l.askLeader(ctx, question{Ask: askRead})
+	_, err := l.askLeader(ctx, rpcRequest{Ask: askRead})
 	return err
 }
 
 // askLeader retries an RPC to the leader until it succeeds or ctx ends, and then waits until this agent has applied the
 // index in the reply.
-func (l *link) askLeader(ctx context.Context, q question) (answer, error) {
+func (l *link) askLeader(ctx context.Context, q rpcRequest) (rpcReply, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, patience)
+		ctx, cancel = context.WithTimeout(ctx, leaderTimeout)
 		defer cancel()
 	}
 	unknown, full := false, false
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
 		change := l.raft.LeaderChange()
-		try, cancel := context.WithTimeout(ctx, attempt)
+		try, cancel := context.WithTimeout(ctx, attemptTimeout)
 		a, err := l.askOnce(try, q)
 		cancel()
 		switch {
@@ -156,7 +157,7 @@ var errFull = sqlerr.New(sqlerr.DiskFull, "nothing can be decided: the leader's 
 	WithHint("Free space in that agent's data-dir. Queries are not affected.")
 
 // behind returns the error for a reply whose index this agent did not apply in time.
-func (l *link) behind(ctx context.Context, q question) error {
+func (l *link) behind(ctx context.Context, q rpcRequest) error {
 	switch {
 	case q.Ask == askRead:
 		return l.noAnswer(ctx, false)
@@ -178,16 +179,16 @@ func (l *link) noAnswer(ctx context.Context, unknown bool) error {
 			"it may still take effect").
 			WithHint("Look at foreshadow.requests before you repeat it.")
 	}
-	return l.unreached()
+	return l.noLeaderError()
 }
 
 // askOnce sends one RPC to the known leader, which may be this agent.
-func (l *link) askOnce(ctx context.Context, q question) (answer, error) {
-	var a answer
+func (l *link) askOnce(ctx context.Context, q rpcRequest) (rpcReply, error) {
+	var a rpcReply
 	leader := l.raft.Leader()
 	switch {
 	case l.raft.Leading() || leader == l.id:
-		a = l.lead(ctx, l.id, q)
+		a = l.handleRPC(ctx, l.id, q)
 	case leader == "":
 		return a, raftnode.ErrNotLeader
 	default:
@@ -215,7 +216,7 @@ func (l *link) askOnce(ctx context.Context, q question) (answer, error) {
 }
 
 // detour reaches the leader through another agent. This agent still receives the leader's log entries.
-func (l *link) detour(ctx context.Context, leader string, q question) (answer, error) {
+func (l *link) detour(ctx context.Context, leader string, q rpcRequest) (rpcReply, error) {
 	q.Relay = true
 	for _, id := range l.others() {
 		if id == leader {
@@ -226,34 +227,34 @@ func (l *link) detour(ctx context.Context, leader string, q question) (answer, e
 			return a, err
 		}
 	}
-	return answer{}, raftnode.ErrNotLeader
+	return rpcReply{}, raftnode.ErrNotLeader
 }
 
 // relay forwards another agent's RPC to the leader. Commands that are tied to their sender are not forwarded, because
 // the leader could not authenticate the sender.
-func (l *link) relay(ctx context.Context, q question) answer {
+func (l *link) relay(ctx context.Context, q rpcRequest) rpcReply {
 	leader := l.raft.Leader()
 	if e, err := state.Decode(q.Entry); q.Ask == askApply && err == nil {
 		if _, own := e.Command.(caller); own {
-			return answer{Problem: problemNotLeader}
+			return rpcReply{Problem: problemNotLeader}
 		}
 	}
 	if leader == "" || leader == l.id {
-		return answer{Problem: problemNotLeader}
+		return rpcReply{Problem: problemNotLeader}
 	}
 	q.Relay = false
 	a, err := l.ask(ctx, leader, q)
 	switch {
 	case errors.Is(err, raftnode.ErrUnknown):
-		return answer{Problem: problemUnknown}
+		return rpcReply{Problem: problemUnknown}
 	case err != nil:
-		return answer{Problem: problemNotLeader}
+		return rpcReply{Problem: problemNotLeader}
 	}
 	return a
 }
 
-func (l *link) ask(ctx context.Context, id string, q question) (answer, error) {
-	var a answer
+func (l *link) ask(ctx context.Context, id string, q rpcRequest) (rpcReply, error) {
+	var a rpcReply
 	b, err := json.Marshal(q)
 	if err != nil {
 		return a, fmt.Errorf("ask agent %q: %w", id, err)
@@ -267,17 +268,17 @@ func (l *link) ask(ctx context.Context, id string, q question) (answer, error) {
 	return a, nil
 }
 
-// answer decodes and serves an RPC from another agent.
-func (l *link) answer(ctx context.Context, from string, b []byte) []byte {
-	var q question
-	a := answer{Problem: problemBad, Text: "the question cannot be read"}
+// serveRPC decodes and serves an RPC from another agent.
+func (l *link) serveRPC(ctx context.Context, from string, b []byte) []byte {
+	var q rpcRequest
+	a := rpcReply{Problem: problemBad, Text: "the question cannot be read"}
 	select {
 	case <-l.opened:
 		if json.Unmarshal(b, &q) == nil {
-			a = l.lead(ctx, from, q)
+			a = l.handleRPC(ctx, from, q)
 		}
 	case <-ctx.Done():
-		a = answer{Problem: problemNotLeader}
+		a = rpcReply{Problem: problemNotLeader}
 	}
 	out, err := json.Marshal(a)
 	if err != nil {
@@ -286,15 +287,15 @@ func (l *link) answer(ctx context.Context, from string, b []byte) []byte {
 	return out
 }
 
-// lead executes an RPC locally.
-func (l *link) lead(ctx context.Context, from string, q question) answer {
+// handleRPC executes an RPC locally.
+func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcReply {
 	m, in := l.member(from)
 	switch {
 	case in || from == l.id || q.Ask == askIndex:
 	case !l.raft.Leading(): // an agent that has just lost its disk knows no members
-		return answer{Problem: problemNotLeader}
+		return rpcReply{Problem: problemNotLeader}
 	default:
-		return answer{Problem: problemBad, Text: fmt.Sprintf("agent %q is not in the cluster", from)}
+		return rpcReply{Problem: problemBad, Text: fmt.Sprintf("agent %q is not in the cluster", from)}
 	}
 	if q.Relay && !l.raft.Leading() {
 		return l.relay(ctx, q)
@@ -303,31 +304,31 @@ func (l *link) lead(ctx context.Context, from string, q question) answer {
 	case askApply:
 		e, err := state.Decode(q.Entry)
 		if err != nil {
-			return answer{Problem: problemBad, Text: err.Error()}
+			return rpcReply{Problem: problemBad, Text: err.Error()}
 		}
 		if _, ok := e.Command.(*state.Recover); ok {
-			return answer{Problem: problemBad, Text: "a running cluster cannot be recovered"}
+			return rpcReply{Problem: problemBad, Text: "a running cluster cannot be recovered"}
 		}
 		if c, ok := e.Command.(caller); ok && c.Caller() != from {
-			return answer{Problem: problemBad, Text: fmt.Sprintf("agent %q may not speak for agent %q", from, c.Caller())}
+			return rpcReply{Problem: problemBad, Text: fmt.Sprintf("agent %q may not speak for agent %q", from, c.Caller())}
 		}
 		if refusal := l.admit(ctx, e); refusal != nil {
-			return answer{Index: l.fsm.Index(), Outcome: state.Outcome{Refusal: refusal}}
+			return rpcReply{Index: l.fsm.Index(), Outcome: state.Outcome{Refusal: refusal}}
 		}
 		res, index, err := l.commit(ctx, e)
-		return answer{Index: index, Outcome: res.Outcome, Problem: problemOf(err)}
+		return rpcReply{Index: index, Outcome: res.Outcome, Problem: problemOf(err)}
 	case askRead:
 		index, err := l.raft.ReadIndex(ctx)
-		return answer{Index: index, Problem: problemOf(err)}
+		return rpcReply{Index: index, Problem: problemOf(err)}
 	case askIndex:
-		return answer{Index: l.fsm.Index(), Version: l.version, Clock: state.At(l.clock()), Leader: l.raft.Leader(),
+		return rpcReply{Index: l.fsm.Index(), Version: l.version, Clock: state.At(l.clock()), Leader: l.raft.Leader(),
 			Joining: l.raft.Joining(), Place: m.Addr, Stranger: !in && !l.raft.Joining()}
 	case askAudit:
 		return l.auditAt(q.Seq)
 	case askPage:
-		return l.piece(q.Seq, q.Offset)
+		return l.pageChunk(q.Seq, q.Offset)
 	}
-	return answer{Problem: problemBad, Text: "unknown question " + q.Ask}
+	return rpcReply{Problem: problemBad, Text: "unknown question " + q.Ask}
 }
 
 func problemOf(err error) string {
@@ -353,7 +354,7 @@ func (l *link) commit(ctx context.Context, e state.Envelope) (state.Result, uint
 		return state.Result{}, 0, err
 	}
 	for {
-		if clock := look(l.fsm, (*state.State).Clock); clock == 0 || now <= clock+state.MaxJump {
+		if clock := readState(l.fsm, (*state.State).Clock); clock == 0 || now <= clock+state.MaxJump {
 			break
 		}
 		if _, _, err := l.write(ctx, state.Envelope{Stamp: now, Command: &state.Tick{}}); err != nil {
@@ -376,9 +377,9 @@ func (l *link) write(ctx context.Context, e state.Envelope) (state.Result, uint6
 	return res.(state.Result), index, nil
 }
 
-// keepTime commits a Tick whenever an expiry is due and this agent is the leader, until ctx ends.
-func (l *link) keepTime(ctx context.Context) {
-	due := func(now state.Millis) bool { return look(l.fsm, func(s *state.State) bool { return s.Due(now) }) }
+// commitTicks commits a Tick whenever an expiry is due and this agent is the leader, until ctx ends.
+func (l *link) commitTicks(ctx context.Context) {
+	due := func(now state.Millis) bool { return readState(l.fsm, func(s *state.State) bool { return s.Due(now) }) }
 	every(ctx, 250*time.Millisecond, func() {
 		if !l.raft.Leading() || !due(l.now()) {
 			return
@@ -393,12 +394,12 @@ func (l *link) keepTime(ctx context.Context) {
 }
 
 // askAll sends an RPC to all agents in parallel, including this one, and returns the replies that arrive in time.
-func (l *link) askAll(ctx context.Context, q question, within time.Duration) map[string]answer {
+func (l *link) askAll(ctx context.Context, q rpcRequest, within time.Duration) map[string]rpcReply {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	out := map[string]answer{l.id: l.lead(ctx, l.id, q)}
+	out := map[string]rpcReply{l.id: l.handleRPC(ctx, l.id, q)}
 	for _, id := range l.others() {
 		wg.Go(func() {
 			if a, err := l.ask(ctx, id, q); err == nil && a.Problem == "" {

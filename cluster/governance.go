@@ -183,7 +183,7 @@ func (n *Node) Verifier(ctx context.Context, login string) (string, error) {
 		}
 		n.current.Store(true)
 	}
-	return look(n.fsm, func(s *state.State) string { m, _ := s.Member(login); return m.Verifier }), nil
+	return readState(n.fsm, func(s *state.State) string { m, _ := s.Member(login); return m.Verifier }), nil
 }
 
 // SetVerifier changes a login's password verifier (in PostgreSQL's text form). A login may change its own. The operator

@@ -75,7 +75,7 @@ func requestOf(r *replica, id uint64) (q state.Request, refusal *state.Refusal) 
 
 // keep does what the leader and Raft do now and then.
 func (h *history) keep() {
-	for c := look(h.fsm, (*state.State).Upkeep); c != nil; c = look(h.fsm, (*state.State).Upkeep) {
+	for c := readState(h.fsm, (*state.State).Upkeep); c != nil; c = readState(h.fsm, (*state.State).Upkeep) {
 		h.write(c)
 	}
 }
@@ -177,7 +177,7 @@ func BenchmarkHistory(b *testing.B) {
 	b.ReportMetric(float64(len(text))/1e6, "snapshot-MB")
 	b.ReportMetric(restart.Seconds(), "restart-s")
 	b.Logf("%d log entries, %d audit entries, %d pages", entries, report.Entries,
-		look(n.fsm, (*state.State).Archived).Pages)
+		readState(n.fsm, (*state.State).Archived).Pages)
 	if err := n.Close(); err != nil {
 		b.Fatal(err)
 	}

@@ -265,10 +265,10 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	if !strings.Contains(err.Error(), `agent "agent-3" is of an earlier version`) {
 		t.Errorf("error %v", err)
 	}
-	k := keeper{link: n.link, pages: n.fsm.pages}
+	k := archiver{link: n.link, pages: n.fsm.pages}
 	wantCode(t, k.shrink(wait(t)), sqlerr.ObjectNotInState) // nor is anything moved that it does not know
 	propose(t, n, createRequest("analyst", "known", ""))    // what it knows goes on
-	if b, err := look(n.fsm, (*state.State).Copy).Snapshot(); err != nil || strings.Contains(string(b), `"version"`) {
+	if b, err := readState(n.fsm, (*state.State).Copy).Snapshot(); err != nil || strings.Contains(string(b), `"version"`) {
 		t.Errorf("release 1 could not read the snapshot %s %v", b, err)
 	}
 	c.crash("agent-3")
@@ -277,7 +277,7 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	delete(c.version, "agent-3")
 	c.start("agent-3")
 	eventually(t, func() bool { _, err := n.Propose(wait(t), p); return err == nil })
-	eventually(t, func() bool { return look(n.fsm, (*state.State).Upkeep) == nil })
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil })
 	c.crash("agent-3") // nobody has to be asked any more
 	propose(t, n, p)
 }
@@ -318,7 +318,7 @@ func TestTimeIsSetRight(t *testing.T) {
 	q.TTL = state.Millis(time.Hour.Milliseconds())
 	r := propose(t, n, q)
 	// A write under way would be first seen after the jump, and the hour would count from there.
-	eventually(t, func() bool { return look(n.link.fsm, (*state.State).Upkeep) == nil })
+	eventually(t, func() bool { return readState(n.link.fsm, (*state.State).Upkeep) == nil })
 	n.link.now() // as it is looked at all the time
 	c.clock.Store(int64(61 * time.Minute))
 	phase(t, n, r.ID, state.Expired)
@@ -352,7 +352,7 @@ func TestCutOffFromLeader(t *testing.T) {
 	n := c.nodes[cut]
 	eventually(t, func() bool { return n.Leader() != "" })
 	if n.Leader() == leader {
-		err := n.link.unreached()
+		err := n.link.noLeaderError()
 		wantCode(t, err, sqlerr.CannotConnectNow)
 		if e := sqlerr.From(err); !strings.Contains(e.Message, `cannot reach agent "`+leader) || strings.Contains(e.Hint, cut) {
 			t.Errorf("error %v, hint %s", err, e.Hint)
@@ -368,7 +368,7 @@ func TestMovedAndDropped(t *testing.T) {
 	lost := c.others(c.leader())[0]
 	known := state.VersionOf(&state.Propose{Kind: state.DropAgent})
 	for _, n := range c.nodes {
-		eventually(t, func() bool { return look(n.fsm, (*state.State).Version) >= known })
+		eventually(t, func() bool { return readState(n.fsm, (*state.State).Version) >= known })
 	}
 	c.crash(lost)
 	n := c.nodes[c.others("")[0]]
@@ -382,7 +382,7 @@ func TestMovedAndDropped(t *testing.T) {
 	c.start(lost)
 	says := func(message, hint string) func() bool {
 		return func() bool {
-			err := sqlerr.From(c.nodes[lost].link.unreached())
+			err := sqlerr.From(c.nodes[lost].link.noLeaderError())
 			return strings.Contains(err.Message, message) && strings.Contains(err.Hint, hint)
 		}
 	}
@@ -409,7 +409,7 @@ func TestDropThatWaits(t *testing.T) {
 	n, followers := c.nodes[leader], c.others(leader)
 	slices.Sort(followers)
 	known := state.VersionOf(&state.Propose{Kind: state.DropAgent})
-	eventually(t, func() bool { return look(n.fsm, (*state.State).Version) >= known })
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).Version) >= known })
 	c.crash(followers[1])
 	decide(t, n, state.Propose{By: "alice", Kind: state.DropAgent, Args: map[string]string{state.ArgAgent: followers[0]}})
 	moved := freePeers(t, 1)[0].Addr

@@ -80,9 +80,9 @@ func New(o Options) (*Node, error) {
 	}
 	fsm := newReplica(pages, o.Log)
 	l := &link{id: o.ID, peers: o.Peers, clock: o.Clock, log: o.Log, fsm: fsm, opened: make(chan struct{}),
-		version: o.version, pace: pace{uptime: o.uptime}}
+		version: o.version, pace: clockExtrapolator{uptime: o.uptime}}
 	l.raft, err = raftnode.New(raftnode.Options{
-		ID: o.ID, Listen: o.Listen, Peers: o.Peers, Dir: o.Dir, TLS: o.TLS, FSM: fsm, Handler: l.answer,
+		ID: o.ID, Listen: o.Listen, Peers: o.Peers, Dir: o.Dir, TLS: o.TLS, FSM: fsm, Handler: l.serveRPC,
 		Log: o.Log, Heartbeat: o.Heartbeat, Fatal: o.Fatal,
 	})
 	if err != nil {
@@ -96,10 +96,10 @@ func New(o Options) (*Node, error) {
 // it waits for the executor to return.
 func (n *Node) Run(ctx context.Context) error {
 	var work sync.WaitGroup
-	work.Go(func() { n.link.keepTime(ctx) })
-	work.Go(func() { (&keeper{link: n.link, pages: n.fsm.pages}).run(ctx) })
-	work.Go(func() { n.link.keepAgents(ctx) })
-	work.Go(func() { n.link.keepWatch(ctx) })
+	work.Go(func() { n.link.commitTicks(ctx) })
+	work.Go(func() { (&archiver{link: n.link, pages: n.fsm.pages}).run(ctx) })
+	work.Go(func() { n.link.maintainMembership(ctx) })
+	work.Go(func() { n.link.logMissingLeader(ctx) })
 	if n.opts.Executor != nil {
 		w := &worker{node: n, next: map[uint64]time.Time{}}
 		w.run(ctx)

@@ -89,7 +89,7 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 	if _, err := n.Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return look(n.fsm, (*state.State).Upkeep) == nil }) // a command of version 2
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil }) // a command of version 2
 	for _, p := range []state.Propose{
 		policyRequest(state.CreatePolicy, 1, time.Now()),
 		{By: "alice", Kind: state.SwitchOver, Target: state.Target{Name: "next"}},
@@ -100,7 +100,7 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	}
-	b, err := look(n.fsm, (*state.State).Copy).Snapshot()
+	b, err := readState(n.fsm, (*state.State).Copy).Snapshot()
 	if err != nil || !strings.Contains(string(b), `"version":2`) || strings.Contains(string(b), `polic`) {
 		t.Errorf("the last release could not read the snapshot %s %v", b, err)
 	}

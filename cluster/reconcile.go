@@ -17,8 +17,8 @@ var ErrUndecided = errors.New("the outcome of the work is not decided")
 
 // The worker's poll interval, and its delay after a refused claim or an undecided execution.
 const (
-	lookAgain = 2 * time.Second
-	calmDown  = time.Second
+	pollInterval = 2 * time.Second
+	retryDelay   = time.Second
 )
 
 // worker executes this agent's requests.
@@ -32,15 +32,15 @@ type worker struct {
 // run claims approved requests and executes claimed ones, including those claimed before a restart.
 func (w *worker) run(ctx context.Context) {
 	defer w.work.Wait()
-	t := time.NewTicker(lookAgain)
+	t := time.NewTicker(pollInterval)
 	defer t.Stop()
 	for {
 		for _, r := range w.due() {
 			w.work.Go(func() {
-				w.carryOut(ctx, r)
+				w.claimAndExecute(ctx, r)
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				w.next[r.ID] = time.Now().Add(calmDown) // most requests are finished by then
+				w.next[r.ID] = time.Now().Add(retryDelay) // most requests are finished by then
 			})
 		}
 		select {
@@ -54,7 +54,7 @@ func (w *worker) run(ctx context.Context) {
 
 // due returns the requests to start now and marks them as running.
 func (w *worker) due() (out []state.Request) {
-	all := look(w.node.fsm, func(s *state.State) []state.Request { return s.Work(w.node.id) })
+	all := readState(w.node.fsm, func(s *state.State) []state.Request { return s.Work(w.node.id) })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range all {
@@ -66,9 +66,9 @@ func (w *worker) due() (out []state.Request) {
 	return out
 }
 
-// carryOut claims and executes a request. It rereads the request through the leader, because a lagging replica could
-// show as claimed a request that was completed, and undone by another request, long ago.
-func (w *worker) carryOut(ctx context.Context, r state.Request) {
+// claimAndExecute claims and executes a request. It rereads the request through the leader, because a lagging replica
+// could show as claimed a request that was completed, and undone by another request, long ago.
+func (w *worker) claimAndExecute(ctx context.Context, r state.Request) {
 	n := w.node
 	log := n.opts.Log.With("request", r.ID, "kind", r.Title())
 	if r.Phase == state.Approved {
@@ -81,7 +81,7 @@ func (w *worker) carryOut(ctx context.Context, r state.Request) {
 	if err != nil || (r.Phase != state.Executing && r.Phase != state.Indeterminate) {
 		return
 	}
-	if refusal := look(n.fsm, func(s *state.State) *state.Refusal { return s.Proven(&r) }); refusal != nil {
+	if refusal := readState(n.fsm, func(s *state.State) *state.Refusal { return s.Proven(&r) }); refusal != nil {
 		log.Error("refusing to execute a claimed request whose approvals cannot be verified", "error", refusal)
 		return
 	}
@@ -109,7 +109,7 @@ func (n *Node) stopped(id uint64) string {
 	return r.Stopped
 }
 
-const lookForStop = 250 * time.Millisecond
+const stopPollInterval = 250 * time.Millisecond
 
 // execute runs the executor while renewing the lease, and cancels it if the build is stopped.
 func (w *worker) execute(ctx context.Context, r state.Request, hold state.Hold) (string, error) {
@@ -125,7 +125,7 @@ func (w *worker) execute(ctx context.Context, r state.Request, hold state.Hold) 
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	renewing.Go(func() {
-		every(alive, lookForStop, func() {
+		every(alive, stopPollInterval, func() {
 			if w.node.stopped(r.ID) != "" {
 				stop()
 			}

@@ -27,20 +27,20 @@ type Recovery struct {
 // the replica's entries are applied, even uncommitted ones, so open requests are ended and governance is frozen until
 // both accounts unfreeze it. If write is false, Recover only inspects the replica.
 func Recover(dir string, now time.Time, write bool) (Recovery, error) {
-	folder := filepath.Join(dir, "archive")
+	archiveDir := filepath.Join(dir, "archive")
 	if !write { // discard the pages that replaying the log creates
 		var err error
-		if folder, err = os.MkdirTemp("", "foreshadow-recover-"); err != nil {
+		if archiveDir, err = os.MkdirTemp("", "foreshadow-recover-"); err != nil {
 			return Recovery{}, fmt.Errorf("recover the cluster: %w", err)
 		}
-		defer os.RemoveAll(folder)
+		defer os.RemoveAll(archiveDir)
 	}
 	fsm := newReplica(nil, slog.New(slog.DiscardHandler))
 	c, err := raftnode.Recover(dir, fsm, func(c raftnode.Copy) (_ []byte, err error) {
 		if write && len(c.Agents) == 1 {
 			return nil, fmt.Errorf("agent %q is already the only agent", c.ID)
 		}
-		if fsm.pages, err = archive.Open(folder); err != nil {
+		if fsm.pages, err = archive.Open(archiveDir); err != nil {
 			return nil, err
 		}
 		return state.Encode(state.Envelope{Stamp: state.At(now), Command: &state.Recover{Agent: c.ID}})
@@ -48,7 +48,7 @@ func Recover(dir string, now time.Time, write bool) (Recovery, error) {
 	if err != nil {
 		return Recovery{}, fmt.Errorf("recover the cluster: %w", err)
 	}
-	s := look(fsm, (*state.State).Copy)
+	s := readState(fsm, (*state.State).Copy)
 	r := Recovery{Agent: c.ID, Last: c.Last, Entries: s.Archived().Entries,
 		Lost: slices.DeleteFunc(c.Agents, func(id string) bool { return id == c.ID })}
 	for _, e := range s.Audit(0) {

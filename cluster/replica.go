@@ -40,22 +40,22 @@ func (r *replica) Apply(index uint64, entry []byte) (any, error) {
 	for _, id := range res.Changed {
 		req, refusal := r.s.Request(id)
 		if refusal == nil {
-			r.tell(req)
+			r.notifyWatchers(req)
 		}
 	}
-	r.nudge()
+	r.signalChange()
 	return res, nil
 }
 
-func (r *replica) nudge() {
+func (r *replica) signalChange() {
 	select {
 	case r.changed <- struct{}{}:
 	default:
 	}
 }
 
-// tell sends an event to every watcher whose buffer is not full.
-func (r *replica) tell(req state.Request) {
+// notifyWatchers sends an event to every watcher whose buffer is not full.
+func (r *replica) notifyWatchers(req state.Request) {
 	for ch, missed := range r.watchers {
 		select {
 		case ch <- state.Event{Request: req, Missed: missed}:
@@ -69,7 +69,7 @@ func (r *replica) tell(req state.Request) {
 // Snapshot copies the state. The returned function syncs the archive before it encodes the copy, because Raft may then
 // discard the log entries that the pages were built from.
 func (r *replica) Snapshot() (func() ([]byte, error), error) {
-	s := look(r, (*state.State).Copy)
+	s := readState(r, (*state.State).Copy)
 	return func() ([]byte, error) {
 		if err := r.pages.Sync(); err != nil {
 			return nil, err
@@ -90,7 +90,7 @@ func (r *replica) Restore(b []byte) error {
 	for ch := range r.watchers {
 		r.watchers[ch] = true
 	}
-	r.nudge()
+	r.signalChange()
 	return nil
 }
 
@@ -102,7 +102,7 @@ func (r *replica) Index() uint64 {
 }
 
 // History returns the ID of the history that the state belongs to.
-func (r *replica) History() string { return look(r, (*state.State).History) }
+func (r *replica) History() string { return readState(r, (*state.State).History) }
 
 // read calls f under the read lock; f must not retain the state.
 func (r *replica) read(f func(*state.State)) {
@@ -111,8 +111,8 @@ func (r *replica) read(f func(*state.State)) {
 	f(r.s)
 }
 
-// look is like replica.read, but returns the result of f.
-func look[T any](r *replica, f func(*state.State) T) T {
+// readState is like replica.read, but returns the result of f.
+func readState[T any](r *replica, f func(*state.State) T) T {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return f(r.s)

@@ -108,7 +108,7 @@ func (c *troubled) ask(agent int, itself bool, entry []byte) (state.Outcome, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*(*heartbeat))
 	defer cancel()
-	a, err := n.link.askLeader(ctx, question{Ask: askApply, Entry: entry})
+	a, err := n.link.askLeader(ctx, rpcRequest{Ask: askApply, Entry: entry})
 	return a.Outcome, err
 }
 
@@ -216,7 +216,7 @@ func (c *troubled) agree() (first []byte) {
 	c.until(func() bool {
 		first = nil
 		for _, n := range c.nodes {
-			b, err := look(n.fsm, (*state.State).Copy).Snapshot()
+			b, err := readState(n.fsm, (*state.State).Copy).Snapshot()
 			if err != nil {
 				c.t.Fatal(err)
 			}

@@ -10,12 +10,12 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// tolerance is the maximum accepted clock skew between agents.
-const tolerance = state.Millis(5000)
+// maxClockSkew is the maximum accepted clock skew between agents.
+const maxClockSkew = state.Millis(5000)
 
-// pace extrapolates the replicated time. Requests therefore still expire on schedule after a leader with a wrong clock
-// has moved the replicated time into the future.
-type pace struct {
+// clockExtrapolator extrapolates the replicated time. Requests therefore still expire on schedule after a leader with a
+// wrong clock has moved the replicated time into the future.
+type clockExtrapolator struct {
 	uptime func() time.Duration // monotonic
 
 	mu   sync.Mutex
@@ -23,8 +23,8 @@ type pace struct {
 	at   time.Duration // uptime when seen was first observed
 }
 
-// on returns the replicated time plus the time elapsed since it was first observed.
-func (p *pace) on(replicated state.Millis) state.Millis {
+// extrapolate returns the replicated time plus the time elapsed since it was first observed.
+func (p *clockExtrapolator) extrapolate(replicated state.Millis) state.Millis {
 	if replicated == 0 { // nothing was written yet
 		return 0
 	}
@@ -39,7 +39,7 @@ func (p *pace) on(replicated state.Millis) state.Millis {
 
 // now returns the later of the local clock and the extrapolated replicated time.
 func (l *link) now() state.Millis {
-	return max(state.At(l.clock()), l.pace.on(look(l.fsm, (*state.State).Clock)))
+	return max(state.At(l.clock()), l.pace.extrapolate(readState(l.fsm, (*state.State).Clock)))
 }
 
 // Now returns the time against which approved decisions expire.
@@ -49,15 +49,15 @@ func (n *Node) Now() time.Time { return n.link.now().Time() }
 // than the tolerance, stamp uses the median of a majority of the agents' clocks, so that one wrong clock cannot corrupt
 // the time. The timeout starts at 500 ms, to limit the cost of a dead agent, and doubles for busy machines.
 func (l *link) stamp(ctx context.Context) (state.Millis, error) {
-	now, before := l.now(), look(l.fsm, (*state.State).Clock)
-	if before != 0 && now <= before+tolerance {
+	now, before := l.now(), readState(l.fsm, (*state.State).Clock)
+	if before != 0 && now <= before+maxClockSkew {
 		return now, nil
 	}
 	for within := 500 * time.Millisecond; ; within *= 2 {
 		median, most := l.median(ctx, within)
 		switch {
 		case most:
-			return max(median, l.pace.on(before)), nil
+			return max(median, l.pace.extrapolate(before)), nil
 		case ctx.Err() != nil || !l.raft.Leading():
 			return 0, raftnode.ErrNotLeader
 		}
@@ -68,13 +68,13 @@ func (l *link) stamp(ctx context.Context) (state.Millis, error) {
 // Clocks within the tolerance count as equal to the local clock. The second result reports whether a majority answered.
 func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis, most bool) {
 	before := state.At(l.clock())
-	answers := l.askAll(ctx, question{Ask: askIndex}, within)
+	answers := l.askAll(ctx, rpcRequest{Ask: askIndex}, within)
 	own := state.At(l.clock())
 	clocks := []state.Millis{own}
 	for id, a := range answers {
 		switch {
 		case id == l.id || a.Clock == 0: // release 1 sends no clock
-		case a.Clock >= before-tolerance && a.Clock <= own+tolerance:
+		case a.Clock >= before-maxClockSkew && a.Clock <= own+maxClockSkew:
 			clocks = append(clocks, own)
 		default:
 			clocks = append(clocks, a.Clock)
@@ -82,11 +82,11 @@ func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis
 	}
 	slices.Sort(clocks)
 	m = clocks[(len(clocks)-1)/2]
-	if wrong := m != own; wrong != l.strays.Swap(wrong) && wrong {
+	if wrong := m != own; wrong != l.clockSkewed.Swap(wrong) && wrong {
 		l.log.Warn("this agent's clock is wrong; the time of the others is used",
 			"ahead", (own - m).Duration().Round(time.Second).String())
 	}
-	return m, l.most(answers, "")
+	return m, l.majorityAnswered(answers, "")
 }
 
 // Ahead returns how far the replicated time is ahead of the agents' clocks, or 0 if it is within the tolerance. It is
@@ -94,7 +94,7 @@ func (l *link) median(ctx context.Context, within time.Duration) (m state.Millis
 func (n *Node) Ahead(ctx context.Context) time.Duration {
 	median, _ := n.link.median(ctx, 500*time.Millisecond)
 	ahead := n.link.now() - median
-	if ahead <= tolerance {
+	if ahead <= maxClockSkew {
 		return 0
 	}
 	return ahead.Duration()

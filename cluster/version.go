@@ -7,18 +7,18 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// understood rejects a command that some agent does not support, because that agent would stop at it. The check is
+// checkVersion rejects a command that some agent does not support, because that agent would stop at it. The check is
 // skipped once the log contains a command of the same version.
-func (l *link) understood(ctx context.Context, c state.Command) error {
+func (l *link) checkVersion(ctx context.Context, c state.Command) error {
 	need := state.VersionOf(c)
-	if need <= look(l.fsm, (*state.State).Version) {
+	if need <= readState(l.fsm, (*state.State).Version) {
 		return nil
 	}
 	leaves := "" // an unreachable agent need not support the command that drops it
 	if p, ok := c.(*state.Propose); ok && p.Kind == state.DropAgent {
 		leaves = p.Args[state.ArgAgent]
 	}
-	answers := l.askAll(ctx, question{Ask: askIndex}, attempt)
+	answers := l.askAll(ctx, rpcRequest{Ask: askIndex}, attemptTimeout)
 	for _, m := range l.raft.Members() {
 		a, ok := answers[m.ID]
 		switch {

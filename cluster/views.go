@@ -37,7 +37,7 @@ func (v views) Request(id uint64) (r state.Request, err error) {
 }
 
 // Recent returns the unarchived requests in ID order. They include all open requests.
-func (v views) Recent() []state.Request { return look(v.fsm, (*state.State).Requests) }
+func (v views) Recent() []state.Request { return readState(v.fsm, (*state.State).Requests) }
 
 // Requests returns the requests in ID order, including the most recent archive pages.
 func (v views) Requests() []state.Request {
@@ -57,7 +57,7 @@ func (v views) Requests() []state.Request {
 
 // Missing names the accounts that have yet to approve a request, or returns "".
 func (v views) Missing(id uint64) string {
-	return look(v.fsm, func(s *state.State) string { return s.Missing(id) })
+	return readState(v.fsm, func(s *state.State) string { return s.Missing(id) })
 }
 
 // Approval is a row of foreshadow.approvals. Signed is the signed text, or "" for an unsigned approval.
@@ -85,13 +85,13 @@ func (v views) Approvals() (out []Approval) {
 }
 
 // Keys returns the approvers' keys, including dropped ones.
-func (v views) Keys() []state.Key { return look(v.fsm, (*state.State).Keys) }
+func (v views) Keys() []state.Key { return readState(v.fsm, (*state.State).Keys) }
 
 // SignaturesRequired reports whether every approval must be signed.
-func (v views) SignaturesRequired() bool { return look(v.fsm, (*state.State).SignaturesRequired) }
+func (v views) SignaturesRequired() bool { return readState(v.fsm, (*state.State).SignaturesRequired) }
 
 // KeyList lists the active keys in the form that a request to require signatures must contain.
-func (v views) KeyList() string { return look(v.fsm, (*state.State).KeyList) }
+func (v views) KeyList() string { return readState(v.fsm, (*state.State).KeyList) }
 
 // ToSign returns the line that a login signs to approve a request, and the type of the login's newest key. Both are
 // empty if the login cannot sign.
@@ -118,7 +118,7 @@ func (v views) Accounts() (out []AccountView) {
 
 // Members returns all logins without their verifiers. Read-only logins have no account.
 func (v views) Members() []state.Member {
-	out := look(v.fsm, (*state.State).Members)
+	out := readState(v.fsm, (*state.State).Members)
 	for i := range out {
 		out[i].Verifier = ""
 	}
@@ -153,7 +153,7 @@ func (v views) Audit() (out []state.AuditEntry) {
 
 // Model returns the replicated model of one of this agent's sources.
 func (v views) Model(source string) state.Model {
-	return look(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
+	return readState(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
 }
 
 // ModelKind returns the kind of request that sets the parameters of a source's model.
@@ -166,19 +166,19 @@ func (v views) ModelKind(source string) state.Kind {
 
 // TestGrants returns the read-only logins that may test on this agent's instances.
 func (v views) TestGrants() []state.TestGrant {
-	return look(v.fsm, func(s *state.State) []state.TestGrant { return s.TestGrants(v.id) })
+	return readState(v.fsm, func(s *state.State) []state.TestGrant { return s.TestGrants(v.id) })
 }
 
 // MaskingRules returns the masking rules of a source, oldest first. primary is the source's system identifier.
 func (v views) MaskingRules(primary, source string) []state.MaskingRule {
-	return look(v.fsm, func(s *state.State) []state.MaskingRule { return s.MaskingRules(v.id, primary, source) })
+	return readState(v.fsm, func(s *state.State) []state.MaskingRule { return s.MaskingRules(v.id, primary, source) })
 }
 
 // Instances returns the approved instances of all agents, including ended ones.
-func (v views) Instances() []state.Instance { return look(v.fsm, (*state.State).Instances) }
+func (v views) Instances() []state.Instance { return readState(v.fsm, (*state.State).Instances) }
 
 // Policies returns the policies of all agents, ordered by agent and name.
-func (v views) Policies() []state.Policy { return look(v.fsm, (*state.State).Policies) }
+func (v views) Policies() []state.Policy { return readState(v.fsm, (*state.State).Policies) }
 
 // Policy returns a policy of this agent.
 func (v views) Policy(name string) (p state.Policy, ok bool) {
@@ -195,7 +195,7 @@ func (v views) Policy(name string) (p state.Policy, ok bool) {
 // Versions returns the current versions of the objects that a request of this agent would depend on.
 func (v views) Versions(k state.Kind, t state.Target) map[string]uint64 {
 	t.Agent = v.id
-	return look(v.fsm, func(s *state.State) map[string]uint64 { return s.Versions(k, t) })
+	return readState(v.fsm, func(s *state.State) map[string]uint64 { return s.Versions(k, t) })
 }
 
 // Frozen reports whether governance is frozen, and why.
@@ -205,7 +205,7 @@ func (v views) Frozen() (reason string, frozen bool) {
 }
 
 // ClusterID is the cluster's random id; "" before Bootstrap.
-func (v views) ClusterID() string { return look(v.fsm, (*state.State).Cluster) }
+func (v views) ClusterID() string { return readState(v.fsm, (*state.State).Cluster) }
 
 // ID is this agent's id.
 func (v views) ID() string { return v.id }

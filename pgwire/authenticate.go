@@ -72,7 +72,7 @@ func (c *conn) slowDown(ctx context.Context, source string) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	c.readBefore(time.Now().Add(c.server.o.StartupTimeout))
+	c.setReadDeadline(time.Now().Add(c.server.o.StartupTimeout))
 	return nil
 }
 

@@ -43,21 +43,21 @@ func (c *client) bind(ctx context.Context, body []byte) error {
 		}
 	}
 	if err == nil {
-		err = c.name(ctx, p, m.DestinationPortal)
+		err = c.openCursor(ctx, p, m.DestinationPortal)
 	}
 	if err != nil {
 		p.close(c)
 		return err
 	}
-	s.users++
+	s.refs++
 	p.statement = s
 	c.portals[m.DestinationPortal] = p
 	c.out.send(&pgproto3.BindComplete{})
 	return nil
 }
 
-// name registers a portal that returns rows as a cursor of the session.
-func (c *client) name(ctx context.Context, p *portal, name string) error {
+// openCursor registers a portal that returns rows as a cursor of the session.
+func (c *client) openCursor(ctx context.Context, p *portal, name string) error {
 	cursors, ok := c.sess.(session.Cursors)
 	if !ok || name == "" || p.fields == nil || p.copies() {
 		return nil

@@ -8,54 +8,54 @@ import (
 	"sync"
 )
 
-// work holds the context that a cancel request cancels. The context stays canceled until the resulting error is
+// cancelScope holds the context that a cancel request cancels. The context stays canceled until the resulting error is
 // reported, so a request that arrives between two steps of a statement is not lost. As in PostgreSQL, a request has no
 // effect while the server waits for the client, and does not interrupt the cleanup after an error.
-type work struct {
+type cancelScope struct {
 	mu      sync.Mutex
 	ctx     context.Context
 	stop    func()
-	resting bool
+	waiting bool
 }
 
 // context marks the connection as busy and returns the current context, derived from ctx.
-func (w *work) context(ctx context.Context) context.Context {
+func (w *cancelScope) context(ctx context.Context) context.Context {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.resting = false
+	w.waiting = false
 	if w.ctx == nil {
 		w.ctx, w.stop = context.WithCancel(ctx)
 	}
 	return w.ctx
 }
 
-// rest marks the connection as waiting for the client and discards any pending cancellation.
-func (w *work) rest() {
+// setWaiting marks the connection as waiting for the client and discards any pending cancellation.
+func (w *cancelScope) setWaiting() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.resting = true
+	w.waiting = true
 	if w.ctx != nil && w.ctx.Err() != nil {
 		w.ctx = nil
 	}
 }
 
 // renewed is like context, but discards any pending cancellation.
-func (w *work) renewed(ctx context.Context) context.Context {
-	w.rest()
+func (w *cancelScope) renewed(ctx context.Context) context.Context {
+	w.setWaiting()
 	return w.context(ctx)
 }
 
 // proxied directs cancel requests to the server behind a proxied connection.
-func (w *work) proxied(ctx context.Context, cancel func()) {
+func (w *cancelScope) proxied(ctx context.Context, cancel func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ctx, w.stop = ctx, cancel
 }
 
-func (w *work) cancel() {
+func (w *cancelScope) cancel() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.ctx != nil && !w.resting {
+	if w.ctx != nil && !w.waiting {
 		w.stop()
 	}
 }

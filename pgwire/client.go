@@ -22,7 +22,7 @@ type client struct {
 	in    *reader
 	out   *writer
 	log   *slog.Logger
-	work  *work
+	work  *cancelScope
 	ended *atomic.Pointer[sqlerr.Error]
 	sess  session.Session
 
@@ -55,7 +55,7 @@ func (c *client) loop(ctx context.Context, limit int) error {
 	defer end()
 	for {
 		if c.in.buffered() == 0 {
-			c.work.rest()
+			c.work.setWaiting()
 		}
 		kind, body, err := c.in.next(limit)
 		if gone := c.setIdle(false); err == nil {
@@ -103,7 +103,7 @@ func (c *client) handle(ctx context.Context, kind byte, body []byte) error {
 	case 'X':
 		return errDone
 	case 'F': // fast-path function call
-		c.failed(ctx, sqlerr.New(sqlerr.FeatureNotSupported, "function calls by protocol message are not supported").
+		c.reportError(ctx, sqlerr.New(sqlerr.FeatureNotSupported, "function calls by protocol message are not supported").
 			WithHint("Call the function in a SELECT."))
 		return c.finish(ctx)
 	case 'd', 'c', 'f': // remainder of a failed COPY; PostgreSQL ignores it too
@@ -112,13 +112,13 @@ func (c *client) handle(ctx context.Context, kind byte, body []byte) error {
 		return sqlerr.New(sqlerr.ProtocolViolation, "invalid frontend message type %d", kind)
 	}
 	if err == nil || c.out.err != nil {
-		return c.out.spill()
+		return c.out.writeIfFull()
 	}
-	if final(err) {
+	if isFatal(err) {
 		return err
 	}
 	c.skipping = true
-	c.failed(ctx, err)
+	c.reportError(ctx, err)
 	return c.out.flush() // the client may wait for the error, and its Flush would be skipped
 }
 
@@ -137,7 +137,7 @@ func (c *client) split(ctx context.Context, query string) ([]session.Text, error
 // finish ends the implicit transaction and its portals, and sends ReadyForQuery.
 func (c *client) finish(ctx context.Context) error {
 	ctx = c.work.renewed(ctx)
-	if err := c.sess.Sync(ctx); final(err) {
+	if err := c.sess.Sync(ctx); isFatal(err) {
 		return err
 	} else if err != nil {
 		c.sendNotices()
@@ -156,7 +156,7 @@ func (c *client) finish(ctx context.Context) error {
 }
 
 func (c *client) ready() error {
-	c.work.rest()
+	c.work.setWaiting()
 	tx := c.sess.TxStatus()
 	c.out.send(&pgproto3.ReadyForQuery{TxStatus: tx})
 	if err := c.out.flush(); err != nil {

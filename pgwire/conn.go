@@ -33,7 +33,7 @@ type conn struct {
 	binding auth.Binding
 	names   []string // of the client's certificate
 	startup session.Startup
-	work    work
+	work    cancelScope
 	client  *client                      // nil until authenticated
 	ended   atomic.Pointer[sqlerr.Error] // why another goroutine ended the connection
 }
@@ -41,8 +41,8 @@ type conn struct {
 // errDone ends a connection without an error message.
 var errDone = errors.New("connection is done")
 
-// past is a deadline that ends a read at once.
-var past = time.Unix(1, 0)
+// expiredDeadline is a deadline that ends a read at once.
+var expiredDeadline = time.Unix(1, 0)
 
 func newConn(s *Server, nc net.Conn) *conn {
 	return &conn{server: s, nc: nc, raw: nc, in: newReader(nc), out: &writer{nc: nc, timeout: s.o.WriteTimeout},
@@ -53,16 +53,16 @@ func (c *conn) serve(ctx context.Context) {
 	defer func() {
 		if r := recover(); r != nil {
 			c.log.Error("a connection panicked", "panic", r, "stack", string(debug.Stack()))
-			c.farewell(sqlerr.New(sqlerr.Internal, "internal error"))
+			c.sendFatal(sqlerr.New(sqlerr.Internal, "internal error"))
 		}
 		c.close()
 	}()
 	err := c.establish(ctx)
 	if err == nil {
-		defer whenGone(c.raw, c.work.cancel)()
+		defer onDisconnect(c.raw, c.work.cancel)()
 		err = c.client.loop(ctx, c.server.o.MaxMessage)
 	}
-	c.farewell(err)
+	c.sendFatal(err)
 }
 
 // open creates the session of an authenticated client and sends the first ReadyForQuery.
@@ -95,8 +95,8 @@ func (c *conn) open(ctx context.Context) error {
 	return c.client.ready()
 }
 
-// farewell sends the reason for closing as a FATAL error, if there is one and the connection is still writable.
-func (c *conn) farewell(err error) {
+// sendFatal sends the reason for closing as a FATAL error, if there is one and the connection is still writable.
+func (c *conn) sendFatal(err error) {
 	if err == nil || errors.Is(err, errDone) || c.out.err != nil {
 		return
 	}
@@ -136,12 +136,12 @@ func (c *conn) linger() {
 	_, _ = io.CopyN(io.Discard, c.raw, 1<<20)
 }
 
-// readBefore sets the read deadline; zero means none. It rechecks draining and ended afterward, because a concurrent
-// shutdown sets them before it expires the deadline, and that deadline must not be overwritten.
-func (c *conn) readBefore(t time.Time) {
+// setReadDeadline sets the read deadline; zero means none. It rechecks draining and ended afterward, because a
+// concurrent shutdown sets them before it expires the deadline, and that deadline must not be overwritten.
+func (c *conn) setReadDeadline(t time.Time) {
 	_ = c.raw.SetReadDeadline(t)
 	if c.server.draining.Load() || c.ended.Load() != nil {
-		_ = c.raw.SetReadDeadline(past)
+		_ = c.raw.SetReadDeadline(expiredDeadline)
 	}
 }
 

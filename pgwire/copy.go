@@ -53,7 +53,7 @@ func (w *writer) copyData(b *result.Batch) error {
 		w.buf = append(w.buf, 'd')
 		w.buf = binary.BigEndian.AppendUint32(w.buf, uint32(len(payload)+4))
 		w.buf = append(w.buf, payload...)
-		if err := w.spill(); err != nil {
+		if err := w.writeIfFull(); err != nil {
 			return err
 		}
 	}

@@ -20,7 +20,7 @@ func (s *Server) End(user string) {
 
 func (c *conn) end(why *sqlerr.Error) {
 	c.ended.Store(why)
-	_ = c.raw.SetReadDeadline(past)
+	_ = c.raw.SetReadDeadline(expiredDeadline)
 	c.work.cancel()
 }
 

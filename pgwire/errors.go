@@ -11,15 +11,15 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// final reports whether an error has ended the session. The connection then closes, as in PostgreSQL, so that pools do
+// isFatal reports whether an error has ended the session. The connection then closes, as in PostgreSQL, so that pools do
 // not keep using it.
-func final(err error) bool {
+func isFatal(err error) bool {
 	var e *sqlerr.Error
 	return errors.As(err, &e) && e.Severity == "FATAL"
 }
 
-// failed reports an error and aborts the open transaction, even for a protocol-level error.
-func (c *client) failed(ctx context.Context, err error) {
+// reportError reports an error and aborts the open transaction, even for a protocol-level error.
+func (c *client) reportError(ctx context.Context, err error) {
 	ctx = c.work.renewed(ctx)
 	if f, ok := c.sess.(session.Failer); ok {
 		if err := f.Fail(ctx); err != nil {

@@ -19,7 +19,7 @@ const (
 // establish takes a connection from its first byte to the first ReadyForQuery.
 func (c *conn) establish(ctx context.Context) error {
 	until := time.Now().Add(c.server.o.StartupTimeout)
-	c.readBefore(until)
+	c.setReadDeadline(until)
 	early, cancel := context.WithDeadline(ctx, until.Add(maxDelay))
 	defer cancel()
 	m, err := c.negotiate(early)
@@ -36,10 +36,10 @@ func (c *conn) establish(ctx context.Context) error {
 	if err := c.authenticate(early); err != nil {
 		return err
 	}
-	if err := c.takePlace(); err != nil {
+	if err := c.takeSlot(); err != nil {
 		return err
 	}
-	c.readBefore(time.Time{})
+	c.setReadDeadline(time.Time{})
 	return c.open(ctx)
 }
 

@@ -38,7 +38,7 @@ func feed(t *testing.T, data []byte, use func(context.Context, *conn) error) {
 	})
 	client.Go(func() { _, _ = io.Copy(io.Discard, far) })
 	err = use(ctx, c)
-	c.farewell(err)
+	c.sendFatal(err)
 	c.close()
 	client.Wait()
 	if n := engine.Live.Load(); n != 0 {

@@ -27,7 +27,7 @@ func (c *client) parse(ctx context.Context, body []byte) error {
 	if len(texts) > 1 {
 		return sqlerr.New(sqlerr.SyntaxError, "cannot insert multiple commands into a prepared statement")
 	}
-	s := &statement{users: 1, trace: c.trace}
+	s := &statement{refs: 1, trace: c.trace}
 	if len(texts) == 1 {
 		s.recoding = c.recodes(&texts[0])
 		if s.session, err = c.prepare(ctx, texts[0], m.ParameterOIDs); err != nil {

@@ -132,7 +132,7 @@ func (c *client) run(ctx context.Context, p *portal, limit int64) (suspended boo
 }
 
 func (p *portal) sendRows(ctx context.Context, out *writer, limit int64) (sent int64, err error) {
-	out.room()
+	out.acquireBuffer()
 	for limit == 0 || sent < limit {
 		if p.batch == nil || p.next >= p.batch.Len {
 			if l, ok := p.rows.(result.Live); ok && l.Live() {
@@ -155,7 +155,7 @@ func (p *portal) sendRows(ctx context.Context, out *writer, limit int64) (sent i
 			if out.buf, err = p.encoder.AppendRow(out.buf, p.batch, p.next); err != nil {
 				return sent, err
 			}
-			if out.buf, err = p.encoder.Complete(out.buf, out.pass); err != nil {
+			if out.buf, err = p.encoder.Complete(out.buf, out.writeDirect); err != nil {
 				return sent, err
 			}
 			sent++

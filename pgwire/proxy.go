@@ -12,7 +12,7 @@ import (
 
 // proxy copies bytes between the client and an already connected server until either side closes.
 func (c *conn) proxy(ctx context.Context, p *session.Proxy) error {
-	c.out.room()
+	c.out.acquireBuffer()
 	c.out.buf = append(c.out.buf, p.Start...)
 	if err := c.out.flush(); err != nil {
 		return err
@@ -23,7 +23,7 @@ func (c *conn) proxy(ctx context.Context, p *session.Proxy) error {
 	var both sync.WaitGroup
 	both.Go(func() {
 		_, _ = io.Copy(c.nc, p.Conn)
-		_ = c.raw.SetReadDeadline(past) // the server has gone: stop waiting for the client
+		_ = c.raw.SetReadDeadline(expiredDeadline) // the server has gone: stop waiting for the client
 	})
 	both.Go(func() {
 		_, _ = io.Copy(p.Conn, c.in.r)

@@ -25,11 +25,11 @@ func (c *client) query(ctx context.Context, body []byte) error {
 	if c.out.err != nil {
 		return c.out.err
 	}
-	if final(err) {
+	if isFatal(err) {
 		return err
 	}
 	if err != nil {
-		c.failed(ctx, err)
+		c.reportError(ctx, err)
 	}
 	return c.finish(ctx)
 }
@@ -64,7 +64,7 @@ func (c *client) simple(ctx context.Context, t session.Text, tries int) error {
 		return err
 	}
 	c.sendNotices() // parse notices precede the rows
-	s := &statement{session: prepared, users: 1}
+	s := &statement{session: prepared, refs: 1}
 	defer s.release(c)
 	if len(prepared.Params()) > 0 {
 		return sqlerr.New("42P02", "there is no parameter $1")

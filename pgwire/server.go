@@ -156,7 +156,7 @@ func (s *Server) drain(cancel context.CancelFunc) {
 	s.mu.Lock()
 	s.draining.Store(true)
 	for c := range s.conns {
-		_ = c.raw.SetReadDeadline(past)
+		_ = c.raw.SetReadDeadline(expiredDeadline)
 	}
 	s.mu.Unlock()
 	finished := make(chan struct{})

@@ -49,19 +49,19 @@ func parseStartup(body []byte) (*startupMessage, error) {
 	}
 }
 
-// reservedPlaces is the number of connection slots beyond MaxConnections for privileged logins.
-const reservedPlaces = 3
+// reservedSlots is the number of connection slots beyond MaxConnections for privileged logins.
+const reservedSlots = 3
 
 // Reserver may be implemented by a Handler. Reserved reports whether a login may use a reserved connection slot.
 type Reserver interface{ Reserved(user string) bool }
 
 var errTooMany = sqlerr.New(sqlerr.TooManyConnections, "sorry, too many clients already")
 
-// takePlace takes a connection slot. It runs after authentication, so that anonymous clients cannot exhaust the slots.
-func (c *conn) takePlace() error {
+// takeSlot takes a connection slot. It runs after authentication, so that anonymous clients cannot exhaust the slots.
+func (c *conn) takeSlot() error {
 	s, places := c.server, c.server.o.MaxConnections
 	if r, ok := s.o.Handler.(Reserver); ok && r.Reserved(c.startup.User) {
-		places += reservedPlaces
+		places += reservedSlots
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,7 +77,7 @@ func (c *conn) takePlace() error {
 func (s *Server) full() bool {
 	places := s.o.MaxConnections
 	if _, ok := s.o.Handler.(Reserver); ok {
-		places += reservedPlaces
+		places += reservedSlots
 	}
 	return s.live.Load() >= int64(places)
 }

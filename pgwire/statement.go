@@ -10,15 +10,15 @@ import (
 // statement is a reference-counted prepared statement.
 type statement struct {
 	session session.Statement // nil for an empty query
-	users   int               // references: its name, its portals and current callers
+	refs    int               // references: its name, its portals and current callers
 	trace   trace
 
 	recoding recoding
 }
 
 func (s *statement) release(c *client) {
-	s.users--
-	if s.users > 0 || s.session == nil {
+	s.refs--
+	if s.refs > 0 || s.session == nil {
 		return
 	}
 	if err := s.session.Close(); err != nil {
@@ -49,7 +49,7 @@ func (c *client) useStatement(ctx context.Context, name string) (*statement, err
 	if !known {
 		return nil, unprepared(name)
 	}
-	s.users++
+	s.refs++
 	return s, nil
 }
 

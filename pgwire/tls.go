@@ -30,7 +30,7 @@ func (c *conn) startTLS(ctx context.Context, direct bool) error {
 	}
 	var presented *tls.Certificate
 	config := recordCertificate(c.server.o.TLS, &presented)
-	tc := tls.Server(&startedConn{Conn: c.raw, r: c.in.r}, config)
+	tc := tls.Server(&bufferedConn{Conn: c.raw, r: c.in.r}, config)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		c.log.Debug("TLS handshake", "remote", c.raw.RemoteAddr().String(), "error", err)
 		return errDone
@@ -69,10 +69,10 @@ func recordCertificate(base *tls.Config, presented **tls.Certificate) *tls.Confi
 	return config
 }
 
-// startedConn is a connection with buffered input.
-type startedConn struct {
+// bufferedConn is a connection with buffered input.
+type bufferedConn struct {
 	net.Conn
 	r *bufio.Reader
 }
 
-func (s *startedConn) Read(p []byte) (int, error) { return s.r.Read(p) }
+func (s *bufferedConn) Read(p []byte) (int, error) { return s.r.Read(p) }

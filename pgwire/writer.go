@@ -27,8 +27,8 @@ type writer struct {
 	err     error
 }
 
-// room acquires a buffer if the writer has none.
-func (w *writer) room() {
+// acquireBuffer acquires a buffer if the writer has none.
+func (w *writer) acquireBuffer() {
 	if w.lent == nil {
 		w.lent = buffers.Get().(*[]byte)
 		w.buf = (*w.lent)[:0]
@@ -36,7 +36,7 @@ func (w *writer) room() {
 }
 
 func (w *writer) send(m pgproto3.BackendMessage) {
-	w.room()
+	w.acquireBuffer()
 	w.translate(m)
 	buf, err := m.Encode(w.buf)
 	if err != nil {
@@ -70,8 +70,8 @@ func (w *writer) translate(m pgproto3.BackendMessage) {
 	}
 }
 
-// spill writes the buffer if it is full.
-func (w *writer) spill() error {
+// writeIfFull writes the buffer if it is full.
+func (w *writer) writeIfFull() error {
 	if len(w.buf) < flushSize {
 		return w.err
 	}
@@ -83,19 +83,19 @@ func (w *writer) write() error {
 	if w.err != nil || len(w.buf) == 0 {
 		return w.err
 	}
-	if err := w.pass(w.buf); err != nil {
+	if err := w.writeDirect(w.buf); err != nil {
 		return err
 	}
 	w.buf = w.buf[:0]
 	if cap(w.buf) > 1<<20 { // drop a buffer that a huge row has grown
 		w.lent, w.buf = nil, nil
-		w.room()
+		w.acquireBuffer()
 	}
 	return nil
 }
 
-// pass writes p directly, bypassing the buffer.
-func (w *writer) pass(p []byte) error {
+// writeDirect writes p directly, bypassing the buffer.
+func (w *writer) writeDirect(p []byte) error {
 	if w.err = w.nc.SetWriteDeadline(time.Now().Add(w.timeout)); w.err != nil {
 		return w.err
 	}

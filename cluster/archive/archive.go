@@ -22,11 +22,11 @@ var ErrMissing = errors.New("this agent is still copying the archive from the ot
 type Store struct {
 	dir string
 
-	syncing sync.Mutex // serializes Sync, which trims loose only after syncing
-	mu      sync.Mutex
-	heads   map[uint64]state.PageHead
-	waiting map[uint64][]byte // pages not yet written because the disk is full
-	loose   []uint64          // pages written but not yet synced
+	syncing  sync.Mutex // serializes Sync, which trims loose only after syncing
+	mu       sync.Mutex
+	heads    map[uint64]state.PageHead
+	waiting  map[uint64][]byte // pages not yet written because the disk is full
+	unsynced []uint64          // pages written but not yet synced
 }
 
 // Open indexes the pages in dir, creating dir if necessary.
@@ -88,7 +88,7 @@ func (s *Store) write(n uint64) error {
 		return errors.Join(fmt.Errorf("write page %d of the archive: %w", n, err), os.RemoveAll(part))
 	}
 	delete(s.waiting, n)
-	s.loose = append(s.loose, n)
+	s.unsynced = append(s.unsynced, n)
 	return nil
 }
 
@@ -103,7 +103,7 @@ func (s *Store) Sync() error {
 			return err
 		}
 	}
-	loose := slices.Clone(s.loose)
+	loose := slices.Clone(s.unsynced)
 	s.mu.Unlock()
 	if len(loose) == 0 {
 		return nil
@@ -118,7 +118,7 @@ func (s *Store) Sync() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.loose = s.loose[len(loose):]
+	s.unsynced = s.unsynced[len(loose):]
 	return nil
 }
 

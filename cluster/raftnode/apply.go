@@ -92,7 +92,7 @@ func (n *Node) Standing() (leading bool, term uint64, silence time.Duration) {
 }
 
 // LeaderChange returns a channel that is closed at the next change or loss of the leader.
-func (n *Node) LeaderChange() <-chan struct{} { return n.leads.heard() }
+func (n *Node) LeaderChange() <-chan struct{} { return n.leads.changed() }
 
 // Under returns a context that is canceled when a different node becomes the leader. It ends calls to a leader that has
 // disappeared without closing its connections.

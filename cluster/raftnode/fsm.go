@@ -32,19 +32,19 @@ type fsmAdapter struct {
 	halted  error
 	learn   func(history string) // called when the history ID changes
 	history string
-	applied bell // signaled when the applied index advances
+	applied notifier // signaled when the applied index advances
 }
 
 func newFSMAdapter(f FSM, fatal func(error), learn func(history string)) *fsmAdapter {
 	return &fsmAdapter{fsm: f, fatal: fatal, learn: learn}
 }
 
-func (a *fsmAdapter) moved() {
+func (a *fsmAdapter) notifyApplied() {
 	if h := a.fsm.History(); h != a.history {
 		a.history = h
 		a.learn(h)
 	}
-	a.applied.ring()
+	a.applied.broadcast()
 }
 
 // Apply applies one entry. An error ends the process.
@@ -58,7 +58,7 @@ func (a *fsmAdapter) Apply(l *raft.Log) any {
 		a.fatal(err)
 		return err
 	}
-	a.moved()
+	a.notifyApplied()
 	return res
 }
 
@@ -79,18 +79,18 @@ func (a *fsmAdapter) Restore(r io.ReadCloser) error {
 	if err := a.fsm.Restore(b); err != nil {
 		return err
 	}
-	a.moved()
+	a.notifyApplied()
 	return nil
 }
 
-// bell broadcasts a change to all waiting goroutines.
-type bell struct {
+// notifier broadcasts a change to all waiting goroutines.
+type notifier struct {
 	mu   sync.Mutex
 	next chan struct{} // closed by the next ring; nil without waiters
 }
 
-// heard returns a channel that the next ring closes. Call it before checking the condition.
-func (b *bell) heard() <-chan struct{} {
+// changed returns a channel that the next ring closes. Call it before checking the condition.
+func (b *notifier) changed() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.next == nil {
@@ -99,7 +99,7 @@ func (b *bell) heard() <-chan struct{} {
 	return b.next
 }
 
-func (b *bell) ring() {
+func (b *notifier) broadcast() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.next != nil {
@@ -111,7 +111,7 @@ func (b *bell) ring() {
 // wait blocks until index has been applied.
 func (a *fsmAdapter) wait(ctx context.Context, index uint64) error {
 	for {
-		moved := a.applied.heard()
+		moved := a.applied.changed()
 		if a.fsm.Index() >= index {
 			return nil
 		}

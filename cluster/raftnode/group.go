@@ -46,7 +46,7 @@ func (n *Node) Place(ctx context.Context, p Peer) error {
 		}
 	}
 	// For an existing voter, AddNonvoter changes only the address.
-	return classify(await(ctx, n.raft.AddNonvoter(raft.ServerID(p.ID), address, 0, patience)))
+	return classify(await(ctx, n.raft.AddNonvoter(raft.ServerID(p.ID), address, 0, enqueueTimeout)))
 }
 
 // Drop removes an agent from the group. It runs only on the leader, which transfers leadership before it can be dropped
@@ -55,21 +55,21 @@ func (n *Node) Drop(ctx context.Context, id string) error {
 	if id == n.opts.ID {
 		return classify(await(ctx, n.raft.LeadershipTransfer()))
 	}
-	return classify(await(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, patience)))
+	return classify(await(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout)))
 }
 
-// patience is the timeout for enqueuing a Raft operation.
-const patience = 2 * time.Second
+// enqueueTimeout is the timeout for enqueuing a Raft operation.
+const enqueueTimeout = 2 * time.Second
 
 // Membership RPCs. All of them return the node's status.
 const (
-	askStanding = "standing" // status only
-	askCommit   = "commit"   // the leader adds its commit index
-	askVote     = "vote"     // the leader promotes the sender, which has caught up
+	askStatus = "standing" // status only
+	askCommit = "commit"   // the leader adds its commit index
+	askVote   = "vote"     // the leader promotes the sender, which has caught up
 )
 
-// standing is a node's reply to a membership RPC.
-type standing struct {
+// nodeStatus is a node's reply to a membership RPC.
+type nodeStatus struct {
 	Term   uint64   `json:"term"`
 	Last   uint64   `json:"last"` // last log index
 	Leader string   `json:"leader,omitempty"`
@@ -81,13 +81,13 @@ type standing struct {
 	Founders map[string]string `json:"founders,omitempty"` // process IDs of the nodes that bootstrapped the group
 }
 
-// founded reports whether the node has no history beyond, at most, the bootstrap of exactly this group.
-func (s standing) founded(group []string) bool {
+// isNewGroup reports whether the node has no history beyond, at most, the bootstrap of exactly this group.
+func (s nodeStatus) isNewGroup(group []string) bool {
 	return s.Last <= 1 && s.Term <= 1 && slices.Equal(s.Group, group)
 }
 
 // hasHistory reports whether the node's log may contain decisions.
-func (s standing) hasHistory(group []string) bool { return s.Last > 0 && !s.founded(group) }
+func (s nodeStatus) hasHistory(group []string) bool { return s.Last > 0 && !s.isNewGroup(group) }
 
 // answerGroup serves membership RPCs.
 func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []byte {
@@ -95,7 +95,7 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 	if json.Unmarshal(question, &ask) != nil {
 		return nil
 	}
-	s := standing{Term: n.raft.CurrentTerm(), Last: n.raft.LastIndex(), Leader: n.Leader(), Run: n.run}
+	s := nodeStatus{Term: n.raft.CurrentTerm(), Last: n.raft.LastIndex(), Leader: n.Leader(), Run: n.run}
 	if f := n.founders.Load(); f != nil {
 		s.Founders = *f
 	}
@@ -107,14 +107,14 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 		}
 	}
 	if len(s.Group) == 0 {
-		s.Group = n.settled()
+		s.Group = n.configuredPeers()
 	}
 	slices.Sort(s.Group)
 	if n.Leading() {
 		var err error
 		switch {
 		case ask == askCommit:
-			if err = await(ctx, n.raft.Barrier(patience)); err == nil {
+			if err = await(ctx, n.raft.Barrier(enqueueTimeout)); err == nil {
 				s.Commit = n.raft.CommitIndex()
 			}
 		case ask == askVote && !vote:
@@ -134,14 +134,14 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 func (n *Node) promote(ctx context.Context, id string) error {
 	for _, s := range n.net.servers() {
 		if string(s.ID) == id {
-			return await(ctx, n.raft.AddVoter(s.ID, s.Address, 0, patience))
+			return await(ctx, n.raft.AddVoter(s.ID, s.Address, 0, enqueueTimeout))
 		}
 	}
 	return errors.New("it is not in the cluster")
 }
 
-// settled returns the sorted IDs of the configured peers.
-func (n *Node) settled() (ids []string) {
+// configuredPeers returns the sorted IDs of the configured peers.
+func (n *Node) configuredPeers() (ids []string) {
 	for _, p := range n.opts.Peers {
 		ids = append(ids, p.ID)
 	}
@@ -149,7 +149,7 @@ func (n *Node) settled() (ids []string) {
 	return ids
 }
 
-func (n *Node) askGroup(ctx context.Context, id, ask string) (s standing, err error) {
+func (n *Node) askGroup(ctx context.Context, id, ask string) (s nodeStatus, err error) {
 	q, err := json.Marshal(ask)
 	if err != nil {
 		return s, err
@@ -165,18 +165,18 @@ func (n *Node) askGroup(ctx context.Context, id, ask string) (s standing, err er
 }
 
 // survey asks all other known nodes for their status, and returns the replies and the errors by node.
-func (n *Node) survey(ctx context.Context) (map[string]standing, map[string]error) {
+func (n *Node) survey(ctx context.Context) (map[string]nodeStatus, map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*n.opts.Heartbeat)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	heard, silent := map[string]standing{}, map[string]error{}
+	heard, silent := map[string]nodeStatus{}, map[string]error{}
 	for _, id := range n.net.agents() {
 		if id == n.opts.ID {
 			continue
 		}
 		wg.Go(func() {
-			s, err := n.askGroup(ctx, id, askStanding)
+			s, err := n.askGroup(ctx, id, askStatus)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// settle makes this node a voter, and does so again if it is dropped and re-added. A node with an empty log bootstraps
-// the group if all other nodes are empty too. Otherwise it copies the log before it votes, because it may have lost its
-// disk and with it the record of its earlier votes.
-func (n *Node) settle(ctx context.Context) {
-	if !n.fresh || !n.found(ctx) {
-		n.net.takesLog.Store(true)
-		if n.store.mute.Load() == everyTerm {
+// maintainVoter makes this node a voter, and does so again if it is dropped and re-added. A node with an empty log
+// bootstraps the group if all other nodes are empty too. Otherwise it copies the log before it votes, because it may
+// have lost its disk and with it the record of its earlier votes.
+func (n *Node) maintainVoter(ctx context.Context) {
+	if !n.fresh || !n.bootstrapIfNew(ctx) {
+		n.net.acceptsRaft.Store(true)
+		if n.store.noVoteUntil.Load() == everyTerm {
 			n.catchUp(ctx)
 		}
 	}
@@ -28,10 +28,10 @@ func (n *Node) settle(ctx context.Context) {
 	}
 }
 
-// found bootstraps a new group once all configured peers report that they have no history. It returns false if one of
-// them has.
-func (n *Node) found(ctx context.Context) bool {
-	group := n.settled()
+// bootstrapIfNew bootstraps a new group once all configured peers report that they have no history. It returns false if
+// one of them has.
+func (n *Node) bootstrapIfNew(ctx context.Context) bool {
+	group := n.configuredPeers()
 	alone := len(group) == 1 && n.opts.TLS != nil
 	if alone && !sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
 		return false
@@ -39,7 +39,7 @@ func (n *Node) found(ctx context.Context) bool {
 	said := ""
 	for {
 		heard, silent := n.survey(ctx)
-		if founders := n.waitedFor(heard); founders != nil {
+		if founders := n.foundedWithUs(heard); founders != nil {
 			n.founders.Store(&founders) // the original list: a founder may have lost its disk since
 			return n.bootstrap(ctx)
 		}
@@ -49,7 +49,7 @@ func (n *Node) found(ctx context.Context) bool {
 			case heard[id].hasHistory(group):
 				n.opts.Log.Info("this agent has no history and joins the others", "history", id)
 				return false
-			case !heard[id].founded(group):
+			case !heard[id].isNewGroup(group):
 				waiting = append(waiting, id+" (its settings name "+strings.Join(heard[id].Group, ", ")+")")
 			}
 		}
@@ -77,9 +77,10 @@ func (n *Node) found(ctx context.Context) bool {
 	}
 }
 
-// waitedFor returns the founders if another node has already bootstrapped the group with this very process. This node
-// has then never voted or lost data, so it may vote without catching up, even if the leader fails in the first seconds.
-func (n *Node) waitedFor(heard map[string]standing) map[string]string {
+// foundedWithUs returns the founders if another node has already bootstrapped the group with this very process. This
+// node has then never voted or lost data, so it may vote without catching up, even if the leader fails in the first
+// seconds.
+func (n *Node) foundedWithUs(heard map[string]nodeStatus) map[string]string {
 	for _, s := range heard {
 		if s.Founders[n.opts.ID] == n.run {
 			return s.Founders
@@ -97,7 +98,7 @@ func (n *Node) bootstrap(ctx context.Context) bool {
 		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(p.ID),
 			Address: raft.ServerAddress(p.ID)})
 	}
-	n.store.cut.Store(true)
+	n.store.truncated.Store(true)
 	err := n.voteAfter(ctx, 0)
 	if err == nil {
 		err = await(ctx, n.raft.BootstrapCluster(c))
@@ -108,14 +109,14 @@ func (n *Node) bootstrap(ctx context.Context) bool {
 	if err != nil {
 		n.opts.Fatal(fmt.Errorf("write the first raft configuration: %w", err))
 	}
-	n.net.takesLog.Store(true)
+	n.net.acceptsRaft.Store(true)
 	return true
 }
 
 // voteAfter allows voting in terms after term, waiting for disk space to record that.
 func (n *Node) voteAfter(ctx context.Context, term uint64) error {
 	err := n.store.abstain(term)
-	for errors.Is(err, ErrFull) && sleep(ctx, spaceAgain) {
+	for errors.Is(err, ErrFull) && sleep(ctx, spaceRetryDelay) {
 		err = n.store.abstain(term)
 	}
 	return err
@@ -127,7 +128,7 @@ func (n *Node) catchUp(ctx context.Context) {
 	if !sleep(ctx, 2*n.opts.Heartbeat) {
 		return
 	}
-	commit := n.persist(ctx, askCommit, func(s standing) bool { return s.Commit > 0 }).Commit
+	commit := n.retryWithLeader(ctx, askCommit, func(s nodeStatus) bool { return s.Commit > 0 }).Commit
 	for n.raft.AppliedIndex() < commit || commit == 0 {
 		if !sleep(ctx, 20*time.Millisecond) {
 			return
@@ -144,12 +145,12 @@ func (n *Node) becomeVoter(ctx context.Context) {
 		return slices.ContainsFunc(n.Members(), func(m Member) bool { return m.Self && m.Voter })
 	}
 	if !votes() {
-		n.persist(ctx, askVote, func(standing) bool { return votes() })
+		n.retryWithLeader(ctx, askVote, func(nodeStatus) bool { return votes() })
 	}
 }
 
-// persist repeats an RPC to the current leader until enough accepts the reply or ctx ends.
-func (n *Node) persist(ctx context.Context, ask string, enough func(standing) bool) standing {
+// retryWithLeader repeats an RPC to the current leader until enough accepts the reply or ctx ends.
+func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(nodeStatus) bool) nodeStatus {
 	said := ""
 	for pause := n.opts.Heartbeat / 8; ; pause = min(2*pause, 5*time.Second) {
 		heard, silent := n.survey(ctx)
@@ -183,7 +184,7 @@ func (n *Node) persist(ctx context.Context, ask string, enough func(standing) bo
 			n.opts.Log.Warn("this agent waits to take part in decisions", "problem", problem)
 		}
 		if !sleep(ctx, pause) {
-			return standing{}
+			return nodeStatus{}
 		}
 	}
 }

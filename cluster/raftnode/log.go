@@ -15,12 +15,12 @@ import (
 // sink forwards Raft's log to slog, one level lower, because Raft's errors (such as an unreachable peer) are retried
 // automatically. It also rate-limits repeated messages.
 type sink struct {
-	log  *slog.Logger
-	mu   sync.Mutex
-	said map[string]time.Time // last time each message was logged, per agent
+	log        *slog.Logger
+	mu         sync.Mutex
+	lastLogged map[string]time.Time // last time each message was logged, per agent
 }
 
-const saidAgain = 10 * time.Minute
+const repeatInterval = 10 * time.Minute
 
 var levels = map[hclog.Level]slog.Level{
 	hclog.Trace: slog.LevelDebug - 4, hclog.Debug: slog.LevelDebug - 4, hclog.Info: slog.LevelDebug,
@@ -44,16 +44,16 @@ func (s *sink) repeats(msg string, args []any) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	of := fmt.Sprint(msg, " ", args[about+1])
-	if time.Since(s.said[of]) < saidAgain {
+	if time.Since(s.lastLogged[of]) < repeatInterval {
 		return true
 	}
-	s.said[of] = time.Now()
+	s.lastLogged[of] = time.Now()
 	return false
 }
 
 func libraryLog(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
-	l.RegisterSink(&sink{log: log, said: map[string]time.Time{}})
+	l.RegisterSink(&sink{log: log, lastLogged: map[string]time.Time{}})
 	return l
 }
 

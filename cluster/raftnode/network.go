@@ -40,15 +40,15 @@ const (
 // network accepts and dials connections between agents. It implements raft.StreamLayer, with agent IDs as server
 // addresses.
 type network struct {
-	id       string
-	peers    map[string]string // configured address by agent ID
-	tls      *TLS
-	handlers map[byte]Handler // by stream type
-	log      *slog.Logger
-	group    atomic.Pointer[raft.Raft] // source of the current membership; nil before Raft starts
-	history  atomic.Pointer[string]    // history ID of the local log, or nil
-	takesLog atomic.Bool               // whether Raft streams are accepted
-	unnamed  atomic.Pointer[string]    // a caller that is neither configured nor a member
+	id          string
+	peers       map[string]string // configured address by agent ID
+	tls         *TLS
+	handlers    map[byte]Handler // by stream type
+	log         *slog.Logger
+	group       atomic.Pointer[raft.Raft] // source of the current membership; nil before Raft starts
+	history     atomic.Pointer[string]    // history ID of the local log, or nil
+	acceptsRaft atomic.Bool               // whether Raft streams are accepted
+	unnamed     atomic.Pointer[string]    // a caller that is neither configured nor a member
 
 	ln     net.Listener // nil in a group of one
 	raft   chan net.Conn
@@ -79,7 +79,7 @@ func listen(o Options) (*network, error) {
 	if o.TLS == nil {
 		return n, nil
 	}
-	if err := o.TLS.check(o.ID); o.TLS.ended(err) {
+	if err := o.TLS.check(o.ID); o.TLS.isExpired(err) {
 		o.Log.Error("the cluster certificates have expired: this agent serves queries but cannot make decisions", "error", err)
 	} else if err != nil {
 		return nil, err
@@ -149,12 +149,12 @@ func (n *network) serve() {
 			_ = c.Close()
 			return
 		}
-		n.wg.Go(func() { n.greet(c, func() { <-slots }) })
+		n.wg.Go(func() { n.dispatch(c, func() { <-slots }) })
 	}
 }
 
-// greet authenticates a connection and dispatches it by stream type.
-func (n *network) greet(raw net.Conn, release func()) {
+// dispatch authenticates a connection and dispatches it by stream type.
+func (n *network) dispatch(raw net.Conn, release func()) {
 	c, from, kind, err := n.handshake(raw)
 	release()
 	if err != nil {
@@ -166,7 +166,7 @@ func (n *network) greet(raw net.Conn, release func()) {
 	case kind != streamRaft:
 		n.answer(c, from, n.handlers[kind])
 	// An agent without a known address must not become the leader: commands could not be forwarded to it.
-	case n.takesLog.Load() && len(n.addresses(from)) > 0:
+	case n.acceptsRaft.Load() && len(n.addresses(from)) > 0:
 		select {
 		case n.raft <- c:
 			return
@@ -203,7 +203,7 @@ func (n *network) handshake(raw net.Conn) (net.Conn, string, byte, error) {
 		return c, "", 0, err
 	}
 	_ = c.SetDeadline(time.Time{})
-	c.endWith(conf.Certificates[0].Leaf, t.ConnectionState().PeerCertificates[0])
+	c.closeAtExpiry(conf.Certificates[0].Leaf, t.ConnectionState().PeerCertificates[0])
 	from := ""
 	for _, u := range t.ConnectionState().PeerCertificates[0].URIs {
 		if id := n.tls.peerOf(u.String(), agents); id != "" {
@@ -272,7 +272,7 @@ func (n *network) dialAt(ctx context.Context, id, addr string, kind byte) (net.C
 		return nil, fmt.Errorf("dial agent %q: %w", id, err)
 	}
 	_ = t.SetDeadline(time.Time{})
-	c.endWith(conf.Certificates[0].Leaf, t.ConnectionState().PeerCertificates[0])
+	c.closeAtExpiry(conf.Certificates[0].Leaf, t.ConnectionState().PeerCertificates[0])
 	return t, nil
 }
 
@@ -325,9 +325,9 @@ type tracked struct {
 	ended *time.Timer // nil until the handshake completes
 }
 
-// endWith closes the connection when the first of the certificates expires. Otherwise a leader with an expired
+// closeAtExpiry closes the connection when the first of the certificates expires. Otherwise a leader with an expired
 // certificate would keep its followers, but be unable to open the connections it needs to read their clocks.
-func (t *tracked) endWith(certificates ...*x509.Certificate) {
+func (t *tracked) closeAtExpiry(certificates ...*x509.Certificate) {
 	first := slices.MinFunc(certificates, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 	t.n.mu.Lock()
 	defer t.n.mu.Unlock()

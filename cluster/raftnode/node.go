@@ -51,9 +51,9 @@ type Node struct {
 	fsm   *fsmAdapter
 	net   *network
 	trans *raft.NetworkTransport
-	fresh bool   // the log was empty at startup
-	leads bell   // signaled when the leader changes
-	run   string // random ID of this process
+	fresh bool     // the log was empty at startup
+	leads notifier // signaled when the leader changes
+	run   string   // random ID of this process
 
 	founders atomic.Pointer[map[string]string] // process ID by node, if this process co-founded the group
 	stop     context.CancelFunc
@@ -83,7 +83,7 @@ func New(o Options) (*Node, error) {
 		_ = n.Close()
 		return nil, err
 	}
-	n.work.Go(func() { n.settle(ctx) })
+	n.work.Go(func() { n.maintainVoter(ctx) })
 	return n, nil
 }
 
@@ -157,7 +157,7 @@ func (n *Node) open() error {
 		return fmt.Errorf("read the raft log: %w", err)
 	}
 	if has {
-		has, err = store.founded()
+		has, err = store.bootstrapped()
 	}
 	if n.fresh = !has; n.fresh && err == nil {
 		err = store.abstain(everyTerm)
@@ -166,29 +166,29 @@ func (n *Node) open() error {
 		return fmt.Errorf("write the raft log: %w", err)
 	}
 	if h, err := store.Get(keyHistory); err == nil {
-		n.belong(string(h))
+		n.setHistory(string(h))
 	}
-	n.fsm = newFSMAdapter(o.FSM, o.Fatal, n.learn)
+	n.fsm = newFSMAdapter(o.FSM, o.Fatal, n.storeHistory)
 	if n.raft, err = raft.NewRaft(o.raftConfig(logger), n.fsm, store, store, snaps, n.trans); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if _, ok := o.Data.(raft.LeaderObservation); ok {
-			n.leads.ring()
+			n.leads.broadcast()
 		}
 		return false
 	}))
-	return n.meet()
+	return n.startServing()
 }
 
-// meet starts accepting connections from other agents.
-func (n *Node) meet() error {
+// startServing starts accepting connections from other agents.
+func (n *Node) startServing() error {
 	n.net.group.Store(n.raft)
 	n.net.handlers[streamGroup] = n.answerGroup
 	if err := n.checkGroup(); err != nil {
 		return err
 	}
-	n.net.takesLog.Store(!n.fresh)
+	n.net.acceptsRaft.Store(!n.fresh)
 	if n.net.ln != nil {
 		n.net.wg.Go(n.net.serve)
 	}
@@ -226,14 +226,14 @@ func (n *Node) checkGroup() error {
 	return nil
 }
 
-// learn stores the history ID of the local log.
-func (n *Node) learn(history string) {
+// storeHistory stores the history ID of the local log.
+func (n *Node) storeHistory(history string) {
 	if n.store.Set(keyHistory, []byte(history)) == nil { // otherwise the process ends
-		n.belong(history)
+		n.setHistory(history)
 	}
 }
 
-func (n *Node) belong(history string) { n.net.history.Store(&history) }
+func (n *Node) setHistory(history string) { n.net.history.Store(&history) }
 
 // raftConfig overrides Raft's defaults. Pre-vote is on by default.
 //
@@ -264,7 +264,7 @@ func claimDir(dir, id string) error {
 	owner, err := ownerOf(dir)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return ownBy(dir, id)
+		return writeOwner(dir, id)
 	case err != nil:
 		return fmt.Errorf("read the agent's id: %w", err)
 	case owner != id:
@@ -284,8 +284,8 @@ func ownerOf(dir string) (id string, err error) {
 	return id, err
 }
 
-// ownBy writes the ID file atomically and durably.
-func ownBy(dir, id string) error {
+// writeOwner writes the ID file atomically and durably.
+func writeOwner(dir, id string) error {
 	path := filepath.Join(dir, idFile)
 	if err := os.Remove(path + ".new"); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err

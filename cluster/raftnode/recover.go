@@ -34,14 +34,14 @@ func Recover(dir string, f FSM, lastWord func(c Copy) ([]byte, error), write boo
 	if err != nil {
 		return c, fmt.Errorf("open the snapshots in %q: %w", dir, err)
 	}
-	over := &rewriting{LogStore: store, SnapshotStore: snaps, write: write}
+	over := &recoveryStore{LogStore: store, SnapshotStore: snaps, write: write}
 	if err := over.survey(&c); err != nil {
 		return c, err
 	}
 	if over.last.Data, err = lastWord(c); err != nil {
 		return c, err
 	}
-	o := Options{ID: c.ID, Heartbeat: patience}
+	o := Options{ID: c.ID, Heartbeat: enqueueTimeout}
 	_, trans := raft.NewInmemTransport(raft.ServerAddress(c.ID)) // only encodes server names in the snapshot
 	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(c.ID), Address: raft.ServerAddress(c.ID)}}}
 	adapter := newFSMAdapter(f, fatal, func(string) {})
@@ -52,8 +52,8 @@ func Recover(dir string, f FSM, lastWord func(c Copy) ([]byte, error), write boo
 	return c, store.abstain(0) // there is no other node to catch up with
 }
 
-// rewriting presents the log to Raft with one extra entry at the end. It discards Raft's writes unless write is set.
-type rewriting struct {
+// recoveryStore presents the log to Raft with one extra entry at the end. It discards Raft's writes unless write is set.
+type recoveryStore struct {
 	raft.LogStore
 	raft.SnapshotStore
 	last  raft.Log
@@ -61,7 +61,7 @@ type rewriting struct {
 }
 
 // survey finds the end of the log and the agents of the group.
-func (r *rewriting) survey(c *Copy) error {
+func (r *recoveryStore) survey(c *Copy) error {
 	var group raft.Configuration
 	snaps, err := r.SnapshotStore.List()
 	if err != nil {
@@ -95,9 +95,9 @@ func (r *rewriting) survey(c *Copy) error {
 	return nil
 }
 
-func (r *rewriting) LastIndex() (uint64, error) { return r.last.Index, nil }
+func (r *recoveryStore) LastIndex() (uint64, error) { return r.last.Index, nil }
 
-func (r *rewriting) GetLog(index uint64, l *raft.Log) error {
+func (r *recoveryStore) GetLog(index uint64, l *raft.Log) error {
 	if index == r.last.Index {
 		*l = r.last
 		return nil
@@ -105,14 +105,14 @@ func (r *rewriting) GetLog(index uint64, l *raft.Log) error {
 	return r.LogStore.GetLog(index, l)
 }
 
-func (r *rewriting) DeleteRange(from, to uint64) error {
+func (r *recoveryStore) DeleteRange(from, to uint64) error {
 	if !r.write {
 		return nil
 	}
 	return r.LogStore.DeleteRange(from, to)
 }
 
-func (r *rewriting) Create(
+func (r *recoveryStore) Create(
 	v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, trans raft.Transport,
 ) (raft.SnapshotSink, error) {
 	if !r.write {

@@ -32,13 +32,13 @@ const writeDeadline = 10 * time.Second
 // step down. Votes and terms, which Raft cannot do without, wait for space.
 type guardedStore struct {
 	logStore
-	deadline time.Duration
-	fatal    func(error)
-	dead     atomic.Bool
-	full     atomic.Bool   // the last write found the disk full
-	cut      atomic.Bool   // the log was truncated or is new; the next append must succeed
-	closed   chan struct{} // ends waits for disk space
-	mute     atomic.Uint64 // no votes in terms up to this one
+	deadline    time.Duration
+	fatal       func(error)
+	dead        atomic.Bool
+	full        atomic.Bool   // the last write found the disk full
+	truncated   atomic.Bool   // the log was truncated or is new; the next append must succeed
+	closed      chan struct{} // ends waits for disk space
+	noVoteUntil atomic.Uint64 // no votes in terms up to this one
 }
 
 // ErrFull means that nothing was done because the disk is full.
@@ -55,7 +55,7 @@ func isFull(err error) bool {
 	return false
 }
 
-const spaceAgain = time.Second
+const spaceRetryDelay = time.Second
 
 // wait retries a write until there is space. If the node stops first, wait exits Raft's goroutine: Raft would panic on
 // an error, and on success it would rely on a vote that was never written.
@@ -66,7 +66,7 @@ func (g *guardedStore) wait(what string, f func() error) error {
 			return err
 		}
 		select {
-		case <-time.After(spaceAgain):
+		case <-time.After(spaceRetryDelay):
 		case <-g.closed:
 			runtime.Goexit()
 		}
@@ -84,8 +84,8 @@ var (
 // everyTerm keeps an agent from voting until it has caught up.
 const everyTerm = math.MaxUint64
 
-// errMute fails the write of a vote, which keeps Raft from casting it.
-var errMute = errors.New("this agent does not vote until it has caught up with the others")
+// errNotVoting fails the write of a vote, which keeps Raft from casting it.
+var errNotVoting = errors.New("this agent does not vote until it has caught up with the others")
 
 // errDead is returned for every write after a fatal one.
 var errDead = errors.New("the raft log is closed after a write that failed or hung")
@@ -107,7 +107,7 @@ func openStore(path string, fatal func(error)) (s *guardedStore, err error) {
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return nil, errors.Join(fmt.Errorf("read the raft log %q: %w", path, err), b.Close())
 	}
-	s.mute.Store(term)
+	s.noVoteUntil.Store(term)
 	return s, nil
 }
 
@@ -117,13 +117,13 @@ func (g *guardedStore) abstain(upTo uint64) error {
 	if err != nil {
 		return err
 	}
-	g.mute.Store(upTo)
+	g.noVoteUntil.Store(upTo)
 	return nil
 }
 
-// founded reports whether a non-empty store holds more than an interrupted bootstrap (term 1 without its log entry). It
-// rolls back an interrupted bootstrap, which is safe because no votes are cast in term 1.
-func (g *guardedStore) founded() (bool, error) {
+// bootstrapped reports whether a non-empty store holds more than an interrupted bootstrap (term 1 without its log
+// entry). It rolls back an interrupted bootstrap, which is safe because no votes are cast in term 1.
+func (g *guardedStore) bootstrapped() (bool, error) {
 	term, err := g.GetUint64(keyTerm)
 	last, lastErr := g.LastIndex()
 	if err = errors.Join(err, lastErr); err != nil || term != 1 || last > 0 {
@@ -133,7 +133,7 @@ func (g *guardedStore) founded() (bool, error) {
 }
 
 // Joining reports whether this node is still catching up and therefore does not vote.
-func (n *Node) Joining() bool { return n.store.mute.Load() == everyTerm }
+func (n *Node) Joining() bool { return n.store.noVoteUntil.Load() == everyTerm }
 
 // write runs f in the caller's goroutine, so that it is never abandoned, with a timer that enforces the deadline.
 func (g *guardedStore) write(what string, f func() error) error {
@@ -169,12 +169,12 @@ func (g *guardedStore) StoreLog(log *raft.Log) error { return g.StoreLogs([]*raf
 // StoreLogs waits for disk space after a truncation, because Raft still assumes the old log length.
 func (g *guardedStore) StoreLogs(logs []*raft.Log) error {
 	write := g.write
-	if g.cut.Load() {
+	if g.truncated.Load() {
 		write = g.wait
 	}
 	err := write("write the raft log", func() error { return g.logStore.StoreLogs(logs) })
 	if err == nil {
-		g.cut.Store(false)
+		g.truncated.Store(false)
 	}
 	return err
 }
@@ -182,7 +182,7 @@ func (g *guardedStore) StoreLogs(logs []*raft.Log) error {
 func (g *guardedStore) DeleteRange(from, to uint64) error {
 	err := g.write("shorten the raft log", func() error { return g.logStore.DeleteRange(from, to) })
 	if last, e := g.LastIndex(); err == nil && e == nil && last < from {
-		g.cut.Store(true)
+		g.truncated.Store(true)
 	}
 	return err
 }
@@ -197,8 +197,8 @@ func (g *guardedStore) Set(key, val []byte) error {
 
 // SetUint64 skips unchanged values. Raft rewrites the term at each start, which must work on a full disk.
 func (g *guardedStore) SetUint64(key []byte, val uint64) error {
-	if bytes.Equal(key, keyVoteTerm) && val <= g.mute.Load() {
-		return errMute
+	if bytes.Equal(key, keyVoteTerm) && val <= g.noVoteUntil.Load() {
+		return errNotVoting
 	}
 	if old, err := g.GetUint64(key); err == nil && old == val && val > 0 {
 		return nil

@@ -19,8 +19,8 @@ import (
 
 // Limits of RSA key sizes, in bits. Smaller keys are weak; larger ones only cost time.
 const (
-	leastRSA = 3072
-	mostRSA  = 8192
+	minRSABits = 3072
+	maxRSABits = 8192
 )
 
 var types = []string{
@@ -61,8 +61,8 @@ func readKey(blob []byte) (Key, error) {
 	if !slices.Contains(types, k.Type()) {
 		return Key{}, fmt.Errorf("keys of type %q cannot sign approvals", k.Type())
 	}
-	if r, ok := k.rsa(); ok && (r.N.BitLen() < leastRSA || r.N.BitLen() > mostRSA) {
-		return Key{}, fmt.Errorf("it is an RSA key of %d bits; %d to %d are allowed", r.N.BitLen(), leastRSA, mostRSA)
+	if r, ok := k.rsa(); ok && (r.N.BitLen() < minRSABits || r.N.BitLen() > maxRSABits) {
+		return Key{}, fmt.Errorf("it is an RSA key of %d bits; %d to %d are allowed", r.N.BitLen(), minRSABits, maxRSABits)
 	}
 	return k, nil
 }

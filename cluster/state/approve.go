@@ -95,7 +95,7 @@ func twoPeople(r *Request) *Refusal {
 // accounts, with signatures if required. It runs at each approval and again at the claim.
 func (d *data) quorum(r *Request) *Refusal {
 	if r.Policy != 0 {
-		return d.letsPass(r.Policy, r)
+		return d.policyApproves(r.Policy, r)
 	}
 	if refusal := twoPeople(r); refusal != nil {
 		return refusal
@@ -106,7 +106,7 @@ func (d *data) quorum(r *Request) *Refusal {
 			return refuse(codeNotInState, "%q is no longer a member of account %s", ap.Login, ap.Account)
 		}
 	}
-	return d.proven(r)
+	return d.verifyApprovals(r)
 }
 
 // executeHere claims and executes, within the current log entry, a request that affects only the replicated state.

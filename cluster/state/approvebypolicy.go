@@ -32,13 +32,13 @@ func (c *ApproveByPolicy) apply(x *step) (uint64, *Refusal) {
 	if refusal := kinds[r.Kind].check(x.d, r); refusal != nil {
 		return c.ID, refusal
 	}
-	if refusal := x.d.letsPass(c.Policy, r); refusal != nil {
+	if refusal := x.d.policyApproves(c.Policy, r); refusal != nil {
 		return c.ID, refusal
 	}
 	made := x.d.find(c.Policy)
 	p, e := x.d.Policies[policyKey(made.Target)], envelopeOf(made)
 	if why := p.usedUp(e); why != "" {
-		return c.ID, beyond(made, "%s", why)
+		return c.ID, exceedsPolicy(made, "%s", why)
 	}
 	p.Runs++
 	r.Policy = made.ID

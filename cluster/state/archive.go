@@ -12,11 +12,11 @@ type Archive struct {
 	Entries  uint64 `json:"entries"`
 }
 
-// apply archives the items in order, except for requests that are still needed (see over).
+// apply archives the items in order, except for requests that are still needed (see archivable).
 func (c *Archive) apply(x *step) (uint64, *Refusal) {
 	from := x.d.archived()
 	p := &Page{PageHead: PageHead{Cluster: x.d.Cluster, From: from}}
-	over := x.d.over()
+	over := x.d.archivable()
 	var rest []*Request
 	for _, r := range x.d.Requests {
 		if r.ID <= c.Requests && over(r) && !x.changed[r.ID] {
@@ -45,10 +45,10 @@ func (c *Archive) apply(x *step) (uint64, *Refusal) {
 	return 0, nil
 }
 
-// over returns a predicate for requests that can be archived. These are finished, and define neither a retained
+// archivable returns a predicate for requests that can be archived. These are finished, and define neither a retained
 // snapshot, nor a policy that is in force or has approved a request that must stay.
-func (d *data) over() func(*Request) bool {
-	held := d.held()
+func (d *data) archivable() func(*Request) bool {
+	held := d.retainedSnapshots()
 	done := func(r *Request) bool { return r.Phase.Final() && held[snapshotKey(r.Target)] != r }
 	policies := map[uint64]bool{}
 	for _, p := range d.Policies {
@@ -183,7 +183,7 @@ func (s *State) Upkeep() Command {
 
 // excess returns the command that archives the oldest page, or the zero value if the state is small enough.
 func (s *State) excess() (c Archive) {
-	over := s.d.over()
+	over := s.d.archivable()
 	var decided []*Request
 	for _, r := range s.d.Requests {
 		if over(r) {

@@ -19,7 +19,7 @@ func (c *EndInstance) apply(x *step) (uint64, *Refusal) {
 	}
 	if in.Exists {
 		x.endInstance(in)
-		x.audit("agent "+c.Agent, "END INSTANCE", in.Request, t.String()+": "+cut(c.Reason))
+		x.audit("agent "+c.Agent, "END INSTANCE", in.Request, t.String()+": "+truncate(c.Reason))
 	}
 	return in.Request, nil
 }

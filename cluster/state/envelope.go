@@ -48,8 +48,8 @@ func envelopeOf(r *Request) envelope {
 
 func statement(text string) string { return strings.Trim(text, "; \t\r\n") }
 
-// outside returns why the envelope is not valid at now, or "".
-func (e envelope) outside(now Millis) string {
+// invalidReason returns why the envelope is not valid at now, or "".
+func (e envelope) invalidReason(now Millis) string {
 	switch {
 	case e.ends <= now:
 		return "its end has passed"
@@ -65,7 +65,7 @@ func checkEnvelope(r *Request, now Millis) *Refusal {
 	no := func(why string) *Refusal {
 		return refuse(codeInvalid, "predictive policy %q is refused: %s", r.Target.Name, why)
 	}
-	if why := e.outside(now); why != "" {
+	if why := e.invalidReason(now); why != "" {
 		return no(why).hint("ALTER PREDICTIVE POLICY can move the end of a policy on.")
 	}
 	switch {
@@ -88,17 +88,17 @@ func Covers(p, r *Request) *Refusal {
 	within := kinds[e.action].within
 	switch {
 	case p.Kind != CreatePolicy && p.Kind != AlterPolicy || within == nil:
-		return beyond(p, "it approves no statement at all")
+		return exceedsPolicy(p, "it approves no statement at all")
 	case r.Kind != e.action || statement(r.Statement) != e.do:
-		return beyond(p, "it approves another statement")
+		return exceedsPolicy(p, "it approves another statement")
 	case r.Target.Agent != p.Target.Agent || r.Target.SystemID != p.Target.SystemID || r.Target.Source != p.Target.Source:
-		return beyond(p, "it is for another database")
+		return exceedsPolicy(p, "it is for another database")
 	}
 	return within(e, p, r)
 }
 
-// beyond returns the refusal for a request that exceeds a policy's limits.
-func beyond(p *Request, format string, args ...any) *Refusal {
+// exceedsPolicy returns the refusal for a request that exceeds a policy's limits.
+func exceedsPolicy(p *Request, format string, args ...any) *Refusal {
 	return refuse(codePrivilege, "predictive policy %q does not approve this: "+format,
 		append([]any{p.Target.Name}, args...)...).
 		hint("Both accounts can still approve the request, or alter the policy.")
@@ -127,23 +127,23 @@ var unmasked = regexp.MustCompile(`(?i)\bmasking\s*=?\s*'?off\b`)
 func withinInstance(e envelope, p, r *Request) *Refusal {
 	var plan instancePlan
 	if json.Unmarshal([]byte(r.Plan), &plan) != nil {
-		return beyond(p, "its plan cannot be read")
+		return exceedsPolicy(p, "its plan cannot be read")
 	}
 	masked := plan.Masking.Mode == "rules" || plan.Masking.Mode == "strict"
 	switch {
 	case plan.Role != "":
-		return beyond(p, "the instance would be a %s", plan.Role)
+		return exceedsPolicy(p, "the instance would be a %s", plan.Role)
 	case plan.Storage.Max < 1 || plan.Storage.Max > e.maxSize:
-		return beyond(p, "the instance may take %d bytes, and max_size is %d", plan.Storage.Max, e.maxSize)
+		return exceedsPolicy(p, "the instance may take %d bytes, and max_size is %d", plan.Storage.Max, e.maxSize)
 	case plan.TTLSeconds < 1 || plan.TTLSeconds > e.lifetime/1000:
-		return beyond(p, "the instance would live %d seconds, and ttl is %d", plan.TTLSeconds, e.lifetime/1000)
+		return exceedsPolicy(p, "the instance would live %d seconds, and ttl is %d", plan.TTLSeconds, e.lifetime/1000)
 	case e.fidelity != "" && plan.Seed.Fidelity != e.fidelity:
-		return beyond(p, "the instance would have fidelity %q, not %q", plan.Seed.Fidelity, e.fidelity)
+		return exceedsPolicy(p, "the instance would have fidelity %q, not %q", plan.Seed.Fidelity, e.fidelity)
 	case !masked && !unmasked.MatchString(e.do):
-		return beyond(p, "the instance would not be masked, which its statement does not say")
+		return exceedsPolicy(p, "the instance would not be masked, which its statement does not say")
 	}
-	if column := bared(p, r.Plan); column != "" {
-		return beyond(p, "the instance would not mask %s as it did when the policy was approved", column)
+	if column := changedMasking(p, r.Plan); column != "" {
+		return exceedsPolicy(p, "the instance would not mask %s as it did when the policy was approved", column)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ func (c *Freeze) apply(x *step) (uint64, *Refusal) {
 	}
 	reason := "by " + c.By + " of " + m.Account
 	if c.Reason != "" {
-		reason += ": " + cut(c.Reason)
+		reason += ": " + truncate(c.Reason)
 	}
 	x.d.Frozen = true
 	x.d.FreezeReason = reason

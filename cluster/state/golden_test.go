@@ -290,7 +290,7 @@ func (g *golden) command(d *datadriven.TestData) Command {
 func (g *golden) sign(id uint64, key, login string) string {
 	r, _ := g.s.Request(id)
 	m, _ := g.s.Member(login)
-	line := r.line(g.s.Cluster(), m.Account, r.Approvals)
+	line := r.signedLine(g.s.Cluster(), m.Account, r.Approvals)
 	if login == "last" {
 		line = g.s.Signed(&r, len(r.Approvals)-1)
 	}

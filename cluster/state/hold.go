@@ -30,6 +30,6 @@ func (h Hold) end(x *step, to Phase, action, detail string, effect func(*Request
 		return h.ID, notPending(r)
 	}
 	effect(r)
-	x.move(r, to, "agent "+h.Agent, action, cut(detail))
+	x.move(r, to, "agent "+h.Agent, action, truncate(detail))
 	return h.ID, nil
 }

@@ -121,7 +121,7 @@ func dropKey(x *step, r *Request) string {
 	k := x.d.key(r.Args[ArgLogin], r.Args[ArgKey])
 	k.Dropped = x.index
 	x.bump(keysKey)
-	x.endUnproven()
+	x.endInvalidApprovals()
 	return "key " + k.Fingerprint() + " of " + k.Login + " is no longer valid"
 }
 
@@ -174,7 +174,7 @@ func checkRequireSignatures(d *data, r *Request) *Refusal {
 func requireSignatures(x *step, _ *Request) string {
 	x.d.SignedSince = x.index
 	x.bump(keysKey)
-	x.endUnproven()
+	x.endInvalidApprovals()
 	return "approvals must be signed"
 }
 

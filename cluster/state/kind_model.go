@@ -1,7 +1,7 @@
 package state
 
-// known returns a source's model without creating it.
-func (d *data) known(t Target) Model {
+// modelOrDefault returns a source's model without creating it.
+func (d *data) modelOrDefault(t Target) Model {
 	if m, ok := d.Models[modelKey(t)]; ok {
 		return *m
 	}
@@ -19,7 +19,7 @@ func (x *step) model(t Target) *Model {
 }
 
 func checkInitialize(d *data, r *Request) *Refusal {
-	if d.known(r.Target).Initialized {
+	if d.modelOrDefault(r.Target).Initialized {
 		return refuse(codeDuplicate, "the predictive model of source %q is initialized already", r.Target.Source).
 			hint("Change it with ALTER PREDICTIVE MODEL SET (...).")
 	}
@@ -27,7 +27,7 @@ func checkInitialize(d *data, r *Request) *Refusal {
 }
 
 func checkAlterModel(d *data, r *Request) *Refusal {
-	if !d.known(r.Target).Initialized {
+	if !d.modelOrDefault(r.Target).Initialized {
 		return refuse(codeNotInState, "the predictive model of source %q is not initialized", r.Target.Source).
 			hint("Begin with INITIALIZE PREDICTIVE MODEL.")
 	}
@@ -50,7 +50,7 @@ func setParams(x *step, r *Request) string {
 }
 
 func checkActivate(d *data, r *Request) *Refusal {
-	if d.known(r.Target).Activation == active {
+	if d.modelOrDefault(r.Target).Activation == active {
 		return refuse(codeNotInState, "predictive instances of source %q are active already", r.Target.Source)
 	}
 	return nil

@@ -81,9 +81,9 @@ func (x *step) giveFirstPassword(m *Member, r *Request) {
 	x.newEpoch(m.Account)
 }
 
-// unproven refuses decisions by a member who still has the initial password, because the approvers have seen its
+// checkOwnPassword refuses decisions by a member who still has the initial password, because the approvers have seen its
 // halves.
-func (m *Member) unproven() *Refusal {
+func (m *Member) checkOwnPassword() *Refusal {
 	if m.Until == 0 {
 		return nil
 	}

@@ -6,8 +6,8 @@ package state
 func snapshotKey(t Target) string    { return "snapshot/" + t.Agent + "/" + t.Name }
 func onSnapshot(r *Request) []string { return []string{snapshotKey(r.Target)} }
 
-// held returns the creating requests of the retained snapshots, by snapshot key.
-func (d *data) held() map[string]*Request {
+// retainedSnapshots returns the creating requests of the retained snapshots, by snapshot key.
+func (d *data) retainedSnapshots() map[string]*Request {
 	made := map[string]*Request{}
 	for _, r := range d.Requests {
 		switch {
@@ -21,7 +21,7 @@ func (d *data) held() map[string]*Request {
 	return made
 }
 
-func (d *data) snapshot(t Target) *Request { return d.held()[snapshotKey(t)] }
+func (d *data) snapshot(t Target) *Request { return d.retainedSnapshots()[snapshotKey(t)] }
 
 func checkCreateSnapshot(d *data, r *Request) *Refusal {
 	if r.Target.Name == "" {
@@ -49,7 +49,7 @@ func changeSnapshot(x *step, r *Request) string {
 
 // Snapshots returns the creating requests of the retained snapshots, in ID order.
 func (s *State) Snapshots() (out []Request) {
-	held := s.d.held()
+	held := s.d.retainedSnapshots()
 	for _, r := range s.d.Requests {
 		if held[snapshotKey(r.Target)] == r {
 			out = append(out, r.clone())

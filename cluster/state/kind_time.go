@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-func back(r *Request) Millis {
+func resetAmount(r *Request) Millis {
 	n, _ := strconv.ParseInt(r.Args[ArgBack], 10, 64)
 	return Millis(n)
 }
 
 func checkTime(d *data, r *Request) *Refusal {
-	if b := back(r); b <= 0 || b >= d.Clock {
+	if b := resetAmount(r); b <= 0 || b >= d.Clock {
 		return refuse(codeInvalid, "the time cannot be set back by %q milliseconds", r.Args[ArgBack])
 	}
 	return nil
@@ -20,7 +20,7 @@ func checkTime(d *data, r *Request) *Refusal {
 // resetTime is the only operation that moves the replicated time backward. Open requests become stale, because their
 // hashes cover expiry times that are now wrong.
 func resetTime(x *step, r *Request) string {
-	x.d.Clock -= back(r)
+	x.d.Clock -= resetAmount(r)
 	for _, o := range x.d.Requests {
 		switch {
 		case o.Phase.Open():
@@ -40,5 +40,5 @@ func resetTime(x *step, r *Request) string {
 		s.At = min(s.At, x.d.Clock)
 		x.d.Spent[login] = s
 	}
-	return "the time went back by " + back(r).Duration().Round(time.Second).String()
+	return "the time went back by " + resetAmount(r).Duration().Round(time.Second).String()
 }

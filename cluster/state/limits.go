@@ -68,10 +68,10 @@ func (x *step) spend(login string, text int) {
 	x.d.Spent[login] = spending{Bytes: x.d.spent(login) + int64(text) + commandCost, At: x.d.Clock}
 }
 
-// checkShare limits open requests per login, and for all read-only logins together, so that a flood can neither
+// checkLoginLimits limits open requests per login, and for all read-only logins together, so that a flood can neither
 // overwhelm approvers nor block members. UNFREEZE is counted separately and exempt from a member's allowance. Policy
 // runs, which need no approver, are not counted.
-func (x *step) checkShare(c *Propose) *Refusal {
+func (x *step) checkLoginLimits(c *Propose) *Refusal {
 	reader := x.d.Members[c.By].Account == ""
 	own, readers := 0, 0
 	for _, r := range x.d.Requests {
@@ -86,10 +86,10 @@ func (x *step) checkShare(c *Propose) *Refusal {
 		}
 	}
 	switch {
-	case own >= maxPerProposer && !x.runs(c):
+	case own >= maxPerProposer && !x.isPolicyRun(c):
 		return refuse(codeLimit, "login %q has %d open requests, the most allowed", c.By, own).
 			hint("Withdraw one with WITHDRAW REQUEST.")
-	case reader && readers >= maxOpen && !x.runs(c):
+	case reader && readers >= maxOpen && !x.isPolicyRun(c):
 		return refuse(codeLimit, "reading logins have %d open requests, the most allowed", readers).
 			hint("A member of an account can still propose it.")
 	case !reader && c.Kind == Unfreeze && c.size() <= maxReason:

@@ -38,9 +38,9 @@ func Masked(plan string) map[string]string {
 	return out
 }
 
-// bared returns a column that plan masks differently than policy request r approved, or "". Unreadable input counts as
-// a difference.
-func bared(r *Request, plan string) string {
+// changedMasking returns a column that plan masks differently than policy request r approved, or "". Unreadable input
+// counts as a difference.
+func changedMasking(r *Request, plan string) string {
 	if r.Args[ArgMasked] == "" {
 		return ""
 	}

@@ -19,7 +19,7 @@ func (c *PausePolicy) apply(x *step) (uint64, *Refusal) {
 	if !ok {
 		return 0, noPolicy(c.Name)
 	}
-	p.Paused, p.PausedBy, p.Reason = true, c.By, cut(c.Reason)
+	p.Paused, p.PausedBy, p.Reason = true, c.By, truncate(c.Reason)
 	x.bump(pauseKey(t))
 	detail := "policy " + t.String() + " by account " + m.Account
 	if p.Reason != "" {

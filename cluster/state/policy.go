@@ -33,7 +33,7 @@ func (s *State) Policies() (out []Policy) {
 		r := s.d.find(p.Request)
 		out = append(out, Policy{Request: r.clone(), Paused: p.Paused, PausedBy: p.PausedBy, Reason: p.Reason,
 			Runs: p.Runs, Instances: s.d.instancesOf(r.Target, nil),
-			Waits: cmp.Or(s.d.resting(r), p.usedUp(envelopeOf(r)))})
+			Waits: cmp.Or(s.d.inactiveReason(r), p.usedUp(envelopeOf(r)))})
 	}
 	return out
 }

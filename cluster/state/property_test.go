@@ -85,7 +85,7 @@ func (w *world) approval(by string, id uint64, key string) Command {
 		return &a
 	}
 	m, _ := w.s.Member(by)
-	return &SignedApprove{a, signtest.Sign(signtest.Key(key), Namespace, r.line("c", m.Account, r.Approvals))}
+	return &SignedApprove{a, signtest.Sign(signtest.Key(key), Namespace, r.signedLine("c", m.Account, r.Approvals))}
 }
 
 // do applies a command to both machines and lets the observer look.

@@ -45,7 +45,7 @@ func (c *Propose) check(x *step) (*Request, *Refusal) {
 	}
 	limits := x.checkLimits
 	if x.d.Limited {
-		limits = x.checkShare
+		limits = x.checkLoginLimits
 	}
 	if refusal := limits(c); refusal != nil {
 		return nil, refusal
@@ -73,7 +73,7 @@ func (r *Request) describe() string {
 	}
 	if kinds[r.Kind].internal {
 		for _, k := range sortedKeys(r.Args) {
-			s += " " + k + "=" + cut(r.Args[k])
+			s += " " + k + "=" + truncate(r.Args[k])
 		}
 	}
 	return s
@@ -126,7 +126,7 @@ func (x *step) checkLimits(c *Propose) *Refusal {
 		}
 	}
 	switch {
-	case own < maxPerProposer && open < maxOpen || x.runs(c):
+	case own < maxPerProposer && open < maxOpen || x.isPolicyRun(c):
 		return nil
 	case own >= maxPerProposer:
 		return refuse(codeLimit, "login %q has %d open requests, the most allowed", c.By, own).

@@ -17,7 +17,7 @@ func (c *Reject) apply(x *step) (uint64, *Refusal) {
 	}
 	detail := "by account " + m.Account
 	if c.Reason != "" {
-		detail += ": " + cut(c.Reason)
+		detail += ": " + truncate(c.Reason)
 	}
 	x.move(r, Rejected, c.By, "REJECT", detail)
 	return r.ID, nil

@@ -10,9 +10,9 @@ import (
 // Namespace is the signature namespace of approvals. It prevents the reuse of signatures made for other programs.
 const Namespace = "foreshadow-approval@v1"
 
-// line returns the text that an approval signs. It includes the count of the account's earlier approvals, so that a
-// revoked approval cannot be replayed.
-func (r *Request) line(cluster, account string, before []Approval) string {
+// signedLine returns the text that an approval signs. It includes the count of the account's earlier approvals, so that
+// a revoked approval cannot be replayed.
+func (r *Request) signedLine(cluster, account string, before []Approval) string {
 	n := 1
 	for _, a := range before {
 		if a.Account == account {
@@ -28,7 +28,7 @@ func (r *Request) ApprovalDetail(cluster string, place int) string {
 	a := &r.Approvals[place]
 	detail := "account " + a.Account + " person " + a.Person + " hash " + r.Hash
 	if a.Signature != "" {
-		detail += " key " + a.Key + "\n" + r.line(cluster, a.Account, r.Approvals[:place]) + a.Signature
+		detail += " key " + a.Key + "\n" + r.signedLine(cluster, a.Account, r.Approvals[:place]) + a.Signature
 	}
 	return detail
 }
@@ -44,7 +44,7 @@ func (d *data) signer(r *Request, a *Approval, before []Approval) (fingerprint s
 		return "", refuse(codePrivilege, "approvals of request %d must be signed", r.ID).
 			hint("SHOW REQUEST %d gives the line that signs and approves it, once you have a key in foreshadow.keys.", r.ID)
 	}
-	key, err := signature.Verify(a.Signature, Namespace, r.line(d.Cluster, a.Account, before))
+	key, err := signature.Verify(a.Signature, Namespace, r.signedLine(d.Cluster, a.Account, before))
 	if err != nil {
 		return "", refuse(codeInvalid, "the signature is refused: %v", err).
 			hint("SHOW REQUEST %d gives the line that signs and approves it.", r.ID)
@@ -59,8 +59,8 @@ func (d *data) signer(r *Request, a *Approval, before []Approval) (fingerprint s
 		hint("Sign with a key that foreshadow.keys lists, or propose ALTER ACCOUNT %s ADD KEY.", a.Account)
 }
 
-// proven verifies a request's hash and the signatures of its approvals.
-func (d *data) proven(r *Request) *Refusal {
+// verifyApprovals verifies a request's hash and the signatures of its approvals.
+func (d *data) verifyApprovals(r *Request) *Refusal {
 	if HashOf(r, d.Cluster) != r.Hash {
 		return refuse(codeNotInState, "request %d does not match its hash", r.ID)
 	}
@@ -81,28 +81,28 @@ func (s *State) Proven(r *Request) *Refusal {
 		if refusal := twoPeople(r); refusal != nil {
 			return refusal
 		}
-		return s.d.proven(r)
+		return s.d.verifyApprovals(r)
 	}
 	made := s.d.find(r.Policy)
 	if made == nil || made.Phase != Executed {
 		return refuse(codeNotInState, "request %d was approved by no predictive policy", r.ID)
 	}
-	if refusal := s.Proven(judgedFor(made, r.Fence)); refusal != nil {
+	if refusal := s.Proven(withFence(made, r.Fence)); refusal != nil {
 		return refusal
 	}
 	if refusal := Covers(made, r); refusal != nil {
 		return refusal
 	}
-	return s.d.proven(r)
+	return s.d.verifyApprovals(r)
 }
 
-// endUnproven ends the open requests that have an approval which is no longer valid.
-func (x *step) endUnproven() {
+// endInvalidApprovals ends the open requests that have an approval which is no longer valid.
+func (x *step) endInvalidApprovals() {
 	for _, r := range x.d.Requests {
 		if !r.Phase.Open() {
 			continue
 		}
-		if refusal := x.d.proven(r); refusal != nil {
+		if refusal := x.d.verifyApprovals(r); refusal != nil {
 			x.move(r, Stale, "cluster", "STALE", "an approval counts no longer: "+refusal.Message)
 		}
 	}
@@ -118,7 +118,7 @@ func (s *State) ToSign(id uint64, login string) (line, keyType string) {
 	}
 	for _, k := range s.d.Keys {
 		if key, err := signature.ParseKey(k.Public); err == nil && k.Login == login && k.Dropped == 0 {
-			line, keyType = r.line(s.d.Cluster, m.Account, r.Approvals), key.Type()
+			line, keyType = r.signedLine(s.d.Cluster, m.Account, r.Approvals), key.Type()
 		}
 	}
 	return line, keyType
@@ -126,5 +126,5 @@ func (s *State) ToSign(id uint64, login string) (line, keyType string) {
 
 // Signed returns the text that approval number place signs, or would sign.
 func (s *State) Signed(r *Request, place int) string {
-	return r.line(s.d.Cluster, r.Approvals[place].Account, r.Approvals[:place])
+	return r.signedLine(s.d.Cluster, r.Approvals[place].Account, r.Approvals[:place])
 }

@@ -281,7 +281,7 @@ func (x *step) decider(login, what string) (*Member, *Refusal) {
 		return nil, refuse(codePrivilege, "login %q may not %s", login, what).
 			hint("Only members of the accounts %s and %s may.", x.d.Accounts[0].Name, x.d.Accounts[1].Name)
 	}
-	return m, m.unproven()
+	return m, m.checkOwnPassword()
 }
 
 func (x *step) deciding(login, what string, id uint64) (*Member, *Request, *Refusal) {
@@ -293,8 +293,8 @@ func (x *step) deciding(login, what string, id uint64) (*Member, *Request, *Refu
 	return m, r, refusal
 }
 
-// cut truncates a text to maxReason bytes.
-func cut(s string) string {
+// truncate truncates a text to maxReason bytes.
+func truncate(s string) string {
 	if len(s) <= maxReason {
 		return s
 	}

@@ -23,7 +23,7 @@ func (c *Stop) apply(x *step) (uint64, *Refusal) {
 	if r.Stopped == "" {
 		r.Stopped = "stopped by " + c.By + " of account " + m.Account
 		if c.Reason != "" {
-			r.Stopped += ": " + cut(c.Reason)
+			r.Stopped += ": " + truncate(c.Reason)
 		}
 		x.touch(r, c.By, "STOP", r.Stopped)
 	}

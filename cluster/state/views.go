@@ -99,7 +99,7 @@ func (s *State) Audit(after uint64) []AuditEntry {
 
 // Model returns the replicated model of a source, or an uninitialized model if there is none.
 func (s *State) Model(agent, source string) Model {
-	m := s.d.known(Target{Agent: agent, Source: source})
+	m := s.d.modelOrDefault(Target{Agent: agent, Source: source})
 	m.Params = maps.Clone(m.Params)
 	return m
 }

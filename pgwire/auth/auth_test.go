@@ -265,10 +265,10 @@ func TestThrottle(t *testing.T) {
 	if d := wait("c", "fresh"); d != 0 {
 		t.Errorf("after a while: %v", d)
 	}
-	for k := range mostKeys + 100 {
+	for k := range maxKeys + 100 {
 		th.Failed(string(rune(k)), "x", now)
 	}
-	if len(th.keys) > mostKeys {
+	if len(th.keys) > maxKeys {
 		t.Errorf("%d keys are kept", len(th.keys))
 	}
 }

@@ -71,7 +71,7 @@ func (s *Server) Start(mechanism, user, verifier string, b Binding) (*Exchange, 
 		if x.known {
 			return nil, err
 		}
-		credentials = s.pretend(user)
+		credentials = s.mockCredentials(user)
 	}
 	server, err := scram.SHA256.NewServer(func(string) (scram.StoredCredentials, error) { return credentials, nil })
 	if err != nil {
@@ -88,9 +88,9 @@ func (s *Server) Start(mechanism, user, verifier string, b Binding) (*Exchange, 
 	return x, nil
 }
 
-// pretend derives credentials that match no password for an unknown user. Half of such users get the lower iteration
-// count, like real users with a changed or random password.
-func (s *Server) pretend(user string) scram.StoredCredentials {
+// mockCredentials derives credentials that match no password for an unknown user. Half of such users get the lower
+// iteration count, like real users with a changed or random password.
+func (s *Server) mockCredentials(user string) scram.StoredCredentials {
 	iterations := s.iterations
 	if s.derived("changed", user)[0]%2 == 1 {
 		iterations = fewIterations

@@ -16,7 +16,7 @@ const (
 	firstDelay    = time.Second
 	longestDelay  = 8 * time.Second
 	forgetAfter   = 5 * time.Minute
-	mostKeys      = 8192
+	maxKeys       = 8192
 )
 
 // Throttle slows down password guessing. It never locks a login, because an attacker could then lock out its owner.
@@ -121,7 +121,7 @@ func (t *Throttle) Succeeded(source, user string) {
 	defer t.mu.Unlock()
 	byUser, _ := keysOf(source, user)
 	delete(t.keys, byUser)
-	if len(t.proved) >= mostKeys {
+	if len(t.proved) >= maxKeys {
 		clear(t.proved)
 	}
 	t.proved[byUser] = true
@@ -129,7 +129,7 @@ func (t *Throttle) Succeeded(source, user string) {
 
 // makeRoom bounds memory by evicting expired keys, or else the oldest key.
 func (t *Throttle) makeRoom(now time.Time) {
-	if len(t.keys) < mostKeys {
+	if len(t.keys) < maxKeys {
 		return
 	}
 	var oldest [sha256.Size]byte
@@ -141,7 +141,7 @@ func (t *Throttle) makeRoom(now time.Time) {
 			oldest, oldestAt = k, f.last
 		}
 	}
-	if len(t.keys) >= mostKeys {
+	if len(t.keys) >= maxKeys {
 		delete(t.keys, oldest)
 	}
 }

@@ -72,8 +72,8 @@ func spaces() stringprep.Mapping {
 	return m
 }
 
-// prepared applies SASLprep. A password that SASLprep rejects or reduces to nothing is used unchanged.
-func prepared(password string) string {
+// saslPrep applies SASLprep. A password that SASLprep rejects or reduces to nothing is used unchanged.
+func saslPrep(password string) string {
 	if p, err := mapped.Prepare(password); err == nil && p != "" {
 		return norm.NFKC.String(p)
 	}
@@ -81,7 +81,7 @@ func prepared(password string) string {
 }
 
 func derive(password string, salt []byte, iterations int) (scram.StoredCredentials, error) {
-	client, err := scram.SHA256.NewClientUnprepped("", prepared(password), "")
+	client, err := scram.SHA256.NewClientUnprepped("", saslPrep(password), "")
 	if err != nil {
 		return scram.StoredCredentials{}, fmt.Errorf("derive keys: %w", err)
 	}
@@ -147,7 +147,7 @@ func Opens(verifier, password string) bool {
 func (s *Server) Opens(user, verifier, password string) bool {
 	c, err := parse(verifier)
 	if err != nil {
-		c = s.pretend(user)
+		c = s.mockCredentials(user)
 	}
 	same, failed := derive(password, []byte(c.Salt), c.Iters)
 	return subtle.ConstantTimeCompare(same.StoredKey, c.StoredKey) == 1 && err == nil && failed == nil

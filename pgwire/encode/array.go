@@ -23,7 +23,7 @@ type arrayReader struct {
 	values [][]byte
 }
 
-func notPostgres(what string) error {
+func malformedText(what string) error {
 	return sqlerr.New(sqlerr.Internal, "a %s is not written as PostgreSQL writes it", what)
 }
 
@@ -74,13 +74,13 @@ func (r *arrayReader) read() error {
 	if len(r.text) > 0 && r.text[0] == '[' {
 		bounds, rest, ok := bytes.Cut(r.text, []byte{'='})
 		if !ok {
-			return notPostgres("array")
+			return malformedText("array")
 		}
 		for b := range bytes.SplitSeq(bytes.Trim(bounds, "[]"), []byte("][")) {
 			low, _, _ := bytes.Cut(b, []byte{':'})
 			v, err := strconv.ParseInt(string(low), 10, 32)
 			if err != nil {
-				return notPostgres("array")
+				return malformedText("array")
 			}
 			lowers = append(lowers, int32(v))
 		}
@@ -90,7 +90,7 @@ func (r *arrayReader) read() error {
 		return err
 	}
 	if r.pos != len(r.text) || lowers != nil && len(lowers) != len(r.dims) {
-		return notPostgres("array")
+		return malformedText("array")
 	}
 	for i := range r.dims {
 		r.dims[i].lower = 1
@@ -119,7 +119,7 @@ func (r *arrayReader) peek() byte {
 // level reads one pair of braces.
 func (r *arrayReader) level(depth int) error {
 	if r.next() != '{' || depth >= maxDimensions {
-		return notPostgres("array")
+		return malformedText("array")
 	}
 	if depth == len(r.dims) {
 		r.dims = append(r.dims, dimension{})
@@ -146,7 +146,7 @@ func (r *arrayReader) level(depth int) error {
 			r.dims[depth].length = count
 			return nil
 		default:
-			return notPostgres("array")
+			return malformedText("array")
 		}
 	}
 }
@@ -163,7 +163,7 @@ func (r *arrayReader) element() error {
 			r.pos++
 		}
 		if r.pos >= len(r.text) {
-			return notPostgres("array")
+			return malformedText("array")
 		}
 		v = append(v, r.next())
 	}
@@ -190,5 +190,5 @@ func (r *arrayReader) quoted() ([]byte, error) {
 		}
 		v = append(v, c)
 	}
-	return nil, notPostgres("quoted value")
+	return nil, malformedText("quoted value")
 }

@@ -111,7 +111,7 @@ func scanned(m *pgtype.Map, t *pgtype.Type, format int16, src []byte) (any, erro
 func appendTimeTZ(dst, text []byte) ([]byte, error) {
 	micros, west, ok := parseTimeTZ(string(text))
 	if !ok {
-		return dst, notPostgres("time with time zone")
+		return dst, malformedText("time with time zone")
 	}
 	dst = binary.BigEndian.AppendUint64(dst, uint64(micros))
 	return binary.BigEndian.AppendUint32(dst, uint32(int32(west))), nil

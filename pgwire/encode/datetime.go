@@ -155,7 +155,7 @@ func textTimestamp(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, err
 	if out, ok := appendInfinity(dst, c.Ints[i]); ok {
 		return out, nil
 	}
-	return e.set.appendMoment(dst, c.Ints[i], false, 0, ""), nil
+	return e.set.appendTimestamp(dst, c.Ints[i], false, 0, ""), nil
 }
 
 func textTimestampTZ(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
@@ -164,11 +164,11 @@ func textTimestampTZ(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, e
 		return out, nil
 	}
 	offset, abbrev := e.zone.at(floorDiv(v, microsPerSecond) + epochUnix)
-	return e.set.appendMoment(dst, v+int64(offset)*microsPerSecond, true, offset, abbrev), nil
+	return e.set.appendTimestamp(dst, v+int64(offset)*microsPerSecond, true, offset, abbrev), nil
 }
 
-// appendMoment writes a local timestamp in the session's DateStyle, with its zone if zoned is set.
-func (s *Settings) appendMoment(dst []byte, micros int64, zoned bool, offset int, abbrev string) []byte {
+// appendTimestamp writes a local timestamp in the session's DateStyle, with its zone if zoned is set.
+func (s *Settings) appendTimestamp(dst []byte, micros int64, zoned bool, offset int, abbrev string) []byte {
 	days := floorDiv(micros, microsPerDay)
 	clock := micros - days*microsPerDay
 	year, month, day := civil(days)

@@ -33,15 +33,15 @@ type Encoder struct {
 	funcs []appendFunc
 	types *pgtype.Map
 
-	left []left // deferred values of the last row
-	size int    // their encoded size
+	deferred []deferredValue // deferred values of the last row
+	size     int             // their encoded size
 }
 
 // huge is the size from which a value is streamed instead of buffered.
 const huge = 1 << 20
 
-// left is a deferred value and its offset in the buffer. digits means that it is sent in hex.
-type left struct {
+// deferredValue is a deferred value and its offset in the buffer. digits means that it is sent in hex.
+type deferredValue struct {
 	at     int
 	value  []byte
 	digits bool
@@ -123,7 +123,7 @@ func (e *Encoder) pick(kind result.Kind, f result.Field, format int16) (appendFu
 // AppendRow appends row i of the batch as a DataRow message.
 func (e *Encoder) AppendRow(dst []byte, b *result.Batch, i int) ([]byte, error) {
 	start := len(dst)
-	e.left, e.size = e.left[:0], 0
+	e.deferred, e.size = e.deferred[:0], 0
 	dst = append(dst, 'D', 0, 0, 0, 0)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(b.Columns)))
 	for k := range b.Columns {
@@ -153,12 +153,12 @@ func (e *Encoder) AppendRow(dst []byte, b *result.Batch, i int) ([]byte, error) 
 	return dst, nil
 }
 
-// leave defers a huge value to Complete, if e.Apart is set, and reports whether it did.
-func (e *Encoder) leave(dst, value []byte, digits bool) bool {
+// deferValue defers a huge value to Complete, if e.Apart is set, and reports whether it did.
+func (e *Encoder) deferValue(dst, value []byte, digits bool) bool {
 	if !e.Apart || len(value) < huge {
 		return false
 	}
-	e.left = append(e.left, left{len(dst), value, digits})
+	e.deferred = append(e.deferred, deferredValue{len(dst), value, digits})
 	e.size += len(value)
 	if digits {
 		e.size += len(value)
@@ -169,12 +169,12 @@ func (e *Encoder) leave(dst, value []byte, digits bool) bool {
 // Complete must follow AppendRow. If values were deferred, it writes buf with the values inserted, in chunks, and
 // returns an empty buf.
 func (e *Encoder) Complete(buf []byte, write func([]byte) error) ([]byte, error) {
-	if len(e.left) == 0 {
+	if len(e.deferred) == 0 {
 		return buf, nil
 	}
 	from := 0
 	var digits []byte
-	for _, v := range e.left {
+	for _, v := range e.deferred {
 		if err := write(buf[from:v.at]); err != nil {
 			return buf[:0], err
 		}
@@ -194,7 +194,7 @@ func (e *Encoder) Complete(buf []byte, write func([]byte) error) ([]byte, error)
 
 // encoded appends a value that is already in wire format.
 func encoded(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	if e.leave(dst, c.Bytes[i], false) {
+	if e.deferValue(dst, c.Bytes[i], false) {
 		return dst, nil
 	}
 	return append(dst, c.Bytes[i]...), nil

@@ -16,13 +16,13 @@ func appendInet(dst, text []byte, cidr byte) ([]byte, error) {
 	host, mask, _ := strings.Cut(string(text), "/")
 	addr, err := netip.ParseAddr(host)
 	if err != nil {
-		return dst, notPostgres("network address")
+		return dst, malformedText("network address")
 	}
 	length := addr.BitLen()
 	if mask != "" {
 		p, err := netip.ParsePrefix(host + "/" + mask)
 		if err != nil {
-			return dst, notPostgres("network address")
+			return dst, malformedText("network address")
 		}
 		length = p.Bits()
 	}

@@ -79,7 +79,7 @@ func appendNumeric(dst, text []byte) ([]byte, error) {
 	}
 	whole, frac, _ := bytes.Cut(text, []byte{'.'})
 	if len(whole)+len(frac) == 0 || !allDigits(whole) || !allDigits(frac) {
-		return dst, notPostgres("numeric")
+		return dst, malformedText("numeric")
 	}
 	whole = bytes.TrimLeft(whole, "0")
 	head := len(dst)

@@ -18,7 +18,7 @@ func appendRange(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte
 		return append(dst, rangeEmpty), nil
 	}
 	if len(text) < 3 {
-		return dst, notPostgres("range")
+		return dst, malformedText("range")
 	}
 	flags := byte(0)
 	if text[0] == '[' {
@@ -30,11 +30,11 @@ func appendRange(m *pgtype.Map, dst []byte, element uint32, text []byte) ([]byte
 	r := &arrayReader{text: text[1 : len(text)-1]}
 	low, err := r.bound()
 	if err != nil || r.next() != ',' {
-		return dst, notPostgres("range")
+		return dst, malformedText("range")
 	}
 	high, err := r.bound()
 	if err != nil || r.pos != len(r.text) {
-		return dst, notPostgres("range")
+		return dst, malformedText("range")
 	}
 	if low == nil {
 		flags |= rangeLowInf

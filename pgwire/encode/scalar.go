@@ -70,20 +70,20 @@ func appendDigits(dst, text []byte, oid uint32) ([]byte, error) {
 	case oidXID8:
 		v, err := strconv.ParseUint(string(text), 10, 64)
 		if err != nil {
-			return dst, notPostgres("number")
+			return dst, malformedText("number")
 		}
 		return binary.BigEndian.AppendUint64(dst, v), nil
 	case types.OID, oidXID, oidCID:
 		v, err := strconv.ParseUint(string(text), 10, 32)
 		if err != nil {
-			return dst, notPostgres("number")
+			return dst, malformedText("number")
 		}
 		return binary.BigEndian.AppendUint32(dst, uint32(v)), nil
 	}
 	size := map[uint32]int{types.Int8: 64, types.Int4: 32, types.Int2: 16}[oid]
 	v, err := strconv.ParseInt(string(text), 10, size)
 	if err != nil {
-		return dst, notPostgres("number")
+		return dst, malformedText("number")
 	}
 	switch size {
 	case 64:
@@ -101,7 +101,7 @@ func appendFloatBits(dst, text []byte, oid uint32) ([]byte, error) {
 	}
 	v, err := strconv.ParseFloat(string(text), size)
 	if err != nil {
-		return dst, notPostgres("float")
+		return dst, malformedText("float")
 	}
 	if size == 32 {
 		bits := math.Float32bits(float32(v))
@@ -124,17 +124,17 @@ func appendBool(dst, text []byte) ([]byte, error) {
 	case "f", "false":
 		return append(dst, 0), nil
 	}
-	return dst, notPostgres("boolean")
+	return dst, malformedText("boolean")
 }
 
 // appendBytea accepts only the hex format.
 func appendBytea(dst, text []byte) ([]byte, error) {
 	if len(text) < 2 || text[0] != '\\' || text[1] != 'x' {
-		return dst, notPostgres("bytea")
+		return dst, malformedText("bytea")
 	}
 	out, err := hex.AppendDecode(dst, text[2:])
 	if err != nil {
-		return dst, notPostgres("bytea")
+		return dst, malformedText("bytea")
 	}
 	return out, nil
 }

@@ -78,7 +78,7 @@ func appendUpperHex(dst []byte, v uint32) []byte {
 }
 
 func textBytea(e *Encoder, dst []byte, c *result.Column, i int) ([]byte, error) {
-	if dst = append(dst, '\\', 'x'); e.leave(dst, c.Bytes[i], true) {
+	if dst = append(dst, '\\', 'x'); e.deferValue(dst, c.Bytes[i], true) {
 		return dst, nil
 	}
 	return hex.AppendEncode(dst, c.Bytes[i]), nil

@@ -28,8 +28,8 @@ type backend struct {
 	approver bool // the login has no role on the primary
 	member   bool // of one of the two accounts
 
-	ran    bool          // settings may have changed since the last Sync
-	last   *surroundings // last known values; still valid if steady returns true
+	ran    bool            // settings may have changed since the last Sync
+	last   *sessionContext // last known values; still valid if steady returns true
 	lastAt moment
 }
 
@@ -115,8 +115,8 @@ func (b *backend) Notices() []*sqlerr.Error {
 	return out
 }
 
-// meant rewrites sql for standard_conforming_strings = on, which the parser assumes.
-func (b *backend) meant(sql string) string {
+// conforming rewrites sql for standard_conforming_strings = on, which the parser assumes.
+func (b *backend) conforming(sql string) string {
 	if strings.Contains(sql, `\`) && b.Status()["standard_conforming_strings"] == "off" {
 		return parse.Conforming(sql)
 	}
@@ -128,7 +128,7 @@ func (b *backend) run(ctx context.Context, sql string) error {
 	defer func(ran bool) { b.ran = ran }(b.ran)
 	name, _, _, err := b.Prepare(ctx, sql, nil)
 	if err != nil {
-		return unplaced(err)
+		return withoutPosition(err)
 	}
 	defer b.Deallocate(name)
 	return b.runPrepared(ctx, name, nil, nil)
@@ -137,7 +137,7 @@ func (b *backend) run(ctx context.Context, sql string) error {
 func (b *backend) runPrepared(ctx context.Context, name string, values [][]byte, formats []int16) error {
 	rows, err := b.Execute(ctx, name, values, formats, nil)
 	if err != nil {
-		return unplaced(err)
+		return withoutPosition(err)
 	}
 	return rows.Close()
 }
@@ -146,14 +146,14 @@ func (b *backend) runPrepared(ctx context.Context, name string, values [][]byte,
 func (b *backend) fieldsOf(ctx context.Context, sql string, oids []uint32) ([]result.Field, error) {
 	name, _, fields, err := b.Prepare(ctx, sql, oids)
 	if err != nil {
-		return nil, unplaced(err)
+		return nil, withoutPosition(err)
 	}
 	b.Deallocate(name)
 	return fields, nil
 }
 
-// unplaced removes an error's position and context, which refer to internal SQL.
-func unplaced(err error) error {
+// withoutPosition removes an error's position and context, which refer to internal SQL.
+func withoutPosition(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -238,9 +238,10 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 //go:embed misread.sql
 var misreadSQL string
 
-// misread fails if the mirror has scanned one of the primary's tables, which are empty there. Statements that name such
-// a table are routed elsewhere, but a function body can read one, as can a prepared statement whose view was replaced.
-func (b *backend) misread(ctx context.Context) error {
+// checkEmptyTableReads fails if the mirror has scanned one of the primary's tables, which are empty there. Statements
+// that name such a table are routed elsewhere, but a function body can read one, as can a prepared statement whose view
+// was replaced.
+func (b *backend) checkEmptyTableReads(ctx context.Context) error {
 	found, err := b.Query(ctx, misreadSQL)
 	if err != nil || len(found) == 0 {
 		return err
@@ -253,11 +254,11 @@ func (b *backend) misread(ctx context.Context) error {
 		WithHint("Prepare the statement again, or inline the function's query.")
 }
 
-// reading lists the command tags of statements that read tables. A suspended portal has an empty tag.
-var reading = []string{"", "SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "FETCH", "MOVE", "COPY"}
+// readingTags lists the command tags of statements that read tables. A suspended portal has an empty tag.
+var readingTags = []string{"", "SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "FETCH", "MOVE", "COPY"}
 
-// answered wraps rows from the mirror and applies the misread check.
-type answered struct {
+// checkedRows wraps rows from the mirror and applies the misread check.
+type checkedRows struct {
 	result.Rows
 	mirror  *backend
 	copying bool // a COPY cannot be interrupted, so it is checked at its end
@@ -265,7 +266,7 @@ type answered struct {
 }
 
 // Next runs the misread check before it returns a batch, except during a COPY.
-func (a *answered) Next(ctx context.Context) (*result.Batch, error) {
+func (a *checkedRows) Next(ctx context.Context) (*result.Batch, error) {
 	b, err := a.Rows.Next(ctx)
 	if a.ended || err != nil && !errors.Is(err, io.EOF) {
 		return b, err
@@ -275,8 +276,8 @@ func (a *answered) Next(ctx context.Context) (*result.Batch, error) {
 	if a.copying && !a.ended {
 		return b, nil
 	}
-	if word, _, _ := strings.Cut(tag, " "); slices.Contains(reading, word) {
-		if err := a.mirror.misread(ctx); err != nil {
+	if word, _, _ := strings.Cut(tag, " "); slices.Contains(readingTags, word) {
+		if err := a.mirror.checkEmptyTableReads(ctx); err != nil {
 			return nil, err
 		}
 	}

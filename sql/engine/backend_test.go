@@ -20,7 +20,7 @@ func (m strictMirror) Execute(
 		return nil, sqlerr.From(err)
 	}
 	_, err := m.fakeMirror.Execute(ctx, name, params, formats, resultFormats)
-	return newMemory(nil, outcome{tag: name}), err
+	return newMemoryRows(nil, outcome{tag: name}), err
 }
 
 // TestCancelledBlock holds that a cancel request leaves no client in a transaction block that it has not begun.
@@ -53,7 +53,7 @@ func TestSettingsKnown(t *testing.T) {
 			t.Fatal(err)
 		}
 		n := names{mirror: b, cursors: map[string]*cursor{}, kept: new(atomic.Int64)}
-		if err := n.Open(t.Context(), "portal", &ownStatement{}); err != nil {
+		if err := n.Open(t.Context(), "portal", &foreshadowStatement{}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := b.settings(t.Context()); (err != nil) != asks {

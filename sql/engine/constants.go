@@ -37,21 +37,21 @@ var settings = []string{
 	"(pg_catalog.current_setting('lc_monetary') ~ '^(C|POSIX|en_US)([.]|$)')::text",
 }
 
-// known holds the values that are determined for each execution of a statement.
-type known struct {
-	fold   *fold
-	answer []*string // result of the fold query
-	spans  map[ast.Period]span
-	rights rights
-	failed error // error of a possibly unreached constant; fold then has no constants
-	moved  bool  // names may resolve differently than at prepare time; later fields are unset
+// runValues holds the values that are determined for each execution of a statement.
+type runValues struct {
+	fold         *fold
+	answer       []*string // result of the fold query
+	spans        map[ast.Period]span
+	rights       rights
+	failed       error // error of a possibly unreached constant; fold then has no constants
+	namesChanged bool  // names may resolve differently than at prepare time; later fields are unset
 
 	received history.LSN // stored LSN before the sources were resolved
 	current  []uint32    // source tables that are read at the current time
 }
 
 // zone returns the session's time zone. A whole-hour fixed offset gets a name that DuckDB interprets like PostgreSQL.
-func (k *known) zone() string {
+func (k *runValues) zone() string {
 	name := text(k.answer[1])
 	if east, ok := encode.FixedZone(name); ok && east%3600 == 0 {
 		return fmt.Sprintf("Etc/GMT%+d", -east/3600)
@@ -60,21 +60,22 @@ func (k *known) zone() string {
 }
 
 // timeout returns statement_timeout; 0 means none.
-func (k *known) timeout() time.Duration {
+func (k *runValues) timeout() time.Duration {
 	ms, _ := strconv.ParseInt(text(k.answer[3]), 10, 32)
 	return time.Duration(ms) * time.Millisecond
 }
 
-// usual reports whether floats and bytea use the default output formats, the only ones that the encoder supports.
-func (k *known) usual() bool { return yes(k.answer[4]) }
+// defaultFormats reports whether floats and bytea use the default output formats, the only ones that the encoder
+// supports.
+func (k *runValues) defaultFormats() bool { return isTrue(k.answer[4]) }
 
-// plain reports whether the session formats every value as the primary sent it.
-func (k *known) plain() bool {
-	return yes(k.answer[2]) && k.usual() && yes(k.answer[5]) && isUTC(text(k.answer[1]))
+// primaryFormats reports whether the session formats every value as the primary sent it.
+func (k *runValues) primaryFormats() bool {
+	return isTrue(k.answer[2]) && k.defaultFormats() && isTrue(k.answer[5]) && isUTC(text(k.answer[1]))
 }
 
-// dollars reports whether the session formats money as lc_monetary = C does.
-func (k *known) dollars() bool { return yes(k.answer[7]) }
+// defaultMoney reports whether the session formats money as lc_monetary = C does.
+func (k *runValues) defaultMoney() bool { return isTrue(k.answer[7]) }
 
 // compute prepares the fold query.
 func (st *shadowStatement) compute(ctx context.Context, constants []rewrite.Constant) (fold, error) {
@@ -101,14 +102,14 @@ func listOf(items []string) string {
 	return "SELECT pg_catalog.unnest(ARRAY[" + strings.Join(items, ", ") + "])"
 }
 
-// ask checks privileges, evaluates the fold query and resolves its times. If that fails, ask retries without the
+// evaluate checks privileges, evaluates the fold query and resolves its times. If that fails, ask retries without the
 // constants. If the retry, which includes planning, succeeds, the failing constant may never be reached (no rows, or an
 // untaken CASE branch), so PostgreSQL runs the statement over copied rows.
-func (st *shadowStatement) ask(ctx context.Context, f *fold, params []session.Param) (*known, error) {
-	k := &known{fold: f}
+func (st *shadowStatement) evaluate(ctx context.Context, f *fold, params []session.Param) (*runValues, error) {
+	k := &runValues{fold: f}
 	var err error
 	if k.answer, err = st.attempt(ctx, f, params); errors.As(err, new(constantError)) {
-		k.failed = constantError{unplaced(err)}
+		k.failed = constantError{withoutPosition(err)}
 		if st.bare == nil {
 			bare, err := st.compute(ctx, nil)
 			if err != nil {
@@ -120,12 +121,12 @@ func (st *shadowStatement) ask(ctx context.Context, f *fold, params []session.Pa
 		k.answer, err = st.checkAndCompute(ctx, st.bare.name, params)
 	}
 	if err != nil {
-		return nil, unplaced(err)
+		return nil, withoutPosition(err)
 	}
 	if len(k.answer) < len(settings)+st.computed {
 		return nil, sqlerr.New(sqlerr.Internal, "the mirror did not compute the constants")
 	}
-	if k.moved = text(k.answer[6]) != st.names; k.moved {
+	if k.namesChanged = text(k.answer[6]) != st.names; k.namesChanged {
 		return k, nil
 	}
 	if err := st.checkPolicies(ctx, params); err != nil {
@@ -147,11 +148,11 @@ func (st *shadowStatement) checkPolicies(ctx context.Context, params []session.P
 		return nil
 	}
 	answer, err := st.checkAndCompute(ctx, st.secured, params)
-	if err == nil && len(answer) == 1 && yes(answer[0]) {
+	if err == nil && len(answer) == 1 && isTrue(answer[0]) {
 		err = sqlerr.New(sqlerr.InsufficientPrivilege, "a table of this statement has row-level security").
 			WithDetail("Foreshadow does not apply its policies.")
 	}
-	return unplaced(err)
+	return withoutPosition(err)
 }
 
 // constantError is an error in evaluating a constant. It has not aborted the client's transaction.
@@ -159,8 +160,8 @@ type constantError struct{ error }
 
 func (e constantError) Unwrap() error { return e.error }
 
-// outside lists the SQLSTATE classes that are not caused by an expression.
-var outside = map[string]bool{"08": true, "25": true, "53": true, "57": true, "58": true, "XX": true}
+// systemErrorClasses lists the SQLSTATE classes that are not caused by an expression.
+var systemErrorClasses = map[string]bool{"08": true, "25": true, "53": true, "57": true, "58": true, "XX": true}
 
 // attempt runs a fold query so that a constant's error does not abort the client's transaction. That is impossible in
 // an implicit transaction that has already run statements, because it has no savepoints.
@@ -181,7 +182,7 @@ func (st *shadowStatement) attempt(ctx context.Context, f *fold, params []sessio
 	}
 	answer, err := st.checkAndCompute(ctx, f.name, params)
 	if err != nil {
-		if outside[sqlerr.Code(err)[:2]] {
+		if systemErrorClasses[sqlerr.Code(err)[:2]] {
 			return nil, err
 		}
 		err = constantError{err}

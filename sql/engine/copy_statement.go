@@ -17,7 +17,7 @@ import (
 
 // prepareCopy prepares COPY ... TO STDOUT of shadow relations as a SELECT.
 func (s *querySession) prepareCopy(
-	ctx context.Context, p *parsed, c rewrite.CopyOut, m *meaning,
+	ctx context.Context, p *parsed, c rewrite.CopyOut, m *resolution,
 ) (session.Statement, error) {
 	if c.Relation == nil {
 		st, err := s.prepareInner(ctx, p, p.inner())
@@ -26,22 +26,22 @@ func (s *querySession) prepareCopy(
 		}
 		return &copyStatement{st, s.mirror, c}, nil
 	}
-	columns, err := copied(c, m)
+	columns, err := copyColumns(c, m)
 	if err != nil {
 		return nil, err
 	}
 	st, err := s.prepareRouted(ctx, session.Text{SQL: c.SelectOf(columns), Offset: p.text.Offset}, nil, nil)
 	if err != nil {
-		return nil, unplaced(err)
+		return nil, withoutPosition(err)
 	}
 	return &copyStatement{st, s.mirror, c}, nil
 }
 
-// copied returns the columns that COPY of a table writes: those named, or all except generated ones.
-func copied(c rewrite.CopyOut, m *meaning) ([]string, error) {
+// copyColumns returns the columns that COPY of a table writes: those named, or all except generated ones.
+func copyColumns(c rewrite.CopyOut, m *resolution) ([]string, error) {
 	n := m.relations[c.Relation.Key()]
 	if rel := m.past.relations[c.Relation.Location]; rel != nil { // the table at the session's foreshadow.as_of
-		n = &named{Relation: rel, kind: n.kind}
+		n = &resolvedRelation{Relation: rel, kind: n.kind}
 	}
 	switch {
 	case n.Relation == nil || n.system:
@@ -51,7 +51,7 @@ func copied(c rewrite.CopyOut, m *meaning) ([]string, error) {
 		return nil, sqlerr.New(sqlerr.WrongObjectType, "cannot copy from %s \"%s\"", what, n.Name).
 			WithHint("Try the COPY (SELECT ...) TO variant.")
 	case len(c.Columns) > 0:
-		return c.Columns, copiable(n, c.Columns)
+		return c.Columns, checkCopyColumns(n, c.Columns)
 	}
 	var out []string
 	for _, col := range n.Columns {
@@ -62,8 +62,8 @@ func copied(c rewrite.CopyOut, m *meaning) ([]string, error) {
 	return out, nil
 }
 
-// copiable validates COPY's column list with PostgreSQL's messages, which differ from those of SELECT.
-func copiable(n *named, columns []string) error {
+// checkCopyColumns validates COPY's column list with PostgreSQL's messages, which differ from those of SELECT.
+func checkCopyColumns(n *resolvedRelation, columns []string) error {
 	for i, name := range columns {
 		at := slices.IndexFunc(n.Columns, func(c rewrite.Column) bool { return c.Name == name })
 		switch {

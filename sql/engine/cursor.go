@@ -13,12 +13,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// keptBytes limits the rows buffered by one scrollable cursor, and keptByAll those of all cursors. As in PostgreSQL, a
-// cursor declared with neither SCROLL nor NO SCROLL can move backward, but only until it has read keptUnasked bytes.
+// maxCursorBytes limits the rows buffered by one scrollable cursor, and maxAllCursorBytes those of all cursors. As in
+// PostgreSQL, a cursor declared with neither SCROLL nor NO SCROLL can move backward, but only until it has read
+// maxImplicitScrollBytes bytes.
 const (
-	keptBytes   = 64 << 20
-	keptByAll   = 512 << 20
-	keptUnasked = 16 << 20
+	maxCursorBytes         = 64 << 20
+	maxAllCursorBytes      = 512 << 20
+	maxImplicitScrollBytes = 16 << 20
 )
 
 // cursor is a query over the shadow that stays open between FETCHes.
@@ -28,18 +29,18 @@ type cursor struct {
 	portal         session.Portal
 	rows           result.Rows // nil before a portal's first FETCH or Execute
 	scroll, binary bool
-	unasked        bool // scrollable without being declared SCROLL
+	implicitScroll bool // scrollable without being declared SCROLL
 
 	at             int64 // current row, from 1; 0 is before the first, read+1 after the last
 	busy           *scan // the FETCH in progress
-	left           bool  // the client abandoned that FETCH; the next one skips its rest
+	abandoned      bool  // the client abandoned that FETCH; the next one skips its rest
 	failed, closed bool
 
-	pieces []piece       // the last batch or, if scrollable, as many as fit
-	size   int           // bytes in pieces
-	kept   *atomic.Int64 // bytes buffered by all scrollable cursors
-	read   int64         // rows read so far
-	whole  bool          // all rows have been read
+	pieces    []piece       // the last batch or, if scrollable, as many as fit
+	size      int           // bytes in pieces
+	kept      *atomic.Int64 // bytes buffered by all scrollable cursors
+	read      int64         // rows read so far
+	exhausted bool          // all rows have been read
 }
 
 // piece is a batch and the number of its first row.
@@ -70,13 +71,13 @@ func (c *cursor) keep(size int) {
 
 // pull reads the next batch, or returns io.EOF.
 func (c *cursor) pull(ctx context.Context) error {
-	if c.whole {
+	if c.exhausted {
 		return io.EOF
 	}
 	b, err := c.rows.Next(ctx)
 	switch {
 	case errors.Is(err, io.EOF):
-		c.whole = true
+		c.exhausted = true
 		return io.EOF
 	case err != nil:
 		return err
@@ -87,13 +88,13 @@ func (c *cursor) pull(ctx context.Context) error {
 		kept, size := b.Copy()
 		c.pieces = append(c.pieces, piece{c.read, kept, size})
 		c.keep(size)
-		full := func(limit int) bool { return c.size > limit || c.kept.Load() > keptByAll }
-		if c.unasked && full(keptUnasked) {
+		full := func(limit int) bool { return c.size > limit || c.kept.Load() > maxAllCursorBytes }
+		if c.implicitScroll && full(maxImplicitScrollBytes) {
 			c.scroll = false
 			c.keep(-c.size)
 			c.pieces = slices.Delete(c.pieces, 0, len(c.pieces)-1)
 		}
-		for ; len(c.pieces) > 1 && full(keptBytes); c.pieces = c.pieces[1:] {
+		for ; len(c.pieces) > 1 && full(maxCursorBytes); c.pieces = c.pieces[1:] {
 			c.keep(-c.pieces[0].size)
 			c.pieces[0] = piece{} // release the rows; the backing array remains
 		}
@@ -115,7 +116,7 @@ func (c *cursor) find(ctx context.Context, row int64) (piece, error) {
 		}
 	}
 	return piece{}, sqlerr.New(sqlerr.ProgramLimitExceeded, "cursor \"%s\" no longer has these rows", c.name).
-		WithDetail("It keeps the last %d MB that it read, and all cursors together %d MB.", keptBytes>>20, keptByAll>>20).
+		WithDetail("It keeps the last %d MB that it read, and all cursors together %d MB.", maxCursorBytes>>20, maxAllCursorBytes>>20).
 		WithHint("Select fewer rows, or reverse their order.")
 }
 
@@ -192,7 +193,7 @@ func (s *scan) skip(ctx context.Context) error {
 // finish positions the cursor at the end of the move, or outside the result if the rows ran out.
 func (s *scan) finish() {
 	c := s.c
-	c.busy, c.left = nil, false
+	c.busy, c.abandoned = nil, false
 	switch {
 	case s.forward && s.left > 0:
 		c.at = c.read + 1

@@ -35,8 +35,8 @@ func TestCursorMemory(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	var kept atomic.Int64
-	c := &cursor{name: "c", portal: &ownStatement{}, rows: &wideRows{left: 20}, scroll: true, kept: &kept}
-	if n, err := c.move(ctx, true, 14); n != 14 || err != nil || c.size > keptBytes || len(c.pieces) != 7 {
+	c := &cursor{name: "c", portal: &foreshadowStatement{}, rows: &wideRows{left: 20}, scroll: true, kept: &kept}
+	if n, err := c.move(ctx, true, 14); n != 14 || err != nil || c.size > maxCursorBytes || len(c.pieces) != 7 {
 		t.Errorf("moved %d, %v: %d pieces of %d bytes", n, err, len(c.pieces), c.size)
 	}
 	oldest := weak.Make(c.pieces[0].batch)
@@ -69,15 +69,15 @@ func TestCursorMemory(t *testing.T) {
 	} else if _, err := s.batch(ctx); !errors.Is(err, io.EOF) {
 		t.Errorf("behind the last row: %v", err)
 	}
-	other := &cursor{name: "other", portal: &ownStatement{}, rows: &wideRows{left: 20}, scroll: true, kept: &kept}
-	kept.Add(keptByAll)
+	other := &cursor{name: "other", portal: &foreshadowStatement{}, rows: &wideRows{left: 20}, scroll: true, kept: &kept}
+	kept.Add(maxAllCursorBytes)
 	if _, err := other.move(ctx, true, 15); err != nil || len(other.pieces) != 1 {
 		t.Errorf("%v: %d pieces, though other cursors keep all there is to keep", err, len(other.pieces))
 	}
 	c.close()
 	other.close()
-	if kept.Load() != keptByAll {
-		t.Errorf("closed cursors keep %d bytes", kept.Load()-keptByAll)
+	if kept.Load() != maxAllCursorBytes {
+		t.Errorf("closed cursors keep %d bytes", kept.Load()-maxAllCursorBytes)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestCursorMemory(t *testing.T) {
 func TestCursorUnasked(t *testing.T) {
 	t.Parallel()
 	var kept atomic.Int64
-	c := &cursor{name: "c", portal: &ownStatement{}, rows: &wideRows{left: 20}, scroll: true, unasked: true, kept: &kept}
+	c := &cursor{name: "c", portal: &foreshadowStatement{}, rows: &wideRows{left: 20}, scroll: true, implicitScroll: true, kept: &kept}
 	if n, err := c.move(t.Context(), true, 1); n != 1 || err != nil {
 		t.Errorf("moved %d, %v", n, err)
 	}

@@ -51,14 +51,14 @@ func (p *declarePortal) Copy() bool             { return false }
 func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
 	d, mirror := p.d, p.d.s.mirror
 	// From PostgreSQL 18, the engine's preceding queries would count as a transaction block.
-	if mirror.TxStatus() == 'I' && d.s.schema.repeatable() {
+	if mirror.TxStatus() == 'I' && d.s.schema.restartable() {
 		if err := mirror.Sync(ctx); err != nil {
 			return nil, err
 		}
 	}
 	mirror.begun, mirror.block = true, "" // restarting the transaction would lose the placeholder
 	// The placeholder's query supports backward scans, like most queries, so that pg_cursors shows it as scrollable.
-	text := d.s.names.standIn(d.head+" SELECT FROM pg_catalog.generate_series(1, 0)", d.text)
+	text := d.s.names.placeholder(d.head+" SELECT FROM pg_catalog.generate_series(1, 0)", d.text)
 	if err := mirror.run(ctx, text); err != nil {
 		return nil, err
 	}
@@ -68,13 +68,13 @@ func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
 		return nil, err
 	}
 	if onMirror(rows) {
-		return &memory{tag: "DECLARE CURSOR"}, rows.Close()
+		return &memoryRows{tag: "DECLARE CURSOR"}, rows.Close()
 	}
 	result.Rest(rows)
 	p.open = true
 	d.s.names.hold(&cursor{name: d.declared.Cursor, text: text, fields: p.Portal.Fields(), rows: rows, portal: p.Portal,
-		scroll: !d.declared.NoScroll, unasked: !d.declared.Scroll, binary: d.declared.Binary})
-	return &memory{tag: "DECLARE CURSOR"}, nil
+		scroll: !d.declared.NoScroll, implicitScroll: !d.declared.Scroll, binary: d.declared.Binary})
+	return &memoryRows{tag: "DECLARE CURSOR"}, nil
 }
 
 // overCopies replaces the placeholder with a real cursor on the mirror over the copied rows.
@@ -83,7 +83,7 @@ func (d *declareStatement) overCopies(
 ) error {
 	mirror := d.s.mirror
 	mirror.Drop(d.declared.Cursor)
-	name, _, _, err := mirror.Prepare(ctx, d.s.names.standIn(d.head+" "+l.text, d.text), l.oids)
+	name, _, _, err := mirror.Prepare(ctx, d.s.names.placeholder(d.head+" "+l.text, d.text), l.oids)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 // in-memory table attached to the query.
 type definer struct {
 	s *querySession
-	*known
+	*runValues
 	query *history.Query
 }
 

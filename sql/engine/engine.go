@@ -60,10 +60,10 @@ type Engine struct {
 	o        Options
 	sources  sync.Map     // *Source by name
 	clients  sync.Map     // set of *querySession that can be signaled
-	copying  *places      // for statements that copy rows
-	running  *places      // for statements that compute
+	copying  *limiter     // for statements that copy rows
+	running  *limiter     // for statements that compute
 	kept     atomic.Int64 // bytes buffered by scrollable cursors
-	versions sync.Map     // by versionsKey, which names have user-defined overloads
+	versions sync.Map     // by overloadKey, which names have user-defined overloads
 	zones    sync.Map     // by zone name, whether DuckDB agrees with PostgreSQL
 }
 
@@ -81,7 +81,7 @@ func New(o Options) (*Engine, error) {
 	o.MaxCopied = cmp.Or(o.MaxCopied, 64<<20)
 	o.MaxTemporary = cmp.Or(o.MaxTemporary, 256<<20)
 	o.MaxQueries = cmp.Or(o.MaxQueries, 2*runtime.GOMAXPROCS(0))
-	e := &Engine{o: o, copying: newPlaces(maxCopying), running: newPlaces(o.MaxQueries)}
+	e := &Engine{o: o, copying: newLimiter(maxCopying), running: newLimiter(o.MaxQueries)}
 	for _, s := range o.Sources {
 		if err := e.AddSource(s); err != nil {
 			return nil, fmt.Errorf("new engine: %w", err)
@@ -113,13 +113,13 @@ func (e *Engine) instanceExists(ctx context.Context, name string) (bool, error) 
 	return e.o.Instances.Exists(ctx, name)
 }
 
-// loginPatience is how long a login waits for a cluster leader. It is below most clients' timeouts, so that they
+// loginTimeout is how long a login waits for a cluster leader. It is below most clients' timeouts, so that they
 // receive the error.
-const loginPatience = 5 * time.Second
+const loginTimeout = 5 * time.Second
 
 // Verifier returns a user's SCRAM verifier, or "" for an unknown user.
 func (e *Engine) Verifier(ctx context.Context, user string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, loginPatience)
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
 	return e.o.Logins.Verifier(ctx, user)
 }

@@ -63,7 +63,7 @@ func (m *fakeMirror) Execute(_ context.Context, name string, _ [][]byte, _, _ []
 	case "UNLISTEN *":
 		m.channels = nil
 	}
-	return newMemory(nil, outcome{tag: "mirror: " + strings.TrimSpace(name)}), nil
+	return newMemoryRows(nil, outcome{tag: "mirror: " + strings.TrimSpace(name)}), nil
 }
 
 func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*string, error) {
@@ -152,7 +152,7 @@ func (m *fakeMirror) Open(context.Context, string, string, [][]byte, []int16, []
 }
 
 func (m *fakeMirror) Fetch(_ context.Context, portal string, _ int64) (result.Rows, error) {
-	return newMemory(nil, outcome{tag: "portal: " + portal}), nil
+	return newMemoryRows(nil, outcome{tag: "portal: " + portal}), nil
 }
 
 func (m *fakeMirror) Drop(string)                {}
@@ -194,7 +194,7 @@ func (fakeShadow) Diff(context.Context, uint32, history.AsOf, history.AsOf) (str
 }
 func (fakeShadow) AsText(uint32) []string { return nil }
 func (fakeShadow) Query(context.Context, history.Query) (result.Rows, error) {
-	return newMemory(nil, outcome{tag: "SELECT 0"}), nil
+	return newMemoryRows(nil, outcome{tag: "SELECT 0"}), nil
 }
 
 func (f fakeShadow) Together(ctx context.Context, do func(func(history.Query) (result.Rows, error)) error) error {
@@ -396,11 +396,11 @@ func routed(t *testing.T, s *querySession, input string) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := &meaning{}
+		m := &resolution{}
 		r := route(p, m)
 		for ; r.to == undecided; r = route(p, m) {
 			if m.relations != nil {
-				m.past = &past{} // nothing is known of the past
+				m.past = &tableHistory{} // nothing is known of the past
 			} else if err := s.lookUpMore(t.Context(), p, m); err != nil {
 				t.Fatal(err)
 			}

@@ -14,8 +14,8 @@ import (
 	"foreshadow/sql/types"
 )
 
-// harmless lists the EXPLAIN options that are accepted. The others need PostgreSQL's executor or planner.
-var harmless = map[string]bool{"verbose": true, "costs": true, "summary": true, "settings": true}
+// acceptedExplainOptions lists the EXPLAIN options that are accepted. The others need PostgreSQL's executor or planner.
+var acceptedExplainOptions = map[string]bool{"verbose": true, "costs": true, "summary": true, "settings": true}
 
 type explainStatement struct {
 	*shadowStatement
@@ -50,7 +50,7 @@ func off(value string) bool { return value == "false" || value == "off" || value
 
 func explainable(options map[string]string) error {
 	for name, value := range options {
-		if harmless[name] || off(value) || name == "format" && (value == "text" || value == "json") {
+		if acceptedExplainOptions[name] || off(value) || name == "format" && (value == "text" || value == "json") {
 			continue
 		}
 		return sqlerr.New(sqlerr.FeatureNotSupported,
@@ -83,8 +83,8 @@ type explainPortal struct {
 func (p *explainPortal) Fields() []result.Field { return p.e.Fields() }
 
 func (p *explainPortal) Rows(ctx context.Context) (result.Rows, error) {
-	translated := func(ctx context.Context, k *known) (result.Rows, error) {
-		plan, err := p.st.q.Translate(p.st.filled(ctx, k))
+	translated := func(ctx context.Context, k *runValues) (result.Rows, error) {
+		plan, err := p.st.q.Translate(p.st.runInput(ctx, k))
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +94,7 @@ func (p *explainPortal) Rows(ctx context.Context) (result.Rows, error) {
 		}
 		return p.plans(ctx, k, "DuckDB runs this statement over the shadow", q)
 	}
-	return p.run(ctx, translated, func(ctx context.Context, k *known, refusal error) (result.Rows, error) {
+	return p.run(ctx, translated, func(ctx context.Context, k *runValues, refusal error) (result.Rows, error) {
 		queries, err := p.st.partQueries(ctx, k, false)
 		if err != nil {
 			return nil, err
@@ -107,7 +107,7 @@ func (p *explainPortal) Rows(ctx context.Context) (result.Rows, error) {
 // plans returns DuckDB's plans for the queries. The first line ends in PostgreSQL's format, because postgres_fdw and
 // others parse cost, rows and width from it.
 func (p *explainPortal) plans(
-	ctx context.Context, k *known, head string, queries ...history.Query,
+	ctx context.Context, k *runValues, head string, queries ...history.Query,
 ) (result.Rows, error) {
 	out := outcome{tag: "EXPLAIN", rows: [][]any{{head}}}
 	top := node{Type: head, Width: width(p.st.fields)}
@@ -148,7 +148,7 @@ func (p *explainPortal) plans(
 	case p.e.costs:
 		out.rows[0][0] = fmt.Sprintf("%s  (cost=0.00..%.2f rows=%.0f width=%d)", head, top.Cost, top.Rows, top.Width)
 	}
-	return newMemory(p.Fields(), out), nil
+	return newMemoryRows(p.Fields(), out), nil
 }
 
 // explain returns the text of DuckDB's EXPLAIN output.

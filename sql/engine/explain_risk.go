@@ -22,7 +22,7 @@ import (
 func explainRisk(st ast.ExplainRisk) handler {
 	placed := func(err error) error {
 		if st.Offset < 0 { // in a string constant
-			return unplaced(err)
+			return withoutPosition(err)
 		}
 		return parse.Shift(err, st.Offset)
 	}
@@ -190,7 +190,7 @@ func broken(b risk.Break) string { return b.What() + " is " + b.How }
 func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duration) ([][]any, error) {
 	found, _, err := d.s.assess(ctx, ddl, horizon)
 	if err != nil {
-		return nil, unplaced(err)
+		return nil, withoutPosition(err)
 	}
 	var rows [][]any
 	for i := range found {

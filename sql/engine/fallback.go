@@ -50,11 +50,11 @@ func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (
 	if err := checkBuiltIn(st.q.Functions()); err != nil {
 		return nil, err
 	}
-	analysed := st.analysed
+	analyzed := st.analyzed
 	if st.q.Inlined() { // it does not show what the bodies call
-		analysed = ""
+		analyzed = ""
 	}
-	if err := checkUserDefined(ctx, st.s.mirror, st.q.MayCall(), analysed, st.params); err != nil {
+	if err := checkUserDefined(ctx, st.s.mirror, st.q.MayCall(), analyzed, st.params); err != nil {
 		return nil, err
 	}
 	out, err := st.tryFallback(ctx, refusal, false)
@@ -68,7 +68,7 @@ func (st *shadowStatement) prepareFallback(ctx context.Context, refusal error) (
 func (st *shadowStatement) tryFallback(ctx context.Context, refusal error, regroup bool) (*fallbackQuery, error) {
 	in := st.input(ctx, &st.fold)
 	var err error
-	if in.Gathering, err = st.gathering(ctx); err != nil {
+	if in.Gathering, err = st.nonScalarFunctions(ctx); err != nil {
 		return nil, err
 	}
 	plan, err := st.q.Fallback(in, regroup)
@@ -149,7 +149,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 	if len(rows) != len(names) {
 		return "", sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(names))
 	}
-	if i := slices.IndexFunc(rows, func(r []*string) bool { return yes(r[7]) }); i >= 0 {
+	if i := slices.IndexFunc(rows, func(r []*string) bool { return isTrue(r[7]) }); i >= 0 {
 		part.fromPrimary, generated = "generated column "+quoteIdent(names[i]), false
 	} else if part.Query == nil {
 		part.fromPrimary = "sequence " + quoteIdent(part.Relation.Name)
@@ -162,7 +162,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 				"collation \"%s\" of column \"%s\" does not exist on the agent's host", *r[3], c.Name).
 				WithHint("Install it there, such as with locale-gen, and restart the agent.")
 		}
-		part.Untyped = part.Untyped || yes(r[4])
+		part.Untyped = part.Untyped || isTrue(r[4])
 		typ := text(r[0])
 		if collation := text(r[1]); collation != "" {
 			typ += " COLLATE " + collation
@@ -185,8 +185,8 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 			inner = quoteIdent(text(r[6]))
 		}
 		columns = append(columns, inner+" AS "+name)
-		if yes(r[5]) && st.calls(measuring...) {
-			from = fmt.Sprintf(measured, from)
+		if isTrue(r[5]) && st.calls(byteSensitiveFunctions...) {
+			from = fmt.Sprintf(decodeOctalSQL, from)
 		}
 		if c.OID == types.RegClass { // a cast accepts neither "-" nor a number
 			from = "pg_catalog.regclassin(pg_catalog.textout(" + from + "))"
@@ -214,16 +214,16 @@ func fromArrays(items []string, params int) string {
 		strings.Join(columns, ", ") + ")"
 }
 
-// measuring lists the functions that depend on a text's exact bytes. In a SQL_ASCII database, the shadow stores invalid
-// UTF-8 bytes as octal escapes, which the expression measured decodes.
-var measuring = strings.Fields("md5 length char_length character_length octet_length bit_length ascii convert_to " +
+// byteSensitiveFunctions lists the functions that depend on a text's exact bytes. In a SQL_ASCII database, the shadow
+// stores invalid UTF-8 bytes as octal escapes, which decodeOctalSQL decodes.
+var byteSensitiveFunctions = strings.Fields("md5 length char_length character_length octet_length bit_length ascii convert_to " +
 	"hashtext hashtextextended position strpos substring substr left right overlay reverse lpad rpad")
 
-const measured = `pg_catalog.convert_from(pg_catalog.decode(` +
+const decodeOctalSQL = `pg_catalog.convert_from(pg_catalog.decode(` +
 	`pg_catalog.regexp_replace(%s, '\\(?![23][0-7][0-7])', '\\\\', 'g'), 'escape'), 'SQL_ASCII')`
 
-// gathering returns the statement's aggregate, window and set-returning functions.
-func (st *shadowStatement) gathering(ctx context.Context) (map[string]bool, error) {
+// nonScalarFunctions returns the statement's aggregate, window and set-returning functions.
+func (st *shadowStatement) nonScalarFunctions(ctx context.Context) (map[string]bool, error) {
 	var names []string
 	for _, f := range st.q.MayCall() {
 		names = append(names, f.Name)
@@ -236,7 +236,7 @@ func (st *shadowStatement) gathering(ctx context.Context) (map[string]bool, erro
 	rows, err := st.s.mirror.Query(ctx, asked, arrayOf(names))
 	if err == nil && slices.ContainsFunc(rows, func(r []*string) bool { return !st.calls(text(r[0])) }) { // the name may be a column
 		var called []string
-		called, err = st.s.mirror.called(ctx, st.analysed, st.params)
+		called, err = st.s.mirror.called(ctx, st.analyzed, st.params)
 		rows = slices.DeleteFunc(rows, func(r []*string) bool { return !slices.Contains(called, text(r[1])) })
 	}
 	gathering := map[string]bool{}
@@ -251,47 +251,47 @@ func (st *shadowStatement) calls(names ...string) bool {
 	return slices.ContainsFunc(st.q.Functions(), named)
 }
 
-// copied copies the rows and runs the statement on the mirror. refusal is the reason for the fallback.
-func (p *shadowPortal) copied(ctx context.Context, k *known, refusal error) (result.Rows, error) {
+// runFallback copies the rows and runs the statement on the mirror. refusal is the reason for the fallback.
+func (p *shadowPortal) runFallback(ctx context.Context, k *runValues, refusal error) (result.Rows, error) {
 	s, fallback := p.st.s, p.st.fallback
-	leave, err := s.e.copying.enter(ctx, s.login.Name)
+	leave, err := s.e.copying.acquire(ctx, s.login.Name)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
 	arrays, err := p.copyNeeded(ctx, k)
 	if errors.Is(err, errTooManyRows) {
-		return nil, p.tooMuch(k, refusal)
+		return nil, p.copyLimitError(k, refusal)
 	}
 	if err != nil {
 		return nil, err
 	}
 	values, formats := split(p.params, arrays...)
 	if p.place != nil {
-		return placed, unplaced(p.place(ctx, fallback, values, formats, p.formats))
+		return placed, withoutPosition(p.place(ctx, fallback, values, formats, p.formats))
 	}
 	rows, err := s.mirror.Execute(ctx, fallback.name, values, formats, p.formats)
 	if err != nil {
-		return nil, unplaced(err)
+		return nil, withoutPosition(err)
 	}
-	return &answered{Rows: rows, mirror: s.mirror}, nil
+	return &checkedRows{Rows: rows, mirror: s.mirror}, nil
 }
 
 // copyNeeded copies only the rows that the statement needs, or all rows if DuckDB cannot evaluate the filters.
-func (p *shadowPortal) copyNeeded(ctx context.Context, k *known) ([][]byte, error) {
+func (p *shadowPortal) copyNeeded(ctx context.Context, k *runValues) ([][]byte, error) {
 	if k.failed != nil {
 		return p.copyRows(ctx, k, false)
 	}
 	arrays, err := p.copyRows(ctx, k, true)
 	filtered := slices.ContainsFunc(p.st.fallback.parts, func(part copiedPart) bool { return part.Filtered != nil })
-	if err != nil && filtered && fallsBack(worded(ctx, err)) {
+	if err != nil && filtered && fallsBack(withCause(ctx, err)) {
 		return p.copyRows(ctx, k, false)
 	}
 	return arrays, err
 }
 
 // copyRows reads the rows of all relations at one point in time.
-func (p *shadowPortal) copyRows(ctx context.Context, k *known, filtered bool) (arrays [][]byte, err error) {
+func (p *shadowPortal) copyRows(ctx context.Context, k *runValues, filtered bool) (arrays [][]byte, err error) {
 	queries, err := p.st.partQueries(ctx, k, filtered)
 	if err != nil {
 		return nil, err
@@ -327,8 +327,8 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *known, filtered bool) (a
 }
 
 // partQueries returns the shadow queries that read each relation's rows.
-func (st *shadowStatement) partQueries(ctx context.Context, k *known, filtered bool) ([]history.Query, error) {
-	in := st.filled(ctx, k)
+func (st *shadowStatement) partQueries(ctx context.Context, k *runValues, filtered bool) ([]history.Query, error) {
+	in := st.runInput(ctx, k)
 	in.Fallback = true
 	var queries []history.Query
 	for _, part := range st.fallback.parts {
@@ -340,7 +340,7 @@ func (st *shadowStatement) partQueries(ctx context.Context, k *known, filtered b
 			q = part.Filtered
 		}
 		for _, f := range part.fields {
-			if st.types[f.TypeOID].Monetary && f.TypeOID != types.Money && !k.dollars() {
+			if st.types[f.TypeOID].Monetary && f.TypeOID != types.Money && !k.defaultMoney() {
 				return nil, sqlerr.New(sqlerr.FeatureNotSupported, "column \"%s\" can be read with lc_monetary = C only", f.Name)
 			}
 		}
@@ -360,15 +360,15 @@ func (st *shadowStatement) partQueries(ctx context.Context, k *known, filtered b
 
 var errTooManyRows = errors.New("too many rows to copy")
 
-// tooMuch returns the error for exceeding MaxCopied. If a data error caused the fallback, it returns that error
+// copyLimitError returns the error for exceeding MaxCopied. If a data error caused the fallback, it returns that error
 // instead.
-func (p *shadowPortal) tooMuch(k *known, refusal error) error {
+func (p *shadowPortal) copyLimitError(k *runValues, refusal error) error {
 	if sqlerr.Code(refusal) != sqlerr.FeatureNotSupported && !errors.As(refusal, new(constantError)) {
 		return refusal
 	}
 	hint := "Select fewer rows or columns, or remove the construct that DuckDB does not support."
 	money := func(f result.Field) bool { return p.st.types[f.TypeOID].Monetary }
-	if !k.dollars() && slices.ContainsFunc(p.st.fields, money) {
+	if !k.defaultMoney() && slices.ContainsFunc(p.st.fields, money) {
 		hint = "SET lc_monetary = 'C': DuckDB has money in that form."
 	}
 	return sqlerr.New(sqlerr.ProgramLimitExceeded, "query would copy more than %d MB into PostgreSQL",

@@ -44,7 +44,7 @@ func (s *querySession) prepareFetch(ctx context.Context, p *parsed, f rewrite.Fe
 		if err != nil {
 			return nil, err
 		}
-		st.binary = len(found) > 0 && yes(found[0][0])
+		st.binary = len(found) > 0 && isTrue(found[0][0])
 	}
 	return st, nil
 }
@@ -66,7 +66,7 @@ func (f *fetchStatement) Bind(ctx context.Context, params []session.Param, forma
 	if f.s.mirror.TxStatus() == 'E' {
 		return nil, errAborted
 	}
-	c, err := f.s.names.begun(ctx, f.fetch.Cursor)
+	c, err := f.s.names.startedCursor(ctx, f.fetch.Cursor)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (p *fetchPortal) Rows(ctx context.Context) (result.Rows, error) {
 		return nil, errAborted
 	case c.closed:
 		return nil, errClosed(c.name)
-	case c.failed || c.busy != nil && !c.left: // or already being read
+	case c.failed || c.busy != nil && !c.abandoned: // or already being read
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "portal \"%s\" cannot be run", c.name)
 	}
 	rows, err := p.start(ctx)
@@ -129,7 +129,7 @@ func (p *fetchPortal) start(ctx context.Context) (result.Rows, error) {
 	if p.fetch.Move {
 		n, err := c.moved(ctx, p.fetch)
 		result.Rest(c.rows)
-		return &memory{tag: "MOVE " + strconv.FormatInt(n, 10)}, err
+		return &memoryRows{tag: "MOVE " + strconv.FormatInt(n, 10)}, err
 	}
 	sc, err := c.seek(ctx, p.fetch)
 	if err != nil {
@@ -178,7 +178,7 @@ func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 // Close defers skipping the unread rows to the next FETCH, because the client may have disconnected.
 func (r *fetchRows) Close() error {
 	if !r.ended {
-		r.ended, r.c.left = true, true
+		r.ended, r.c.abandoned = true, true
 		r.Rest()
 	}
 	return nil

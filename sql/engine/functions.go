@@ -21,13 +21,13 @@ var functionsSQL string
 //go:embed inlinable.sql
 var inlinableSQL string
 
-// writing lists built-in functions that write even in a read-only transaction, or once it is made READ WRITE.
-var writing = strings.Fields("nextval setval lo_creat lo_create lo_from_bytea lo_put lo_open lowrite lo_unlink " +
+// writingFunctions lists built-in functions that write even in a read-only transaction, or once it is made READ WRITE.
+var writingFunctions = strings.Fields("nextval setval lo_creat lo_create lo_from_bytea lo_put lo_open lowrite lo_unlink " +
 	"lo_truncate lo_truncate64 lo_import lo_export pg_logical_emit_message")
 
-// asking matches built-in functions that run a query or read a table given as text. They would see the mirror's empty
-// tables.
-var asking = regexp.MustCompile(`^(query|table|cursor|schema|database)_to_xml(_and_xmlschema)?$|^ts_stat$`)
+// queryingFunctions matches built-in functions that run a query or read a table given as text. They would see the
+// mirror's empty tables.
+var queryingFunctions = regexp.MustCompile(`^(query|table|cursor|schema|database)_to_xml(_and_xmlschema)?$|^ts_stat$`)
 
 // checkFunctions rejects functions that write or read tables. For a SELECT, sql is the statement, which lets PostgreSQL
 // resolve overloaded names; otherwise it is "".
@@ -43,10 +43,10 @@ func checkFunctions(
 func checkBuiltIn(called []rewrite.FunctionName) error {
 	for _, f := range called {
 		switch {
-		case f.Schema == "" && slices.Contains(writing, f.Name):
+		case f.Schema == "" && slices.Contains(writingFunctions, f.Name):
 			return sqlerr.New(sqlerr.ReadOnlyTransaction, "cannot execute %s() in a read-only transaction", f.Name).
 				WithHint(hintReadOnly)
-		case f.Schema == "" && asking.MatchString(f.Name):
+		case f.Schema == "" && queryingFunctions.MatchString(f.Name):
 			return sqlerr.New(sqlerr.FeatureNotSupported, "function %s is not supported", f.Name).
 				WithDetail("It reads tables, which are empty here.").WithHint("Run the query directly.")
 		}
@@ -96,7 +96,7 @@ const maxInlined = 8
 // inline replaces calls in FROM with the functions' bodies, and resolves the relations in these. The mirror checks the
 // privileges of the statement as it was written, which omits the bodies, so the role must be able to read every
 // relation in full.
-func (s *querySession) inline(ctx context.Context, q *rewrite.Query, m *meaning) (err error) {
+func (s *querySession) inline(ctx context.Context, q *rewrite.Query, m *resolution) (err error) {
 	define := func(c rewrite.Call) (f *rewrite.Function) {
 		rows, failed := s.mirror.Query(ctx, inlinableSQL, c.Schema, c.Name, fmt.Sprint(c.Args), c.Alias,
 			fmt.Sprint(c.Ordinality), fmt.Sprint(c.WholeRow), arrayOf(c.Columns), arrayOf(c.Types))

@@ -104,7 +104,7 @@ func (l Login) Told(ctx context.Context, requests ...state.Request) ([]state.Req
 		r, member := requests[i], l.Account != "" || l.Name == requests[i].Proposer
 		switch {
 		case !knows || !member && hasScript(r):
-			requests[i] = outline(r)
+			requests[i] = redacted(r)
 		case !member && r.Kind == state.SwitchOver: // the plan lists logins and other databases
 			requests[i].Plan = ""
 		}
@@ -127,8 +127,8 @@ func hasScript(r state.Request) bool {
 	return HasScript(r.Statement) || strings.Contains(r.Plan, `"do":`) && HasScript(r.Plan)
 }
 
-// outline returns the public part of a request, without statement, plan, message or masked column.
-func outline(r state.Request) state.Request {
+// redacted returns the public part of a request, without statement, plan, message or masked column.
+func redacted(r state.Request) state.Request {
 	r.Statement, r.Plan, r.Message = "", "", ""
 	if _, masks := r.Args[state.ArgMasking]; masks {
 		r.Target = databaseOf(&r)
@@ -142,8 +142,8 @@ func databaseOf(r *state.Request) state.Target {
 		Source: cmp.Or(r.Args[state.ArgSource], r.Target.Source)}
 }
 
-// onOurs reports whether a target is on this agent's primary, which other agents may also follow.
-func (e *Engine) onOurs(t state.Target) bool {
+// onOwnPrimary reports whether a target is on this agent's primary, which other agents may also follow.
+func (e *Engine) onOwnPrimary(t state.Target) bool {
 	return t.Agent == "" || t.Agent == e.o.Governance.ID() ||
 		e.o.SystemID != nil && t.SystemID != "" && t.SystemID == e.o.SystemID()
 }
@@ -160,13 +160,13 @@ func (l Login) knows(ctx context.Context, t state.Target) (bool, error) {
 	switch {
 	case l.Account != "" || t.Source == "":
 		return true, nil
-	case s == nil || !s.e.onOurs(t):
+	case s == nil || !s.e.onOwnPrimary(t):
 		return false, nil
 	case t.Source == s.source.Name:
 		return true, nil
 	}
 	rows, err := s.mirror.Query(ctx, connectSQL, t.Source)
-	return len(rows) == 1 && yes(rows[0][0]), err
+	return len(rows) == 1 && isTrue(rows[0][0]), err
 }
 
 func (l Login) mayKnow(ctx context.Context, t state.Target) error {

@@ -29,28 +29,28 @@ var replacedSQL string
 //go:embed retyped.sql
 var retypedSQL string
 
-// past describes a statement's tables at the times at which it reads them.
-type past struct {
+// tableHistory describes a statement's tables at the times at which it reads them.
+type tableHistory struct {
 	spans     map[ast.Period]span // zero Period: the session's time; parameterized ones are added at run time
 	relations map[int]*rewrite.Relation
 	// bodies holds the queries that replace, on the mirror, tables whose definition was different at the time.
-	bodies  map[int]string
-	numbers map[*rewrite.Relation][]uint16 // attribute numbers of such a table's columns, or 0
-	gone    map[*rewrite.Relation]bool     // dropped tables, whose OIDs may have been reused
-	shapes  []string                       // fingerprint of the above
-	unlike  []string                       // generated columns whose expression may have been different
-	viewed  map[uint32][]string            // those of them in tables that views read
-	rels    map[string]*named
-	path    []string
+	bodies           map[int]string
+	numbers          map[*rewrite.Relation][]uint16 // attribute numbers of such a table's columns, or 0
+	dropped          map[*rewrite.Relation]bool     // dropped tables, whose OIDs may have been reused
+	shapes           []string                       // fingerprint of the above
+	changedGenerated []string                       // generated columns whose expression may have been different
+	viewed           map[uint32][]string            // those of them in tables that views read
+	rels             map[string]*resolvedRelation
+	path             []string
 }
 
 // historyOf resolves a statement's relation names at the times at which they are read.
 func (l timeline) historyOf(
-	ctx context.Context, q *rewrite.Query, rels map[string]*named, path []string, spans map[ast.Period]span,
-) (*past, error) {
-	tr := &past{spans: spans, rels: rels, path: path,
+	ctx context.Context, q *rewrite.Query, rels map[string]*resolvedRelation, path []string, spans map[ast.Period]span,
+) (*tableHistory, error) {
+	tr := &tableHistory{spans: spans, rels: rels, path: path,
 		relations: map[int]*rewrite.Relation{}, bodies: map[int]string{}, numbers: map[*rewrite.Relation][]uint16{},
-		gone: map[*rewrite.Relation]bool{}, viewed: map[uint32][]string{}}
+		dropped: map[*rewrite.Relation]bool{}, viewed: map[uint32][]string{}}
 	shared := map[string]*rewrite.Relation{}
 	for _, n := range q.Relations() {
 		period, said := q.Period(n.Location)
@@ -89,7 +89,7 @@ func (l timeline) historyOf(
 
 // viewedAt records the generated columns of a view's table whose expression may have been different at the given time.
 // The table is otherwise read with its current columns.
-func (l timeline) viewedAt(ctx context.Context, tr *past, now *named, at history.AsOf) error {
+func (l timeline) viewedAt(ctx context.Context, tr *tableHistory, now *resolvedRelation, at history.AsOf) error {
 	if now.Relation == nil ||
 		!slices.ContainsFunc(now.Columns, func(c rewrite.Column) bool { return c.Generated }) {
 		return nil
@@ -100,23 +100,23 @@ func (l timeline) viewedAt(ctx context.Context, tr *past, now *named, at history
 	}
 	unlike, err := addGenerated(ctx, l.mirror, shape, at)
 	if len(unlike) > 0 {
-		tr.unlike, tr.viewed[now.OID] = append(tr.unlike, unlike...), unlike
+		tr.changedGenerated, tr.viewed[now.OID] = append(tr.changedGenerated, unlike...), unlike
 		tr.shapes = append(tr.shapes, fmt.Sprint(now.OID, unlike))
 	}
 	return err
 }
 
 // hinted adds a hint about unavailable generated columns to an undefined-column error.
-func (tr *past) hinted(err, missing error) error {
-	if len(tr.unlike) == 0 || sqlerr.Code(missing) != sqlerr.UndefinedColumn {
+func (tr *tableHistory) hinted(err, missing error) error {
+	if len(tr.changedGenerated) == 0 || sqlerr.Code(missing) != sqlerr.UndefinedColumn {
 		return err
 	}
 	return sqlerr.From(err).WithHint("Generated columns (%s) can be read only as of times since which they are known to have been "+
-		"computed as they are today.", strings.Join(tr.unlike, ", "))
+		"computed as they are today.", strings.Join(tr.changedGenerated, ", "))
 }
 
 // number returns a column's historical attribute number, or 0 if it is unknown or the current column applies.
-func (tr *past) number(rel *rewrite.Relation, name string) uint16 {
+func (tr *tableHistory) number(rel *rewrite.Relation, name string) uint16 {
 	for i, n := range tr.numbers[rel] {
 		if rel.Columns[i].Name == name && n != ungranted {
 			return n
@@ -126,12 +126,14 @@ func (tr *past) number(rel *rewrite.Relation, name string) uint16 {
 }
 
 // own reports whether the relation belongs to the mirror or the agent, and so has no history.
-func (n *named) own() bool { return n.Relation != nil && (n.system || n.Schema == "foreshadow") }
+func (n *resolvedRelation) own() bool {
+	return n.Relation != nil && (n.system || n.Schema == "foreshadow")
+}
 
 // relationAt describes a table in a period. If its definition has changed, it also returns the query that replaces it
 // on the mirror. The relation is nil if no captured table had the name; the mirror or shadow then reports the error.
 func (l timeline) relationAt(
-	ctx context.Context, tr *past, n rewrite.RelationName, p ast.Period,
+	ctx context.Context, tr *tableHistory, n rewrite.RelationName, p ast.Period,
 ) (*rewrite.Relation, string, error) {
 	now := tr.rels[n.Key()]
 	at, known := tr.spans[p]
@@ -150,7 +152,7 @@ func (l timeline) relationAt(
 	if err != nil {
 		return nil, "", err
 	}
-	tr.unlike = append(tr.unlike, unlike...)
+	tr.changedGenerated = append(tr.changedGenerated, unlike...)
 	rel := &rewrite.Relation{OID: shape.OID, Schema: shape.Schema, Name: shape.Name,
 		Parent: shape.Parent != 0, Historical: true}
 	numbers, body, err := describe(ctx, l.mirror, rel, shape)
@@ -178,14 +180,14 @@ func (l timeline) relationAt(
 			numbers = append(numbers, ungranted)
 		}
 	}
-	tr.numbers[rel], tr.gone[rel] = numbers, shape.Dropped && !same
+	tr.numbers[rel], tr.dropped[rel] = numbers, shape.Dropped && !same
 	return rel, "SELECT " + body + " WHERE false", nil
 }
 
 // replaced detects columns that were dropped and re-created with the same name and type since the given time.
 // PostgreSQL checks grants only on the current columns, so replaced returns the numbers for an additional check, or
 // nil.
-func (l timeline) replaced(ctx context.Context, now *named, at history.AsOf) ([]uint16, error) {
+func (l timeline) replaced(ctx context.Context, now *resolvedRelation, at history.AsOf) ([]uint16, error) {
 	then, err := l.at(ctx, history.Named{OID: now.OID}, at) // for a partitioned table, one of its partitions
 	if then == nil || err != nil {
 		return nil, err
@@ -228,14 +230,14 @@ func sameColumns(a, b []rewrite.Column) bool {
 	})
 }
 
-// ownTypes is the lowest type OID that can differ between servers.
-const ownTypes = 10000
+// firstUnstableOID is the lowest type OID that can differ between servers.
+const firstUnstableOID = 10000
 
 // at returns a table's definition at a point in time, with its type OIDs mapped to the mirror's.
 func (l timeline) at(ctx context.Context, n history.Named, at history.AsOf) (*history.Shape, error) {
 	shape, err := l.shadow.At(ctx, n, at)
 	if shape == nil || err != nil ||
-		!slices.ContainsFunc(shape.Columns, func(c history.Column) bool { return c.TypeOID >= ownTypes }) {
+		!slices.ContainsFunc(shape.Columns, func(c history.Column) bool { return c.TypeOID >= firstUnstableOID }) {
 		return shape, err
 	}
 	var oids []uint32
@@ -259,7 +261,7 @@ func (l timeline) at(ctx context.Context, n history.Named, at history.AsOf) (*hi
 
 // shapeAt finds the table that had a name at a point in time.
 func (l timeline) shapeAt(
-	ctx context.Context, n rewrite.RelationName, now *named, path []string, at history.AsOf,
+	ctx context.Context, n rewrite.RelationName, now *resolvedRelation, path []string, at history.AsOf,
 ) (*history.Shape, error) {
 	if n.Schema != "" {
 		path = []string{n.Schema}
@@ -291,7 +293,7 @@ func (l timeline) shapeAt(
 // partitionedAt describes a partitioned table by one of its partitions. It uses the mirror's column order if the
 // columns are the same. Otherwise it uses the partition's order, provided that it matches the table's today, or that
 // the table has since been dropped or renamed.
-func (l timeline) partitionedAt(ctx context.Context, now *named, shape *history.Shape) (*history.Shape, error) {
+func (l timeline) partitionedAt(ctx context.Context, now *resolvedRelation, shape *history.Shape) (*history.Shape, error) {
 	part := shape.OID
 	shape.OID = shape.Parent
 	own := func(columns []history.Column) []history.Column {
@@ -353,7 +355,7 @@ func addGenerated(ctx context.Context, mirror *backend, shape *history.Shape, si
 			same := g.AttNum == 0 || fmt.Sprint(g.AttNum) == text(r[1])
 			return same && g.Name == text(r[0]) && notAfter(g.Since, since)
 		})
-		if !known || !yes(r[4]) {
+		if !known || !isTrue(r[4]) {
 			unlike = append(unlike, text(r[0]))
 			continue
 		}
@@ -404,8 +406,8 @@ func describe(
 		r := rows[i]
 		collation, _ := strconv.ParseUint(text(r[4]), 10, 32) // 0 for none
 		rel.Columns = append(rel.Columns, rewrite.Column{Name: c.Name, OID: c.TypeOID, TypMod: c.TypMod,
-			Generated: c.Generated, Collation: rewrite.Collation{Own: uint32(collation), Collated: yes(r[1]),
-				Cased: yes(r[2]), Nondeterministic: yes(r[3])}})
+			Generated: c.Generated, Collation: rewrite.Collation{Own: uint32(collation), Collated: isTrue(r[1]),
+				Cased: isTrue(r[2]), Nondeterministic: isTrue(r[3])}})
 		items = append(items, "NULL::"+text(r[0])+" AS "+quoteIdent(c.Name))
 	}
 	return numbers, strings.Join(items, ", "), nil

@@ -35,17 +35,17 @@ func feeds(o Options, login Login) map[string]feed {
 	out := map[string]feed{}
 	if o.Governance != nil {
 		out[requestChannel] = func(ctx context.Context) iter.Seq[string] {
-			return said(o.Governance.Watch(ctx), func(e state.Event) string { return changed(e, login.Account != "") })
+			return mapEvents(o.Governance.Watch(ctx), func(e state.Event) string { return requestPayload(e, login.Account != "") })
 		}
 	}
 	if o.Notices != nil && login.Account != "" {
 		asIs := func(notice string) string { return notice }
-		out[noticeChannel] = func(ctx context.Context) iter.Seq[string] { return said(o.Notices.Watch(ctx), asIs) }
+		out[noticeChannel] = func(ctx context.Context) iter.Seq[string] { return mapEvents(o.Notices.Watch(ctx), asIs) }
 	}
 	return out
 }
 
-func said[T any](events <-chan T, word func(T) string) iter.Seq[string] {
+func mapEvents[T any](events <-chan T, word func(T) string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for e := range events {
 			if !yield(word(e)) {
@@ -55,11 +55,11 @@ func said[T any](events <-chan T, word func(T) string) iter.Seq[string] {
 	}
 }
 
-// changed returns the JSON payload for a request change, redacted for non-members.
-func changed(e state.Event, member bool) string {
+// requestPayload returns the JSON payload for a request change, redacted for non-members.
+func requestPayload(e state.Event, member bool) string {
 	r := e.Request
 	if !member {
-		r = outline(r)
+		r = redacted(r)
 	}
 	payload, _ := json.Marshal(struct { // cannot fail for strings and numbers
 		ID     uint64 `json:"id"`
@@ -71,8 +71,8 @@ func changed(e state.Event, member bool) string {
 	return string(payload)
 }
 
-// maxHeard limits the notifications queued for a client that stays in a transaction.
-const maxHeard = 1000
+// maxPendingNotifications limits the notifications queued for a client that stays in a transaction.
+const maxPendingNotifications = 1000
 
 // listener subscribes one session to the agent's channels. The mirror executes LISTEN and UNLISTEN, and so provides
 // their transactional behavior.
@@ -83,9 +83,9 @@ type listener struct {
 	stops   map[string]func() // by subscribed channel
 	touched bool              // LISTEN or UNLISTEN has run since the last sync
 
-	mu     sync.Mutex // guards the fields below
-	heard  []session.Notification
-	notify func()
+	mu      sync.Mutex // guards the fields below
+	pending []session.Notification
+	notify  func()
 }
 
 var _ session.Notifier = (*listener)(nil)
@@ -99,8 +99,8 @@ func (l *listener) OnNotify(f func()) {
 // Notifications drops notifications on reserved channels that did not come from the agent.
 func (l *listener) Notifications() []session.Notification {
 	l.mu.Lock()
-	out := l.heard
-	l.heard = nil
+	out := l.pending
+	l.pending = nil
 	l.mu.Unlock()
 	for _, n := range l.mirror.Notifications() {
 		if !reserved(n.Channel) {
@@ -158,7 +158,7 @@ func (l *listener) follow(channel string, feed feed) (stop func()) {
 	go func() {
 		defer close(done)
 		for p := range heard {
-			l.hear(session.Notification{Channel: channel, Payload: p})
+			l.enqueue(session.Notification{Channel: channel, Payload: p})
 		}
 	}()
 	return func() { cancel(); <-done }
@@ -171,10 +171,10 @@ func (l *listener) close() {
 	clear(l.stops)
 }
 
-func (l *listener) hear(n session.Notification) {
+func (l *listener) enqueue(n session.Notification) {
 	l.mu.Lock()
-	if len(l.heard) < maxHeard {
-		l.heard = append(l.heard, n)
+	if len(l.pending) < maxPendingNotifications {
+		l.pending = append(l.pending, n)
 	}
 	notify := l.notify
 	l.mu.Unlock()

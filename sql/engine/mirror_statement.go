@@ -92,7 +92,7 @@ func (p *mirrorPortal) begin(ctx context.Context) (err error) {
 }
 
 func (p *mirrorPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
-	err = p.st.s.schema.current(ctx, func() (err error) {
+	err = p.st.s.schema.retryOnStaleSchema(ctx, func() (err error) {
 		rows, err = p.run(ctx)
 		return err
 	})
@@ -102,7 +102,7 @@ func (p *mirrorPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
 func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 	st, mirror := p.st, p.st.s.mirror
 	if st.begin != "" && !mirror.fresh() {
-		return &memory{tag: "BEGIN"}, mirror.run(ctx, st.begin)
+		return &memoryRows{tag: "BEGIN"}, mirror.run(ctx, st.begin)
 	}
 	if err := p.begin(ctx); err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 		if rows != nil {
 			_ = rows.Close() // the statement has run and will be rolled back
 		}
-		return nil, parse.Shift(unportaled(err), st.offset)
+		return nil, parse.Shift(withUnnamedPortal(err), st.offset)
 	}
 	mirror.block = st.block
 	tag := rows.Tag()
@@ -135,14 +135,14 @@ func (p *mirrorPortal) run(ctx context.Context) (rows result.Rows, err error) {
 	if st.bare {
 		return rows, nil
 	}
-	return &answered{Rows: rows, mirror: mirror, copying: p.copied != nil}, nil
+	return &checkedRows{Rows: rows, mirror: mirror, copying: p.copied != nil}, nil
 }
 
 // portals matches the agent's internal portal names at the start of an error context.
 var portals = regexp.MustCompile(`^portal "foreshadow_[a-z]+\d+"`)
 
-// unportaled rewrites a parameter error's context to name the unnamed portal, which the client used.
-func unportaled(err error) error {
+// withUnnamedPortal rewrites a parameter error's context to name the unnamed portal, which the client used.
+func withUnnamedPortal(err error) error {
 	e := *sqlerr.From(err)
 	e.Where = portals.ReplaceAllString(e.Where, "unnamed portal")
 	return &e

@@ -27,8 +27,8 @@ type names struct {
 
 var _ session.Cursors = (*names)(nil)
 
-// standIn makes a placeholder's text unique, and appends the client's text for PostgreSQL to display.
-func (n *names) standIn(sql, original string) string {
+// placeholder makes a placeholder's text unique, and appends the client's text for PostgreSQL to display.
+func (n *names) placeholder(sql, original string) string {
 	n.serial++
 	return sql + " -- foreshadow " + strconv.Itoa(n.serial) + ": " +
 		strings.TrimSpace(strings.NewReplacer("\n", " ", "\r", " ").Replace(original))
@@ -69,8 +69,9 @@ func (n *names) cursor(ctx context.Context, name string) (*cursor, error) {
 	return nil, nil
 }
 
-// begun is like cursor, but also starts the query. It returns nil if the cursor is on the mirror or falls back to it.
-func (n *names) begun(ctx context.Context, name string) (*cursor, error) {
+// startedCursor is like cursor, but also starts the query. It returns nil if the cursor is on the mirror or falls back
+// to it.
+func (n *names) startedCursor(ctx context.Context, name string) (*cursor, error) {
 	c, err := n.cursor(ctx, name)
 	if c == nil || c.rows != nil || c.failed || err != nil {
 		return c, err
@@ -124,17 +125,17 @@ func (n *names) Open(ctx context.Context, name string, p session.Portal) error {
 	switch p := p.(type) {
 	case *shadowPortal:
 		original = p.st.text.SQL
-	case *ownStatement:
+	case *foreshadowStatement:
 		original = p.text
 	}
-	text := n.standIn("SELECT WHERE false", original)
+	text := n.placeholder("SELECT WHERE false", original)
 	standIn, _, _, err := n.mirror.Prepare(ctx, text, nil)
 	if err != nil {
-		return unplaced(err)
+		return withoutPosition(err)
 	}
 	defer n.mirror.Deallocate(standIn)
 	if err := n.mirror.MirrorSession.Open(ctx, name, standIn, nil, nil, nil); err != nil { // changes no setting
-		return unplaced(err)
+		return withoutPosition(err)
 	}
 	place(p, func(ctx context.Context, l *fallbackQuery, values [][]byte, formats, resultFormats []int16) error {
 		n.mirror.Drop(name)
@@ -149,7 +150,7 @@ func (n *names) Fetch(ctx context.Context, name string, limit int64) (result.Row
 	if n.mirror.TxStatus() == 'E' {
 		return nil, errAborted
 	}
-	c, err := n.begun(ctx, name)
+	c, err := n.startedCursor(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +159,7 @@ func (n *names) Fetch(ctx context.Context, name string, limit int64) (result.Row
 		if err != nil {
 			return nil, err
 		}
-		return &answered{Rows: rows, mirror: n.mirror}, nil
+		return &checkedRows{Rows: rows, mirror: n.mirror}, nil
 	}
 	f := rewrite.Fetch{Cursor: name, Count: limit}
 	if limit == 0 {
@@ -205,7 +206,7 @@ func place(p session.Portal, to placer) {
 }
 
 // placed is the sentinel result of a query that a placer has opened on the mirror.
-var placed = &memory{}
+var placed = &memoryRows{}
 
 func onMirror(rows result.Rows) bool {
 	s, ok := rows.(*shadowRows)

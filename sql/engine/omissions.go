@@ -65,7 +65,7 @@ func (b *backend) noticeOnce(ctx context.Context, notices ...*sqlerr.Error) erro
 		return nil
 	}
 	rows, err := b.Query(ctx, "SELECT (pg_catalog.current_setting('client_min_messages') IN ('warning', 'error'))::text")
-	if err != nil || len(rows) == 1 && yes(rows[0][0]) {
+	if err != nil || len(rows) == 1 && isTrue(rows[0][0]) {
 		return err
 	}
 	for _, n := range notices {

@@ -48,7 +48,7 @@ func (rule timeoutRule) apply(ctx context.Context, mirror *backend) (context.Con
 	}
 	rows, err := mirror.Query(ctx, `SELECT setting, (source IN ('session', 'client'))::text
 		FROM pg_catalog.pg_settings WHERE name = 'statement_timeout' AND setting <> '0'`)
-	if err != nil || len(rows) == 0 || rule == sessionTimeout && !yes(rows[0][1]) {
+	if err != nil || len(rows) == 0 || rule == sessionTimeout && !isTrue(rows[0][1]) {
 		return ctx, func() {}, err
 	}
 	ms, err := strconv.Atoi(text(rows[0][0]))
@@ -145,20 +145,20 @@ func handlerOf(st ast.Statement) handler {
 	return handler{}
 }
 
-// ownStatement is a Foreshadow statement and its portal. It executes in Rows. The empty query has no handler.
-type ownStatement struct {
+// foreshadowStatement is a Foreshadow statement and its portal. It executes in Rows. The empty query has no handler.
+type foreshadowStatement struct {
 	handler
 	s      *querySession
 	text   string
 	offset int
 }
 
-func (o *ownStatement) Params() []uint32       { return nil }
-func (o *ownStatement) Fields() []result.Field { return o.fields }
-func (o *ownStatement) Copy() bool             { return false }
-func (o *ownStatement) Close() error           { return nil }
+func (o *foreshadowStatement) Params() []uint32       { return nil }
+func (o *foreshadowStatement) Fields() []result.Field { return o.fields }
+func (o *foreshadowStatement) Copy() bool             { return false }
+func (o *foreshadowStatement) Close() error           { return nil }
 
-func (o *ownStatement) Bind(_ context.Context, params []session.Param, _ []int16) (session.Portal, error) {
+func (o *foreshadowStatement) Bind(_ context.Context, params []session.Param, _ []int16) (session.Portal, error) {
 	if len(params) > 0 {
 		return nil, errParams(len(params), 0)
 	}
@@ -173,10 +173,10 @@ func errParams(given, wanted int) error {
 		"bind message supplies %d parameters, but prepared statement requires %d", given, wanted)
 }
 
-func (o *ownStatement) Rows(ctx context.Context) (result.Rows, error) {
+func (o *foreshadowStatement) Rows(ctx context.Context) (result.Rows, error) {
 	switch tx := o.s.mirror.TxStatus(); {
 	case o.run == nil:
-		return &memory{}, nil
+		return &memoryRows{}, nil
 	case tx == 'E':
 		return nil, errAborted
 	case tx == 'T' && o.outsideBlock && !o.s.mirror.implicit:
@@ -200,18 +200,18 @@ func (o *ownStatement) Rows(ctx context.Context) (result.Rows, error) {
 	case err != nil:
 		return nil, parse.Shift(err, o.offset)
 	}
-	return newMemory(o.fields, out), nil
+	return newMemoryRows(o.fields, out), nil
 }
 
-// memory is a small, materialized result.
-type memory struct {
+// memoryRows is a small, materialized result.
+type memoryRows struct {
 	fields []result.Field
 	batch  *result.Batch
 	tag    string
 }
 
-func newMemory(fields []result.Field, out outcome) *memory {
-	m := &memory{fields: fields, tag: out.tag}
+func newMemoryRows(fields []result.Field, out outcome) *memoryRows {
+	m := &memoryRows{fields: fields, tag: out.tag}
 	n := len(out.rows)
 	if n == 0 {
 		return m
@@ -241,11 +241,11 @@ func newMemory(fields []result.Field, out outcome) *memory {
 	return m
 }
 
-func (m *memory) Fields() []result.Field { return m.fields }
-func (m *memory) Tag() string            { return m.tag }
-func (m *memory) Close() error           { return nil }
+func (m *memoryRows) Fields() []result.Field { return m.fields }
+func (m *memoryRows) Tag() string            { return m.tag }
+func (m *memoryRows) Close() error           { return nil }
 
-func (m *memory) Next(context.Context) (*result.Batch, error) {
+func (m *memoryRows) Next(context.Context) (*result.Batch, error) {
 	if m.batch == nil {
 		return nil, io.EOF
 	}

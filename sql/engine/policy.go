@@ -152,12 +152,12 @@ func (s *querySession) evaluateAction(ctx context.Context, action ast.Statement,
 		return sqlerr.New(sqlerr.FeatureNotSupported, "a policy of database \"%s\" cannot copy database \"%s\"", in.Source,
 			in.Action.Source).WithHint("Connect to that database.")
 	}
-	return s.lasting(ctx, action)
+	return s.requireQualifiedTables(ctx, action)
 }
 
-// lasting rejects unqualified table names. The text is approved once, but each run resolves it again with a search_path
-// that the proposer could change.
-func (s *querySession) lasting(ctx context.Context, action ast.Statement) error {
+// requireQualifiedTables rejects unqualified table names. The text is approved once, but each run resolves it again
+// with a search_path that the proposer could change.
+func (s *querySession) requireQualifiedTables(ctx context.Context, action ast.Statement) error {
 	snapshot, _ := action.(ast.CreateSnapshot)
 	for _, table := range snapshot.Tables {
 		if len(table) > 1 {

@@ -35,15 +35,15 @@ func (p *parsed) inner() session.Text {
 	return session.Text{SQL: p.text.SQL[start:end], Offset: offset, Parsed: plain}
 }
 
-// meaning holds what has been resolved so far of a statement's names.
-type meaning struct {
-	surroundings
-	relations map[string]*named // nil until looked up
-	schemas   map[int]string    // schemas of unqualified captured tables and views, by byte offset
-	captured  bool              // the statement uses captured tables or the agent's relations
-	private   bool              // the statement modifies only temporary objects
-	inline    bool              // functions in FROM are to be replaced with their bodies
-	past      *past             // historical table definitions; nil until looked up
+// resolution holds what has been resolved so far of a statement's names.
+type resolution struct {
+	sessionContext
+	relations map[string]*resolvedRelation // nil until looked up
+	schemas   map[int]string               // schemas of unqualified captured tables and views, by byte offset
+	captured  bool                         // the statement uses captured tables or the agent's relations
+	private   bool                         // the statement modifies only temporary objects
+	inline    bool                         // functions in FROM are to be replaced with their bodies
+	past      *tableHistory                // historical table definitions; nil until looked up
 }
 
 // prepareRouted prepares a PostgreSQL statement for the target that route selects.
@@ -72,7 +72,7 @@ func (s *querySession) prepareAnew(
 		return nil, err
 	}
 	p.oids, p.given = oids, given
-	m := &meaning{inline: inline && p.q.Kind != rewrite.Write}
+	m := &resolution{inline: inline && p.q.Kind != rewrite.Write}
 	r := route(p, m)
 	if r.to != postgres && s.mirror.TxStatus() == 'E' {
 		return nil, errAborted
@@ -118,7 +118,7 @@ func (s *querySession) parsed(t session.Text) (*parsed, error) {
 }
 
 // lookUpMore resolves the statement's current names on the first call, and their history on the second.
-func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *meaning) (err error) {
+func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *resolution) (err error) {
 	if m.relations != nil {
 		m.past, err = s.lookUpPast(ctx, p, m)
 		return err
@@ -126,11 +126,11 @@ func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *meaning) (e
 	if p.q.Kind == rewrite.Write {
 		change, _ := p.q.Change()
 		if m.private, err = areTemporary(ctx, s.mirror, change.Of); err != nil || !m.private {
-			m.relations = map[string]*named{}
+			m.relations = map[string]*resolvedRelation{}
 			return err
 		}
 	}
-	if m.surroundings, err = surroundingsOf(ctx, s.mirror); err != nil {
+	if m.sessionContext, err = sessionContextOf(ctx, s.mirror); err != nil {
 		return err
 	}
 	names := slices.Clone(p.q.Relations())
@@ -155,7 +155,7 @@ func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *meaning) (e
 	return nil
 }
 
-func (s *querySession) lookUpPast(ctx context.Context, p *parsed, m *meaning) (*past, error) {
+func (s *querySession) lookUpPast(ctx context.Context, p *parsed, m *resolution) (*tableHistory, error) {
 	at, err := s.times.asOf(ctx, m.asOf)
 	if err != nil {
 		return nil, err
@@ -212,7 +212,7 @@ func (s *querySession) prepareChecked(ctx context.Context, p *parsed) (session.S
 }
 
 // prepareNested prepares COPY, DECLARE, PREPARE or EXPLAIN over captured tables.
-func (s *querySession) prepareNested(ctx context.Context, p *parsed, m *meaning) (session.Statement, error) {
+func (s *querySession) prepareNested(ctx context.Context, p *parsed, m *resolution) (session.Statement, error) {
 	if copied, ok, err := p.q.Copy(); err != nil {
 		return nil, err
 	} else if ok {
@@ -226,7 +226,7 @@ func (s *querySession) prepareNested(ctx context.Context, p *parsed, m *meaning)
 	} else if ok {
 		query := p.inner()
 		h := prepareStatement(prepared, query, query.Offset-p.text.Offset)
-		return &ownStatement{handler: h, s: s, text: p.text.SQL, offset: p.text.Offset}, nil
+		return &foreshadowStatement{handler: h, s: s, text: p.text.SQL, offset: p.text.Offset}, nil
 	}
 	return s.prepareExplain(ctx, p)
 }
@@ -240,7 +240,7 @@ func (s *querySession) prepareInner(ctx context.Context, p *parsed, query sessio
 // longText is the length from which preparing a statement may take long enough to need statement_timeout.
 const longText = 8 << 10
 
-func (s *querySession) prepareQuery(ctx context.Context, p *parsed, m *meaning) (session.Statement, error) {
+func (s *querySession) prepareQuery(ctx context.Context, p *parsed, m *resolution) (session.Statement, error) {
 	rule := noTimeout
 	if len(p.text.SQL) > longText {
 		rule = anyTimeout

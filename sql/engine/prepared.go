@@ -72,7 +72,7 @@ func (n *names) echo(ctx context.Context, name, original string, params []uint32
 	if len(types) > 0 {
 		head += " (" + strings.Join(types, ", ") + ")"
 	}
-	return n.standIn(head+" AS SELECT "+strings.Join(items, ", "), original), nil
+	return n.placeholder(head+" AS SELECT "+strings.Join(items, ", "), original), nil
 }
 
 // typeNames returns SQL type names that imply no length limit, unlike "character", which means character(1).
@@ -109,7 +109,7 @@ func (s *querySession) Prepared(ctx context.Context, name string) (session.State
 	if p, err := s.names.statement(ctx, name); err != nil {
 		return nil, err
 	} else if p != nil {
-		return lent{p.query}, nil
+		return borrowedStatement{p.query}, nil
 	}
 	found, err := s.mirror.Query(ctx, "SELECT statement, "+
 		"pg_catalog.array_to_json(parameter_types::pg_catalog.oid[]::pg_catalog.int8[])::pg_catalog.text "+
@@ -127,10 +127,10 @@ func (s *querySession) Prepared(ctx context.Context, name string) (session.State
 	return s.prepareInner(ctx, p, p.inner())
 }
 
-// lent is a statement that another owner closes.
-type lent struct{ session.Statement }
+// borrowedStatement is a statement that another owner closes.
+type borrowedStatement struct{ session.Statement }
 
-func (lent) Close() error { return nil }
+func (borrowedStatement) Close() error { return nil }
 
 // statement returns a named query from a Parse message, or from PREPARE if its placeholder still exists.
 func (n *names) statement(ctx context.Context, name string) (*prepared, error) {

@@ -42,8 +42,8 @@ func (part *copiedPart) primaryQuery(shadow [][]byte) (sql string, params [][]by
 		key, values = append(key, quoteIdent(f.Name)), append(values, fmt.Sprintf("u.c%d::%s", n, types.Of(f.TypeOID, -1).Name))
 		params, oids = append(params, shadow[i]), append(oids, arrayType(f.TypeOID))
 	}
-	// The privileges were checked on the mirror, so the name must still mean the same relation. A view has no tableoid, and
-	// another relation causes a division by zero while the statement is planned.
+	// The privileges were checked on the mirror, so the name must still mean the same relation. A view has no tableoid,
+	// and another relation causes a division by zero while the statement is planned.
 	name := quoteIdent(part.Relation.Schema) + "." + quoteIdent(part.Relation.Name)
 	sql = fmt.Sprintf("SELECT %s FROM %s%s WHERE tableoid IS NOT NULL AND 1 / (E'%s'::regclass::oid = %d)::integer = 1",
 		strings.Join(columns, ", "), map[bool]string{true: "ONLY "}[part.Only], name,
@@ -55,7 +55,7 @@ func (part *copiedPart) primaryQuery(shadow [][]byte) (sql string, params [][]by
 }
 
 // readPrimary returns the rows of a part as one array of text for each column.
-func (st *shadowStatement) readPrimary(ctx context.Context, k *known, part copiedPart, shadow [][]byte) ([][]byte, error) {
+func (st *shadowStatement) readPrimary(ctx context.Context, k *runValues, part copiedPart, shadow [][]byte) ([][]byte, error) {
 	if part.Period.Kind != ast.AsOf || k.spans[part.Period].To != (history.AsOf{}) {
 		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "past values of %s are not known", part.fromPrimary).
 			WithDetail("Only the primary has the values of sequences, and of generated columns whose function or text " +

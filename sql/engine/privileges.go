@@ -27,9 +27,9 @@ var rightsSQL string
 // PostgreSQL decides what a login may read: the statement is bound on the mirror under the login's role, with the
 // primary's grants. This file covers only what the mirror cannot know: historical tables and the agent's own relations.
 
-// granted checks column privileges on historical tables. A dropped column requires a grant on the whole table, and a
-// dropped table requires a role that may read everything.
-func granted(ctx context.Context, mirror *backend, tr *past, uses []rewrite.Use) error {
+// checkHistoricalGrants checks column privileges on historical tables. A dropped column requires a grant on the whole
+// table, and a dropped table requires a role that may read everything.
+func checkHistoricalGrants(ctx context.Context, mirror *backend, tr *tableHistory, uses []rewrite.Use) error {
 	for _, u := range uses {
 		numbers, other := tr.numbers[u.Relation]
 		if !other {
@@ -42,7 +42,7 @@ func granted(ctx context.Context, mirror *backend, tr *past, uses []rewrite.Use)
 			}
 		}
 		oid := u.Relation.OID
-		if tr.gone[u.Relation] {
+		if tr.dropped[u.Relation] {
 			oid = 0
 		}
 		if err := mayRead(ctx, mirror, oid, u.Relation.Name, read); err != nil {
@@ -53,7 +53,7 @@ func granted(ctx context.Context, mirror *backend, tr *past, uses []rewrite.Use)
 }
 
 func mayRead[T any](ctx context.Context, mirror *backend, oid uint32, name string, columns []T) error {
-	outside, err := mirror.outside(ctx)
+	outside, err := mirror.lacksConnect(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func mayRead[T any](ctx context.Context, mirror *backend, oid uint32, name strin
 	switch {
 	case err != nil:
 		return err
-	case outside || len(rows) != 1 || !yes(rows[0][0]):
+	case outside || len(rows) != 1 || !isTrue(rows[0][0]):
 		return denied(name)
 	}
 	return nil
@@ -74,14 +74,14 @@ func denied(table string) error {
 const outsideSQL = `SELECT (NOT pg_catalog.has_database_privilege('public', pg_catalog.current_database(),
 	'CONNECT'))::text`
 
-// outside reports whether the login is an approver who could not connect to this database on the primary. Such a login
-// is admitted to make decisions, but grants to PUBLIC do not apply to it.
-func (b *backend) outside(ctx context.Context) (bool, error) {
+// lacksConnect reports whether the login is an approver who could not connect to this database on the primary. Such a
+// login is admitted to make decisions, but grants to PUBLIC do not apply to it.
+func (b *backend) lacksConnect(ctx context.Context) (bool, error) {
 	if !b.approver {
 		return false, nil
 	}
 	rows, err := b.Query(ctx, outsideSQL)
-	return len(rows) != 1 || yes(rows[0][0]), err
+	return len(rows) != 1 || isTrue(rows[0][0]), err
 }
 
 // rights describes what a login may see in the agent's relations. A nil readable means all tables.
@@ -115,14 +115,14 @@ func rightsOf(ctx context.Context, mirror *backend) (rights, error) {
 	if len(rows) != 1 {
 		return rights{}, sqlerr.New(sqlerr.Internal, "the mirror gave no rights")
 	}
-	if outside, err := mirror.outside(ctx); err != nil || outside {
+	if outside, err := mirror.lacksConnect(ctx); err != nil || outside {
 		return rights{readable: []uint32{}, partial: true, member: mirror.member}, err
 	}
-	r := rights{stats: yes(rows[0][1]), member: mirror.member}
-	if yes(rows[0][0]) {
+	r := rights{stats: isTrue(rows[0][1]), member: mirror.member}
+	if isTrue(rows[0][0]) {
 		return r, nil
 	}
-	r.readable, r.partial = []uint32{}, yes(rows[0][3])
+	r.readable, r.partial = []uint32{}, isTrue(rows[0][3])
 	for _, o := range strings.Split(text(rows[0][2]), ",") {
 		if n, err := strconv.ParseUint(o, 10, 32); err == nil {
 			r.readable = append(r.readable, uint32(n))

@@ -23,23 +23,23 @@ var surroundingsSQL string
 //go:embed types.sql
 var typesSQL string
 
-// surroundings is the session state that a statement's meaning depends on. path is the search path. key also covers the
-// role, the mirror's server (replaced after any schema or privilege change) and the settings that affect literals. asOf
-// is foreshadow.as_of, or nil for now. names covers the search path and role; as in PostgreSQL, a prepared statement is
-// analyzed again when they change.
-type surroundings struct {
+// sessionContext is the session state that a statement's meaning depends on. path is the search path. key also covers
+// the role, the mirror's server (replaced after any schema or privilege change) and the settings that affect literals.
+// asOf is foreshadow.as_of, or nil for now. names covers the search path and role; as in PostgreSQL, a prepared
+// statement is analyzed again when they change.
+type sessionContext struct {
 	asOf  *string
 	path  []string
 	key   string
 	names string
 }
 
-func surroundingsOf(ctx context.Context, mirror *backend) (surroundings, error) {
+func sessionContextOf(ctx context.Context, mirror *backend) (sessionContext, error) {
 	at := moment{mirror.Schema(ctx), time.Now().Truncate(offsetsChange)}
 	if mirror.last != nil && mirror.lastAt == at && mirror.steady() {
 		return *mirror.last, nil
 	}
-	now, err := askSurroundings(ctx, mirror)
+	now, err := querySessionContext(ctx, mirror)
 	if mirror.last = nil; err == nil && mirror.steady() {
 		mirror.last, mirror.lastAt = &now, at
 	}
@@ -55,20 +55,20 @@ type moment struct {
 	since  time.Time
 }
 
-func askSurroundings(ctx context.Context, mirror *backend) (surroundings, error) {
+func querySessionContext(ctx context.Context, mirror *backend) (sessionContext, error) {
 	rows, err := mirror.Query(ctx, surroundingsSQL)
 	if err != nil {
-		return surroundings{}, err
+		return sessionContext{}, err
 	}
 	var path []string
 	if len(rows) != 1 || json.Unmarshal([]byte(text(rows[0][1])), &path) != nil {
-		return surroundings{}, sqlerr.New(sqlerr.Internal, "the mirror gave no search path")
+		return sessionContext{}, sqlerr.New(sqlerr.Internal, "the mirror gave no search path")
 	}
-	return surroundings{rows[0][0], path, text(rows[0][2]), text(rows[0][3])}, nil
+	return sessionContext{rows[0][0], path, text(rows[0][2]), text(rows[0][3])}, nil
 }
 
-// named is a relation as the mirror resolved its name with the session's search_path.
-type named struct {
+// resolvedRelation is a relation as the mirror resolved its name with the session's search_path.
+type resolvedRelation struct {
 	*rewrite.Relation
 	kind           string
 	system         bool   // a catalog or temporary relation of the mirror
@@ -92,7 +92,7 @@ const (
 // knownRelations caches a session's resolved relations and column types for one surroundings key.
 type knownRelations struct {
 	key   string
-	named map[string]*named
+	named map[string]*resolvedRelation
 	types map[uint32]rewrite.Type
 }
 
@@ -100,11 +100,11 @@ type knownRelations struct {
 // PostgreSQL reports the error.
 func (k *knownRelations) resolve(
 	ctx context.Context, mirror *backend, q *rewrite.Query, key string,
-) (map[string]*named, error) {
+) (map[string]*resolvedRelation, error) {
 	if k.named == nil || k.key != key || len(k.named) > maxKnown {
-		*k = knownRelations{key, map[string]*named{}, map[uint32]rewrite.Type{}}
+		*k = knownRelations{key, map[string]*resolvedRelation{}, map[uint32]rewrite.Type{}}
 	}
-	rels := map[string]*named{}
+	rels := map[string]*resolvedRelation{}
 	for depth := 0; ; depth++ {
 		var met, unknown []string
 		for _, n := range q.Relations() {
@@ -128,7 +128,7 @@ func (k *knownRelations) resolve(
 		err := lookUp(ctx, mirror, unknown, k.named)
 		for _, key := range unknown {
 			if rels[key] = k.named[key]; rels[key] == nil {
-				rels[key] = &named{system: true}
+				rels[key] = &resolvedRelation{system: true}
 			}
 		}
 		if err != nil || q.Kind != rewrite.Select {
@@ -147,7 +147,7 @@ func (k *knownRelations) resolve(
 	}
 }
 
-func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string]*named) error {
+func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string]*resolvedRelation) error {
 	if len(keys) == 0 {
 		return nil
 	}
@@ -155,17 +155,17 @@ func lookUp(ctx context.Context, mirror *backend, keys []string, rels map[string
 	if err != nil {
 		return err
 	}
-	outside, err := mirror.outside(ctx)
+	outside, err := mirror.lacksConnect(ctx)
 	if err != nil {
 		return err
 	}
 	for _, r := range rows {
-		n := &named{Relation: &rewrite.Relation{Schema: text(r[2]), Name: text(r[3])}, kind: text(r[4]),
-			system: yes(r[5]), rowSecurity: yes(r[6]), viewDefinition: text(r[8]), uncaptured: text(r[14]),
-			secret: yes(r[15]), policies: yes(r[17]), filtered: yes(r[18]), union: text(r[19])}
-		n.Parent, n.Bare = n.kind == "p" || yes(r[7]), n.kind == "p" && !yes(r[7])
+		n := &resolvedRelation{Relation: &rewrite.Relation{Schema: text(r[2]), Name: text(r[3])}, kind: text(r[4]),
+			system: isTrue(r[5]), rowSecurity: isTrue(r[6]), viewDefinition: text(r[8]), uncaptured: text(r[14]),
+			secret: isTrue(r[15]), policies: isTrue(r[17]), filtered: isTrue(r[18]), union: text(r[19])}
+		n.Parent, n.Bare = n.kind == "p" || isTrue(r[7]), n.kind == "p" && !isTrue(r[7])
 		n.Sequence = n.kind == "S"
-		n.Default = rewrite.Collation{Collated: yes(r[11]), Cased: yes(r[12]), Recoded: text(r[13]) != "UTF8",
+		n.Default = rewrite.Collation{Collated: isTrue(r[11]), Cased: isTrue(r[12]), Recoded: text(r[13]) != "UTF8",
 			Bytewise: text(r[13]) == "SQL_ASCII"}
 		for at, part := range map[int]any{1: &n.OID, 9: &n.Columns, 10: &n.Key, 16: &n.schemas} {
 			if r[at] != nil && json.Unmarshal([]byte(*r[at]), part) != nil {
@@ -195,7 +195,7 @@ func (k *knownRelations) describe(
 	}
 	for _, r := range rows {
 		var oid uint32
-		t := rewrite.Type{Name: text(r[1]), Enum: yes(r[2]), Styled: yes(r[4]), Monetary: yes(r[6])}
+		t := rewrite.Type{Name: text(r[1]), Enum: isTrue(r[2]), Styled: isTrue(r[4]), Monetary: isTrue(r[6])}
 		if _, err := fmt.Sscan(text(r[0])+" "+text(r[3]), &oid, &t.Equal); err != nil {
 			return nil, sqlerr.New(sqlerr.Internal, "the mirror gave no types")
 		}
@@ -214,8 +214,8 @@ func text(p *string) string {
 	return *p
 }
 
-// yes parses either of PostgreSQL's spellings of a boolean.
-func yes(p *string) bool { return text(p) == "true" || text(p) == "t" }
+// isTrue parses either of PostgreSQL's spellings of a boolean.
+func isTrue(p *string) bool { return text(p) == "true" || text(p) == "t" }
 
 // arrayOf formats items as an array literal.
 func arrayOf[T any](items []T) string {

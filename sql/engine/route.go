@@ -35,7 +35,7 @@ func refuse(err error) routing { return routing{refused, sqlerr.From(err).Messag
 
 // route decides where a PostgreSQL statement runs. While the result is undecided, the caller resolves more of m and
 // calls route again.
-func route(p *parsed, m *meaning) routing {
+func route(p *parsed, m *resolution) routing {
 	q := p.q
 	copied, copies, _ := q.Copy() // option errors are reported at execution
 	switch {
@@ -85,7 +85,7 @@ func route(p *parsed, m *meaning) routing {
 }
 
 // routeChange routes a statement that writes.
-func routeChange(p *parsed, m *meaning) routing {
+func routeChange(p *parsed, m *resolution) routing {
 	change, ok := p.q.Change()
 	other := func(n rewrite.RelationName) bool { r := m.relations[n.Key()]; return r != nil && !r.system }
 	switch {
@@ -160,7 +160,7 @@ func misplaced(p *parsed, copiesTable bool) bool {
 }
 
 // usable rejects relations that the shadow cannot serve.
-func usable(n *named) error {
+func usable(n *resolvedRelation) error {
 	if n.system || n.viewDefinition != "" {
 		return nil
 	}

@@ -29,7 +29,7 @@ func (e *Engine) Run(ctx context.Context, as session.Startup, st ast.Statement, 
 	}
 	defer func() { _ = s.Close() }()
 	defer func() { a.Notices = s.Notices() }()
-	own := &ownStatement{handler: handlerOf(st), s: s, text: text}
+	own := &foreshadowStatement{handler: handlerOf(st), s: s, text: text}
 	if own.run == nil {
 		return a, sqlerr.New(sqlerr.FeatureNotSupported, "%T is not a statement of Foreshadow's", st)
 	}
@@ -82,7 +82,7 @@ func (e *Engine) Assess(
 	defer func() { _ = s.Close() }()
 	s.schema.latest(ctx)
 	found, _, err := s.assess(ctx, ddl, horizon)
-	return found, unplaced(err) // positions would refer to the script
+	return found, withoutPosition(err) // positions would refer to the script
 }
 
 func (e *Engine) session(ctx context.Context, as session.Startup) (*querySession, error) {

@@ -21,7 +21,7 @@ type querySession struct {
 	login     Login
 	client    session.Startup
 	mirror    *backend
-	schema    follower
+	schema    schemaFollower
 	times     timeline
 	relations knownRelations
 	idle      []*shadowStatement // closed statements kept for reuse, oldest first
@@ -41,7 +41,7 @@ func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *quer
 	n := &names{mirror: mirror, kept: &e.kept, cursors: map[string]*cursor{}, statements: map[string]*prepared{}}
 	l := &listener{mirror: mirror, member: login.Account != "", feeds: feeds(e.o, login), stops: map[string]func(){}}
 	s := &querySession{names: n, listener: l, e: e, source: src, login: login, mirror: mirror,
-		schema: follower{mirror, n, src.Shadow}, times: timeline{mirror, src.Shadow}, shown: map[uint64]string{}}
+		schema: schemaFollower{mirror, n, src.Shadow}, times: timeline{mirror, src.Shadow}, shown: map[uint64]string{}}
 	s.login.session = s
 	return s
 }
@@ -51,7 +51,7 @@ func (s *querySession) checkStartup(ctx context.Context, params map[string]strin
 	if params["options"] == "" && params[asOfSetting] == "" {
 		return nil
 	}
-	now, err := surroundingsOf(ctx, s.mirror)
+	now, err := sessionContextOf(ctx, s.mirror)
 	if err == nil {
 		_, err = s.times.asOf(ctx, now.asOf)
 	}
@@ -121,13 +121,13 @@ func tooLong(sql string) error {
 
 // Parse splits a query string and checks its syntax, unless it matches a cached statement.
 func (s *querySession) Parse(ctx context.Context, sql string) ([]session.Text, error) {
-	if !s.mirror.temporary && s.keeps(sql) {
+	if !s.mirror.temporary && s.isCached(sql) {
 		return []session.Text{{SQL: sql}}, nil
 	}
 	if err := tooLong(sql); err != nil {
 		return nil, err
 	}
-	texts, err := parse.Split(sql, s.mirror.meant(sql))
+	texts, err := parse.Split(sql, s.mirror.conforming(sql))
 	if err == nil && needBlock(texts) {
 		err = s.mirror.beginImplicit(ctx)
 	}
@@ -151,7 +151,7 @@ func needBlock(texts []session.Text) bool {
 
 // Prepare prepares a Foreshadow statement, a shadow query or a mirror statement.
 func (s *querySession) Prepare(ctx context.Context, t session.Text, oids []uint32) (st session.Statement, err error) {
-	err = s.schema.current(ctx, func() (err error) {
+	err = s.schema.retryOnStaleSchema(ctx, func() (err error) {
 		st, err = s.prepare(ctx, t, oids)
 		return parse.Shift(err, t.Offset)
 	})
@@ -179,7 +179,7 @@ func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint3
 	if h.check != nil {
 		err = h.check()
 	}
-	return &ownStatement{handler: h, s: s, text: t.SQL, offset: t.Offset}, err
+	return &foreshadowStatement{handler: h, s: s, text: t.SQL, offset: t.Offset}, err
 }
 
 // read returns the result of Parse, or parses the text again if preparing has consumed its tree.
@@ -187,7 +187,7 @@ func (s *querySession) read(t session.Text) (*parse.Plain, error) {
 	if p, ok := t.Parsed.(*parse.Plain); ok && (p.Own != nil || p.Tree != nil) {
 		return p, nil
 	}
-	return parse.Read(t.SQL, s.mirror.meant(t.SQL))
+	return parse.Read(t.SQL, s.mirror.conforming(t.SQL))
 }
 
 func column(name string, oid uint32, size int16) result.Field {

@@ -29,11 +29,11 @@ func (p *shadowPortal) Close() error           { return nil }
 
 // Rows checks privileges, evaluates the constants, and starts the shadow query or its fallback.
 func (p *shadowPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
-	err = p.st.s.schema.current(ctx, func() (err error) {
-		if err = p.st.anew(ctx); err != nil {
+	err = p.st.s.schema.retryOnStaleSchema(ctx, func() (err error) {
+		if err = p.st.revalidate(ctx); err != nil {
 			return parse.Shift(err, p.st.text.Offset)
 		}
-		rows, err = p.run(ctx, p.translated, p.copied)
+		rows, err = p.run(ctx, p.translated, p.runFallback)
 		return err
 	})
 	return rows, err
@@ -41,21 +41,21 @@ func (p *shadowPortal) Rows(ctx context.Context) (rows result.Rows, err error) {
 
 // The two ways to execute a statement. refusal is the reason for not using DuckDB.
 type (
-	byDuckDB   func(ctx context.Context, k *known) (result.Rows, error)
-	byPostgres func(ctx context.Context, k *known, refusal error) (result.Rows, error)
+	byDuckDB   func(ctx context.Context, k *runValues) (result.Rows, error)
+	byPostgres func(ctx context.Context, k *runValues, refusal error) (result.Rows, error)
 )
 
 // run executes the statement, subject to cancel requests and statement_timeout.
 func (p *shadowPortal) run(ctx context.Context, duckDB byDuckDB, postgres byPostgres) (result.Rows, error) {
 	r := begin(ctx)
-	defer r.heed(ctx)()
+	defer r.cancelWith(ctx)()
 	rows, err := p.start(r, duckDB, postgres)
 	if err != nil {
-		err = worded(r, err)
+		err = withCause(r, err)
 		r.stop()
 		return nil, parse.Shift(err, p.st.text.Offset)
 	}
-	return &shadowRows{Rows: rows, running: r, s: p.st.s, ascii: p.asciiOnly(), patience: longestRest}, nil
+	return &shadowRows{Rows: rows, running: r, s: p.st.s, ascii: p.asciiOnly(), idleTimeout: idleResultTimeout}, nil
 }
 
 // start waits for a query slot. The slot is held only while computing, never while the client reads.
@@ -67,8 +67,8 @@ func (p *shadowPortal) start(r *running, duckDB byDuckDB, postgres byPostgres) (
 		return nil, err
 	}
 	r.timeout = k.timeout()
-	r.limit()
-	leave, err := s.e.running.enter(r, s.login.Name)
+	r.startTimeout()
+	leave, err := s.e.running.acquire(r, s.login.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (p *shadowPortal) start(r *running, duckDB byDuckDB, postgres byPostgres) (
 }
 
 // answer tries DuckDB, unless that is known to fail, and then PostgreSQL.
-func (p *shadowPortal) answer(ctx context.Context, k *known, duckDB byDuckDB, postgres byPostgres) (result.Rows, error) {
+func (p *shadowPortal) answer(ctx context.Context, k *runValues, duckDB byDuckDB, postgres byPostgres) (result.Rows, error) {
 	refusal := p.st.refusal
 	if k.failed != nil {
 		refusal = k.failed
@@ -95,7 +95,7 @@ func (p *shadowPortal) answer(ctx context.Context, k *known, duckDB byDuckDB, po
 		if err == nil {
 			return rows, nil
 		}
-		refusal = worded(ctx, err)
+		refusal = withCause(ctx, err)
 		if err := p.turnToFallback(ctx, k, refusal); err != nil {
 			return nil, err
 		}
@@ -104,16 +104,16 @@ func (p *shadowPortal) answer(ctx context.Context, k *known, duckDB byDuckDB, po
 }
 
 // known evaluates the run-time values, preparing the statement again if its names or times require it.
-func (p *shadowPortal) known(ctx context.Context) (*known, error) {
+func (p *shadowPortal) known(ctx context.Context) (*runValues, error) {
 	st := p.st
-	ask := func() (*known, error) {
+	ask := func() (*runValues, error) {
 		if st.refusal != nil {
-			return st.ask(ctx, &st.fallback.fold, p.params)
+			return st.evaluate(ctx, &st.fallback.fold, p.params)
 		}
-		return st.ask(ctx, &st.fold, p.params)
+		return st.evaluate(ctx, &st.fold, p.params)
 	}
 	k, err := ask()
-	if err == nil && k.moved {
+	if err == nil && k.namesChanged {
 		st.s.mirror.last = nil // a constant, such as a domain check, may have changed the settings
 		if err := st.replace(ctx, nil); err != nil {
 			return nil, err
@@ -123,22 +123,22 @@ func (p *shadowPortal) known(ctx context.Context) (*known, error) {
 	if err != nil {
 		return nil, err
 	}
-	if again, err := st.again(ctx, k.spans); err != nil {
+	if again, err := st.revalidateTimes(ctx, k.spans); err != nil {
 		return nil, err
 	} else if again {
 		if k, err = ask(); err != nil {
 			return nil, err
 		}
 	}
-	if k.moved {
-		return nil, errMoved()
+	if k.namesChanged {
+		return nil, errNamesChanged()
 	}
 	k.rights, err = hide(ctx, st.s.mirror, st.relations)
 	return k, err
 }
 
-// errMoved rejects a statement whose names may no longer refer to the tables whose privileges were checked.
-func errMoved() error {
+// errNamesChanged rejects a statement whose names may no longer refer to the tables whose privileges were checked.
+func errNamesChanged() error {
 	return sqlerr.New(sqlerr.ObjectNotInState, "the search path or the role changed while the statement began")
 }
 
@@ -155,44 +155,44 @@ func (p *shadowPortal) fallBackBare(ctx context.Context, failed error) error {
 }
 
 // turnToFallback switches to the fallback for this execution only. With other values, the translation may succeed.
-func (p *shadowPortal) turnToFallback(ctx context.Context, k *known, refusal error) error {
+func (p *shadowPortal) turnToFallback(ctx context.Context, k *runValues, refusal error) error {
 	if !fallsBack(refusal) {
 		return refusal
 	}
 	if err := p.st.needFallback(ctx, refusal); err != nil {
 		return err
 	}
-	fresh, err := p.st.ask(ctx, &p.st.fallback.fold, p.params)
+	fresh, err := p.st.evaluate(ctx, &p.st.fallback.fold, p.params)
 	if err != nil {
 		return err
 	}
-	if fresh.moved {
-		return errMoved()
+	if fresh.namesChanged {
+		return errNamesChanged()
 	}
 	k.fold, k.answer, k.failed = fresh.fold, fresh.answer, fresh.failed
 	return nil
 }
 
-// filled returns the translator's input with the values computed by the mirror.
-func (st *shadowStatement) filled(ctx context.Context, k *known) rewrite.Input {
+// runInput returns the translator's input with the values computed by the mirror.
+func (st *shadowStatement) runInput(ctx context.Context, k *runValues) rewrite.Input {
 	in := st.input(ctx, k.fold)
 	in.Alike = func(zone string) bool {
 		if zone == "" {
 			zone = k.zone()
 		}
-		return st.s.alike(ctx, zone)
+		return st.s.sameZoneRules(ctx, zone)
 	}
-	in.Values, in.ISODates, in.Plain = slices.Clone(k.answer[len(settings)+st.computed:]), yes(k.answer[2]), k.plain()
-	in.Dollars, in.UTC = k.dollars(), isUTC(k.zone())
+	in.Values, in.ISODates, in.Plain = slices.Clone(k.answer[len(settings)+st.computed:]), isTrue(k.answer[2]), k.primaryFormats()
+	in.Dollars, in.UTC = k.defaultMoney(), isUTC(k.zone())
 	return in
 }
 
 // translated runs the translation up to its first batch. For queries that sort or group, any DuckDB error has surfaced
 // by then.
-func (p *shadowPortal) translated(ctx context.Context, k *known) (result.Rows, error) {
-	in := p.st.filled(ctx, k)
+func (p *shadowPortal) translated(ctx context.Context, k *runValues) (result.Rows, error) {
+	in := p.st.runInput(ctx, k)
 	var err error
-	if in.Formats, err = p.writable(k.usual()); err != nil {
+	if in.Formats, err = p.writable(k.defaultFormats()); err != nil {
 		return nil, err
 	}
 	for {
@@ -208,7 +208,7 @@ func (p *shadowPortal) translated(ctx context.Context, k *known) (result.Rows, e
 	}
 }
 
-func (p *shadowPortal) begin(ctx context.Context, plan *rewrite.Plan, k *known) (result.Rows, error) {
+func (p *shadowPortal) begin(ctx context.Context, plan *rewrite.Plan, k *runValues) (result.Rows, error) {
 	query, err := p.st.query(ctx, plan, p.st.fields, k)
 	if err != nil {
 		return nil, err
@@ -222,7 +222,7 @@ func (p *shadowPortal) begin(ctx context.Context, plan *rewrite.Plan, k *known) 
 		_ = rows.Close() // the first error takes precedence
 		return nil, err
 	}
-	return &begunRows{Rows: rows, first: first}, nil
+	return &prefetchedRows{Rows: rows, first: first}, nil
 }
 
 // writable returns each column's format. It rejects columns that only PostgreSQL can encode: unknown binary formats,
@@ -245,15 +245,15 @@ func (p *shadowPortal) writable(usual bool) ([]int16, error) {
 	return formats, nil
 }
 
-// begunRows are rows whose first batch has already been read.
-type begunRows struct {
+// prefetchedRows are rows whose first batch has already been read.
+type prefetchedRows struct {
 	result.Rows
 	first *result.Batch
 }
 
-func (r *begunRows) Leave() (ended bool, err error) { return result.Leave(r.Rows) }
+func (r *prefetchedRows) Leave() (ended bool, err error) { return result.Leave(r.Rows) }
 
-func (r *begunRows) Next(ctx context.Context) (*result.Batch, error) {
+func (r *prefetchedRows) Next(ctx context.Context) (*result.Batch, error) {
 	if b := r.first; b != nil {
 		r.first = nil
 		return b, nil
@@ -263,14 +263,14 @@ func (r *begunRows) Next(ctx context.Context) (*result.Batch, error) {
 
 // query builds the DuckDB query of a plan by defining its relations.
 func (st *shadowStatement) query(
-	ctx context.Context, plan *rewrite.Plan, fields []result.Field, k *known,
+	ctx context.Context, plan *rewrite.Plan, fields []result.Field, k *runValues,
 ) (history.Query, error) {
-	if err := granted(ctx, st.s.mirror, st.history, plan.Uses); err != nil {
+	if err := checkHistoricalGrants(ctx, st.s.mirror, st.history, plan.Uses); err != nil {
 		return history.Query{}, err
 	}
 	q := history.Query{Fields: fields, TimeZone: "UTC"}
 	// Otherwise the translation does not depend on the zone, which DuckDB may not even know.
-	if zone := k.zone(); st.s.alike(ctx, zone) {
+	if zone := k.zone(); st.s.sameZoneRules(ctx, zone) {
 		q.TimeZone = zone
 	}
 	definitions, err := (&definer{st.s, k, &q}).define(ctx, plan)

@@ -25,13 +25,13 @@ func begin(ctx context.Context) *running {
 	return r
 }
 
-// heed cancels the statement if ctx ends before done is called. A later cancellation belongs to another statement.
-func (r *running) heed(ctx context.Context) (done func() bool) {
+// cancelWith cancels the statement if ctx ends before done is called. A later cancellation belongs to another statement.
+func (r *running) cancelWith(ctx context.Context) (done func() bool) {
 	return context.AfterFunc(ctx, func() { r.end(context.Cause(ctx)) })
 }
 
-// limit starts the timeout unless it is already running.
-func (r *running) limit() {
+// startTimeout starts the timeout unless it is already running.
+func (r *running) startTimeout() {
 	if r.timeout > 0 && r.timer == nil {
 		r.timer = time.AfterFunc(r.timeout, func() { r.end(context.DeadlineExceeded) })
 	}
@@ -50,20 +50,20 @@ func (r *running) stop() {
 	r.end(nil)
 }
 
-// worded converts an error, replacing a cancellation with its cause if that was a timeout or an idle client.
-func worded(ctx context.Context, err error) error {
-	if cause := context.Cause(ctx); errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, errRested) {
+// withCause converts an error, replacing a cancellation with its cause if that was a timeout or an idle client.
+func withCause(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, errIdleResult) {
 		return sqlerr.From(cause)
 	}
 	return sqlerr.From(err)
 }
 
-// longestRest is how long a client may leave a result partly read. Its snapshot keeps DuckDB from discarding old row
-// versions for the whole agent.
-const longestRest = 10 * time.Minute
+// idleResultTimeout is how long a client may leave a result partly read. Its snapshot keeps DuckDB from discarding old
+// row versions for the whole agent.
+const idleResultTimeout = 10 * time.Minute
 
-var errRested = sqlerr.New(sqlerr.SnapshotTooOld, "the unread rows of this query were discarded").
-	WithDetail("The client did not ask for them within %d minutes.", int(longestRest.Minutes())).
+var errIdleResult = sqlerr.New(sqlerr.SnapshotTooOld, "the unread rows of this query were discarded").
+	WithDetail("The client did not ask for them within %d minutes.", int(idleResultTimeout.Minutes())).
 	WithHint("Run the query again, and read it to its end.")
 
 // shadowRows are the rows of a statement, which runs until they are closed.
@@ -73,9 +73,9 @@ type shadowRows struct {
 	s     *querySession
 	ascii []bool // columns that must be ASCII; nil means none
 
-	patience time.Duration // idle timeout for a partly read result
-	reading  sync.Mutex    // held while reading or discarding rows
-	resting  *time.Timer   // nil while the client reads
+	idleTimeout time.Duration // idle timeout for a partly read result
+	reading     sync.Mutex    // held while reading or discarding rows
+	idleTimer   *time.Timer   // nil while the client reads
 }
 
 // Rest replaces the statement timeout with the idle timeout.
@@ -83,14 +83,14 @@ func (r *shadowRows) Rest() {
 	r.reading.Lock()
 	defer r.reading.Unlock()
 	r.running.Rest()
-	r.wake()
-	r.resting = time.AfterFunc(r.patience, r.leave)
+	r.stopIdleTimer()
+	r.idleTimer = time.AfterFunc(r.idleTimeout, r.leave)
 }
 
-func (r *shadowRows) wake() {
-	if r.resting != nil {
-		r.resting.Stop()
-		r.resting = nil
+func (r *shadowRows) stopIdleTimer() {
+	if r.idleTimer != nil {
+		r.idleTimer.Stop()
+		r.idleTimer = nil
 	}
 }
 
@@ -98,27 +98,27 @@ func (r *shadowRows) wake() {
 func (r *shadowRows) leave() {
 	r.reading.Lock()
 	defer r.reading.Unlock()
-	if r.resting == nil || r.Err() != nil {
+	if r.idleTimer == nil || r.Err() != nil {
 		return
 	}
 	if ended, err := result.Leave(r.Rows); !ended || err != nil {
-		r.end(errRested)
+		r.end(errIdleResult)
 	}
 }
 
 func (r *shadowRows) Next(ctx context.Context) (*result.Batch, error) {
 	r.reading.Lock()
 	defer r.reading.Unlock()
-	r.wake()
-	defer r.heed(ctx)()
-	r.limit()
-	leave, err := r.s.e.running.enter(r.running, r.s.login.Name)
+	r.stopIdleTimer()
+	defer r.cancelWith(ctx)()
+	r.startTimeout()
+	leave, err := r.s.e.running.acquire(r.running, r.s.login.Name)
 	if err != nil {
-		return nil, worded(r.running, err)
+		return nil, withCause(r.running, err)
 	}
 	defer leave()
 	if err := r.Err(); err != nil {
-		return nil, unplaced(worded(r.running, err))
+		return nil, withoutPosition(withCause(r.running, err))
 	}
 	b, err := r.Rows.Next(ctx)
 	if err == nil {
@@ -130,13 +130,13 @@ func (r *shadowRows) Next(ctx context.Context) (*result.Batch, error) {
 	if err == nil || errors.Is(err, io.EOF) {
 		return b, err
 	}
-	return nil, unplaced(worded(r.running, err))
+	return nil, withoutPosition(withCause(r.running, err))
 }
 
 func (r *shadowRows) Close() error {
 	r.reading.Lock()
 	defer r.reading.Unlock()
-	r.wake()
+	r.stopIdleTimer()
 	err := r.Rows.Close()
 	r.stop()
 	return err

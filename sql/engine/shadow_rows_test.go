@@ -23,7 +23,7 @@ func (l *leavingRows) Leave() (ended bool, err error) {
 // TestRested holds that a client that leaves rows half read does not keep their snapshot, and is told when it reads on.
 func TestRested(t *testing.T) {
 	t.Parallel()
-	s := &querySession{e: &Engine{running: newPlaces(2)}}
+	s := &querySession{e: &Engine{running: newLimiter(2)}}
 	for rows, want := range map[int]string{3: sqlerr.SnapshotTooOld, 1: ""} {
 		rested(t, s, rows, want)
 	}
@@ -32,12 +32,12 @@ func TestRested(t *testing.T) {
 func rested(t *testing.T, s *querySession, rows int, want string) {
 	t.Helper()
 	inner := &leavingRows{wideRows{left: rows}, make(chan struct{})}
-	r := &shadowRows{Rows: &begunRows{Rows: inner}, running: begin(t.Context()), s: s, patience: time.Hour}
+	r := &shadowRows{Rows: &prefetchedRows{Rows: inner}, running: begin(t.Context()), s: s, idleTimeout: time.Hour}
 	r.Rest()
 	if _, err := r.Next(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	r.patience = time.Millisecond
+	r.idleTimeout = time.Millisecond
 	r.Rest()
 	<-inner.left
 	if _, err := r.Next(t.Context()); want == "" && !errors.Is(err, io.EOF) || want != "" && sqlerr.Code(err) != want {

@@ -24,10 +24,10 @@ type shadowStatement struct {
 	text      session.Text
 	q         *rewrite.Query
 	relations map[string]*rewrite.Relation
-	history   *past
+	history   *tableHistory
 	periods   []ast.Period // in the order in which fold evaluates their times
 	computed  int          // number of those times
-	analysed  string       // the schema-qualified text given to the mirror
+	analyzed  string       // the schema-qualified text given to the mirror
 	analysis  string       // its prepared name; only bound, to check privileges
 	secured   string       // prepared row-level security check; "" if no table has policies
 	params    []uint32
@@ -35,7 +35,7 @@ type shadowStatement struct {
 	types     map[uint32]rewrite.Type
 	fold      fold            // for the translation
 	fallback  *fallbackQuery  // prepared on first use
-	own       map[string]bool // names that resolve to user-defined overloads
+	overloads map[string]bool // names that resolve to user-defined overloads
 	bare      *fold           // fold without constants, used after one has failed
 	refusal   error           // why there is no translation, or nil
 	key       string          // session context at prepare time; "" if not reusable
@@ -45,7 +45,7 @@ type shadowStatement struct {
 }
 
 // prepareShadow has the mirror analyze the statement, and rejects it early if it cannot be executed.
-func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *meaning) (*shadowStatement, error) {
+func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *resolution) (*shadowStatement, error) {
 	tr := m.past
 	st := &shadowStatement{s: s, text: p.text, q: p.q, relations: map[string]*rewrite.Relation{}, history: tr,
 		periods: periodsOf(p.plain), schema: s.mirror.Schema(ctx), names: m.names}
@@ -66,9 +66,9 @@ func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *meaning)
 		if text.sql, err = rewrite.Replaced(p.plain.Meant, tr.bodies, m.schemas); err != nil {
 			return nil, err
 		}
-		text.placed = unplaced
+		text.placed = withoutPosition
 	}
-	st.analysed = text.sql
+	st.analyzed = text.sql
 	st.analysis, st.params, st.fields, err = s.mirror.prepareQualified(ctx, text, timeParams(p.plain, p.oids))
 	if err != nil {
 		return nil, tr.hinted(err, err)
@@ -110,8 +110,8 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 	if st.fold.constants, err = st.typed(ctx, constants); err != nil {
 		return err
 	}
-	if st.own, err = st.ownVersions(ctx); err == nil && len(st.own) > 0 {
-		err = checkFunctions(ctx, st.s.mirror, st.q.Functions(), st.analysed, st.params)
+	if st.overloads, err = st.userOverloads(ctx); err == nil && len(st.overloads) > 0 {
+		err = checkFunctions(ctx, st.s.mirror, st.q.Functions(), st.analyzed, st.params)
 	}
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (st *shadowStatement) input(ctx context.Context, f *fold) rewrite.Input {
 	}
 	return rewrite.Input{Relations: st.relations, Types: st.types, Historical: st.history.relations, Fields: st.fields,
 		Constants: f.constants, ISODates: true, Plain: true, Dollars: true,
-		Own: st.own, Interrupted: ctx.Err}
+		Own: st.overloads, Interrupted: ctx.Err}
 }
 
 // tables returns the current and historical definitions of the statement's relations.
@@ -211,7 +211,7 @@ func (st *shadowStatement) Close() error {
 		st.forget()
 		return nil
 	}
-	st.s.keep(st)
+	st.s.cache(st)
 	return nil
 }
 
@@ -241,13 +241,13 @@ func (st *shadowStatement) Bind(_ context.Context, params []session.Param, forma
 	return &shadowPortal{st: st, params: params, formats: formats}, nil
 }
 
-// anew prepares the statement again if the schema, search path or role has changed.
-func (st *shadowStatement) anew(ctx context.Context) error {
+// revalidate prepares the statement again if the schema, search path or role has changed.
+func (st *shadowStatement) revalidate(ctx context.Context) error {
 	if slices.Contains(st.q.Functions(), rewrite.FunctionName{Schema: "foreshadow", Name: "assess_ddl"}) {
 		st.s.schema.latest(ctx)
 	}
 	if !st.s.schema.outdated(ctx, st) && st.s.mirror.Schema(ctx) == st.schema {
-		now, err := surroundingsOf(ctx, st.s.mirror)
+		now, err := sessionContextOf(ctx, st.s.mirror)
 		if err != nil || now.names == st.names {
 			return err
 		}
@@ -255,8 +255,8 @@ func (st *shadowStatement) anew(ctx context.Context) error {
 	return st.replace(ctx, nil)
 }
 
-// again prepares the statement again if its times have changed and select different table definitions.
-func (st *shadowStatement) again(ctx context.Context, spans map[ast.Period]span) (bool, error) {
+// revalidateTimes prepares the statement again if its times have changed and select different table definitions.
+func (st *shadowStatement) revalidateTimes(ctx context.Context, spans map[ast.Period]span) (bool, error) {
 	if maps.Equal(spans, st.history.spans) {
 		return false, nil
 	}
@@ -308,7 +308,7 @@ func (s *querySession) reuse(ctx context.Context, t session.Text, oids []uint32)
 		return nil, nil
 	}
 	st := s.idle[i]
-	now, err := surroundingsOf(ctx, s.mirror)
+	now, err := sessionContextOf(ctx, s.mirror)
 	if err != nil {
 		return nil, err
 	}
@@ -321,13 +321,13 @@ func (s *querySession) reuse(ctx context.Context, t session.Text, oids []uint32)
 	return st, nil
 }
 
-// keeps reports whether sql matches a cached statement and is a single statement under any setting.
-func (s *querySession) keeps(sql string) bool {
+// isCached reports whether sql matches a cached statement and is a single statement under any setting.
+func (s *querySession) isCached(sql string) bool {
 	return !strings.ContainsAny(sql, `;\`) &&
 		slices.ContainsFunc(s.idle, func(st *shadowStatement) bool { return st.text.SQL == sql })
 }
 
-func (s *querySession) keep(st *shadowStatement) {
+func (s *querySession) cache(st *shadowStatement) {
 	s.idle = append(s.idle, st)
 	if len(s.idle) > maxIdle {
 		s.idle[0].forget()

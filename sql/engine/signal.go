@@ -36,7 +36,7 @@ func (s *querySession) prepareSignalling(ctx context.Context, p *parsed, st *mir
 		err = closed
 	}
 	if err != nil {
-		return nil, unplaced(err)
+		return nil, withoutPosition(err)
 	}
 	return &signalling{ids, columns, st.fields}, nil
 }
@@ -63,7 +63,7 @@ func (p *signallingPortal) Fields() []result.Field { return p.st.fields }
 func (p *signallingPortal) Rows(ctx context.Context) (result.Rows, error) {
 	rows, err := p.Portal.Rows(ctx)
 	if err != nil {
-		return nil, unplaced(err)
+		return nil, withoutPosition(err)
 	}
 	return &signalled{rows, p}, nil
 }
@@ -94,7 +94,7 @@ func (r *signalled) Next(ctx context.Context) (*result.Batch, error) {
 			}
 			done, err := r.p.st.s.signal(ctx, pid, column.Ends)
 			if err != nil {
-				return nil, unplaced(err)
+				return nil, withoutPosition(err)
 			}
 			*value = answerOf(done, inBinary)
 		}
@@ -127,13 +127,13 @@ func (s *querySession) signal(ctx context.Context, pid string, ends bool) (bool,
 			function = "pg_terminate_backend"
 		}
 		rows, err := s.mirror.Query(ctx, "SELECT pg_catalog."+function+"($1)", pid)
-		return err == nil && yes(rows[0][0]), err
+		return err == nil && isTrue(rows[0][0]), err
 	}
 	rows, err := s.mirror.Query(ctx, "SELECT current_user, pg_catalog.pg_has_role($1, 'USAGE')", other.login.Role)
 	if err != nil {
 		return false, err
 	}
-	role, inherits := text(rows[0][0]), yes(rows[0][1])
+	role, inherits := text(rows[0][0]), isTrue(rows[0][1])
 	may := s.source.Mirror.MaySignal(role, other.login.Role, inherits)
 	if other.login.Role == catalog.Approver { // a role that does not exist on the primary
 		may = other.login.Name == s.login.Name

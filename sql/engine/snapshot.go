@@ -117,7 +117,7 @@ func (r *proofRows) Next(context.Context) (*result.Batch, error) {
 		r.notice = p.Notice
 	}
 	row := []any{orNull(p.Relation), p.State, p.Rows, orNull(p.Detail)}
-	return newMemory(proofFields, outcome{rows: [][]any{row}}).batch, nil
+	return newMemoryRows(proofFields, outcome{rows: [][]any{row}}).batch, nil
 }
 
 func (r *proofRows) Close() error {

@@ -128,7 +128,7 @@ func (p *fillingPortal) Rows(ctx context.Context) (result.Rows, error) {
 	if mirror.TxStatus() == 'E' {
 		return nil, errAborted
 	}
-	out := &memory{}
+	out := &memoryRows{}
 	err := mirror.writable(ctx)
 	if err == nil {
 		mirror.begun = true
@@ -155,9 +155,9 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 				return "CREATE TABLE AS", errors.Join(err, p.execute(ctx, f.name))
 			}
 		}
-		name, _, _, err := mirror.Prepare(ctx, c.Head+" "+f.query.analysed+"\nWITH NO DATA", f.query.params)
+		name, _, _, err := mirror.Prepare(ctx, c.Head+" "+f.query.analyzed+"\nWITH NO DATA", f.query.params)
 		if err != nil {
-			return "", unplaced(err)
+			return "", withoutPosition(err)
 		}
 		defer mirror.Deallocate(name)
 		if err := p.execute(ctx, name); err != nil || c.NoData {
@@ -166,7 +166,7 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 	}
 	name, err := p.insert(ctx)
 	if err != nil {
-		return "", unplaced(err)
+		return "", withoutPosition(err)
 	}
 	defer mirror.Deallocate(name)
 	rows, err := p.Portal.Rows(ctx)
@@ -174,9 +174,9 @@ func (p *fillingPortal) fill(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer rows.Close()
-	some := &someRows{Rows: rows}
+	some := &limitedRows{Rows: rows}
 	for !some.ended {
-		some.left = batchesAtOnce
+		some.left = batchesPerInsert
 		room := f.s.e.o.MaxCopied
 		arrays, err := readArrays(ctx, some, f.query.fields, &room, f.s)
 		if err == nil {
@@ -218,18 +218,18 @@ func (p *fillingPortal) execute(ctx context.Context, name string, arrays ...[]by
 	return p.f.s.mirror.runPrepared(ctx, name, values, formats)
 }
 
-// batchesAtOnce is the number of batches per INSERT, which bounds the agent's memory use.
-const batchesAtOnce = 16
+// batchesPerInsert is the number of batches per INSERT, which bounds the agent's memory use.
+const batchesPerInsert = 16
 
-// someRows reads a limited number of batches.
-type someRows struct {
+// limitedRows reads a limited number of batches.
+type limitedRows struct {
 	result.Rows
 	left, count int
 	ended       bool
 }
 
 // Next returns io.EOF at the limit. r.ended marks the real end.
-func (r *someRows) Next(ctx context.Context) (*result.Batch, error) {
+func (r *limitedRows) Next(ctx context.Context) (*result.Batch, error) {
 	if r.left == 0 {
 		return nil, io.EOF
 	}

@@ -149,7 +149,7 @@ func (l timeline) spansNow(ctx context.Context, periods []ast.Period) (map[ast.P
 	}
 	values, err := l.compute(ctx, items)
 	if err != nil {
-		return nil, timeError(unplaced(err))
+		return nil, timeError(withoutPosition(err))
 	}
 	return l.spansOf(ctx, fixed, values)
 }
@@ -216,11 +216,11 @@ func (l timeline) diff(ctx context.Context, args []*string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	rels := map[string]*named{name.Key(): {}}
+	rels := map[string]*resolvedRelation{name.Key(): {}}
 	if err := lookUp(ctx, l.mirror, []string{name.Key()}, rels); err != nil {
 		return "", err
 	}
-	now, err := surroundingsOf(ctx, l.mirror)
+	now, err := sessionContextOf(ctx, l.mirror)
 	if err != nil {
 		return "", err
 	}

@@ -78,7 +78,7 @@ func capturedTables(ctx context.Context, mirror *backend, tables [][]string, rea
 		}
 		keys[i] = strings.Join(quoted, ".")
 	}
-	rels := map[string]*named{}
+	rels := map[string]*resolvedRelation{}
 	if err := lookUp(ctx, mirror, keys, rels); err != nil {
 		return nil, err
 	}
@@ -130,7 +130,7 @@ func (r *verdicts) Next(context.Context) (*result.Batch, error) {
 	if v.LSN > 0 {
 		row = []any{v.Relation, v.State, int64(v.LSN), v.Rows, v.Chunks, v.Differing, orNull(v.Detail)}
 	}
-	return newMemory(verdictFields, outcome{rows: [][]any{row}}).batch, nil
+	return newMemoryRows(verdictFields, outcome{rows: [][]any{row}}).batch, nil
 }
 
 func (r *verdicts) Close() error {

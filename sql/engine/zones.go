@@ -23,8 +23,8 @@ const (
  FROM (SELECT i, make_timestamptz((i * 43200 - 4102444800) * 1000000) AS t FROM range(1, 160001) r(i))`
 )
 
-// alike reports whether DuckDB and the mirror have the same rules for a zone. The result is cached.
-func (s *querySession) alike(ctx context.Context, zone string) bool {
+// sameZoneRules reports whether DuckDB and the mirror have the same rules for a zone. The result is cached.
+func (s *querySession) sameZoneRules(ctx context.Context, zone string) bool {
 	if isUTC(zone) {
 		return true
 	}

@@ -8,7 +8,7 @@ func alterPolicy(p *reader) ast.Statement {
 	if p.peek().kind == end {
 		p.fail()
 	}
-	s.When, s.Every, s.TimeZone = p.occasion()
+	s.When, s.Every, s.TimeZone = p.trigger()
 	if p.accept("set") {
 		s.Params = p.params()
 	}

@@ -4,7 +4,7 @@ import "foreshadow/sql/ast"
 
 func createPolicy(p *reader) ast.Statement {
 	s := ast.CreatePolicy{IfNotExists: p.ifClause("not", "exists"), Name: p.name()}
-	if s.When, s.Every, s.TimeZone = p.occasion(); s.When == nil && s.Every == "" {
+	if s.When, s.Every, s.TimeZone = p.trigger(); s.When == nil && s.Every == "" {
 		p.fail()
 	}
 	if p.accept("with") {
@@ -14,15 +14,15 @@ func createPolicy(p *reader) ast.Statement {
 	return s
 }
 
-// occasion reads an optional WHEN condition or EVERY 'cron' [TIME ZONE 'zone'].
-func (p *reader) occasion() (when *ast.Condition, every, zone string) {
+// trigger reads an optional WHEN condition or EVERY 'cron' [TIME ZONE 'zone'].
+func (p *reader) trigger() (when *ast.Condition, every, zone string) {
 	switch {
 	case p.accept("when"):
 		return p.condition(), "", ""
 	case p.accept("every"):
-		every = p.filled()
+		every = p.nonEmptyText()
 		if p.accept("time", "zone") {
-			zone = p.filled()
+			zone = p.nonEmptyText()
 		}
 	}
 	return nil, every, zone

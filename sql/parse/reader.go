@@ -93,8 +93,8 @@ func (p *reader) text() string {
 	return ""
 }
 
-// filled reads a non-empty string constant, for clauses where "" means omitted.
-func (p *reader) filled() string {
+// nonEmptyText reads a non-empty string constant, for clauses where "" means omitted.
+func (p *reader) nonEmptyText() string {
 	if p.peek().value == "" {
 		p.fail()
 	}

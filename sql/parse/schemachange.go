@@ -29,9 +29,9 @@ func SchemaChanges(sql string) ([]SchemaChange, error) {
 func schemaChange(n *pg.Node) []SchemaChange {
 	switch {
 	case n.GetCreateStmt() != nil:
-		return made(n.GetCreateStmt().Relation)
+		return created(n.GetCreateStmt().Relation)
 	case n.GetCreateTableAsStmt() != nil && n.GetCreateTableAsStmt().Objtype == pg.ObjectType_OBJECT_TABLE:
-		return made(n.GetCreateTableAsStmt().Into.Rel)
+		return created(n.GetCreateTableAsStmt().Into.Rel)
 	case n.GetAlterTableStmt() != nil && n.GetAlterTableStmt().Objtype == pg.ObjectType_OBJECT_TABLE:
 		return altered(n.GetAlterTableStmt())
 	case n.GetRenameStmt() != nil:
@@ -51,7 +51,7 @@ func schemaChange(n *pg.Node) []SchemaChange {
 	return nil
 }
 
-func made(rel *pg.RangeVar) []SchemaChange {
+func created(rel *pg.RangeVar) []SchemaChange {
 	if rel.Relpersistence == "t" {
 		return nil
 	}

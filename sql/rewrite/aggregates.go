@@ -6,17 +6,17 @@ import (
 	"foreshadow/sql/types"
 )
 
-// running prints a DuckDB aggregate call with the original call's DISTINCT, FILTER and OVER clauses.
-type running func(f, arg string) string
+// aggregateCall prints a DuckDB aggregate call with the original call's DISTINCT, FILTER and OVER clauses.
+type aggregateCall func(f, arg string) string
 
 // aggregate translates a PostgreSQL aggregate into DuckDB aggregates. Aggregates with other argument forms have a nil
 // entry.
-type aggregate func(c *converter, v value, run running) value
+type aggregate func(c *converter, v value, run aggregateCall) value
 
 var aggregates = map[string]aggregate{
-	"count": func(_ *converter, v value, run running) value { return of(types.Int8, run("count", v.sql)) },
-	"sum":   sum, "avg": average, "min": extreme("min"), "max": extreme("max"), "bool_and": truths("bool_and"),
-	"bool_or": truths("bool_or"), "every": truths("bool_and"), "variance": variance("var_samp"),
+	"count": func(_ *converter, v value, run aggregateCall) value { return of(types.Int8, run("count", v.sql)) },
+	"sum":   sum, "avg": average, "min": extreme("min"), "max": extreme("max"), "bool_and": boolAggregate("bool_and"),
+	"bool_or": boolAggregate("bool_or"), "every": boolAggregate("bool_and"), "variance": variance("var_samp"),
 	"var_samp": variance("var_samp"), "var_pop": variance("var_pop"), "stddev": variance("stddev_samp"),
 	"stddev_samp": variance("stddev_samp"), "stddev_pop": variance("stddev_pop"), "string_agg": nil,
 	"percentile_cont": nil, "percentile_disc": nil,
@@ -47,10 +47,10 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	case agg == nil || len(n.Args) != 1 || n.AggWithinGroup || n.Over != nil && !plain:
 		refuse(n.Location, "this form of %s is not supported by the shadow", name)
 	}
-	v := e.value(s, n.Args[0]).decided()
+	v := e.value(s, n.Args[0]).orText()
 	v.at = n.Location
 	if name != "count" {
-		v = numbered(v)
+		v = parseNumericText(v)
 	}
 	ranked := (name == "min" || name == "max") && e.convert.in.Types[v.oid].Labels != nil
 	if v.opaque && !ranked && (name != "count" || n.AggDistinct && v.equal == ByPostgres) {
@@ -61,14 +61,14 @@ func (e *expressions) aggregate(s *scope, n *pg.FuncCall, name string, agg aggre
 	}
 	distinct := ""
 	if n.AggDistinct {
-		e.convert.distinctable(v)
+		e.convert.checkGroupable(v)
 		distinct = "DISTINCT "
 	}
 	return agg(e.convert, v, func(f, arg string) string { return f + "(" + distinct + arg + ")" + suffix })
 }
 
 // sum widens as PostgreSQL does: integers to bigint, bigint to numeric, numerics keep the largest scale.
-func sum(c *converter, v value, run running) value {
+func sum(c *converter, v value, run aggregateCall) value {
 	switch {
 	case v.oid == types.Int2, v.oid == types.Int4:
 		return of(types.Int8, cast(run("sum", v.sql), "BIGINT"))
@@ -88,11 +88,11 @@ func sum(c *converter, v value, run running) value {
 const sumScale = 24
 
 // sumVarying sums variable-scale numerics at a sufficient fixed scale. The result has the largest input scale.
-func sumVarying(c *converter, v value, run running) value {
+func sumVarying(c *converter, v value, run aggregateCall) value {
 	if number, scale, ok := v.split(); ok && number.s <= sumScale {
 		total := inDecimal(run("sum", number.sql), 38, number.s)
 		scale = run("max", firstScale([]string{number.sql}, []string{scale}))
-		return shownWith(total, scale)
+		return withDisplayScale(total, scale)
 	}
 	shown := func(v value) value {
 		return dynamic(numeric("exact", unscale(run("sum", units(v, sumScale)), sumScale).sql, run("max", "("+v.sql+").s")))
@@ -106,13 +106,13 @@ func sumVarying(c *converter, v value, run running) value {
 
 // bounded wraps a float aggregate so that it fails if an input is large enough for PostgreSQL's sum or sum of squares
 // to overflow.
-func bounded(run running, arg, f string) string {
+func bounded(run aggregateCall, arg, f string) string {
 	odd := run("max", "CASE WHEN "+arg+" IS NULL OR abs("+arg+") < 1e150 THEN 0 ELSE 1 END")
 	return "CASE WHEN " + odd + " = 1 THEN " + fail("22003", "value out of range") + " ELSE " + run(f, arg) + " END"
 }
 
 // average divides the sum of exact numbers by their count as numeric, and is NULL for no rows.
-func average(c *converter, v value, run running) value {
+func average(c *converter, v value, run aggregateCall) value {
 	counted := v.amount().sql
 	switch {
 	case isFloat(v.oid):
@@ -132,17 +132,17 @@ func average(c *converter, v value, run running) value {
 }
 
 func extreme(f string) aggregate {
-	return func(c *converter, v value, run running) value {
-		if micros := v.made().micros; micros != "" {
+	return func(c *converter, v value, run aggregateCall) value {
+		if micros := v.validOrigin().micros; micros != "" {
 			return elapsed(run(f, micros))
 		}
-		ranked := c.ranked(v)
-		c.comparable(ranked, true)
+		ranked := c.enumRank(v)
+		c.checkComparable(ranked, true)
 		v.konst, v.shifted = false, false // the result is NULL for no rows
 		if key := ranked.amount().key(); key != v.sql {
 			arg := v.sql
 			if v.sql = run("arg_"+f, arg+", "+key); v.oid == types.Interval {
-				v.sql = "CASE WHEN " + looks(f, arg, run) + " THEN " +
+				v.sql = "CASE WHEN " + ambiguousExtreme(f, arg, run) + " THEN " +
 					fail("0A000", "the shadow cannot choose between equal intervals that print differently") +
 					" ELSE " + v.sql + " END"
 			}
@@ -157,9 +157,9 @@ func extreme(f string) aggregate {
 	}
 }
 
-// looks tests whether the minimum or maximum is shared by equal intervals that print differently, such as 1 month and
-// 30 days. PostgreSQL returns whichever it reads last.
-func looks(f, arg string, run running) string {
+// ambiguousExtreme tests whether the minimum or maximum is shared by equal intervals that print differently, such as 1
+// month and 30 days. PostgreSQL returns whichever it reads last.
+func ambiguousExtreme(f, arg string, run aggregateCall) string {
 	extreme := func(sign string) string {
 		return "(" + run(f, let(arg, "CASE WHEN x IS NOT NULL THEN {k: "+intervalKey+", l: "+sign+
 			"("+cast(monthsOf("x"), "HUGEINT")+" * 4294967296 + day(x))} END")) + ").l"
@@ -167,14 +167,16 @@ func looks(f, arg string, run running) string {
 	return extreme("") + " <> -" + extreme("-")
 }
 
-func truths(f string) aggregate {
-	return func(c *converter, v value, run running) value { return of(types.Bool, run(f, c.as(v, types.Bool).sql)) }
+func boolAggregate(f string) aggregate {
+	return func(c *converter, v value, run aggregateCall) value {
+		return of(types.Bool, run(f, c.as(v, types.Bool).sql))
+	}
 }
 
 // variance supports only floats, which agree up to rounding. For exact numbers PostgreSQL computes (n Σx² - (Σx)²) /
 // n(n-1) in numeric.
 func variance(f string) aggregate {
-	return func(_ *converter, v value, run running) value {
+	return func(_ *converter, v value, run aggregateCall) value {
 		if !isFloat(v.oid) {
 			refuse(v.at, "%s of exact numbers is not supported by the shadow; cast the argument to double precision", f)
 		}
@@ -182,8 +184,8 @@ func variance(f string) aggregate {
 	}
 }
 
-// showsOrder reports whether a statement has a string_agg that depends on input order.
-func showsOrder(stmt *pg.SelectStmt) (found bool) {
+// dependsOnInputOrder reports whether a statement has a string_agg that depends on input order.
+func dependsOnInputOrder(stmt *pg.SelectStmt) (found bool) {
 	each(stmt, func(n *pg.FuncCall) {
 		found = found || last(n.Funcname) == "string_agg" && len(n.AggOrder) == 0 && !n.AggDistinct
 	})
@@ -200,7 +202,7 @@ func (e *expressions) stringAgg(s *scope, n *pg.FuncCall, suffix string) value {
 		order = " ORDER BY " + s.order
 	}
 	if n.AggDistinct { // PostgreSQL implements DISTINCT by sorting
-		e.convert.comparable(args[0], true)
+		e.convert.checkComparable(args[0], true)
 		distinct, order = "DISTINCT ", " ORDER BY "+text
 	}
 	return of(types.Text, "string_agg("+distinct+text+", "+quoteLiteral(args[1].text("the separator"))+order+")"+suffix)

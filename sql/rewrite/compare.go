@@ -30,8 +30,8 @@ type Type struct {
 	Monetary bool
 }
 
-// comparable rejects values whose equality or order differs in DuckDB.
-func (c *converter) comparable(v value, ordered bool) {
+// checkComparable rejects values whose equality or order differs in DuckDB.
+func (c *converter) checkComparable(v value, ordered bool) {
 	switch {
 	case v.opaque && (ordered || v.equal == ByPostgres):
 		refuse(v.at, "values of this type cannot be compared in the shadow")
@@ -39,14 +39,14 @@ func (c *converter) comparable(v value, ordered bool) {
 		refuse(v.at, "values of this type are kept as text, which another DateStyle, "+
 			"TimeZone, lc_monetary or format of output would change")
 	case v.opaque && v.equal == ByLowerCase:
-		cased(v.at, value{Collation: c.collation})
+		checkCaseMapping(v.at, value{Collation: c.collation})
 	case ordered && v.Collated:
 		refuse(v.at, "text of this collation cannot be ordered in the shadow")
 	}
 }
 
-// ranked replaces an enum value with its label's position, which is its sort order. Other values are unchanged.
-func (c *converter) ranked(v value) value {
+// enumRank replaces an enum value with its label's position, which is its sort order. Other values are unchanged.
+func (c *converter) enumRank(v value) value {
 	labels := c.in.Types[v.oid].Labels
 	if labels == nil {
 		return v
@@ -60,15 +60,15 @@ func (c *converter) ranked(v value) value {
 	return value{oid: types.Int4, sql: cast(places, "INTEGER"), konst: v.konst, at: v.at}
 }
 
-// distinctable rejects values that DuckDB would group differently from PostgreSQL.
-func (c *converter) distinctable(v value) {
+// checkGroupable rejects values that DuckDB would group differently from PostgreSQL.
+func (c *converter) checkGroupable(v value) {
 	switch {
 	case v.dyn:
 		refuse(v.at, "grouping by a numeric of varying scale is not supported by the shadow")
 	case v.oid == types.Interval, v.equal == ByLowerCase: // 1 day and 24 hours are equal but print differently
 		refuse(v.at, "grouping by values that are equal and look different is not supported by the shadow")
 	}
-	c.comparable(v, false)
+	c.checkComparable(v, false)
 	oneCollation(v)
 }
 
@@ -82,20 +82,20 @@ func (c *converter) styled(oid uint32) bool {
 func (c *converter) comparands(op string, l, r value) (value, value) {
 	refuseIf(c.in.Own["="], l.at, ownOperator, op)
 	ordered := op != "=" && op != "<>" && !strings.HasPrefix(op, "IS ")
-	l, r = numbered(l).amount(), numbered(r).amount()
+	l, r = parseNumericText(l).amount(), parseNumericText(r).amount()
 	switch {
-	case l.undecided() && r.undecided():
-		l, r = l.decided(), r.decided()
-	case l.undecided():
+	case l.untyped() && r.untyped():
+		l, r = l.orText(), r.orText()
+	case l.untyped():
 		l = c.as(l, r.oid)
-	case r.undecided():
+	case r.untyped():
 		r = c.as(r, l.oid)
 	}
 	if ordered {
-		l, r = c.ranked(l), c.ranked(r)
+		l, r = c.enumRank(l), c.enumRank(r)
 	}
-	c.comparable(l, ordered)
-	c.comparable(r, ordered)
+	c.checkComparable(l, ordered)
+	c.checkComparable(r, ordered)
 	oneCollation(l, r)
 	// character(n) and varchar compare as character(n), ignoring trailing spaces. With text, they compare as text.
 	switch {
@@ -139,8 +139,8 @@ func (c *converter) compare(op string, l, r value) value {
 	return of(types.Bool, "("+l.key()+" "+op+" "+r.key()+")")
 }
 
-// alike casts the constants of an IN list, if there are several, to their common float type with the left side.
-func alike(l value, items []value) []value {
+// coerceInList casts the constants of an IN list, if there are several, to their common float type with the left side.
+func coerceInList(l value, items []value) []value {
 	oid, constants := l.oid, 0
 	for _, v := range items {
 		if !v.konst {
@@ -162,9 +162,9 @@ func alike(l value, items []value) []value {
 // maxCompared is the longest IN list that is compared item by item. Longer lists become a join.
 const maxCompared = 100
 
-// listed returns a query that yields the constants. Literals of one type share a cast, because casts are slow in
+// constantsQuery returns a query that yields the constants. Literals of one type share a cast, because casts are slow in
 // DuckDB.
-func listed(constants []value) string {
+func constantsQuery(constants []value) string {
 	lists := map[string][]string{} // by list type; "" for non-literals
 	for _, v := range constants {
 		typ, item := "", v.key()
@@ -209,7 +209,7 @@ func (c *converter) membership(l value, items []value, not bool) value {
 		}
 		return truth(anyOf(tests), not)
 	case len(keys) > maxCompared:
-		return truth("("+left+" IN ("+listed(right)+"))", not)
+		return truth("("+left+" IN ("+constantsQuery(right)+"))", not)
 	}
 	return truth("("+left+" IN ("+strings.Join(keys, ", ")+"))", not)
 }
@@ -242,8 +242,8 @@ func oneCollation(values ...value) {
 	}
 }
 
-// cased rejects text whose case mapping differs from Unicode's.
-func cased(at int32, values ...value) {
+// checkCaseMapping rejects text whose case mapping differs from Unicode's.
+func checkCaseMapping(at int32, values ...value) {
 	for _, v := range values {
 		refuseIf(v.Cased, at, "upper and lower case of this collation are not supported by the shadow")
 	}

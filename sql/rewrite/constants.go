@@ -36,12 +36,12 @@ var foldable = set(`
 	to_hex encode decode interval`)
 
 // constant reports whether an expression has no column, subquery, aggregate or non-foldable function.
-func constant(n *pg.Node) bool { return folder{}.constant(n) }
+func constant(n *pg.Node) bool { return constantCache{}.constant(n) }
 
-// folder caches which nodes are constant, so that checking every level of an expression takes linear time.
-type folder map[*pg.Node]bool
+// constantCache caches which nodes are constant, so that checking every level of an expression takes linear time.
+type constantCache map[*pg.Node]bool
 
-func (f folder) constant(n *pg.Node) bool {
+func (f constantCache) constant(n *pg.Node) bool {
 	ok, known := f[n]
 	if known {
 		return ok
@@ -71,9 +71,9 @@ func (f folder) constant(n *pg.Node) bool {
 }
 
 // folds reports whether an expression is constant but not a plain literal, which takes its type from the context.
-func folds(n *pg.Node) bool { return folder{}.folds(n) }
+func folds(n *pg.Node) bool { return constantCache{}.folds(n) }
 
-func (f folder) folds(n *pg.Node) bool {
+func (f constantCache) folds(n *pg.Node) bool {
 	switch n.GetNode().(type) {
 	case *pg.Node_AConst, *pg.Node_List, *pg.Node_RowExpr, *pg.Node_String_, *pg.Node_NamedArgExpr, *pg.Node_CaseWhen,
 		*pg.Node_Integer, *pg.Node_Float, *pg.Node_Boolean, *pg.Node_BitString, *pg.Node_TypeName, nil:
@@ -87,7 +87,7 @@ func (f folder) folds(n *pg.Node) bool {
 func (q *Query) Constants(ctx context.Context) ([]string, error) {
 	var out []string
 	q.printed = map[*pg.Node]string{}
-	seen, f := map[string]bool{}, folder{}
+	seen, f := map[string]bool{}, constantCache{}
 	var failed error
 	visit(q.stmt, func(m proto.Message) bool {
 		n, _ := m.(*pg.Node)
@@ -167,8 +167,8 @@ func (c *constants) computed(n *pg.Node) (oid uint32, text *string) {
 	return c.list[i].OID, c.value(i)
 }
 
-// more adds a constant for the mirror to evaluate, unless it is already listed.
-func (c *constants) more(sql string, oid uint32) *string {
+// add adds a constant for the mirror to evaluate, unless it is already listed.
+func (c *constants) add(sql string, oid uint32) *string {
 	i, ok := c.places[sql]
 	if !ok {
 		i = len(c.list)

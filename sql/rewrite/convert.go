@@ -67,13 +67,13 @@ func (c *converter) coerced(lit string, oid uint32) *string {
 	name := types.Of(oid, -1).Name
 	switch made, ok := c.in.Types[oid]; {
 	case ok:
-		return c.constants.more("pg_catalog.concat(CAST("+quotePostgres(lit)+" AS "+made.Name+"))", types.Text)
+		return c.constants.add("pg_catalog.concat(CAST("+quotePostgres(lit)+" AS "+made.Name+"))", types.Text)
 	case oid == types.Name:
 		name = "pg_catalog.name"
 	case oid == types.Unknown:
 		name = "pg_catalog.text"
 	}
-	return c.constants.more("CAST("+quotePostgres(lit)+" AS "+name+")", oid)
+	return c.constants.add("CAST("+quotePostgres(lit)+" AS "+name+")", oid)
 }
 
 // explicit casts between the exact types, with PostgreSQL's rounding and errors.
@@ -81,7 +81,7 @@ func (c *converter) explicit(v value, oid uint32) value {
 	out := value{oid: oid, konst: v.konst, at: v.at}
 	duck := types.Of(oid, -1).DuckDB
 	switch {
-	case v.undecided():
+	case v.untyped():
 		return c.as(v, oid)
 	case v.oid == oid:
 		return v
@@ -101,7 +101,7 @@ func (c *converter) explicit(v value, oid uint32) value {
 	case isDateTime(oid) && isDateTime(v.oid),
 		oid == types.Time && (v.oid == types.Timestamp || v.oid == types.TimestampTZ):
 		if v.oid == types.TimestampTZ || oid == types.TimestampTZ {
-			c.zoned("", v.at)
+			c.checkZone("", v.at)
 		}
 		// Cast through timestamp: DuckDB 1.5.6 would treat a date column's minimum and maximum as UTC midnights and
 		// wrongly skip rows.
@@ -117,7 +117,7 @@ func (c *converter) explicit(v value, oid uint32) value {
 		number := parsed(v.sql, oid, "CASE WHEN regexp_full_match(x, '[-+]?"+numeral+"') AND strlen(x) <= 36 THEN x "+
 			"WHEN regexp_full_match(lower(x), '[-+]?("+numeral+"(e[-+]?[0-9]+)?|inf(inity)?)|nan|[-+]?[0-9][0-9a-fx_.]*') THEN "+
 			fail("0A000", "this text as a number is not supported by the shadow"))
-		return numbered(value{oid: oid, sql: number, opaque: true, konst: v.konst, at: v.at})
+		return parseNumericText(value{oid: oid, sql: number, opaque: true, konst: v.konst, at: v.at})
 	case isText(v.oid) && isFloat(oid):
 		out.sql = parsed(v.sql, oid, "CASE WHEN regexp_full_match(lower(x), '[-+]?"+numeral+"(e[-+]?[0-9]+)?') "+
 			"AND isfinite("+cast("x", duck)+") THEN "+cast("x", duck)+
@@ -167,21 +167,21 @@ func (c *converter) text(v value) string {
 
 // textual returns a value as a function's text argument.
 func (c *converter) textual(v value) string {
-	c.characters(v.at)
-	v = v.decided()
+	c.checkCharacters(v.at)
+	v = v.orText()
 	if v.opaque || !isText(v.oid) && v.oid != types.BPChar {
 		refuse(v.at, "type %s cannot be used as text in the shadow", v.typeName())
 	}
 	return c.text(v)
 }
 
-// characters rejects character-based operations if the primary treats each byte as a character.
-func (c *converter) characters(at int32) {
+// checkCharacters rejects character-based operations if the primary treats each byte as a character.
+func (c *converter) checkCharacters(at int32) {
 	refuseIf(c.collation.Bytewise, at, "the primary's characters are bytes, which the shadow does not count")
 }
 
-// zoned rejects operations in a time zone ("" is the session's) whose rules differ in DuckDB.
-func (c *converter) zoned(zone string, at int32) {
+// checkZone rejects operations in a time zone ("" is the session's) whose rules differ in DuckDB.
+func (c *converter) checkZone(zone string, at int32) {
 	refuseIf(c.in.Alike != nil && !c.in.Alike(zone), at, "this time zone has different rules in the shadow")
 }
 
@@ -223,15 +223,15 @@ func (c *converter) outermost(rel *table, fields []result.Field) string {
 			refuse(0, "column \"%s\" is kept as text, which another DateStyle, TimeZone, lc_monetary or format of output "+
 				"would change", f.Name)
 		}
-		items[i] = fmt.Sprintf("%s AS c%d", c.announced(v, f), i+1)
+		items[i] = fmt.Sprintf("%s AS c%d", c.castToField(v, f), i+1)
 	}
 	return "SELECT " + strings.Join(items, ", ") + " FROM (" + rel.sql + ") AS " + rel.alias
 }
 
-// announced checks the inferred type against PostgreSQL's, and casts to its DuckDB representation.
-func (c *converter) announced(v value, f result.Field) string {
+// castToField checks the inferred type against PostgreSQL's, and casts to its DuckDB representation.
+func (c *converter) castToField(v value, f result.Field) string {
 	ty := types.Of(f.TypeOID, f.TypMod)
-	if v.oid != f.TypeOID && !(isText(f.TypeOID) && (isText(v.oid) || v.undecided())) {
+	if v.oid != f.TypeOID && !(isText(f.TypeOID) && (isText(v.oid) || v.untyped())) {
 		refuse(0, "column \"%s\" has a type that the shadow cannot compute", f.Name)
 	}
 	if v.dyn && ty.Kind == result.Decimal {
@@ -256,7 +256,7 @@ func (c *converter) announced(v value, f result.Field) string {
 func (c *converter) common(values []value) value {
 	out := values[0]
 	for _, v := range values[1:] {
-		if !out.undecided() || !v.undecided() {
+		if !out.untyped() || !v.untyped() {
 			out, _ = c.unify(out, v, v.at)
 		}
 	}
@@ -270,15 +270,15 @@ func (c *converter) settled(values []value) value {
 	if v.oid == types.Interval && slices.ContainsFunc(values, func(v value) bool { return v.konst && !v.null }) {
 		refuse(v.at, "a choice of constant intervals is not supported by the shadow")
 	}
-	v = v.decided()
+	v = v.orText()
 	v.konst = false
 	return v
 }
 
-// like casts a value to another's type and representation.
-func (c *converter) like(v, to value) string {
+// castLike casts a value to another's type and representation.
+func (c *converter) castLike(v, to value) string {
 	switch {
-	case to.undecided():
+	case to.untyped():
 		return v.sql
 	case to.opaque && v.null:
 		return cast("NULL", "VARCHAR")
@@ -293,22 +293,22 @@ func (c *converter) like(v, to value) string {
 	return cast(v.sql, to.duck())
 }
 
-func (c *converter) allLike(values []value, to value) []string {
+func (c *converter) castAllLike(values []value, to value) []string {
 	out := make([]string, len(values))
 	for i, v := range values {
-		out[i] = c.like(v, to)
+		out[i] = c.castLike(v, to)
 	}
 	return out
 }
 
 // unify casts two values to PostgreSQL's common type for UNION, CASE, COALESCE and similar constructs.
 func (c *converter) unify(l, r value, at int32) (value, value) {
-	if l.undecided() && r.undecided() {
-		return l.decided(), r.decided()
+	if l.untyped() && r.untyped() {
+		return l.orText(), r.orText()
 	}
 	oid := c.commonType(l, r, at)
 	if l.opaque != r.opaque && !l.null && !r.null {
-		l, r = numbered(l), numbered(r)
+		l, r = parseNumericText(l), parseNumericText(r)
 	}
 	opaque := l.opaque || r.opaque
 	if opaque && (l.lit != nil || r.lit != nil) && max(l.equal, r.equal) == ByPostgres {
@@ -348,9 +348,9 @@ func (c *converter) unify(l, r value, at int32) (value, value) {
 func (c *converter) commonType(l, r value, at int32) uint32 {
 	oid := l.oid
 	switch {
-	case l.undecided():
+	case l.untyped():
 		oid = r.oid
-	case r.undecided(), l.oid == r.oid:
+	case r.untyped(), l.oid == r.oid:
 	case isNumber(l.oid) && isNumber(r.oid):
 		oid = wider(l.oid, r.oid)
 	case isText(l.oid) && isText(r.oid):

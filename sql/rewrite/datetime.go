@@ -18,7 +18,7 @@ func dateTrunc(c *converter, args []value, at int32) value {
 	refuseIf(!isDateTime(v.oid), at, "date_trunc of this type is not supported by the shadow")
 	if v.oid != types.Timestamp {
 		v = c.explicit(v, types.TimestampTZ)
-		c.zoned("", at)
+		c.checkZone("", at)
 	}
 	// DuckDB ignores that a local hour can occur twice.
 	if v.oid == types.TimestampTZ && (unit == "hour" || unit == "minute") && !c.in.UTC {
@@ -66,8 +66,8 @@ func extract(c *converter, args []value, at int32) value {
 		return finiteOnly(v, micros(call("date_part", "'microseconds'", v.sql)))
 	case field == "epoch" && v.oid == types.Date:
 		return finiteOnly(v, inDecimal("epoch_us("+v.sql+") // 1000000", 38, 0))
-	case field == "epoch" && v.made().micros != "":
-		return micros(v.made().micros)
+	case field == "epoch" && v.validOrigin().micros != "":
+		return micros(v.validOrigin().micros)
 	case field == "epoch" && v.oid == types.Interval:
 		return micros(let(v.sql, "(1461 * year(x) + 120 * month(x) + 4 * day(x)) * 21600000000 + "+clockOf("x")))
 	case field == "epoch":
@@ -111,7 +111,7 @@ func timezone(c *converter, args []value, at int32) value {
 	if !strings.Contains(zone, "/") && zone != "UTC" || strings.ContainsAny(zone, "+-<>0123456789") {
 		refuse(at, "this time zone is not supported by the shadow")
 	}
-	c.zoned(zone, at)
+	c.checkZone(zone, at)
 	oid, ok := map[uint32]uint32{types.Timestamp: types.TimestampTZ, types.TimestampTZ: types.Timestamp}[args[1].oid]
 	refuseIf(!ok, at, "AT TIME ZONE of this type is not supported by the shadow")
 	if zone == "UTC" {
@@ -167,17 +167,17 @@ func (c *converter) timeOperator(op string, l, r value, at int32) value {
 	case r.oid == types.Date && l.oid == types.Int4 && op == "+":
 		return of(types.Date, "("+r.sql+" + "+l.sql+")")
 	case (l.oid == types.Date || l.oid == types.Timestamp) && r.oid == types.Interval && additive:
-		return of(types.Timestamp, c.inTurn(op, of(types.Timestamp, cast(l.sql, "TIMESTAMP")), r))
+		return of(types.Timestamp, c.addInterval(op, of(types.Timestamp, cast(l.sql, "TIMESTAMP")), r))
 	case l.oid == types.TimestampTZ && r.oid == types.Interval && additive:
-		c.zoned("", at)
-		return of(types.TimestampTZ, c.inTurn(op, l, r))
+		c.checkZone("", at)
+		return of(types.TimestampTZ, c.addInterval(op, l, r))
 	case l.oid == types.Interval && isDateTime(r.oid) && op == "+":
 		return c.timeOperator(op, r, l, at)
 	case isDateTime(l.oid) && isDateTime(r.oid) && op == "-":
 		oid := laterDateTime(l.oid, r.oid)
 		l, r = c.explicit(l, oid), c.explicit(r, oid)
 		return elapsed(finite("epoch_us("+l.sql+") - epoch_us("+r.sql+")", l, r))
-	case l.oid == types.Interval && r.oid == types.Interval && additive && !l.konst && !r.konst: // see inTurn
+	case l.oid == types.Interval && r.oid == types.Interval && additive && !l.konst && !r.konst: // see addInterval
 		return of(types.Interval, plain)
 	case l.oid == types.Interval && isInt(r.oid) && op == "*":
 		return multiple(l, r)
@@ -193,19 +193,19 @@ func finite(difference string, l, r value) string {
 		fail("0A000", "infinite timestamps cannot be subtracted in the shadow") + " ELSE " + difference + " END"
 }
 
-// inTurn adds an interval's months, then days, then time, as PostgreSQL does regardless of their signs; months and days
-// use local time. Each part of a constant uses a different operator form, because DuckDB would merge t + '1 month' and
-// t + '30 days' into one expression.
-func (c *converter) inTurn(op string, l, r value) string {
+// addInterval adds an interval's months, then days, then time, as PostgreSQL does regardless of their signs; months and
+// days use local time. Each part of a constant uses a different operator form, because DuckDB would merge t + '1 month'
+// and t + '30 days' into one expression.
+func (c *converter) addInterval(op string, l, r value) string {
 	parts := constantInterval.FindStringSubmatch(r.sql)
 	switch {
 	case parts == nil && l.oid == types.TimestampTZ:
 		text := let("{t: "+l.sql+", i: "+r.sql+"}",
 			"{t: x.t, m: "+cast(monthsOf("x.i"), "INTEGER")+", d: CAST(day(x.i) AS INTEGER), us: "+clockOf("x.i")+"}")
 		text = let(text, "{t: CASE WHEN x.m = 0 THEN x.t ELSE "+
-			c.byClock("x.t", op+" to_months(x.m)")+" END, d: x.d, us: x.us}")
+			c.addInLocalTime("x.t", op+" to_months(x.m)")+" END, d: x.d, us: x.us}")
 		return let(text, "CASE WHEN x.d = 0 THEN x.t ELSE "+
-			c.byClock("x.t", op+" to_days(x.d)")+" END "+op+" to_microseconds(x.us)")
+			c.addInLocalTime("x.t", op+" to_days(x.d)")+" END "+op+" to_microseconds(x.us)")
 	case parts == nil:
 		return "(" + l.sql + " " + op + " " + r.sql + ")"
 	}
@@ -218,7 +218,7 @@ func (c *converter) inTurn(op string, l, r value) string {
 	}
 	add := func(text, what string) string { return "(" + text + " " + what + ")" }
 	if l.oid == types.TimestampTZ {
-		add = c.byClock
+		add = c.addInLocalTime
 	}
 	text := l.sql
 	if parts[1] != "0" {
@@ -233,9 +233,11 @@ func (c *converter) inTurn(op string, l, r value) string {
 	return text
 }
 
-// byClock adds in local time and resolves an ambiguous hour to the later one, as PostgreSQL does. DuckDB's addition
-// picks the earlier one when the clock is set back at midnight.
-func (c *converter) byClock(text, what string) string { return c.instant(c.local(text) + " " + what) }
+// addInLocalTime adds in local time and resolves an ambiguous hour to the later one, as PostgreSQL does. DuckDB's
+// addition picks the earlier one when the clock is set back at midnight.
+func (c *converter) addInLocalTime(text, what string) string {
+	return c.instant(c.local(text) + " " + what)
+}
 
 // local casts a timestamptz to a timestamp.
 func (c *converter) local(text string) string {

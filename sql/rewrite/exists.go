@@ -12,8 +12,8 @@ import (
 // For EXISTS (... WHERE b.g = a.g AND b.id <> a.id), DuckDB pairs all rows of each group, which takes quadratic time.
 // The group's minimum and maximum suffice to tell whether it has a different, larger or smaller value.
 
-// deciding maps an operator, with the subquery's column on its left, to the aggregates that decide it.
-var deciding = map[string][]string{"<>": {"min", "max"}, "<": {"min"}, "<=": {"min"}, ">": {"max"}, ">=": {"max"}}
+// decidingAggregates maps an operator, with the subquery's column on its left, to the aggregates that decide it.
+var decidingAggregates = map[string][]string{"<>": {"min", "max"}, "<": {"min"}, "<=": {"min"}, ">": {"max"}, ">=": {"max"}}
 
 var commuted = map[string]string{"<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
@@ -22,7 +22,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 	n := subquery.GetSelectStmt()
 	names, plain := itemNames(n.FromClause)
 	// The subquery may be printed twice, which would also double any nested queries.
-	if own := e.convert.in.Own; !plain || !filtersOnly(n) || asks(subquery) || own["min"] || own["max"] || own["::"] {
+	if own := e.convert.in.Own; !plain || !filtersOnly(n) || hasSubquery(subquery) || own["min"] || own["max"] || own["::"] {
 		return nil
 	}
 	// side is 1 for a column of the subquery and -1 for an outer column.
@@ -45,7 +45,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 		if side(inner) < 0 {
 			op, inner, outer = commuted[op], outer, inner
 		}
-		if deciding[op] == nil {
+		if decidingAggregates[op] == nil {
 			continue
 		}
 		v := e.value(s, outer)
@@ -64,7 +64,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 				TypeName: &pg.TypeName{Names: []*pg.Node{pg.MakeStrNode("timestamptz")}}}}}
 		}
 		var tests []*pg.Node
-		for _, f := range deciding[op] {
+		for _, f := range decidingAggregates[op] {
 			extreme := pg.MakeFuncCallNode([]*pg.Node{pg.MakeStrNode(f)}, []*pg.Node{inner}, x.Location)
 			query := &pg.SelectStmt{TargetList: []*pg.Node{pg.MakeResTargetNodeWithVal(extreme, x.Location)},
 				FromClause: n.FromClause, WhereClause: pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, all, x.Location),

@@ -13,14 +13,14 @@ import (
 
 // expressions translates the expressions of one statement.
 type expressions struct {
-	convert *converter
-	query   func(*pg.SelectStmt, *scope) *table // translates subqueries
-	depth   int                                 // current nesting depth, including queries
-	named   []Collation                         // of the columns referenced so far
-	filters map[*pg.BoolExpr]bool               // conditions in which NULL acts as false
-	folder  folder
-	inlined int   // sum of value.inlined over the referenced columns
-	shape   shape // of the current query
+	convert       *converter
+	query         func(*pg.SelectStmt, *scope) *table // translates subqueries
+	depth         int                                 // current nesting depth, including queries
+	named         []Collation                         // of the columns referenced so far
+	filters       map[*pg.BoolExpr]bool               // conditions in which NULL acts as false
+	constantNodes constantCache
+	inlined       int   // sum of value.inlined over the referenced columns
+	shape         shape // of the current query
 }
 
 // value translates an expression. In a grouped SELECT, a grouping expression is matched as a whole.
@@ -29,7 +29,7 @@ func (e *expressions) value(s *scope, n *pg.Node) value {
 		refuse(location(n), "the expression is nested too deeply for the shadow")
 	}
 	defer func() { e.depth-- }()
-	if e.folder.folds(n) {
+	if e.constantNodes.folds(n) {
 		oid, text := e.convert.constants.computed(n)
 		if _, isList := elements[oid]; isList {
 			refuse(location(n), "arrays are supported only in = ANY (...) by the shadow")
@@ -145,7 +145,7 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 		for i, part := range parts {
 			// DuckDB 1.5.6 skips stored blocks that have only NULLs for such a branch, although these are distinct.
 			if strings.Contains(part, " DISTINCT FROM ") {
-				parts[i] = hidden(part)
+				parts[i] = hideFromOptimizer(part)
 			}
 		}
 		return of(types.Bool, anyOf(parts))
@@ -153,13 +153,13 @@ func (e *expressions) boolExpr(s *scope, n *pg.BoolExpr) value {
 	text := "(" + strings.Join(parts, " AND ") + ")"
 	// DuckDB 1.5.6 rewrites a = b OR (a IS NULL AND b IS NULL) to IS NOT DISTINCT FROM, which is never NULL.
 	if !e.filters[n] && strings.Count(text, " IS NULL)") > 1 {
-		text = hidden(text)
+		text = hideFromOptimizer(text)
 	}
 	return of(types.Bool, text)
 }
 
 func (e *expressions) nullTest(s *scope, n *pg.NullTest) value {
-	v := e.value(s, n.Arg).decided()
+	v := e.value(s, n.Arg).orText()
 	if v.oid >= FirstUserOID && v.equal == ByPostgres { // a composite of NULLs IS NULL
 		refuse(location(n.Arg), "values of this type cannot be tested for NULL in the shadow")
 	}
@@ -215,7 +215,7 @@ func (e *expressions) choose(conditions []string, results []value) value {
 		return "CASE" + whens(conditions, " THEN ", texts) + " ELSE " + texts[len(conditions)] + " END"
 	}
 	out := e.convert.settled(results)
-	out.sql = choice(e.convert.allLike(results, out))
+	out.sql = choice(e.convert.castAllLike(results, out))
 	return picked(out, results, choice, func(_, scales []string) string { return choice(scales) })
 }
 
@@ -230,13 +230,13 @@ func whens(tests []string, then string, results []string) string {
 // variadic calls a function whose arguments and result share a type.
 func (e *expressions) variadic(f string, values []value) value {
 	choice := func(texts []string) string {
-		if len(texts) == 1 { // a one-argument least is reserved; see hidden
+		if len(texts) == 1 { // a one-argument least is reserved; see hideFromOptimizer
 			return texts[0]
 		}
 		return call(f, texts...)
 	}
 	out := e.convert.settled(values)
-	if out.sql = choice(e.convert.allLike(values, out)); f == "coalesce" {
+	if out.sql = choice(e.convert.castAllLike(values, out)); f == "coalesce" {
 		return picked(out, values, choice, firstScale)
 	}
 	return picked(out, values, choice, func(numbers, scales []string) string { // among equal values PostgreSQL keeps the first
@@ -251,14 +251,14 @@ func (e *expressions) minMax(n *pg.MinMaxExpr, args []value) value {
 		f = "least"
 	}
 	v := e.variadic(f, args)
-	e.convert.comparable(v, true)
+	e.convert.checkComparable(v, true)
 	refuseIf(v.oid == types.Interval, n.Location, "%s of intervals is not supported by the shadow", f)
 	if !v.dyn {
 		return v
 	}
 	number, scale, ok := v.split()
 	refuseIf(!ok, n.Location, "%s of numerics of varying scale is not supported by the shadow", f)
-	return shownWith(number, scale)
+	return withDisplayScale(number, scale)
 }
 
 // collate accepts only bytewise collations, which match DuckDB's order.
@@ -267,7 +267,7 @@ func (e *expressions) collate(s *scope, n *pg.CollateClause) value {
 	if schema != "" || name != "C" && name != "POSIX" && name != "ucs_basic" {
 		refuse(n.Location, "collation \"%s\" is not supported by the shadow", name)
 	}
-	v := e.value(s, n.Arg).decided()
+	v := e.value(s, n.Arg).orText()
 	v.opaque = v.opaque && !v.Nondeterministic
 	v.Collation = Collation{Cased: true, Recoded: v.Recoded} // case mapping affects only ASCII
 	return v
@@ -328,7 +328,7 @@ func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
 		mods = append(mods, int(m.GetAConst().GetIval().GetIval()))
 	}
 	if isNumber(oid) && (oid != types.Numeric || len(mods) > 0) {
-		v = numbered(v)
+		v = parseNumericText(v)
 	}
 	if v.opaque && v.oid != oid {
 		if isText(oid) && len(mods) == 0 && (e.convert.in.Types[v.oid].Enum || v.equal == ByLowerCase ||
@@ -351,7 +351,7 @@ func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
 		}
 		return inDecimal(round(out, scale, false).sql, mods[0], scale)
 	case oid == types.Varchar:
-		e.convert.characters(n.Location)
+		e.convert.checkCharacters(n.Location)
 		return of(oid, call("substr", out.sql, "1", strconv.Itoa(mods[0])))
 	}
 	return refuse(n.Location, "this cast is not supported by the shadow")

@@ -391,7 +391,7 @@ func filters(stmt *pg.Node) map[*pg.RangeVar][]*pg.Node {
 		if n.WhereClause == nil {
 			return
 		}
-		conditions := slices.DeleteFunc(conjuncts(n.WhereClause), asks)
+		conditions := slices.DeleteFunc(conjuncts(n.WhereClause), hasSubquery)
 		for _, item := range n.FromClause {
 			inner(item, func(rv *pg.RangeVar) { out[rv] = conditions })
 		}
@@ -411,8 +411,8 @@ func conjuncts(n *pg.Node) []*pg.Node {
 	return out
 }
 
-// asks reports whether an expression contains a subquery.
-func asks(n *pg.Node) (found bool) {
+// hasSubquery reports whether an expression contains a subquery.
+func hasSubquery(n *pg.Node) (found bool) {
 	each(n, func(*pg.SubLink) { found = true })
 	return found
 }

@@ -128,7 +128,7 @@ func (rel *table) plain() []col {
 }
 
 func (f *sources) subselect(s *scope, n *pg.RangeSubselect) string {
-	outer, lateral := s.beside(), ""
+	outer, lateral := s.nonLateral(), ""
 	query := n.Subquery.GetSelectStmt()
 	if n.Lateral {
 		outer, lateral = s, "LATERAL "
@@ -195,7 +195,7 @@ func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 	refuseIf(!ok || n.Alias != nil, 0, "this kind of join is not supported by the shadow")
 	f.exprs.shape.addJoin(n.Jointype == pg.JoinType_JOIN_INNER)
 	before := len(s.visible)
-	left, right, both := f.side(s, n.Larg), f.side(s, n.Rarg), s.beside()
+	left, right, both := f.side(s, n.Larg), f.side(s, n.Rarg), s.nonLateral()
 	if n.Jointype == pg.JoinType_JOIN_RIGHT || n.Jointype == pg.JoinType_JOIN_FULL {
 		left.extended()
 	}

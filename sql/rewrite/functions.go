@@ -35,8 +35,8 @@ var functions = map[string][]function{
 	"starts_with": {form("tt", types.Bool, "starts_with(%s, %s)")}, "strpos": {position}, "position": {position},
 	"substring": substring, "substr": substring, "split_part": {{3, splitPart}}, "concat": {{-1, concatAll}},
 	// numbers
-	"abs": {{1, absolute}}, "round": rounding("round"), "trunc": rounding("trunc"), "ceil": {{1, wholes("ceil")}},
-	"ceiling": {{1, wholes("ceil")}}, "floor": {{1, wholes("floor")}}, "mod": {{2, modulo}}, "power": {{2, floats("pow")}},
+	"abs": {{1, absolute}}, "round": rounding("round"), "trunc": rounding("trunc"), "ceil": {{1, ceilOrFloor("ceil")}},
+	"ceiling": {{1, ceilOrFloor("ceil")}}, "floor": {{1, ceilOrFloor("floor")}}, "mod": {{2, modulo}}, "power": {{2, floats("pow")}},
 	"pow": {{2, floats("pow")}}, "sqrt": {{1, floats("sqrt")}}, "exp": {{1, floats("exp")}}, "ln": {{1, floats("ln")}},
 	"sign": {{1, sign}}, "float8": castTo(types.Float8), "int4": castTo(types.Int4), "int8": castTo(types.Int8),
 	"numeric": castTo(types.Numeric),
@@ -88,7 +88,7 @@ func (c *converter) argument(v value, letter byte, at int32) string {
 		refuseIf(letter == 'n' && !isInt(v.oid), at, noForm)
 		return c.as(v, types.Int4).sql
 	case 'c':
-		cased(at, v)
+		checkCaseMapping(at, v)
 	case 'b', 'p':
 		refuseIf(c.collation.Recoded, at, "the bytes of text are not the primary's in the shadow, which keeps it in UTF-8")
 		if letter == 'p' {
@@ -119,9 +119,9 @@ func (e *expressions) call(s *scope, n *pg.FuncCall) value {
 	case n.FuncVariadic:
 		refuse(n.Location, "VARIADIC is not supported by the shadow")
 	case aggregates:
-		all, own := len(e.named), s.taken
+		all, own := len(e.named), s.references
 		v := e.aggregate(s, n, name, agg)
-		refuseIf(n.Over == nil && *s.outward && len(e.named) > all && s.taken == own, n.Location,
+		refuseIf(n.Over == nil && *s.correlated && len(e.named) > all && s.references == own, n.Location,
 			"an aggregate of nothing but an outer query's columns is not supported by the shadow")
 		return v
 	case n.Over != nil:
@@ -133,7 +133,7 @@ func (e *expressions) call(s *scope, n *pg.FuncCall) value {
 	refuseIf(i < 0, n.Location, noForm)
 	args := e.list(s, n.Args)
 	for i, a := range args {
-		if args[i] = numbered(a); args[i].opaque {
+		if args[i] = parseNumericText(a); args[i].opaque {
 			refuse(n.Location, "values of this type cannot be computed with in the shadow")
 		}
 	}
@@ -148,7 +148,8 @@ func splitPart(c *converter, args []value, at int32) value {
 	}
 	d := args[1].text("the delimiter")
 	refuseIf(d == "", at, "an empty delimiter is not supported by the shadow")
-	// DuckDB's split_part is a macro that repeats its argument unseen, which would double the plan with each nested call.
+	// DuckDB's split_part is a macro that repeats its argument unseen, which would double the plan with each nested
+	// call.
 	return of(types.Text, fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN coalesce(string_split(%[1]s, %s)[%d], '') END",
 		c.textual(args[0]), quoteLiteral(d), n))
 }
@@ -186,7 +187,7 @@ func concatAll(c *converter, args []value, at int32) value {
 	parts := make([]string, len(args))
 	for i, a := range args {
 		refuseIf(a.oid == types.Bool, at, "concat of boolean is not supported by the shadow")
-		parts[i] = c.text(padded(a.decided()))
+		parts[i] = c.text(padded(a.orText()))
 	}
 	return of(types.Text, call("concat", parts...))
 }
@@ -228,8 +229,8 @@ func rounding(name string) []function {
 	return []function{{1, do}, {2, do}}
 }
 
-// wholes translates ceil and floor.
-func wholes(f string) func(*converter, []value, int32) value {
+// ceilOrFloor translates ceil and floor.
+func ceilOrFloor(f string) func(*converter, []value, int32) value {
 	return func(_ *converter, args []value, at int32) value {
 		v := args[0].amount()
 		switch {
@@ -262,14 +263,14 @@ func floats(f string) func(*converter, []value, int32) value {
 			given[i] = toNumber(a, types.Float8).sql
 		}
 		if f == "exp" || f == "pow" {
-			return of(types.Float8, within(f, given))
+			return of(types.Float8, checkFloatRange(f, given))
 		}
 		return of(types.Float8, call(f, given...))
 	}
 }
 
-// within raises an error if finite arguments give a non-finite result or an underflow to 0, as PostgreSQL may.
-func within(f string, args []string) string {
+// checkFloatRange raises an error if finite arguments give a non-finite result or an underflow to 0, as PostgreSQL may.
+func checkFloatRange(f string, args []string) string {
 	finite := make([]string, len(args))
 	for i, a := range args {
 		finite[i] = "isfinite(" + a + ")"

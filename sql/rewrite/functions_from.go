@@ -80,22 +80,22 @@ func (c *constants) argument(n *pg.Node, p catalog.Param) *string {
 	if p.Type == catalog.AnyTime {
 		sql, oid = "pg_catalog.to_json((SELECT "+text+")) #>> '{}'", types.Text
 	}
-	v := c.more(sql, oid)
+	v := c.add(sql, oid)
 	refuseIf(v == nil && !c.pending(), location(n), "arguments of this function must not be NULL")
 	return v
 }
 
 // series translates generate_series of integers or timestamps.
 func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) string {
-	inner, lateral := s.beside(), ""
+	inner, lateral := s.nonLateral(), ""
 	if n.Lateral || len(s.tables) > 0 { // functions are implicitly LATERAL
 		inner, lateral = s, "LATERAL "
 	}
 	c, args := f.exprs.convert, f.exprs.list(inner, called.Args)
-	if len(args) < 2 || len(args) > 3 || args[0].undecided() {
+	if len(args) < 2 || len(args) > 3 || args[0].untyped() {
 		refuse(called.Location, "this form of generate_series is not supported by the shadow")
 	}
-	if args[1].undecided() {
+	if args[1].untyped() {
 		args[1] = c.as(args[1], args[0].oid)
 	}
 	oid := args[0].oid
@@ -111,8 +111,8 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 		}
 		args = []value{c.explicit(args[0], oid), c.explicit(args[1], oid), c.as(args[2], types.Interval)}
 		if oid == types.TimestampTZ {
-			c.zoned("", called.Location)
-			args[1].sql = reached(args[0].sql, args[1].sql, args[2].sql)
+			c.checkZone("", called.Location)
+			args[1].sql = seriesEnd(args[0].sql, args[1].sql, args[2].sql)
 		}
 	default:
 		refuse(called.Location, "this form of generate_series is not supported by the shadow")
@@ -126,9 +126,9 @@ func (f *sources) series(s *scope, n *pg.RangeFunction, called *pg.FuncCall) str
 	return lateral + f.add(s, name, n.Alias, source, []col{{name, of(oid, "c1")}})
 }
 
-// reached returns the end of a series, or NULL if the series is empty. After an empty series, DuckDB 1.5.6 returns no
+// seriesEnd returns the end of a series, or NULL if the series is empty. After an empty series, DuckDB 1.5.6 returns no
 // rows for the remaining input.
-func reached(from, to, step string) string {
+func seriesEnd(from, to, step string) string {
 	return fmt.Sprintf("CASE WHEN %[3]s > to_days(0) AND %[1]s > %[2]s OR %[3]s < to_days(0) AND %[1]s < %[2]s THEN NULL "+
 		"ELSE %[2]s END", from, to, step)
 }

@@ -61,10 +61,10 @@ func (t *translator) groupItem(s *scope, n *pg.SelectStmt, item *pg.Node) string
 		return "(" + t.groupItems(s, n, row.Args) + ")"
 	}
 	v, column := t.groupExpr(s, n, item)
-	v = v.decided()
+	v = v.orText()
 	// When a set omits the expression, its value inside larger expressions depends on the PostgreSQL version.
 	refuseIf(s.groups.sets && !column, v.at, "expressions in grouping sets are not supported by the shadow")
-	t.convert.distinctable(v)
+	t.convert.checkGroupable(v)
 	s.groups.exprs[v.sql] = true
 	return v.sql
 }

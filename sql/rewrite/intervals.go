@@ -45,7 +45,7 @@ func multiple(v, n value) value {
 }
 
 // partSums sums each part of the intervals and counts them. An infinite interval has the maximum number of months.
-func partSums(v value, run running) string {
+func partSums(v value, run aggregateCall) string {
 	refuseIf(v.konst, v.at, "constant intervals are not added up in the shadow") // see multiple
 	months := let(v.sql, "CASE WHEN abs("+monthsOf("x")+") >= 2147483647 THEN "+
 		fail("0A000", "infinite intervals cannot be added up in the shadow")+" ELSE "+monthsOf("x")+" END")
@@ -53,13 +53,13 @@ func partSums(v value, run running) string {
 		cast(run("sum", call("day", v.sql)), "INTEGER"), cast(run("sum", let(v.sql, clockOf("x"))), "BIGINT"), run("count", v.sql))
 }
 
-func sumIntervals(v value, run running) value {
+func sumIntervals(v value, run aggregateCall) value {
 	return of(types.Interval, let(partSums(v, run), intervalOf("x.m", "x.d", "x.us")))
 }
 
 // averageInterval divides each part as a double. Fractional months carry into days and fractional days into the time,
 // each rounded to a millionth.
-func averageInterval(v value, run running) value {
+func averageInterval(v value, run aggregateCall) value {
 	millionths := func(of string) string { return cast("("+of+") * 1e6", "BIGINT") + " / 1e6" }
 	text := let(partSums(v, run), "{m: x.m / x.n, d: x.d / x.n, us: x.us / x.n}")
 	text = let(text, "{m: trunc(x.m), d: x.d, us: x.us, days: "+millionths("(x.m - trunc(x.m)) * 30")+"}")

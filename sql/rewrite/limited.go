@@ -32,7 +32,7 @@ func (in *Input) limited(stmt *pg.Node) map[*pg.RangeVar]limited {
 		}
 		count := counts[n]
 		if count == nil || n.LimitCount.GetAConst().GetIsnull() || !constant(count) || len(n.FromClause) != 1 ||
-			in.gathers(n) {
+			in.changesRowCount(n) {
 			return
 		}
 		if rv := n.FromClause[0].GetRangeVar(); rv != nil {
@@ -58,8 +58,8 @@ func asNumeric(n *pg.Node) *pg.Node {
 	return &pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: n, TypeName: name}}}
 }
 
-// gathers reports whether a SELECT may return anything other than one row per row that passes WHERE.
-func (in *Input) gathers(n *pg.SelectStmt) bool {
+// changesRowCount reports whether a SELECT may return anything other than one row per row that passes WHERE.
+func (in *Input) changesRowCount(n *pg.SelectStmt) bool {
 	found := len(n.GroupClause)+len(n.DistinctClause) > 0 || n.HavingClause != nil
 	for _, item := range slices.Concat(n.TargetList, n.SortClause) {
 		visit(item, func(m proto.Message) bool {
@@ -91,7 +91,7 @@ func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 			for _, name := range columns {
 				targets = append(targets, &pg.ResTarget{Val: column(name)})
 			}
-		case (asks(r.Val) || r.Val.GetAIndirection() != nil) && len(by.SortClause) > 0: // its output names or column count are unknown
+		case (hasSubquery(r.Val) || r.Val.GetAIndirection() != nil) && len(by.SortClause) > 0: // its output names or column count are unknown
 			return nil
 		default:
 			targets = append(targets, r)

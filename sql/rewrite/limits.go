@@ -44,7 +44,7 @@ func once(translate func(args []value) value, args ...value) value {
 	var fields []string
 	variables, size := slices.Clone(args), 0
 	for i, a := range args {
-		if size += len(a.sql); !a.konst && !a.undecided() { // bind short ones too: a lambda cannot contain a subquery
+		if size += len(a.sql); !a.konst && !a.untyped() { // bind short ones too: a lambda cannot contain a subquery
 			fields = append(fields, fmt.Sprintf("a%d: %s", i, a.sql))
 			variables[i].sql = fmt.Sprintf("y.a%d", i)
 		}
@@ -61,7 +61,7 @@ func once(translate func(args []value) value, args ...value) value {
 func anyOf(conditions []string) string {
 	text := "(" + strings.Join(conditions, " OR ") + ")"
 	if strings.Count(text, " OR ")+strings.Count(text, " AND ") > maxAlternatives {
-		return hidden(text)
+		return hideFromOptimizer(text)
 	}
 	return text
 }

@@ -32,8 +32,8 @@ func numericText(v value) string {
 	return cast(v.sql, "VARCHAR")
 }
 
-// numbered converts an unconstrained numeric, which the shadow stores as text, to the struct.
-func numbered(v value) value {
+// parseNumericText converts an unconstrained numeric, which the shadow stores as text, to the struct.
+func parseNumericText(v value) value {
 	if v.oid != types.Numeric || !v.opaque || v.kept {
 		return v
 	}
@@ -147,17 +147,17 @@ func (c *converter) number(op string, l, r value, at int32) value {
 		return of(oid, fmt.Sprintf("(CASE WHEN %s = 0 THEN %s ELSE %s %s %s END)", r.sql,
 			cast(fail("22012", "division by zero"), l.duck()), l.sql, word, r.sql))
 	}
-	out := of(oid, "("+apart(l)+" "+op+" "+apart(r)+")")
+	out := of(oid, "("+preventConstantMerge(l)+" "+op+" "+preventConstantMerge(r)+")")
 	negative := func(v value) bool { return v.konst && strings.Contains(v.sql, "-") }
 	if op == "*" && (negative(l) || negative(r)) { // DuckDB 1.5.6 folds a * -1 > -2147483648 to false
-		out.sql = hidden(out.sql)
+		out.sql = hideFromOptimizer(out.sql)
 	}
 	out.shifted = l.konst || r.konst
 	return out
 }
 
-// apart keeps DuckDB from merging two constants, as in (a + 32767) - 3, which would hide the overflow.
-func apart(v value) string {
+// preventConstantMerge keeps DuckDB from merging two constants, as in (a + 32767) - 3, which would hide the overflow.
+func preventConstantMerge(v value) string {
 	if !v.shifted {
 		return v.sql
 	}
@@ -200,7 +200,7 @@ func (c *converter) arithmetic(op string, l, r value) value {
 	if !aSplit || !bSplit || a.p+b.p >= 38 {
 		return out
 	}
-	return out.madeOf(c.decimals(op, a, b), fmt.Sprintf(scales, aScale, bScale))
+	return out.withOrigin(c.decimals(op, a, b), fmt.Sprintf(scales, aScale, bScale))
 }
 
 // narrowDigits is the precision of an eight-byte DECIMAL. DuckDB keeps operations on two such values at that width,

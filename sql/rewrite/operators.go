@@ -31,7 +31,7 @@ func (e *expressions) operator(s *scope, n *pg.A_Expr) value {
 			return e.rowIn(s, row, n.Rexpr.GetList().Items, op == "<>")
 		}
 		l := e.value(s, n.Lexpr)
-		return e.convert.membership(l, alike(l, e.list(s, n.Rexpr.GetList().Items)), op == "<>")
+		return e.convert.membership(l, coerceInList(l, e.list(s, n.Rexpr.GetList().Items)), op == "<>")
 	case pg.A_Expr_Kind_AEXPR_LIKE, pg.A_Expr_Kind_AEXPR_ILIKE:
 		return e.like(s, n, op)
 	case pg.A_Expr_Kind_AEXPR_BETWEEN, pg.A_Expr_Kind_AEXPR_NOT_BETWEEN:
@@ -66,9 +66,9 @@ func (c *converter) nullIf(l, r value) value {
 	switch {
 	case isNumber(l.oid) && isNumber(r.oid):
 		if l.oid != types.Float4 && (isFloat(r.oid) || isInt(l.oid) && r.oid == types.Numeric) {
-			l = toNumber(numbered(l), other.oid)
+			l = toNumber(parseNumericText(l), other.oid)
 		}
-	case l.undecided(), isText(compared.oid), compared.oid == types.BPChar:
+	case l.untyped(), isText(compared.oid), compared.oid == types.BPChar:
 		if l = compared; l.oid == types.Varchar {
 			l.oid = types.Text
 		}
@@ -112,7 +112,7 @@ func (e *expressions) binary(n *pg.A_Expr, op string, l, r value) value {
 	case op == "~" || op == "~*" || op == "!~" || op == "!~*":
 		return e.convert.regex(op, l, r, n.Location)
 	}
-	l, r = e.convert.operands(op, numbered(l), numbered(r), n.Location)
+	l, r = e.convert.operands(op, parseNumericText(l), parseNumericText(r), n.Location)
 	refuseIf(l.opaque || r.opaque, n.Location, "values of this type cannot be computed with in the shadow")
 	switch {
 	case isNumber(l.oid) && isNumber(r.oid):
@@ -132,7 +132,7 @@ const noOperator = "operator %s of %s and %s is not supported by the shadow"
 
 // nullEquals reports whether transform_null_equals is on, which makes x = NULL mean x IS NULL.
 func (e *expressions) nullEquals() bool {
-	holds := e.convert.constants.more("NULL::pg_catalog.text = NULL", types.Bool)
+	holds := e.convert.constants.add("NULL::pg_catalog.text = NULL", types.Bool)
 	return holds != nil && *holds == "true"
 }
 
@@ -150,18 +150,18 @@ func (c *converter) operands(op string, l, r value, at int32) (value, value) {
 		return known.oid
 	}
 	switch {
-	case l.undecided() && r.undecided():
+	case l.untyped() && r.untyped():
 		refuse(at, "operator %s of untyped constants is not supported by the shadow", op)
-	case l.undecided():
+	case l.untyped():
 		l = c.as(l, other(r))
-	case r.undecided():
+	case r.untyped():
 		r = c.as(r, other(l))
 	}
 	return l, r
 }
 
 func unary(op string, v value, at int32) value {
-	v = numbered(v)
+	v = parseNumericText(v)
 	switch {
 	case v.opaque || !isNumber(v.oid) && v.oid != types.Interval || op != "-" && op != "+":
 		refuse(at, "operator %s is not supported by the shadow", op)
@@ -206,7 +206,7 @@ func (c *converter) arrayFor(v value, literal string) (oid uint32, text *string)
 	}
 	for array, of := range elements {
 		if of == element {
-			return array, c.constants.more("CAST("+quotePostgres(literal)+" AS "+types.Of(of, -1).Name+"[])", array)
+			return array, c.constants.add("CAST("+quotePostgres(literal)+" AS "+types.Of(of, -1).Name+"[])", array)
 		}
 	}
 	refuse(v.at, "arrays of this type are not supported by the shadow")
@@ -225,14 +225,14 @@ func (e *expressions) like(s *scope, n *pg.A_Expr, op string) value {
 	l := padded(e.value(s, n.Lexpr))
 	oneCollation(l, r)
 	if strings.HasSuffix(op, "*") {
-		cased(n.Location, l, r)
+		checkCaseMapping(n.Location, l, r)
 	}
 	return of(types.Bool, "("+e.convert.textual(l)+word+e.convert.textual(r)+escape+")")
 }
 
 // concat translates ||, converting other types to PostgreSQL's text form.
 func (c *converter) concat(l, r value, at int32) value {
-	l, r = l.decided(), r.decided()
+	l, r = l.orText(), r.orText()
 	textual := func(v value) bool { return isText(v.oid) || v.oid == types.BPChar }
 	if !textual(l) && !textual(r) || l.opaque || r.opaque {
 		refuse(at, "operator || of these types is not supported by the shadow")
@@ -273,7 +273,7 @@ func (c *converter) regex(op string, l, r value, at int32) value {
 	pattern = opening.ReplaceAllStringFunc(pattern, func(s string) string { return strings.TrimSuffix(s, "?:") })
 	flags, subject := "'s'", c.textual(padded(l))
 	if blind {
-		cased(at, l)
+		checkCaseMapping(at, l)
 		flags = "'is'"
 		if strings.ContainsAny(pattern, "sSkK[") { // RE2 also matches these to the long s and the Kelvin sign
 			subject = call("replace", call("replace", subject, "'ſ'", "'ø'"), "'\u212a'", "'ø'")

@@ -34,8 +34,8 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top boo
 	var parts []string
 	for _, item := range items {
 		by := item.GetSortBy()
-		v := e.convert.ranked(numbered(e.sortExpr(s, by.Node, targets)).amount().decided())
-		e.convert.comparable(v, true)
+		v := e.convert.enumRank(parseNumericText(e.sortExpr(s, by.Node, targets)).amount().orText())
+		e.convert.checkComparable(v, true)
 		if v.konst {
 			continue // PostgreSQL accepts a constant sort key; DuckDB does not
 		}
@@ -43,7 +43,7 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top boo
 		if isFloat(v.oid) { // otherwise sorting turns -0 into 0
 			text = "(" + text + " + 0.0)"
 		} else if top && parts == nil && text != v.stored {
-			text = hidden(text)
+			text = hideFromOptimizer(text)
 		}
 		e.convert.spend(text)
 		parts = append(parts, text+direction(by))
@@ -54,15 +54,16 @@ func (e *expressions) orderBy(s *scope, items []*pg.Node, targets []col, top boo
 	return " ORDER BY " + strings.Join(parts, ", ")
 }
 
-// placed returns the ORDER BY and LIMIT to apply after DISTINCT, with each sort item replaced by its output position.
-func (e *expressions) placed(s *scope, n *pg.SelectStmt, targets []col) *pg.SelectStmt {
+// orderAfterDistinct returns the ORDER BY and LIMIT to apply after DISTINCT, with each sort item replaced by its output
+// position.
+func (e *expressions) orderAfterDistinct(s *scope, n *pg.SelectStmt, targets []col) *pg.SelectStmt {
 	out := &pg.SelectStmt{LimitCount: n.LimitCount, LimitOffset: n.LimitOffset, LimitOption: n.LimitOption}
 	for _, item := range n.SortClause {
 		item = proto.CloneOf(item)
 		by := item.GetSortBy()
-		v := e.sortExpr(s, by.Node, targets).decided()
+		v := e.sortExpr(s, by.Node, targets).orText()
 		at := slices.IndexFunc(targets, func(c col) bool { // a cast or COLLATE can change the order without changing the SQL
-			d := c.decided()
+			d := c.orText()
 			return d.sql == v.sql && d.oid == v.oid && d.Collation == v.Collation
 		})
 		refuseIf(at < 0, v.at, "this ORDER BY after DISTINCT is not supported by the shadow")

@@ -17,19 +17,19 @@ type origin struct {
 	micros  string // the timestamp difference that an interval was built from
 }
 
-// madeOf records the DECIMAL and display scale of a struct.
-func (v value) madeOf(number value, scale string) value {
+// withOrigin records the DECIMAL and display scale of a struct.
+func (v value) withOrigin(number value, scale string) value {
 	v.origin = origin{sql: v.sql, number: &number, scale: scale}
 	return v
 }
 
-// shownWith builds the struct for a DECIMAL with a display scale that drops only zeros.
-func shownWith(number value, scale string) value {
-	return dynamic(numeric("exact", number.sql, scale)).madeOf(number, scale)
+// withDisplayScale builds the struct for a DECIMAL with a display scale that drops only zeros.
+func withDisplayScale(number value, scale string) value {
+	return dynamic(numeric("exact", number.sql, scale)).withOrigin(number, scale)
 }
 
-// made returns the origin of v, which may be empty.
-func (v value) made() origin {
+// validOrigin returns the origin of v, which may be empty.
+func (v value) validOrigin() origin {
 	if v.origin.sql != v.sql {
 		return origin{}
 	}
@@ -38,10 +38,10 @@ func (v value) made() origin {
 
 // split returns an exact number as a DECIMAL and its display scale, if possible.
 func (v value) split() (number value, scale string, ok bool) {
-	switch from := v.made(); {
+	switch from := v.validOrigin(); {
 	case from.number != nil:
 		return *from.number, from.scale, true
-	case v.dyn || v.opaque || v.undecided() || v.oid != types.Numeric && !isInt(v.oid):
+	case v.dyn || v.opaque || v.untyped() || v.oid != types.Numeric && !isInt(v.oid):
 		return v, "", false
 	}
 	v = toNumeric(v)
@@ -59,7 +59,7 @@ func (v value) amount() value {
 }
 
 // operand returns the cheapest form of an exact number that the shadow's numeric functions accept.
-func (v value) operand() string { return cmp.Or(v.made().operand, toNumeric(v).sql) }
+func (v value) operand() string { return cmp.Or(v.validOrigin().operand, toNumeric(v).sql) }
 
 // picked sets the origin of out, which is a choice among values. number prints the choice among their numbers, and
 // scale the choice among their scales.
@@ -85,7 +85,7 @@ func picked(out value, values []value, number func([]string) string, scale func(
 	for i := range numbers {
 		numbers[i] = cast(numbers[i], widest.duck())
 	}
-	return out.madeOf(fixed(number(numbers), widest.p, widest.s), scale(numbers, scales))
+	return out.withOrigin(fixed(number(numbers), widest.p, widest.s), scale(numbers, scales))
 }
 
 func firstScale(numbers, scales []string) string {

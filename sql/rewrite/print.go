@@ -21,7 +21,7 @@ import (
 // printed returns a statement's verified text. It clears the tree's locations.
 func printed(stmt *pg.Node) (string, error) {
 	refused := sqlerr.New(sqlerr.FeatureNotSupported, "this statement is not supported by the shadow")
-	text, err := faithful(stmt)
+	text, err := deparseVerified(stmt)
 	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
 		return "", err
 	}
@@ -36,7 +36,7 @@ func deparse(n *pg.Node) (string, error) {
 	if text := parameter(n); text != "" {
 		return text, nil
 	}
-	text, err := faithful(selecting([]*pg.Node{proto.CloneOf(n)}))
+	text, err := deparseVerified(selecting([]*pg.Node{proto.CloneOf(n)}))
 	if err != nil {
 		return "", fmt.Errorf("print constant: %w", err)
 	}
@@ -64,11 +64,11 @@ func parameter(n *pg.Node) string {
 	return text + "::" + strings.Join(names, ".")
 }
 
-// faithful prints a statement and verifies that the text parses to the same tree.
-func faithful(stmt *pg.Node) (string, error) {
+// deparseVerified prints a statement and verifies that the text parses to the same tree.
+func deparseVerified(stmt *pg.Node) (string, error) {
 	unlocated := func(int32) int32 { return 0 }
 	relocate(stmt, unlocated)
-	text, err := spelled(proto.CloneOf(stmt))
+	text, err := deparseWithFixes(proto.CloneOf(stmt))
 	if err != nil {
 		return "", err
 	}
@@ -82,10 +82,10 @@ func faithful(stmt *pg.Node) (string, error) {
 	return text, nil
 }
 
-// spelled deparses a statement, modifying it. pg_query omits necessary parentheses around the operands of IS NULL, IS
-// TRUE and similar tests, and omits casts in CYCLE marks. Those nodes are replaced by placeholders and printed
+// deparseWithFixes deparses a statement, modifying it. pg_query omits necessary parentheses around the operands of IS
+// NULL, IS TRUE and similar tests, and omits casts in CYCLE marks. Those nodes are replaced by placeholders and printed
 // separately.
-func spelled(stmt *pg.Node) (string, error) {
+func deparseWithFixes(stmt *pg.Node) (string, error) {
 	var operands []*pg.Node
 	named := func(n *pg.Node) *pg.Node {
 		if n.GetAExpr() == nil && n.GetBoolExpr() == nil {
@@ -113,7 +113,7 @@ func spelled(stmt *pg.Node) (string, error) {
 	text, err := pgquery.Deparse(tree(stmt))
 	for i := 0; i < len(operands) && err == nil; i++ {
 		var operand string
-		operand, err = spelled(selecting(operands[i : i+1]))
+		operand, err = deparseWithFixes(selecting(operands[i : i+1]))
 		operand = strings.TrimPrefix(operand, "SELECT ")
 		if operands[i].GetTypeCast() != nil {
 			text = strings.ReplaceAll(text, fmt.Sprintf("'operand %d'", i+1), operand)

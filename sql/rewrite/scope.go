@@ -29,7 +29,7 @@ type table struct {
 // decided gives untyped columns type text, as PostgreSQL does for a query's output.
 func (rel *table) decided() *table {
 	for i, c := range rel.cols {
-		if c.undecided() {
+		if c.untyped() {
 			rel.cols[i].lit, rel.cols[i].null, rel.cols[i].oid = nil, false, types.Text
 		}
 	}
@@ -38,25 +38,25 @@ func (rel *table) decided() *table {
 
 // scope resolves names inside one SELECT. Inner scopes see the outer ones.
 type scope struct {
-	parent  *scope
-	tables  []*table
-	visible []col // the columns of *, which need no table qualifier
-	windows map[string]*pg.WindowDef
-	ctes    map[string]*table
-	groups  *grouping
-	order   string // row number column, if FROM is a single ordered query
-	outward *bool  // the scope references a column of a parent
-	taken   int    // number of references to this scope's columns
-	lent    int    // number of those from inner queries
+	parent          *scope
+	tables          []*table
+	visible         []col // the columns of *, which need no table qualifier
+	windows         map[string]*pg.WindowDef
+	ctes            map[string]*table
+	groups          *grouping
+	order           string // row number column, if FROM is a single ordered query
+	correlated      *bool  // the scope references a column of a parent
+	references      int    // number of references to this scope's columns
+	innerReferences int    // number of those from inner queries
 }
 
 func newScope(parent *scope) *scope {
-	return &scope{parent: parent, windows: map[string]*pg.WindowDef{}, ctes: map[string]*table{}, outward: new(bool)}
+	return &scope{parent: parent, windows: map[string]*pg.WindowDef{}, ctes: map[string]*table{}, correlated: new(bool)}
 }
 
-// beside returns the scope of a non-LATERAL FROM item, which excludes earlier items.
-func (s *scope) beside() *scope {
-	return &scope{parent: s.parent, ctes: s.ctes, outward: s.outward}
+// nonLateral returns the scope of a non-LATERAL FROM item, which excludes earlier items.
+func (s *scope) nonLateral() *scope {
+	return &scope{parent: s.parent, ctes: s.ctes, correlated: s.correlated}
 }
 
 func (s *scope) cte(name string) *table {
@@ -134,10 +134,10 @@ func (s *scope) take(owner *scope, c col, at int32) value {
 	// DuckDB evaluates a subquery only once for equal outer values, such as '1 month' and '30 days'.
 	refuseIf(s != owner && c.oid == types.Interval, at, "intervals of an outer query are not supported by the shadow")
 	if s != owner {
-		owner.lent++
+		owner.innerReferences++
 	}
-	for owner.taken++; s != owner; s = s.parent {
-		*s.outward = true
+	for owner.references++; s != owner; s = s.parent {
+		*s.correlated = true
 	}
 	return owner.grouped(c.value)
 }

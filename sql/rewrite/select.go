@@ -50,7 +50,7 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	default:
 		rel = t.core(s, n)
 	}
-	if *s.outward && gathers(n) {
+	if *s.correlated && losesEmptyAggregate(n) {
 		refuse(0, "a set operation, DISTINCT or ORDER BY over an aggregate is not supported by the shadow in a query "+
 			"that depends on an outer one")
 	}
@@ -58,17 +58,17 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	rel.shape = t.exprs.shape.closed(n)
 	t.exprs.shape = around.with(rel.shape)
 	rel.sql, rel.ordered = with+rel.sql, rel.ordered || len(n.SortClause) > 0
-	if outer != nil && chooses(n) {
+	if outer != nil && blocksPushdown(n) {
 		// Materialize the query. DuckDB 1.5.6 would push join keys and top-N bounds below its LIMIT or DISTINCT ON,
 		// which would then keep different rows.
 		name := t.aliases.next("m")
-		rel.sql = "WITH " + name + chosen + rel.sql + ") SELECT * FROM " + name
+		rel.sql = "WITH " + name + asMaterialized + rel.sql + ") SELECT * FROM " + name
 	}
 	return rel
 }
 
-// chosen introduces a query that DuckDB must evaluate once, in isolation.
-const chosen = " AS MATERIALIZED ("
+// asMaterialized introduces a query that DuckDB must evaluate once, in isolation.
+const asMaterialized = " AS MATERIALIZED ("
 
 // oneRow reports whether a SELECT aggregates without GROUP BY, and so returns a row even for empty input.
 func oneRow(n *pg.SelectStmt) bool {
@@ -90,9 +90,9 @@ func aggregated(list []*pg.Node) (found bool) {
 	return found
 }
 
-// gathers reports whether a set operation, DISTINCT or ORDER BY is applied over an aggregate that returns a row for
-// empty input. In a correlated subquery, DuckDB 1.5.6 loses that row.
-func gathers(n *pg.SelectStmt) (found bool) {
+// losesEmptyAggregate reports whether a set operation, DISTINCT or ORDER BY is applied over an aggregate that returns a
+// row for empty input. In a correlated subquery, DuckDB 1.5.6 loses that row.
+func losesEmptyAggregate(n *pg.SelectStmt) (found bool) {
 	if n.Op == pg.SetOperation_SETOP_NONE && len(n.DistinctClause)+len(n.SortClause) == 0 {
 		return false
 	}
@@ -106,11 +106,11 @@ func gathers(n *pg.SelectStmt) (found bool) {
 	return found
 }
 
-// chooses reports whether a SELECT's choice of rows depends on other rows, so that conditions must not be pushed into
-// it.
-func chooses(n *pg.SelectStmt) bool {
+// blocksPushdown reports whether a SELECT's choice of rows depends on other rows, so that conditions must not be pushed
+// into it.
+func blocksPushdown(n *pg.SelectStmt) bool {
 	on := len(n.DistinctClause) > 0 && n.DistinctClause[0].Node != nil
-	return on || n.LimitCount != nil || n.LimitOffset != nil && !barred(n)
+	return on || n.LimitCount != nil || n.LimitOffset != nil && !hasBarrier(n)
 }
 
 // finish wraps a SELECT as a table with a new alias.
@@ -156,10 +156,10 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 			t.from.number(rel)
 		}
 		s.ctes[e.Ctename] = cteTable(rel, e, name)
-		s.ctes[e.Ctename].outward = *s.outward
+		s.ctes[e.Ctename].outward = *s.correlated
 		how := " AS ("
-		if recursive == "" && strings.Contains(rel.sql, chosen) { // otherwise each reference could get different rows
-			how = chosen
+		if recursive == "" && strings.Contains(rel.sql, asMaterialized) { // otherwise each reference could get different rows
+			how = asMaterialized
 		}
 		parts[i] = name + how + rel.sql + ")"
 	}
@@ -186,7 +186,7 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 	left := t.query(n.Larg, s).decided()
 	mixed(left.cols)
 	for _, c := range left.cols {
-		t.convert.distinctable(c.value)
+		t.convert.checkGroupable(c.value)
 	}
 	inner := newScope(s)
 	inner.ctes[e.Ctename] = cteTable(left, e, name)
@@ -219,9 +219,9 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 		s.windows[w.GetWindowDef().Name] = w.GetWindowDef()
 	}
 	clauses += t.groupBy(s, n)
-	before := s.lent
+	before := s.innerReferences
 	targets := t.targets(s, n)
-	correlated := s.lent > before
+	correlated := s.innerReferences > before
 	one := oneRow(n)
 	refuseIf(!one && len(n.GroupClause) == 0 && aggregated(n.SortClause), 0,
 		"an aggregate in nothing but ORDER BY is not supported by the shadow")
@@ -229,13 +229,13 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	if n.HavingClause != nil {
 		having = append(having, t.exprs.boolean(s, n.HavingClause))
 	}
-	if one && *s.outward { // DuckDB 1.5.6 reliably keeps the row for empty input only with a count
+	if one && *s.correlated { // DuckDB 1.5.6 reliably keeps the row for empty input only with a count
 		having = append(having, "count(*) >= 0")
 	}
 	if having != nil {
 		clauses += " HAVING " + strings.Join(having, " AND ")
 	}
-	if *s.outward && s.groups != nil && s.groups.sets { // DuckDB loses the group for empty input
+	if *s.correlated && s.groups != nil && s.groups.sets { // DuckDB loses the group for empty input
 		refuse(0, "grouping sets that depend on an outer query are not supported by the shadow")
 	}
 	distinct := ""
@@ -251,17 +251,17 @@ func (t *translator) core(s *scope, n *pg.SelectStmt) *table {
 	}
 	sel := "SELECT " + distinct + strings.Join(items, ", ") + clauses
 	if distinct == distinctRows {
-		return t.sorted(t.exprs.placed(s, n, targets), t.finish(sel, targets))
+		return t.sorted(t.exprs.orderAfterDistinct(s, n, targets), t.finish(sel, targets))
 	}
 	order := ""
-	if !one { // ORDER BY could lose the single row; see gathers
+	if !one { // ORDER BY could lose the single row; see losesEmptyAggregate
 		order = t.exprs.orderBy(s, n.SortClause, targets, t.top(n))
 	}
 	passes := s.order != "" && s.groups == nil && !one && len(n.DistinctClause)+len(n.SortClause) == 0
 	if passes {
 		order = " ORDER BY " + s.order
 	}
-	if !one && distinct == "" && !*s.outward && correlated {
+	if !one && distinct == "" && !*s.correlated && correlated {
 		sel += t.page(n, order)
 	}
 	sel += order
@@ -281,7 +281,7 @@ func (t *translator) targets(s *scope, sel *pg.SelectStmt) []col {
 		}
 		before := t.exprs.inlined
 		v := t.exprs.value(s, r.Val)
-		v.sql, v.inlined = v.decided().sql, 0
+		v.sql, v.inlined = v.orText().sql, 0
 		if sel.LimitCount == nil && sel.LimitOffset == nil {
 			v.inlined = inlinedSize(v, t.exprs.inlined-before)
 		}
@@ -363,14 +363,14 @@ const distinctRows = "DISTINCT "
 func (t *translator) distinct(s *scope, n *pg.SelectStmt, targets []col) string {
 	if n.DistinctClause[0].Node == nil {
 		for _, c := range targets {
-			t.convert.distinctable(c.value)
+			t.convert.checkGroupable(c.value)
 		}
 		return distinctRows
 	}
 	on := make([]string, len(n.DistinctClause))
 	for i, d := range n.DistinctClause {
 		v := t.exprs.sortExpr(s, d, targets)
-		t.convert.distinctable(v)
+		t.convert.checkGroupable(v)
 		on[i] = v.sql
 	}
 	return "DISTINCT ON (" + strings.Join(on, ", ") + ") "

@@ -26,7 +26,7 @@ func (t *translator) setOperation(s *scope, n *pg.SelectStmt) *table {
 		v, _ := t.convert.unify(l.value, right.cols[i].value, 0)
 		cols[i] = col{l.name, v}
 		if !n.All || n.Op != pg.SetOperation_SETOP_UNION {
-			t.convert.distinctable(v)
+			t.convert.checkGroupable(v)
 		}
 	}
 	return t.finish(t.branch(left, cols)+word+t.branch(right, cols), mixed(cols))
@@ -36,7 +36,7 @@ func (t *translator) setOperation(s *scope, n *pg.SelectStmt) *table {
 func (t *translator) branch(rel *table, cols []col) string {
 	items := make([]string, len(cols))
 	for i, c := range cols {
-		items[i] = fmt.Sprintf("%s AS c%d", t.convert.like(rel.cols[i].value, c.value), i+1)
+		items[i] = fmt.Sprintf("%s AS c%d", t.convert.castLike(rel.cols[i].value, c.value), i+1)
 	}
 	return "(SELECT " + strings.Join(items, ", ") + " FROM (" + rel.sql + ") AS " + rel.alias + ")"
 }
@@ -60,10 +60,10 @@ func (t *translator) lists(s *scope, n *pg.SelectStmt) *table {
 	lines := make([]string, len(rows))
 	for r, row := range rows {
 		for c, v := range row {
-			if cols[c].undecided() {
-				v = v.decided()
+			if cols[c].untyped() {
+				v = v.orText()
 			}
-			row[c].sql = t.convert.like(v, cols[c].value)
+			row[c].sql = t.convert.castLike(v, cols[c].value)
 		}
 		lines[r] = call("", texts(row)...)
 	}

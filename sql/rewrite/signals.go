@@ -48,7 +48,7 @@ func (q *Query) Signals() (columns []Signal, sql string) {
 	if len(columns) == 0 {
 		return nil, ""
 	}
-	sql, err := faithful(stmt)
+	sql, err := deparseVerified(stmt)
 	if err != nil {
 		return nil, ""
 	}

@@ -163,7 +163,7 @@ func (q *Query) OmitPlaces() (omitted bool) {
 		if t.Name == "" {
 			t.Name = "ctid"
 		}
-		t.Val, omitted = nowhere("NULL::pg_catalog.tid"), true
+		t.Val, omitted = parseUnlocated("NULL::pg_catalog.tid"), true
 	}
 	return omitted
 }
@@ -198,10 +198,12 @@ func uncast(n *pg.Node) *pg.Node {
 	return n
 }
 
-func oidOf(rel *Relation) *pg.Node { return nowhere(fmt.Sprintf("'%d'::pg_catalog.oid", rel.OID)) }
+func oidOf(rel *Relation) *pg.Node {
+	return parseUnlocated(fmt.Sprintf("'%d'::pg_catalog.oid", rel.OID))
+}
 
-// nowhere parses an expression and clears its locations.
-func nowhere(sql string) *pg.Node {
+// parseUnlocated parses an expression and clears its locations.
+func parseUnlocated(sql string) *pg.Node {
 	stmt := parse("SELECT " + sql)
 	relocate(stmt, func(int32) int32 { return -1 })
 	return stmt.GetSelectStmt().TargetList[0].GetResTarget().Val

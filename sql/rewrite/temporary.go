@@ -249,7 +249,7 @@ func (q *Query) inserted(n *pg.InsertStmt) (c Change, ok bool) {
 		case t.Token == pg.Token_INSERT:
 			insert = int(t.Start)
 		case int(t.Start) <= int(n.Relation.Location):
-		case from < 0 && begins(t.Token) && (t.Token != pg.Token_ASCII_40 || i+1 < len(tokens) && begins(tokens[i+1].Token)):
+		case from < 0 && beginsQuery(t.Token) && (t.Token != pg.Token_ASCII_40 || i+1 < len(tokens) && beginsQuery(tokens[i+1].Token)):
 			from = int(t.Start)
 		case from >= 0 && (t.Token == pg.Token_RETURNING || t.Token == pg.Token_ASCII_59 ||
 			n.OnConflictClause != nil && t.Token == pg.Token_ON && tokens[i+1].Token == pg.Token_CONFLICT):

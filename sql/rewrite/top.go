@@ -14,7 +14,7 @@ import (
 // limit prints LIMIT and OFFSET, which must be constant.
 func (t *translator) limit(n *pg.SelectStmt) string {
 	refuseIf(n.LimitOption == pg.LimitOption_LIMIT_OPTION_WITH_TIES, 0, "FETCH WITH TIES is not supported by the shadow")
-	if barred(n) && !t.mayFail() {
+	if hasBarrier(n) && !t.mayFail() {
 		return ""
 	}
 	out := ""

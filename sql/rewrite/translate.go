@@ -139,9 +139,9 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 		convert.collation = convert.collation.with(r.Default)
 	}
 	sel, names := q.stmt.GetSelectStmt(), new(aliases)
-	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}, folder: folder{}}
+	exprs := &expressions{convert: convert, filters: map[*pg.BoolExpr]bool{}, constantNodes: constantCache{}}
 	from := &sources{q: q, in: &in, exprs: exprs, aliases: names,
-		inOrder: sync.OnceValue(func() bool { return showsOrder(sel) })}
+		inOrder: sync.OnceValue(func() bool { return dependsOnInputOrder(sel) })}
 	t := &translator{from: from, exprs: exprs, convert: convert, aliases: names,
 		mayFail: sync.OnceValue(func() bool { return mayFail(sel) }),
 		limited: sync.OnceValue(func() bool { return hasLimit(sel) })}

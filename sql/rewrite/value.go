@@ -78,11 +78,11 @@ func (v value) as(name string) value {
 	return v
 }
 
-// undecided reports whether the value takes its type from the context.
-func (v value) undecided() bool { return v.lit != nil || v.null }
+// untyped reports whether the value takes its type from the context.
+func (v value) untyped() bool { return v.lit != nil || v.null }
 
-// decided gives an untyped value type text.
-func (v value) decided() value {
+// orText gives an untyped value type text.
+func (v value) orText() value {
 	switch {
 	case v.null:
 		return value{oid: types.Text, sql: cast("NULL", "VARCHAR"), konst: true, at: v.at}
@@ -112,8 +112,8 @@ func (v value) typeName() string {
 
 func cast(sql, duckType string) string { return "CAST(" + sql + " AS " + duckType + ")" }
 
-// hidden wraps an expression so that DuckDB's optimizer cannot see into it.
-func hidden(sql string) string { return call("least", sql) }
+// hideFromOptimizer wraps an expression so that DuckDB's optimizer cannot see into it.
+func hideFromOptimizer(sql string) string { return call("least", sql) }
 
 // from makes v the cast of a literal to its type.
 func (v value) from(literal string) value {
@@ -175,8 +175,8 @@ func (v value) key() string {
 		return v.trimmed()
 	case v.equal == ByLowerCase:
 		return call("lower", v.sql)
-	case v.made().micros != "":
-		return cast(v.made().micros, "HUGEINT")
+	case v.validOrigin().micros != "":
+		return cast(v.validOrigin().micros, "HUGEINT")
 	case v.oid == types.Interval:
 		return let(v.sql, intervalKey)
 	}

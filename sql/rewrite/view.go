@@ -143,11 +143,11 @@ func hides(n *pg.SelectStmt) bool {
 		return hides(n.Larg) || hides(n.Rarg)
 	}
 	return n.Op != pg.SetOperation_SETOP_NONE || n.WhereClause != nil || n.HavingClause != nil || n.WithClause != nil ||
-		chooses(n) || len(n.FromClause) > 1 || len(n.FromClause) == 1 && n.FromClause[0].GetRangeVar() == nil
+		blocksPushdown(n) || len(n.FromClause) > 1 || len(n.FromClause) == 1 && n.FromClause[0].GetRangeVar() == nil
 }
 
-// barred reports whether a query ends with a barrier.
-func barred(n *pg.SelectStmt) bool {
+// hasBarrier reports whether a query ends with a barrier.
+func hasBarrier(n *pg.SelectStmt) bool {
 	c := n.LimitOffset.GetAConst()
 	return n.LimitCount == nil && c != nil && !c.Isnull &&
 		(c.GetVal() == nil || c.GetIval() != nil && c.GetIval().Ival == 0)
@@ -179,13 +179,13 @@ var textTypes = set("text varchar bpchar")
 // fallible reports whether an expression contains more than constants and comparisons of columns. Aggregates and window
 // functions are evaluated above any barrier.
 func fallible(n *pg.Node) (found bool) {
-	f := folder{}
+	f := constantCache{}
 	visit(n, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.Node:
 			return !found && !f.folds(n)
 		case *pg.A_Expr:
-			found = found || !compares(n)
+			found = found || !cannotFail(n)
 		case *pg.SubLink: // its query is checked separately
 			found = found || n.SubLinkType != pg.SubLinkType_EXISTS_SUBLINK && n.SubLinkType != pg.SubLinkType_ANY_SUBLINK ||
 				fallible(n.Testexpr)
@@ -209,9 +209,9 @@ func fallible(n *pg.Node) (found bool) {
 	return found
 }
 
-// compares reports whether an operator cannot fail. Sums and products inside a view's definition are also accepted: the
-// reader does not choose their operands, and an overflow error contains no value.
-func compares(n *pg.A_Expr) bool {
+// cannotFail reports whether an operator cannot fail. Sums and products inside a view's definition are also accepted:
+// the reader does not choose their operands, and an overflow error contains no value.
+func cannotFail(n *pg.A_Expr) bool {
 	name := last(n.Name)
 	switch n.Kind {
 	case pg.A_Expr_Kind_AEXPR_LIKE, pg.A_Expr_Kind_AEXPR_ILIKE: // a non-constant pattern may be invalid

@@ -48,10 +48,10 @@ func (e *expressions) over(s *scope, w *pg.WindowDef) string {
 	if len(partition) > 0 {
 		var keys []string
 		for i, v := range e.list(s, partition) {
-			e.convert.distinctable(v)
+			e.convert.checkGroupable(v)
 			// Keep the keys distinct even if a join makes them equal: DuckDB 1.5.6 confuses (a, a) with another
 			// window's (a, b).
-			v.sql = strings.Repeat("least(", i) + v.sql + strings.Repeat(")", i) // see hidden
+			v.sql = strings.Repeat("least(", i) + v.sql + strings.Repeat(")", i) // see hideFromOptimizer
 			e.convert.spend(v.sql)
 			keys = append(keys, v.sql)
 		}

@@ -18,32 +18,32 @@ import (
 
 const schemaWait = 30 * time.Second
 
-// explained reports whether an outdated schema could have caused an error: an unknown object, a type mismatch, a
+// maybeStaleSchema reports whether an outdated schema could have caused an error: an unknown object, a type mismatch, a
 // missing privilege, a dropped table or renamed columns.
-func explained(err error) bool {
+func maybeStaleSchema(err error) bool {
 	code := sqlerr.Code(err)
 	return strings.HasPrefix(code, "42") && code != sqlerr.SyntaxError ||
 		slices.Contains([]string{"3F000", sqlerr.InvalidText, sqlerr.ObjectNotInState}, code)
 }
 
-// follower moves a session to the newest schema that its transaction allows.
-type follower struct {
+// schemaFollower moves a session to the newest schema that its transaction allows.
+type schemaFollower struct {
 	mirror *backend
 	names  *names
 	shadow Shadow
 }
 
-// current retries do while it fails with such an error and a newer schema is available. It retries once more if the
-// shadow may be behind.
-func (f follower) current(ctx context.Context, do func() error) error {
+// retryOnStaleSchema retries do while it fails with such an error and a newer schema is available. It retries once more
+// if the shadow may be behind.
+func (f schemaFollower) retryOnStaleSchema(ctx context.Context, do func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, schemaWait)
 	defer cancel()
-	again, caughtUp := f.repeatable(), false
+	again, caughtUp := f.restartable(), false
 	for {
 		schema := f.mirror.Schema(ctx)
 		err := do()
 		switch {
-		case err == nil || !explained(err):
+		case err == nil || !maybeStaleSchema(err):
 			return err
 		case again && f.advance(ctx, schema):
 		case !caughtUp && errors.Is(err, history.ErrColumns):
@@ -56,8 +56,8 @@ func (f follower) current(ctx context.Context, do func() error) error {
 	}
 }
 
-// repeatable reports whether the transaction can be restarted without losing state.
-func (f follower) repeatable() bool {
+// restartable reports whether the transaction can be restarted without losing state.
+func (f schemaFollower) restartable() bool {
 	if f.mirror.temporary || len(f.names.cursors) > 0 {
 		return false
 	}
@@ -65,13 +65,13 @@ func (f follower) repeatable() bool {
 }
 
 // advance waits for a newer schema version and restarts the transaction with it.
-func (f follower) advance(ctx context.Context, schema int) bool {
-	return f.mirror.Newer(ctx, schema) && ctx.Err() == nil && f.leave(ctx, schema)
+func (f schemaFollower) advance(ctx context.Context, schema int) bool {
+	return f.mirror.Newer(ctx, schema) && ctx.Err() == nil && f.restart(ctx, schema)
 }
 
-// leave restarts the transaction and reports whether it now uses a newer schema. It ignores cancellation, which could
+// restart restarts the transaction and reports whether it now uses a newer schema. It ignores cancellation, which could
 // leave the client outside its transaction block.
-func (f follower) leave(ctx context.Context, schema int) bool {
+func (f schemaFollower) restart(ctx context.Context, schema int) bool {
 	ctx = context.WithoutCancel(ctx)
 	var err error
 	if f.mirror.TxStatus() == 'I' {
@@ -84,12 +84,12 @@ func (f follower) leave(ctx context.Context, schema int) bool {
 
 // latest moves the transaction to the primary's current schema, for statements that would return wrong results, not
 // errors, with an old one. It sends a notice if that is impossible.
-func (f follower) latest(ctx context.Context) {
+func (f schemaFollower) latest(ctx context.Context) {
 	waiting, cancel := context.WithTimeout(ctx, schemaWait)
 	defer cancel()
 	if now := f.mirror.Current(waiting); now > 0 {
 		schema := f.mirror.Schema(ctx)
-		if schema >= now || f.repeatable() && f.leave(ctx, schema) {
+		if schema >= now || f.restartable() && f.restart(ctx, schema) {
 			return
 		}
 	}
@@ -99,7 +99,7 @@ func (f follower) latest(ctx context.Context) {
 
 // renamed reports whether the shadow, which sees changes before the mirror, shows one of these tables as dropped,
 // renamed, or with renamed columns.
-func (f follower) renamed(ctx context.Context, rels map[string]*rewrite.Relation) bool {
+func (f schemaFollower) renamed(ctx context.Context, rels map[string]*rewrite.Relation) bool {
 	for _, r := range rels {
 		if r.Schema == "foreshadow" || r.Parent {
 			continue
@@ -128,8 +128,8 @@ func otherColumns(shape *history.Shape, r *rewrite.Relation) bool {
 }
 
 // outdated waits for a newer schema if one of the statement's tables was renamed, and reports whether it arrived.
-func (f follower) outdated(ctx context.Context, st *shadowStatement) bool {
-	if len(st.history.relations) > 0 || !f.repeatable() || !f.renamed(ctx, st.relations) {
+func (f schemaFollower) outdated(ctx context.Context, st *shadowStatement) bool {
+	if len(st.history.relations) > 0 || !f.restartable() || !f.renamed(ctx, st.relations) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, schemaWait)

@@ -18,49 +18,49 @@ import (
 //go:embed versions.sql
 var versionsSQL string
 
-// versionsKey identifies the database and search path that overloads depend on.
-type versionsKey struct {
+// overloadKey identifies the database and search path that overloads depend on.
+type overloadKey struct {
 	source *Source
 	names  string
 }
 
-// versions caches the result of versions.sql for one schema version.
-type versions struct {
+// overloadCache caches the result of versions.sql for one schema version.
+type overloadCache struct {
 	schema int
 	names  map[string]bool
 }
 
-// ownVersions returns the names in the statement that resolve to user-defined overloads.
-func (st *shadowStatement) ownVersions(ctx context.Context) (map[string]bool, error) {
-	s, key := st.s, versionsKey{st.s.source, st.names}
+// userOverloads returns the names in the statement that resolve to user-defined overloads.
+func (st *shadowStatement) userOverloads(ctx context.Context) (map[string]bool, error) {
+	s, key := st.s, overloadKey{st.s.source, st.names}
 	known, _ := s.e.versions.Load(key)
-	all, ok := known.(versions)
+	all, ok := known.(overloadCache)
 	if !ok || all.schema != st.schema {
-		names, err := s.mirror.versions(ctx, nil)
+		names, err := s.mirror.overloads(ctx, nil)
 		if err != nil {
 			return nil, err
 		}
-		all = versions{st.schema, names}
+		all = overloadCache{st.schema, names}
 		s.e.versions.Store(key, all)
 	}
-	if st.q.Inlined() { // the analysed statement does not show what the bodies call
+	if st.q.Inlined() { // the analyzed statement does not show what the bodies call
 		return all.names, nil
 	}
 	for name := range all.names {
 		// Operator and cast names have no letters, and can be called implicitly.
 		if !strings.ContainsFunc(name, unicode.IsLetter) || st.calls(name) {
-			called, err := s.mirror.called(ctx, st.analysed, st.params)
+			called, err := s.mirror.called(ctx, st.analyzed, st.params)
 			if err != nil || len(called) == 0 {
 				return nil, err
 			}
-			return s.mirror.versions(ctx, called)
+			return s.mirror.overloads(ctx, called)
 		}
 	}
 	return nil, nil
 }
 
-// versions returns the names of user-defined overloads among the given function OIDs, or among all functions.
-func (b *backend) versions(ctx context.Context, among []string) (map[string]bool, error) {
+// overloads returns the names of user-defined overloads among the given function OIDs, or among all functions.
+func (b *backend) overloads(ctx context.Context, among []string) (map[string]bool, error) {
 	rows, err := b.Query(ctx, versionsSQL, arrayOf(among))
 	if err != nil {
 		return nil, err

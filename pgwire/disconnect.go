@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const goneEvery = time.Second
+const disconnectPollInterval = time.Second
 
-// whenGone calls f when the client disconnects, which would otherwise go unnoticed until the next write.
-func whenGone(nc net.Conn, f func()) (stop func()) {
+// onDisconnect calls f when the client disconnects, which would otherwise go unnoticed until the next write.
+func onDisconnect(nc net.Conn, f func()) (stop func()) {
 	socket, ok := nc.(syscall.Conn)
 	if !ok {
 		return func() {}
@@ -24,7 +24,7 @@ func whenGone(nc net.Conn, f func()) (stop func()) {
 	done := make(chan struct{})
 	var watch sync.WaitGroup
 	watch.Go(func() {
-		tick := time.NewTicker(goneEvery)
+		tick := time.NewTicker(disconnectPollInterval)
 		defer tick.Stop()
 		for {
 			select {

@@ -10,9 +10,9 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// keeper keeps the replicated state small. On the leader it archives old decisions. On every agent it copies missing
+// archiver keeps the replicated state small. On the leader it archives old decisions. On every agent it copies missing
 // archive pages from the other agents.
-type keeper struct {
+type archiver struct {
 	link  *link
 	pages *archive.Store
 	write time.Time // earliest time for the next command
@@ -20,20 +20,20 @@ type keeper struct {
 	saved uint64    // last index covered by a local snapshot
 }
 
-// tryAgain is the delay after a rejected command (an older agent may not support it) or a failed page copy.
-const tryAgain = 2 * time.Second
+// archiveRetryDelay is the delay after a rejected command (an older agent may not support it) or a failed page copy.
+const archiveRetryDelay = 2 * time.Second
 
 const snapshotEvery = 10 * time.Minute
 
 // run works until ctx ends and then writes a snapshot. An agent that restarts without a leader has only its snapshot,
 // and needs it to authenticate even read-only logins.
-func (k *keeper) run(ctx context.Context) {
+func (k *archiver) run(ctx context.Context) {
 	next := time.Now().Add(snapshotEvery)
 	defer k.snapshot()
 	every(ctx, 250*time.Millisecond, func() {
 		if k.link.raft.Leading() && time.Now().After(k.write) {
 			if err := k.shrink(ctx); err != nil && ctx.Err() == nil {
-				k.write = time.Now().Add(tryAgain)
+				k.write = time.Now().Add(archiveRetryDelay)
 				k.link.log.Debug("could not archive old decisions", "error", err)
 			}
 		}
@@ -45,14 +45,14 @@ func (k *keeper) run(ctx context.Context) {
 			return
 		}
 		if err := k.fill(ctx); err != nil && ctx.Err() == nil {
-			k.copy = time.Now().Add(tryAgain)
+			k.copy = time.Now().Add(archiveRetryDelay)
 			k.link.log.Debug("the archive is still incomplete", "error", err)
 		}
 	})
 }
 
 // snapshot writes a snapshot if the state has changed. A duplicate would make Raft discard an older snapshot.
-func (k *keeper) snapshot() {
+func (k *archiver) snapshot() {
 	index := k.link.fsm.Index()
 	if index == k.saved {
 		return
@@ -65,9 +65,9 @@ func (k *keeper) snapshot() {
 }
 
 // shrink submits the archiving commands that are due, one page at a time.
-func (k *keeper) shrink(ctx context.Context) error {
+func (k *archiver) shrink(ctx context.Context) error {
 	for ctx.Err() == nil {
-		c := look(k.link.fsm, (*state.State).Upkeep)
+		c := readState(k.link.fsm, (*state.State).Upkeep)
 		if c == nil {
 			return nil
 		}
@@ -80,9 +80,9 @@ func (k *keeper) shrink(ctx context.Context) error {
 
 // fill copies missing pages from the other agents, newest first. The state holds the final hashes of the newest page,
 // and each page holds those of its predecessor.
-func (k *keeper) fill(ctx context.Context) error {
+func (k *archiver) fill(ctx context.Context) error {
 	for ctx.Err() == nil {
-		n, to := k.pages.Gap(look(k.link.fsm, (*state.State).Archived))
+		n, to := k.pages.Gap(readState(k.link.fsm, (*state.State).Archived))
 		if n == 0 {
 			return nil
 		}
@@ -98,7 +98,7 @@ func (k *keeper) fill(ctx context.Context) error {
 }
 
 // copyPage tries each agent in turn until one returns a page that matches the mark.
-func (k *keeper) copyPage(ctx context.Context, n uint64, to state.Mark) (*state.Page, error) {
+func (k *archiver) copyPage(ctx context.Context, n uint64, to state.Mark) (*state.Page, error) {
 	errs := []error{fmt.Errorf("page %d of the archive: no other agent has it", n)}
 	for _, id := range k.link.others() {
 		p, err := k.copyFrom(ctx, id, n)
@@ -113,13 +113,13 @@ func (k *keeper) copyPage(ctx context.Context, n uint64, to state.Mark) (*state.
 	return nil, errors.Join(errs...)
 }
 
-// pieceSize is the maximum number of page bytes in one reply.
-const pieceSize = 1 << 20
+// pageChunkSize is the maximum number of page bytes in one reply.
+const pageChunkSize = 1 << 20
 
-func (k *keeper) copyFrom(ctx context.Context, id string, n uint64) (*state.Page, error) {
+func (k *archiver) copyFrom(ctx context.Context, id string, n uint64) (*state.Page, error) {
 	var text []byte
 	for {
-		a, err := k.link.ask(ctx, id, question{Ask: askPage, Seq: n, Offset: len(text)})
+		a, err := k.link.ask(ctx, id, rpcRequest{Ask: askPage, Seq: n, Offset: len(text)})
 		if err != nil {
 			return nil, err
 		}
@@ -127,26 +127,28 @@ func (k *keeper) copyFrom(ctx context.Context, id string, n uint64) (*state.Page
 			return nil, errors.New(a.Text)
 		}
 		text = append(text, a.Piece...)
-		if len(a.Piece) < pieceSize {
+		if len(a.Piece) < pageChunkSize {
 			return state.DecodePage(text)
 		}
 	}
 }
 
-// piece serves askPage.
-func (l *link) piece(n uint64, offset int) answer {
+// pageChunk serves askPage.
+func (l *link) pageChunk(n uint64, offset int) rpcReply {
 	text, err := l.fsm.pages.Text(n)
 	if err != nil {
-		return answer{Problem: problemBad, Text: err.Error()}
+		return rpcReply{Problem: problemBad, Text: err.Error()}
 	}
 	text = text[max(0, min(offset, len(text))):]
-	return answer{Piece: text[:min(pieceSize, len(text))]}
+	return rpcReply{Piece: text[:min(pageChunkSize, len(text))]}
 }
 
 // admit rejects a potentially large command before it is replicated. The local state and clock may be stale, so a
 // refusal is checked again after committing a Tick.
 func (l *link) admit(ctx context.Context, e state.Envelope) *state.Refusal {
-	refusal := func() *state.Refusal { return look(l.fsm, func(s *state.State) *state.Refusal { return s.Admit(e) }) }
+	refusal := func() *state.Refusal {
+		return readState(l.fsm, func(s *state.State) *state.Refusal { return s.Admit(e) })
+	}
 	if refusal() == nil {
 		return nil
 	}

@@ -156,7 +156,7 @@ func (q *Query) Inner() (inner *pg.ParseResult, start, end int) {
 		query, begin = n.Query, 1+index(tokens, pg.Token_ASCII_40)
 		end = int(tokens[begin+slices.Index(depth[begin:], 0)].Start)
 	case *pg.ExplainStmt:
-		query, begin = n.Query, explained(tokens)
+		query, begin = n.Query, explainPrefixLength(tokens)
 	case *pg.DeclareCursorStmt: // FOR and AS are reserved, so no earlier name can match
 		query, begin = n.Query, 1+index(tokens, pg.Token_FOR)
 	case *pg.PrepareStmt:
@@ -172,14 +172,15 @@ func (q *Query) Inner() (inner *pg.ParseResult, start, end int) {
 	return tree(query), start, end
 }
 
-// explained counts the tokens of EXPLAIN and its options. A parenthesis can open either an option list or the query.
-func explained(tokens []*pg.ScanToken) int {
+// explainPrefixLength counts the tokens of EXPLAIN and its options. A parenthesis can open either an option list or the
+// query.
+func explainPrefixLength(tokens []*pg.ScanToken) int {
 	i := 1
 	for i < len(tokens) && (tokens[i].Token == pg.Token_ANALYZE || tokens[i].Token == pg.Token_ANALYSE ||
 		tokens[i].Token == pg.Token_VERBOSE) {
 		i++
 	}
-	if i == 1 && len(tokens) > 2 && tokens[1].Token == pg.Token_ASCII_40 && !begins(tokens[2].Token) {
+	if i == 1 && len(tokens) > 2 && tokens[1].Token == pg.Token_ASCII_40 && !beginsQuery(tokens[2].Token) {
 		for i < len(tokens) && tokens[i].Token != pg.Token_ASCII_41 {
 			i++
 		}
@@ -188,7 +189,7 @@ func explained(tokens []*pg.ScanToken) int {
 	return min(i, len(tokens))
 }
 
-func begins(t pg.Token) bool {
+func beginsQuery(t pg.Token) bool {
 	switch t {
 	case pg.Token_SELECT, pg.Token_WITH, pg.Token_VALUES, pg.Token_TABLE, pg.Token_ASCII_40:
 		return true

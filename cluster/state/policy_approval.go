@@ -8,9 +8,9 @@ import (
 // A policy's standing approval is valid while its two approvers are still members and still own their keys. Other
 // membership changes do not affect it.
 
-// letsPass returns nil if the policy defined by request id approves r. It does not check the run count, which may
+// policyApproves returns nil if the policy defined by request id approves r. It does not check the run count, which may
 // already include r.
-func (d *data) letsPass(id uint64, r *Request) *Refusal {
+func (d *data) policyApproves(id uint64, r *Request) *Refusal {
 	made := d.find(id)
 	if made == nil || made.Kind != CreatePolicy && made.Kind != AlterPolicy {
 		return refuse(codeUndefined, "request %d has no predictive policy in force", id)
@@ -18,17 +18,17 @@ func (d *data) letsPass(id uint64, r *Request) *Refusal {
 	if refusal := Covers(made, r); refusal != nil {
 		return refusal
 	}
-	if why := d.resting(made); why != "" {
-		return beyond(made, "%s", why)
+	if why := d.inactiveReason(made); why != "" {
+		return exceedsPolicy(made, "%s", why)
 	}
 	if most := envelopeOf(made).instances; r.Kind == CreateInstance && d.instancesOf(made.Target, r) >= most {
-		return beyond(made, "it has as many instances as it may, %d", most)
+		return exceedsPolicy(made, "it has as many instances as it may, %d", most)
 	}
 	return nil
 }
 
-// runs reports whether a proposal is a run that a policy would approve, with no identical request open.
-func (x *step) runs(c *Propose) bool {
+// isPolicyRun reports whether a proposal is a run that a policy would approve, with no identical request open.
+func (x *step) isPolicyRun(c *Propose) bool {
 	run := c.request(x)
 	for _, r := range x.d.Requests {
 		if r.Phase.Open() && r.Proposer == c.By && r.Target.Agent == run.Target.Agent &&
@@ -37,15 +37,15 @@ func (x *step) runs(c *Propose) bool {
 		}
 	}
 	for _, p := range x.d.Policies {
-		if x.d.letsPass(p.Request, run) == nil && p.usedUp(envelopeOf(x.d.find(p.Request))) == "" {
+		if x.d.policyApproves(p.Request, run) == nil && p.usedUp(envelopeOf(x.d.find(p.Request))) == "" {
 			return true
 		}
 	}
 	return false
 }
 
-// resting returns why a policy currently approves nothing, or "".
-func (d *data) resting(made *Request) string {
+// inactiveReason returns why a policy currently approves nothing, or "".
+func (d *data) inactiveReason(made *Request) string {
 	p := d.Policies[policyKey(made.Target)]
 	switch {
 	case p == nil || p.Request != made.ID:
@@ -53,18 +53,18 @@ func (d *data) resting(made *Request) string {
 	case p.Paused:
 		return strings.TrimSuffix(p.PausedBy+" has paused it: "+p.Reason, ": ")
 	}
-	if why := envelopeOf(made).outside(d.Clock); why != "" {
+	if why := envelopeOf(made).invalidReason(d.Clock); why != "" {
 		return why
 	}
-	if refusal := d.quorum(judgedFor(made, 0)); refusal != nil {
+	if refusal := d.quorum(withFence(made, 0)); refusal != nil {
 		return "its own approval counts no longer: " + refusal.Message
 	}
 	return ""
 }
 
-// judgedFor returns a copy of a policy's request with a run's fence (0 if unclaimed), so that its signatures are
+// withFence returns a copy of a policy's request with a run's fence (0 if unclaimed), so that its signatures are
 // checked as of that claim.
-func judgedFor(made *Request, fence uint64) *Request {
+func withFence(made *Request, fence uint64) *Request {
 	r := *made
 	r.Fence = fence
 	return &r
@@ -101,7 +101,7 @@ func (x *step) sweepPolicies() {
 		if r.Phase != Approved || r.Policy == 0 {
 			continue
 		}
-		if refusal := x.d.letsPass(r.Policy, r); refusal != nil {
+		if refusal := x.d.policyApproves(r.Policy, r); refusal != nil {
 			x.move(r, Pending, "cluster", "REVOKE", refusal.Message)
 		}
 	}

@@ -88,8 +88,8 @@ func TestSnapshotOfNews(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
-	eventually(t, func() bool { return look(n.fsm, (*state.State).Upkeep) == nil })
-	k := keeper{link: n.link, pages: n.fsm.pages}
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil })
+	k := archiver{link: n.link, pages: n.fsm.pages}
 	for _, want := range []int{1, 1, 2} {
 		if want == 2 {
 			propose(t, n, createRequest("alice", "news", ""))
@@ -120,7 +120,7 @@ func TestReaderFillsNoDisk(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
-	eventually(t, func() bool { return look(n.fsm, (*state.State).Upkeep) == nil })
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil })
 	long, refused := strings.Repeat("x", 250_000), 0
 	for range 40 {
 		q := createRequest("analyst", "nq", "")

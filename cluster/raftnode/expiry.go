@@ -36,13 +36,13 @@ func CertificateEnd(file string) (time.Time, error) {
 
 // Expired reports whether this agent's certificate or its CA certificate has expired.
 func (n *Node) Expired() bool {
-	return n.opts.TLS != nil && n.opts.TLS.ended(n.opts.TLS.check(n.opts.ID))
+	return n.opts.TLS != nil && n.opts.TLS.isExpired(n.opts.TLS.check(n.opts.ID))
 }
 
-// ended reports whether a certificate was rejected only because it or its CA has expired. Such an agent may still run,
-// because queries need no other agent. Certificates are read at each handshake, so the agent rejoins as soon as they
-// are renewed.
-func (t *TLS) ended(refusal error) bool {
+// isExpired reports whether a certificate was rejected only because it or its CA has expired. Such an agent may still
+// run, because queries need no other agent. Certificates are read at each handshake, so the agent rejoins as soon as
+// they are renewed.
+func (t *TLS) isExpired(refusal error) bool {
 	var invalid x509.CertificateInvalidError
 	if errors.As(refusal, &invalid) {
 		return invalid.Reason == x509.Expired

@@ -7,8 +7,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// unreached returns the error for a command that reached no leader. It queries the other agents to find the cause.
-func (l *link) unreached() error {
+// noLeaderError returns the error for a command that reached no leader. It queries the other agents to find the cause.
+func (l *link) noLeaderError() error {
 	fail := func(hint, format string, args ...any) error {
 		return sqlerr.New(sqlerr.CannotConnectNow, format+", so nothing can be decided here", args...).WithHint("%s", hint)
 	}
@@ -21,7 +21,7 @@ func (l *link) unreached() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	answers := l.askAll(ctx, question{Ask: askIndex}, time.Second)
+	answers := l.askAll(ctx, rpcRequest{Ask: askIndex}, time.Second)
 	leader := answers[l.id].Leader
 	led := leader != ""
 	delete(answers, l.id)
@@ -49,19 +49,19 @@ func (l *link) unreached() error {
 		WithHint("A majority of the agents must run and reach one another; see foreshadow.cluster_members.")
 }
 
-// keepWatch logs the cause, once, when this agent has had no leader for some time.
-func (l *link) keepWatch(ctx context.Context) {
+// logMissingLeader logs the cause, once, when this agent has had no leader for some time.
+func (l *link) logMissingLeader(ctx context.Context) {
 	said, since := "", l.pace.uptime()
 	every(ctx, time.Second, func() {
 		if l.raft.Leader() != "" || l.raft.Joining() { // a joining agent logs its own status
 			said, since = "", l.pace.uptime()
 			return
 		}
-		if l.pace.uptime()-since < patience {
+		if l.pace.uptime()-since < leaderTimeout {
 			return
 		}
 		since = l.pace.uptime()
-		if err := sqlerr.From(l.unreached()); err.Message != said && ctx.Err() == nil {
+		if err := sqlerr.From(l.noLeaderError()); err.Message != said && ctx.Err() == nil {
 			said = err.Message
 			l.log.Warn("this agent has no leader", "problem", err.Message, "hint", err.Hint)
 		}

@@ -5,17 +5,17 @@ import (
 	"sync"
 )
 
-// places is a semaphore for concurrent statements. One login can hold at most half of the slots, so that it cannot
+// limiter is a semaphore for concurrent statements. One login can hold at most half of the slots, so that it cannot
 // starve the others.
-type places struct {
+type limiter struct {
 	all    chan struct{}
 	logins sync.Map // chan struct{} by login
 }
 
-func newPlaces(n int) *places { return &places{all: make(chan struct{}, n)} }
+func newLimiter(n int) *limiter { return &limiter{all: make(chan struct{}, n)} }
 
-// enter waits for a slot; leave releases it.
-func (p *places) enter(ctx context.Context, login string) (leave func(), err error) {
+// acquire waits for a slot; leave releases it.
+func (p *limiter) acquire(ctx context.Context, login string) (leave func(), err error) {
 	own, _ := p.logins.LoadOrStore(login, make(chan struct{}, (cap(p.all)+1)/2))
 	taken := 0
 	leave = func() {

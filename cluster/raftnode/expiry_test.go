@@ -119,11 +119,11 @@ func TestFullDisk(t *testing.T) {
 		t.Fatalf("an entry in the place of others waits for space: %v", err)
 	}
 	g = open(1000)
-	g.mute.Store(everyTerm)
-	if err := g.SetUint64(keyVoteTerm, 7); !errors.Is(err, errMute) {
+	g.noVoteUntil.Store(everyTerm)
+	if err := g.SetUint64(keyVoteTerm, 7); !errors.Is(err, errNotVoting) {
 		t.Errorf("an agent that copies the others does not wait to vote: %v", err)
 	}
-	if err := g.abstain(7); !errors.Is(err, ErrFull) || g.mute.Load() != everyTerm {
+	if err := g.abstain(7); !errors.Is(err, ErrFull) || g.noVoteUntil.Load() != everyTerm {
 		t.Errorf("it votes only when that is written: %v", err)
 	}
 	g, ended := open(1000), make(chan struct{})
