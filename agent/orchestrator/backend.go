@@ -22,7 +22,6 @@ const (
 	onKubernetes = "kubernetes"
 )
 
-// server is the PostgreSQL server of an instance, on any backend.
 type server interface {
 	seed.Server
 	Prepare(ctx context.Context, database string, d restore.Database, roles, pre string) ([]restore.Note, error)
@@ -35,7 +34,6 @@ type server interface {
 	Stop(ctx context.Context) error
 }
 
-// backend runs the servers of instances.
 type backend interface {
 	// create starts a server that is configured for bulk loading. After a failure the caller must call remove. The
 	// backend may call tell to report why it is waiting.
@@ -54,7 +52,6 @@ func (o *Orchestrator) backend(r *record) backend {
 	return hostBackend{&o.opts, o.opts.clock(r)}
 }
 
-// hostBackend is the backend that runs servers on the agent's host.
 type hostBackend struct {
 	opts  *Options
 	clock postgres.Clock
@@ -100,7 +97,6 @@ func (h hostBackend) remove(ctx context.Context, c *InstanceConfig, running serv
 	return errors.Join(local.Remove(ctx, h.opts.server(c.Name, nil)), os.RemoveAll(h.opts.schemaDir(c.Name)))
 }
 
-// kubernetesBackend is the backend that runs servers in Kubernetes.
 type kubernetesBackend struct {
 	opts *Options
 	// changing is held while an instance's objects are created or swept, so that the cleanup of an earlier instance
@@ -108,7 +104,6 @@ type kubernetesBackend struct {
 	changing sync.Mutex
 }
 
-// client returns a client for the approved namespace.
 func (k *kubernetesBackend) client(c *InstanceConfig) (*kubernetes.Cluster, error) {
 	all, err := k.opts.Kubernetes()
 	if err != nil {

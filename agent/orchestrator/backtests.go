@@ -63,7 +63,6 @@ func readBacktest(w *requestParams, v string) error {
 	return nil
 }
 
-// planBacktest sets the cut, the LSNs and the growth of a backtest.
 func planBacktest(ctx context.Context, source Source, r Request, basis string, c *InstanceConfig) error {
 	switch {
 	case r.Horizon == 0 || r.AsOf != history.AsOf{}:
@@ -107,7 +106,6 @@ func forecastFromCut(ctx context.Context, source Source, c *InstanceConfig, rows
 	return err
 }
 
-// loadBacktests reads the stored results and deletes the expired ones.
 func (o *Orchestrator) loadBacktests() error {
 	all, err := o.backtests.load()
 	for name, r := range all {

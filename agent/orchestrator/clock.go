@@ -80,7 +80,6 @@ type timeGates struct {
 	view   string // a view that is granted to other roles, or a SECURITY DEFINER function that is not a trigger function
 }
 
-// findTimeGates searches dump files.
 func findTimeGates(files ...string) (gates timeGates, err error) {
 	var entries []restore.Entry
 	bodies, granted := map[string]string{}, map[string]bool{}

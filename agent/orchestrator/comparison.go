@@ -16,7 +16,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// comparison is a backtest in progress.
 type comparison struct {
 	source       Source
 	statements   []workload.Statement

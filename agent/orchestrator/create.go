@@ -76,7 +76,6 @@ func await(ctx context.Context, i *instance) error {
 	}
 }
 
-// construct runs a build and removes everything if it fails.
 func (o *Orchestrator) construct(ctx context.Context, i *instance) error {
 	name := i.record.Config.Name
 	op := o.operations.begin("build", name)
@@ -117,7 +116,6 @@ func (o *Orchestrator) discard(i *instance, why error) error {
 	}))
 }
 
-// build holds the state of one instance build.
 type build struct {
 	opts           *Options
 	config         InstanceConfig
@@ -330,7 +328,6 @@ func (b *build) fill(ctx context.Context) (seed.Report, error) {
 	return report, err
 }
 
-// reportRows compares the result with the plan.
 func reportRows(c InstanceConfig, r seed.Report, size int64) []ReportRow {
 	planned := map[string]int64{}
 	for _, g := range c.DataSeed.Growth {

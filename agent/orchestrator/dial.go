@@ -82,7 +82,6 @@ func (o *Orchestrator) acquireSlot(name string) (i *instance, release func(), er
 	return i, sync.OnceFunc(func() { o.mu.Lock(); i.open--; o.mu.Unlock() }), nil
 }
 
-// countedConn releases its connection slot on Close.
 type countedConn struct {
 	net.Conn
 	release func()
@@ -254,7 +253,6 @@ func (o *Orchestrator) Rebuild(ctx context.Context, name string, entered func(ph
 	return l, at, nil
 }
 
-// auxiliaryCount numbers the auxiliary servers.
 var auxiliaryCount atomic.Int64
 
 // auxiliaryServer creates an auxiliary server with an instance's settings. Auxiliary servers left by an earlier process

@@ -212,7 +212,6 @@ func (o *Orchestrator) ensureRunning(ctx context.Context, i *instance) (server, 
 	return s, nil
 }
 
-// enforceMaxSize makes an instance read-only while it exceeds its limit.
 func (o *Orchestrator) enforceMaxSize(ctx context.Context, i *instance) error {
 	err := o.checkSize(ctx, i)
 	over := sqlerr.Code(err) == sqlerr.ConfigurationLimit

@@ -33,7 +33,6 @@ func readMasking(w *requestParams, v string) error {
 	return nil
 }
 
-// plan returns the masking plan that is submitted for approval.
 func (m Masking) plan(ctx context.Context, source string, wanted masking.Options) (*masking.Plan, error) {
 	if wanted.Reason != "" && wanted.Mode != masking.Off {
 		return nil, sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"reason\" needs masking = off").
@@ -52,7 +51,6 @@ func (m Masking) plan(ctx context.Context, source string, wanted masking.Options
 	return &p, nil
 }
 
-// decisions maps each masked column to its method.
 func decisions(p masking.Plan) map[string]string {
 	out := map[string]string{}
 	for _, t := range p.Tables {
@@ -141,7 +139,6 @@ func method(using string) string {
 	return "method " + using
 }
 
-// generated matches the definitions of generated columns in a dump.
 var generated = regexp.MustCompile(`(?m)^    "?(.+?)"? .* GENERATED ALWAYS AS (\(.*)$`)
 
 // entryBody returns the body of a function or view. It omits the signature and ALTER statements, whose identifiers
@@ -216,7 +213,6 @@ func (b *build) maskProperties(d restore.Database) restore.Database {
 	return d
 }
 
-// maskStore wraps store so that it returns masked rows, including for samples.
 func maskStore(m *masking.Masker, store Store, relations []change.Relation) seed.Store {
 	if m == nil {
 		return store
@@ -275,7 +271,6 @@ func (s maskedSampler) originals(relation string, p history.Subset) (string, err
 	return string(text), err
 }
 
-// subset is a store that returns only the selected rows.
 type subset struct {
 	source seed.Sampler
 	part   history.Subset
@@ -285,7 +280,6 @@ func (s subset) Rows(ctx context.Context, oid uint32, asOf history.LSN) (result.
 	return s.source.Subset(ctx, oid, asOf, s.part)
 }
 
-// maskingRows returns one report row for each masked column.
 func maskingRows(c InstanceConfig) []ReportRow {
 	if c.Masking == nil {
 		return nil

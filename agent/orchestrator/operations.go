@@ -9,10 +9,8 @@ import (
 	"foreshadow/agent/postgres/restore"
 )
 
-// keptOperations is how many finished operations stay visible.
 const keptOperations = 50
 
-// operations tracks running and recently finished operations.
 type operations struct {
 	now func() time.Time
 	log *slog.Logger
@@ -44,7 +42,6 @@ func (o *operations) begin(kind, object string) *operation {
 	return op
 }
 
-// enter starts a phase whose progress is unknown.
 func (op *operation) enter(phase string) { op.step(phase, 0, 0, "", "") }
 
 func (op *operation) step(phase string, done, total int64, unit, message string) {
@@ -59,7 +56,6 @@ func (op *operation) setMessage(message string) {
 	op.Message, op.UpdatedAt = message, op.of.now()
 }
 
-// update records progress and reports whether the phase changed.
 func (op *operation) update(phase string, done, total int64, unit, message string) (entered bool) {
 	op.of.mu.Lock()
 	defer op.of.mu.Unlock()

@@ -161,7 +161,6 @@ func (o *Options) socketDir(name string) string {
 	return filepath.Join("/tmp", fmt.Sprintf("fspi-%x", sha256.Sum256([]byte(o.dataDir(name))))[:24])
 }
 
-// server returns the options for an instance's server or an auxiliary server.
 func (o *Options) server(name string, settings map[string]string) local.Options {
 	return local.Options{Dir: o.dataDir(name), SocketDir: o.socketDir(name), BinDir: o.BinDir, OSUser: o.OSUser,
 		Settings: settings, Log: o.Log}

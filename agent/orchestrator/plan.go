@@ -93,7 +93,6 @@ func (o *Orchestrator) Plan(ctx context.Context, r Request) (InstanceConfig, err
 	return c, err
 }
 
-// planSeed sets the LSN, the horizon and the growth of each table.
 func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) error {
 	now, past := c.PlannedAt, r.AsOf != history.AsOf{}
 	if past && r.Horizon != 0 {
@@ -134,7 +133,6 @@ func planSeed(ctx context.Context, source Source, r Request, c *InstanceConfig) 
 	return addLastWeek(ctx, source.Predictor, state, now, c.DataSeed.Growth)
 }
 
-// seedLSN returns the LSN at which an instance's rows are read.
 func seedLSN(ctx context.Context, store Store, at history.AsOf, now time.Time) (history.LSN, error) {
 	h, ok := store.(History)
 	switch {
@@ -157,7 +155,6 @@ func seedLSN(ctx context.Context, store Store, at history.AsOf, now time.Time) (
 	return h.LSNAt(ctx, at.Time)
 }
 
-// horizonEnd validates a horizon and returns the time at which it ends.
 func horizonEnd(horizon time.Duration, now time.Time) (time.Time, error) {
 	horizon = horizon.Truncate(time.Second)
 	if horizon <= 0 {
@@ -197,7 +194,6 @@ func roundCount(v float64) int64 {
 	return int64(math.Round(math.Min(v, math.MaxInt64/4)))
 }
 
-// size derives storage, CPU, memory and settings.
 func (o *Options) size(w requestParams, c *InstanceConfig) error {
 	var rows int64
 	estimate := int64(emptyServer)

@@ -15,7 +15,6 @@ import (
 	"foreshadow/agent/orchestrator/local"
 )
 
-// record is the persistent state of an instance.
 type record struct {
 	State     string         `json:"state"`
 	Config    InstanceConfig `json:"config"`
@@ -149,7 +148,6 @@ func (o *Orchestrator) update(i *instance, change func(r *record)) error {
 	})
 }
 
-// forget deletes the record of an instance whose server has been removed.
 func (o *Orchestrator) forget(name string, i *instance) error {
 	o.mu.Lock()
 	if o.instances[name] == i {

@@ -20,7 +20,6 @@ const (
 	fidelityFull   = "full"
 )
 
-// requestParams holds parsed parameters.
 type requestParams struct {
 	fidelity, backend string
 	share, load       float64
@@ -111,7 +110,6 @@ func readTTL(w *requestParams, v string) error {
 	return nil
 }
 
-// readSize parses a size of at least least. example appears in the hint.
 func readSize(v, name, least, example string, to *int64) error {
 	n, err := parameter.ParseSize(v)
 	if from, _ := parameter.ParseSize(least); err != nil || n < from {

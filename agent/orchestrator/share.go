@@ -53,7 +53,6 @@ func expectShares(growth []TableGrowth, share float64, references, partitions []
 	}
 }
 
-// roots returns a function that maps a partition to its root table.
 func roots(partitions []forecast.Reference) func(relation string) string {
 	above := map[string][]string{}
 	for _, p := range partitions {

@@ -72,7 +72,6 @@ func whatIf(ctx context.Context, source Source, r Request, c *InstanceConfig) er
 	return changeVolume(c.Volume, c.DataSeed.Growth, callOrNil(source.Partitions))
 }
 
-// callOrNil returns f(), or nil if f is nil.
 func callOrNil(f func() []forecast.Reference) []forecast.Reference {
 	if f == nil {
 		return nil

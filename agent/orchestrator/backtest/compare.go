@@ -64,7 +64,6 @@ func Compare(today, predicted, plain *Snapshot) []Line {
 	return lines
 }
 
-// values indexes the figures by everything but their value.
 func (s *Snapshot) values() map[figure]float64 {
 	out := map[figure]float64{}
 	for _, f := range s.figures {

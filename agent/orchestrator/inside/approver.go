@@ -21,7 +21,6 @@ var loadPathSQL string
 // Approvers specifies whether Approver may read all rows and act as the table owners.
 type Approvers struct{ Read, Own bool }
 
-// grants returns the SQL that gives Approver these privileges.
 func (a Approvers) grants(database string) string {
 	sql := "GRANT CONNECT ON DATABASE " + pgx.Identifier{database}.Sanitize() + " TO " + Approver + ";"
 	if a.Read {

@@ -56,7 +56,6 @@ func (s *Server) Dial(ctx context.Context, database, role string, params map[str
 		Cancel: func() { cancel(cfg, pid, secret) }}, nil
 }
 
-// connectError converts a connection failure to an error for the client.
 func connectError(err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) {
@@ -67,7 +66,6 @@ func connectError(err error) error {
 	return out
 }
 
-// start encodes the server's parameters and ReadyForQuery.
 func start(status map[string]string, tx byte) []byte {
 	var out []byte
 	for _, name := range slices.Sorted(maps.Keys(status)) {
@@ -88,7 +86,6 @@ func Notice(text string) []byte {
 	return out
 }
 
-// cancel sends a cancel request, which has no response.
 func cancel(cfg *pgconn.Config, pid uint32, secret []byte) {
 	ctx, stop := context.WithTimeout(context.Background(), 2*time.Second)
 	defer stop()

@@ -47,7 +47,6 @@ func (s *Server) ConnectToFill(ctx context.Context, database string) (*pgx.Conn,
 	return s.connectAs(ctx, filler, database)
 }
 
-// connectAs opens a connection for internal use.
 func (s *Server) connectAs(ctx context.Context, role, database string) (*pgx.Conn, error) {
 	cfg, err := s.Config(role, database)
 	if err != nil {

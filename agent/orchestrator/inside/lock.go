@@ -62,7 +62,6 @@ func (s *Server) setProperties(ctx context.Context, database string, d restore.D
 	return restore.Exec(ctx, c.PgConn(), approvers.grants(database)+d.SettingsSQL())
 }
 
-// databases lists the databases that accept connections.
 func (s *Server) databases(ctx context.Context) ([]string, error) {
 	c, err := s.Connect(ctx, "postgres")
 	if err != nil {

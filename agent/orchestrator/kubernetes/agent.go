@@ -10,7 +10,6 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
-// agentPod holds the relevant fields of the agent's pod.
 type agentPod struct {
 	Metadata struct {
 		Name, Namespace string
@@ -83,7 +82,6 @@ func (p *agentPod) owners(namespace string) []ownerReference {
 	return nil
 }
 
-// perUpgrade lists the labels that change with each upgrade.
 var perUpgrade = []string{"pod-template-hash", "controller-revision-hash"}
 
 // peers returns the network policy peers that select the agent's pod. An agent outside the cluster has no known

@@ -29,7 +29,6 @@ const (
 	hbaFile    = "pg_hba.conf"
 )
 
-// serverKeys returns the files that are mounted in the pod.
 func serverKeys() []api.Object {
 	var out []api.Object
 	for _, name := range []string{serverCert, serverKey, agentCert, hbaFile} {
@@ -79,7 +78,6 @@ func selfSigned(now time.Time) (cert, key []byte, err error) {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded}), err
 }
 
-// client returns the agent's TLS configuration.
 func (k keys) client() (*tls.Config, error) {
 	own, err := tls.X509KeyPair(k[agentCert], k[agentKey])
 	if err != nil {

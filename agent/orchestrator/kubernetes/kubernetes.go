@@ -112,7 +112,6 @@ func Identity(c *api.Client, dir string) (string, error) {
 	return id, os.WriteFile(path, []byte(id), 0o600)
 }
 
-// digest returns a hash that is short enough for object names.
 func digest(of ...string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(of, "\x00"))))[:12]
 }

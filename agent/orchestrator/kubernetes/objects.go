@@ -32,7 +32,6 @@ const hba = "hostssl all all all trust clientcert=verify-ca\n"
 //go:embed start.sh
 var startScript string
 
-// objects builds the Kubernetes objects of one instance.
 type objects struct {
 	name, instance, agent string
 	place                 Place
@@ -40,7 +39,6 @@ type objects struct {
 	egress                api.Object // egress rule for an operator's pod; nil for none
 }
 
-// object adds the common metadata to content.
 func (o *objects) object(version, kind string, content api.Object) api.Object {
 	annotations := api.Object{instanceAnnotation: o.instance}
 	if o.operated() {

@@ -11,7 +11,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// pod holds the relevant fields of an instance's pod.
 type pod struct {
 	Metadata struct {
 		Annotations       map[string]string

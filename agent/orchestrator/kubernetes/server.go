@@ -82,7 +82,6 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 	return s, s.apply(ctx, loadingStart, loading)
 }
 
-// prepare creates the objects that the pod depends on.
 func (c *Cluster) prepare(ctx context.Context, o *objects) (k keys, err error) {
 	if o.operated() {
 		if o.egress, err = c.apiServer(ctx); err != nil {
@@ -206,7 +205,6 @@ func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) 
 	return (&net.Dialer{}).DialContext(ctx, network, net.JoinHostPort(*ip, strconv.Itoa(port)))
 }
 
-// kind returns the resource type of the object that runs the server.
 func (s *Server) kind() api.Resource {
 	if s.operated {
 		return s.cluster.clusters()
@@ -214,7 +212,6 @@ func (s *Server) kind() api.Resource {
 	return s.cluster.statefulSets()
 }
 
-// apply starts the server, or restarts it with other settings.
 func (s *Server) apply(ctx context.Context, start string, settings map[string]string) error {
 	var object api.Object
 	if s.operated {

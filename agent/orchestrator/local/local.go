@@ -170,7 +170,6 @@ func (s *Server) Finish(ctx context.Context, database string, d restore.Database
 	return nil
 }
 
-// finishWithoutRestart completes Finish without a restart.
 func (s *Server) finishWithoutRestart(ctx context.Context, settings map[string]string) error {
 	if err := s.Exec(ctx, inside.Owner, "postgres", "CHECKPOINT"); err != nil {
 		return err

@@ -181,7 +181,6 @@ func (p *permutation) number(label uint32, x, n uint64) uint64 {
 	}
 }
 
-// hash returns the HMAC of a value.
 func (p *permutation) hash(v []byte) []byte {
 	h := hmac.New(sha256.New, p.digest)
 	h.Write(v)

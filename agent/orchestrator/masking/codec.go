@@ -43,7 +43,6 @@ func appendUUID(dst, v []byte) []byte {
 	return dst
 }
 
-// appendValue appends a value in PostgreSQL's text format.
 func appendValue(dst []byte, c *result.Column, i int) ([]byte, error) {
 	switch c.Kind {
 	case result.Bool:
@@ -100,7 +99,6 @@ func appendDecimal(dst []byte, c *result.Column, i int) []byte {
 	return dst
 }
 
-// addValue parses v and appends it to a column.
 func addValue(c *result.Column, v string, null, bigs bool) error {
 	var err error
 	switch c.Kind {
@@ -141,7 +139,6 @@ func addValue(c *result.Column, v string, null, bigs bool) error {
 	return err
 }
 
-// parseInt parses a value whose internal representation is an integer.
 func parseInt(kind result.Kind, v string) (int64, error) {
 	switch v {
 	case "infinity":

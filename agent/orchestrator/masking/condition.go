@@ -21,7 +21,6 @@ type condition struct {
 
 var castWords = []string{"varying", "precision", "with", "without", "time", "zone"}
 
-// parse tokenizes an expression and removes its casts and collations.
 func parse(expression string) []lexer.Token {
 	all := lexer.Scan(expression)
 	var out []lexer.Token
@@ -62,7 +61,6 @@ func unwrap(tokens []lexer.Token) []lexer.Token {
 	return tokens
 }
 
-// strip removes parentheses that enclose the whole expression.
 func strip(tokens []lexer.Token) []lexer.Token {
 	for len(tokens) > 1 && tokens[0].Is("(") && matching(tokens) == len(tokens)-1 {
 		tokens = tokens[1 : len(tokens)-1]
@@ -85,7 +83,6 @@ func matching(tokens []lexer.Token) int {
 	return -1
 }
 
-// split splits tokens at each occurrence of keyword outside parentheses.
 func split(tokens []lexer.Token, keyword string) [][]lexer.Token {
 	var out [][]lexer.Token
 	depth, start := 0, 0

@@ -8,7 +8,6 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// constant returns the replacement for the constant at token i.
 func (r *rewriter) constant(i int) string {
 	t := r.tokens[i]
 	original := r.sql[t.From:t.To]
@@ -67,7 +66,6 @@ func (r *rewriter) pattern(v string) string {
 	return regexp.QuoteMeta(string(r.permuter.text(nil, []byte(v))))
 }
 
-// formatPreserving returns a copy of c that uses a format-preserving method.
 func (c *Column) formatPreserving() *Column {
 	out := *c
 	if !c.keepsForm() {
@@ -136,7 +134,6 @@ func (r *rewriter) column(i int) (column *Column, known bool) {
 // prefixes matches common prefixes of parameters and variables that are named after a column.
 var prefixes = regexp.MustCompile(`^(p|v|l|i|a|in|new|arg|par|var)?_+`)
 
-// lookUp finds a column by name, first in the statement's table.
 func (r *rewriter) lookUp(name string) (column *Column, known bool) {
 	if columns, ok := r.masker.tables[r.relation]; ok {
 		if column, known = columns[name]; known {
@@ -189,7 +186,6 @@ func (m *Masker) named(name string) (column *Column, known bool) {
 	return nil, known
 }
 
-// rename records a view's alias for a masked column.
 func (m *Masker) rename(column lexer.Token, name string) {
 	if c, _ := m.named(column.Value); column.Name() && c != nil {
 		m.aliases.Store(name, c)
@@ -266,7 +262,6 @@ func (r *rewriter) body(i int) string {
 
 var address = regexp.MustCompile(`[\w.+-]+@[\w-]+(\.[\w-]+)+`)
 
-// emails masks only the email addresses in a text.
 func (p *permuter) emails(text string) string {
 	return address.ReplaceAllStringFunc(text, func(v string) string { return string(p.text(nil, []byte(v))) })
 }

@@ -9,7 +9,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// firstMasked returns the first masked column in an expression.
 func (p *planner) firstMasked(r *Relation, c condition, tokens []lexer.Token) *columnState {
 	for _, t := range tokens {
 		if c.column(t) != nil {
@@ -81,7 +80,6 @@ func (p *planner) verifyKeys(r *Relation, c condition) {
 	}
 }
 
-// expand replaces a generated column by its expression.
 func (p *planner) expand(r *Relation, tokens []lexer.Token) []lexer.Token {
 	var out []lexer.Token
 	for _, t := range tokens {
@@ -95,7 +93,6 @@ func (p *planner) expand(r *Relation, tokens []lexer.Token) []lexer.Token {
 	return out
 }
 
-// verifyChecks verifies that check constraints remain valid.
 func (p *planner) verifyChecks(r *Relation, table condition) {
 	for _, check := range r.Checks {
 		c, name := table, ""
@@ -124,7 +121,6 @@ func (p *planner) verifyChecks(r *Relation, table condition) {
 	}
 }
 
-// verifyPartitions verifies that rows remain in their partitions.
 func (p *planner) verifyPartitions(r *Relation, c condition) {
 	if at := p.firstMasked(r, c, parse(r.PartitionKey)); at != nil {
 		p.refuse(at, sqlerr.FeatureNotSupported, "The column is part of the partition key, and masked rows could belong to other partitions.",
@@ -132,7 +128,6 @@ func (p *planner) verifyPartitions(r *Relation, c condition) {
 	}
 }
 
-// verifyReferences verifies that foreign keys remain valid.
 func (p *planner) verifyReferences(r *Relation, c condition) {
 	for _, f := range r.References {
 		for _, name := range f.Columns {

@@ -37,7 +37,6 @@ func (p *permuter) document(dst, v []byte, paths []string) []byte {
 	return append(d.out, d.in[min(d.at, len(d.in)):]...)
 }
 
-// documentMasker traverses one valid JSON document.
 type documentMasker struct {
 	*permuter
 	in, out []byte
@@ -46,7 +45,6 @@ type documentMasker struct {
 	paths   []string
 }
 
-// copySpaces copies white space and returns the first byte of the next token.
 func (d *documentMasker) copySpaces() byte {
 	for d.at < len(d.in) {
 		switch b := d.in[d.at]; b {
@@ -83,7 +81,6 @@ func (d *documentMasker) value(masked bool) {
 	}
 }
 
-// members masks an object or an array.
 func (d *documentMasker) members(end byte, masked bool) {
 	for d.at < len(d.in) {
 		d.out = append(d.out, d.in[d.at]) // the bracket or a comma
@@ -142,10 +139,8 @@ func (d *documentMasker) text(masked, key bool) string {
 	return string(plain)
 }
 
-// controls lists the control characters that have short escapes.
 const controls = "\b\t\n\f\r"
 
-// appendString appends a JSON string with minimal escaping.
 func appendString(dst, v []byte) []byte {
 	dst = append(dst, '"')
 	for _, b := range v {
@@ -163,7 +158,6 @@ func appendString(dst, v []byte) []byte {
 	return append(dst, '"')
 }
 
-// bytea masks a bytea in hex format.
 func (p *permuter) bytea(dst, v []byte) []byte {
 	digits, ok := bytes.CutPrefix(v, []byte(`\x`))
 	raw := make([]byte, len(digits)/2)

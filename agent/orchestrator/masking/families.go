@@ -6,7 +6,6 @@ import (
 	"strings"
 )
 
-// family groups the types that are masked in the same way.
 type family uint8
 
 const (
@@ -57,7 +56,6 @@ func familyOf(typeName string) (f family, array bool) {
 	return families[element], array
 }
 
-// textLike reports whether a type can hold text.
 func textLike(typeName string) bool {
 	switch f, _ := familyOf(typeName); f {
 	case unknown, textual, addresses, networks, blobs, documents, lexemes, pairs, trees, markup:

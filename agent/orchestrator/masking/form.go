@@ -26,7 +26,6 @@ const (
 	structured       // a JSON document
 )
 
-// counts holds the number of bytes of each class in a text.
 type counts struct {
 	digits, letters, hex, others int // others counts non-ASCII bytes
 	at, dots, dashes, colons     int
@@ -106,7 +105,6 @@ func isDocument(v []byte) bool {
 	return json.Valid(v) && !bytes.Contains(v, []byte(`\u`)) && !bytes.Contains(v, []byte(`\/`))
 }
 
-// isEmail requires text before the @ and a dot inside the domain.
 func isEmail(v []byte) bool {
 	at, dot := bytes.IndexByte(v, '@'), bytes.LastIndexByte(v, '.')
 	return at > 0 && dot > at+1 && dot < len(v)-1 && bytes.IndexByte(v, ' ') < 0
@@ -151,7 +149,6 @@ func isAddress(v []byte) bool {
 	return err == nil && !a.Is4In6()
 }
 
-// isIBAN validates the ISO 13616 checksum.
 func isIBAN(v []byte) bool {
 	if v[0]|0x20 < 'a' || v[1]|0x20 < 'a' || v[2] > '9' || v[3] > '9' || v[2] < '0' || v[3] < '0' {
 		return false
@@ -164,7 +161,6 @@ func isIBAN(v []byte) bool {
 	return ibanCheck(v) == int(v[2]-'0')*10+int(v[3]-'0')
 }
 
-// ibanCheck computes the two check digits of an IBAN.
 func ibanCheck(v []byte) int {
 	rest := 0
 	take := func(part []byte) {

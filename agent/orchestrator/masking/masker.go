@@ -161,7 +161,6 @@ func (c *Column) part(p *permuter, v []byte) []byte {
 	return p.text(nil, v)
 }
 
-// mask masks a non-NULL value in text format.
 func (c *Column) mask(p *permuter, dst, v []byte) []byte {
 	switch c.method {
 	case Null:

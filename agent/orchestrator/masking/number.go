@@ -54,7 +54,6 @@ func (p *permuter) magnitude(x uint64, negative bool) uint64 {
 	}
 }
 
-// luhn computes the Luhn check digit.
 func luhn(x uint64) uint64 {
 	sum := uint64(0)
 	for double := true; x > 0; x, double = x/10, !double {

@@ -63,7 +63,6 @@ type Column struct {
 	array     bool
 }
 
-// compile derives the unexported fields from Type and Using.
 func (c *Column) compile() error {
 	c.family, c.array = familyOf(c.Type)
 	r, err := ParseRule("MASK COLUMN t.c" + strings.TrimSuffix(" USING "+c.Using, " USING default"))
@@ -151,7 +150,6 @@ func (p *planner) computed(r *Relation, info ColumnInfo) Rule {
 	return Rule{Method: Keep}
 }
 
-// plan collects the decisions. Partitions are listed with their root.
 func (p *planner) plan() Plan {
 	out := Plan{Mode: p.mode, ids: p.schema.IDs()}
 	partitions := map[*Relation][]string{}

@@ -68,7 +68,6 @@ func (p *planner) root(r *Relation) *Relation {
 	return r
 }
 
-// apply attaches each rule to its column.
 func (p *planner) apply(rules []Rule) {
 	for _, r := range rules {
 		c := p.cells[columnKey{r.Relation(), r.Column}]
@@ -89,13 +88,11 @@ func (p *planner) apply(rules []Rule) {
 	}
 }
 
-// droppedColumnHint returns the hint for a rule whose column does not exist.
 func droppedColumnHint(r Rule) string {
 	r.Method, r.Arguments = Default, nil
 	return fmt.Sprintf("If the column was dropped, mask any copies of its values and remove the rule with UN%s.", r)
 }
 
-// groupAndDecide forms the column groups and decides on each group.
 func (p *planner) groupAndDecide() {
 	for _, c := range p.order {
 		for _, parent := range c.relation.Parents {

@@ -30,7 +30,6 @@ func (d *Decision) sameColumn(other *Decision) bool {
 	return d.Name == other.Name || d.bound() && d.ID == other.ID
 }
 
-// resolver finds the decisions that apply to a column.
 type resolver struct {
 	*lineage
 	byName map[string][]*Decision
@@ -90,7 +89,6 @@ func Latest(decisions []Decision) []Decision {
 	return slices.DeleteFunc(slices.Clone(decisions), func(d Decision) bool { return d.Removed || d.Request < last[d.Name] })
 }
 
-// decide returns the effective decision for a column, or nil.
 func (r resolver) decide(table *Relation, c ColumnInfo) *Decision {
 	name, id := table.Label()+"."+c.Name, ColumnID{table.OID, c.Number}
 	var own, inherited *Decision

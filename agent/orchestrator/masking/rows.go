@@ -72,7 +72,6 @@ func (s maskedStore) Rows(ctx context.Context, oid uint32, asOf history.LSN) (re
 var textOIDs = []uint32{types.Text, types.Varchar, types.BPChar, types.Name, types.JSON, types.JSONB, types.Bytea,
 	types.TextArray}
 
-// maskedRows masks each batch without modifying the source's buffers.
 type maskedRows struct {
 	result.Rows
 	masker  *Masker
@@ -197,7 +196,6 @@ func (c *Column) texts(p *permuter, in *result.Column, n int, m *columnBuffers) 
 	return m.bytes
 }
 
-// raw masks the binary form of a bytea or a UUID.
 func (c *Column) raw(p *permuter, dst, v []byte, kind result.Kind) []byte {
 	if kind == result.Bytea {
 		return p.bytes(dst, v)

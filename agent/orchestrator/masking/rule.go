@@ -54,7 +54,6 @@ func (r Rule) String() string {
 	return out
 }
 
-// usingClause returns the method with its arguments.
 func (r Rule) usingClause() string {
 	var args []string
 	for _, a := range r.Arguments {
@@ -144,7 +143,6 @@ func (p *ruleParser) unexpected() error {
 		At(len([]rune(p.statement[:t.From])) + 1)
 }
 
-// method parses the USING clause.
 func (p *ruleParser) method(r *Rule) error {
 	if p.end() {
 		return p.unexpected()

@@ -114,7 +114,6 @@ func (r *rewriter) run() string {
 	return r.out.String()
 }
 
-// afterCast finds the last token of a cast's type.
 func (r *rewriter) afterCast(i int) int {
 	n := min(i+1, len(r.tokens)-1)
 	for r.at(n + 1).Is(".") {
@@ -126,11 +125,9 @@ func (r *rewriter) afterCast(i int) int {
 	return min(n, len(r.tokens)-1)
 }
 
-// comparisonWords lists keywords that connect a column with its constants.
 var comparisonWords = []string{"in", "like", "ilike", "similar", "to", "between", "symmetric", "any", "all", "some", "array",
 	"not", "default", "row"}
 
-// clauseWords lists keywords that end a comparison.
 var clauseWords = []string{"select", "from", "where", "and", "or", "set", "on", "then", "else", "end", "group", "order",
 	"having", "limit", "offset", "returning", "values", "using", "with", "as", "check", "is"}
 
@@ -141,7 +138,6 @@ func compares(t lexer.Token) bool {
 		t.Kind == lexer.Word && slices.Contains(comparisonWords, t.Value)
 }
 
-// follow keeps track of names, operators and parentheses.
 func (r *rewriter) follow(i int) {
 	t, f := r.tokens[i], r.top()
 	switch {
@@ -236,7 +232,6 @@ func (r *rewriter) distinct(i int) bool {
 	return r.tokens[i].Is("from") && r.at(i-1).Is("distinct") && r.distinct(i-1)
 }
 
-// open pushes a frame for an opening parenthesis.
 func (r *rewriter) open(i int) {
 	f, before := *r.top(), r.at(i-1)
 	inner := frame{}

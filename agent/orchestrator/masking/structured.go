@@ -5,7 +5,6 @@ import (
 	"regexp"
 )
 
-// coordinates masks each coordinate of a point, path, polygon or circle.
 func (p *permuter) coordinates(dst, v []byte) []byte {
 	return append(dst, coordinate.ReplaceAllFunc(v, func(n []byte) []byte { return p.floatText(nil, n, 64) })...)
 }
@@ -93,7 +92,6 @@ func cutField(v []byte, i int) (value []byte, end int) {
 	return value, i
 }
 
-// appendField quotes a field where PostgreSQL would.
 func appendField(dst, v []byte) []byte {
 	if len(v) > 0 && !bytes.ContainsAny(v, "()\",\\ \t\n\r\v\f") {
 		return append(dst, v...)

@@ -81,10 +81,8 @@ func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relat
 	return out, err
 }
 
-// visitor receives the first n values of a column.
 type visitor func(t Table, column string, values *result.Column, n int)
 
-// sample visits every captured column that has no decision.
 func (p Plan) sample(ctx context.Context, store Store, relations []change.Relation, asOf history.LSN, visit visitor) error {
 	for _, t := range p.Tables {
 		i := slices.IndexFunc(relations, func(r change.Relation) bool {
@@ -125,7 +123,6 @@ func (t Table) sample(ctx context.Context, store Store, oid uint32, asOf history
 // measure matches the names of columns that hold long numbers other than phone numbers.
 var measure = regexp.MustCompile(`(^|_)(id|key|at|time|ms|bytes|size|count|total|amount|cents|hash|version)$`)
 
-// detectTyped implements detect for non-text types.
 func detectTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
 	f, _ := familyOf(typeName)
 	if what := personal(name, typeName); what != "" && (f == hardware || f == shapes) {

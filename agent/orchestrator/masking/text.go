@@ -46,7 +46,6 @@ func (p *permuter) text(dst, v []byte) []byte {
 	return append(append(dst, a.out...), v[end:]...)
 }
 
-// maskUncached masks a text without using the cache.
 func (p *permuter) maskUncached(dst, v []byte) []byte {
 	start, f := len(dst), formOf(v)
 	dst = p.shape(f, dst, v)
@@ -58,7 +57,6 @@ func (p *permuter) maskUncached(dst, v []byte) []byte {
 	return dst
 }
 
-// shape applies the permutation for one form.
 func (p *permuter) shape(f form, dst, v []byte) []byte {
 	switch f {
 	case number:
@@ -89,7 +87,6 @@ func (p *permuter) shape(f form, dst, v []byte) []byte {
 	return p.characters(dst, v, false)
 }
 
-// parts masks each part between separators independently.
 func (p *permuter) parts(dst, v []byte, separator byte) []byte {
 	for len(v) > 0 {
 		n := bytes.IndexByte(v, separator)
@@ -104,7 +101,6 @@ func (p *permuter) parts(dst, v []byte, separator byte) []byte {
 	return dst
 }
 
-// digits masks the digits of a text and keeps its letters.
 func (p *permuter) digits(dst, v []byte) []byte {
 	if c := count(v); c.letters+c.others == 0 {
 		return p.text(dst, v)
@@ -112,7 +108,6 @@ func (p *permuter) digits(dst, v []byte) []byte {
 	return p.characters(dst, v, true)
 }
 
-// characters permutes all letters and digits, or only the digits.
 func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
 	p.symbols = p.symbols[:0]
 	start, wide := len(dst), false

@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// epoch is the PostgreSQL epoch.
 var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 const daySeconds = 86_400
@@ -111,7 +110,6 @@ func (p *permuter) dayText(dst, v []byte) []byte {
 	return append(dst, zone...)
 }
 
-// clockText masks a time of day with an optional fraction and time zone.
 func (p *permuter) clockText(dst, v []byte) []byte {
 	layout := time.TimeOnly
 	if len(v) == 5 {
@@ -130,7 +128,6 @@ func (p *permuter) clockText(dst, v []byte) []byte {
 	return append(dst, zone...)
 }
 
-// cutFraction splits the fractional seconds from the time zone.
 func cutFraction(v []byte) (fraction, zone []byte) {
 	n := 0
 	if len(v) > 0 && v[0] == '.' {

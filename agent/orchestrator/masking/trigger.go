@@ -45,7 +45,6 @@ func (m *Masker) onlySchemaWords(text string) bool {
 	})
 }
 
-// wordsOf returns the runs of letters in a text, in lower case.
 func wordsOf(text string) []string {
 	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
 }

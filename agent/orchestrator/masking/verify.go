@@ -26,7 +26,6 @@ const (
 	generatedAlways     = "428C9"
 )
 
-// refuse records why a column cannot be masked.
 func (p *planner) refuse(c *columnState, code, reason, constraint, hint string) {
 	root := p.root(c.relation)
 	for _, e := range p.refusals { // report a partitioned table's column only once
@@ -63,12 +62,10 @@ func (p *planner) refusal() error {
 	return first.WithDetail("%s%s", first.Detail, more.String())
 }
 
-// keepHint returns a hint on how to declare a column harmless.
 func keepHint(c *columnState) string {
 	return fmt.Sprintf("If its values are harmless, declare it: %s", c.ruleUsing(Keep))
 }
 
-// verify checks every decision against the schema.
 func (p *planner) verify() {
 	for _, c := range p.order {
 		if c.decision == nil || c.decision.method == Keep {
@@ -129,7 +126,6 @@ func (p *planner) verifyMethod(c *columnState) {
 	}
 }
 
-// verifyConstant checks that v is a valid value for the column.
 func (p *planner) verifyConstant(c *columnState, v string) {
 	d := c.decision
 	var err error
@@ -185,7 +181,6 @@ func (p *planner) verifyConstant(c *columnState, v string) {
 	}
 }
 
-// injective reports whether distinct values remain distinct after masking.
 func (c *Column) injective() bool {
 	if c.method == Hash {
 		return c.Limit == 0 || c.Limit >= 16

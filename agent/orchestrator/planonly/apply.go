@@ -171,7 +171,6 @@ type column struct {
 	Column
 }
 
-// match maps the statistics to the server's relations.
 func match(all []storage, to Statistics) (sizes []size, columns []column) {
 	type key struct {
 		schema, table, index string
@@ -206,7 +205,6 @@ func match(all []storage, to Statistics) (sizes []size, columns []column) {
 	return sizes, columns
 }
 
-// store updates pg_class and pg_statistic.
 func store(ctx context.Context, tx pgx.Tx, sizes []size, columns []column) error {
 	for _, step := range []struct {
 		sql  string

@@ -38,7 +38,6 @@ type Change struct {
 //go:embed sql/explain.sql
 var explainSQL string
 
-// notableFactor is the smallest factor of cost change that is reported.
 const notableFactor = 1.2
 
 // Outlook is the input of Changes.
@@ -102,7 +101,6 @@ func Coverage(changes []Change) string {
 		planned, planned+unplanned, 100*share, unplanned)
 }
 
-// comparison holds the state of one call of Changes.
 type comparison struct {
 	Outlook
 	server   *Server
@@ -131,7 +129,6 @@ func (c *comparison) parseStatements() []int {
 	return all
 }
 
-// bisect bisects the time range to find the day on which each plan changes.
 func (c *comparison) bisect(ctx context.Context, from, until time.Time, statements []int) error {
 	const day = 24 * time.Hour
 	if len(statements) == 0 {
@@ -200,7 +197,6 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// session applies the primary's search_path and planner settings.
 func (c *comparison) session(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, explainSQL); err != nil {
 		return err
@@ -235,7 +231,6 @@ func explain(ctx context.Context, tx pgx.Tx, sql string) (node, error) {
 	return parsePlan(answer)
 }
 
-// ranked sorts the changes by added cost per second.
 func (c *comparison) ranked() []Change {
 	order := make([]int, len(c.changes))
 	for i := range order {

@@ -21,7 +21,6 @@ func constantTrend() *columnTrend {
 	return &columnTrend{distinct: 1, old: 1, kept: 1, from: math.NaN()}
 }
 
-// trend classifies a column and caches the result.
 func (p *projector) trend(t *Table, c *Column) *columnTrend {
 	key := [3]string{t.Schema, t.Name, c.Name}
 	if m := p.trends[key]; m != nil {
@@ -121,7 +120,6 @@ func (p *projector) key(t *Table, c *Column) *columnTrend {
 	return m
 }
 
-// unique reports whether a column has a single-column unique index.
 func (t *Table) unique(column string) bool {
 	return slices.ContainsFunc(t.Indexes, func(x Index) bool {
 		return x.Unique && len(x.Columns) == 1 && x.Columns[0] == column
@@ -163,7 +161,6 @@ func draws(share float64) float64 {
 	return low
 }
 
-// column projects the statistics of one column.
 func (p *projector) column(t *Table, c *Column, now, then float64) Column {
 	out := *c
 	if now == 0 || then == 0 || now == then && p.to.At.Equal(p.from.At) {

@@ -132,7 +132,6 @@ type extended struct {
 	Dependencies string `json:"dependencies,omitempty"`
 }
 
-// storeExtended writes the extended statistics of all tables.
 func storeExtended(ctx context.Context, tx pgx.Tx, tables []Table) error {
 	var out []extended
 	for _, t := range tables {

@@ -30,7 +30,6 @@ type storage struct {
 	File                 uint32
 }
 
-// relations lists the relations that have files.
 func relations(ctx context.Context, tx pgx.Tx) ([]storage, error) {
 	rows, err := tx.Query(ctx, storageSQL)
 	if err != nil {

@@ -21,7 +21,6 @@ type node struct {
 	Plans    []node  `json:"Plans"`
 }
 
-// parsePlan parses the output of EXPLAIN (FORMAT JSON).
 func parsePlan(answer []byte) (node, error) {
 	var plans []struct{ Plan node }
 	if err := json.Unmarshal(answer, &plans); err != nil || len(plans) != 1 {
@@ -101,7 +100,6 @@ func (n *node) indexes() []string {
 	return all
 }
 
-// relations adds the names of all tables in the plan.
 func (n *node) relations(to map[string]bool) {
 	if n.Relation != "" {
 		to[n.Relation] = true

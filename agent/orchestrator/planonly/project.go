@@ -34,7 +34,6 @@ type projector struct {
 	trends map[[3]string]*columnTrend
 }
 
-// rows returns a table's current and projected row counts.
 func (p *projector) rows(t *Table) (now, then float64) {
 	now = math.Max(t.Size.Rows, 0)
 	if given, ok := p.to.Rows[t.Relation()]; ok && !t.Partitioned {
@@ -53,7 +52,6 @@ func (p *projector) rows(t *Table) (now, then float64) {
 	return now, now
 }
 
-// partitioned sums the row counts of the partitions.
 func (p *projector) partitioned(t *Table) (now, then float64) {
 	for i := range p.from.Tables {
 		child := &p.from.Tables[i]
@@ -65,7 +63,6 @@ func (p *projector) partitioned(t *Table) (now, then float64) {
 	return now, then
 }
 
-// growth returns the growth factor of a table's row count.
 func (p *projector) growth(t *Table) float64 {
 	now, then := p.rows(t)
 	if now == 0 {
@@ -210,7 +207,6 @@ func btreePages(t *Table, x *Index, rows float64) float64 {
 	return 1 + leaves*(1+(align(8+width)+linePointerLen)/(0.7*pageSize))
 }
 
-// rowBytes returns the average index space per row.
 func (t *Table) rowBytes(x *Index, rows, width float64) float64 {
 	distinct, common := t.keys(x, rows)
 	if common == nil { // several columns
@@ -272,7 +268,6 @@ func (t *Table) column(name string) *Column {
 	return found
 }
 
-// count is the number of distinct values.
 func (c *Column) count(rows float64) float64 {
 	if c.Distinct < 0 {
 		return -c.Distinct * rows

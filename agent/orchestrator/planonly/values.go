@@ -45,7 +45,6 @@ func (s scale) format(v float64) string {
 // valueRange is a fraction of the rows whose values are uniform in [from, to].
 type valueRange struct{ from, to, share float64 }
 
-// distribution describes the values of a column, in ascending order.
 type distribution []valueRange
 
 // values returns the distribution of a column. It is empty if the type has no scale or the column has no statistics.

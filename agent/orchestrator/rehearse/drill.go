@@ -53,7 +53,6 @@ func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	return d.report, nil
 }
 
-// drill holds the state of one drill.
 type drill struct {
 	*Runner
 	drillParameters
@@ -84,7 +83,6 @@ func phase(name string, took time.Duration) Step {
 	return s
 }
 
-// check returns a report line with a verdict.
 func check(name, verdict, detail string) Step {
 	s := phase(name, -1)
 	s.Verdict, s.Detail = verdict, detail
@@ -109,7 +107,6 @@ func (d *drill) judge() {
 	}
 }
 
-// formatDuration rounds a duration for display.
 func formatDuration(t time.Duration) string {
 	switch {
 	case t >= time.Minute:

@@ -23,14 +23,12 @@ type canary struct {
 	outage   outage
 }
 
-// ack is an acknowledged row.
 type ack struct {
 	number int64
 	at     time.Time
 	took   time.Duration
 }
 
-// outage is a crash as the canary observed it.
 type outage struct {
 	acks                     int // rows acknowledged before the crash
 	failed, connected, wrote time.Time

@@ -35,10 +35,8 @@ type table struct {
 	written  bool  // modified during the drill
 }
 
-// sequence is a sequence and the column that uses it.
 type sequence struct{ Name, Table, Column string }
 
-// inventory counts the rows of all tables.
 func (d *drill) inventory(ctx context.Context, server *local.Lease) (*inventory, error) {
 	conn, err := server.Connect(ctx, server.Name)
 	if err != nil {
@@ -128,7 +126,6 @@ func (d *drill) compare(ctx context.Context, server *local.Lease, before *invent
 	return d.checkIntegrity(ctx, server)
 }
 
-// checkIntegrity validates constraints and indexes.
 func (d *drill) checkIntegrity(ctx context.Context, server *local.Lease) error {
 	for _, step := range []func(context.Context, *local.Lease) Step{d.constraints, d.indexes} {
 		s := step(ctx, server)

@@ -17,7 +17,6 @@ import (
 //go:embed sql/drill_constraints.sql
 var constraintsSQL string
 
-// constraint is a foreign key or a check constraint.
 type constraint struct {
 	OID                int64
 	Table, Name, Owner string

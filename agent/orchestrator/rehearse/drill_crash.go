@@ -17,7 +17,6 @@ const (
 	recoveryTimeout = time.Hour        // maximum wait for the first write after the crash
 )
 
-// crash kills a copy under load and measures its recovery.
 func (d *drill) crash(ctx context.Context) error {
 	d.step("copy")
 	server, err := d.server(ctx, func(ctx context.Context) (*local.Lease, error) {
@@ -175,7 +174,6 @@ func (d *drill) phases(log recoveryLog, took time.Duration) {
 	d.add(phase("checkpoint", log.checkpoint))
 }
 
-// recoveryTime compares the RTO with the goal.
 func (d *drill) recoveryTime() Step {
 	s := phase("recovery time", d.rto)
 	if d.goal > 0 {

@@ -57,7 +57,6 @@ func (d *drill) dateRange(ctx context.Context, s Source, median time.Time) (earl
 	return early, late, nil
 }
 
-// took returns the duration of a phase in milliseconds.
 func (d *drill) took(phase string) float64 {
 	i := slices.IndexFunc(d.report.Steps, func(s Step) bool { return s.Phase == phase })
 	if i < 0 {

@@ -17,7 +17,6 @@ import (
 // drillLoad exceeds the length of any drill. The drill stops the load when it ends.
 const drillLoad = 24 * time.Hour
 
-// backgroundLoad is the load that runs alongside the canary.
 type backgroundLoad struct {
 	begun, done chan struct{}
 	load        *projection
@@ -63,7 +62,6 @@ func (d *drill) startLoad(ctx context.Context, server *local.Lease) (*background
 	return l, nil
 }
 
-// wait waits for the load to end and returns its report line.
 func (l *backgroundLoad) wait() Step {
 	<-l.done
 	s := phase("load", -1)

@@ -10,7 +10,6 @@ import (
 	"foreshadow/sql/history"
 )
 
-// serverLog reads the lines that a server logs after openLog.
 type serverLog struct {
 	path string
 	from int64
@@ -37,7 +36,6 @@ func (l serverLog) read() string {
 	return string(text)
 }
 
-// recoveryLog holds the recovery phases from a server log.
 type recoveryLog struct {
 	// PostgreSQL syncs all files before redo and writes a checkpoint afterward.
 	flush, redo, checkpoint time.Duration

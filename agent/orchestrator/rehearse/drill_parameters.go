@@ -8,7 +8,6 @@ import (
 	"foreshadow/sql/parameter"
 )
 
-// drillParameters holds the parameters of RUN DRILL.
 type drillParameters struct {
 	kind       string        // crash (default) or restore
 	source     string        // for a restore: backup (default) or shadow

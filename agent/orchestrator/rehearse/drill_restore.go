@@ -36,7 +36,6 @@ type Transaction struct {
 	Changes string // change counts by table and kind
 }
 
-// maxLostTransactions is the maximum number of lost transactions in a report.
 const maxLostTransactions = 50
 
 // restore restores the user's backup and measures the recovery time and the data loss.
@@ -76,7 +75,6 @@ func (d *drill) restore(ctx context.Context) error {
 	return d.judgeRestored(ctx, server, max(last, log.last))
 }
 
-// startRestored starts the server and writes the first row.
 func (d *drill) startRestored(ctx context.Context, server *local.Lease) (recoveryLog, time.Duration, error) {
 	d.step("recovery")
 	l, began := openLog(server.DataDir()), time.Now()
@@ -111,7 +109,6 @@ func (d *drill) firstWrite(ctx context.Context, server *local.Lease) (time.Durat
 	return wrote, nil
 }
 
-// judgeRestored compares the restored database with the captured history.
 func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last history.LSN) error {
 	after, err := d.inventory(ctx, server)
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// phaseTimer accumulates the durations of consecutive phases, which may repeat.
 type phaseTimer struct {
 	mu    sync.Mutex
 	all   []Step

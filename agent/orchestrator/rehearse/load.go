@@ -123,7 +123,6 @@ func (t *trial) run(ctx context.Context, duration time.Duration) (err error) {
 	return nil
 }
 
-// headroomSteps is the typical number of runs in a headroom search.
 const headroomSteps = 12
 
 func (t *trial) search(ctx context.Context, o workload.Options, duration time.Duration) error {
@@ -160,7 +159,6 @@ func (t *trial) workload(ctx context.Context) (workload.Options, error) {
 	return o, nil
 }
 
-// factor returns the multiplier for the forecast load.
 func (t *trial) factor() float64 { return cmp.Or(t.options.factor, t.lease.Load, 1) }
 
 //go:embed sql/free_connections.sql
@@ -178,7 +176,6 @@ func unprivileged(role string) string {
 	return role
 }
 
-// dates sets the dates on which the forecast load reaches the headroom.
 func (t *trial) dates(ctx context.Context, headroom float64) error {
 	if t.source.Growth == nil || t.load.hour.IsZero() || headroom == 0 {
 		return nil

@@ -55,7 +55,6 @@ func (b *Baseline) compare(rows, calls int64) (matched, empty bool) {
 	return matched, !matched && expected >= 2 && float64(rows) < expected/10
 }
 
-// fidelity compares the combined runs of one load with the primary.
 func (p *projection) fidelity(runs ...*workload.Report) *Fidelity {
 	f := &Fidelity{}
 	rows, succeeded, failed := map[int]int64{}, map[int]int64{}, map[int]bool{}
@@ -115,7 +114,6 @@ func (f *Fidelity) String() string {
 	return fmt.Sprintf("%s; %d statements could not be planned", text, f.Unplanned)
 }
 
-// line returns the report line for a statement that ran.
 func (p *projection) line(phase string, s workload.Result, notes ...string) Statement {
 	b, calls := p.baseline(s.Index), s.Calls-errorCount(s)
 	if b != nil && calls > 0 {
@@ -128,7 +126,6 @@ func (p *projection) line(phase string, s workload.Result, notes ...string) Stat
 		P95: inMS(s.P95), P99: inMS(s.P99), Plan: s.Plan, Note: joined(notes), Primary: b}
 }
 
-// skipped returns the report line for a statement that did not run.
 func (p *projection) skipped(phase string, s workload.Skipped) Statement {
 	return Statement{Phase: phase, Text: p.text(s), Note: "not run: " + s.Reason, Primary: p.baseline(s.Index)}
 }

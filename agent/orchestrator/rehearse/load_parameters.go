@@ -11,7 +11,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// loadOptions are the parameters of RUN LOAD.
 type loadOptions struct {
 	hour        time.Time // hour to replay; zero for the busiest
 	factor      float64   // multiplier for all rates; 0 for the instance's default

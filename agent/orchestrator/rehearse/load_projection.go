@@ -169,7 +169,6 @@ func isTransactionControl(text string) bool {
 	return err == nil && s.Kind == statement.Transaction
 }
 
-// maxGroups is the maximum number of transaction kinds that are replayed.
 const maxGroups = 20
 
 // transactionGroups groups the statements whose writes were observed in one transaction. If several statements make the

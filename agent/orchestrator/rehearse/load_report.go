@@ -12,7 +12,6 @@ import (
 
 func phaseOf(factor float64) string { return fmt.Sprintf("%.3g x", factor) }
 
-// judge fills in the report of a plain run.
 func (t *trial) judge(p *workload.Report) {
 	t.report.Statements = t.lines(p, "")
 	t.report.Fidelity = t.load.fidelity(p)
@@ -84,7 +83,6 @@ func (t *trial) judgeHeadroom(h *workload.Headroom) {
 	t.report.Reason += t.describeLoad()
 }
 
-// describeLoad describes which load was replayed, and how faithfully.
 func (t *trial) describeLoad() (text string) {
 	if !t.load.hour.IsZero() {
 		text = fmt.Sprintf(" (load of %s UTC)", t.load.hour.UTC().Format("2006-01-02 15:04"))
@@ -152,7 +150,6 @@ func (t *trial) lines(p *workload.Report, verdict string) []Statement {
 	return out
 }
 
-// remarks returns notes on a statement's result.
 func remarks(s workload.Result) string {
 	var notes []string
 	if s.Unfinished > 0 {
@@ -171,7 +168,6 @@ func remarks(s workload.Result) string {
 	return joined(notes)
 }
 
-// cost describes the server resources that a run used.
 func cost(s workload.Server) (notes []string) {
 	if s.CPU > 0 {
 		notes = append(notes, fmt.Sprintf("%.3g s of CPU time", s.CPU.Seconds()))

@@ -120,7 +120,6 @@ func (t *release) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// project determines the load to run, which may be empty.
 func (t *release) project(ctx context.Context) error {
 	t.projection = &projection{high: 1}
 	if t.options.load.projected {
@@ -136,7 +135,6 @@ func (t *release) project(ctx context.Context) error {
 	return nil
 }
 
-// before warms the caches of both copies and then measures each.
 func (t *release) before(ctx context.Context) error {
 	for _, c := range []*local.Lease{t.baseline, t.candidate} {
 		if _, err := t.load(ctx, c, t.options.duration/4, false, nil); err != nil {
@@ -195,7 +193,6 @@ func (t *release) load(ctx context.Context, c *local.Lease, d time.Duration, mig
 	return p, err
 }
 
-// measure runs the load once.
 func (t *release) measure(ctx context.Context, phase string, c *local.Lease, migrated bool) error {
 	t.step(phase, int64(len(t.runs)), 0, "runs")
 	p, err := t.load(ctx, c, t.options.duration, migrated, nil)
@@ -206,7 +203,6 @@ func (t *release) measure(ctx context.Context, phase string, c *local.Lease, mig
 	return nil
 }
 
-// during runs the migration under load.
 func (t *release) during(ctx context.Context) error {
 	const longest = 30 * 24 * time.Hour
 	running, stop := context.WithCancel(ctx)
@@ -290,7 +286,6 @@ func (t *release) migrate(ctx context.Context, idle float64) error {
 	return nil
 }
 
-// rate returns the load's calls per second.
 func (t *release) rate() (sum float64) {
 	for _, s := range t.projection.statements {
 		sum += s.Rate

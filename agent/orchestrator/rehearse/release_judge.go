@@ -16,7 +16,6 @@ const (
 	slowerMore = time.Millisecond
 )
 
-// judge fills in the verdict, its reason and the statement lines.
 func (t *release) judge() {
 	p := t.report
 	for i := range p.Steps {
@@ -44,7 +43,6 @@ func (t *release) judge() {
 	}
 }
 
-// verdict returns the verdict for the most serious finding.
 func (t *release) verdict() (verdict, reason string) {
 	steps := t.report.Steps
 	if t.refused != nil {
@@ -90,7 +88,6 @@ func (t *release) verdict() (verdict, reason string) {
 	return Pass, "no call was blocked, and no query got slower"
 }
 
-// slowdown is the change in a query's median latency.
 type slowdown struct {
 	text          string
 	before, after time.Duration
@@ -121,7 +118,6 @@ func (t *release) slower() []slowdown {
 	return out
 }
 
-// judged returns the number of statements that were called often enough.
 func (t *release) judged() (n int) {
 	for i := range t.projection.statements {
 		if t.each(i, func(loadRun, workload.Result) {}) {
@@ -205,7 +201,6 @@ func (t *release) fails(index int, usual map[int]float64) bool {
 	return true
 }
 
-// lines returns a report line for each statement in each run.
 func (t *release) lines() (out []Statement) {
 	plans := map[int]string{}
 	for _, r := range t.runs {
@@ -241,7 +236,6 @@ func errorCodes(q workload.Result) string {
 	return strings.Join(out, ", ")
 }
 
-// oneLine shortens a statement to one line.
 func oneLine(text string) string {
 	text = strings.Join(strings.Fields(text), " ")
 	if r := []rune(text); len(r) > 80 {
@@ -250,7 +244,6 @@ func oneLine(text string) string {
 	return text
 }
 
-// formatMillis formats a duration given in milliseconds.
 func formatMillis(ms float64) string {
 	switch {
 	case ms >= 10_000:

@@ -41,7 +41,6 @@ func (l *lockTimes) stronger(than *lockTimes) int {
 		cmp.Compare(than.relation, l.relation))
 }
 
-// lockTimes records one lock that the migration took or waited for.
 type lockTimes struct {
 	lockName
 	step          int
@@ -50,7 +49,6 @@ type lockTimes struct {
 	waits, gained bool
 }
 
-// blockedCall is a call of the load that waits for the migration.
 type blockedCall struct {
 	step int
 	took time.Duration
@@ -81,7 +79,6 @@ func newLockWatch(conn *pgx.Conn, pid uint32, full int) *lockWatch {
 		stalled: map[int]time.Duration{}}
 }
 
-// start polls until stop is called.
 func (w *lockWatch) start(ctx context.Context) (stop func()) {
 	running, cancel := context.WithCancel(ctx)
 	var watcher sync.WaitGroup
@@ -105,7 +102,6 @@ func (w *lockWatch) run(ctx context.Context) {
 	}
 }
 
-// begin marks the start of a step and returns the WAL position.
 func (w *lockWatch) begin(ctx context.Context, step int) int64 {
 	w.mu.Lock()
 	w.step = step

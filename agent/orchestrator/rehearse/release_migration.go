@@ -146,7 +146,6 @@ func (m *migration) control(ctx context.Context, sql string) error {
 	return nil
 }
 
-// send runs a statement, or a COPY with its data.
 func (m *migration) send(ctx context.Context, p risk.Part) error {
 	if p.Data != "" {
 		_, err := m.conn.PgConn().CopyFrom(ctx, strings.NewReader(p.Data), p.Text)
@@ -184,14 +183,12 @@ func (m *migration) blame(e *pgconn.PgError) {
 // refusal formats an error without row values.
 func refusal(e *pgconn.PgError) string { return restore.Reason(e) + " (SQLSTATE " + e.Code + ")" }
 
-// tableFile is the file of a table or an index.
 type tableFile struct {
 	node  uint32
 	table string
 	size  int64
 }
 
-// tableFiles returns the files of all tables and indexes, by OID.
 func tableFiles(ctx context.Context, conn *pgx.Conn) (map[uint32]tableFile, error) {
 	rows, err := conn.Query(ctx, releaseFilesSQL)
 	if err != nil {

@@ -101,7 +101,6 @@ func (r *Runner) Reports() []Report {
 	return slices.Clone(r.reports)
 }
 
-// save assigns an ID to a report and stores it.
 func (r *Runner) save(p *Report) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -116,7 +115,6 @@ func (r *Runner) save(p *Report) error {
 	return nil
 }
 
-// write replaces a file by writing a temporary file, syncing it and renaming it.
 func write(path string, content any) error {
 	raw, err := json.Marshal(content)
 	if err != nil {
@@ -137,7 +135,6 @@ func (r *Runner) path(id int64) string {
 	return filepath.Join(r.opts.Dir, strconv.FormatInt(id, 10)+".json")
 }
 
-// load reads the reports and deletes expired ones.
 func (r *Runner) load() error {
 	if err := os.MkdirAll(r.opts.Dir, 0o700); err != nil {
 		return err

@@ -57,7 +57,6 @@ func replayedWAL(p Report) (bytes int64, took time.Duration, ok bool) {
 	return p.Steps[i].WAL, took, p.Steps[i].WAL > 0 && took >= exact
 }
 
-// learnReplay stores the WAL replay speed.
 func (d *drill) learnReplay() {
 	if bytes, took, ok := replayedWAL(*d.report); ok {
 		d.saveTimings(risk.Measured{At: d.opts.Now().UTC(), Seconds: took.Seconds(),

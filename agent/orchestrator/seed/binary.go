@@ -29,7 +29,6 @@ func binaryOK(f result.Field, c *column) bool {
 	return false
 }
 
-// appendBinary encodes a batch in COPY's binary format.
 func appendBinary(buf []byte, b *result.Batch, take []int, fields []result.Field) ([]byte, error) {
 	for r := range b.Len {
 		buf = binary.BigEndian.AppendUint16(buf, uint16(len(take)))
@@ -51,7 +50,6 @@ func appendBinary(buf []byte, b *result.Batch, take []int, fields []result.Field
 	return buf, nil
 }
 
-// appendBinaryValue encodes a value as its type's receive function expects it.
 func appendBinaryValue(buf []byte, c *result.Column, r int, oid uint32) ([]byte, error) {
 	switch c.Kind {
 	case result.Text:
@@ -106,7 +104,6 @@ func appendInt(buf []byte, v int64, oid uint32) []byte {
 	return binary.BigEndian.AppendUint64(buf, uint64(v))
 }
 
-// shortDate converts days to a 4-byte date, including infinities.
 func shortDate(v int64) int32 {
 	switch v {
 	case math.MaxInt64:

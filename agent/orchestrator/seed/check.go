@@ -35,7 +35,6 @@ type finisher struct {
 	storage  *storage
 }
 
-// finish sets the sequences, gathers statistics and writes the report.
 func (f *finisher) finish(ctx context.Context) error {
 	f.progress.step("statistics", "")
 	if err := f.analyze(ctx); err != nil {
@@ -179,10 +178,8 @@ func (f *finisher) setCounters(ctx context.Context, filled map[string]bool) erro
 	return nil
 }
 
-// constraintCounts counts a table's keys and foreign keys, and the invalid ones.
 type constraintCounts struct{ keys, badKeys, fks, badFKs int64 }
 
-// check counts every table's rows and reports the valid constraints.
 func (f *finisher) check(ctx context.Context) error {
 	sizes, proven := map[uint32]int64{}, map[uint32]constraintCounts{}
 	var oid uint32
@@ -254,7 +251,6 @@ func (f *finisher) measure(ctx context.Context, t *table, ref *foreignKey) (fanO
 	return out, err
 }
 
-// fanOutsBefore measures the foreign keys whose child and parent both grow.
 func (f *finisher) fanOutsBefore(ctx context.Context) error {
 	for _, t := range f.tables {
 		for _, ref := range t.fks {
@@ -271,7 +267,6 @@ func (f *finisher) fanOutsBefore(ctx context.Context) error {
 	return nil
 }
 
-// fanOutsAfter reports how the measured fan-outs changed.
 func (f *finisher) fanOutsAfter(ctx context.Context, t *table) error {
 	for _, was := range t.fanOuts {
 		is, err := f.measure(ctx, t, was.ref)

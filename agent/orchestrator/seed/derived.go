@@ -76,7 +76,6 @@ func (p *planner) findDerived(ctx context.Context, child *table) error {
 	return nil
 }
 
-// changes reports whether a table may gain or lose rows.
 func (p *planner) changes(t *table) bool {
 	target, ok := p.projected(p.opts.Targets, t)
 	return p.opts.Rewind || p.expires(t) || ok && target != max(t.n, t.total)
@@ -143,12 +142,10 @@ func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error
 	return nil
 }
 
-// count returns SQL that counts the rows with the given value.
 func (t tally) count(value string) string {
 	return fmt.Sprintf("count(*) FILTER (WHERE %s = %s)", t.value, literal(value))
 }
 
-// from returns the FROM item for a child's rows c.
 func (s summary) from(child *table) string {
 	if s.via == nil {
 		return child.from() + " c"

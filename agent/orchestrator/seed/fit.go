@@ -5,7 +5,6 @@ import (
 	"strings"
 )
 
-// minEvidence is the minimum number of rows that must support a derived column.
 const minEvidence = 4
 
 // explain returns the summary that matches the stored values. computed holds the values of s.numbers, followed by the

@@ -14,7 +14,6 @@ import (
 //go:embed sql/tokens.sql
 var tokensSQL string
 
-// makeFresh plans new unique values for a column.
 func (p *planner) makeFresh(ctx context.Context, t *table, c *column) error {
 	f := &fresh{column: c, kind: literal(fmt.Sprintf("%d:%s.%s:", p.opts.RandomSeed, t.label(), c.name))}
 	var err error

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// grower inserts and deletes rows until each table has its projected row count.
 type grower struct {
 	db       *session
 	opts     Options
@@ -22,7 +21,6 @@ type grower struct {
 	indexer  *indexer // receives completed tables
 }
 
-// grow adds the projected rows, parents before children.
 func (g *grower) grow(ctx context.Context) error {
 	ordered := g.shape.parentsFirst()
 	for _, t := range ordered {
@@ -51,7 +49,6 @@ func (g *grower) grow(ctx context.Context) error {
 	return nil
 }
 
-// on returns the join condition between parent and child.
 func (f *foreignKey) on(parent, child string) string {
 	return f.join(child, func(name string) string { return parent + "." + quote(name) })
 }
@@ -191,7 +188,6 @@ func (g *grower) shrink(ctx context.Context) error {
 	return nil
 }
 
-// deletion returns SQL that deletes the oldest unreferenced rows.
 func (g *grower) deletion(t *table, excess int64) string {
 	var order, free []string
 	if t.time != nil {

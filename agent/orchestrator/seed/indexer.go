@@ -24,7 +24,6 @@ type indexer struct {
 	made map[restore.Entry]bool
 }
 
-// newIndexer assigns the entries of the dump to their tables.
 func newIndexer(o Options, sh *shape, work *progress) *indexer {
 	x := &indexer{opts: o, progress: work, entries: map[*table][]restore.Entry{}, ended: make(chan struct{}),
 		queue: make(chan *table, len(sh.tables)), made: map[restore.Entry]bool{}}
@@ -43,7 +42,6 @@ func newIndexer(o Options, sh *shape, work *progress) *indexer {
 	return x
 }
 
-// start starts a background worker with separate connections.
 func (x *indexer) start(ctx context.Context) {
 	ctx, x.cancel = context.WithCancel(ctx)
 	go func() {
@@ -57,7 +55,6 @@ func (x *indexer) start(ctx context.Context) {
 	}()
 }
 
-// work creates the indexes of the queued tables until the queue is closed.
 func (x *indexer) work(ctx context.Context, db *session, each func(restore.Entry)) error {
 	r := restore.Run{Conn: db.admin.PgConn(), Ordinary: db.PgConn(), SearchPath: x.opts.SearchPath, Each: each}
 	for t := range x.queue {
@@ -92,7 +89,6 @@ func (x *indexer) finish(ctx context.Context, db *session) error {
 	return err
 }
 
-// stop cancels the worker and waits for it.
 func (x *indexer) stop() {
 	if x.cancel != nil {
 		x.cancel()

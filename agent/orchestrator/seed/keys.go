@@ -63,7 +63,6 @@ func (k *key) complex() bool {
 	})
 }
 
-// planKey chooses how one key stays unique.
 func (p *planner) planKey(ctx context.Context, t *table, k *key) error {
 	var refs []*foreignKey
 	for _, name := range k.columns {

@@ -22,7 +22,6 @@ type relation struct {
 	place target
 }
 
-// loader copies the source's rows as of one LSN.
 type loader struct {
 	db       *session
 	opts     Options
@@ -32,7 +31,6 @@ type loader struct {
 	begun    map[string]bool // relations that already have rows, by schema.name
 }
 
-// load copies every captured table, or a sample.
 func (l *loader) load(ctx context.Context) error {
 	l.progress.estimate(l.expected)
 	var err error
@@ -65,7 +63,6 @@ func loadError(table string, err error) error {
 	return fmt.Errorf("load %s: %w", table, err)
 }
 
-// noteEmpty reports the tables and partitions that were not captured.
 func (l *loader) noteEmpty() {
 	had, whole := map[string]bool{}, map[*table]bool{}
 	for _, r := range l.opts.Relations {
@@ -104,7 +101,6 @@ func (l *loader) noteLargeObjects(ctx context.Context) error {
 
 func (l *loader) sampling() bool { return l.opts.Share > 0 && l.opts.Share < 1 }
 
-// expected estimates a table's final row count before loading.
 func (l *loader) expected(t *table) int64 {
 	rows, ok := l.opts.Targets[t.label()]
 	if !ok {
@@ -213,7 +209,6 @@ func (l *loader) noteDefaults(label string, place target, loaded []string) {
 	}
 }
 
-// encoder converts batches to COPY format on demand.
 type encoder struct {
 	ctx      context.Context
 	rows     result.Rows

@@ -43,7 +43,6 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 	return nil
 }
 
-// movedMembers returns SQL for a JSON column in a new row.
 func (r copies) movedMembers(c *column) string {
 	out := "d." + quote(c.name) + "::text"
 	for _, m := range r.t.members[c.name] {

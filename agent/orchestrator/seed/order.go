@@ -5,7 +5,6 @@ import (
 	"slices"
 )
 
-// parentsFirst sorts the tables topologically by their references.
 func (sh *shape) parentsFirst() []*table {
 	var out []*table
 	done, waiting := map[*table]bool{}, slices.Clone(sh.tables)

@@ -76,7 +76,6 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 	return nil
 }
 
-// readOwnerships measures references in one pass over the table.
 func (p *planner) readOwnerships(ctx context.Context, t *table, refs []*foreignKey) ([]*ownership, error) {
 	var counts []string
 	var joins strings.Builder

@@ -86,13 +86,11 @@ func (p *planner) likelyPaths(ctx context.Context, t *table) ([]*column, error) 
 	return likely, err
 }
 
-// pathLike reports whether a type can contain keys.
 func pathLike(c *column) bool {
 	return slices.Contains([]uint32{types.Int2, types.Int4, types.Int8, types.UUID, types.Text, types.Varchar}, c.base) ||
 		slices.Contains([]string{"ltree", "citext", "_int4", "_int8", "_text", "_varchar", "_uuid"}, c.baseName)
 }
 
-// parentName reports whether a name suggests keys of parent rows.
 func parentName(name string) bool {
 	return containsAny(name, "parent", "ancest", "path", "tree", "lineage", "root", "thread", "reply", "travers", "hierarch")
 }
@@ -135,7 +133,6 @@ func (t *table) remapsAncestors() bool {
 	return false
 }
 
-// movedPath returns SQL for a path in a new row.
 func (r copies) movedPath(c *column) string {
 	t, p, own := r.t, r.t.paths[c.name], "d."+quote(c.name)
 	key := t.fresh[t.pathKey.name]
@@ -199,7 +196,6 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 	return nil
 }
 
-// replaceIn replaces the path in keys with the parent and name columns.
 func (l *lineage) replaceIn(keys []*key) {
 	for _, k := range keys {
 		if len(k.columns) == 1 && k.columns[0] == l.path.name && !k.expression {
@@ -209,7 +205,6 @@ func (l *lineage) replaceIn(keys []*key) {
 	}
 }
 
-// followLineages writes the paths of the new rows.
 func (g *grower) followLineages(ctx context.Context, t *table) error {
 	for _, l := range t.lineages {
 		first := ""
@@ -225,7 +220,6 @@ func (g *grower) followLineages(ctx context.Context, t *table) error {
 	return nil
 }
 
-// nestedNames lists common names for the left and right bounds of a nested set.
 var nestedNames = [][2]string{{"lft", "rgt"}, {"lft", "rght"}, {"_lft", "_rgt"}, {"left", "right"},
 	{"left_key", "right_key"}}
 

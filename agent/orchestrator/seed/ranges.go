@@ -9,7 +9,6 @@ import (
 	"foreshadow/sql/types"
 )
 
-// ranged reports whether a column has a range type that can be shifted.
 func ranged(c *column) bool {
 	return slices.Contains([]string{"int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"},
 		c.baseName)
@@ -39,7 +38,6 @@ type span struct {
 	length  int64
 }
 
-// planExclusions plans a span for each exclusion constraint.
 func (p *planner) planExclusions(_ context.Context, t *table) error {
 	for _, k := range t.exclusions {
 		t.planSpan(k, t.rangeOf(k))
@@ -59,7 +57,6 @@ func (t *table) planSpan(k *key, c *column) {
 	}
 }
 
-// readSpans measures the spans of a table whose donors are known.
 func (p *planner) readSpans(ctx context.Context, t *table) error {
 	for _, s := range t.spans {
 		var bounds []string
@@ -84,7 +81,6 @@ func (p *planner) readSpans(ctx context.Context, t *table) error {
 	return nil
 }
 
-// value returns SQL for a column of the span in a new row.
 func (s *span) value(t *table, c *column) string {
 	distance := fmt.Sprintf(`(d."fs$u" * %d + d."fs$period") * %d`, t.periods, s.length)
 	if ranged(c) {

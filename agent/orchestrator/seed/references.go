@@ -12,7 +12,6 @@ import (
 // tableNames maps schema and simplified name to the tables with a single-column primary key.
 type tableNames map[[2]string]*table
 
-// simplified keeps the letters and digits of a name, in lower case.
 func simplified(name string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {

@@ -127,7 +127,6 @@ func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 		r.t.stageName))
 }
 
-// dropOrphans deletes new rows whose new parent in the same table was dropped.
 func (r *repairer) dropOrphans(ctx context.Context) error {
 	for _, f := range r.t.fks {
 		for left := r.t.lost; f.parent == r.t && !f.inferred && left > 0; r.t.lost += left {

@@ -23,7 +23,6 @@ type replay struct {
 	donors    int64 // in the last period; 0 until the table has a plan
 }
 
-// expose adds a key column to the table's plan.
 func (t *table) expose(name string) {
 	if !slices.Contains(t.exposes, name) {
 		t.exposes = append(t.exposes, name)
@@ -177,7 +176,6 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 		t.exposedList(func(name string) string { return "t." + quote(name) + " AS " + t.exposed(name) }), from), shares
 }
 
-// keyOrder returns an ORDER BY list that totally orders the rows t.
 func (t *table) keyOrder(direction string) string {
 	var by []string
 	if len(t.keys) > 0 {

@@ -147,7 +147,6 @@ func (t *table) owner() *foreignKey {
 	return best
 }
 
-// loadKeys loads the rows whose columns match the keys that a query returns.
 func (s sample) loadKeys(ctx context.Context, t *table, columns []string, query string) error {
 	rows, err := s.keys.Query(ctx, query)
 	if err != nil {
@@ -205,7 +204,6 @@ func (s sample) complete(ctx context.Context) error {
 	return nil
 }
 
-// addReferenced loads the missing rows of t that loaded tables refer to.
 func (s sample) addReferenced(ctx context.Context, t *table) error {
 	for _, child := range s.shape.tables {
 		for _, f := range child.fks {
@@ -219,7 +217,6 @@ func (s sample) addReferenced(ctx context.Context, t *table) error {
 	return nil
 }
 
-// addParents loads the missing parents of one foreign key.
 func (s sample) addParents(ctx context.Context, child *table, f *foreignKey) error {
 	t := f.parent
 	for _, r := range s.relations[t] { // prevent TRUNCATE while the keys are being read

@@ -89,13 +89,11 @@ func (r *Report) Note(object, text string) {
 		Check: CheckNote, Result: text})
 }
 
-// note adds the result of a check to a table.
 func (r *Report) note(t *table, check, format string, args ...any) {
 	r.Note(t.label(), fmt.Sprintf(format, args...))
 	r.Rows[len(r.Rows)-1].Check = check
 }
 
-// session has two connections to the instance's database.
 type session struct {
 	*pgx.Conn           // unprivileged; loads tables
 	admin     *pgx.Conn // superuser; runs DDL and must not run user-defined code
@@ -133,7 +131,6 @@ func (s *session) nextXID(ctx context.Context) (xid int64, err error) {
 	return xid, err
 }
 
-// each scans each row of a query into the variables and calls visit.
 func each(ctx context.Context, conn *pgx.Conn, sql string, into []any, visit func()) error {
 	rows, _ := conn.Query(ctx, sql) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, into, func() error { visit(); return nil })
@@ -194,7 +191,6 @@ type progress struct {
 
 func (p *progress) step(phase, object string) { p.report(phase, object, p.done.Load(), p.total.Load()) }
 
-// estimate computes the total work from the expected rows.
 func (p *progress) estimate(rows func(*table) int64) {
 	var total int64
 	for _, t := range p.tables {

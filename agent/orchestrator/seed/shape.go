@@ -28,7 +28,6 @@ type shape struct {
 	secured bool
 }
 
-// target is a table or partition for COPY.
 type target struct {
 	root    *table
 	name    pgx.Identifier
@@ -38,7 +37,6 @@ type target struct {
 	indexes []catalog.Index
 }
 
-// table is an ordinary or partitioned table.
 type table struct {
 	schema, name string
 	partitioned  bool
@@ -191,7 +189,6 @@ func scanCopy(ctx context.Context, o Options, post []restore.Entry, report *Repo
 	return newShape(tables, post), nil
 }
 
-// newShape groups partitions under their tables.
 func newShape(all []catalog.Table, post []restore.Entry) *shape {
 	sh := &shape{loads: map[string]target{}, post: post, owners: map[string]*table{}}
 	all = slices.DeleteFunc(all, func(c catalog.Table) bool { return c.Schema == "foreshadow" })
@@ -232,7 +229,6 @@ func newShape(all []catalog.Table, post []restore.Entry) *shape {
 	return sh
 }
 
-// head returns the header of an index's dump entry.
 func (p target) head(x catalog.Index) string {
 	if x.Constraint == "" {
 		return x.Name + "; Type: INDEX; Schema: " + p.name[0]
@@ -240,7 +236,6 @@ func (p target) head(x catalog.Index) string {
 	return p.name[1] + " " + x.Constraint + "; Type: CONSTRAINT; Schema: " + p.name[0]
 }
 
-// define sets a table's columns, keys and foreign keys.
 func (t *table) define(c catalog.Table, place target, roots map[uint32]*table) {
 	for _, a := range c.Columns {
 		t.columns = append(t.columns, place.columns[a.Name])
@@ -266,14 +261,12 @@ func (t *table) define(c catalog.Table, place target, roots map[uint32]*table) {
 	}
 }
 
-// inKey reports whether a unique key or an exclusion constraint uses a column.
 func (t *table) inKey(name string) bool {
 	return slices.ContainsFunc(slices.Concat(t.keys, t.exclusions), func(k *key) bool {
 		return slices.Contains(k.columns, name)
 	})
 }
 
-// primaryKey returns the column of a single-column primary key, or nil.
 func (t *table) primaryKey() *column {
 	if len(t.keys) == 0 || !t.keys[0].primary || len(t.keys[0].columns) != 1 {
 		return nil

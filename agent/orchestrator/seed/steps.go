@@ -39,7 +39,6 @@ func (p *planner) readSteps(ctx context.Context, t *table, f *fresh) error {
 	return nil
 }
 
-// countChildren recomputes numchild in trees that have grown.
 func (p *validator) countChildren(ctx context.Context) error {
 	for _, t := range p.shape.tables {
 		for _, f := range t.fresh {

@@ -61,7 +61,6 @@ func newStorage(db *session, o Options, sh *shape, report *Report) *storage {
 
 const defaultIndexFill = 90
 
-// fillfactor rounds to a value that PostgreSQL accepts.
 func fillfactor(percent float64) int { return int(math.Round(min(max(percent, 10), 100))) }
 
 // withFillfactor adds a fillfactor to the first statement of an entry. It leaves the entry unchanged if the insertion

@@ -12,7 +12,6 @@ import (
 	"foreshadow/sql/types"
 )
 
-// appendText encodes a batch in COPY's text format.
 func appendText(buf []byte, b *result.Batch, take []int, fields []result.Field) ([]byte, error) {
 	for r := range b.Len {
 		for n, i := range take {
@@ -89,7 +88,6 @@ func appendEscaped(buf, v []byte) []byte {
 	return buf
 }
 
-// appendFloat appends the shortest text that round-trips.
 func appendFloat(buf []byte, v float64, bits int) []byte {
 	switch {
 	case math.IsNaN(v):
@@ -102,7 +100,6 @@ func appendFloat(buf []byte, v float64, bits int) []byte {
 	return strconv.AppendFloat(buf, v, 'g', -1, bits)
 }
 
-// decimal formats a decimal value with its scale.
 func decimal(c *result.Column, r int) string {
 	var v *big.Int
 	if c.Ints != nil {
@@ -123,7 +120,6 @@ func decimal(c *result.Column, r int) string {
 	return sign + s[:len(s)-c.Scale] + "." + s[len(s)-c.Scale:]
 }
 
-// epoch is the PostgreSQL epoch.
 var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func infinite(buf []byte, v int64) ([]byte, bool) {
@@ -154,7 +150,6 @@ func appendDay(buf []byte, t time.Time, rest string) []byte {
 	return append(append(buf, rest...), era...)
 }
 
-// appendClock writes microseconds as hours, minutes and seconds.
 func appendClock(buf []byte, us int64) []byte {
 	s := us / 1e6
 	buf = fmt.Appendf(buf, "%02d:%02d:%02d", s/3600, s/60%60, s%60)
@@ -176,7 +171,6 @@ func appendInterval(buf []byte, s result.Span) []byte {
 	return appendClock(buf, s.Micros)
 }
 
-// appendTimestamp writes microseconds since the epoch.
 func appendTimestamp(buf []byte, us int64, zone bool) []byte {
 	if out, ok := infinite(buf, us); ok {
 		return out

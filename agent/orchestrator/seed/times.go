@@ -11,7 +11,6 @@ import (
 	"foreshadow/sql/types"
 )
 
-// inspectRows is the number of rows read to infer a column's contents.
 const inspectRows = 100_000
 
 // sample returns a FROM item for a repeatable sample of a table, or for all rows of a small table.
@@ -112,7 +111,6 @@ func (p *planner) now(t *table) string {
 	return timestamp(at.Add(clockSkew))
 }
 
-// clockSkew is how far the primary's clock may be ahead of the agent's.
 const clockSkew = 5 * time.Minute
 
 // skew returns how far a column's past times may appear to be in the future. A type without a time zone may hold local
@@ -128,12 +126,10 @@ func timestamp(at time.Time) string { return "timestamptz " + literal(at.UTC().F
 
 func interval(d time.Duration) string { return fmt.Sprintf("interval '%.0f seconds'", d.Seconds()) }
 
-// at returns SQL for the column's value in a row, as timestamptz.
 func (c *column) at(row string) string {
 	return "(" + c.timestamp(row+"."+quote(c.name)) + ")::timestamptz"
 }
 
-// fromTimestamp returns SQL that converts a timestamp to the column's type.
 func (c *column) fromTimestamp(at string) string {
 	if c.ticks > 0 {
 		at = fmt.Sprintf("extract(epoch FROM %s) * %d", at, c.ticks)

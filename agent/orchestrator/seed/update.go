@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// updated reports whether rows of a table change after growth.
 func (t *table) updated() bool { return len(t.derived) > 0 || len(t.updates) > 0 || len(t.settled) > 0 }
 
 // update gives a table's rows their values at the horizon. If that violates a constraint, it retries without the final
@@ -82,7 +81,6 @@ func (t *table) determined(c *column) bool {
 	return slices.ContainsFunc(t.derived, func(d *derived) bool { return d.column == c && !d.bound })
 }
 
-// valueOf returns the new value of a column of row t.
 func valueOf(values map[*column]string, c *column) string {
 	if value, ok := values[c]; ok {
 		return value

@@ -53,7 +53,6 @@ func (p *validator) start(ctx context.Context) error {
 	return err
 }
 
-// restore runs entries of the dump and reports progress.
 func (p *validator) restore(ctx context.Context, phase string, entries []restore.Entry) ([]restore.Failure, error) {
 	rows, ordered := map[string]int64{}, map[string]bool{} // by foreign key: rows to validate, and whether it is indexed
 	for _, t := range p.shape.tables {
@@ -158,7 +157,6 @@ func (p *validator) brokenByNew(ctx context.Context, f restore.Failure) (*table,
 	return t, nil
 }
 
-// isNew returns an SQL condition that matches generated rows.
 func (t *table) isNew(row string) string {
 	return fmt.Sprintf("%s.xmin::text::bigint >= %d", row, t.firstXID)
 }
@@ -231,7 +229,6 @@ func (p *validator) accept(ctx context.Context, failed []restore.Failure) error 
 //go:embed sql/views.sql
 var viewsSQL string
 
-// refresh refreshes the materialized views in dependency order.
 func (p *validator) refresh(ctx context.Context) error {
 	var entries []restore.Entry
 	var name string

@@ -19,7 +19,6 @@ type copies struct {
 	secured  bool // row security is in use, and policies often treat NULL as visible to all
 }
 
-// columns returns the columns to write with their values.
 func (r copies) columns() (names, values []string) {
 	for _, c := range r.t.columns {
 		if !c.generated {
@@ -30,7 +29,6 @@ func (r copies) columns() (names, values []string) {
 	return names, values
 }
 
-// value returns SQL for a column in a new row.
 func (r copies) value(c *column) string {
 	t, own := r.t, "d."+quote(c.name)
 	switch {

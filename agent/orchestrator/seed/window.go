@@ -26,7 +26,6 @@ type window struct {
 	rows         int64           // in the window
 }
 
-// planWindows chooses the window of each growing table.
 func (p *planner) planWindows(ctx context.Context) error {
 	oldest := map[*table]time.Time{}
 	var first, latest time.Time
@@ -106,7 +105,6 @@ func (p *planner) planWindow(ctx context.Context, t *table, length time.Duration
 	return err
 }
 
-// inWindow returns the SQL condition that row t was created in the window.
 func (t *table) inWindow() string {
 	return fmt.Sprintf("%s > %s AND %[1]s <= %[3]s", t.time.at("t"), timestamp(t.start), timestamp(t.end))
 }

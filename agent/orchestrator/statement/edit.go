@@ -45,13 +45,11 @@ func (x *editor) edited() string {
 	return out.String()
 }
 
-// token returns the index of the first token at or after an offset.
 func (x *editor) token(at int) int {
 	i, _ := slices.BinarySearchFunc(x.tokens, at, func(t *pg.ScanToken, at int) int { return int(t.Start) - at })
 	return i
 }
 
-// word returns the text of token i, or "" past the end.
 func (x *editor) word(i int) string {
 	if i >= len(x.tokens) {
 		return ""
@@ -74,7 +72,6 @@ func (x *editor) find(i int, kind pg.Token) int {
 	return i
 }
 
-// after returns the text that follows the first token of a kind.
 func (x *editor) after(kind pg.Token) string {
 	if i := x.find(0, kind); i < len(x.tokens) {
 		return x.text[x.tokens[i].End:]
@@ -112,7 +109,6 @@ func readable(text, command string) string {
 	return strings.TrimRight(out.String(), "; ")
 }
 
-// cast adds a cast to a parameter.
 func (x *editor) cast(p *pg.ParamRef, typ string) {
 	end := x.end(p)
 	if !strings.HasPrefix(x.text[end:], "::") {
@@ -120,7 +116,6 @@ func (x *editor) cast(p *pg.ParamRef, typ string) {
 	}
 }
 
-// end returns the end offset of a parameter.
 func (x *editor) end(p *pg.ParamRef) int { return int(x.tokens[x.token(int(p.Location))].End) }
 
 // separate inserts a space between a parameter and a following keyword, because normalization turns 'x'AND into $1AND.
@@ -133,7 +128,6 @@ func (x *editor) separate() {
 	}
 }
 
-// literal rewrites a typed constant, such as date $1, to $1::date.
 func (x *editor) literal(c *pg.TypeCast) {
 	p := c.Arg.GetParamRef()
 	if p == nil || c.TypeName.Location < 0 || c.TypeName.Location > p.Location {
@@ -144,7 +138,6 @@ func (x *editor) literal(c *pg.TypeCast) {
 	x.replace(from, to, x.text[p.Location:to]+"::"+typ)
 }
 
-// extract rewrites extract($1 from x) as a plain function call.
 func (x *editor) extract(f *pg.FuncCall) {
 	if f.Funcformat != pg.CoercionForm_COERCE_SQL_SYNTAX || name(f.Funcname) != "extract" || f.Args[0].GetParamRef() == nil {
 		return

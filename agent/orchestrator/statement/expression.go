@@ -111,7 +111,6 @@ func (r *reader) inside(m protoreflect.Message, sc *scope) {
 	}
 }
 
-// children returns the nested messages of m in field order.
 func children(m protoreflect.Message) (out []protoreflect.Message) {
 	for i, fields := 0, m.Descriptor().Fields(); i < fields.Len(); i++ {
 		fd := fields.Get(i)
@@ -129,7 +128,6 @@ func children(m protoreflect.Message) (out []protoreflect.Message) {
 	return out
 }
 
-// commutators maps each comparison operator to its commutator.
 var commutators = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "=", "<>": "<>"}
 
 // operation visits a comparison or an arithmetic expression. In a comparison, each side determines the use of the
@@ -206,7 +204,6 @@ func (r *reader) plain(e *pg.A_Expr, op string, sc *scope, u use) {
 	r.expr(e.Rexpr, sc, u)
 }
 
-// in visits x IN (...), including row comparisons.
 func (r *reader) in(e *pg.A_Expr, sc *scope) {
 	r.expr(e.Lexpr, sc, use{})
 	items := e.Rexpr.GetList().Items
@@ -296,7 +293,6 @@ func (r *reader) elements(a *pg.A_ArrayExpr, sc *scope, u use) {
 	}
 }
 
-// subquery visits EXISTS (...), x IN (SELECT ...) and similar forms.
 func (r *reader) subquery(l *pg.SubLink, sc *scope) {
 	d := r.query(l.Subselect, sc, nil)
 	if l.Testexpr == nil {
@@ -316,7 +312,6 @@ func (r *reader) subquery(l *pg.SubLink, sc *scope) {
 	}
 }
 
-// name returns the last part of a qualified name.
 func name(parts []*pg.Node) string {
 	if len(parts) == 0 {
 		return ""

@@ -7,7 +7,6 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// operand is an expression with the scope of its names.
 type operand struct {
 	node  *pg.Node
 	scope *scope
@@ -61,7 +60,6 @@ func (r *reader) wildcards(parts []*pg.Node) {
 	}
 }
 
-// concatenation lists the operands of a || b || c.
 func concatenation(e *pg.A_Expr) []*pg.Node {
 	if left := e.Lexpr.GetAExpr(); name(left.GetName()) == "||" {
 		return append(concatenation(left), e.Rexpr)

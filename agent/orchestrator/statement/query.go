@@ -6,21 +6,18 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// scope holds the names that are visible at one query level.
 type scope struct {
 	outer   *scope
 	sources []source
 	ctes    map[string]*derived
 }
 
-// source is one FROM item: a relation or a subquery.
 type source struct {
 	name     string
 	relation int // index in Statement.Relations
 	derived  *derived
 }
 
-// derived is a subquery or CTE with named columns.
 type derived struct {
 	scope   *scope
 	targets []*pg.Node
@@ -59,7 +56,6 @@ func (r *reader) returning(list []*pg.Node, sc *scope) *derived {
 	return &derived{scope: sc, targets: list}
 }
 
-// level opens a scope and adds the CTEs of its WITH clause.
 func (r *reader) level(with *pg.WithClause, outer *scope) *scope {
 	sc := &scope{outer: outer, ctes: map[string]*derived{}}
 	for _, n := range with.GetCtes() {
@@ -105,7 +101,6 @@ func (r *reader) selects(s *pg.SelectStmt, outer *scope, uses []use) *derived {
 	return out
 }
 
-// at returns the use of result column i, or the zero value.
 func at(uses []use, i int) use {
 	if i < len(uses) {
 		return uses[i]
@@ -157,7 +152,6 @@ func (r *reader) merge(s *pg.MergeStmt, outer *scope) *derived {
 	return r.returning(s.ReturningList, sc)
 }
 
-// assignments visits SET a = ..., (b, c) = (...).
 func (r *reader) assignments(targets []*pg.Node, sc *scope, relation int) {
 	for _, n := range targets {
 		t := n.GetResTarget()
@@ -203,7 +197,6 @@ func (r *reader) from(items []*pg.Node, sc *scope) []*pg.Node {
 	return quals
 }
 
-// relation adds a table to a scope and returns its index.
 func (r *reader) relation(v *pg.RangeVar, sc *scope, written bool) int {
 	name := v.Relname
 	if v.Alias != nil {
@@ -220,7 +213,6 @@ func (r *reader) relation(v *pg.RangeVar, sc *scope, written bool) int {
 	return len(r.out.Relations) - 1
 }
 
-// column is a column name with the relations that may contain it.
 type column struct {
 	name      string
 	relations []int
@@ -262,7 +254,6 @@ func (sc *scope) resolve(fields []*pg.Node) column {
 	return column{}
 }
 
-// resolveLocal resolves a column reference at one level.
 func (sc *scope) resolveLocal(fields []*pg.Node) column {
 	var found column
 	name := fields[len(fields)-1].GetString_().GetSval()

@@ -64,7 +64,6 @@ func clock(n *pg.Node) string {
 	return ""
 }
 
-// clock shifts a clock function by x.ahead.
 func (x *editor) clock(n *pg.Node, at int) {
 	kind := clock(n)
 	if kind == "" || x.ahead == 0 {
@@ -130,7 +129,6 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	}
 }
 
-// typeArguments adds casts to the parameters of overloaded functions.
 func (x *editor) typeArguments(f *pg.FuncCall, function string) {
 	if len(f.Args) == 0 {
 		return
@@ -182,7 +180,6 @@ func (x *editor) typeCounters(s *pg.SelectStmt) {
 	}
 }
 
-// union returns the target list of each branch of a UNION.
 func union(s *pg.SelectStmt) [][]*pg.Node {
 	if s.GetLarg() == nil {
 		return [][]*pg.Node{s.GetTargetList()}
@@ -190,7 +187,6 @@ func union(s *pg.SelectStmt) [][]*pg.Node {
 	return append(union(s.Larg), union(s.Rarg)...)
 }
 
-// cases visits a CASE expression. Its results inherit its use.
 func (r *reader) cases(c *pg.CaseExpr, sc *scope, u use) {
 	r.expr(c.Arg, sc, use{})
 	for _, n := range c.Args {

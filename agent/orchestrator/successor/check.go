@@ -25,7 +25,6 @@ const configureEvery = time.Minute
 //go:embed standby.sql
 var standbySQL string
 
-// checklist collects the items of a check.
 type checklist struct {
 	at    time.Time
 	items []Status
@@ -67,12 +66,10 @@ func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error 
 	return errors.Join(err, k.publish(s, l))
 }
 
-// brokenStandbyError is the reason why a standby cannot continue.
 type brokenStandbyError string
 
 func (l brokenStandbyError) Error() string { return string(l) }
 
-// replicationState is the state of a successor as seen from the primary.
 type replicationState struct {
 	timeline int         // the primary's timeline
 	end      history.LSN // the primary's current WAL position

@@ -13,7 +13,6 @@ import (
 // compareEvery is the interval of the per-database comparison, which opens a session in each database.
 const compareEvery = 10 * time.Minute
 
-// comparison caches the results of the per-database comparison.
 type comparison struct {
 	at                     time.Time
 	extensions, collations Status

@@ -116,7 +116,6 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 	return err
 }
 
-// show publishes the progress of a build.
 func (k *Keeper) show(s *successor, phase string, done, total int64) {
 	found := phase
 	if total > 0 {
@@ -133,7 +132,6 @@ const (
 	maxRetryDelay = 12 * time.Hour
 )
 
-// build creates a standby of the primary.
 func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int64, int64, string)) error {
 	c := s.record.Config
 	s.comparison, s.configured = comparison{}, time.Time{} // discard the state of the previous build

@@ -19,7 +19,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// certificates lists the settings that name TLS and Kerberos files.
 var certificates = []string{"ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file",
 	"krb_server_keyfile"}
 
@@ -133,7 +132,6 @@ func (k *Keeper) tlsFiles(ctx context.Context, conn *pgx.Conn, p primary, contro
 	return files, nil
 }
 
-// defaultTLSFiles holds PostgreSQL's default file names.
 var defaultTLSFiles = map[string]string{"ssl_cert_file": "server.crt", "ssl_key_file": "server.key"}
 
 // readFile reads a file of a local primary as the OS user that owns its data directory. Reading as root would expose

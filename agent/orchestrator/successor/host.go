@@ -193,7 +193,6 @@ func (v versions) require(used versions) error {
 	return nil
 }
 
-// findLibraries returns an error if a library to preload is not installed.
 func findLibraries(ctx context.Context, own *pgx.Conn, preload string) error {
 	var dir string
 	if err := own.QueryRow(ctx, "SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'").Scan(&dir); err != nil {
@@ -212,7 +211,6 @@ func findLibraries(ctx context.Context, own *pgx.Conn, preload string) error {
 	return nil
 }
 
-// libraries splits a list such as shared_preload_libraries.
 func libraries(list string) []string {
 	var out []string
 	for name := range strings.SplitSeq(list, ",") {

@@ -56,7 +56,6 @@ func (k *Keeper) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p p
 	return k.checkHugePages(ctx, p, m.Settings["shared_buffers"])
 }
 
-// note adds notes for the approvers to the plan.
 func (k *Keeper) note(c *Config, p primary, database string) {
 	add := func(is bool, text string) {
 		if is {

@@ -156,7 +156,6 @@ func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *C
 	return k.checkHost(ctx, conn, p, settings, c)
 }
 
-// size plans the disk space needed at the horizon.
 func (k *Keeper) size(ctx context.Context, c *Config, p primary, w requestParams) (then []forecast.PredictedState, err error) {
 	c.Size = Size{Now: p.size, AtHorizon: p.size, Quantile: w.quantile}
 	if c.Horizon.After(c.PlannedAt) && k.opts.Predicted != nil {
@@ -185,7 +184,6 @@ func (k *Keeper) size(ctx context.Context, c *Config, p primary, w requestParams
 	return then, nil
 }
 
-// volume returns the size of all tables, including indexes and TOAST.
 func volume(states []forecast.PredictedState, q float64) int64 {
 	var sum float64
 	for _, s := range states {
@@ -203,7 +201,6 @@ func sameDisk(a, b string) bool {
 	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
 }
 
-// freeDisk returns the space available to unprivileged users.
 func freeDisk(dir string) (int64, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {

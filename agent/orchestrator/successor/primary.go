@@ -67,7 +67,6 @@ func isBackend(pid int, role, database string) bool {
 		strings.Contains(string(title), " "+role+" "+database+" ")
 }
 
-// validate returns an error with a hint if the primary cannot have a successor.
 func (p *primary) validate(role, slot string) error {
 	name := pgx.Identifier{role}.Sanitize()
 	unfit := func(code, message string, args ...any) *sqlerr.Error { return sqlerr.New(code, message, args...) }

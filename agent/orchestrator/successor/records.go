@@ -19,7 +19,6 @@ import (
 // ignored.
 const recordFile = "successor.json"
 
-// record is the persistent state of a successor.
 type record struct {
 	State     string    `json:"state"`
 	Config    Config    `json:"config"`
@@ -71,7 +70,6 @@ func (k *Keeper) socketDir(name string) string {
 	return filepath.Join("/tmp", fmt.Sprintf("fss-%x", sha256.Sum256([]byte(dir)))[:24])
 }
 
-// save writes the record durably.
 func (k *Keeper) save(r record) error {
 	raw, err := json.MarshalIndent(r, "", " ")
 	if err != nil {

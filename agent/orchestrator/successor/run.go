@@ -121,7 +121,6 @@ func (k *Keeper) recordOf(s *successor) record {
 // checkTimeout limits a check, so that a hung server cannot keep the keeper from limiting its slot.
 const checkTimeout = 30 * time.Second
 
-// reconcile runs one round of maintenance for a successor.
 func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, builds *sync.WaitGroup) {
 	r := k.recordOf(s)
 	if r.State == Building && !s.isPrimary(r) { // it may have been promoted manually before its data was removed
@@ -240,7 +239,6 @@ func (k *Keeper) resume(ctx context.Context, s *successor, builds *sync.WaitGrou
 	})
 }
 
-// sweep removes the remains of an abandoned build.
 func (k *Keeper) sweep(ctx context.Context, s *successor) {
 	if !k.building.TryLock() {
 		return

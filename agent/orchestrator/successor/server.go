@@ -140,7 +140,6 @@ func (k *Keeper) dsn(r record, database string) string {
 	return dsn
 }
 
-// open connects to the plan's source database on a successor.
 func (k *Keeper) open(ctx context.Context, s *successor) (*pgx.Conn, error) {
 	conn, err := session(ctx, k.dsn(s.record, s.record.Config.Source))
 	if err != nil {
@@ -160,7 +159,6 @@ func session(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	return pgx.ConnectConfig(ctx, cfg)
 }
 
-// replayed returns a standby's replay LSN.
 func replayed(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
 	var end string
 	if err := conn.QueryRow(ctx, "SELECT coalesce(pg_last_wal_replay_lsn(), '0/0')::text").Scan(&end); err != nil {
@@ -177,7 +175,6 @@ func (k *Keeper) start(ctx context.Context, s *successor) error {
 	return s.control.Start(ctx)
 }
 
-// bootID returns the host's boot ID.
 func bootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(id))

@@ -129,7 +129,6 @@ func (k *Keeper) settings(c Config, primary map[string]string) map[string]string
 	return all
 }
 
-// server is a server whose programs can be run.
 type server interface {
 	Dir() string
 	Command(ctx context.Context, tool string, args ...string) *exec.Cmd
@@ -171,7 +170,6 @@ func larger(planned, current string) string {
 // backups taken after a promotion do not contain it.
 func (k *Keeper) passwordFile(name string) string { return filepath.Join(k.dir(name), "pgpass") }
 
-// primaryConnInfo returns a successor's primary_conninfo, without the password.
 func (k *Keeper) primaryConnInfo(c Config) string {
 	dsn := conninfo.WithoutPassword(k.opts.DSN)
 	if cfg, err := conninfo.Parse(k.opts.DSN); err == nil && len(cfg.Fallbacks) == 0 { // libpq's defaults differ from pgx's
@@ -182,7 +180,6 @@ func (k *Keeper) primaryConnInfo(c Config) string {
 	return conninfo.With(dsn, "application_name", c.Burden.Slot)
 }
 
-// password returns the content of the password file.
 func (k *Keeper) password() []byte {
 	cfg, err := conninfo.Parse(k.opts.DSN)
 	if err != nil || cfg.Password == "" {

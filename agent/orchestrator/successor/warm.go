@@ -32,7 +32,6 @@ const (
 	hotShare  = 0.75
 )
 
-// rewarmInterval is the minimum interval between restarts that warm the cache.
 const rewarmInterval = time.Hour
 
 // pages is a block range in a relation's main fork.
@@ -80,7 +79,6 @@ func (k *Keeper) hot(ctx context.Context, c Config) ([]pages, error) {
 	return all, err
 }
 
-// startWarm restarts a server so that it loads the given pages.
 func (k *Keeper) startWarm(ctx context.Context, s *successor, hot []pages) error {
 	if err := s.control.Stop(ctx); err != nil {
 		return err

@@ -22,10 +22,8 @@ type Calibration struct {
 	pools map[int]pool  // by statement
 }
 
-// pool is a weighted set of candidates.
 type pool []candidate
 
-// candidate is one way to fill in all parameters of a statement.
 type candidate struct {
 	picks  []int // for each parameter, an index in its choices
 	draw   draw
@@ -40,7 +38,6 @@ const (
 	poolSize    = 100 // the search ends when this many candidates fit
 )
 
-// values returns the parameter values for one call.
 func (r *recipe) values(d draw) [][]byte {
 	if len(r.pool) == 0 {
 		return r.fill(make([]int, len(r.choices)), d)
@@ -64,7 +61,6 @@ func (r *recipe) fill(picks []int, d draw) [][]byte {
 	return out
 }
 
-// fixed counts the candidates with fixed values.
 func (p pool) fixed() (n int) {
 	for _, c := range p {
 		if c.values != nil {

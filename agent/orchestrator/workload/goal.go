@@ -71,7 +71,6 @@ func (g Goal) of(p50, p95, p99 time.Duration) time.Duration {
 // slack is the extra latency that is always allowed, to cover CPU scheduling delays.
 const slack = 5 * time.Millisecond
 
-// limit returns the highest latency that meets the goal.
 func (g Goal) limit(quiet *tally) time.Duration {
 	if g.Below > 0 {
 		return g.Below

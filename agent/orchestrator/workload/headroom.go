@@ -105,7 +105,6 @@ func (h *Headroom) left(factor, broken float64, s Search, step time.Duration) ti
 	return time.Duration(math.Max(0, steps) * float64(step))
 }
 
-// step tries a factor, and repeats the run once if it fails.
 func (l *load) step(ctx context.Context, h *Headroom, factor float64, g Goal, quiet *baseline) (*Breach, error) {
 	var breach *Breach
 	for range 2 {
@@ -131,7 +130,6 @@ func permanent(state string) bool {
 	return state == "55000" || slices.Contains([]string{"42", "0A", "HV"}, state[:2])
 }
 
-// baseline holds the measurements of a quiet server.
 type baseline struct {
 	tallies map[int]*tally // by statement
 	errors  float64        // fraction of the calls
@@ -172,7 +170,6 @@ func (l *load) quiet(ctx context.Context) (*baseline, error) {
 
 func (d draw) next(n int) draw { return draw(d.number(uint64(n))) }
 
-// breach returns how a run missed the goal, or nil.
 func (g Goal) breach(r *Report, quiet *baseline) *Breach {
 	all := func(format string, args ...any) *Breach {
 		return &Breach{Factor: r.Factor, Index: -1, Reason: fmt.Sprintf(format, args...)}

@@ -37,7 +37,6 @@ type load struct {
 	name    string        // application_name of the sessions that run statements
 }
 
-// open verifies the connections and prepares all statements.
 func open(ctx context.Context, o Options) (*load, error) {
 	o.Factor, o.Connections, o.Waiting = cmp.Or(o.Factor, 1), cmp.Or(o.Connections, 20), cmp.Or(o.Waiting, 10_000)
 	if o.Watch == nil {
@@ -139,7 +138,6 @@ func (l *load) check(ctx context.Context, conn *pgconn.PgConn, i int, s statemen
 	return ""
 }
 
-// sample reads the rows from which parameter values are drawn.
 func (l *load) sample(ctx context.Context) {
 	done := map[*table]bool{}
 	for _, t := range l.tables {
@@ -158,7 +156,6 @@ func (l *load) sample(ctx context.Context) {
 	}
 }
 
-// finish sorts the statements by call rate and explains them.
 func (l *load) finish(ctx context.Context, conn *pgx.Conn) error {
 	l.units = units(l.o, func(i int) bool { return l.recipes[i] != nil })
 	for i, r := range l.recipes {
@@ -213,10 +210,8 @@ func (l *load) infer(ctx context.Context, conn *pgconn.PgConn, s statement.State
 	return prepared.ParamOIDs, nil
 }
 
-// connectionLost is the SQLSTATE used for a broken connection.
 const connectionLost = "08006"
 
-// code returns an error's SQLSTATE.
 func code(err error) string {
 	var e *pgconn.PgError
 	switch {
@@ -228,7 +223,6 @@ func code(err error) string {
 	return connectionLost
 }
 
-// session is one connection that runs statements.
 type session struct {
 	l        *load
 	mu       sync.Mutex // held to replace conn or to close it from another goroutine

@@ -148,7 +148,6 @@ func (o *origin) query(join string) string {
 	return fmt.Sprintf("SELECT %s FROM %s LIMIT %d", strings.Join(values, ", "), from, sampleRows)
 }
 
-// part returns the FROM item for one member.
 func (o *origin) part(member int, parts [][]string, some bool) string {
 	from := o.members[member].table.name
 	if some {

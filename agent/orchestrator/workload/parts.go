@@ -101,7 +101,6 @@ func (r *recipe) parts(m *mention, c *column, p statement.Parameter, typ *paramT
 
 var words = regexp.MustCompile(`\pL[\pL\pN]{2,}`)
 
-// word returns a source of one of the first words of a text.
 func word(text source) source {
 	return func(d draw) []byte {
 		all := words.FindAll(text(d), 50)

@@ -165,7 +165,6 @@ func unsized(definition string) string {
 	}
 }
 
-// limit returns the likely LIMIT of a statement.
 func (r *recipe) limit() int {
 	if r.measured {
 		return max(1, int(r.expected+0.99))

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// tally accumulates the results of one statement in a run.
 type tally struct {
 	mu          sync.Mutex
 	latency     histogram
@@ -50,10 +49,8 @@ type run struct {
 	ended             atomic.Bool // calls that are still pending count as unfinished
 }
 
-// drainTimeout is how long calls may continue after the end of the schedule.
 const drainTimeout = 5 * time.Second
 
-// run executes the schedule once, with new sessions.
 func (l *load) run(ctx context.Context, factor float64, duration time.Duration) (*Report, error) {
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -101,7 +98,6 @@ func (l *load) run(ctx context.Context, factor float64, duration time.Duration) 
 	return report, ctx.Err()
 }
 
-// send enqueues calls when they are due.
 func (r *run) send(ctx context.Context, s *schedule) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -131,7 +127,6 @@ func (r *run) send(ctx context.Context, s *schedule) {
 	}
 }
 
-// serve runs queued calls on one session.
 func (r *run) serve(s *session) {
 	for c := range r.queue {
 		u := r.l.units[c.unit]

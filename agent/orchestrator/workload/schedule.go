@@ -38,7 +38,6 @@ func newSchedule(units []unit, factor float64, end time.Duration, seed uint64) *
 	return s
 }
 
-// enter computes the rates of a minute.
 func (s *schedule) enter(minute int) {
 	s.minute, s.sums = minute, s.sums[:0]
 	sum := 0.0
@@ -48,7 +47,6 @@ func (s *schedule) enter(minute int) {
 	}
 }
 
-// next returns the next call, or false at the end.
 func (s *schedule) next() (call, bool) {
 	for s.at < s.end {
 		total := 0.0
@@ -103,7 +101,6 @@ func (s Statement) at(minute int) float64 {
 	return s.Curve[min(minute, len(s.Curve)-1)]
 }
 
-// mean returns the mean rate over the curve.
 func (s Statement) mean() float64 {
 	if len(s.Curve) == 0 {
 		return s.Rate

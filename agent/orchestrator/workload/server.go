@@ -60,7 +60,6 @@ func (s Server) since(b Server) Server {
 // tick is the unit of times in /proc on Linux.
 const tick = 10 * time.Millisecond
 
-// cpuTime returns the CPU time of a process and its running and exited children.
 func cpuTime(pid int) time.Duration {
 	if pid <= 0 {
 		return 0
@@ -104,7 +103,6 @@ func processStat(file string) (parent int, self, ended int64) {
 	return int(number(1)), number(11) + number(12), number(13) + number(14)
 }
 
-// watcher samples lock waits and reports progress during a run.
 type watcher struct {
 	quit, done chan struct{}
 	locks      map[Lock]*Lock
@@ -149,7 +147,6 @@ func (r *run) progress(duration time.Duration) Progress {
 	return p
 }
 
-// sample records the current lock waits.
 func (w *watcher) sample(l *load) {
 	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
@@ -173,7 +170,6 @@ func (w *watcher) sample(l *load) {
 	}
 }
 
-// stop stops the watcher and returns the lock waits.
 func (w *watcher) stop() []Lock {
 	close(w.quit)
 	<-w.done

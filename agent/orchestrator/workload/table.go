@@ -21,7 +21,6 @@ import (
 //go:embed sql/relations.sql
 var relationsSQL string
 
-// table is a relation that statements use.
 type table struct {
 	oid        uint32
 	kind       string
@@ -101,7 +100,6 @@ func tables(ctx context.Context, conn *pgx.Conn, statements []statement.Statemen
 
 var language = regexp.MustCompile(`'([^']+)'::regconfig`)
 
-// define copies the properties that affect parameters from a table's definition.
 func (t *table) define(d catalog.Table) {
 	t.kind = d.Kind
 	var expressions []string
@@ -209,7 +207,6 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 // maxNotRead marks a column whose maximum must be read.
 const maxNotRead = -1 << 63
 
-// sampleSize returns the sample size that fits in memory, at most n.
 func (t *table) sampleSize(n int) int { return max(20, min(n, int(sampleBytes/max(t.width, 1)))) }
 
 // from returns a FROM item with a uniform sample of the rows, so that key frequencies are preserved.
@@ -226,7 +223,6 @@ func (t *table) from() string {
 		t.name, min(100, 100*n*float64(one)/t.rows), one)
 }
 
-// key returns the first column of the primary key, or "".
 func (t *table) key() string {
 	for _, c := range t.columns {
 		if c.leading {

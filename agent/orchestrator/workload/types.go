@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// paramType is the type of a parameter, with its element type if it is an array.
 type paramType struct {
 	name, element, category string
 	elementOID              uint32
@@ -47,7 +46,6 @@ func (l *load) typeOf(ctx context.Context, conn *pgconn.PgConn, oid uint32) (*pa
 	return t, nil
 }
 
-// defaults returns fallback values for a type.
 func (l *load) defaults(t *paramType) []string {
 	switch t.category {
 	case "N":
@@ -76,5 +74,4 @@ func (l *load) defaults(t *paramType) []string {
 	return []string{"a", "", "%", "UTC"}
 }
 
-// document reports whether a type is json or jsonb.
 func document(name string) bool { return strings.TrimSuffix(name, "b") == "json" }

@@ -125,7 +125,6 @@ func (r *recipe) list(m *mention, expression string, rows float64) source {
 	}
 }
 
-// asArray wraps the values of a source in one-element arrays.
 func asArray(value source) source {
 	return func(d draw) []byte {
 		if v := value(d); v != nil && string(v) != "{}" {
@@ -135,7 +134,6 @@ func asArray(value source) source {
 	}
 }
 
-// array formats a one-dimensional array.
 func array(values [][]byte) []byte {
 	out := []byte{'{'}
 	for i, v := range values {
@@ -158,7 +156,6 @@ func array(values [][]byte) []byte {
 // already selects the row, as in key = $1 AND expires > $2.
 type span struct{ lower, both, keyed bool }
 
-// ranges lists the sources of a range bound.
 func (r *recipe) ranges(m *mention, name, value, order string, s span) []source {
 	rows := r.expected
 	if rows <= 1 {
@@ -231,7 +228,6 @@ func fresh(c *column, donor source, moment int64) source {
 	}
 }
 
-// uuid formats 128 bits as a version 4 UUID.
 func uuid(high, low uint64) []byte {
 	const digits = "0123456789abcdef"
 	high, low = high&^0xf000|0x4000, low&^(3<<62)|2<<62

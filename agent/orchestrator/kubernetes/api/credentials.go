@@ -62,7 +62,6 @@ func tokenFile(path string) func() (string, error) {
 	}
 }
 
-// config holds the relevant fields of a kubeconfig file.
 type config struct {
 	Current  string `yaml:"current-context"`
 	Contexts []struct {

@@ -115,7 +115,6 @@ func (c *Client) Delete(ctx context.Context, r Resource, name string, options Ob
 	return nil
 }
 
-// path returns the URL path of an object, or of the collection if name is empty.
 func (r Resource) path(name string) string {
 	root := "/apis/"
 	if r.Version == "v1" {
@@ -146,7 +145,6 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	return nil
 }
 
-// send sends a request and converts an unsuccessful response to an Error.
 func (c *Client) send(ctx context.Context, method, path string, query url.Values, body any) (*http.Response, error) {
 	var content io.Reader
 	if o, ok := body.(Object); body != nil && (!ok || o != nil) {

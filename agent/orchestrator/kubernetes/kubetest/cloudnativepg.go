@@ -18,7 +18,6 @@ import (
 //go:embed clusters.yaml
 var Clusters string
 
-// postgresCluster holds the fields of a Cluster that the fake operator reads.
 type postgresCluster struct {
 	Metadata struct{ Name string }
 	Spec     struct {
@@ -34,7 +33,6 @@ type postgresCluster struct {
 	}
 }
 
-// operator is a fake CloudNativePG operator.
 type operator struct{ client *api.Client }
 
 // RunOperator imitates CloudNativePG until the test ends. For each Cluster it creates a volume claim and a pod, and it
@@ -108,7 +106,6 @@ func (o operator) sync(ctx context.Context) error {
 	return nil
 }
 
-// start creates an instance's volume claim and pod.
 func (o operator) start(ctx context.Context, c *postgresCluster, name, parameters string) error {
 	status := object{"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": object{"name": c.Metadata.Name},
 		"status": object{"phase": "Setting up primary", "phaseReason": "Creating primary instance " + name}}

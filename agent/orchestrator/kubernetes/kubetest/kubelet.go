@@ -85,7 +85,6 @@ func (k *kubelet) resource(plural string) api.Resource {
 	return api.Resource{Version: "v1", Plural: plural, Namespace: k.client.Namespace()}
 }
 
-// sync advances each pod by one step.
 func (k *kubelet) sync(ctx context.Context) error {
 	var pods struct{ Items []pod }
 	if err := k.client.List(ctx, k.resource("pods"), "app.kubernetes.io/component=predictive-instance", &pods); err != nil {
@@ -136,7 +135,6 @@ func (k *kubelet) sync(ctx context.Context) error {
 	return nil
 }
 
-// report sets a pod's status.
 func (k *kubelet) report(ctx context.Context, name, ip, ready string) error {
 	of := k.resource("pods/" + name)
 	return k.client.Apply(ctx, of, "status", object{"apiVersion": "v1", "kind": "Pod", "metadata": object{"name": name},
@@ -189,7 +187,6 @@ func (k *kubelet) start(ctx context.Context, p *pod, ip string) error {
 	return k.report(ctx, p.Metadata.Name, ip, "False")
 }
 
-// stop terminates a container and waits for it.
 func (k *kubelet) stop(p *container) {
 	if p == nil {
 		return

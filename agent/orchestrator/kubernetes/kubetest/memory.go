@@ -94,7 +94,6 @@ func (a *Memory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer(w, known)
 }
 
-// store replaces an object but keeps its status and UID.
 func (a *Memory) store(path string, o object) {
 	if old := a.objects[path]; old != nil {
 		o["status"] = old["status"]
@@ -146,12 +145,10 @@ func (a *Memory) control() {
 	}
 }
 
-// markDeleted marks a pod for deletion.
 func markDeleted(pod object) {
 	at(pod, "metadata")["deletionTimestamp"] = time.Now().UTC().Format(time.RFC3339)
 }
 
-// at returns a nested object.
 func at(o object, path ...string) object {
 	for _, name := range path {
 		o, _ = o[name].(object)

@@ -65,7 +65,6 @@ func run(t testing.TB, dir, name string, args ...string) {
 	})
 }
 
-// signingKey generates the key that signs service account tokens.
 func signingKey(t testing.TB) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

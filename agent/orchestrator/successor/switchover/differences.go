@@ -52,7 +52,6 @@ func (s *Switcher) noteDifferences(ctx context.Context, conn *pgx.Conn, old *pri
 	return nil
 }
 
-// noteLogins reports the pg_hba.conf lines that differ on the new primary.
 func (p *Plan) noteLogins(before, after []string) {
 	for _, line := range after {
 		if !slices.Contains(before, line) {
@@ -99,7 +98,6 @@ func readCompared(ctx context.Context, conn *pgx.Conn) (map[string]string, error
 	return all, err
 }
 
-// remote reports whether listen_addresses includes a non-loopback address.
 func remote(listen string) bool {
 	for host := range strings.SplitSeq(listen, ",") {
 		host = strings.TrimSpace(host)

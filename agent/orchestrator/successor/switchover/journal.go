@@ -72,7 +72,6 @@ func (s *Switcher) write(j *journal, change func(*journal)) error {
 	return nil
 }
 
-// replaceFile replaces a file atomically and durably.
 func replaceFile(path string, content []byte) error {
 	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -89,7 +88,6 @@ func replaceFile(path string, content []byte) error {
 	return syncPath(filepath.Dir(path))
 }
 
-// syncPath calls fsync on a file or directory.
 func syncPath(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -30,7 +30,6 @@ var managers = []struct{ name, file, way string }{
 //go:embed managers.sql
 var managersSQL string
 
-// refuseManaged returns an error if a cluster manager controls the primary.
 func refuseManaged(ctx context.Context, conn *pgx.Conn, dir string) error {
 	var name, trace string
 	if err := conn.QueryRow(ctx, managersSQL).Scan(&name, &trace); err != nil && !errors.Is(err, pgx.ErrNoRows) {

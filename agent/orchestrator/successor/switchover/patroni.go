@@ -17,7 +17,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// cluster is Patroni's response to GET /cluster.
 type cluster struct {
 	Members []member `json:"members"`
 	Pause   bool     `json:"pause"`
@@ -97,7 +96,6 @@ func (s *Switcher) streaming(ctx context.Context, m member) Item {
 	return item
 }
 
-// patroniRequest sends one request and returns the response's status and body.
 func (s *Switcher) patroniRequest(ctx context.Context, method, path string, body any) (int, []byte, error) {
 	text, err := json.Marshal(body)
 	if err != nil {

@@ -50,7 +50,6 @@ func (p *Plan) Text() string {
 	return string(b)
 }
 
-// request holds the parameters of SWITCH OVER.
 type request struct {
 	take  bool
 	limit time.Duration
@@ -167,7 +166,6 @@ func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) erro
 	return nil
 }
 
-// describeClientRouting describes how clients will reach the new primary.
 func (s *Switcher) describeClientRouting(take bool) string {
 	var ways []string
 	if s.o.Pooler != "" {
@@ -184,7 +182,6 @@ func (s *Switcher) describeClientRouting(take bool) string {
 	return strings.Join(ways, "; ")
 }
 
-// check evaluates all preconditions of a switchover.
 func (s *Switcher) check(ctx context.Context, conn *pgx.Conn, name, slot string) ([]Item, error) {
 	rows, err := conn.Query(ctx, checkSQL, s.slotNames(), slot)
 	if err != nil {
@@ -205,7 +202,6 @@ func (s *Switcher) slotNames() []string {
 	return names
 }
 
-// dsnIncludes reports whether the agent's connection string lists a successor.
 func (s *Switcher) dsnIncludes(standby Standby) bool {
 	cfg, err := conninfo.Parse(s.o.DSN)
 	if err != nil {
@@ -219,7 +215,6 @@ func (s *Switcher) dsnIncludes(standby Standby) bool {
 	return there
 }
 
-// formatAddress formats an address for display.
 func formatAddress(host string, port int) string {
 	if strings.HasPrefix(host, "/") {
 		return fmt.Sprintf("%s, port %d", host, port)

@@ -112,7 +112,6 @@ func notHere(dir string) error {
 		WithHint("Run the agent on the primary's host, as root or as the OS user that runs PostgreSQL.")
 }
 
-// parent returns the parent PID of a process, or 0.
 func parent(pid int) int {
 	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	for line := range strings.Lines(string(b)) {
@@ -145,7 +144,6 @@ func (p *primary) control() (*postgres.Control, error) {
 	return postgres.NewControl(p.BinDir, p.Dir, p.OSUser)
 }
 
-// address returns the primary's client host and port.
 func (p *primary) address() (host string, port int) {
 	host, _, _ = strings.Cut(p.Listen, ",")
 	switch host = strings.TrimSpace(host); host {
@@ -157,7 +155,6 @@ func (p *primary) address() (host string, port int) {
 	return strings.TrimSpace(host), p.Port
 }
 
-// flushLSN returns a primary's WAL flush LSN.
 func flushLSN(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
 	return scanLSN(conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text"))
 }

@@ -158,7 +158,6 @@ func (w *attempt) letWrite() error {
 	return errors.Join(syncPath(c.Dir()), c.Reload())
 }
 
-// redirectClients runs the configured command that redirects clients.
 func (w *attempt) redirectClients(ctx context.Context) (err error) {
 	if w.s.o.Clients == "" {
 		return nil

@@ -133,7 +133,6 @@ func (w *attempt) restoreSuccessorSettings(ctx context.Context) (restart bool, e
 	return w.j.Plan.TakeAddress, c.Reload()
 }
 
-// stopOrKill stops a server cleanly, or kills it after a timeout.
 func stopOrKill(ctx context.Context, c *postgres.Control) error {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()

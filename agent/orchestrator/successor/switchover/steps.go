@@ -179,7 +179,6 @@ func (w *attempt) planSettings(sockets string) error {
 	return err
 }
 
-// mergeDirs merges comma-separated lists of directories and removes duplicates.
 func mergeDirs(lists ...string) string {
 	var all []string
 	seen := map[string]bool{"": true}
@@ -193,7 +192,6 @@ func mergeDirs(lists ...string) string {
 
 const autoConf = "postgresql.auto.conf"
 
-// withSettings replaces settings in the text of a postgresql.auto.conf.
 func withSettings(text string, set map[string]string) (string, error) {
 	var kept strings.Builder
 	for line := range strings.Lines(text) {
@@ -234,7 +232,6 @@ const standbySignal = "standby.signal"
 const noRecoveryTarget = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +
 	"recovery_target_name = ''\nrecovery_target_time = ''\nrecovery_target_xid = ''\nrecovery_target_timeline = 'latest'\n"
 
-// makeStandby configures the old primary to start as a standby.
 func (w *attempt) makeStandby() error {
 	text, err := w.old.ReadFile(autoConf)
 	if err != nil {
@@ -249,7 +246,6 @@ func (w *attempt) makeStandby() error {
 	return syncPath(w.old.Dir())
 }
 
-// makePrimary undoes makeStandby.
 func (w *attempt) makePrimary() error {
 	if err := removeDurably(filepath.Join(w.old.Dir(), standbySignal)); err != nil {
 		return err
@@ -285,7 +281,6 @@ func (w *attempt) fenced(ctx context.Context) error {
 	return err
 }
 
-// dsn returns the connection string for the successor at its current address.
 func (w *attempt) dsn(database string) string {
 	dsn := w.new.DSN(database)
 	now, err := w.new.Control().ReadFile(autoConf)

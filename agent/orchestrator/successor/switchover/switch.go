@@ -16,10 +16,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// stepTimeout is how long the pooler's clients may take to finish their work.
 const stepTimeout = 10 * time.Second
 
-// attempt holds the state of one switchover.
 type attempt struct {
 	s   *Switcher
 	j   *journal
@@ -243,7 +241,6 @@ func (s *Switcher) enter(step string) {
 	s.at(step)
 }
 
-// sleep waits for d, or returns the cause if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -253,7 +250,6 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// oneLine shortens a program's output for use in a message.
 func oneLine(text string) string {
 	text = strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " ")
 	const longest = 300

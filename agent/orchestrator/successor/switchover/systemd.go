@@ -12,7 +12,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// unitOf returns the systemd service of a process, or "".
 func unitOf(pid int) string {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	return parseUnit(string(text))
