@@ -24,6 +24,7 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster"
+	"foreshadow/cluster/pace"
 	"foreshadow/pgwire"
 	"foreshadow/sql/engine"
 )
@@ -168,9 +169,7 @@ func (a *Agent) announce(ctx context.Context) error {
 		return nil
 	}
 	for !a.databases.settled() {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, 100*time.Millisecond) {
 			return nil
 		}
 	}

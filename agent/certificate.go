@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"foreshadow/agent/config"
+	"foreshadow/cluster/durable"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/pgwire/auth"
 )
@@ -79,18 +81,12 @@ func CheckCertificates(now time.Time, files []string) (findings []string) {
 
 // watchCertificates writes the findings into the log, twice a day.
 func (a *Agent) watchCertificates(ctx context.Context) error {
-	tick := time.NewTicker(12 * time.Hour)
-	defer tick.Stop()
-	for {
+	for range pace.Every(ctx, 12*time.Hour) {
 		for _, finding := range CheckCertificates(time.Now(), CertificateFiles(a.settings)) {
 			a.log.Warn("a certificate must be renewed", "finding", finding)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // certificateLeft is the time until the first certificate ends, 0 when one has or cannot be read.
@@ -120,10 +116,10 @@ func makeCertificate(certFile, keyFile, listen string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(keyFile, key, 0o600); err != nil {
+	if err := durable.WriteFile(keyFile, key, 0o600); err != nil {
 		return fmt.Errorf("write server key: %w", err)
 	}
-	if err := os.WriteFile(certFile, cert, 0o644); err != nil {
+	if err := durable.WriteFile(certFile, cert, 0o644); err != nil {
 		return fmt.Errorf("write server certificate: %w", err)
 	}
 	return nil
@@ -144,7 +140,7 @@ func secret(dir string) ([]byte, error) {
 		return nil, fmt.Errorf("read salt secret: %w", err)
 	}
 	text = []byte(rand.Text())
-	if err := os.WriteFile(file, text, 0o600); err != nil {
+	if err := durable.WriteFile(file, text, 0o600); err != nil {
 		return nil, fmt.Errorf("write salt secret: %w", err)
 	}
 	return text, nil

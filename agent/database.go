@@ -29,6 +29,7 @@ import (
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/agent/shadow/offsite"
 	"foreshadow/agent/shadow/verify"
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/history"
 )
 
@@ -69,7 +70,7 @@ func first(s *config.Settings) string {
 
 // rememberFirst keeps the histories of databases apart when the connection string changes.
 func rememberFirst(s *config.Settings) error {
-	if err := os.WriteFile(filepath.Join(s.Server.DataDir, firstFile), []byte(first(s)), 0o600); err != nil {
+	if err := durable.WriteFile(filepath.Join(s.Server.DataDir, firstFile), []byte(first(s)), 0o600); err != nil {
 		return fmt.Errorf("note the first database: %w", err)
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -137,9 +138,7 @@ func (ds *databases) wait(ctx context.Context, name string) error {
 func (ds *databases) reached(ctx context.Context, name string, at time.Time) error {
 	d, err := ds.named(name)
 	for err == nil && !d.left.Load() && !d.ingest.Status().Reached.After(at) {
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, time.Second) {
 			err = ctx.Err()
 		}
 	}
@@ -150,9 +149,7 @@ func (ds *databases) reached(ctx context.Context, name string, at time.Time) err
 func (ds *databases) copied(ctx context.Context, name string) error {
 	d, err := ds.named(name)
 	for err == nil && !d.left.Load() && d.ingest.Copied(ctx) != nil {
-		select {
-		case <-time.After(10 * time.Second):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, 10*time.Second) {
 			err = ctx.Err()
 		}
 	}

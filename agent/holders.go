@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"foreshadow/agent/governance/evidence"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/catalog"
 )
@@ -68,7 +68,7 @@ func (r *holders) look(members []state.Member) {
 		return
 	}
 	text := strings.Join(slices.Sorted(maps.Keys(next)), "\n") + "\n"
-	if err := evidence.Write(r.file, []byte(text)); err != nil {
+	if err := durable.WriteFile(r.file, []byte(text), 0o600); err != nil {
 		r.log.Error("cannot keep which members have a role on the primary", "error", err)
 	}
 	r.logins = next

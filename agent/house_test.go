@@ -54,6 +54,8 @@ var house = map[string]struct {
 	"sql/session":                             {words, "what a connection and the engine say to each other"},
 	"cluster/signature":                       {words, "public keys of approvers and what they sign"},
 	"cluster/state":                           {words, "the pure state machine of governance"},
+	"cluster/durable":                         {words, "atomic file replacement and directories of JSON records"},
+	"cluster/pace":                            {words, "sleeps, periodic loops and retry loops"},
 	"cluster/person":                          {words, "spellings of one person's name"},
 	"forecast":                                {words, "words of forecasting"},
 	"forecast/series":                         {words, "names of the measured series"},

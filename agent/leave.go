@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -33,9 +34,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 				}
 				break
 			}
-			select {
-			case <-time.After(100 * time.Millisecond):
-			case <-ctx.Done():
+			if !pace.Sleep(ctx, 100*time.Millisecond) {
 				return fmt.Errorf("drop slot %q: %w", slot.Name, err)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/cluster"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/pgwire/auth"
 	"foreshadow/sql/engine"
@@ -113,10 +114,8 @@ const followLogins = 2 * time.Second
 // follow reads the users file again when it has changed, and ends the sessions of logins that are gone or are not what
 // they were.
 func (l logins) follow(ctx context.Context, end func(user string)) error {
-	tick := time.NewTicker(followLogins)
-	defer tick.Stop()
 	before := l.all()
-	for {
+	for range pace.Every(ctx, followLogins) {
 		l.takeOver(ctx)
 		l.holders.look(l.Members())
 		l.readers.reload()
@@ -128,12 +127,8 @@ func (l logins) follow(ctx context.Context, end func(user string)) error {
 			}
 		}
 		before = now
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // all gives everybody who may sign in, members without their verifiers.

@@ -15,7 +15,7 @@ import (
 	"sync"
 
 	"foreshadow/agent/config"
-	"foreshadow/agent/governance/evidence"
+	"foreshadow/cluster/durable"
 )
 
 // readers are the reading logins of this host: the lines of its users file without an account. They are nobody on other
@@ -135,7 +135,8 @@ func (r *readers) choose(verifiers map[string]string) error {
 			fmt.Fprintln(&text, login, next[login].instead, next[login].verifier)
 		}
 	}
-	if err := evidence.Write(r.own, []byte(text.String())); err != nil { // after a power cut old passwords would count
+	// The write must be durable, or old passwords would be valid again after a power failure.
+	if err := durable.WriteFile(r.own, []byte(text.String()), 0o600); err != nil {
 		return fmt.Errorf("keep a password: %w", err)
 	}
 	r.chosen = next

@@ -12,6 +12,7 @@ import (
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/snapshots"
 	"foreshadow/cluster"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
@@ -80,9 +81,7 @@ func (a *Agent) releaseSnapshots(ctx context.Context) error {
 				pause = followEvery
 			}
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, pause) {
 			return nil
 		}
 	}

@@ -13,6 +13,8 @@ import (
 
 	"foreshadow/agent/config"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/durable"
+	"foreshadow/cluster/pace"
 )
 
 // SourceDSN adds the password to the connection string. That from a file is read at each connection.
@@ -74,11 +76,10 @@ func (a *Agent) renewPassword(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	next := source.PasswordFile + ".new"
-	if err := os.WriteFile(next, []byte(password), 0o600); err != nil {
+	if err := durable.WriteFile(source.PasswordFile, []byte(password), 0o600); err != nil {
 		return fmt.Errorf("keep the password of the primary: %w", err)
 	}
-	return os.Rename(next, source.PasswordFile)
+	return nil
 }
 
 // renewPasswords runs the password command again and again. While it fails the last password stays.
@@ -86,17 +87,12 @@ func (a *Agent) renewPasswords(ctx context.Context) error {
 	if a.settings.Source.PasswordCommand == "" {
 		return nil
 	}
-	for tick := time.NewTicker(passwordEvery); ; {
-		select {
-		case <-ctx.Done():
-			tick.Stop()
-			return nil
-		case <-tick.C:
-			if err := a.renewPassword(ctx); err != nil && ctx.Err() == nil {
-				a.log.Warn("the primary's password could not be renewed", "error", err)
-			}
+	for range pace.Ticks(ctx, passwordEvery) {
+		if err := a.renewPassword(ctx); err != nil && ctx.Err() == nil {
+			a.log.Warn("the primary's password could not be renewed", "error", err)
 		}
 	}
+	return nil
 }
 
 // connect opens a session on a database of the primary.

@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/cluster"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/forecast"
 	"foreshadow/sql/ast"
@@ -187,9 +188,7 @@ func (s *successors) afterwards(name string) string {
 // run looks after the successors, once no switch is broken off.
 func (s *successors) run(ctx context.Context) error {
 	for !s.recovered(ctx) {
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, followEvery) {
 			return nil
 		}
 	}

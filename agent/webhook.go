@@ -73,19 +73,16 @@ func newNotice(r state.Request, missing string) requestNotice {
 
 // deliver tries again and again, with longer and longer pauses.
 func (w webhook) deliver(ctx context.Context, n requestNotice) error {
-	body, waited := post.Line(n), false
-	_, err := backoff.Retry(ctx, func() (struct{}, error) {
-		err := post.JSON(ctx, w.url, body, nil)
-		if errors.Is(err, post.ErrRefused) {
-			err = backoff.Permanent(err)
+	body, began := post.Line(n), time.Now()
+	var err error
+	post.Retry(ctx, w.pauses, nil, func() (delivered, done bool) {
+		first := err == nil
+		err = post.JSON(ctx, w.url, body, nil)
+		done = err == nil || errors.Is(err, post.ErrRefused) || ctx.Err() != nil || time.Since(began) >= w.patience
+		if first && !done {
+			w.log.Warn("the webhook cannot be told of a request yet", "request", n.ID, "error", err)
 		}
-		return struct{}{}, err
-	}, backoff.WithBackOff(w.pauses), backoff.WithMaxElapsedTime(w.patience),
-		backoff.WithNotify(func(err error, _ time.Duration) {
-			if !waited {
-				w.log.Warn("the webhook cannot be told of a request yet", "request", n.ID, "error", err)
-			}
-			waited = true
-		}))
+		return false, done
+	})
 	return err
 }

@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"foreshadow/agent/shadow/archive"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/durable"
 )
 
 // smallBlock is the block size of a file with very wide tables. While inserting, DuckDB holds two blocks per column in
@@ -98,10 +98,7 @@ func shrinkBlocks(o Options) error {
 	if err := copyFile(o, file, rewritten); err != nil {
 		return errors.Join(fmt.Errorf("write the shadow's file in smaller blocks: %w", err), removeFile(o.Dir, rebuildName))
 	}
-	if err := os.Rename(rewritten, file); err != nil {
-		return err
-	}
-	return archive.SyncDir(o.Dir)
+	return durable.Rename(rewritten, file)
 }
 
 // copyFile copies a DuckDB file into a new one with small blocks, and leaves no WAL for either.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 )
 
 // stepTime is the target time for which a compaction step holds the lock to commit. The longer idleStepTime applies while
@@ -27,14 +28,7 @@ const rowMemory = 100
 
 // compactLoop compacts large tables in the background, one at a time.
 func (d *state) compactLoop(ctx context.Context) {
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range pace.Ticks(ctx, 500*time.Millisecond) {
 		err := d.compactDue(ctx)
 		if errors.Is(err, table.ErrRenumbered) {
 			d.log.Debug("restarting the compaction of a table", "reason", err)

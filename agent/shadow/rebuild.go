@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/history"
 )
 
@@ -305,10 +306,7 @@ func replace(dir string) error {
 			return err
 		}
 	}
-	if err := os.Rename(filepath.Join(dir, rebuildName), filepath.Join(dir, fileName)); err != nil {
-		return err
-	}
-	return archive.SyncDir(dir)
+	return durable.Rename(filepath.Join(dir, rebuildName), filepath.Join(dir, fileName))
 }
 
 func removeFile(dir, name string) error {

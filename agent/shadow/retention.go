@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -26,9 +27,7 @@ func (d *state) lockBetweenTransactions(ctx context.Context) error {
 			return nil
 		}
 		d.mu.Unlock()
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, 100*time.Millisecond) {
 			return sqlerr.New(sqlerr.ObjectInUse, "a large transaction is being stored").WithHint("Try again in a moment.")
 		}
 	}
@@ -362,15 +361,8 @@ func (d retention) confirmed() time.Time {
 }
 
 func (d retention) expireLoop(ctx context.Context) {
-	tick := time.NewTicker(expireEvery)
-	defer tick.Stop()
 	told := false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range pace.Ticks(ctx, expireEvery) {
 		if err := d.boundSpill(); err != nil {
 			d.log.Debug("could not update the limit on temporary files", "error", err)
 		}

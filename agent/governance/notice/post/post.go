@@ -70,3 +70,29 @@ func Pauses() *backoff.ExponentialBackOff {
 	return &backoff.ExponentialBackOff{InitialInterval: time.Second, Multiplier: 2, RandomizationFactor: 0.1,
 		MaxInterval: time.Minute}
 }
+
+// Retry calls attempt until it reports that nothing is left to deliver, or until ctx ends. The pauses between attempts
+// grow, and start over when an attempt has delivered something. A signal on wake, which may be nil, causes an
+// additional attempt that does not lengthen the pause.
+func Retry(ctx context.Context, pauses backoff.BackOff, wake <-chan struct{}, attempt func() (delivered, done bool)) {
+	pauses.Reset()
+	var next <-chan time.Time
+	for ctx.Err() == nil {
+		delivered, done := attempt()
+		if done {
+			return
+		}
+		if delivered {
+			pauses.Reset()
+		}
+		if delivered || next == nil {
+			next = time.After(pauses.NextBackOff())
+		}
+		select {
+		case <-next:
+			next = nil
+		case <-wake:
+		case <-ctx.Done():
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package durable
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// WriteJSON replaces a file, with mode 0600, by the JSON encoding of value.
+func WriteJSON(path string, value any) error {
+	content, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return WriteFile(path, content, 0o600)
+}
+
+// WriteIndentedJSON is like WriteJSON, for files that operators read.
+func WriteIndentedJSON(path string, value any) error {
+	content, err := json.MarshalIndent(value, "", " ")
+	if err != nil {
+		return err
+	}
+	return WriteFile(path, content, 0o600)
+}
+
+// ReadJSON decodes a file into value. Errors name the file. The error for a missing file matches fs.ErrNotExist.
+func ReadJSON(path string, value any) error {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(content, value); err != nil {
+		return fmt.Errorf("decode %s: %w", path, err)
+	}
+	return nil
+}
+
+// Records is a directory that holds each record in a file NAME.json.
+type Records[T any] struct {
+	Dir string
+	// Ignore lists the names of JSON files that are not records.
+	Ignore []string
+	// Unreadable, if set, receives the error for each unreadable record, and Load skips the record instead of failing.
+	Unreadable func(error)
+}
+
+// Path returns the file of a record.
+func (d Records[T]) Path(name string) string { return filepath.Join(d.Dir, name+".json") }
+
+// Load creates the directory if necessary, removes incomplete writes, and returns the records in the order of their
+// file names. It must not run concurrently with writes.
+func (d Records[T]) Load() ([]T, error) {
+	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir(d.Dir)
+	if err != nil {
+		return nil, err
+	}
+	var all []T
+	for _, e := range entries {
+		name, isJSON := strings.CutSuffix(e.Name(), ".json")
+		if !isJSON && incomplete(name) {
+			_ = os.Remove(filepath.Join(d.Dir, name))
+		}
+		if !isJSON || slices.Contains(d.Ignore, e.Name()) {
+			continue
+		}
+		var record T
+		switch err := ReadJSON(d.Path(name), &record); {
+		case err == nil:
+			all = append(all, record)
+		case d.Unreadable == nil:
+			return nil, err
+		default:
+			d.Unreadable(err)
+		}
+	}
+	return all, nil
+}
+
+// incomplete reports whether a name is that of a temporary file. Earlier versions used NAME.tmp and .new-NUMBER.
+func incomplete(name string) bool {
+	return strings.HasSuffix(name, ".new") || strings.HasSuffix(name, ".tmp") || strings.HasPrefix(name, ".new-")
+}

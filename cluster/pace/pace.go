@@ -1,0 +1,55 @@
+// Package pace provides the sleeps, periodic loops and retry loops of the agent and the cluster. All of them end with
+// a context. It imports only the standard library.
+package pace
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// Sleep waits for d. It returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Ticks runs a loop once per interval until ctx ends, starting after the first interval. Like time.Ticker, it drops
+// ticks if the loop is slow.
+func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
+	return ticks(ctx, interval, false)
+}
+
+// Every is like Ticks, but also runs the loop immediately, even if ctx has ended.
+func Every(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
+	return ticks(ctx, interval, true)
+}
+
+func ticks(ctx context.Context, interval time.Duration, immediately bool) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		ticker := time.NewTicker(interval)
+		defer ticker.Stop()
+		for more := !immediately || yield(time.Now()); more; {
+			select {
+			case now := <-ticker.C:
+				more = yield(now)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// Backoff runs a loop immediately, even if ctx has ended, and then repeats it until ctx ends. The pause between
+// iterations doubles from first to longest.
+func Backoff(ctx context.Context, first, longest time.Duration) func(yield func() bool) {
+	return func(yield func() bool) {
+		for pause := first; yield() && Sleep(ctx, pause); {
+			pause = min(2*pause, longest)
+		}
+	}
+}
