@@ -17,7 +17,7 @@ func nested(wrapper, core string, n int) string {
 // TestTranslationIsLinear nests the constructs whose translations print an argument more than once.
 func TestTranslationIsLinear(t *testing.T) {
 	t.Parallel()
-	const levels = 20
+	const levels = 14 // the most that sql/pgquery accepts for BETWEEN
 	for core, wrappers := range map[string][]string{
 		"id::text": {"replace(@, 'a', 'b')", "upper(@)", "coalesce(nullif(@, ''), 'x')", "substr('abc', length(@), 2)"},
 		"id": {"id / (@)", "mod(id, @)", "nullif(@, 0)", "(@)::text::int", "strpos('a', (@)::text)",
@@ -53,7 +53,7 @@ func TestPlannerLimits(t *testing.T) {
 		{"SELECT %s FROM orders", "@, rank() OVER (ORDER BY id)", "id", 200, 300, fallback},
 		{"SELECT 1 FROM orders GROUP BY CUBE (%s)", "@, qty", "id", 7, 10, fallback},
 		{"SELECT %s FROM orders", "@, " + nested("@ + id", "id", 300), "id", 1, 10, fallback},
-		{"SELECT %s FROM orders", "((@), id) IN ((true, 1), (false, 2))", "paid", 5, 30, fallback},
+		{"SELECT %s FROM orders", "((@), id) IN ((true, 1), (false, 2))", "paid", 5, 30, refused},
 	} {
 		for n, want := range map[int]string{c.small: "", c.large: c.code} {
 			_, err := translate(fmt.Sprintf(c.statement, nested(c.wrapper, c.core, n)), Collation{})
