@@ -1,5 +1,5 @@
-// Package agent wires the systems of Foreshadow into one process and owns their start and stop.
-// The command calls it; nothing else may import it.
+// Package agent assembles the components of Foreshadow into one process, and starts and stops them. Only the command
+// line may import it.
 package agent
 
 import (
@@ -28,8 +28,9 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// Options of New. Users are the lines of the users file; History is a CSV file of load history to import once. Look is
-// how often the conditions of policies are looked at, and each look counts; by default one a day does.
+// Options configures New. Users holds the entries of the users file. History is a CSV file of load history to import
+// once. Look, if set, is the interval at which policy conditions are evaluated, and every evaluation counts toward
+// firing. By default one evaluation per day counts.
 type Options struct {
 	Settings *config.Settings
 	Users    []config.User
@@ -39,7 +40,7 @@ type Options struct {
 	Log      *slog.Logger
 }
 
-// Agent is one process beside one primary: it starts and stops what works in it.
+// Agent is the sidecar process for one primary.
 type Agent struct {
 	options  Options
 	settings *config.Settings
@@ -62,16 +63,16 @@ type Agent struct {
 	statements statements
 	console    *console.Server
 
-	undelivered atomic.Int64 // notices that the webhook did not take
+	undelivered atomic.Int64 // notices that the webhook rejected
 
 	closers []func() error // in the order of opening
 	closing sync.Once
 	ready   chan struct{}
-	opened  atomic.Bool // all of the above is there
+	opened  atomic.Bool // set when all fields are initialized
 }
 
-// New opens everything the agent keeps and listens, so that addresses are known; Run makes it work. A history that is
-// fetched from the object storage or rebuilt first can take long, which ends with the context.
+// New opens the stores and listeners, so addresses are known before Run is called. Restoring or rebuilding the history
+// can take a long time; canceling ctx aborts it.
 func New(ctx context.Context, o Options) (*Agent, error) {
 	a := &Agent{options: o, settings: o.Settings, log: o.Log, ready: make(chan struct{})}
 	if err := a.open(ctx); err != nil {
@@ -81,16 +82,16 @@ func New(ctx context.Context, o Options) (*Agent, error) {
 	return a, nil
 }
 
-// Addr is where clients connect.
+// Addr returns the address that clients connect to.
 func (a *Agent) Addr() string { return a.wire.Addr().String() }
 
-// Database is the one that the connection string names.
+// Database returns the database named in the connection string.
 func (a *Agent) Database() string { return a.settings.Source.Database() }
 
 // Ready is closed when the initial copy is done and connections are served.
 func (a *Agent) Ready() <-chan struct{} { return a.ready }
 
-// Copies lists the initial copies of tables under way or done.
+// Copies lists the running and finished initial table copies.
 func (a *Agent) Copies() (list []ingest.Operation) {
 	for _, d := range a.databases.list() {
 		list = append(list, d.ingest.Operations()...)
@@ -98,11 +99,11 @@ func (a *Agent) Copies() (list []ingest.Operation) {
 	return slices.DeleteFunc(list, func(o ingest.Operation) bool { return o.Object == ingest.AllTables })
 }
 
-// Run works until the context ends or a part fails for good. Clients are let go first, then capture and the rest, and
-// the stores are closed last.
+// Run runs the agent until ctx is canceled or a component fails permanently. It disconnects clients first, then stops
+// the other components, and closes the stores last.
 func (a *Agent) Run(ctx context.Context) error {
-	defer func() { _ = a.Close() }() // the error is returned below, where the end is regular
-	// Clients stop in a step of their own: what they ask for needs the other parts to answer.
+	defer func() { _ = a.Close() }() // a normal return reports this error below
+	// Clients are stopped first, because their statements need the other components.
 	inner, stopInner := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopInner()
 	parts, inner := errgroup.WithContext(inner)
@@ -121,7 +122,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	if a.console != nil {
 		clients.Go(func() error { return a.console.Run(outer) })
 	}
-	clients.Go(func() error { // a part that failed ends the clients too
+	clients.Go(func() error { // A failed component also stops the listeners.
 		select {
 		case <-inner.Done():
 			return context.Cause(inner)
@@ -138,7 +139,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	return errors.Join(partsErr, err, a.Close())
 }
 
-// runAll runs parts until ctx ends. The error of one that fails before has its name.
+// runAll runs the components until ctx is canceled. An earlier error is prefixed with the component's name.
 func runAll(ctx context.Context, parts *errgroup.Group, runs map[string]func(context.Context) error) {
 	for name, run := range runs {
 		parts.Go(func() error {
@@ -150,7 +151,7 @@ func runAll(ctx context.Context, parts *errgroup.Group, runs map[string]func(con
 	}
 }
 
-// Close closes what New opened, in reverse order. Run does it too.
+// Close closes everything that New opened, in reverse order. Run also calls it.
 func (a *Agent) Close() (err error) {
 	a.closing.Do(func() {
 		for _, closer := range slices.Backward(a.closers) {
@@ -160,7 +161,7 @@ func (a *Agent) Close() (err error) {
 	return err
 }
 
-// announce closes Ready once rows are complete and the mirror can describe them.
+// announce closes Ready once the initial copy is complete and the mirror is ready.
 func (a *Agent) announce(ctx context.Context) error {
 	select {
 	case <-a.mirror.Ready():
@@ -179,7 +180,6 @@ func (a *Agent) announce(ctx context.Context) error {
 	return nil
 }
 
-// importHistory reads the load history once the predictor can store it.
 func (a *Agent) importHistory(ctx context.Context) error {
 	if a.options.History == "" {
 		return nil

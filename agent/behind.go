@@ -2,7 +2,7 @@ package agent
 
 import (
 	"context"
-	_ "embed" // the question to the change log
+	_ "embed" // for behind.sql
 	"errors"
 	"fmt"
 	"io"
@@ -19,10 +19,10 @@ import (
 //go:embed behind.sql
 var behindSQL string
 
-// past is what the shadow knows of a primary, for drills that restore an old state.
+// past exposes the shadow's history to drills that restore an old state.
 type past struct{ *shadow.DB }
 
-// Behind finds what was committed after a position.
+// Behind returns the transactions committed after an LSN.
 func (p past) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.Behind, err error) {
 	log, err := p.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
 	if err != nil {
@@ -61,7 +61,7 @@ func (p past) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.
 	}
 }
 
-// Counts are the rows that each table had at a position, by OID, without tables whose changes are not all in the log.
+// Counts returns the row count of each table at an LSN, by OID. It omits tables without a replica identity.
 func (p past) Counts(ctx context.Context, at history.LSN) (map[uint32]int64, error) {
 	out := map[uint32]int64{}
 	for _, r := range p.Readable() {

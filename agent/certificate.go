@@ -19,10 +19,9 @@ import (
 	"foreshadow/pgwire/auth"
 )
 
-// ownCertificateLife is how long a certificate that the agent makes for itself is good for.
 const ownCertificateLife = 10 * 365 * 24 * time.Hour
 
-// certificate is the one from the settings, or one of our own that is kept in the data folder.
+// certificate loads the configured server certificate, or a self-signed one kept in the data directory.
 func certificate(s config.Server) (*tls.Config, error) {
 	certFile, keyFile := s.TLSCertFile, s.TLSKeyFile
 	if certFile == "" {
@@ -38,8 +37,8 @@ func certificate(s config.Server) (*tls.Config, error) {
 	var last atomic.Pointer[tls.Certificate]
 	last.Store(&pair)
 	config := &tls.Config{MinVersion: tls.VersionTLS12,
-		// The files are read at each handshake, so that a renewed certificate needs no restart. While they are being
-		// replaced, the last one serves.
+		// The files are read at each handshake, so renewal needs no restart. While they are being replaced, the
+		// previous certificate is used.
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			if now, err := tls.LoadX509KeyPair(certFile, keyFile); err == nil {
 				last.Store(&now)
@@ -49,10 +48,10 @@ func certificate(s config.Server) (*tls.Config, error) {
 	return config, trustClients(config, s.ClientCAFile)
 }
 
-// certificateWarning is how long before its end a certificate is complained about.
+// certificateWarning is how long before a certificate expires the agent starts to warn.
 const certificateWarning = 30 * 24 * time.Hour
 
-// CertificateFiles names the certificates that an agent needs: its own for clients, and those for the other agents.
+// CertificateFiles lists the server certificate and, in a cluster, the certificates used between agents.
 func CertificateFiles(s *config.Settings) (files []string) {
 	files = append(files, cmp.Or(s.Server.TLSCertFile, filepath.Join(s.Server.DataDir, "server.crt")))
 	if len(s.Cluster.Peers) > 0 {
@@ -61,7 +60,7 @@ func CertificateFiles(s *config.Settings) (files []string) {
 	return files
 }
 
-// CheckCertificates says what is the matter with certificates: those that cannot be read, have ended or end soon.
+// CheckCertificates describes each certificate that is unreadable, has expired or expires soon.
 func CheckCertificates(now time.Time, files []string) (findings []string) {
 	for _, file := range files {
 		end, err := raftnode.CertificateEnd(file)
@@ -69,15 +68,14 @@ func CheckCertificates(now time.Time, files []string) (findings []string) {
 		case err != nil:
 			findings = append(findings, err.Error())
 		case now.After(end):
-			findings = append(findings, fmt.Sprintf("the certificate in %s ended on %s", file, end.Format(time.DateOnly)))
+			findings = append(findings, fmt.Sprintf("the certificate in %s expired on %s", file, end.Format(time.DateOnly)))
 		case end.Sub(now) < certificateWarning:
-			findings = append(findings, fmt.Sprintf("the certificate in %s ends on %s", file, end.Format(time.DateOnly)))
+			findings = append(findings, fmt.Sprintf("the certificate in %s expires on %s", file, end.Format(time.DateOnly)))
 		}
 	}
 	return findings
 }
 
-// watchCertificates writes the findings into the log, twice a day.
 func (a *Agent) watchCertificates(ctx context.Context) error {
 	tick := time.NewTicker(12 * time.Hour)
 	defer tick.Stop()
@@ -93,7 +91,7 @@ func (a *Agent) watchCertificates(ctx context.Context) error {
 	}
 }
 
-// certificateLeft is the time until the first certificate ends, 0 when one has or cannot be read.
+// certificateLeft returns the seconds until the first certificate expires, or 0 if one is expired or unreadable.
 func (a *Agent) certificateLeft() float64 {
 	left := math.Inf(1)
 	for _, file := range CertificateFiles(a.settings) {
@@ -106,7 +104,7 @@ func (a *Agent) certificateLeft() float64 {
 	return left
 }
 
-// makeCertificate writes a self-signed certificate unless one is there.
+// makeCertificate writes a self-signed certificate unless certFile exists.
 func makeCertificate(certFile, keyFile, listen string) error {
 	if _, err := os.Stat(certFile); err == nil || !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -129,11 +127,11 @@ func makeCertificate(certFile, keyFile, listen string) error {
 	return nil
 }
 
-// saltFile is in every data folder in which an agent has served clients.
+// saltFile exists in every data directory from which an agent has served clients.
 const saltFile = "salt.secret"
 
-// secret makes up the salts of users who do not exist. It is kept, so that a restart does not tell them from those who
-// do.
+// secret returns the key from which salts for nonexistent users are derived. The key is stored, because salts that
+// changed at a restart would reveal which users exist.
 func secret(dir string) ([]byte, error) {
 	file := filepath.Join(dir, saltFile)
 	text, err := os.ReadFile(file)

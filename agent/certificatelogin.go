@@ -10,39 +10,40 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// door is the engine with what this host asks of clients' certificates.
+// door adds this host's client certificate rules and auditing to the engine.
 type door struct {
 	*engine.Engine
 	logins logins
 	audit  *audit.Trail
 }
 
-// Certificate gives the name that a client's certificate must have, by the login's line in the users file, and whether
-// no password is asked for then. A member always has one.
+// Certificate returns the name that the users file requires in the client's certificate, and whether the certificate
+// replaces the password. Members always need a password.
 func (d door) Certificate(user string) (name string, alone bool) {
 	u := d.logins.readers.line(user)
 	_, member := d.logins.Decider(user)
 	return u.Certificate, u.Verifier == "" && !member
 }
 
-// Reserved lets members of the accounts in when all other places are taken: each of them can stop everything at once.
+// Reserved reports whether user may take a reserved connection slot. Members may, so that they can always freeze the
+// cluster.
 func (d door) Reserved(user string) bool {
 	_, member := d.logins.Decider(user)
 	return member
 }
 
-// trustClients lets clients show certificates of an authority. Those that show none are still let in.
+// trustClients verifies client certificates against the CA in file. A client certificate remains optional.
 func trustClients(c *tls.Config, file string) error {
 	if file == "" {
 		return nil
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return fmt.Errorf("read the authority of clients: %w", err)
+		return fmt.Errorf("read the client CA file: %w", err)
 	}
 	c.ClientCAs, c.ClientAuth = x509.NewCertPool(), tls.VerifyClientCertIfGiven
 	if !c.ClientCAs.AppendCertsFromPEM(text) {
-		return fmt.Errorf("read the authority of clients: no certificate in %s", file)
+		return fmt.Errorf("read the client CA file: no certificate in %s", file)
 	}
 	return nil
 }

@@ -8,18 +8,18 @@ import (
 	"foreshadow/sql/session"
 )
 
-// browsers are let in by the passwords of the wire protocol, and have the sessions that its clients have.
+// browsers gives console users the same authentication and sessions as wire protocol clients.
 type browsers struct {
 	*pgwire.Server
 	door door
 }
 
-// Connect opens a session for a login that has signed in.
+// Connect opens a session for an authenticated login.
 func (b browsers) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
 	return b.door.Connect(ctx, s)
 }
 
-// openConsole opens the console. The agent does its work without it where its address is taken.
+// openConsole opens the console. If its address is in use, the agent runs without it.
 func (a *Agent) openConsole(d door) error {
 	addr := a.settings.Server.ConsoleListen
 	if addr == "" {
@@ -32,7 +32,7 @@ func (a *Agent) openConsole(d door) error {
 	c, err := console.New(console.Options{Addr: addr, TLS: tls, Door: browsers{a.wire, d}, Databases: a.databases.names,
 		Log: a.log})
 	if err != nil {
-		a.log.Error("there is no console", "setting", "server.console-listen", "error", err)
+		a.log.Error("could not start the console", "setting", "server.console-listen", "error", err)
 		return nil
 	}
 	a.console = c
@@ -40,7 +40,7 @@ func (a *Agent) openConsole(d door) error {
 	return nil
 }
 
-// Console is the address of the console for a browser on this host, or "" if there is none.
+// Console returns the console's URL for a browser on this host, or "" if there is no console.
 func (a *Agent) Console() string {
 	if a.console == nil {
 		return ""

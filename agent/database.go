@@ -32,7 +32,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// database is one database of the primary: what the agent keeps of it, and what it does for it.
+// database holds the stores and workers for one database of the primary.
 type database struct {
 	name      string
 	shadow    *shadow.DB
@@ -40,26 +40,26 @@ type database struct {
 	verifier  *verify.Verifier
 	sampler   *sampler.Sampler
 	predictor *predict.Runner
-	offsite   *offsite.Copy  // nil without an object storage
-	lake      *iceberg.Table // nil without a place for it
+	offsite   *offsite.Copy  // nil without object storage
+	lake      *iceberg.Table // nil unless configured
 
-	end   func()       // stops what works on it, and waits for that; nil while nothing does
-	left  atomic.Bool  // the primary does not have it, or has closed it to the agent
-	freed bool         // the primary has no replication slot for it any more; used while it is left
-	read  atomic.Int64 // when a client last read it while it was left, in nanoseconds
-	share atomic.Int64 // bytes of memory that its shadow may use; 0 is all
+	end   func()       // stops the workers and waits; nil while stopped
+	left  atomic.Bool  // dropped on the primary, or closed to the agent
+	freed bool         // its slot is gone; valid only while inactive
+	read  atomic.Int64 // last client read while inactive, in Unix nanoseconds
+	share atomic.Int64 // the shadow's memory limit in bytes; 0 means all
 }
 
-// firstFile names the database that has the data folder itself and the plain slot.
+// firstFile names the first database, which uses the top of the data directory and the unsuffixed slot name.
 const firstFile = "database"
 
-// First reads it from a data folder; empty if none is noted.
+// First returns the first database recorded in a data directory, or "".
 func First(dir string) string {
 	name, _ := os.ReadFile(filepath.Join(dir, firstFile))
 	return string(name)
 }
 
-// first is that database: the one of the connection string, as it was when the agent began to follow several.
+// first returns the database that the connection string named when the agent began to follow several.
 func first(s *config.Settings) string {
 	if name := First(s.Server.DataDir); name != "" && len(s.Source.Databases) > 0 {
 		return name
@@ -67,23 +67,22 @@ func first(s *config.Settings) string {
 	return s.Source.Database()
 }
 
-// rememberFirst keeps the histories of databases apart when the connection string changes.
+// rememberFirst records the first database, so that a changed connection string does not mix up histories.
 func rememberFirst(s *config.Settings) error {
 	if err := os.WriteFile(filepath.Join(s.Server.DataDir, firstFile), []byte(first(s)), 0o600); err != nil {
-		return fmt.Errorf("note the first database: %w", err)
+		return fmt.Errorf("record the first database: %w", err)
 	}
 	return nil
 }
 
-// folder is where everything of a database is kept.
 func folder(s *config.Settings, name string) string {
 	if name == first(s) {
 		return s.Server.DataDir
 	}
-	return filepath.Join(s.Server.DataDir, "databases", "="+url.PathEscape(name)) // no name is .. then
+	return filepath.Join(s.Server.DataDir, "databases", "="+url.PathEscape(name)) // the prefix rules out ".."
 }
 
-// databaseOf tells which database a folder belongs to, where its own name says so.
+// databaseOf returns the database name encoded in a directory's name, or "".
 func databaseOf(dir string) string {
 	escaped, ok := strings.CutPrefix(filepath.Base(dir), "=")
 	name, err := url.PathUnescape(escaped)
@@ -93,10 +92,10 @@ func databaseOf(dir string) string {
 	return name
 }
 
-// keptFolders are those of all databases whose history is kept.
+// keptFolders returns the directories of all databases that have a stored history.
 func keptFolders(s *config.Settings) []string {
 	all := []string{s.Server.DataDir}
-	further, _ := os.ReadDir(filepath.Join(s.Server.DataDir, "databases")) // there is none before a second database
+	further, _ := os.ReadDir(filepath.Join(s.Server.DataDir, "databases")) // absent with a single database
 	for _, f := range further {
 		if strings.HasPrefix(f.Name(), "=") {
 			all = append(all, filepath.Join(s.Server.DataDir, "databases", f.Name()))
@@ -108,7 +107,6 @@ func keptFolders(s *config.Settings) []string {
 	})
 }
 
-// keptNames are these databases.
 func keptNames(s *config.Settings) (names []string) {
 	for _, dir := range keptFolders(s) {
 		if dir == s.Server.DataDir {
@@ -120,12 +118,12 @@ func keptNames(s *config.Settings) (names []string) {
 	return names
 }
 
-// Kept says whether the data folder has the history of any database.
+// Kept reports whether the data directory holds the history of any database.
 func Kept(s *config.Settings) bool { return len(keptFolders(s)) > 0 }
 
 var notInSlots = regexp.MustCompile(`[^a-z0-9_]`)
 
-// slot is the replication slot of a database, whose name must be the only one on the primary.
+// slot returns the name of a database's replication slot, which must be unique on the primary.
 func slot(s *config.Settings, name string) string {
 	if name == first(s) {
 		return s.Source.Slot
@@ -140,7 +138,7 @@ func slot(s *config.Settings, name string) string {
 	return slot[:min(len(slot), longest-len(sum))] + sum
 }
 
-// CaptureOptions say how a database of the primary is captured.
+// CaptureOptions returns the capture options for a database.
 func CaptureOptions(s *config.Settings, name string) (capture.Options, error) {
 	dsn, err := SourceDSN(s.Source)
 	if err != nil {
@@ -153,13 +151,13 @@ func CaptureOptions(s *config.Settings, name string) (capture.Options, error) {
 		Triggers: s.Source.Triggers}, nil
 }
 
-// open opens what is kept of a database, and all that works on it.
+// open opens a database's stores and creates its workers.
 func (ds *databases) open(ctx context.Context, name string) (_ *database, err error) {
 	d, dir := &database{name: name}, folder(ds.settings, name)
 	if err := os.MkdirAll(dir, 0o711); err != nil {
-		return nil, fmt.Errorf("make the folder of database %q: %w", name, err)
+		return nil, fmt.Errorf("create the directory of database %q: %w", name, err)
 	}
-	_ = os.Remove(filepath.Join(dir, "statistics.json")) // earlier versions kept values of masked columns there
+	_ = os.Remove(filepath.Join(dir, "statistics.json")) // earlier versions stored values of masked columns here
 	options, err := shadowOptions(ds.settings, dir, ds.log)
 	if err != nil {
 		return nil, err
@@ -193,7 +191,7 @@ func (ds *databases) open(ctx context.Context, name string) (_ *database, err er
 	return d, d.dropPins(context.WithoutCancel(ctx))
 }
 
-// openCapture opens the loop that feeds the shadow, and what compares it with the primary.
+// openCapture creates the ingest loop and the verifier.
 func (ds *databases) openCapture(d *database, o capture.Options) error {
 	s := ds.settings
 	source, err := capture.New(o)
@@ -222,7 +220,7 @@ func (ds *databases) openCapture(d *database, o capture.Options) error {
 	return err
 }
 
-// gapNotice tells the operators of a gap in capture, and of the commits that the primary lost with it.
+// gapNotice builds the notice for a capture gap, including any commits that the primary lost.
 func gapNotice(g shadow.Gap) notice.Notice {
 	n := notice.Notice{Topic: "capture", Object: g.Source, Source: g.Source, Text: g.Reason, Stands: true,
 		Subject:   fmt.Sprintf("the history of database %s has a gap after %s", g.Source, g.From),
@@ -244,11 +242,11 @@ func (ds *databases) openForecasts(d *database, dsn, dir string) (err error) {
 	}
 	inbox := filepath.Join(dir, inboxName)
 	if err := os.MkdirAll(inbox, 0o700); err != nil {
-		return fmt.Errorf("make the folder of imports: %w", err)
+		return fmt.Errorf("create the import directory: %w", err)
 	}
 	measured, err := rates.Read(data)
 	if err != nil {
-		ds.log.Warn("durations of schema changes rest on the shipped rates", "error", err)
+		ds.log.Warn("using the default rates to estimate schema changes", "error", err)
 	}
 	d.predictor, err = predict.New(predict.Options{Rates: measured, Store: d.shadow, Ready: d.ingest.Ready(),
 		References: d.sampler.References, Partitions: d.sampler.Partitions, Held: d.sampler.Held, Inbox: inbox,
@@ -257,15 +255,15 @@ func (ds *databases) openForecasts(d *database, dsn, dir string) (err error) {
 	return err
 }
 
-// inboxName is the folder in which import commands leave files for the agent.
+// inboxName is the directory in which import commands leave files for the agent.
 const inboxName = "import"
 
-// Inbox is that folder for a database; of one that the agent does not follow it does not exist.
+// Inbox returns a database's import directory. It exists only if the agent follows the database.
 func Inbox(s *config.Settings, name string) string {
 	return filepath.Join(folder(s, cmp.Or(name, first(s))), inboxName)
 }
 
-// start works on a database until its end is called.
+// start runs the database's workers until d.end is called.
 func (d *database) start(ctx context.Context, parts *errgroup.Group) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -287,7 +285,7 @@ func (d *database) start(ctx context.Context, parts *errgroup.Group) {
 	})
 }
 
-// dropPins takes away the pins of builds that ended with their process.
+// dropPins removes the pins of builds that were interrupted by a process exit.
 func (d *database) dropPins(ctx context.Context) error {
 	pins, err := d.shadow.Pins(ctx)
 	for _, p := range pins {

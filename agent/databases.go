@@ -22,22 +22,22 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// databases are those that the agent follows, in the order in which it got to know them, and the work on them. None is
-// ever taken out: what was dropped on the primary can be read on.
+// databases holds the followed databases in order of discovery. None is ever removed, so a database that was dropped on
+// the primary stays readable.
 type databases struct {
 	settings *config.Settings
 	log      *slog.Logger
 	mirror   *mirror.Mirror
-	appeared func(ctx context.Context, name string) (*database, error) // opens one that the primary was found to have, for clients too
+	appeared func(ctx context.Context, name string) (*database, error) // opens a new database and registers it with the engine
 	slots    leftSlots
-	copying  chan struct{}     // a place for each session that copies tables
-	present  chan mirror.Found // what the primary has, whenever that changes
-	finding  atomic.Bool       // the last answer is being acted on
+	copying  chan struct{}     // semaphore for table copy sessions
+	present  chan mirror.Found // the primary's databases, sent on change
+	finding  atomic.Bool       // the latest list is being processed
 
-	statisticsRead sync.Map // of their planners, as JSON by name
+	statisticsRead sync.Map // planner statistics as JSON, by database
 
-	snapshots *snapshots.Keeper // states of them that are held
-	// handover says what a planned switch to another primary has proven about a slot.
+	snapshots *snapshots.Keeper
+	// handover returns what a planned switchover has verified about a slot.
 	handover func(ctx context.Context, slot string) (capture.Handover, bool)
 	notify   func(notice.Notice)
 
@@ -56,7 +56,6 @@ func (ds *databases) list() []*database {
 	return slices.Clone(ds.all)
 }
 
-// named fails for a database that is not followed.
 func (ds *databases) named(name string) (*database, error) {
 	for _, d := range ds.list() {
 		if d.name == name {
@@ -73,7 +72,7 @@ func (ds *databases) names() (names []string) {
 	return names
 }
 
-// openKnown opens the databases of the settings, or all that the agent had to do with before. Further ones are added
+// openKnown opens the configured databases or, when all are followed, those with a stored history. Others are added
 // when the mirror finds them.
 func (ds *databases) openKnown(ctx context.Context) error {
 	s := ds.settings
@@ -89,14 +88,14 @@ func (ds *databases) openKnown(ctx context.Context) error {
 		if err != nil && (len(s.Source.Databases) == 0 || ctx.Err() != nil) {
 			return err
 		}
-		if err != nil { // the others go on; it is tried again once the primary is seen to have it
+		if err != nil { // Continue with the others. This one is retried once the mirror finds it on the primary.
 			ds.log.Error("a database cannot be opened", "database", name, "error", err)
 		}
 	}
 	return nil
 }
 
-// add opens a database. The memory of the shadow is divided anew.
+// add opens a database and redistributes memory among the shadows.
 func (ds *databases) add(ctx context.Context, name string) (*database, error) {
 	d, err := ds.open(ctx, name)
 	if err != nil {
@@ -109,7 +108,6 @@ func (ds *databases) add(ctx context.Context, name string) (*database, error) {
 	return d, nil
 }
 
-// close closes what add has opened.
 func (ds *databases) close() (err error) {
 	for _, d := range ds.list() {
 		err = errors.Join(err, d.shadow.Close())
@@ -117,7 +115,7 @@ func (ds *databases) close() (err error) {
 	return err
 }
 
-// wait waits until an instance can be made from a database.
+// wait blocks until an instance can be built from the database.
 func (ds *databases) wait(ctx context.Context, name string) error {
 	d, err := ds.named(name)
 	if err != nil {
@@ -133,7 +131,7 @@ func (ds *databases) wait(ctx context.Context, name string) error {
 	return nil
 }
 
-// reached waits until everything is here that the primary had committed in a database by a time.
+// reached waits until the shadow has all transactions that committed in the database by the given time.
 func (ds *databases) reached(ctx context.Context, name string, at time.Time) error {
 	d, err := ds.named(name)
 	for err == nil && !d.left.Load() && !d.ingest.Status().Reached.After(at) {
@@ -159,8 +157,8 @@ func (ds *databases) copied(ctx context.Context, name string) error {
 	return err
 }
 
-// settled says that nothing is worth waiting for: every database is copied, left, or fails for a reason of its own.
-// While all of them fail, that is the primary's.
+// settled reports whether startup can stop waiting: every database is copied, inactive or failing. If all are failing,
+// the fault is assumed to be the primary's, and startup keeps waiting.
 func (ds *databases) settled() bool {
 	all, failing := ds.list(), 0
 	if ds.finding.Load() || len(ds.present) > 0 {
@@ -183,7 +181,7 @@ func (ds *databases) settled() bool {
 	return failing < len(all)
 }
 
-// systemID names the primary in requests; it is empty until the primary was seen once.
+// systemID returns the primary's system identifier, or "" before the first connection.
 func (ds *databases) systemID() string {
 	for _, d := range ds.list() {
 		if state, err := d.shadow.State(context.Background()); err == nil && state.Identity.SystemID != "" {
@@ -193,23 +191,22 @@ func (ds *databases) systemID() string {
 	return ""
 }
 
-// found takes what the mirror has seen on the primary; it does not wait.
+// found queues the mirror's latest list of databases without blocking.
 func (ds *databases) found(f mirror.Found) {
 	ds.finding.Store(true)
 	for {
 		select {
 		case ds.present <- f:
 			return
-		case <-ds.present: // an older answer
+		case <-ds.present: // discard an older list
 		}
 	}
 }
 
-// lookAgain is how long a database is left alone that could not be opened, and how often the slots of those are looked
-// at that are not captured.
+// lookAgain is the interval for retrying databases that failed to open and for checking orphaned slots.
 const lookAgain = 10 * time.Second
 
-// run works on every database that the primary has open, also on those that are found later.
+// run runs the workers of every accessible database, including those found later.
 func (ds *databases) run(ctx context.Context) error {
 	parts, within := errgroup.WithContext(ctx)
 	for _, d := range ds.list() {
@@ -218,7 +215,7 @@ func (ds *databases) run(ctx context.Context) error {
 	parts.Go(func() error {
 		tick := time.NewTicker(lookAgain)
 		defer tick.Stop()
-		var f *mirror.Found // nil before the first answer, and with one database
+		var f *mirror.Found // nil before the first list, and with a single database
 		for {
 			select {
 			case now := <-ds.present:
@@ -238,14 +235,14 @@ func (ds *databases) run(ctx context.Context) error {
 	return parts.Wait()
 }
 
-// update begins to work on databases that have appeared or were opened again, and leaves those that are closed or gone.
+// update starts the workers of new or reopened databases, and stops those of closed or dropped ones.
 func (ds *databases) update(ctx context.Context, parts *errgroup.Group, f *mirror.Found) {
 	for _, name := range f.Open {
 		if _, err := ds.named(name); err == nil {
 			continue
 		}
 		if d, err := ds.appeared(ctx, name); err != nil {
-			ds.log.Error("a database cannot be followed and is tried again", "database", name, "error", err)
+			ds.log.Error("could not follow a database; retrying", "database", name, "error", err)
 		} else {
 			ds.log.Info("a database is followed", "database", name)
 			d.start(ctx, parts)
@@ -260,7 +257,7 @@ func (ds *databases) update(ctx context.Context, parts *errgroup.Group, f *mirro
 			d.end()
 			d.end = nil
 			d.left.Store(true)
-			ds.log.Warn("a database is not followed any more; its history can be read", "database", d.name,
+			ds.log.Warn("a database is no longer followed; its history remains readable", "database", d.name,
 				"reason", whyLeft(f, d.name))
 		}
 		if d.left.Load() && ctx.Err() == nil {

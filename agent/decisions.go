@@ -21,10 +21,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// followEvery is how often decisions and instances are compared when no event says so.
+// followEvery is how often decisions and instances are reconciled in the absence of events.
 const followEvery = 5 * time.Second
 
-// decisions brings what governance knows and what this agent does together.
+// decisions reconciles this agent with the replicated governance state.
 type decisions struct {
 	cluster           *cluster.Node
 	databases         *databases
@@ -34,13 +34,13 @@ type decisions struct {
 	log               *slog.Logger
 }
 
-// bootstrap enters the first members. Every agent may do it at every start; only the first in the cluster's life has an
-// effect, and needs members of both accounts.
+// bootstrap registers the first members. Every agent may call it at every start. Only the first call in the cluster's
+// life has an effect, and that call needs members of both accounts.
 func (d decisions) bootstrap(ctx context.Context, users []config.User) error {
 	if len(users) == 0 {
 		return nil
 	}
-	for { // a cluster of several agents has no leader until most of them are there, and may lose it at any time
+	for { // A cluster has no leader until a majority of agents is up, and can lose its leader at any time.
 		err := d.enroll(ctx, users)
 		switch {
 		case err == nil || ctx.Err() != nil:
@@ -52,7 +52,7 @@ func (d decisions) bootstrap(ctx context.Context, users []config.User) error {
 	}
 }
 
-// genesis is what a new cluster begins with: the members of two accounts.
+// genesis builds the initial state of a new cluster: the members of two accounts.
 func genesis(users []config.User, requireActivation bool) (state.Bootstrap, error) {
 	var names []string
 	var members []state.Member
@@ -73,7 +73,7 @@ func genesis(users []config.User, requireActivation bool) (state.Bootstrap, erro
 		RequireActivation: requireActivation}, config.CheckPeople(users)
 }
 
-// passing says whether an error of the cluster is about reaching the other agents, so that the same may be tried again.
+// passing reports whether err is a failure to reach the other agents, which can be retried.
 func passing(err error) bool {
 	switch sqlerr.Code(err) {
 	case sqlerr.CannotConnectNow, sqlerr.TransactionUnknown, sqlerr.QueryCanceled:
@@ -83,8 +83,7 @@ func passing(err error) bool {
 	}
 }
 
-// enroll tries once to enter the members. Their passwords live in the replicated state from then on. It may be
-// repeated.
+// enroll makes one attempt to register the members, whose passwords are replicated from then on. It is idempotent.
 func (d decisions) enroll(ctx context.Context, users []config.User) error {
 	if done, err := d.cluster.SetUp(ctx); err != nil || done {
 		return errors.Join(err, d.firstPasswords(ctx, users))
@@ -101,7 +100,7 @@ func (d decisions) enroll(ctx context.Context, users []config.User) error {
 	return nil
 }
 
-// firstPasswords gives members who were added without naming the person the passwords of this host's users file.
+// firstPasswords gives members who have no password yet the one in this host's users file.
 func (d decisions) firstPasswords(ctx context.Context, users []config.User) error {
 	for _, u := range users {
 		m, _ := d.cluster.Member(u.Login)
@@ -115,7 +114,7 @@ func (d decisions) firstPasswords(ctx context.Context, users []config.User) erro
 	return nil
 }
 
-// follow puts decisions of governance to work: the model's parameters, and the end of instances whose time was over.
+// follow applies approved model parameters, records expired instances and drops unknown ones.
 func (d decisions) follow(ctx context.Context) error {
 	events := d.cluster.Watch(ctx)
 	tick := time.NewTicker(followEvery)
@@ -150,36 +149,37 @@ func (d decisions) followModel(source *database) {
 	}
 }
 
-// dropUnknown drops instances and successors of which governance does not know: their request was resolved as failed, or
-// their drop as executed, while this agent was away, or governance was begun anew. Nobody else could drop them. While
-// governance is frozen they stay: after a recovery, people first look at what is missing. A successor stays while it does
-// not follow the primary, unless its own request tells of its end: it can be the last copy of a primary that was lost
-// together with governance.
+// dropUnknown drops instances and successors that governance does not know, because no statement could drop them. They
+// arise when a request was resolved while this agent was down, or when governance was reinitialized.
+//
+// Nothing is dropped while governance is frozen, so that operators can inspect the state after a recovery. A successor
+// that is not streaming is kept unless its own request shows that it has ended: it may be the last copy of a primary
+// that was lost together with the governance state.
 func (d decisions) dropUnknown(ctx context.Context) {
 	built := d.built()
 	if _, frozen := d.cluster.Frozen(); frozen || len(unknown(d.cluster, built)) == 0 {
 		return
 	}
-	if known, err := d.cluster.SetUp(ctx); err != nil || !known { // until then this agent's copy may lag
+	if known, err := d.cluster.SetUp(ctx); err != nil || !known { // the local state may lag until SetUp succeeds
 		return
 	}
 	for _, name := range unknown(d.cluster, built) {
 		if d.built()[name] != built[name] {
 			continue
 		}
-		d.log.Warn("dropping what governance does not know", "name", name, "request", built[name])
+		d.log.Warn("dropping an instance that governance does not know", "name", name, "request", built[name])
 		drop := d.instances.Drop
 		if d.successors.Exists(name) {
 			drop = d.successors.Drop
 		}
 		if err := drop(ctx, name); err != nil {
-			d.log.Warn("it could not be dropped; this is tried again", "name", name, "error", err)
+			d.log.Warn("could not drop the instance; retrying", "name", name, "error", err)
 		}
 	}
 }
 
-// built gives the requests for which instances and successors stand here, or are being built, by their names. One that
-// has taken over is no successor any more, and an old primary was not built.
+// built maps the names of local instances and successors, finished or not, to the IDs of their requests. It omits
+// promoted successors and former primaries.
 func (d decisions) built() map[string]int64 {
 	built := map[string]int64{}
 	for _, i := range d.instances.List() {
@@ -194,8 +194,8 @@ func (d decisions) built() map[string]int64 {
 	return built
 }
 
-// ended says whether governance has the request for which a successor was built, and knows that it failed or that the
-// successor was dropped.
+// ended reports whether governance has the request that created the successor, and records that the request failed or
+// that the successor was dropped.
 func (d decisions) ended(name string) bool {
 	request, hash := d.successors.Request(name), d.successors.Hash(name)
 	made, over := false, false
@@ -210,10 +210,10 @@ func (d decisions) ended(name string) bool {
 	return made && over
 }
 
-// unknown names what was built for a request that is neither at work nor has left an instance that exists.
+// unknown returns the names in built that belong neither to a running request nor to a recorded instance.
 func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 	known := map[string]uint64{}
-	for _, r := range node.Recent() { // before the instances, which those that end now become
+	for _, r := range node.Recent() { // read before the instances, so a request that finishes now is not missed
 		if r.Kind == state.CreateInstance && r.Target.Agent == node.ID() &&
 			(r.Phase == state.Executing || r.Phase == state.Indeterminate) {
 			known[r.Target.Name] = r.ID
@@ -232,8 +232,8 @@ func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 	return names
 }
 
-// followInstances records instances that governance knows and the orchestrator no longer has. One that is missing twice
-// in a row, with no request under way that would explain it, has come to its end.
+// followInstances records the end of instances that governance knows but the orchestrator no longer has. An instance
+// must be missing in two consecutive checks, with no request in progress for it.
 func (d decisions) followInstances(ctx context.Context, before map[string]bool) map[string]bool {
 	busy := map[string]bool{}
 	for _, r := range d.cluster.Recent() {
@@ -251,13 +251,13 @@ func (d decisions) followInstances(ctx context.Context, before map[string]bool) 
 			continue
 		}
 		if err := d.cluster.EndInstance(ctx, i.Name, "its lifetime was over or its data was lost"); err != nil {
-			d.log.Warn("the end of an instance is not recorded yet", "instance", i.Name, "error", err)
+			d.log.Warn("could not record the end of an instance; retrying", "instance", i.Name, "error", err)
 		}
 	}
 	return now
 }
 
-// cluster plans a change of the agents, or of the time they share.
+// cluster plans a change to the cluster's agents or to its clock.
 func (p planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterCluster) (map[string]any, error) {
 	q.Target.Source = ""
 	q.Args = map[string]string{state.ArgAgent: st.Agent}

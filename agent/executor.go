@@ -11,8 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// executor carries out what two accounts have approved. Each kind may be called again with the same request and does
-// its work once.
+// executor carries out approved requests. Executing a request is idempotent.
 type executor struct {
 	instances  *orchestrator.Orchestrator
 	successors *successors
@@ -20,7 +19,7 @@ type executor struct {
 	databases  *databases
 }
 
-// Execute returns a receipt, or an error when nothing of the work is left.
+// Execute returns a receipt. If it returns an error, the work has been undone.
 func (e *executor) Execute(ctx context.Context, r state.Request) (string, error) {
 	switch r.Kind {
 	case state.CreateInstance:
@@ -31,10 +30,10 @@ func (e *executor) Execute(ctx context.Context, r state.Request) (string, error)
 		if err != nil {
 			return "", err
 		}
-		if p := e.tested(config); p != nil { // a first try before a crash did it
+		if p := e.tested(config); p != nil { // an attempt before a crash finished the work
 			return receipt(p), e.drop(ctx, config.Name)
 		}
-		// It may have been decided while this agent was away, which hears of it before it has opened its own copies.
+		// A request approved while this agent was down can arrive before the shadow and the mirror are ready.
 		if err := e.databases.wait(ctx, config.Source); err != nil {
 			return "", err
 		}
@@ -61,13 +60,13 @@ func (e *executor) Execute(ctx context.Context, r state.Request) (string, error)
 	case state.DropSnapshot:
 		return "dropped", e.databases.snapshots.Drop(ctx, r)
 	case state.InitializeModel, state.AlterModel, state.ActivateInstances:
-		return "in force", nil // the replicated state holds the effect; followModel puts it to work
+		return "in force", nil // followModel applies the replicated state
 	default:
 		return "", sqlerr.New(sqlerr.FeatureNotSupported, "this agent cannot carry out %s", r.Kind)
 	}
 }
 
-// drop removes an instance, also if a first try before a crash did it.
+// drop removes an instance or successor. A missing one is not an error.
 func (e *executor) drop(ctx context.Context, name string) error {
 	if e.successors.Exists(name) {
 		return e.successors.Drop(ctx, name)
@@ -79,7 +78,8 @@ func (e *executor) drop(ctx context.Context, name string) error {
 	return err
 }
 
-// tested finds the report of a release for which an instance was built and dropped. Such names are used once.
+// tested returns the report of a release test whose temporary instance has already been built. The names of such
+// instances are never reused.
 func (e *executor) tested(c orchestrator.InstanceConfig) *rehearse.Report {
 	if c.Apply == nil || !c.Apply.Drop {
 		return nil
@@ -92,7 +92,7 @@ func (e *executor) tested(c orchestrator.InstanceConfig) *rehearse.Report {
 	return nil
 }
 
-// test runs the release that an instance was built for. The report stays when the instance is dropped.
+// test runs the release test that an instance was built for. The report outlives the instance.
 func (e *executor) test(ctx context.Context, c orchestrator.InstanceConfig) (string, error) {
 	p, err := e.rehearser.Release(ctx,
 		rehearse.ReleaseRequest{Instance: c.Name, Script: c.Apply.Script, Params: c.Apply.With})
@@ -108,5 +108,5 @@ func (e *executor) test(ctx context.Context, c orchestrator.InstanceConfig) (str
 	return fmt.Sprintf("predictive instance %s is ready; %s", c.Name, receipt(p)), nil
 }
 
-// receipt leaves the reason to the report, because everybody can read a request's message.
+// receipt omits the verdict's reason, because every login can read a request's message.
 func receipt(p *rehearse.Report) string { return fmt.Sprintf("rehearsal %d: %s", p.ID, p.Verdict) }

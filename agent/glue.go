@@ -27,7 +27,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Who fits whom: interfaces stand with their callers, so that a change of either side fails here.
+// Interfaces are declared by their callers. These assertions check them against their implementations.
 var (
 	_ pgwire.Handler             = (*engine.Engine)(nil)
 	_ pgwire.Certifier           = door{}
@@ -59,7 +59,7 @@ var (
 	_ cluster.Executor           = (*executor)(nil)
 )
 
-// EngineSource is a database for the engine, as its mirror and its shadow have it.
+// EngineSource combines a database's mirror and shadow into an engine.Source.
 func EngineSource(name string, m *mirror.Mirror, db *shadow.DB, in *ingest.Ingest) engine.Source {
 	return engine.Source{Name: name, Mirror: mirrors{m, name}, Shadow: shadows{db, in, func() {}},
 		Primary: func(ctx context.Context, sql string, params [][]byte, oids []uint32) ([][][]byte, error) {
@@ -67,7 +67,7 @@ func EngineSource(name string, m *mirror.Mirror, db *shadow.DB, in *ingest.Inges
 		}}
 }
 
-// mirrors gives the mirror's sessions as the engine's interface.
+// mirrors adapts the mirror to engine.Mirror.
 type mirrors struct {
 	mirror   *mirror.Mirror
 	database string
@@ -98,7 +98,7 @@ func (m mirrors) Scratch(ctx context.Context, database string, settings map[stri
 	return s, nil
 }
 
-// shadows is the shadow of a database together with what fills it, for which a statement may wait.
+// shadows adapts a database's shadow to engine.Shadow, and lets statements wait for ingest.
 type shadows struct {
 	*shadow.DB
 	ingest *ingest.Ingest // nil without a primary
@@ -111,7 +111,7 @@ func (s shadows) Reading(ctx context.Context) (context.Context, func()) {
 	return s.DB.Reading(ctx)
 }
 
-// Moment waits for what had committed by a time.
+// Moment resolves an AS OF clause, after waiting for the transactions committed by that time.
 func (s shadows) Moment(ctx context.Context, at history.AsOf) (history.AsOf, error) {
 	if s.ingest != nil && !at.Time.IsZero() {
 		if err := s.ingest.Reached(ctx, at.Time); err != nil {
@@ -121,7 +121,7 @@ func (s shadows) Moment(ctx context.Context, at history.AsOf) (history.AsOf, err
 	return s.DB.Moment(ctx, at)
 }
 
-// Whole waits for partitions and child tables.
+// Whole waits until partitions and child tables are copied.
 func (s shadows) Whole(ctx context.Context, tables []uint32) (waited bool, err error) {
 	if s.ingest == nil {
 		return false, nil
@@ -129,7 +129,7 @@ func (s shadows) Whole(ctx context.Context, tables []uint32) (waited bool, err e
 	return s.ingest.Whole(ctx, tables)
 }
 
-// Received is how far capture is.
+// Received returns the LSN that capture has reached.
 func (s shadows) Received() history.LSN {
 	if s.ingest == nil {
 		return 0
@@ -137,7 +137,7 @@ func (s shadows) Received() history.LSN {
 	return s.ingest.Received()
 }
 
-// Even waits for the stream to pass new copies.
+// Even waits until the stream has passed the LSNs of new table copies.
 func (s shadows) Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
 	if s.ingest == nil {
 		return false, nil
@@ -145,12 +145,12 @@ func (s shadows) Even(ctx context.Context, tables []uint32, from history.LSN) (a
 	return s.ingest.Even(ctx, tables, from)
 }
 
-// Arrived waits for the rows of a new table.
+// Arrived waits until a new table is copied.
 func (s shadows) Arrived(ctx context.Context, oid uint32) bool {
 	return s.ingest != nil && s.ingest.Arrived(ctx, oid)
 }
 
-// CatchUp waits for the primary's catalog of now.
+// CatchUp waits until the shadow has the primary's current catalog.
 func (s shadows) CatchUp(ctx context.Context) error {
 	if s.ingest == nil {
 		return nil
@@ -158,7 +158,7 @@ func (s shadows) CatchUp(ctx context.Context) error {
 	return s.ingest.CatchUp(ctx)
 }
 
-// Renew asks for rows whose changes the log does not tell.
+// Renew requests a new copy of a table that is not fully replicated, and returns notices about stale rows.
 func (s shadows) Renew(ctx context.Context, oid uint32) (notices []*sqlerr.Error) {
 	if s.ingest == nil {
 		return nil
@@ -169,23 +169,23 @@ func (s shadows) Renew(ctx context.Context, oid uint32) (notices []*sqlerr.Error
 			age = fmt.Sprintf("%s old", time.Since(a.Read).Round(time.Second))
 		}
 		n := sqlerr.Notice("the rows of \"%s.%s\" are %s", a.Relation.Schema, a.Relation.Name, age).
-			WithDetail("The primary's log does not tell all of its changes, so it is read again from time to time.")
+			WithDetail("Not all changes to this table are replicated, so it is copied again periodically.")
 		if a.Logged {
-			n = n.WithHint("With a replica identity every change is in the log; \"foreshadow check\" shows the statement.")
+			n = n.WithHint("With a replica identity, every change is replicated; \"foreshadow check\" shows the statement.")
 		}
 		notices = append(notices, n)
 	}
 	return notices
 }
 
-// forecasts answers the functions of schema foreshadow that are about a database's future.
+// forecasts implements the forecasting functions of schema foreshadow.
 type forecasts struct {
 	predict.Tables
 	instances *orchestrator.Orchestrator
 	database  string
 }
 
-// Function asks an instance for plans, and the forecasts for all else.
+// Function evaluates plan_changes on an instance, and passes other functions to the predictor.
 func (f forecasts) Function(ctx context.Context, name string, args catalog.Args) (rows [][]any, err error) {
 	if name != "plan_changes" {
 		return f.Tables.Function(ctx, name, args)
@@ -206,14 +206,14 @@ func (f forecasts) Function(ctx context.Context, name string, args catalog.Args)
 	return rows, err
 }
 
-// seedStore gives an instance's seed the rows of the shadow.
+// seedStore supplies the shadow's rows for seeding an instance.
 type seedStore struct {
 	*shadow.DB
 	ingest *ingest.Ingest // nil without a primary
 }
 
-// Complete has new tables copied, and those read whose changes the log does not tell, as unique rows would otherwise be there
-// twice.
+// Complete waits until new tables are copied and tables that are not fully replicated are copied again. Stale rows
+// could otherwise violate unique constraints.
 func (s seedStore) Complete(ctx context.Context) error {
 	if s.ingest == nil {
 		return nil
@@ -221,7 +221,8 @@ func (s seedStore) Complete(ctx context.Context) error {
 	return s.ingest.Copied(ctx)
 }
 
-// LSNAt waits for what had committed by a time, and refuses one in a gap.
+// LSNAt returns the LSN for a time, after waiting for the transactions committed by then. It fails if the time is in a
+// capture gap.
 func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error) {
 	if s.ingest != nil {
 		if err := s.ingest.Reached(ctx, at); err != nil {
@@ -233,20 +234,20 @@ func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
 		return 0, err
 	}
 	if lsn == 0 {
-		return s.DB.LSNAt(ctx, at) // refuses it
+		return s.DB.LSNAt(ctx, at) // returns the error
 	}
 	return lsn, s.Knows(history.AsOf{LSN: lsn, Time: at})
 }
 
-// Relations are all that have rows of their own.
+// Relations returns the relations that store rows.
 func (s seedStore) Relations(_ context.Context, asOf history.LSN) ([]change.Relation, error) {
 	return s.ReadableAt(asOf), nil
 }
 
-// schema gives an instance the mirror's copy of the primary's definitions.
+// schema supplies instances with the mirror's copy of the primary's schema.
 type schema struct{ *mirror.Mirror }
 
-// SchemaDump has what a migration has just made, if the primary answers.
+// SchemaDump returns the schema. If the primary is reachable, it includes the latest changes.
 func (s schema) SchemaDump(ctx context.Context, source string) (roles, pre, post string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -255,7 +256,7 @@ func (s schema) SchemaDump(ctx context.Context, source string) (roles, pre, post
 	return d.Roles, d.PreData, d.PostData, err
 }
 
-// instances joins sessions to predictive instances.
+// instances connects sessions to predictive instances.
 type instances struct {
 	logins       logins
 	mirror       *mirror.Mirror
@@ -267,14 +268,14 @@ func (i instances) Exists(_ context.Context, name string) (bool, error) {
 	return i.orchestrator.Exists(name) || i.successors.Exists(name), nil
 }
 
-// Connect uses the login's role, so that the instance's own grants, copied from the primary when it was built, decide what
-// it may read.
+// Connect connects as the login's role, so access is governed by the grants that the instance copied from the primary
+// when it was built.
 func (i instances) Connect(
 	ctx context.Context, l engine.Login, name string, s session.Startup,
 ) (*session.Proxy, error) {
 	if i.successors.Exists(name) {
-		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" is a successor of the primary, to which no login leads through the agent", name).
-			WithHint("SELECT * FROM foreshadow.successors says whether it is ready.")
+		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "\"%s\" is a successor of the primary and does not accept connections through the agent", name).
+			WithHint("SELECT * FROM foreshadow.successors shows whether it is ready.")
 	}
 	role, err := i.role(ctx, l.User, name)
 	if err != nil {
@@ -288,8 +289,8 @@ func (i instances) Connect(
 	return c.Proxy, nil
 }
 
-// role is that of a user in an instance. The primary must still have it, and let it connect to the database that the
-// instance was made of.
+// role returns a user's role in an instance. The role must still exist on the primary and be allowed to connect to the
+// instance's source database.
 func (i instances) role(ctx context.Context, user, name string) (string, error) {
 	source, err := i.orchestrator.Source(name)
 	if err != nil {

@@ -17,11 +17,11 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// holders are the members who have, or have had, a role on the primary. Members who are nobody there read all rows of an
-// instance, so nobody may become one of them by losing his role, as by giving it another name. A file keeps the list.
+// holders records in a file which members have, or once had, a role on the primary. Members without a role can read all
+// rows of an instance, so a member must not gain that access by dropping or renaming their role.
 type holders struct {
 	file    string
-	hasRole func(string) (bool, error) // asks the mirror
+	hasRole func(string) (bool, error)
 	log     *slog.Logger
 
 	mu     sync.Mutex
@@ -40,10 +40,10 @@ func openHolders(file string, hasRole func(string) (bool, error), log *slog.Logg
 	return r, nil
 }
 
-// roleOf is the name of a member's role on the primary, if he has one.
+// roleOf returns the name that a member's role on the primary would have.
 func roleOf(m state.Member) string { return cmp.Or(m.Role, m.Login) }
 
-// role is that as which a member reads. It may not exist any more.
+// role returns the role that a member reads as. The role may no longer exist.
 func (r *holders) role(m state.Member) (string, error) {
 	has, err := r.hasRole(roleOf(m))
 	r.mu.Lock()
@@ -54,7 +54,7 @@ func (r *holders) role(m state.Member) (string, error) {
 	return catalog.Approver, nil
 }
 
-// look adds those who have a role now.
+// look records the members who currently have a role.
 func (r *holders) look(members []state.Member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,7 +69,7 @@ func (r *holders) look(members []state.Member) {
 	}
 	text := strings.Join(slices.Sorted(maps.Keys(next)), "\n") + "\n"
 	if err := evidence.Write(r.file, []byte(text)); err != nil {
-		r.log.Error("cannot keep which members have a role on the primary", "error", err)
+		r.log.Error("could not record which members have a role on the primary", "error", err)
 	}
 	r.logins = next
 }

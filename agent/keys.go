@@ -8,7 +8,7 @@ import (
 	"foreshadow/sql/ast"
 )
 
-// key plans ALTER ACCOUNT ... KEY. The replicated state refuses what is no key.
+// key plans ALTER ACCOUNT ... KEY. The state machine rejects invalid keys.
 func (p planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
 	q.Kind, q.Target.Source = state.DropKey, ""
 	if st.Add {
@@ -16,7 +16,7 @@ func (p planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
 	}
 	q.Args = map[string]string{state.ArgAccount: st.Account, state.ArgLogin: st.Member, state.ArgKey: st.Key}
 	plan := map[string]string{"fingerprint": st.Key}
-	if key, err := signature.ParseKey(st.Key); err == nil { // without its comment
+	if key, err := signature.ParseKey(st.Key); err == nil { // strip the key's comment
 		q.Args[state.ArgKey], plan["fingerprint"] = key.String(), key.Fingerprint()
 	}
 	for name, value := range q.Args {
@@ -25,7 +25,8 @@ func (p planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
 	return plan
 }
 
-// signatures plans ALTER CLUSTER REQUIRE SIGNATURES: both accounts approve the list of keys with it.
+// signatures plans ALTER CLUSTER REQUIRE SIGNATURES. The request includes the list of keys, so both accounts approve
+// that too.
 func (p planner) signatures(q *state.Propose, st ast.RequireSignatures) map[string]any {
 	q.Kind, q.Target.Source = state.WaiveSignatures, ""
 	if !st.Required {
@@ -35,7 +36,7 @@ func (p planner) signatures(q *state.Propose, st ast.RequireSignatures) map[stri
 	return map[string]any{"signatures": "required", "keys": strings.Split(q.Args[state.ArgKeys], ", ")}
 }
 
-// keyLine is a row of foreshadow.keys.
+// keyLine returns a row of foreshadow.keys.
 func (v views) keyLine(k state.Key) []any {
 	account := ""
 	if m, ok := v.cluster.Member(k.Login); ok {

@@ -6,7 +6,7 @@ import (
 	"foreshadow/agent/postgres"
 )
 
-// kubernetes is the cluster for instances, if the settings or the agent's pod say how to reach one.
+// kubernetes returns the Kubernetes cluster for instances, located through the settings or the agent's pod.
 func (a *Agent) kubernetes() (*kubernetes.Cluster, error) {
 	s := a.settings.Instances
 	client, err := api.New(s.Kubeconfig)

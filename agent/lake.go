@@ -13,8 +13,8 @@ import (
 	"foreshadow/agent/shadow/objectstore"
 )
 
-// lake is the Iceberg table of a database's change log; nil where the settings have no place for one. What goes there
-// passes through the folder of the segments, the only one that the shadow may write to.
+// lake returns the Iceberg table for a database's change log, or nil if none is configured. Files are staged in the
+// segment directory, the only one that the shadow may write to.
 func lake(s *config.Settings, d *database, dir string, system func() string, log *slog.Logger) (*iceberg.Table, error) {
 	o := s.Storage
 	if o.Iceberg == "" {
@@ -39,8 +39,8 @@ func lake(s *config.Settings, d *database, dir string, system func() string, log
 		}}), nil
 }
 
-// plainName is a database's name as every reader of a lake takes it in a path: other bytes than letters, digits, _ and -
-// are =XX.
+// plainName escapes a database name for use in a path that all Iceberg readers accept. Bytes other than letters,
+// digits, _ and - become =XX.
 func plainName(name string) string {
 	var b strings.Builder
 	for _, c := range []byte(name) {

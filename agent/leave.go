@@ -12,11 +12,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Leave drops the slots that the agent has on its primary, for which that would keep its log for ever. The agent must have
-// ended. Successors have their data in its folder, so with one of them it stays as it is.
+// Leave drops the agent's replication slots, which would otherwise retain WAL forever. The agent must be stopped. Leave
+// fails if a successor exists, because its data is in the agent's data directory.
 func (a *Agent) Leave(ctx context.Context) error {
 	if left := a.successors.List(); len(left) > 0 {
-		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is still there", left[0].Name)
+		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q still exists", left[0].Name)
 	}
 	conn, err := connect(ctx, a.settings, first(a.settings), conninfo.Settings{"application_name": "foreshadow"})
 	if err != nil {
@@ -25,7 +25,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	for _, slot := range a.databases.captureSlots() {
 		const drop = "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1"
-		for { // the primary may not have noticed yet that its reader is gone
+		for { // The primary may not have noticed yet that the slot's consumer has disconnected.
 			_, err := conn.Exec(ctx, drop, slot.Name)
 			if e := (*pgconn.PgError)(nil); !errors.As(err, &e) || e.Code != "55006" {
 				if err != nil {

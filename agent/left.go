@@ -16,16 +16,16 @@ import (
 	"foreshadow/agent/shadow/ingest"
 )
 
-// leftSlots looks after the replication slots of databases that are not captured any more: PostgreSQL keeps its log for
-// a slot until somebody drops it. It drops only one that has fed the shadow and delivered nothing else since: another
-// agent may have taken the name.
+// leftSlots cleans up the replication slots of databases that are no longer captured, since they retain WAL until
+// dropped. It drops a slot only if the slot fed this shadow and has not advanced since, because another agent may have
+// reused the name.
 type leftSlots struct {
 	settings *config.Settings
 	log      *slog.Logger
-	unlisted []string // databases whose slots are still to be looked at, of those that the settings do not name any more
+	unlisted []string // databases removed from the settings whose slots are unchecked
 }
 
-// unlisted are databases whose history is kept, but which the settings do not name any more.
+// unlisted returns the databases that have a stored history but are no longer in the settings.
 func unlisted(s *config.Settings) []string {
 	if s.Source.All() {
 		return nil
@@ -33,7 +33,6 @@ func unlisted(s *config.Settings) []string {
 	return slices.DeleteFunc(keptNames(s), func(name string) bool { return slices.Contains(s.Source.Names(), name) })
 }
 
-// whyLeft says why a database is not captured.
 func whyLeft(f *mirror.Found, name string) string {
 	if why := f.Closed[name]; why != "" {
 		return why
@@ -41,7 +40,7 @@ func whyLeft(f *mirror.Found, name string) string {
 	return "the primary has no database of this name"
 }
 
-// over is the slot of a database, read over another one that the agent may connect to.
+// over returns a source for a database's slot that connects through another, accessible database.
 func (l *leftSlots) over(f *mirror.Found, name string) (*capture.Source, error) {
 	o, err := CaptureOptions(l.settings, name)
 	if err != nil {
@@ -55,22 +54,22 @@ func (l *leftSlots) over(f *mirror.Found, name string) (*capture.Source, error) 
 	return capture.New(o)
 }
 
-// lookAfter drops the slot of a database that the primary has no longer, which it can only have after a change of its
-// name, and of a closed one once it keeps more log than source.wal-budget.
+// lookAfter drops the slot of a database that no longer exists under its name (a slot survives only a rename). It drops
+// the slot of a closed database once the retained WAL exceeds source.wal-budget.
 func (l *leftSlots) lookAfter(ctx context.Context, d *database, f *mirror.Found) {
-	gone, then := !f.Has(d.name), "capture goes on once the agent may connect"
+	gone, then := !f.Has(d.name), "capture resumes once the agent may connect"
 	if gone {
 		then = "its history can be read"
 	}
 	var retained int64
 	var warning string
-	budget, _ := config.ParseSize(l.settings.Source.WALBudget) // openCapture has refused what is no size
+	budget, _ := config.ParseSize(l.settings.Source.WALBudget) // validated by openCapture
 	if !d.freed {
 		slot, remains, err := l.free(ctx, d.name, d.shadow, f, func(s capture.SlotState) bool {
 			return gone || budget > 0 && s.Retained > budget
 		})
 		if err != nil && ctx.Err() == nil {
-			l.log.Warn("the replication slot of a database that is not followed cannot be looked at; trying again",
+			l.log.Warn("could not check the replication slot of a database that is not followed; retrying",
 				"database", d.name, "error", err)
 		}
 		if d.freed, retained = err == nil && !slot.Exists, slot.Retained; gone || retained > budget/2 {
@@ -80,8 +79,8 @@ func (l *leftSlots) lookAfter(ctx context.Context, d *database, f *mirror.Found)
 	d.ingest.Left("not captured: "+whyLeft(f, d.name)+"; "+then, warning, retained)
 }
 
-// free drops the slot of a shadow's database if it is surely that and due says so. It returns what is left of the slot,
-// and a warning if that may keep log for nobody.
+// free drops a database's slot if it belongs to this shadow and due returns true. It returns the resulting slot state,
+// and a warning if the slot still retains WAL.
 func (l *leftSlots) free(
 	ctx context.Context, name string, db *shadow.DB, f *mirror.Found, due func(capture.SlotState) bool,
 ) (slot capture.SlotState, warning string, err error) {
@@ -98,11 +97,11 @@ func (l *leftSlots) free(
 		if err := via.DropSlot(ctx); err != nil {
 			return slot, "", err
 		}
-		l.log.Warn("dropped the replication slot of a database that is not followed, so that the primary keeps no log for it",
+		l.log.Warn("dropped the replication slot of a database that is not followed, to release its WAL",
 			"database", name, "slot", via.Slot(), "retained_bytes", slot.Retained)
 		return capture.SlotState{}, "", nil
 	}
-	doubt := "meanwhile; to give it up"
+	doubt := "in the meantime; to drop it"
 	if !own {
 		doubt = "and may be another agent's; if not"
 	}
@@ -110,12 +109,12 @@ func (l *leftSlots) free(
 		via.Slot(), slot.Retained>>20, doubt, via.Slot()), nil
 }
 
-// freeUnlisted drops the slots of unlisted databases. Those that could not be looked at are left for the next time.
+// freeUnlisted drops the slots of unlisted databases. Failures are retried on the next call.
 func (l *leftSlots) freeUnlisted(ctx context.Context, f *mirror.Found) {
 	l.unlisted = slices.DeleteFunc(l.unlisted, func(name string) bool {
 		err := l.freeUnlistedSlot(ctx, f, name)
 		if err != nil && ctx.Err() == nil {
-			l.log.Warn("the replication slot of a database that the settings do not name cannot be looked at; trying again",
+			l.log.Warn("could not check the replication slot of a database removed from the settings; retrying",
 				"database", name, "error", err)
 		}
 		return err == nil
@@ -132,7 +131,7 @@ func (l *leftSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, name 
 	if foreign := (*capture.ForeignSlot)(nil); err != nil && !errors.As(err, &foreign) {
 		return err
 	}
-	if !slot.Exists { // opening the shadow takes longer
+	if !slot.Exists { // avoid the cost of opening the shadow
 		return nil
 	}
 	options, err := shadowOptions(l.settings, folder(l.settings, name), l.log)
@@ -146,7 +145,7 @@ func (l *leftSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, name 
 	defer func() { err = errors.Join(err, db.Close()) }()
 	_, warning, err := l.free(ctx, name, db, f, func(capture.SlotState) bool { return true })
 	if warning != "" {
-		l.log.Warn("the primary keeps log for a database that the settings do not name", "database", name,
+		l.log.Warn("the primary retains WAL for a database removed from the settings", "database", name,
 			"remedy", warning)
 	}
 	return err

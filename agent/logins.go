@@ -18,43 +18,43 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// logins say who may sign in: the members of the accounts, whom every agent knows, and the reading logins of this host.
-// A member's name is his on every host; a line for it in a users file counts no more. Who has no password as a member
-// yet is still the reading login that he was.
+// logins authenticates account members, who are known to every agent, and this host's read-only logins. A member's name
+// is valid on every host and overrides an entry in the users file. A member who has no password yet remains a read-only
+// login.
 type logins struct {
 	*cluster.Node
 	readers *readers
 	holders *holders
 }
 
-// Verifier gives what a password is checked against, or "" for nobody.
+// Verifier returns the user's password verifier, or "" if the user does not exist.
 func (l logins) Verifier(ctx context.Context, user string) (string, error) {
 	if _, ok := l.Decider(user); !ok {
 		if u, ok := l.readers.find(user); ok {
 			return u.Verifier, nil
 		}
 	}
-	verifier, err := l.Node.Verifier(ctx, user) // which may first hear of the member
+	verifier, err := l.Node.Verifier(ctx, user) // may catch up with the leader first
 	if m, ok := l.Decider(user); !ok || m.Until != 0 && l.Now().After(m.Until.Time()) {
 		return "", err
 	}
 	return verifier, err
 }
 
-// entered is the name by which governance knows a reading login: with its host's, so that it is never taken for a
-// member, nor for somebody on another host. One that would be too long ends with its hash.
+// entered returns the governance name of a read-only login. It includes the agent ID, so it cannot collide with a
+// member or with a login on another host. An overlong name is truncated and ends in a hash.
 func (l logins) entered(user string) string {
-	const longest = 63 // as of a role
+	const longest = 63 // maximum length of a role name
 	name := user + " of " + l.ID()
 	if len(name) <= longest {
 		return name
 	}
 	sum := sha256.Sum256([]byte(name))
-	end := " " + hex.EncodeToString(sum[:8]) // no member's login has a space
+	end := " " + hex.EncodeToString(sum[:8]) // member logins contain no spaces
 	return strings.ToValidUTF8(name[:longest-len(end)], "") + end
 }
 
-// reader finds a reading login, also by the name that governance knows.
+// reader finds a read-only login by its plain name or its governance name.
 func (l logins) reader(name string) (config.User, bool) {
 	for user := range l.readers.list() {
 		if user == name || l.entered(user) == name {
@@ -64,7 +64,7 @@ func (l logins) reader(name string) (config.User, bool) {
 	return config.User{}, false
 }
 
-// Login gives the role that decides what the user may read.
+// Login returns the user's identity, including the role that determines read access.
 func (l logins) Login(_ context.Context, user string) (engine.Login, error) {
 	m, ok := l.Decider(user)
 	if !ok {
@@ -78,11 +78,11 @@ func (l logins) Login(_ context.Context, user string) (engine.Login, error) {
 	return engine.Login{Name: m.Login, User: m.Login, Role: role, Account: m.Account}, err
 }
 
-// SetVerifier changes a login's own password. psql sends the verifier of an empty one too.
+// SetVerifier changes a login's own password. It rejects the verifier of an empty password, which psql can send.
 func (l logins) SetVerifier(ctx context.Context, login engine.Login, verifier string) error {
 	if !auth.Valid(verifier) {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "the password must come as a SCRAM-SHA-256 verifier").
-			WithHint("psql's \\password sends it so.")
+			WithHint("psql's \\password sends it in this form.")
 	}
 	if auth.Opens(verifier, "") {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "empty string is not a valid password")
@@ -92,12 +92,12 @@ func (l logins) SetVerifier(ctx context.Context, login engine.Login, verifier st
 	}
 	if u, _ := l.readers.find(login.User); u.Verifier == "" {
 		return sqlerr.New(sqlerr.ObjectNotInState, "login \"%s\" has no password", login.User).
-			WithHint("It signs in by its certificate alone, as the users file says.")
+			WithHint("The users file configures this login for certificate authentication only.")
 	}
 	return l.readers.choose(map[string]string{login.User: verifier})
 }
 
-// Propose enters a reading login of this host before its first proposal.
+// Propose registers a read-only login with the cluster if necessary, and submits its proposal.
 func (l logins) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	if _, known := l.Member(p.By); !known {
 		if err := l.SetReader(ctx, state.Member{Login: p.By, Person: p.By}); err != nil {
@@ -107,11 +107,9 @@ func (l logins) Propose(ctx context.Context, p state.Propose) (state.Request, er
 	return l.Node.Propose(ctx, p)
 }
 
-// followLogins is how often logins are looked at again.
 const followLogins = 2 * time.Second
 
-// follow reads the users file again when it has changed, and ends the sessions of logins that are gone or are not what
-// they were.
+// follow reloads the users file when it changes, and ends the sessions of removed or changed logins.
 func (l logins) follow(ctx context.Context, end func(user string)) error {
 	tick := time.NewTicker(followLogins)
 	defer tick.Stop()
@@ -136,7 +134,7 @@ func (l logins) follow(ctx context.Context, end func(user string)) error {
 	}
 }
 
-// all gives everybody who may sign in, members without their verifiers.
+// all returns every login. Members are returned without verifiers.
 func (l logins) all() map[string]config.User {
 	all := l.readers.list()
 	for _, m := range l.Members() {
@@ -147,8 +145,8 @@ func (l logins) all() map[string]config.User {
 	return all
 }
 
-// takeOver keeps, once, the passwords that this host's readers chose while release 1 had all logins replicated. What an
-// operator set then does not count: it may have been another host's.
+// takeOver migrates, once, the passwords that this host's read-only logins chose under release 1, which replicated all
+// logins. Passwords set by an operator are skipped, because they may belong to another host.
 func (l logins) takeOver(ctx context.Context) {
 	if l.readers.kept() {
 		return
@@ -156,7 +154,7 @@ func (l logins) takeOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, followLogins)
 	defer cancel()
 	if _, err := l.SetUp(ctx); err != nil {
-		return // it is tried again
+		return // retried later
 	}
 	_, log, err := l.All(ctx)
 	if err != nil {
@@ -176,11 +174,11 @@ func (l logins) takeOver(ctx context.Context) {
 		}
 	}
 	if err := l.readers.choose(chosen); err != nil {
-		l.readers.log.Error("passwords of reading logins are not taken over yet", "error", err)
+		l.readers.log.Error("could not migrate the passwords of read-only logins; retrying", "error", err)
 	}
 }
 
-// openLogins reads what readers have chosen. A new data folder has nothing to take over.
+// openLogins loads the passwords that read-only logins have chosen. A new data directory needs no migration.
 func (a *Agent) openLogins() error {
 	r, err := openReaders(a.settings.Server.UsersFile, a.dir("passwords"), a.options.Users, a.log)
 	if err != nil {

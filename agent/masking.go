@@ -21,14 +21,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// maskingSession are the settings of a session that reads from the primary what is to be masked.
+// maskingSession configures the session that reads masking labels from the primary.
 var maskingSession = conninfo.Settings{
 	"application_name": "foreshadow masking", "statement_timeout": "30000", "lock_timeout": "1000",
 	"default_transaction_read_only": "on", "search_path": "pg_catalog, pg_temp",
 }
 
-// masker decides which columns of instances are masked: by our own rules, which governance keeps, and by the security
-// labels on the primary.
+// masker decides which columns are masked in instances. It combines the approved masking rules with the security labels
+// on the primary.
 type masker struct {
 	settings  *config.Settings
 	cluster   *cluster.Node
@@ -36,7 +36,7 @@ type masker struct {
 	log       *slog.Logger
 }
 
-// maskingState is everything that decides how a database is masked.
+// maskingState holds all inputs to a database's masking plan.
 type maskingState struct {
 	schema    masking.Schema
 	labels    []masking.Label
@@ -44,7 +44,7 @@ type maskingState struct {
 	decisions []masking.Decision
 }
 
-// decisions are the approved MASK COLUMN and UNMASK COLUMN statements of a database, oldest first.
+// decisions returns a database's approved MASK COLUMN and UNMASK COLUMN statements, oldest first.
 func (m masker) decisions(database string) (out []masking.Decision, err error) {
 	for _, r := range m.cluster.MaskingRules(m.databases.systemID(), database) {
 		d := masking.Decision{Removed: r.Statement == "", Name: r.Column, Request: r.Request,
@@ -60,8 +60,8 @@ func (m masker) decisions(database string) (out []masking.Decision, err error) {
 	return out, nil
 }
 
-// load reads the state of a database. Only the primary has the labels, so nothing can be planned while it does not
-// answer: an instance would show what a label hides.
+// load reads a database's masking state. It fails if the primary is unreachable, because only the primary has the
+// labels, and an instance planned without them would expose labeled columns.
 func (m masker) load(ctx context.Context, database string) (s maskingState, err error) {
 	d, err := m.databases.named(database)
 	if err != nil {
@@ -73,19 +73,19 @@ func (m masker) load(ctx context.Context, database string) (s maskingState, err 
 	if s.schema, s.labels, err = m.read(ctx, database); err != nil {
 		m.log.Warn("could not read from the primary which columns are masked", "database", database, "error", err)
 		return s, sqlerr.New(sqlerr.CannotConnectNow, "cannot read from the primary which columns are to be masked").
-			WithDetail("Security labels and the tables' definitions are read there.").
-			WithHint("Try again when the primary answers, and no table is locked exclusively there.")
+			WithDetail("Security labels and table definitions are read from the primary.").
+			WithHint("Try again when the primary is reachable and no table is locked exclusively.")
 	}
 	s.history = d.shadow.Lineages()
 	return s, nil
 }
 
-// inForce are our own rules, under the current names of their columns.
+// inForce returns the approved rules under the current names of their columns.
 func (s maskingState) inForce() []masking.Decision {
 	return masking.Resolve(s.decisions, s.schema, s.history)
 }
 
-// rules merges our own rules with the labels.
+// rules merges the approved rules with the labels.
 func (s maskingState) rules() ([]masking.Rule, error) {
 	inForce := s.inForce()
 	if err := masking.CheckReplaced(inForce, s.schema); err != nil {
@@ -106,7 +106,7 @@ func (s maskingState) plan(o masking.Options) (masking.Plan, error) {
 	return masking.Make(s.schema, rules, o)
 }
 
-// plan decides on every column of a database.
+// plan returns the masking plan for every column of a database.
 func (m masker) plan(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
 	if o.Mode = cmp.Or(o.Mode, masking.Mode(m.settings.Instances.Masking)); o.Mode == masking.Off {
 		return masking.Make(masking.Schema{}, nil, o)
@@ -137,16 +137,16 @@ func (m masker) read(ctx context.Context, database string) (s masking.Schema, la
 	return s, labels, err
 }
 
-// rulePlan is what approvers of MASK COLUMN and UNMASK COLUMN are shown.
+// rulePlan is shown to the approvers of MASK COLUMN and UNMASK COLUMN.
 type rulePlan struct {
 	Column string   `json:"column"`
 	Before string   `json:"before,omitempty"` // the rule's statement
 	After  string   `json:"after,omitempty"`
-	Masked []string `json:"masked,omitempty"` // the columns that the rule decides on
+	Masked []string `json:"masked,omitempty"` // the columns that the rule affects
 }
 
-// setRules fills in a request that sets or removes the rules of columns, and returns its plan. If one rule cannot be
-// followed beside the others, the whole request is refused.
+// setRules fills in a request that sets or removes masking rules, and returns its plan. If any rule conflicts with the
+// others, the whole request is rejected.
 func (m masker) setRules(ctx context.Context, q *state.Propose, st ast.MaskColumn) (any, error) {
 	s, err := m.load(ctx, q.Target.Source)
 	if err != nil {
@@ -166,7 +166,7 @@ func (m masker) setRules(ctx context.Context, q *state.Propose, st ast.MaskColum
 	return map[string]any{"rules": plans}, nil
 }
 
-// change checks new decisions. replace is false if the rule stored under one of their names now also applies to another
+// change validates new rules. replace is false if a rule stored under one of their names now also applies to another
 // column, and therefore must not be overwritten.
 func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []state.MaskingRule, replace bool, err error) {
 	ids, before, moved, seen := s.schema.IDs(), map[string]masking.Decision{}, map[string]bool{}, map[string]bool{}
@@ -193,7 +193,7 @@ func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []st
 				rule.Relation()).
 				WithHint("A security label on the primary is replaced by MASK COLUMN %s USING keep.", name)
 		case !r.Remove && ids[name] == masking.ColumnID{}:
-			_, err = masking.Make(s.schema, []masking.Rule{rule}, masking.Options{}) // reports what is missing
+			_, err = masking.Make(s.schema, []masking.Rule{rule}, masking.Options{}) // reports the missing object
 		case !r.Remove:
 			plan.After = rule.String()
 			d.Rule, err = masking.ParseRule(plan.After) // checks the method and its arguments
@@ -208,7 +208,7 @@ func (s maskingState) change(list []ast.MaskRule) (plans []rulePlan, stored []st
 	return plans, stored, replace, s.try(plans)
 }
 
-// try plans with the new rules, and fills in the columns that each of them decides on. Rules can always be removed.
+// try builds a plan with the new rules and records the columns that each affects. Removing rules always succeeds.
 func (s maskingState) try(plans []rulePlan) error {
 	if !slices.ContainsFunc(plans, func(p rulePlan) bool { return p.After != "" }) {
 		return nil
@@ -229,8 +229,8 @@ func (s maskingState) try(plans []rulePlan) error {
 	return err
 }
 
-// list shows our own rules. Only members of the accounts cause the primary to be asked for today's names of the columns.
-// Otherwise, and while the primary does not answer, the columns have the names that they were decided for.
+// list shows the approved rules. Current column names are read from the primary only for account members. For other
+// logins, or if the primary is unreachable, columns have the names they had at approval.
 func (m masker) list(database string) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		decisions, err := m.decisions(database)
@@ -250,7 +250,7 @@ func (m masker) list(database string) engine.View {
 	}
 }
 
-// suggestions look at rows that not every login may read, so only members of the accounts see them.
+// suggestions are derived from rows that not every login may read, so only account members see them.
 func (m masker) suggestions(d *database) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		if login.Account == "" {
@@ -269,8 +269,7 @@ func (m masker) suggestions(d *database) engine.View {
 	}
 }
 
-// proposal shows the rules that strict masking needs beside those in force. Like the suggestions, it is derived from
-// rows.
+// proposal shows the additional rules that strict masking needs. Like suggestions, it is derived from rows.
 func (m masker) proposal(d *database) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		if login.Account == "" {

@@ -13,7 +13,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// membership words a change of an account's members. Its approvers are shown who it is about: login, person and role.
+// membership plans a change to an account's members. The plan shows approvers the login, person and role.
 func (p planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[string]string, err error) {
 	q.Target.Source = ""
 	q.Args = map[string]string{state.ArgAccount: st.Account, state.ArgLogin: st.Member}
@@ -25,16 +25,16 @@ func (p planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[str
 		unnamed := st.Person == ""
 		if unnamed && known && m.Account == "" {
 			return nil, sqlerr.New(sqlerr.ObjectNotInState, "login \"%s\" would have its old password again", st.Member).
-				WithHint("Say who it is, and it gets a new one: ALTER ACCOUNT %s ADD MEMBER %s PERSON 'first and last name'.",
+				WithHint("Name the person to issue a new password: ALTER ACCOUNT %s ADD MEMBER %s PERSON 'first and last name'.",
 					st.Account, st.Member)
 		}
-		if unnamed { // as in release 1: the operator gives the first password
+		if unnamed { // as in release 1, the operator sets the first password
 			q.Kind, st.Person = state.AddMember, st.Member
 		}
 		q.Args[state.ArgPerson], q.Args[state.ArgRole] = st.Person, cmp.Or(st.Role, st.Member)
 		plan = maps.Clone(q.Args)
 		if unnamed {
-			plan["first_password"] = "the operator of any agent gives it, and could sign in with it"
+			plan["first_password"] = "set by the operator of any agent, who could sign in with it"
 		}
 		return plan, p.checkNew(st)
 	case st.Reset:
@@ -48,10 +48,10 @@ func (p planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[str
 	}
 }
 
-// checkLeft refuses to drop the last member of an account who can decide: the others have no password of their own yet,
-// and might never get one.
+// checkLeft refuses to drop the last member of an account who can approve. The remaining members have not chosen a
+// password yet, and might never do so.
 func (p planner) checkLeft(leaving state.Member, account string) error {
-	if leaving.Account != account { // which the replicated state refuses
+	if leaving.Account != account { // the state machine rejects this
 		return nil
 	}
 	for _, m := range p.node.Members() {
@@ -59,12 +59,13 @@ func (p planner) checkLeft(leaving state.Member, account string) error {
 			return nil
 		}
 	}
-	return sqlerr.New(sqlerr.ObjectNotInState, "nobody else of account %s has a password of his own", account).
-		WithHint("Add another member first, who signs in and chooses one: \\password in psql.")
+	return sqlerr.New(sqlerr.ObjectNotInState, "no other member of account %s has chosen a password", account).
+		WithHint("Add another member first, who must sign in and choose a password with \\password in psql.")
 }
 
-// checkNew refuses a new member who stands in the other account under any spelling, or has no letter in his name. A
-// login with a space could be a reading login of one agent, whose operator has its password.
+// checkNew rejects a person who is in the other account under any spelling, or whose name has no letter. It also
+// rejects a login with a space, which could be the governance name of a read-only login whose password an operator
+// controls.
 func (p planner) checkNew(st ast.AlterAccount) error {
 	if strings.Contains(st.Member, " ") {
 		return sqlerr.New(sqlerr.InvalidName, "login \"%s\" has a space in it", st.Member)
@@ -82,7 +83,7 @@ func (p planner) checkNew(st ast.AlterAccount) error {
 	return nil
 }
 
-// resolution words the end of a request whose agent does not return.
+// resolution plans the manual resolution of a request whose agent is not coming back.
 func (p planner) resolution(
 	ctx context.Context, q *state.Propose, st ast.ResolveRequest,
 ) (plan map[string]any, err error) {
@@ -101,7 +102,7 @@ func (p planner) resolution(
 	agents, err := p.node.ClusterMembers(ctx)
 	for _, a := range agents {
 		if a.ID == r.Target.Agent && a.Reached {
-			plan["note"] = "agent " + a.ID + " answers: it goes on with the request, and ends it when it is done"
+			plan["note"] = "agent " + a.ID + " is reachable: it is still executing the request and will record the result"
 		}
 	}
 	return plan, err

@@ -13,18 +13,19 @@ import (
 )
 
 const (
-	// idleMemory is what a database may use that is neither followed nor read.
+	// idleMemory is the memory limit of a database that is neither followed nor read.
 	idleMemory = 32 << 20
-	// readLately is how long a database that is not followed keeps its share after a client has read it.
+	// readLately is how long an inactive database keeps its full share after a client read.
 	readLately = 5 * time.Minute
 )
 
-// fitMemory fits the agent into a container or service whose memory is limited. The usual shadow.memory becomes a third of
-// it at most, and Go's heap half of what that leaves: the rest is for the private servers. GOMEMLIMIT takes precedence.
+// fitMemory adapts to the memory limit of a container or service. The default shadow.memory is capped at a third of the
+// limit, and the Go heap at half of the remainder, which leaves room for the private servers. GOMEMLIMIT takes
+// precedence.
 func fitMemory(s *config.Settings, log *slog.Logger) error {
 	all, limited, err := machine.Memory("/")
 	if err != nil || !limited {
-		return nil // a host without these files has no such limits
+		return nil // no cgroup files means no limit
 	}
 	usual, err := config.Default()
 	if err != nil {
@@ -32,7 +33,7 @@ func fitMemory(s *config.Settings, log *slog.Logger) error {
 	}
 	size, err := config.ParseSize(s.Shadow.Memory)
 	if err != nil {
-		return nil // DuckDB has more ways to write it, and refuses what it does not understand
+		return nil // DuckDB accepts more formats and validates the value itself
 	}
 	if s.Shadow.Memory == usual.Shadow.Memory && size > all.Total/3 {
 		size = all.Total / 3
@@ -51,21 +52,21 @@ func fitMemory(s *config.Settings, log *slog.Logger) error {
 
 func (a *Agent) fitMemory() error { return fitMemory(a.settings, a.log) }
 
-// leastHeap keeps the garbage collector from taking all processor time where the limit cannot be met anyway.
+// leastHeap keeps the garbage collector from using all CPU time on an unattainable limit.
 const leastHeap = 128 << 20
 
-// idle says that a database needs no share of the memory.
 func (d *database) idle() bool {
 	return d.left.Load() && time.Since(time.Unix(0, d.read.Load())) > readLately
 }
 
-// divideMemory gives some databases their part of shadow.memory, which is the same for all that are followed or read.
+// divideMemory sets the memory limit of the given databases. All databases that are not idle get an equal share of
+// shadow.memory.
 func (ds *databases) divideMemory(some []*database) {
 	all := ds.list()
 	if len(all) < 2 {
 		return
 	}
-	total, _ := config.ParseSize(ds.settings.Shadow.Memory) // Check has refused what is no size
+	total, _ := config.ParseSize(ds.settings.Shadow.Memory) // validated by Check
 	used := slices.DeleteFunc(all, (*database).idle)
 	share := total / max(1, int64(len(used)))
 	for _, d := range some {
@@ -73,8 +74,8 @@ func (ds *databases) divideMemory(some []*database) {
 		if d.idle() {
 			size = min(share, idleMemory)
 		}
-		if err := d.setMemory(size); err != nil { // it is in use now, and set later
-			ds.log.Debug("the memory of a database cannot be changed now", "database", d.name, "error", err)
+		if err := d.setMemory(size); err != nil { // the memory is in use; retried later
+			ds.log.Debug("could not change the memory limit of a database", "database", d.name, "error", err)
 		}
 	}
 }
@@ -90,7 +91,7 @@ func (d *database) setMemory(size int64) error {
 	return err
 }
 
-// wake gives a database that is not followed its share when a client reads it.
+// wake restores an idle database's memory share when a client reads it.
 func (ds *databases) wake(d *database) {
 	if !d.left.Load() {
 		return

@@ -15,8 +15,8 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// metric is one figure for monitoring, a counter if its name ends in _total and else a gauge. It is read from the agent or
-// from each database, and must not wait for a primary or a statement.
+// metric defines a counter, if its name ends in _total, or a gauge. It is read from the agent or from each database,
+// and reading must not wait for the primary or for a statement.
 type metric struct {
 	name, help string
 	labels     []string // their values come from closed sets
@@ -32,38 +32,37 @@ func ofDatabase(name, help string, read func(*database, give), labels ...string)
 	return metric{name: name, help: help, labels: labels, database: read}
 }
 
-// give takes a value with those of its labels. Nothing is given of what is not known.
+// give emits a value with its label values. Unknown values are not emitted.
 type give func(value float64, labels ...string)
 
-// at gives a time, unless it is zero.
+// at emits a timestamp unless it is zero.
 func (to give) at(t time.Time, labels ...string) {
 	if !t.IsZero() {
 		to(float64(t.UnixMilli())/1000, labels...)
 	}
 }
 
-// size gives the bytes of a setting, which is nothing if it has no bound.
+// size emits a size setting in bytes unless it is unlimited.
 func (to give) size(text string) {
 	if n, err := config.ParseSize(text); err == nil && n > 0 {
 		to(float64(n))
 	}
 }
 
-// state gives 1 for the one that holds, and 0 for the others.
+// state emits 1 for the current state and 0 for the others.
 func (to give) state(now string, all []string) {
 	for _, s := range all {
 		to(truth(s == now), s)
 	}
 }
 
-// counts gives how many there are of each.
 func (to give) counts(found map[string]int, all []string) {
 	for _, s := range all {
 		to(float64(found[s]), s)
 	}
 }
 
-// renamed has the names that metrics had before, which dashboards may still ask for.
+// renamed maps former metric names, which dashboards may still use, to the current ones.
 var renamed = map[string]string{
 	"foreshadow_verify_differing_rows_count":     "foreshadow_verify_differing_rows",
 	"foreshadow_pgwire_connections_count":        "foreshadow_pgwire_connections",
@@ -76,12 +75,12 @@ var renamed = map[string]string{
 	"foreshadow_orchestrator_ready_count":        "foreshadow_orchestrator_ready_instances",
 }
 
-// metrics is the list of all of them; testdata/metrics.txt names them too, so that a renamed one is noticed.
+// metrics lists all metrics. testdata/metrics.txt repeats the names to catch accidental renames.
 func (a *Agent) metrics() []metric {
 	all := slices.Concat(a.captureMetrics(), a.storeMetrics(), a.forecastMetrics(), a.clientMetrics(), a.clusterMetrics())
 	for old, now := range renamed {
 		m := all[slices.IndexFunc(all, func(m metric) bool { return m.name == now })]
-		m.name, m.help = old, "The older name of "+now+"."
+		m.name, m.help = old, "Former name of "+now+"."
 		all = append(all, m)
 	}
 	slices.SortFunc(all, func(a, b metric) int { return strings.Compare(a.name, b.name) })
@@ -95,8 +94,8 @@ func (m metric) kind() prometheus.ValueType {
 	return prometheus.GaugeValue
 }
 
-// collector reads all metrics when it is asked. Those of a database have its name as a label, where there can be
-// several.
+// collector reads all metrics at each scrape. If several databases can be followed, per-database metrics get a database
+// label.
 type collector struct {
 	metrics   []metric
 	databases *databases
@@ -109,20 +108,20 @@ func (c collector) describe(m metric) (d *prometheus.Desc, named bool) {
 	return prometheus.NewDesc(m.name, m.help, m.labels, nil), false
 }
 
-// openMetrics measures the parts for as long as they are open.
+// openMetrics registers the components' metrics until the agent is closed.
 func (a *Agent) openMetrics() error {
 	c := collector{a.metrics(), a.databases}
 	a.closers = append(a.closers, func() error { a.registry.Unregister(c); return nil })
 	return a.registry.Register(c)
 }
 
-// newRegistry measures what there is before any part is open: the process, its build and the statements to come.
+// newRegistry registers the metrics that exist before any component is open.
 func (a *Agent) newRegistry() *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		a.statements.duration, a.statements.errors,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "foreshadow_build_info",
-			Help:        "1, with the version of the agent.",
+			Help:        "Always 1, labeled with the version of the agent.",
 			ConstLabels: prometheus.Labels{"version": a.options.Version, "go": runtime.Version()}},
 			func() float64 { return 1 }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "foreshadow_ready_bool",
@@ -131,7 +130,7 @@ func (a *Agent) newRegistry() *prometheus.Registry {
 	return r
 }
 
-// Describe lists what Collect gives.
+// Describe implements prometheus.Collector.
 func (c collector) Describe(to chan<- *prometheus.Desc) {
 	for _, m := range c.metrics {
 		d, _ := c.describe(m)
@@ -139,7 +138,7 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect gives every metric, those of a database for each.
+// Collect implements prometheus.Collector.
 func (c collector) Collect(to chan<- prometheus.Metric) {
 	for _, m := range c.metrics {
 		desc, named := c.describe(m)
@@ -150,7 +149,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 			continue
 		}
 		for _, d := range c.databases.list() {
-			if d.left.Load() && !strings.HasPrefix(m.name, "foreshadow_capture_retained_") { // alerts would never end
+			if d.left.Load() && !strings.HasPrefix(m.name, "foreshadow_capture_retained_") { // its alerts would never resolve
 				continue
 			}
 			m.database(d, func(v float64, labels ...string) {
@@ -163,7 +162,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// figures is the relation of all metrics.
+// figures is the view foreshadow.metrics.
 func (v views) figures(context.Context, engine.Login) (rows [][]any, err error) {
 	families, err := v.registry.Gather()
 	for _, f := range families {
@@ -172,7 +171,7 @@ func (v views) figures(context.Context, engine.Login) (rows [][]any, err error) 
 			for _, l := range m.GetLabel() {
 				labels[l.GetName()] = l.GetValue()
 			}
-			text, _ := json.Marshal(labels) // of texts, which cannot fail
+			text, _ := json.Marshal(labels) // cannot fail for strings
 			add := func(name string, value float64) { rows = append(rows, []any{name, string(text), value}) }
 			if h := m.GetHistogram(); h != nil {
 				add(f.GetName()+"_count", float64(h.GetSampleCount()))
@@ -181,7 +180,7 @@ func (v views) figures(context.Context, engine.Login) (rows [][]any, err error) 
 				add(f.GetName()+"_count", float64(s.GetSampleCount()))
 				add(f.GetName()+"_sum", s.GetSampleSum())
 			} else {
-				add(f.GetName(), m.GetGauge().GetValue()+m.GetCounter().GetValue()) // one of them is there
+				add(f.GetName(), m.GetGauge().GetValue()+m.GetCounter().GetValue()) // only one is set
 			}
 		}
 	}
@@ -195,8 +194,8 @@ func truth(b bool) float64 {
 	return 0
 }
 
-// health is readiness for clients; liveness does not depend on it. Once all of a database was there, clients are served
-// also while something is copied again, or another database for the first time.
+// health reports readiness; liveness does not depend on it. Once any database has been copied completely, the agent
+// stays ready while tables or further databases are copied.
 func (a *Agent) health() (bool, string) {
 	select {
 	case <-a.ready:

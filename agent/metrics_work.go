@@ -14,7 +14,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// The states of predictive instances and policies, and the outcomes of policies' runs.
 var (
 	instanceStates = []string{orchestrator.Planned, orchestrator.Building, orchestrator.Ready, orchestrator.Failed,
 		orchestrator.Dropping}
@@ -23,15 +22,15 @@ var (
 	runOutcomes = []string{policy.Running, policy.Done, policy.Requested, policy.Skipped, policy.Failed}
 )
 
-// forecastMetrics are those of forecasts and of what rests on them.
+// forecastMetrics cover forecasts, instances, policies, notices and successors.
 func (a *Agent) forecastMetrics() []metric {
 	return []metric{
-		ofDatabase("foreshadow_predict_last_run_timestamp_seconds", "When the forecasts in force were made.",
+		ofDatabase("foreshadow_predict_last_run_timestamp_seconds", "When the current forecasts were computed.",
 			func(d *database, to give) { at, _ := d.predictor.Last(); to.at(at) }),
-		ofDatabase("foreshadow_predict_failing_bool", "1 while the forecasts cannot be renewed.",
+		ofDatabase("foreshadow_predict_failing_bool", "1 while the forecasts cannot be refreshed.",
 			func(d *database, to give) { to(truth(d.predictor.Failed())) }),
 		ofDatabase("foreshadow_predict_limit_timestamp_seconds", "When the first limit of each kind is reached: the early "+
-			"date, with one chance in ten that it comes sooner, and the median. Not given while none is in sight.",
+			"date (10th percentile) and the median. Absent if no limit is forecast.",
 			func(d *database, to give) { _, limits := d.predictor.Last(); firstLimits(limits, to) }, "kind", "date"),
 		ofAgent("foreshadow_orchestrator_instances", "Predictive instances by state.",
 			func(to give) { to.counts(a.instanceStates(), instanceStates) }, "state"),
@@ -39,7 +38,7 @@ func (a *Agent) forecastMetrics() []metric {
 			func(to give) { to(float64(a.instanceStates()[orchestrator.Ready])) }),
 		ofAgent("foreshadow_policy_policies", "Policies of this agent by state.",
 			func(to give) { to.counts(a.policyStates(), policyStates) }, "state"),
-		ofAgent("foreshadow_policy_unjudged_policies", "Policies that cannot be judged, for lack of data or for an error.",
+		ofAgent("foreshadow_policy_unjudged_policies", "Policies that cannot be evaluated because of missing data or an error.",
 			func(to give) { s := a.policyStates(); to(float64(s[policy.NoData] + s[policy.Failed])) }),
 		ofAgent("foreshadow_policy_runs", "Runs of policies in the last 400 days, by outcome.", func(to give) {
 			found := map[string]int{}
@@ -48,9 +47,9 @@ func (a *Agent) forecastMetrics() []metric {
 			}
 			to.counts(found, runOutcomes)
 		}, "outcome"),
-		ofAgent("foreshadow_notice_dead_deliveries", "Notices that a receiver did not take within a day.",
+		ofAgent("foreshadow_notice_dead_deliveries", "Notices that could not be delivered within a day.",
 			func(to give) { to(float64(a.notices.Dead())) }),
-		ofAgent("foreshadow_notice_waiting_deliveries", "Notices that are still tried.", func(to give) {
+		ofAgent("foreshadow_notice_waiting_deliveries", "Notices whose delivery is being retried.", func(to give) {
 			n := 0
 			for _, d := range a.notices.List() {
 				if d.State == notice.Waiting {
@@ -64,7 +63,7 @@ func (a *Agent) forecastMetrics() []metric {
 	}
 }
 
-// firstLimits gives the earliest dates of each kind of limit. A column that runs out of NULLs is none to be warned of.
+// firstLimits emits the earliest dates for each kind of limit. not_null limits need no alert and are skipped.
 func firstLimits(limits []forecast.Limit, to give) {
 	early, median := map[string]time.Time{}, map[string]time.Time{}
 	sooner := func(first map[string]time.Time, kind string, at time.Time) {
@@ -100,45 +99,44 @@ func (a *Agent) policyStates() map[string]int {
 	return states
 }
 
-// clusterMetrics are those of decisions and of the agents that make them together.
 func (a *Agent) clusterMetrics() []metric {
 	figure := func(value func(cluster.Figures) float64) func(give) {
 		return func(to give) { to(value(a.cluster.Figures())) }
 	}
 	return []metric{
-		ofAgent("foreshadow_cluster_leader_known_bool", "1 while a leader of the agents is known.",
+		ofAgent("foreshadow_cluster_leader_known_bool", "1 while the cluster has a known leader.",
 			func(to give) { to(truth(a.cluster.Leader() != "")) }),
-		ofAgent("foreshadow_cluster_leading_bool", "1 while this agent leads.",
+		ofAgent("foreshadow_cluster_leading_bool", "1 while this agent is the leader.",
 			figure(func(f cluster.Figures) float64 { return truth(f.Leading) })),
-		ofAgent("foreshadow_cluster_term", "Term of the leader, which rises with each election.",
+		ofAgent("foreshadow_cluster_term", "Raft term, which increases with each election.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Term) })),
-		ofAgent("foreshadow_cluster_leader_silence_seconds", "Time since this agent has heard of the leader; 0 on the leader.",
+		ofAgent("foreshadow_cluster_leader_silence_seconds", "Time since the last contact with the leader; 0 on the leader.",
 			figure(func(f cluster.Figures) float64 { return f.Silence.Seconds() })),
 		ofAgent("foreshadow_cluster_voting_agents", "Agents that vote.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Agents) })),
 		ofAgent("foreshadow_cluster_open_requests", "Requests that wait for approvals or for their agent.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Open) })),
-		ofAgent("foreshadow_cluster_oldest_request_timestamp_seconds", "When the oldest request was made that "+
+		ofAgent("foreshadow_cluster_oldest_request_timestamp_seconds", "When the oldest request that is still open "+
 			"still waits.",
 			func(to give) { to.at(a.cluster.Figures().Oldest) }),
 		ofAgent("foreshadow_cluster_archived_requests", "Decided requests in the archive.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Archived) })),
 		ofAgent("foreshadow_cluster_archive_whole_bool", "1 while this agent has the whole archive.",
 			figure(func(f cluster.Figures) float64 { return truth(f.ArchiveWhole) })),
-		ofAgent("foreshadow_cluster_disk_full_bool", "1 while this agent can decide nothing, because its disk is full.",
+		ofAgent("foreshadow_cluster_disk_full_bool", "1 while this agent cannot record decisions because its disk is full.",
 			figure(func(f cluster.Figures) float64 { return truth(f.DiskFull) })),
-		ofAgent("foreshadow_cluster_certificate_left_seconds", "Time until the first of the agent's certificates ends.",
+		ofAgent("foreshadow_cluster_certificate_left_seconds", "Time until the first of the agent's certificates expires.",
 			func(to give) { to(a.certificateLeft()) }),
-		ofAgent("foreshadow_cluster_certificate_expiry_timestamp_seconds", "When each of the agent's certificates ends.",
+		ofAgent("foreshadow_cluster_certificate_expiry_timestamp_seconds", "When each of the agent's certificates expires.",
 			a.certificateEnds, "certificate"),
-		ofAgent("foreshadow_cluster_webhook_failures_total", "Changes of requests that the webhook was not told of.",
+		ofAgent("foreshadow_cluster_webhook_failures_total", "Request changes that could not be delivered to the webhook.",
 			func(to give) { to(float64(a.undelivered.Load())) }),
-		ofAgent("foreshadow_audit_behind_entries", "Entries of the audit trail that a receiver lacks, of the one furthest "+
+		ofAgent("foreshadow_audit_behind_entries", "Audit trail entries not yet sent to the receiver that is furthest "+
 			"behind.", func(to give) { to(float64(a.audit.Behind())) }),
 	}
 }
 
-// certificateEnds gives when certificates end: those for clients, for other agents, and of the agents' authority.
+// certificateEnds emits the expiry times of the server, cluster and CA certificates.
 func (a *Agent) certificateEnds(to give) {
 	for i, file := range CertificateFiles(a.settings) {
 		if end, err := raftnode.CertificateEnd(file); err == nil {
@@ -147,35 +145,34 @@ func (a *Agent) certificateEnds(to give) {
 	}
 }
 
-// clientMetrics are those of clients' connections.
 func (a *Agent) clientMetrics() []metric {
 	return []metric{
 		ofAgent("foreshadow_pgwire_connections", "Clients connected.",
 			func(to give) { to(float64(a.wire.Connections())) }),
-		ofAgent("foreshadow_pgwire_max_connections", "The most clients that may be connected.", func(to give) { to(maxClients) }),
+		ofAgent("foreshadow_pgwire_max_connections", "Maximum number of client connections.", func(to give) { to(maxClients) }),
 	}
 }
 
-// statements measures those of clients.
+// statements holds the metrics for client statements.
 type statements struct {
 	duration prometheus.Histogram
 	errors   *prometheus.CounterVec
 }
 
-// errorClasses are the classes of SQLSTATE that the agent's errors have; any other is counted as other.
+// errorClasses lists the SQLSTATE classes that the agent raises. All others are counted as "other".
 var errorClasses = map[string]bool{"08": true, "0A": true, "22": true, "25": true, "26": true, "28": true, "34": true,
 	"3D": true, "42": true, "53": true, "54": true, "55": true, "57": true, "58": true, "72": true, "XX": true, "other": true}
 
 func newStatements() statements {
 	s := statements{
 		duration: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "foreshadow_pgwire_statement_duration_seconds",
-			Help:    "How long clients' statements took, until the last row was sent.",
+			Help:    "Duration of client statements, until the last row was sent.",
 			Buckets: []float64{.001, .005, .02, .1, .5, 2, 10, 60, 300}}),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "foreshadow_pgwire_statement_errors_total",
-			Help: "Statements of clients that failed, by the class of the SQLSTATE."}, []string{"class"}),
+			Help: "Failed client statements, by SQLSTATE class."}, []string{"class"}),
 	}
 	for class := range errorClasses {
-		s.errors.WithLabelValues(class) // a rate needs the zero before the first one
+		s.errors.WithLabelValues(class) // rate() needs an initial zero
 	}
 	return s
 }

@@ -28,15 +28,15 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// maxClients is how many clients may be connected at a time. Each can have a backend of the mirror, which also answers
-// questions of the agent's own.
+// maxClients limits concurrent clients. Each can use a backend of the mirror, which also needs ownSessions for the
+// agent's internal queries.
 const (
 	maxClients  = 200
 	ownSessions = 20
 )
 
-// open opens every part, each after what it needs, but first what applications may wait for. What is open is closed by
-// Close, also after an error.
+// open opens the components in dependency order, starting with those that applications may be waiting for. Close
+// releases whatever was opened, even after an error.
 func (a *Agent) open(ctx context.Context) error {
 	successors := func() error { return a.openSuccessors(ctx) }
 	restore := func() error { return Restore(ctx, a.settings, a.log) }
@@ -51,32 +51,32 @@ func (a *Agent) open(ctx context.Context) error {
 	return nil
 }
 
-// dir is a folder below the data folder.
+// dir returns a path in the data directory.
 func (a *Agent) dir(name string) string { return filepath.Join(a.settings.Server.DataDir, name) }
 
-// Used says whether an agent has had the data folder.
+// Used reports whether an agent has ever used the data directory.
 func Used(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "lock"))
 	return err == nil
 }
 
-// lock holds a data folder until the file is closed.
+// lock locks a data directory until the returned file is closed.
 func lock(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock data folder: %w", err)
+		return nil, fmt.Errorf("lock data directory: %w", err)
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock data folder %s: another agent is using it", dir), f.Close())
+		return nil, errors.Join(fmt.Errorf("lock data directory %s: another agent is using it", dir), f.Close())
 	}
 	return f, nil
 }
 
-// openFolder keeps a second agent out of the data folder.
+// openFolder creates and locks the data directory.
 func (a *Agent) openFolder() error {
 	dir := a.settings.Server.DataDir
 	if err := os.MkdirAll(dir, 0o711); err != nil {
-		return fmt.Errorf("make data folder: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	locked, err := lock(dir)
 	if err == nil {
@@ -85,8 +85,8 @@ func (a *Agent) openFolder() error {
 	return err
 }
 
-// openAdmin answers for the agent's health before anything else is opened: a history that is fetched or a database file
-// that is rebuilt can take long.
+// openAdmin starts the health endpoints early, because restoring the history or rebuilding a database file can take a
+// long time.
 func (a *Agent) openAdmin() error {
 	a.statements = newStatements()
 	a.registry = a.newRegistry()
@@ -102,7 +102,6 @@ func (a *Agent) openAdmin() error {
 	return nil
 }
 
-// openDatabases opens the mirror and the databases that are known.
 func (a *Agent) openDatabases(ctx context.Context) error {
 	server, source := a.settings.Server, a.settings.Source
 	dsn, err := SourceDSN(source)
@@ -167,7 +166,7 @@ func (a *Agent) openInstances() (err error) {
 	return err
 }
 
-// rehearsed is what rehearsals on instances of a database are made from.
+// rehearsed returns the inputs for rehearsals on a database's instances.
 func (a *Agent) rehearsed(name string) (rehearse.Source, error) {
 	d, err := a.databases.named(name)
 	if err != nil {
@@ -178,7 +177,7 @@ func (a *Agent) rehearsed(name string) (rehearse.Source, error) {
 		Written: d.shadow.Transactions, Past: past{d.shadow}, Raised: state.Identity.Shift, Usage: d.sampler.Usage}, err
 }
 
-// seeds is what instances of a database are made from.
+// seeds returns the inputs for building a database's instances.
 func (a *Agent) seeds(name string) (orchestrator.Source, error) {
 	d, err := a.databases.named(name)
 	if err != nil {
@@ -209,7 +208,7 @@ func (a *Agent) openCluster() (err error) {
 	return nil
 }
 
-// source is a database as clients see it.
+// source returns the engine's view of a database.
 func (a *Agent) source(d *database) engine.Source {
 	s := EngineSource(d.name, a.mirror, d.shadow, d.ingest)
 	s.Shadow = shadows{d.shadow, d.ingest, func() { a.databases.wake(d) }}
@@ -220,10 +219,10 @@ func (a *Agent) source(d *database) engine.Source {
 	return s
 }
 
-// addSource opens a database that the primary was found to have, and lets clients in.
+// addSource opens a newly discovered database and makes it available to clients.
 func (a *Agent) addSource(ctx context.Context, name string) (*database, error) {
 	if a.instances.Exists(name) {
-		return nil, errors.New("a predictive instance has its name")
+		return nil, errors.New("a predictive instance has the same name")
 	}
 	d, err := a.databases.add(ctx, name)
 	if err != nil {
@@ -273,7 +272,7 @@ func (a *Agent) openClients() error {
 	return a.openConsole(entry)
 }
 
-// ignoreClosed passes over a listener that Run has closed already.
+// ignoreClosed ignores the error from a listener that Run has already closed.
 func ignoreClosed(err error) error {
 	if errors.Is(err, net.ErrClosed) {
 		return nil

@@ -29,11 +29,11 @@ type planner struct {
 	logins     logins
 	settings   *config.Settings
 	evaluator  func(by, source string) (*condition.Evaluator, error)
-	later      bool // what is planned is built when there may be more room
-	trial      bool // it is not built at all
+	later      bool // built later, when more disk space may be free
+	trial      bool // dry run; nothing is built
 }
 
-// Plan refuses what could not be carried out.
+// Plan turns a governed statement into a proposal. It fails if the statement could not be executed.
 func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, error) {
 	q := state.Propose{Target: state.Target{SystemID: p.databases.systemID(), Source: in.Source}}
 	var plan any
@@ -41,7 +41,7 @@ func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	switch st := in.Statement.(type) {
 	case ast.CreateInstance:
 		q.Kind, q.Target.Name = state.CreateInstance, st.Name
-		q.Base = p.node.Versions(q.Kind, q.Target) // before they are read
+		q.Base = p.node.Versions(q.Kind, q.Target) // must precede the reads for the plan
 		if succeeds(st.Params) {
 			plan, err = p.successor(ctx, in, st)
 			break
@@ -112,7 +112,6 @@ func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	return q, err
 }
 
-// create asks the orchestrator for the whole configuration.
 func (p planner) create(
 	ctx context.Context, in engine.Intent, st ast.CreateInstance,
 ) (c orchestrator.InstanceConfig, err error) {
@@ -124,12 +123,12 @@ func (p planner) create(
 	return c, err
 }
 
-// releaseName gives each test another name, since policies may begin several in one second.
+// releaseName returns a unique name. Policies can start several tests in one second.
 func releaseName() string {
 	return time.Now().UTC().Format("release_20060102_150405_") + strings.ToLower(rand.Text()[:6])
 }
 
-// release plans an instance that lives as long as its test.
+// release plans a temporary instance for a release test.
 func (p planner) release(
 	ctx context.Context, in engine.Intent, st ast.TestRelease, name string,
 ) (c orchestrator.InstanceConfig, err error) {
@@ -142,7 +141,7 @@ func (p planner) release(
 		Apply:  &orchestrator.Apply{Script: q.Script, With: q.Params, Drop: true}})
 }
 
-// build plans an instance, at the model's quantile unless the request has its own.
+// build plans an instance. The quantile defaults to the model's.
 func (p planner) build(ctx context.Context, r orchestrator.Request) (orchestrator.InstanceConfig, error) {
 	if quantile := p.node.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
 		r.Params["quantile"] = quantile
@@ -151,7 +150,7 @@ func (p planner) build(ctx context.Context, r orchestrator.Request) (orchestrato
 	return p.instances.Plan(ctx, r)
 }
 
-// model shows the parameters before and after.
+// model plans a change of model parameters, showing the old and new values.
 func (p planner) model(q *state.Propose, params ast.Params) (map[string]any, error) {
 	q.Args = values(params)
 	return map[string]any{"before": p.node.Model(q.Target.Source).Params, "set": q.Args}, predict.ValidateParams(q.Args)

@@ -18,7 +18,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// openNotices opens what tells people of policies and successors.
 func (a *Agent) openNotices() (err error) {
 	n := a.settings.Notices
 	a.notices, err = notice.New(notice.Options{Dir: a.dir("notices"), Agent: a.settings.Cluster.ID, Webhook: n.Webhook,
@@ -26,7 +25,7 @@ func (a *Agent) openNotices() (err error) {
 	return err
 }
 
-// openPolicies opens what runs policies, by the engine: a run has the rights of a login, and no others.
+// openPolicies creates the policy runner. Policies run through the engine, so a run has only the privileges of a login.
 func (a *Agent) openPolicies() (err error) {
 	a.policies, err = policy.New(policy.Options{Dir: a.dir("policies"), Agent: a.settings.Cluster.ID,
 		Policies: a.cluster.Policies, Look: a.options.Look, Hold: a.options.Look,
@@ -43,7 +42,7 @@ func (a *Agent) openPolicies() (err error) {
 		},
 		Act: a.act, Approve: a.cluster.ApproveByPolicy, Request: a.cluster.Request,
 		Requests: func(ctx context.Context) ([]state.Request, error) {
-			_, err := a.cluster.SetUp(ctx) // which hears of all that was decided before
+			_, err := a.cluster.SetUp(ctx) // catches up with earlier decisions
 			return a.cluster.Recent(), err
 		},
 		Instances: a.cluster.Instances, Frozen: a.cluster.Frozen, Cluster: a.cluster.ClusterID, Log: a.log,
@@ -56,7 +55,7 @@ func (a *Agent) openPolicies() (err error) {
 	return err
 }
 
-// runPolicies begins when statements can be run, since what was missed is made up for at once.
+// runPolicies waits until statements can run, because missed runs are started immediately.
 func (a *Agent) runPolicies(ctx context.Context) error {
 	select {
 	case <-a.ready:
@@ -66,7 +65,8 @@ func (a *Agent) runPolicies(ctx context.Context) error {
 	}
 }
 
-// evaluator judges conditions on a database, those on schema changes with a login's rights.
+// evaluator returns the condition evaluator for a database. Schema changes are assessed with the privileges of login
+// by.
 func (a *Agent) evaluator(by, source string) (*condition.Evaluator, error) {
 	d, err := a.databases.named(source)
 	if err != nil {
@@ -97,9 +97,9 @@ func (a *Agent) evaluator(by, source string) (*condition.Evaluator, error) {
 		}}), nil
 }
 
-// act runs a policy's statement, whose times are in the zone of its schedule. What needs no request of its own runs as
-// one of those who approved it. What reads the past waits for all that was committed until it was due, and an instance of the
-// present for tables that are being copied.
+// act runs a policy's statement in the time zone of its schedule. A statement that creates no request runs as one of
+// the policy's approvers. An AS OF statement first waits for all transactions committed by the due time; an instance of
+// the present waits for running table copies.
 func (a *Agent) act(ctx context.Context, p state.Policy, d policy.Definition, at time.Time) (out policy.Outcome, err error) {
 	st, err := d.Statement(at)
 	if err != nil {
@@ -128,7 +128,7 @@ func (a *Agent) act(ctx context.Context, p state.Policy, d policy.Definition, at
 	if err != nil {
 		return out, err
 	}
-	if d.Action == "" || len(answer.Rows) != 1 { // a rehearsal gives its verdict; IF NOT EXISTS may have nothing to do
+	if d.Action == "" || len(answer.Rows) != 1 { // a rehearsal returns its verdict; IF NOT EXISTS may do nothing
 		for _, n := range answer.Notices {
 			out.Text = n.Message
 		}
@@ -139,7 +139,7 @@ func (a *Agent) act(ctx context.Context, p state.Policy, d policy.Definition, at
 	return out, nil
 }
 
-// pastOf is the time AS OF which a statement reads; "" is the present.
+// pastOf returns a statement's AS OF clause, or "".
 func pastOf(st ast.Statement) string {
 	switch st := st.(type) {
 	case ast.CreateInstance:
@@ -151,7 +151,7 @@ func pastOf(st ast.Statement) string {
 	}
 }
 
-// actor is who a policy works as: its proposer or, when he has left, one who approved it.
+// actor returns the login that a policy runs as: its proposer or, if that login is gone, an approver.
 func (a *Agent) actor(ctx context.Context, r state.Request) (string, error) {
 	if _, gone := a.logins.Login(ctx, r.Proposer); gone != nil {
 		return a.approver(ctx, r)
@@ -159,19 +159,19 @@ func (a *Agent) actor(ctx context.Context, r state.Request) (string, error) {
 	return r.Proposer, nil
 }
 
-// approver is one who approved a request and is still a member of his account.
+// approver returns an approver of the request who is still a member of the same account.
 func (a *Agent) approver(_ context.Context, r state.Request) (string, error) {
 	for _, p := range r.Standing() {
 		if m, ok := a.cluster.Member(p.Login); ok && m.Account == p.Account && m.Person == p.Person {
 			return p.Login, nil
 		}
 	}
-	return "", sqlerr.New(sqlerr.InvalidAuthorization, "nobody who approved the policy is a member any more").
-		WithHint("Create it anew.")
+	return "", sqlerr.New(sqlerr.InvalidAuthorization, "none of the policy's approvers is still a member").
+		WithHint("Create the policy again.")
 }
 
-// createPolicy plans a policy, with the answers to what its approvers will ask: whether what it does can be done, and
-// when it would have done it.
+// createPolicy plans a policy. The plan shows approvers whether the action is feasible and when it would have fired in
+// the past.
 func (p planner) createPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreatePolicy,
 ) (d policy.Definition, err error) {
@@ -184,7 +184,7 @@ func (p planner) createPolicy(
 	return d, err
 }
 
-// alterPolicy plans a policy anew; what the statement leaves out stays.
+// alterPolicy plans a policy again. Clauses that the statement omits keep their values.
 func (p planner) alterPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.AlterPolicy,
 ) (d policy.Definition, err error) {
@@ -243,7 +243,7 @@ func (p planner) definePolicy(
 	return d, err
 }
 
-// planAction plans what a policy does, as a run would now, and says how its instance is masked.
+// planAction plans a policy's action as if it ran now, and returns how its instance would be masked.
 func (p planner) planAction(
 	ctx context.Context, action engine.Intent, d policy.Definition, now time.Time,
 ) (map[string]string, error) {
@@ -251,11 +251,11 @@ func (p planner) planAction(
 	action.Statement, p.trial = d.Fill(action.Statement, now), true
 	made, err := p.Plan(ctx, action)
 	if sqlerr.Code(err) == sqlerr.SnapshotTooOld && relative && action.AsOf.Time.Before(now) {
-		action.AsOf = history.AsOf{} // such as midnight on the first day; a run has a later time
+		action.AsOf = history.AsOf{} // e.g. midnight on the first day; real runs use a later time
 		made, err = p.Plan(ctx, action)
 	}
 	if st, ok := action.Statement.(ast.CreateInstance); ok && sqlerr.Code(err) == sqlerr.DuplicateObject {
-		st.Name = releaseName() // the one of that name is gone when a run comes, and so is what it takes of the disk
+		st.Name = releaseName() // the existing instance, and its disk usage, will be gone by the time of a run
 		action.Statement, p.later = st, true
 		made, err = p.Plan(ctx, action)
 	}
@@ -265,7 +265,7 @@ func (p planner) planAction(
 	return state.Masked(made.Plan), nil
 }
 
-// changePolicy plans DROP and RESUME.
+// changePolicy plans DROP POLICY and RESUME POLICY.
 func (p planner) changePolicy(q *state.Propose, kind state.Kind, name string) map[string]any {
 	q.Kind, q.Target.Name = kind, name
 	known, _ := p.node.Policy(name)
@@ -302,7 +302,8 @@ func runLine(r policy.Run, may sight) []any {
 		known(r.Detail)}
 }
 
-// noticeLine takes a policy's notice without a database, as earlier versions kept them, for one about a foreign one.
+// noticeLine returns a row of foreshadow.notices. Policy notices that earlier versions stored without a database are
+// treated as belonging to an inaccessible one.
 func noticeLine(d notice.Delivery, may sight) []any {
 	if !may.member {
 		d.Error = ""

@@ -18,24 +18,23 @@ import (
 	"foreshadow/agent/governance/evidence"
 )
 
-// readers are the reading logins of this host: the lines of its users file without an account. They are nobody on other
-// hosts. A password that a reader has chosen himself stands in a file of the data folder and counts until the users
-// file has another one for him.
+// readers holds this host's read-only logins: the entries of the users file that have no account. Other hosts do not
+// know them. A password that a reader has chosen is stored in the data directory and applies until the reader's
+// verifier in the users file changes.
 type readers struct {
-	file string // "" for lines that never change
-	own  string // the passwords that readers have chosen
+	file string // "" if the entries never change
+	own  string // file of chosen passwords
 	log  *slog.Logger
 
 	mu     sync.Mutex
-	text   string // of the file, as last read
+	text   string // the users file as last read
 	lines  map[string]config.User
 	chosen map[string]choice
 }
 
-// choice is a verifier in place of that of the users file, which is known by its hash.
+// choice is a chosen verifier, with the hash of the users file's verifier that it replaces.
 type choice struct{ instead, verifier string }
 
-// openReaders begins with users that the caller has read.
 func openReaders(file, own string, users []config.User, log *slog.Logger) (*readers, error) {
 	r := &readers{file: file, own: own, log: log, lines: byLogin(users), chosen: map[string]choice{}}
 	f, err := os.Open(own)
@@ -43,7 +42,7 @@ func openReaders(file, own string, users []config.User, log *slog.Logger) (*read
 		return r, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read passwords of reading logins: %w", err)
+		return nil, fmt.Errorf("read passwords of read-only logins: %w", err)
 	}
 	defer f.Close()
 	scanner := bufio.NewScanner(f)
@@ -63,14 +62,14 @@ func byLogin(users []config.User) map[string]config.User {
 	return m
 }
 
-// line gives a login's line of the users file, of members too.
+// line returns the users file entry of any login, including a member.
 func (r *readers) line(login string) config.User {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.lines[login]
 }
 
-// find gives a reading login with the verifier that counts now.
+// find returns a read-only login with its effective verifier.
 func (r *readers) find(login string) (config.User, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,7 +85,7 @@ func hashed(verifier string) string {
 	return hex.EncodeToString(h[:])
 }
 
-// list gives the reading logins as their lines say.
+// list returns the read-only logins as they appear in the users file.
 func (r *readers) list() map[string]config.User {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,7 +94,7 @@ func (r *readers) list() map[string]config.User {
 	return m
 }
 
-// reload reads the users file if it has changed. One that cannot be read leaves all as it is.
+// reload rereads the users file if it has changed. If the file is invalid, the logins stay unchanged.
 func (r *readers) reload() {
 	if r.file == "" {
 		return
@@ -104,7 +103,7 @@ func (r *readers) reload() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
-		text = []byte(err.Error()) // to be told once
+		text = []byte(err.Error()) // so that the error is logged only once
 	}
 	if string(text) == r.text {
 		return
@@ -115,13 +114,13 @@ func (r *readers) reload() {
 		users, err = config.ReadUsers(strings.NewReader(r.text))
 	}
 	if err != nil {
-		r.log.Error("the users file cannot be read; logins stay as they were", "error", err)
+		r.log.Error("could not read the users file; logins are unchanged", "error", err)
 		return
 	}
 	r.lines = byLogin(users)
 }
 
-// choose keeps the passwords that readers have chosen themselves.
+// choose stores passwords that readers have chosen.
 func (r *readers) choose(verifiers map[string]string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,14 +134,14 @@ func (r *readers) choose(verifiers map[string]string) error {
 			fmt.Fprintln(&text, login, next[login].instead, next[login].verifier)
 		}
 	}
-	if err := evidence.Write(r.own, []byte(text.String())); err != nil { // after a power cut old passwords would count
-		return fmt.Errorf("keep a password: %w", err)
+	if err := evidence.Write(r.own, []byte(text.String())); err != nil { // synced, or a power failure could restore old passwords
+		return fmt.Errorf("store a password: %w", err)
 	}
 	r.chosen = next
 	return nil
 }
 
-// kept says whether the file of chosen passwords is there.
+// kept reports whether the file of chosen passwords exists.
 func (r *readers) kept() bool {
 	_, err := os.Stat(r.own)
 	return err == nil

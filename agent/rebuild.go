@@ -14,9 +14,9 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Rebuild makes the DuckDB file of every database anew from its segments, while no agent uses the data folder, and
-// tells the position that each reaches. What the folder lacks is fetched from the object storage first. The name of the
-// first may be empty: its folder does not tell it.
+// Rebuild recreates each database's DuckDB file from its segments, and calls done with the LSN reached. No agent may be
+// using the data directory. Missing history is downloaded from object storage first. The name passed for the first
+// database may be empty.
 func Rebuild(
 	ctx context.Context, s *config.Settings, log *slog.Logger, progress func(shadow.Progress),
 	done func(database string, at history.LSN),
@@ -53,7 +53,6 @@ func Rebuild(
 	return nil
 }
 
-// shadowOptions words the settings of the shadow.
 func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Options, error) {
 	o := shadow.Options{Dir: filepath.Join(dir, "shadow"), MemoryLimit: s.Shadow.MemoryLimit(),
 		Threads: cmp.Or(s.Shadow.Threads, runtime.GOMAXPROCS(0)),

@@ -10,7 +10,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// openAudit opens what is noted beside the decisions, and where both are sent.
 func (a *Agent) openAudit() (err error) {
 	s := a.settings.Audit
 	a.audit, err = audit.Open(audit.Options{Dir: a.dir("audit"), Agent: a.settings.Cluster.ID, Decisions: a.cluster,
@@ -18,16 +17,16 @@ func (a *Agent) openAudit() (err error) {
 	return err
 }
 
-// Refused notes a client that could not prove who it is.
+// Refused records a failed authentication.
 func (d door) Refused(user, remote string) {
 	if host, _, err := net.SplitHostPort(remote); err == nil {
 		remote = host
 	}
-	login, _ := d.logins.Login(context.Background(), user) // an unknown one has no name
+	login, _ := d.logins.Login(context.Background(), user) // unknown logins get no name
 	d.audit.Add(time.Now(), audit.Refusal{Actor: login.Name, Action: audit.SignIn, Detail: "from " + remote})
 }
 
-// deciders are the logins as governance meets them, whose refused decisions are noted.
+// deciders implements engine.Governance and records refused decisions in the audit trail.
 type deciders struct {
 	logins
 	audit *audit.Trail
@@ -36,18 +35,18 @@ type deciders struct {
 func (d deciders) note(by, action string, request uint64, err error) error {
 	if err != nil && !passing(err) {
 		d.audit.Add(time.Now(), audit.Refusal{Actor: by, Action: action, Request: request,
-			Detail: "SQLSTATE " + sqlerr.Code(err)}) // the words can repeat what the user has written
+			Detail: "SQLSTATE " + sqlerr.Code(err)}) // the message could contain user input
 	}
 	return err
 }
 
-// Propose is as that of logins.
+// Propose submits a proposal.
 func (d deciders) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	r, err := d.logins.Propose(ctx, p)
 	return r, d.note(p.By, "PROPOSE", 0, err)
 }
 
-// Approve is as that of cluster.Node, and so are all below.
+// Approve approves a request.
 func (d deciders) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
 	r, err := d.logins.Approve(ctx, by, id, hash)
 	return r, d.note(by, "APPROVE", id, err)
@@ -61,24 +60,24 @@ func (d deciders) ApproveSigned(
 	return r, d.note(by, "APPROVE", id, err)
 }
 
-// PausePolicy stops a policy.
+// PausePolicy pauses a policy.
 func (d deciders) PausePolicy(ctx context.Context, by, name, reason string) error {
 	return d.note(by, "PAUSE POLICY", 0, d.logins.PausePolicy(ctx, by, name, reason))
 }
 
-// Reject ends a request.
+// Reject rejects a request.
 func (d deciders) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
 	r, err := d.logins.Reject(ctx, by, id, reason)
 	return r, d.note(by, "REJECT", id, err)
 }
 
-// Revoke takes an approval back.
+// Revoke revokes an approval.
 func (d deciders) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.logins.Revoke(ctx, by, id)
 	return r, d.note(by, "REVOKE", id, err)
 }
 
-// Withdraw ends the caller's own request.
+// Withdraw withdraws the caller's own request.
 func (d deciders) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.logins.Withdraw(ctx, by, id)
 	return r, d.note(by, "WITHDRAW", id, err)

@@ -15,7 +15,7 @@ import (
 // rehearser lets the SQL engine rehearse on predictive instances.
 type rehearser struct {
 	*rehearse.Runner
-	// These two are nil unless it serves the engine.
+	// These are set only in the copy that the engine uses.
 	role    func(ctx context.Context, user, instance string) (string, error)
 	mayTest func(login engine.Login, instance string) error
 }
@@ -33,8 +33,8 @@ func (r rehearser) tester(ctx context.Context, login engine.Login, instance stri
 	return rehearse.Tester{Login: login.Name, Role: role}, err
 }
 
-// Rehearse is for members of the two accounts and for logins to which they have granted the right: a rehearsal costs
-// the host, and a load changes the instance.
+// Rehearse runs a load, drill or release test. It is restricted to account members and logins with a test grant,
+// because rehearsals use host resources and modify the instance.
 func (r rehearser) Rehearse(
 	ctx context.Context, login engine.Login, st ast.Statement, d time.Duration,
 ) ([][]any, string, error) {
@@ -55,7 +55,7 @@ func (r rehearser) Rehearse(
 	case ast.TestRelease:
 		q := rehearse.ReleaseRequest{Instance: st.Name, Script: st.Script, Params: values(st.Params)}
 		if q.Tester, err = r.tester(ctx, login, st.Name); err == nil {
-			q.Role, err = r.role(ctx, login.User, st.Name) // a session's can be another, as members enter the agent without one
+			q.Role, err = r.role(ctx, login.User, st.Name) // can differ from the session's role, as members need none to connect
 		}
 		if err == nil {
 			p, err = r.Release(ctx, q)
@@ -74,7 +74,7 @@ func verdict(p *rehearse.Report) string {
 	return fmt.Sprintf("rehearsal %d: %s: %s", p.ID, p.Verdict, p.Reason)
 }
 
-// view shows those on a database's own instances, since they name its tables.
+// view shows only the rehearsals of the current database, since they name its tables.
 func (r rehearser) view(d *database, lines func(rehearse.Report) [][]any) engine.View {
 	return func(_ context.Context, login engine.Login) (rows [][]any, err error) {
 		for _, p := range r.Reports() {
@@ -86,8 +86,8 @@ func (r rehearser) view(d *database, lines func(rehearse.Report) [][]any) engine
 	}
 }
 
-// shownTo leaves out what can hold values of rows, such as a migration's text or PostgreSQL's error, for all but
-// members of the two accounts, who may read every row of an instance, and the login that ran the test with its own role.
+// shownTo removes text that can contain row values, such as migrations and PostgreSQL errors. Account members, who may
+// read every row of an instance, see everything. So does the login that ran the test with its own role.
 func shownTo(login engine.Login, p rehearse.Report) rehearse.Report {
 	if login.Account != "" || p.Tester != (rehearse.Tester{}) && p.Tester == (rehearse.Tester{Login: login.Name, Role: login.Role}) {
 		return p

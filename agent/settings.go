@@ -9,8 +9,8 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// settingList shows the settings in force. Names of secret files are shown, their content and a password in the
-// connection string never are.
+// settingList returns the effective settings. It shows the names of secret files, but never their contents or a
+// password in the connection string.
 func settingList(s *config.Settings) (rows [][]any) {
 	walkSettings(reflect.ValueOf(*s), "", func(name, value string, secret bool) {
 		if name == "source.dsn" {
@@ -24,7 +24,7 @@ func settingList(s *config.Settings) (rows [][]any) {
 	return rows
 }
 
-// walkSettings visits every field under the name that it has in the settings file.
+// walkSettings visits every field under its name in the settings file.
 func walkSettings(v reflect.Value, prefix string, visit func(name, value string, secret bool)) {
 	for i := range v.NumField() {
 		field, value := v.Type().Field(i), v.Field(i)
@@ -41,7 +41,7 @@ func walkSettings(v reflect.Value, prefix string, visit func(name, value string,
 	}
 }
 
-// kebab turns a Go name into a flag's, as kong does: DataDir becomes data-dir.
+// kebab converts a Go name to a flag name as kong does: DataDir becomes data-dir.
 func kebab(name string) string {
 	var b strings.Builder
 	for i, r := range name {

@@ -20,7 +20,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// openSnapshots opens what holds states of the databases. One that is to be held waits until its database can be read.
 func (a *Agent) openSnapshots() (err error) {
 	a.databases.snapshots, err = snapshots.New(snapshots.Options{Dir: a.dir("evidence"), Exports: a.dir("exports"),
 		Agent: a.settings.Cluster.ID, Refusals: a.audit.List, Sparing: a.instances.SparingDisk, Log: a.log,
@@ -47,21 +46,21 @@ func (a *Agent) openSnapshots() (err error) {
 	return err
 }
 
-// releaseEvery is how often the agent looks for history that no snapshot needs.
+// releaseEvery is how often the agent checks for pinned history that no snapshot needs.
 const releaseEvery = 10 * time.Minute
 
-// releaseSnapshots lets the past expire that is held for snapshots which governance does not know: it was begun anew,
-// or their request was resolved as failed.
+// releaseSnapshots unpins history held for snapshots that governance does not know, because governance was
+// reinitialized or the request was resolved as failed.
 func (a *Agent) releaseSnapshots(ctx context.Context) error {
 	held := func() (ids []uint64, err error) {
 		known, err := a.cluster.SetUp(ctx)
 		if err == nil && !known {
 			err = sqlerr.New(sqlerr.CannotConnectNow, "the cluster has not been set up yet")
 		}
-		if _, frozen := a.cluster.Frozen(); frozen && err == nil { // after a recovery, people first look at what is missing
+		if _, frozen := a.cluster.Frozen(); frozen && err == nil { // let operators inspect the state after a recovery
 			err = sqlerr.New(sqlerr.ObjectNotInState, "governance is frozen")
 		}
-		for _, r := range a.cluster.Recent() { // which has those of all that are held; this agent may have had another id
+		for _, r := range a.cluster.Recent() { // includes all held snapshots; the agent's ID may have changed
 			if r.Kind == state.CreateSnapshot && (!r.Phase.Final() || r.Phase == state.Executed) {
 				ids = append(ids, r.ID)
 			}
@@ -73,7 +72,7 @@ func (a *Agent) releaseSnapshots(ctx context.Context) error {
 		for _, d := range a.databases.list() {
 			n, err := snapshots.Release(ctx, d.shadow, held)
 			if n > 0 {
-				a.log.Warn("history is released that was held for snapshots which governance does not know", "database", d.name,
+				a.log.Warn("released history held for snapshots that governance does not know", "database", d.name,
 					"snapshots", n)
 			}
 			if err != nil {
@@ -88,12 +87,12 @@ func (a *Agent) releaseSnapshots(ctx context.Context) error {
 	}
 }
 
-// typeNames asks the mirror how PostgreSQL calls the types of columns.
+// typeNames asks the mirror for the PostgreSQL type names of columns.
 func (a *Agent) typeNames(ctx context.Context, database string, columns []history.Column) ([]string, error) {
 	if len(columns) == 0 {
 		return nil, nil
 	}
-	s, err := a.mirror.Session(ctx, catalog.Approver, map[string]string{"database": database}) // anybody may ask
+	s, err := a.mirror.Session(ctx, catalog.Approver, map[string]string{"database": database}) // needs no privileges
 	if err != nil {
 		return nil, err
 	}
@@ -106,16 +105,15 @@ func (a *Agent) typeNames(ctx context.Context, database string, columns []histor
 		") c(i, t, m) ORDER BY i")
 	names := make([]string, len(rows))
 	for i, r := range rows {
-		if names[i] = columns[i].TypeName; r[0] != nil && *r[0] != "???" { // which stands for a type that is gone
+		if names[i] = columns[i].TypeName; r[0] != nil && *r[0] != "???" { // "???" means that the type was dropped
 			names[i] = *r[0]
 		}
 	}
 	return names, err
 }
 
-// planSnapshot plans CREATE SNAPSHOT.
 func (p planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.Intent, name string) (any, error) {
-	if in.AsOf == (history.AsOf{}) && !p.trial { // which would stand for a present that moves on
+	if in.AsOf == (history.AsOf{}) && !p.trial { // a zero AsOf would mean the ever-moving present
 		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history at position 0/0").WithHint("Use a later position.")
 	}
 	q.Kind, q.Target.Name = state.CreateSnapshot, name
@@ -132,7 +130,7 @@ func (p planner) planDrop(q *state.Propose, name string) (any, error) {
 	return snapshots.Dropping{Drop: name, Database: r.Target.Source, Request: r.ID}, err
 }
 
-// snapshotNamed finds the request that made a snapshot of this agent.
+// snapshotNamed returns the request that created a snapshot on this agent.
 func snapshotNamed(node *cluster.Node, name string) (state.Request, error) {
 	for _, r := range node.Snapshots() {
 		if r.Target.Name == name && r.Target.Agent == node.ID() {
@@ -140,10 +138,10 @@ func snapshotNamed(node *cluster.Node, name string) (state.Request, error) {
 		}
 	}
 	return state.Request{}, sqlerr.New(sqlerr.UndefinedObject, "snapshot \"%s\" does not exist", name).
-		WithHint("SELECT * FROM foreshadow.snapshots lists them. Another agent's are to be asked for there.")
+		WithHint("SELECT * FROM foreshadow.snapshots lists the snapshots. To use another agent's snapshot, connect to that agent.")
 }
 
-// createSnapshot waits for the database: the request may have been approved while this agent was away.
+// createSnapshot first waits for the database, because the request may have been approved while this agent was down.
 func (e *executor) createSnapshot(ctx context.Context, r state.Request) (string, error) {
 	if err := e.databases.wait(ctx, r.Target.Source); err != nil {
 		return "", err
@@ -151,13 +149,14 @@ func (e *executor) createSnapshot(ctx context.Context, r state.Request) (string,
 	return e.databases.snapshots.Create(ctx, r)
 }
 
-// notary lets the SQL engine verify and export.
+// notary verifies and exports snapshots for the SQL engine.
 type notary struct {
 	*snapshots.Keeper
 	node *cluster.Node
 }
 
-// Prove leaves exports to members of the two accounts. Others may verify a snapshot if they may read all of its tables.
+// Prove runs VERIFY SNAPSHOT or EXPORT. Only account members may export. Other logins may verify a snapshot if they can
+// read all of its tables.
 func (n notary) Prove(
 	ctx context.Context, login engine.Login, source string, readable []uint32, st ast.Statement,
 	each func(engine.Proof) error,
@@ -165,7 +164,7 @@ func (n notary) Prove(
 	tell := func(l snapshots.Line) error {
 		return each(engine.Proof{Relation: l.Relation, State: l.State, Rows: l.Rows, Detail: l.Detail})
 	}
-	if login.Account != "" { // both accounts have approved the snapshot with its tables
+	if login.Account != "" { // both accounts approved the snapshot's tables
 		readable = nil
 	}
 	if v, ok := st.(ast.VerifySnapshot); ok {
@@ -177,7 +176,7 @@ func (n notary) Prove(
 	}
 	if login.Account == "" {
 		return sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to export evidence").
-			WithDetail("Only members of the two accounts may.")
+			WithDetail("Only members of the two accounts may export evidence.")
 	}
 	key, err := n.PublicKey()
 	if err != nil {
@@ -187,7 +186,7 @@ func (n notary) Prove(
 		p := engine.Proof{Relation: l.Relation, State: l.State, Rows: l.Rows, Detail: l.Detail}
 		if l.State == "signed" {
 			p.Notice = sqlerr.Notice("the export was signed with the key %s", key).
-				WithHint("Give the key to who verifies the export, by another way than the folder.")
+				WithHint("Send the key to the verifier separately from the export.")
 		}
 		return each(p)
 	}
@@ -204,14 +203,15 @@ func (n notary) Prove(
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%T proves nothing", st)
 }
 
-// readable finds a snapshot of a database whose tables may all be read.
+// readable finds a snapshot of the database and checks that all of its tables are readable. A nil list allows all
+// tables.
 func (n notary) readable(source, name string, readable []uint32) (state.Request, error) {
 	r, err := snapshotNamed(n.node, name)
 	if err != nil {
 		return r, err
 	}
 	if r.Target.Source != source {
-		return r, sqlerr.New(sqlerr.ObjectNotInState, "snapshot \"%s\" is of database \"%s\"", name, r.Target.Source).
+		return r, sqlerr.New(sqlerr.ObjectNotInState, "snapshot \"%s\" belongs to database \"%s\"", name, r.Target.Source).
 			WithHint("Connect to that database.")
 	}
 	plan, _, err := snapshots.PlanOf(r)
@@ -226,13 +226,13 @@ func (n notary) readable(source, name string, readable []uint32) (state.Request,
 	return r, nil
 }
 
-// snapshotLine is a row of foreshadow.snapshots.
+// snapshotLine returns a row of foreshadow.snapshots.
 func snapshotLine(r state.Request) []any {
 	plan, at, err := snapshots.PlanOf(r)
 	if err != nil {
 		plan = evidence.Plan{}
 	}
-	committed, _ := time.Parse(time.RFC3339Nano, plan.Source.CommitTime) // zero if it is not known
+	committed, _ := time.Parse(time.RFC3339Nano, plan.Source.CommitTime) // zero if unknown
 	return []any{r.Target.Name, r.Target.Agent, r.Target.Source, int64(at), moment(committed), int64(len(plan.Tables)),
 		int64(r.ID), r.ChangedAt.Time(), strings.TrimPrefix(r.Message, "digest ")}
 }

@@ -15,7 +15,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// SourceDSN adds the password to the connection string. That from a file is read at each connection.
+// SourceDSN adds the password to the connection string. A password file is reread for each connection.
 func SourceDSN(s config.Source) (string, error) {
 	if s.PasswordFile != "" {
 		dsn := conninfo.With(s.DSN, conninfo.PasswordFile, s.PasswordFile)
@@ -29,10 +29,10 @@ func SourceDSN(s config.Source) (string, error) {
 	return s.DSN, nil
 }
 
-// passwordEvery is how often the password command runs. Tokens of Amazon's services are good for 15 minutes.
+// passwordEvery is how often the password command runs. AWS tokens are valid for 15 minutes.
 const passwordEvery = 5 * time.Minute
 
-// runPasswordCommand returns what the command prints. What it writes to its standard error can be shown.
+// runPasswordCommand returns the command's output. Errors can include its standard error.
 func runPasswordCommand(ctx context.Context, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -50,19 +50,19 @@ func runPasswordCommand(ctx context.Context, command string) (string, error) {
 	return password, nil
 }
 
-// openPassword keeps what the password command prints in a file of the data folder, which all connections read.
+// openPassword stores the password command's output in a file in the data directory, which all connections read.
 func (a *Agent) openPassword() error {
 	s := a.settings
 	if s.Source.PasswordCommand == "" {
 		return nil
 	}
 	if err := os.MkdirAll(s.Server.DataDir, 0o711); err != nil {
-		return fmt.Errorf("make data folder: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	s.Source.PasswordFile = a.dir("primary-password")
 	err := a.renewPassword(context.Background())
 	if _, missing := os.Stat(s.Source.PasswordFile); err != nil && missing == nil {
-		a.log.Warn("the last password of the primary is used", "error", err)
+		a.log.Warn("using the previous password for the primary", "error", err)
 		return nil
 	}
 	return err
@@ -76,12 +76,12 @@ func (a *Agent) renewPassword(ctx context.Context) error {
 	}
 	next := source.PasswordFile + ".new"
 	if err := os.WriteFile(next, []byte(password), 0o600); err != nil {
-		return fmt.Errorf("keep the password of the primary: %w", err)
+		return fmt.Errorf("store the password for the primary: %w", err)
 	}
 	return os.Rename(next, source.PasswordFile)
 }
 
-// renewPasswords runs the password command again and again. While it fails the last password stays.
+// renewPasswords runs the password command periodically. After a failure, the previous password stays in use.
 func (a *Agent) renewPasswords(ctx context.Context) error {
 	if a.settings.Source.PasswordCommand == "" {
 		return nil

@@ -11,16 +11,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// reading is the session that asks: beside the sampler's, whose readings are shorter.
+// reading configures the session that reads planner statistics. It is separate from the sampler's session, whose
+// queries are shorter.
 var reading = conninfo.Settings{"application_name": "foreshadow statistics", "default_transaction_read_only": "on",
 	"statement_timeout": "30s", "lock_timeout": "100"}
 
-// statistics reads those of a database anew; while the primary does not answer, they are the last ones. No file has them:
-// they hold values of rows, also of masked columns.
+// statistics reads a database's planner statistics, or returns the last ones if the primary is unreachable. They are
+// never written to disk, because they contain row values, including those of masked columns.
 func (ds *databases) statistics(ctx context.Context, name string) (planonly.Statistics, error) {
 	s, why := readStatistics(ctx, ds.settings, name)
 	if why == nil {
-		text, err := json.Marshal(s) // as the caller may change his
+		text, err := json.Marshal(s) // a copy, since the caller may modify s
 		ds.statisticsRead.Store(name, text)
 		return s, err
 	}

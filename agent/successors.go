@@ -24,20 +24,20 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// successors keeps standbys of the primary ready, and makes one the primary.
+// successors manages standbys of the primary and switchovers to them.
 type successors struct {
 	*successor.Keeper
 	switcher *switchover.Switcher
 	log      *slog.Logger
 }
 
-// successorsDir is the folder of all successors. One that has taken over is the primary.
+// successorsDir returns the directory of all successors, including one that has become the primary.
 func successorsDir(s *config.Settings) string {
 	return cmp.Or(s.Successor.Dir, filepath.Join(s.Server.DataDir, "successors"))
 }
 
-// RevivePrimary starts a primary that was a successor, where it has ended with its host or was killed. It comes before New,
-// and before whatever else of the agent can take long or fail, as applications wait for it.
+// RevivePrimary restarts a promoted successor after a host reboot or crash. Applications are waiting for it, so call it
+// before New and before anything else that can be slow or fail.
 func RevivePrimary(ctx context.Context, s *config.Settings, log *slog.Logger) {
 	if !Used(s.Server.DataDir) {
 		return
@@ -48,12 +48,12 @@ func RevivePrimary(ctx context.Context, s *config.Settings, log *slog.Logger) {
 			OSUser: s.Server.OSUser, Log: log}), locked.Close())
 	}
 	if err != nil {
-		log.Error("it is not known whether a successor is the primary and has to be started", "error", err)
+		log.Error("could not determine whether a promoted successor must be started", "error", err)
 	}
 }
 
-// openSuccessors opens both, and ends a switch that was broken off, without which there may be no primary. What else they
-// need is opened later.
+// openSuccessors creates the keeper and the switcher, and finishes or rolls back an interrupted switchover, which may
+// have left no primary. Their other dependencies are opened later.
 func (a *Agent) openSuccessors(ctx context.Context) error {
 	s := a.settings
 	dsn, err := SourceDSN(s.Source)
@@ -85,7 +85,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 	a.closers = append(a.closers, a.successors.Keeper.Close)
 	a.successors.switcher, err = switchover.New(switchover.Options{Dir: a.dir("switchover"), DSN: dsn,
 		Slots: func() []switchover.Slot {
-			if a.databases == nil { // a switch is ended before they are open
+			if a.databases == nil { // recovery runs before the databases are open
 				return knownSlots(s)
 			}
 			return a.databases.captureSlots()
@@ -102,13 +102,13 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 	return nil
 }
 
-// RemoveSuccessors ends all of them, also one that has taken over, and removes their data. The agent must have ended.
+// RemoveSuccessors stops all successors, including a promoted one, and removes their data. The agent must be stopped.
 func (a *Agent) RemoveSuccessors(ctx context.Context) error { return a.successors.Remove(ctx) }
 
-// predicted is the state of each followed database at a time.
+// predicted returns the predicted state of each followed database at a time.
 func (a *Agent) predicted(ctx context.Context, at time.Time) (all []forecast.PredictedState, err error) {
 	for _, d := range a.databases.list() {
-		one, err := d.predictor.PredictedState(ctx, latest(at, time.Now().Add(time.Minute))) // it looks ahead only
+		one, err := d.predictor.PredictedState(ctx, latest(at, time.Now().Add(time.Minute))) // the time must be in the future
 		if err != nil {
 			return nil, err
 		}
@@ -124,7 +124,7 @@ func latest(a, b time.Time) time.Time {
 	return b
 }
 
-// rehearsedAt is when the last rehearsal passed: its instance was a copy of the primary.
+// rehearsedAt returns when a rehearsal last passed.
 func (a *Agent) rehearsedAt() (last time.Time) {
 	for _, p := range a.rehearser.Reports() {
 		if p.Verdict == rehearse.Pass && p.EndedAt.After(last) {
@@ -134,7 +134,7 @@ func (a *Agent) rehearsedAt() (last time.Time) {
 	return last
 }
 
-// captureSlots are those that capture reads. It leaves databases that were closed or dropped.
+// captureSlots returns the slots that capture reads, omitting closed and dropped databases.
 func (ds *databases) captureSlots() (all []switchover.Slot) {
 	for _, d := range ds.list() {
 		if !d.left.Load() {
@@ -144,7 +144,7 @@ func (ds *databases) captureSlots() (all []switchover.Slot) {
 	return all
 }
 
-// knownSlots are those of the databases that the settings name, or else of which the agent has a history.
+// knownSlots returns the slots of the configured databases or, when all are followed, of those with a stored history.
 func knownSlots(s *config.Settings) (all []switchover.Slot) {
 	names := s.Source.Names()
 	if s.Source.All() {
@@ -164,7 +164,7 @@ func (s *successors) standby(name string) (switchover.Standby, error) {
 	return server, nil
 }
 
-// items is the checked list of a successor.
+// items returns a successor's readiness checks.
 func (s *successors) items(name string) (out []switchover.Item) {
 	for _, i := range s.List() {
 		if i.Name == name {
@@ -174,17 +174,17 @@ func (s *successors) items(name string) (out []switchover.Item) {
 	return out
 }
 
-// afterwards is the name under which the primary goes on once a successor has taken over.
+// afterwards returns the name that the current primary will have as a standby after the switchover.
 func (s *successors) afterwards(name string) string {
 	for _, i := range s.List() {
-		if i.State == successor.Primary { // it was a successor itself
+		if i.State == successor.Primary { // a promoted successor keeps its name
 			return i.Name
 		}
 	}
 	return name + "_previous"
 }
 
-// run looks after the successors, once no switch is broken off.
+// run maintains the successors, once any interrupted switchover is resolved.
 func (s *successors) run(ctx context.Context) error {
 	for !s.recovered(ctx) {
 		select {
@@ -196,11 +196,11 @@ func (s *successors) run(ctx context.Context) error {
 	return s.Run(ctx)
 }
 
-// recovered ends a switch that was broken off, forward or back, and says whether that is done.
+// recovered finishes or rolls back an interrupted switchover, and reports whether that succeeded.
 func (s *successors) recovered(ctx context.Context) bool {
 	err := s.switcher.Recover(ctx)
 	if err != nil {
-		s.log.Error("a switch that was broken off is neither done nor undone yet", "error", err)
+		s.log.Error("could not yet finish or roll back an interrupted switchover", "error", err)
 	}
 	return err == nil
 }
@@ -213,18 +213,16 @@ func successorLine(s successor.Status) []any {
 	return []any{s.Name, s.State, s.Item, s.OK, known(s.Found), known(s.Needed), moment(s.CheckedAt)}
 }
 
-// succeeds says whether parameters ask for a successor.
 func succeeds(params ast.Params) bool {
 	return strings.EqualFold(values(params)["role"], "successor")
 }
 
-// successor plans a standby that is ready to take over.
 func (p planner) successor(ctx context.Context, in engine.Intent, st ast.CreateInstance) (successor.Config, error) {
 	return p.successors.Plan(ctx, successor.Request{Name: st.Name, Source: in.Source, Horizon: in.Horizon,
 		Params: values(st.Params)})
 }
 
-// switchOver plans the switch to a successor. The old primary goes on as its standby.
+// switchOver plans a switchover. The old primary becomes a standby of the successor.
 func (p planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver) (switchover.Plan, error) {
 	q.Kind, q.Target.Name = state.SwitchOver, st.Name
 	plan, err := p.successors.switcher.Plan(ctx, st.Name, values(st.Params))
@@ -234,7 +232,7 @@ func (p planner) switchOver(ctx context.Context, q *state.Propose, st ast.Switch
 	return plan, err
 }
 
-// successorOf reads the plan of a successor; ok is false for one of an instance.
+// successorOf parses a successor's plan. ok is false for an instance's plan.
 func successorOf(plan string) (c successor.Config, ok bool, err error) {
 	var p struct {
 		Role string `json:"role"`
@@ -256,7 +254,7 @@ func (e *executor) createSuccessor(ctx context.Context, c successor.Config, r st
 	return fmt.Sprintf("successor %s streams; foreshadow.successors says when it is ready", c.Name), nil
 }
 
-// switchOver is called again when it was broken off.
+// switchOver is called again after an interruption.
 func (e *executor) switchOver(ctx context.Context, r state.Request) (string, error) {
 	receipt, err := e.successors.switcher.Execute(ctx, r)
 	if errors.Is(err, switchover.ErrUndecided) {

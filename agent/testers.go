@@ -24,7 +24,7 @@ func (p planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 	} else {
 		login, err := p.logins.Login(ctx, st.Login)
 		if err != nil || login.Account != "" || login.User != st.Login {
-			return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a reading login of this agent", st.Login).
+			return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a read-only login of this agent", st.Login).
 				WithHint("Add it with foreshadow passwd. Members of the accounts need no grant.")
 		}
 		if source, err := p.instances.Source(st.Instance); err == nil && source != g.Source {
@@ -39,7 +39,6 @@ func (p planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 	return plan, nil
 }
 
-// findGrant looks for the grant of a login on an instance of a database.
 func findGrant(grants []state.TestGrant, wanted state.TestGrant) (state.TestGrant, bool) {
 	i := slices.IndexFunc(grants, func(g state.TestGrant) bool {
 		return g.Source == wanted.Source && g.Instance == wanted.Instance && g.Login == wanted.Login
@@ -50,8 +49,8 @@ func findGrant(grants []state.TestGrant, wanted state.TestGrant) (state.TestGran
 	return grants[i], true
 }
 
-// mayTest checks the right of a reading login to test on an instance. The right is suspended by FREEZE, so that one
-// person can stop it, and it does not pass to another role that the users file gives the login.
+// mayTest checks that a read-only login may test on an instance. FREEZE suspends the grant, so that one person can stop
+// testing. The grant lapses if the users file assigns the login another role.
 func (i instances) mayTest(login engine.Login, name string) error {
 	source, err := i.orchestrator.Source(name)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// views are the relations of schema foreshadow that the agent computes.
+// views computes the agent's relations in schema foreshadow.
 type views struct {
 	settings   *config.Settings
 	databases  *databases
@@ -37,7 +37,7 @@ type views struct {
 	registry   *prometheus.Registry
 }
 
-// of gives those of a database, each with its columns in the order of the schema's definition.
+// of returns a database's views. Columns are in the order of the schema definition.
 func (v views) of(d *database) map[string]engine.View {
 	return map[string]engine.View{
 		"capture_status": lines(v.databases.list, func(one *database) []any { return v.captureLine(one, one == d) }),
@@ -85,7 +85,7 @@ func (v views) of(d *database) map[string]engine.View {
 	}
 }
 
-// omissions explains why a relation lacks rows, where the shadow does not know the reason.
+// omissions explains missing rows for reasons that the shadow does not know.
 func (d *database) omissions(relation string, login engine.Login) []*sqlerr.Error {
 	switch {
 	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
@@ -97,12 +97,12 @@ func (d *database) omissions(relation string, login engine.Login) []*sqlerr.Erro
 	return nil
 }
 
-// public is a view that everybody may see.
+// public returns a view that every login may see.
 func public(rows func() [][]any) engine.View {
 	return func(context.Context, engine.Login) ([][]any, error) { return rows(), nil }
 }
 
-// lines is a public view with a row for each item, but for those without one.
+// lines returns a public view with one row per item. Nil rows are skipped.
 func lines[T any](items func() []T, row func(T) []any) engine.View {
 	return public(func() (rows [][]any) {
 		for _, item := range items() {
@@ -114,13 +114,13 @@ func lines[T any](items func() []T, row func(T) []any) engine.View {
 	})
 }
 
-// sight is how much of a row a login sees.
+// sight describes how much of a row a login may see.
 type sight struct {
-	member bool // of the two accounts: also what can hold values of rows, or a receiver's secrets
-	knows  bool // the row's database, to which it can connect: also what names tables. Members know all
+	member bool // account member: may see row values and receivers' secrets
+	knows  bool // can connect to the row's database, or is a member: may see table names
 }
 
-// private is a view of which not everybody sees all: row leaves out the rest.
+// private returns a view whose row function omits what the login may not see.
 func private[T any](items func() []T, source func(T) string, row func(T, sight) []any) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		known := map[string]bool{}
@@ -137,7 +137,7 @@ func private[T any](items func() []T, source func(T) string, row func(T, sight) 
 	}
 }
 
-// moment is NULL for a time that is not set.
+// moment maps the zero time to NULL.
 func moment(t time.Time) any {
 	if t.IsZero() {
 		return nil
@@ -145,7 +145,7 @@ func moment(t time.Time) any {
 	return t
 }
 
-// known is NULL for an empty text and for zero.
+// known maps a zero value to NULL.
 func known[T comparable](v T) any {
 	var none T
 	if v == none {
@@ -154,7 +154,7 @@ func known[T comparable](v T) any {
 	return v
 }
 
-// measured is NULL for a number below zero, which says nothing.
+// measured maps a negative number, which means unknown, to NULL.
 func measured[T int64 | float64](v T) any {
 	if v < 0 {
 		return nil
@@ -162,8 +162,8 @@ func measured[T int64 | float64](v T) any {
 	return v
 }
 
-// captureLine tells what is the matter with which table only if explained, to readers of that database: the tables of
-// others may be none of their business.
+// captureLine returns a row of foreshadow.capture_status. Messages that name tables are included only if explained is
+// set, which it is for the session's own database.
 func (v views) captureLine(d *database, explained bool) []any {
 	s, verified := d.ingest.Status(), d.verifier.Status()
 	sealed, at := d.shadow.Sealed()
@@ -176,20 +176,20 @@ func (v views) captureLine(d *database, explained bool) []any {
 			messages = append(messages, "the history cannot be copied to the object storage: "+stored.Problem.Error())
 		}
 		if err := d.shadow.Unsealed(); err != nil {
-			messages = append(messages, "the primary keeps its log, as changes cannot be written to the segments: "+err.Error())
+			messages = append(messages, "the primary retains WAL because changes cannot be written to the segments: "+err.Error())
 		}
 		if err := d.shadow.Checkpointed(); err != nil {
-			messages = append(messages, "the segments of the history grow, as no checkpoint can take their place: "+err.Error())
+			messages = append(messages, "the history's segments keep growing because no checkpoint can be written: "+err.Error())
 		}
 		if d.lake != nil && d.lake.Problem() != nil {
 			messages = append(messages, "changes cannot be appended to the Iceberg table: "+d.lake.Problem().Error())
 		}
 		if names := d.shadow.Octal(); len(names) > 0 {
 			messages = append(messages,
-				"text that is no UTF-8 is shown with its bytes in octal digits, in "+strings.Join(names, ", "))
+				"invalid UTF-8 is shown as octal escapes in "+strings.Join(names, ", "))
 		}
 		if names := d.shadow.LostValues(); len(names) > 0 {
-			messages = append(messages, "large values cannot be read, as files of shadow/segments are missing or damaged: "+
+			messages = append(messages, "large values cannot be read because files in shadow/segments are missing or damaged: "+
 				strings.Join(names, ", "))
 		}
 		message = strings.Join(slices.DeleteFunc(messages, func(m string) bool { return m == "" }), "; ")
@@ -210,7 +210,7 @@ func (v views) requests(ctx context.Context, login engine.Login) (rows [][]any, 
 	return rows, err
 }
 
-// audit leaves out the details where requests leaves out the messages, which are the same.
+// audit hides the details of requests whose messages the requests view hides, since the text is the same.
 func (v views) audit(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	member, entries := login.Account != "", v.cluster.Audit()
 	shown := map[uint64]bool{0: true}
@@ -229,8 +229,8 @@ func (v views) audit(ctx context.Context, login engine.Login) (rows [][]any, err
 	return rows, nil
 }
 
-// auditLine leaves out why a policy was paused: policies tells it to those who may know of its database, which the entry
-// does not name.
+// auditLine hides from non-members why a policy was paused, because the entry does not name the database. Authorized
+// logins find the reason in foreshadow.policies.
 func auditLine(e state.AuditEntry, may sight) []any {
 	switch {
 	case !may.knows:
@@ -253,7 +253,7 @@ func (v views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any
 	return rows, err
 }
 
-// instanceLine tells only of a database's own instances which tables they change.
+// instanceLine shows which tables an instance changes only in the instance's source database.
 func instanceLine(d *database, i orchestrator.Instance, s sight) []any {
 	if i.Source != d.name {
 		i.Volume = ""
@@ -266,10 +266,10 @@ func instanceLine(d *database, i orchestrator.Instance, s sight) []any {
 		known(i.Load), i.Backend}
 }
 
-// copiesShown is how long the copy of a table is shown after its end.
+// copiesShown is how long a finished table copy remains listed.
 const copiesShown = 24 * time.Hour
 
-// operations tells only of a database's own instances why they failed, but for members.
+// operations shows non-members the failure messages of the current database's instances only.
 func (v views) operations(d *database, member bool) (rows [][]any) {
 	eta := func(left time.Duration, ok bool) any {
 		if !ok {
@@ -302,7 +302,7 @@ func percent(o ingest.Operation) any {
 	return min(100, 100*float64(o.Done)/float64(o.Total))
 }
 
-// instanceReports are those of a database's own instances, since they name its tables.
+// instanceReports covers only the current database's instances, since reports name tables.
 func (v views) instanceReports(d *database) (rows [][]any) {
 	own := v.ownInstances(d)
 	for _, r := range v.instances.Reports() {
@@ -314,7 +314,7 @@ func (v views) instanceReports(d *database) (rows [][]any) {
 	return rows
 }
 
-// instanceBacktests lists the results of a database's own backtests: the verdict, then the table.
+// instanceBacktests lists the current database's backtests: first the verdict, then the measurements.
 func (v views) instanceBacktests(d *database) (rows [][]any) {
 	for _, b := range v.instances.Backtests() {
 		if b.Source != d.name {
@@ -338,7 +338,7 @@ func (v views) ownInstances(d *database) map[string]bool {
 	return own
 }
 
-// position is NULL for a text that is no position.
+// position parses an LSN, and maps invalid text to NULL.
 func position(s string) any {
 	lsn, err := history.ParseLSN(s)
 	if err != nil {

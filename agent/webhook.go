@@ -15,24 +15,21 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// webhook tells a URL of the operator's of requests as they change, so that approvers need not look. Of several agents,
-// the one that leads does. A chat that is restarted or wants fewer messages is told later, in the same order; what it
-// refuses, or cannot be told for an hour, is dropped.
+// webhook posts request changes to a configured URL, so that approvers need not poll. Only the leader posts. Failed
+// posts are retried in order. A post that is rejected, or still fails after an hour, is dropped.
 type webhook struct {
 	url      string
 	cluster  *cluster.Node
 	log      *slog.Logger
 	failed   *atomic.Int64
 	pauses   backoff.BackOff
-	patience time.Duration // with one change
+	patience time.Duration // retry limit per change
 }
 
-// newWebhook follows the URL of the settings, which may be empty.
 func newWebhook(a *Agent) webhook {
 	return webhook{a.settings.Cluster.Webhook, a.cluster, a.log, &a.undelivered, post.Pauses(), time.Hour}
 }
 
-// run posts until ctx ends.
 func (w webhook) run(ctx context.Context) error {
 	if w.url == "" {
 		return nil
@@ -43,21 +40,21 @@ func (w webhook) run(ctx context.Context) error {
 		}
 		if err := w.deliver(ctx, newNotice(e.Request, w.cluster.Missing(e.Request.ID))); err != nil && ctx.Err() == nil {
 			w.failed.Add(1)
-			w.log.Warn("the webhook was not told of a request", "request", e.Request.ID, "error", err)
+			w.log.Warn("could not deliver a request change to the webhook", "request", e.Request.ID, "error", err)
 		}
 	}
 	return nil
 }
 
-// requestNotice is what the URL gets. Statements, plans and reasons stay here: they can hold secrets.
+// requestNotice is the webhook payload. It omits statements, plans and reasons, which can contain secrets.
 type requestNotice struct {
-	Text      string    `json:"text"` // for chats, which show it
+	Text      string    `json:"text"` // displayed by chat services
 	ID        uint64    `json:"request_id"`
 	State     string    `json:"state"`
 	Kind      string    `json:"kind"`
 	Target    string    `json:"target"`
 	Proposer  string    `json:"proposer"`
-	Missing   string    `json:"missing,omitempty"` // accounts that have still to approve
+	Missing   string    `json:"missing,omitempty"` // accounts that have not approved yet
 	ExpiresAt time.Time `json:"expires_at"`
 }
 
@@ -71,7 +68,7 @@ func newNotice(r state.Request, missing string) requestNotice {
 	return n
 }
 
-// deliver tries again and again, with longer and longer pauses.
+// deliver posts a notice, retrying with exponential backoff.
 func (w webhook) deliver(ctx context.Context, n requestNotice) error {
 	body, waited := post.Line(n), false
 	_, err := backoff.Retry(ctx, func() (struct{}, error) {
@@ -83,7 +80,7 @@ func (w webhook) deliver(ctx context.Context, n requestNotice) error {
 	}, backoff.WithBackOff(w.pauses), backoff.WithMaxElapsedTime(w.patience),
 		backoff.WithNotify(func(err error, _ time.Duration) {
 			if !waited {
-				w.log.Warn("the webhook cannot be told of a request yet", "request", n.ID, "error", err)
+				w.log.Warn("could not post to the webhook; retrying", "request", n.ID, "error", err)
 			}
 			waited = true
 		}))

@@ -1,5 +1,5 @@
-// Package admin serves health and metrics over HTTP for operators and Kubernetes. The agent starts it;
-// it must never answer with data of a source, and its liveness must not depend on the primary or on a Raft leader.
+// Package admin serves health checks and metrics over HTTP. It must never expose data from a source database, and
+// liveness must not depend on the primary or on a Raft leader.
 package admin
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Options of New. Ready says whether clients can be served, and if not, why.
+// Options configures New. Ready reports whether clients can be served, and if not, why.
 type Options struct {
 	Addr     string
 	Registry *prometheus.Registry
@@ -22,15 +22,14 @@ type Options struct {
 	Log      *slog.Logger
 }
 
-// Server is the HTTP server, which answers from New until Close.
+// Server serves HTTP from New until Close.
 type Server struct {
 	listener net.Listener
 	http     *http.Server
 	ended    chan struct{}
 }
 
-// New listens on the address and serves. Profiles are served only on a loopback address, since they show the inside of
-// the process.
+// New starts the server. Profiles expose process internals, so they are served only on a loopback address.
 func New(o Options) (*Server, error) {
 	listener, err := net.Listen("tcp", o.Addr)
 	if err != nil {
@@ -38,7 +37,8 @@ func New(o Options) (*Server, error) {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{}))
-	// Kubernetes holds back the container of PostgreSQL until its sidecar has started, so this must not wait for either.
+	// Kubernetes delays the PostgreSQL container until its sidecar has started, so this probe must not wait for
+	// PostgreSQL or for readiness.
 	mux.HandleFunc("GET /startupz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, "started") })
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
@@ -55,7 +55,7 @@ func New(o Options) (*Server, error) {
 	go func() {
 		defer close(s.ended)
 		if err := s.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			o.Log.Error("health and metrics are not served any more", "error", err)
+			o.Log.Error("the health and metrics server has stopped", "error", err)
 		}
 	}()
 	return s, nil
@@ -68,10 +68,10 @@ func answer(w http.ResponseWriter, ok bool, text string) {
 	_, _ = w.Write([]byte(text + "\n"))
 }
 
-// Addr is where the server listens.
+// Addr returns the listen address.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
-// Close ends all connections and waits for the server.
+// Close closes all connections and waits for the server to stop.
 func (s *Server) Close() error {
 	err := s.http.Close()
 	<-s.ended

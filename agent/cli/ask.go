@@ -12,19 +12,18 @@ import (
 	"golang.org/x/term"
 )
 
-// asker asks a person on a terminal. A silent one takes what is usual without asking.
+// asker prompts on a terminal. If silent is set, it takes the defaults without prompting.
 type asker struct {
 	in     *bufio.Reader
 	out    io.Writer
 	silent bool
-	secret func() ([]byte, error) // reads a line that is not shown
-	reset  func()                 // makes the terminal show again what is typed
+	secret func() ([]byte, error) // reads a line without echo
+	reset  func()                 // restores echo
 }
 
-// errNoTerminal refuses to guess what a person would say.
-var errNoTerminal = errors.New("standard input is no terminal: add --yes to take what is usual, or --dry-run to see it")
+var errNoTerminal = errors.New("standard input is not a terminal: use --yes to accept the defaults, or --dry-run to show them")
 
-// newAsker fails where nobody can answer, unless it is silent.
+// newAsker fails if standard input is not a terminal, unless silent is set.
 func newAsker(t terminal, silent bool) (*asker, error) {
 	a := &asker{in: bufio.NewReader(t.in), out: t.err, silent: silent, reset: func() {}}
 	file, ok := t.in.(*os.File)
@@ -41,7 +40,7 @@ func newAsker(t terminal, silent bool) (*asker, error) {
 	return a, nil
 }
 
-// line asks for a text; an empty answer stands for what is usual, and without that the question comes again.
+// line prompts for text. An empty answer selects the default or, without one, repeats the prompt.
 func (a *asker) line(ctx context.Context, question, usual string) (string, error) {
 	for {
 		if usual != "" {
@@ -66,7 +65,7 @@ func (a *asker) line(ctx context.Context, question, usual string) (string, error
 	}
 }
 
-// confirm asks whether to go on, and returns errCancelled if not.
+// confirm returns errCancelled unless the user answers yes.
 func (a *asker) confirm(ctx context.Context, question string) error {
 	answer, err := a.line(ctx, question, "yes")
 	if err == nil && !strings.HasPrefix("yes", strings.ToLower(answer)) {
@@ -75,7 +74,7 @@ func (a *asker) confirm(ctx context.Context, question string) error {
 	return err
 }
 
-// password asks for a text that is not shown; it may be empty.
+// password prompts without echo. The answer may be empty.
 func (a *asker) password(ctx context.Context, question string) (string, error) {
 	if a.silent {
 		return "", nil
@@ -87,7 +86,7 @@ func (a *asker) password(ctx context.Context, question string) (string, error) {
 	})
 }
 
-// answer waits for the person or for the end of the context, as by Ctrl-C.
+// answer waits for input or for ctx to be canceled.
 func (a *asker) answer(ctx context.Context, question string, read func() (string, error)) (string, error) {
 	fmt.Fprint(a.out, question)
 	type result struct {
@@ -105,7 +104,7 @@ func (a *asker) answer(ctx context.Context, question string, read func() (string
 		return "", errCancelled
 	case r := <-done:
 		if r.err != nil && r.text == "" {
-			return "", errCancelled // the end of the input, by Ctrl-D
+			return "", errCancelled // end of input (Ctrl-D)
 		}
 		return r.text, nil
 	}

@@ -14,7 +14,7 @@ type calibrateCommand struct {
 	config.Settings `embed:""`
 }
 
-// Run measures this host with a private server in the data folder; an agent uses the rates at once.
+// Run benchmarks this host with a private server in the data directory. A running agent uses the rates immediately.
 func (c *calibrateCommand) Run(ctx context.Context, t terminal) error {
 	dir := agentDir(c.Server.DataDir)
 	if err := actAsOwner(dir); err != nil {
@@ -28,6 +28,6 @@ func (c *calibrateCommand) Run(ctx context.Context, t terminal) error {
 	if err := rates.Write(dir, r); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "kept in %s, where the agent uses them\n", dir)
+	fmt.Fprintf(t.out, "saved the rates in %s for the agent\n", dir)
 	return nil
 }

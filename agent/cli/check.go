@@ -14,21 +14,20 @@ import (
 )
 
 type checkCommand struct {
-	Source       string `help:"Connection string of the primary, with the role that the agent will use; that of the settings file when empty." placeholder:"DSN"`
-	PasswordFile string `help:"File that holds the password of that role; replaces the one of the settings file." placeholder:"FILE"`
+	Source       string `help:"Connection string of the primary, with the role that the agent will use. Defaults to the one in the settings file." placeholder:"DSN"`
+	PasswordFile string `help:"File with that role's password. Overrides the settings file." placeholder:"FILE"`
 	Slot         string `help:"Replication slot, with --source." default:"foreshadow"`
 	Publication  string `help:"Publication, with --source." default:"foreshadow"`
 
 	Config          string `help:"Settings file (YAML): its primary and certificates are checked." placeholder:"FILE"`
-	TLSCertFile     string `name:"tls-cert-file" help:"Certificate for clients, of which to check the end." placeholder:"FILE"`
-	ClusterCertFile string `help:"Certificate for other agents, of which to check the end." placeholder:"FILE"`
-	ClusterCAFile   string `name:"cluster-ca-file" help:"Certificate authority of the agents, of which to check the end." placeholder:"FILE"`
+	TLSCertFile     string `name:"tls-cert-file" help:"Server certificate to check for expiry." placeholder:"FILE"`
+	ClusterCertFile string `help:"Cluster certificate to check for expiry." placeholder:"FILE"`
+	ClusterCAFile   string `name:"cluster-ca-file" help:"Cluster CA certificate to check for expiry." placeholder:"FILE"`
 }
 
-// checkTimeout bounds the whole look at the primary.
 const checkTimeout = 30 * time.Second
 
-// Validate is kong's hook after all flags are read.
+// Validate is called by kong after parsing.
 func (c checkCommand) Validate() error {
 	if c.Source == "" && c.Config == "" {
 		return errors.New("missing flags: --source=DSN or --config=FILE")
@@ -36,7 +35,7 @@ func (c checkCommand) Validate() error {
 	return nil
 }
 
-// Run prints each finding; the exit status is 1 when capture could not run safely.
+// Run prints each finding. The exit status is 1 if capture could not run safely.
 func (c checkCommand) Run(ctx context.Context, t terminal) error {
 	files := slices.DeleteFunc([]string{c.TLSCertFile, c.ClusterCertFile, c.ClusterCAFile},
 		func(file string) bool { return file == "" })
@@ -67,7 +66,7 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 	return unsafe
 }
 
-// databases gives the one that --source names, or those of the settings file, as the agent would capture them.
+// databases returns the capture options for --source, or for each database in the settings file.
 func (c checkCommand) databases() (names []string, databases []capture.Options, err error) {
 	if c.Source != "" {
 		dsn, err := agent.SourceDSN(config.Source{DSN: c.Source, PasswordFile: c.PasswordFile})
@@ -96,7 +95,7 @@ func (c checkCommand) databases() (names []string, databases []capture.Options, 
 	return names, databases, nil
 }
 
-// preflight prints each finding with the statement that mends it, and fails when capture could not run safely.
+// preflight prints each finding with the statement that fixes it, and fails if capture could not run safely.
 func preflight(ctx context.Context, o capture.Options, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 	"foreshadow/agent/config"
 )
 
-// checkStorage tries out the object storage of a settings file, if it names one.
+// checkStorage tests the object storage in a settings file, if there is one.
 func checkStorage(ctx context.Context, file string, out io.Writer) error {
 	if file == "" {
 		return nil

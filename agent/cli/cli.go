@@ -1,5 +1,5 @@
-// Package cli holds the commands of the foreshadow binary, one file each. main calls Main.
-// A command turns flags into options and calls the package that does the work; it decides nothing else.
+// Package cli implements the commands of the foreshadow binary, one per file. A command only converts flags to options
+// and calls the package that does the work.
 package cli
 
 import (
@@ -23,43 +23,43 @@ const about = `Foreshadow runs beside a PostgreSQL primary: it keeps every chang
 and builds real servers in the state that is expected. Clients connect to it as to any PostgreSQL.`
 
 type commands struct {
-	Setup        setupCommand        `cmd:"" help:"Lead from a connection string to a running agent."`
+	Setup        setupCommand        `cmd:"" help:"Set up an agent interactively, starting from a connection string."`
 	Run          runCommand          `cmd:"" help:"Run the agent beside a primary."`
-	Dev          devCommand          `cmd:"" help:"Run an agent for trying out, everything made for you."`
-	Check        checkCommand        `cmd:"" help:"Say what a primary lacks for capture, with the statement that mends it."`
-	Status       statusCommand       `cmd:"" help:"Show how a running agent is."`
+	Dev          devCommand          `cmd:"" help:"Run a trial agent with generated settings and logins."`
+	Check        checkCommand        `cmd:"" help:"Check that a primary can be captured, and print the statements that fix any problems."`
+	Status       statusCommand       `cmd:"" help:"Show the status of a running agent."`
 	Verify       verifyCommand       `cmd:"" help:"Compare a running agent's shadow with its primary."`
-	VerifyExport verifyExportCommand `cmd:"" help:"Verify a folder that EXPORT SNAPSHOT or EXPORT AUDIT has written."`
+	VerifyExport verifyExportCommand `cmd:"" help:"Verify a directory written by EXPORT SNAPSHOT or EXPORT AUDIT."`
 	EraseExport  eraseExportCommand  `cmd:"" help:"Remove rows from an export, such as those about a person."`
 
 	Test      testCommand      `cmd:"" help:"Test migrations on a predictive instance under its projected load, for CI."`
 	Forecast  forecastCommand  `cmd:"" help:"Forecast the series of a CSV file."`
-	Backtest  backtestCommand  `cmd:"" help:"Measure the forecasts of a CSV file's series on their own past."`
-	Import    importCommand    `cmd:"" help:"Hand history to an agent."`
-	Init      initCommand      `cmd:"" help:"Make the certificates and settings of several agents that decide together."`
-	Rebuild   rebuildCommand   `cmd:"" help:"Make the shadow's database file anew from its sealed segments."`
-	Recover   recoverCommand   `cmd:"" help:"Go on with one agent's decisions after a majority of the agents was lost for good."`
+	Backtest  backtestCommand  `cmd:"" help:"Measure forecast accuracy on the history of a CSV file's series."`
+	Import    importCommand    `cmd:"" help:"Import history into an agent."`
+	Init      initCommand      `cmd:"" help:"Create certificates and settings for a cluster of agents."`
+	Rebuild   rebuildCommand   `cmd:"" help:"Rebuild the shadow's database file from its sealed segments."`
+	Recover   recoverCommand   `cmd:"" help:"Recover a cluster from one agent after permanently losing a majority."`
 	Passwd    passwdCommand    `cmd:"" help:"Add a login to a users file, or change its password."`
 	Version   versionCommand   `cmd:"" help:"Print the version, as --version does."`
-	Calibrate calibrateCommand `cmd:"" help:"Measure this host, for the durations that EXPLAIN RISK tells."`
+	Calibrate calibrateCommand `cmd:"" help:"Benchmark this host to calibrate the durations that EXPLAIN RISK estimates."`
 }
 
-// terminal is what a command reads from and writes to.
 type terminal struct {
 	in       io.Reader
 	out, err io.Writer
 }
 
-// failure ends a command with its message already printed.
+// failure is an exit status for a command that has already printed its message.
 type failure struct{ code int }
 
 func (f failure) Error() string { return fmt.Sprintf("exit status %d", f.code) }
 
-// Main runs one command and returns the exit status: 0 done, 1 the command's own no or an error, 2 a wrong call.
+// Main runs a command and returns the exit status: 0 for success, 1 for a negative result or an error, and 2 for a
+// usage error.
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	ctx, stop := signals()
 	defer stop()
-	if strings.HasPrefix(os.Getenv("FORESHADOW_PORT"), "tcp://") { // Kubernetes says so of a Service that is called foreshadow
+	if strings.HasPrefix(os.Getenv("FORESHADOW_PORT"), "tcp://") { // Kubernetes sets this for a Service named foreshadow
 		_ = os.Unsetenv("FORESHADOW_PORT")
 	}
 	exit := -1
@@ -94,7 +94,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	return status(parsed.Run(terminal{in, out, errOut}), errOut)
 }
 
-// status prints an error as a person should read it and gives the exit status.
+// status prints an error and returns the exit status.
 func status(err error, errOut io.Writer) int {
 	var f failure
 	var e *sqlerr.Error
@@ -114,8 +114,8 @@ func status(err error, errOut io.Writer) int {
 	return 1
 }
 
-// settingsFile finds --config before kong parses, since the file must be known by then. The command setup writes the
-// file, and reads it itself.
+// settingsFile finds --config in args, because the file must be loaded before kong parses them. The setup command
+// writes the file, so it loads the file itself.
 func settingsFile(args []string) string {
 	if len(args) > 0 && args[0] == "setup" {
 		return ""
@@ -148,7 +148,7 @@ func openSettings(name string) (kong.Resolver, error) {
 	return config.File(f)
 }
 
-// signals gives a context that SIGINT and SIGTERM end; a second signal exits at once.
+// signals returns a context that SIGINT and SIGTERM cancel. A second signal exits immediately.
 func signals() (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	caught := make(chan os.Signal, 2)
@@ -170,10 +170,9 @@ func signals() (context.Context, func()) {
 	return ctx, func() { signal.Stop(caught); close(stop); cancel() }
 }
 
-// logger makes the process's log from its settings.
 func logger(s config.Log, w io.Writer) *slog.Logger {
 	var level slog.Level
-	_ = level.UnmarshalText([]byte(s.Level)) // the flag's enum allows only names that parse
+	_ = level.UnmarshalText([]byte(s.Level)) // validated by the flag's enum
 	options := &slog.HandlerOptions{Level: level}
 	if s.Format == "json" {
 		return slog.New(slog.NewJSONHandler(w, options))

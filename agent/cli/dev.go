@@ -20,25 +20,25 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// devLook lets the condition of a policy come true within half a minute rather than three days.
+// devLook lets a policy fire within half a minute rather than three days.
 const devLook = 10 * time.Second
 
 type devCommand struct {
-	Source   string     `help:"Primary to run beside; a throw-away one is started when empty." placeholder:"DSN"`
-	DataDir  string     `help:"Folder to keep everything in; a temporary one, removed at the end, when empty." placeholder:"DIR"`
+	Source   string     `help:"Primary to run beside. By default a temporary one is started." placeholder:"DSN"`
+	DataDir  string     `help:"Directory for all data. By default a temporary one is used and removed on exit." placeholder:"DIR"`
 	Listen   string     `help:"Address for clients." default:"127.0.0.1:6543" placeholder:"HOST:PORT"`
-	Database string     `help:"Database of the throw-away primary." default:"shop"`
-	Init     []string   `help:"SQL files to fill the throw-away primary with." placeholder:"FILE" type:"existingfile" sep:","`
+	Database string     `help:"Database name on the temporary primary." default:"shop"`
+	Init     []string   `help:"SQL files to load into the temporary primary." placeholder:"FILE" type:"existingfile" sep:","`
 	History  string     `help:"CSV file of load history (series,at,value) to import." placeholder:"FILE" type:"existingfile"`
 	Log      config.Log `embed:"" prefix:"log-"`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (devCommand) Help() string {
-	return `Makes a data folder, a certificate, two approving logins (alice of account data_owner, bob of platform_owner) and a
-reading login (analyst); their passwords stand in DIR/pgpass, for PGPASSFILE. Prints "ready" when the initial copy is done
-and connections are served. Stops on Ctrl-C. Beside a primary of yours it has a replication slot of its own, and drops it at
-the end together with a temporary folder.`
+	return `Creates a data directory, a certificate, two approving logins (alice of account data_owner, bob of platform_owner) and a
+read-only login (analyst). Their passwords are in DIR/pgpass, for PGPASSFILE. Prints "ready" when the initial copy is done
+and connections are served. Stops on Ctrl-C. With --source, it creates a separate replication slot, which it drops on
+exit if the data directory is temporary.`
 }
 
 // Run runs an agent until it is interrupted.
@@ -84,7 +84,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 		return err
 	}
 	err = c.serve(ctx, t, a, users, dir, log)
-	if c.Source == "" { // successors outlive the agent, but not a primary that is thrown away
+	if c.Source == "" { // successors normally outlive the agent, but not a temporary primary
 		return errors.Join(err, a.RemoveSuccessors(context.WithoutCancel(ctx)))
 	}
 	if c.DataDir == "" {
@@ -92,14 +92,14 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 		defer cancel()
 		if left := a.Leave(leaving); left != nil {
 			remove = func() {}
-			fmt.Fprintf(t.err, "kept %s, as the primary may still need it: %v\nGo on with foreshadow dev --source ... --data-dir %s\n",
+			fmt.Fprintf(t.err, "kept %s, as the primary may still need it: %v\nTo continue, run: foreshadow dev --source ... --data-dir %s\n",
 				dir, left, dir)
 		}
 	}
 	return err
 }
 
-// serve runs the agent, saying where to connect and what it is doing.
+// serve prints the connection details, runs the agent and shows its progress.
 func (c devCommand) serve(ctx context.Context, t terminal, a *agent.Agent, users devLogins, dir string, log *slog.Logger) error {
 	if err := users.writePgpass(filepath.Join(dir, "pgpass"), a.Addr()); err != nil {
 		return errors.Join(err, a.Close())
@@ -123,10 +123,10 @@ func (c devCommand) serve(ctx context.Context, t terminal, a *agent.Agent, users
 	return err
 }
 
-// devAgent is the agent's data folder, below the one that holds all that dev makes.
+// devAgent is the agent's data directory, relative to the dev directory.
 const devAgent = "agent"
 
-// folder makes the data folder absolute and, when it is temporary, removable.
+// folder returns the absolute dev directory, and a function that removes it if it is temporary.
 func (c devCommand) folder() (dir string, remove func(), err error) {
 	if c.DataDir == "" {
 		dir, err = os.MkdirTemp("", "foreshadow-")
@@ -163,11 +163,11 @@ func (c devCommand) settings(source, dir string) (*config.Settings, error) {
 	return s, nil
 }
 
-// slotFile keeps the name of the replication slot in the folder of dev.
+// slotFile stores the replication slot name in the dev directory.
 const slotFile = "slot"
 
-// ownSlot gives the slot of a folder, which keeps its name: that of a new one is nobody else's, as the usual one may be of an
-// agent that is stopped just now.
+// ownSlot returns the slot name for a dev directory. A new directory gets a unique name, because the default slot may
+// belong to an agent that is currently stopped.
 func ownSlot(dir, usual string) (string, error) {
 	name, err := os.ReadFile(filepath.Join(dir, slotFile))
 	switch {
@@ -181,7 +181,7 @@ func ownSlot(dir, usual string) (string, error) {
 	return usual + "_dev_" + strings.ToLower(rand.Text()[:8]), nil
 }
 
-// freeAddress finds a place for a successor, which takes it only when it has been built.
+// freeAddress finds a free address for a successor, which binds it only after it is built.
 func freeAddress() (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -190,8 +190,7 @@ func freeAddress() (string, error) {
 	return l.Addr().String(), l.Close()
 }
 
-// readingRole is the role of the primary that the login analyst reads as: analyst if there is one, else the source's
-// own user.
+// readingRole returns the role for the analyst login: analyst if that role exists, otherwise the source's user.
 func readingRole(ctx context.Context, source string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -209,5 +208,5 @@ func readingRole(ctx context.Context, source string) (string, error) {
 	return role, err
 }
 
-// newPassword gives a password of 130 random bits.
+// newPassword returns a password with 130 random bits.
 func newPassword() string { return rand.Text() }

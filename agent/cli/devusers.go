@@ -14,13 +14,13 @@ import (
 	"foreshadow/pgwire/auth"
 )
 
-// devLogins are dev's three logins with their passwords in the clear, which dev alone knows.
+// devLogins holds the three dev logins and their plaintext passwords.
 type devLogins struct {
 	list      []config.User
 	passwords map[string]string
 }
 
-// devUsers makes the logins, with the passwords of an earlier start when the folder has some.
+// devUsers creates the logins, reusing the passwords of an earlier run.
 func devUsers(dir, role string) (devLogins, error) {
 	d := devLogins{passwords: map[string]string{}}
 	if err := d.readPgpass(filepath.Join(dir, "pgpass")); err != nil {
@@ -57,7 +57,6 @@ func (d devLogins) readPgpass(name string) error {
 	return nil
 }
 
-// writePgpass writes the passwords in the form that libpq reads.
 func (d devLogins) writePgpass(name, addr string) error {
 	_, port, err := net.SplitHostPort(addr)
 	if err != nil {

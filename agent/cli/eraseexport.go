@@ -9,18 +9,18 @@ import (
 )
 
 type eraseExportCommand struct {
-	Dir   string `arg:"" name:"dir" help:"Folder of the export." placeholder:"DIR"`
-	Table string `help:"The table, with its schema." required:"" placeholder:"SCHEMA.TABLE"`
-	Where string `help:"Which rows: those whose column has this value as text." required:"" placeholder:"COLUMN=VALUE"`
+	Dir   string `arg:"" name:"dir" help:"Directory of the export." placeholder:"DIR"`
+	Table string `help:"Schema-qualified table name." required:"" placeholder:"SCHEMA.TABLE"`
+	Where string `help:"Erase the rows in which the column's text equals the value." required:"" placeholder:"COLUMN=VALUE"`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (eraseExportCommand) Help() string {
-	return `Removes rows from what EXPORT SNAPSHOT has written, such as those about a person. The others can still be
-verified, with verify-export --erased. Other copies of the export, and the agent's own history, keep the rows.`
+	return `Removes rows, such as those about a person, from the output of EXPORT SNAPSHOT. The remaining rows can be
+verified with verify-export --erased. Other copies of the export, and the agent's own history, keep the rows.`
 }
 
-// Run says how many rows were erased; none is an error.
+// Run prints the number of erased rows. It fails if no row matches.
 func (c eraseExportCommand) Run(ctx context.Context, t terminal) error {
 	column, value, err := snapshots.Condition(c.Where)
 	if err != nil {

@@ -24,12 +24,12 @@ const modelVolume = "volume"
 // ForecastOptions configures forecast and backtest on a CSV file.
 type ForecastOptions struct {
 	Model   string           // volume or load; empty is load, with a hint for running totals
-	Hints   io.Writer        // receives remarks about the input; may be nil
+	Hints   io.Writer        // may be nil
 	Horizon int              // steps ahead, at least 1
-	Level   float64          // of the interval in percent; 0 is 95
-	Events  []forecast.Event // known events, past and coming; series must then have times
-	Format  csvfile.Format   // how the files are written, where they do not say it
-	Season  []int            // season lengths in steps; nil finds those of each series; the wide shape has hours
+	Level   float64          // interval level in percent; 0 means 95
+	Events  []forecast.Event // past and future events; requires series with timestamps
+	Format  csvfile.Format   // resolves ambiguous file formats
+	Season  []int            // season lengths in steps; nil detects them; the wide format is hourly
 }
 
 // Forecast reads series from in, forecasts each and writes id,h,mean,lo,hi to out. Nothing is written when a series
@@ -46,8 +46,8 @@ func Forecast(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Wri
 	return w.Flush()
 }
 
-// Backtest reads series from in and prints how the chosen model of each did at earlier origins of the same series, with
-// the mean of all at the end.
+// Backtest reads series from in and prints the accuracy of each one's model at earlier origins, followed by the mean
+// over all series.
 func Backtest(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Writer) error {
 	results, err := forecastAll(ctx, opt, in)
 	if err != nil {
@@ -77,8 +77,7 @@ func Backtest(ctx context.Context, opt ForecastOptions, in io.Reader, out io.Wri
 	return w.Flush()
 }
 
-// forecastAll forecasts the series of a CSV file on all processors as they are read, and gives the results in the
-// file's order.
+// forecastAll forecasts the series of a CSV file in parallel as they are read, and returns the results in file order.
 func forecastAll(ctx context.Context, opt ForecastOptions, in io.Reader) ([]*forecast.Result, error) {
 	var results []*forecast.Result
 	var totals []string
@@ -131,7 +130,7 @@ func runningTotal(values []float64) bool {
 	return up >= 5 && up >= 9*down
 }
 
-// mean averages figures, leaving out those that are not known.
+// mean averages finite values.
 type mean struct{ sum, n float64 }
 
 func (m *mean) add(v float64) {
@@ -143,7 +142,6 @@ func (m *mean) add(v float64) {
 
 func (m *mean) value() float64 { return m.sum / m.n }
 
-// figure writes a measure, or "unknown".
 func figure(v float64) string {
 	if math.IsNaN(v) || math.IsInf(v, 0) {
 		return "unknown"

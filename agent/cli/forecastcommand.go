@@ -12,7 +12,7 @@ import (
 	"foreshadow/forecast/csvfile"
 )
 
-// seriesFlags are what forecast and backtest have in common.
+// seriesFlags are shared by forecast and backtest.
 type seriesFlags struct {
 	csvfile.Format `embed:""`
 
@@ -20,8 +20,8 @@ type seriesFlags struct {
 	Horizon int     `help:"Steps ahead." required:"" placeholder:"N"`
 	Model   string  `help:"volume for amounts that accumulate, with one value a day; load (the default) for rates and levels." enum:",volume,load" default:"" placeholder:"volume|load"`
 	Level   float64 `help:"Level of the interval in percent." default:"95"`
-	Events  string  `help:"CSV file of known events, past and coming: name,start,end[,every]; an empty end is a change for good, such as a deployment." placeholder:"FILE"`
-	Season  []int   `help:"Season lengths in steps, such as 24,168; those found in each series when empty." placeholder:"N"`
+	Events  string  `help:"CSV file of past and future events: name,start,end[,every]. An empty end marks a permanent change, such as a deployment." placeholder:"FILE"`
+	Season  []int   `help:"Season lengths in steps, such as 24,168. By default they are detected in each series." placeholder:"N"`
 }
 
 func (f seriesFlags) options(t terminal) (ForecastOptions, error) {
@@ -46,11 +46,11 @@ func (f seriesFlags) options(t terminal) (ForecastOptions, error) {
 	return opt, nil
 }
 
-// smallHeap is the garbage collector's percentage for these commands: a fifth more processor time keeps a thousand
-// series in the memory that the program itself takes.
+// smallHeap is the GC percentage for these commands. It costs a fifth more CPU time, and keeps the heap for a thousand
+// series about as small as the program itself.
 const smallHeap = 25
 
-// open gives the input. The process does nothing else than forecast it, so its heap is kept small.
+// open opens the input and applies smallHeap, since the process does nothing but forecast.
 func (f seriesFlags) open(t terminal) (io.ReadCloser, error) {
 	debug.SetGCPercent(smallHeap)
 	if f.Input == "-" {
@@ -65,10 +65,10 @@ func (f seriesFlags) open(t terminal) (io.ReadCloser, error) {
 
 type forecastCommand struct {
 	seriesFlags `embed:""`
-	Output      string `help:"File to write id,h,mean,lo,hi to; standard output when empty." placeholder:"FILE"`
+	Output      string `help:"File to write id,h,mean,lo,hi to. Defaults to standard output." placeholder:"FILE"`
 }
 
-// Run forecasts every series of the input. The output file appears whole or not at all.
+// Run forecasts every series of the input. The output file is written atomically.
 func (c forecastCommand) Run(ctx context.Context, t terminal) error {
 	opt, err := c.options(t)
 	if err != nil {
@@ -98,7 +98,7 @@ type backtestCommand struct {
 	seriesFlags `embed:""`
 }
 
-// Run prints the accuracy of each series' model on its own past.
+// Run prints the accuracy of each series' model on its history.
 func (c backtestCommand) Run(ctx context.Context, t terminal) error {
 	opt, err := c.options(t)
 	if err != nil {

@@ -16,18 +16,18 @@ import (
 )
 
 type importCommand struct {
-	DDL        importDDLCommand        `cmd:"" name:"ddl" help:"Import the history of schema changes, such as that of a migrations folder."`
-	Prometheus importPrometheusCommand `cmd:"" help:"Import the history that a Prometheus has of postgres_exporter and node_exporter."`
+	DDL        importDDLCommand        `cmd:"" name:"ddl" help:"Import the history of schema changes, such as that of a migrations directory."`
+	Prometheus importPrometheusCommand `cmd:"" help:"Import postgres_exporter and node_exporter history from Prometheus."`
 }
 
-// inboxFlags name the agent that takes an import.
+// inboxFlags identify the agent that receives an import.
 type inboxFlags struct {
 	Config  string `help:"Settings file (YAML) of the agent." placeholder:"FILE"`
-	DataDir string `help:"Folder of the agent." default:"/var/lib/foreshadow" placeholder:"DIR"`
+	DataDir string `help:"Data directory of the agent." default:"/var/lib/foreshadow" placeholder:"DIR"`
 }
 
-// inbox is the folder in which the agent looks for imports of a database, the one of its connection string when there
-// is no other. The agent makes it, so that it may empty it.
+// inbox returns a database's import directory, defaulting to that of the first database. The agent creates the
+// directory, so that it has permission to empty it.
 func (f inboxFlags) inbox(database string) (string, error) {
 	s := &config.Settings{Server: config.Server{DataDir: agentDir(f.DataDir)}}
 	dir := agent.Inbox(s, database)
@@ -40,12 +40,12 @@ func (f inboxFlags) inbox(database string) (string, error) {
 	}
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
-		return "", sqlerr.New(sqlerr.ObjectNotInState, "no agent has used the data folder %s yet", f.DataDir).WithHint("Name an agent's folder with --data-dir, or its settings with --config; start the agent once before.")
+		return "", sqlerr.New(sqlerr.ObjectNotInState, "no agent has used the data directory %s yet", f.DataDir).WithHint("Start the agent once, then specify its data directory with --data-dir or its settings with --config.")
 	}
 	return dir, err
 }
 
-// agentDir is the data folder of the agent that was started with dir: foreshadow dev keeps its own below it.
+// agentDir returns the agent's data directory. For foreshadow dev, that is a subdirectory of dir.
 func agentDir(dir string) string {
 	if below := filepath.Join(dir, devAgent); agent.Used(below) && !agent.Used(dir) {
 		return below
@@ -58,11 +58,11 @@ type importDDLCommand struct {
 	csvfile.Format `embed:""`
 
 	CSV      string `name:"csv" help:"File with the columns timestamp, table and kind, and optionally project, migration and object." required:"" placeholder:"FILE"`
-	Database string `help:"The database that it is of, where the agent follows several." placeholder:"NAME"`
+	Database string `help:"Database to import into, if the agent follows several." placeholder:"NAME"`
 	Project  string `help:"The project whose rows are imported, when the file holds several." placeholder:"NAME"`
 }
 
-// Run reads the whole file before anything is imported, so that a bad row leaves nothing half done.
+// Run reads the whole file first, so that a bad row cannot cause a partial import.
 func (c importDDLCommand) Run(t terminal) error {
 	inbox, err := c.inbox(c.Database)
 	if err != nil {
@@ -94,8 +94,8 @@ func (c importDDLCommand) Run(t terminal) error {
 		fmt.Fprintf(t.out, "%d rows are about other objects and were skipped\n", h.Skipped)
 	}
 	if h.Bulk > 0 {
-		fmt.Fprintf(t.out, "%d large migrations count only for the tables that they made\n", h.Bulk)
+		fmt.Fprintf(t.out, "%d large migrations count only for the tables that they created\n", h.Bulk)
 	}
-	fmt.Fprintln(t.out, "the agent takes them within seconds, or when it starts; then they stand in foreshadow.schema_changes")
+	fmt.Fprintln(t.out, "the agent imports them into foreshadow.schema_changes within seconds, or when it starts")
 	return nil
 }

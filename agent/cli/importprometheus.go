@@ -18,20 +18,20 @@ import (
 type importPrometheusCommand struct {
 	inboxFlags   `embed:""`
 	URL          string `name:"url" help:"Address of Prometheus, such as http://prometheus:9090." required:"" placeholder:"URL"`
-	Database     string `help:"Name of the database, as postgres_exporter has it (label datname)." required:"" placeholder:"NAME"`
-	Days         int    `help:"How many days back." default:"365"`
-	Postgres     string `help:"Further label matchers of postgres_exporter, such as instance=\"db1:9187\"." placeholder:"MATCHERS"`
-	Node         string `help:"Label matchers of node_exporter on the primary's host, such as instance=\"db1:9100\"." placeholder:"MATCHERS"`
-	Mountpoint   string `help:"Where the disk of the primary's data is mounted." default:"/" placeholder:"DIR"`
+	Database     string `help:"Database name in postgres_exporter's datname label." required:"" placeholder:"NAME"`
+	Days         int    `help:"Number of days to import." default:"365"`
+	Postgres     string `help:"Additional label matchers for postgres_exporter, such as instance=\"db1:9187\"." placeholder:"MATCHERS"`
+	Node         string `help:"Label matchers for node_exporter on the primary's host, such as instance=\"db1:9100\"." placeholder:"MATCHERS"`
+	Mountpoint   string `help:"Mount point of the primary's data disk." default:"/" placeholder:"DIR"`
 	TokenFile    string `help:"File that holds a bearer token." placeholder:"FILE"`
 	User         string `help:"Login, with --password-file." placeholder:"NAME"`
-	PasswordFile string `help:"File that holds its password." placeholder:"FILE"`
+	PasswordFile string `help:"File that holds the login's password." placeholder:"FILE"`
 }
 
-// Run reads everything before the agent gets any of it.
+// Run reads all data before handing any of it to the agent.
 func (c importPrometheusCommand) Run(ctx context.Context, t terminal) error {
 	inbox, err := c.inbox(c.Database)
-	if sqlerr.Code(err) == sqlerr.UndefinedObject { // the exporter may know the database by another name
+	if sqlerr.Code(err) == sqlerr.UndefinedObject { // the exporter may use another name for the database
 		inbox, err = c.inbox("")
 	}
 	if err != nil {
@@ -57,19 +57,19 @@ func (c importPrometheusCommand) Run(ctx context.Context, t terminal) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "%d values from %s on; the agent takes them within seconds, or when it starts\n", values, o.From.Format(time.DateOnly))
+	fmt.Fprintf(t.out, "%d values since %s; the agent imports them within seconds, or when it starts\n", values, o.From.Format(time.DateOnly))
 	if len(missing) > 0 {
 		fmt.Fprintf(t.out, "Prometheus has no history of %s\n", strings.Join(missing, ", "))
 	}
 	return nil
 }
 
-// header is the one for authorization, if any.
+// header returns the Authorization header, if any.
 func (c importPrometheusCommand) header() (http.Header, error) {
 	secret := func(file string) (string, error) {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return "", fmt.Errorf("read the login of Prometheus: %w", err)
+			return "", fmt.Errorf("read the Prometheus credentials: %w", err)
 		}
 		return strings.TrimRight(string(text), "\r\n"), nil
 	}

@@ -15,46 +15,45 @@ import (
 )
 
 type initCommand struct {
-	Cluster string   `help:"Name of the cluster; it stands in every certificate." default:"foreshadow" placeholder:"NAME"`
-	Out     string   `help:"Folder to write to, made when missing." required:"" placeholder:"DIR"`
-	CA      string   `name:"ca" help:"Folder with the authority's ca.crt and ca.key, where that is not the folder to write to." placeholder:"DIR"`
-	Renew   bool     `help:"Replace the certificates that the agents have."`
-	Agents  []string `arg:"" name:"id=host" help:"Every agent of the cluster: its id and the host, or host:port, where the others reach it."`
+	Cluster string   `help:"Cluster name, included in every certificate." default:"foreshadow" placeholder:"NAME"`
+	Out     string   `help:"Output directory, created if missing." required:"" placeholder:"DIR"`
+	CA      string   `name:"ca" help:"Directory with the CA's ca.crt and ca.key, if not the output directory." placeholder:"DIR"`
+	Renew   bool     `help:"Replace the agents' existing certificates."`
+	Agents  []string `arg:"" name:"id=host" help:"Each agent's ID, and the host or host:port at which the other agents reach it."`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (initCommand) Help() string {
-	return `Makes what several agents need to trust one another, and prints the lines for each agent's settings file.
+	return `Creates the certificates with which agents authenticate each other, and prints the lines for each agent's settings file.
 
   foreshadow init --cluster shops --out certs a=a.internal b=b.internal c=c.internal
 
-  certs/ca.crt, certs/ca.key     the cluster's own certificate authority, good for ten years; keep the key off the agents' hosts
+  certs/ca.crt, certs/ca.key     the cluster's certificate authority, valid for ten years; keep the key off the agents' hosts
   certs/ID/ca.crt                the same certificate, for the agent
-  certs/ID/agent.crt, agent.key  the agent's certificate, good for one year, and its key
+  certs/ID/agent.crt, agent.key  the agent's certificate, valid for one year, and its key
 
-Copy each folder to its agent's host, readable by the account that the agent runs under only, and put its place there into the
-settings. Three agents go on deciding when one is lost, five when two are. Every agent needs the same list of agents.
+Copy each directory to its agent's host, make it readable only by the agent's OS user, and adjust the paths in the
+settings. Three agents tolerate the loss of one, and five the loss of two. Every agent needs the same list of agents.
 
-The same command, given again, makes what is missing with the CA of the folder. With --renew it also replaces the agents'
-certificates, never the CA. A running agent takes up the new files by itself.
-Any other CA will do too, if each certificate carries the URI spiffe://NAME/agent/ID and is good for client and server.`
+Running the command again creates any missing files with the existing CA. With --renew it also replaces the agents'
+certificates, never the CA. A running agent reloads the files automatically.
+You can use another CA if each certificate has the URI spiffe://NAME/agent/ID and is valid for client and server use.`
 }
 
-// agentPort is where agents meet unless a port is given: the default of cluster.listen.
+// agentPort is the default port of cluster.listen.
 const agentPort = "6545"
 
 var hostWord = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$`)
 
-// member is one agent of the command line.
+// member is an agent named on the command line.
 type member struct{ id, host, port string }
 
-// addr is where the others reach it.
 func (m member) addr() string { return net.JoinHostPort(m.host, m.port) }
 
-// Run writes the files that are missing and prints the settings of every agent.
+// Run writes the missing files and prints each agent's settings.
 func (c initCommand) Run(t terminal) error {
 	if !raftnode.ValidName(c.Cluster) {
-		return fmt.Errorf("cluster name %q is not of letters, digits, dots, dashes and underscores", c.Cluster)
+		return fmt.Errorf("cluster name %q must contain only letters, digits, dots, dashes and underscores", c.Cluster)
 	}
 	members, err := parseMembers(c.Agents)
 	if err != nil {
@@ -90,8 +89,8 @@ func (c initCommand) Run(t terminal) error {
 	return nil
 }
 
-// parseMembers reads id=host or id=host:port. Ids and addresses must differ, or certificates and votes would be mixed
-// up.
+// parseMembers parses id=host or id=host:port. IDs and addresses must be unique, or certificates and votes would be
+// mixed up.
 func parseMembers(words []string) ([]member, error) {
 	var list []member
 	for _, w := range words {
@@ -104,14 +103,14 @@ func parseMembers(words []string) ([]member, error) {
 			return nil, fmt.Errorf("%q is not of the form id=host or id=host:port", w)
 		}
 		if !raftnode.ValidName(m.id) {
-			return nil, fmt.Errorf("agent id %q is not of letters, digits, dots, dashes and underscores", m.id)
+			return nil, fmt.Errorf("agent id %q must contain only letters, digits, dots, dashes and underscores", m.id)
 		}
 		for _, other := range list {
 			if other.id == m.id {
 				return nil, fmt.Errorf("agent %q is given twice", m.id)
 			}
 			if other.addr() == m.addr() {
-				return nil, fmt.Errorf("agents %q and %q have the same address; give agents of one host a port each", other.id, m.id)
+				return nil, fmt.Errorf("agents %q and %q have the same address; give each agent on a host a different port", other.id, m.id)
 			}
 		}
 		list = append(list, m)
@@ -119,8 +118,7 @@ func parseMembers(words []string) ([]member, error) {
 	return list, nil
 }
 
-// withoutFolder gives the agents to issue for; that there are none is an error, since the caller wanted something
-// written.
+// withoutFolder returns the agents that have no directory yet. It fails if there are none.
 func withoutFolder(dir string, members []member) ([]member, error) {
 	var missing []member
 	for _, m := range members {
@@ -133,12 +131,12 @@ func withoutFolder(dir string, members []member) ([]member, error) {
 		}
 	}
 	if len(missing) == 0 {
-		return nil, fmt.Errorf("%s has the files of every agent and none is overwritten without --renew", dir)
+		return nil, fmt.Errorf("%s already has the files of every agent; use --renew to overwrite them", dir)
 	}
 	return missing, nil
 }
 
-// authority opens the CA that is named, or takes the one in the folder, or makes one there.
+// authority opens the CA given by --ca or the one in dir, or creates one in dir.
 func (c initCommand) authority(dir string, now time.Time) (*raftnode.CA, error) {
 	if c.CA != "" {
 		return raftnode.OpenCA(c.CA, c.Cluster)
@@ -153,14 +151,14 @@ func (c initCommand) authority(dir string, now time.Time) (*raftnode.CA, error) 
 	return ca, ca.Save(dir)
 }
 
-// issue writes an agent's folder, which replaces an earlier one once it is whole.
+// issue writes an agent's directory, replacing the previous one only when the new one is complete.
 func issue(ca *raftnode.CA, dir string, m member, now time.Time) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the agent's folder: %w", err)
+		return fmt.Errorf("create the agent's directory: %w", err)
 	}
 	tmp, err := os.MkdirTemp(dir, ".new-*")
 	if err != nil {
-		return fmt.Errorf("make the agent's folder: %w", err)
+		return fmt.Errorf("create the agent's directory: %w", err)
 	}
 	defer os.RemoveAll(tmp)
 	if _, err := ca.Issue(tmp, m.id, now, m.host); err != nil {
@@ -168,13 +166,12 @@ func issue(ca *raftnode.CA, dir string, m member, now time.Time) error {
 	}
 	own := filepath.Join(dir, m.id)
 	if err := errors.Join(os.RemoveAll(own), os.Rename(tmp, own)); err != nil {
-		return fmt.Errorf("make the agent's folder: %w", err)
+		return fmt.Errorf("create the agent's directory: %w", err)
 	}
 	return nil
 }
 
-// printSettings prints one agent's lines for its settings file. Every text is quoted: an id such as 007 or yes means
-// something else in YAML.
+// printSettings prints one agent's settings. Strings are quoted, because YAML would misread an ID such as 007 or yes.
 func (c initCommand) printSettings(out io.Writer, dir string, m member, all []member) {
 	own := filepath.Join(dir, m.id)
 	fmt.Fprintf(out, "# agent %s\ncluster:\n  name: %q\n  id: %q\n  listen: %q\n  peers:\n", m.id, c.Cluster, m.id, listenAddr(m))
@@ -185,8 +182,8 @@ func (c initCommand) printSettings(out io.Writer, dir string, m member, all []me
 		filepath.Join(own, "ca.crt"), filepath.Join(own, "agent.crt"), filepath.Join(own, "agent.key"))
 }
 
-// listenAddr is the address itself on the loopback, where nobody else must come in, and every address of the host
-// otherwise: its name may resolve to an address that the host itself does not have.
+// listenAddr returns a loopback address unchanged. Otherwise it listens on all interfaces, because the host name may
+// resolve to an address that is not local.
 func listenAddr(m member) string {
 	if ip := net.ParseIP(m.host); m.host == "localhost" || ip != nil && ip.IsLoopback() {
 		return m.addr()

@@ -17,30 +17,30 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// migrationFile is a file of a migrations folder, or a part of one that runs by itself.
+// migrationFile is a migration file, or a part of one that runs separately.
 type migrationFile struct {
 	path string
 	text string
 
-	id     string // of a Liquibase changeset, as author:id
-	line   int    // lines of the file before the text
-	before string // what the tool runs before it, in the same transaction
-	after  string // and after it
+	id     string // Liquibase changeset, as author:id
+	line   int    // number of lines that precede text in the file
+	before string // SQL that the tool runs first, in the same transaction
+	after  string // SQL that the tool runs afterward
 }
 
 var (
-	// wayBack are files that undo a migration.
+	// wayBack matches down migrations.
 	wayBack = regexp.MustCompile(`(?i)(\.down\.sql$|(^|/)down\.sql$|(^|/)U[0-9][^/]*__[^/]*$)`)
-	// leadingVersion is what a file or its folder begins with, such as V1.2__, 0003_ or 20260102_.
+	// leadingVersion matches a version prefix such as V1.2__, 0003_ or 20260102_.
 	leadingVersion = regexp.MustCompile(`^[VvBb]?([0-9]+(?:[._][0-9]+)*)`)
 	repeatable     = regexp.MustCompile(`^R__`)
-	// upFile is a file of golang-migrate or sqlx, which run no others in its folder.
+	// upFile matches the files of golang-migrate and sqlx, which ignore all other files.
 	upFile = regexp.MustCompile(`(?i)\.up\.sql$`)
-	// program is a migration that is no SQL.
+	// program matches migrations written in a programming language.
 	program = regexp.MustCompile(`(?i)^V?[0-9][^/]*_[^/]*\.(go|java|kt|rb|py|js|ts|cs|php)$`)
 )
 
-// toSQL tells how tools write the SQL of a migration that is none.
+// toSQL holds hints on obtaining the SQL of a non-SQL migration, by file extension.
 var toSQL = map[string]string{
 	".py":   "Django writes its SQL with manage.py sqlmigrate, Alembic with alembic upgrade --sql.",
 	".rb":   "Rails logs its statements in log/development.log when it runs on a development database.",
@@ -48,18 +48,17 @@ var toSQL = map[string]string{
 	".xml":  "Liquibase writes its SQL with liquibase update-sql.",
 	".yaml": "Liquibase writes its SQL with liquibase update-sql.",
 	".json": "Liquibase writes its SQL with liquibase update-sql.",
-	"":      "Give the SQL that its tool runs.",
+	"":      "Provide the SQL that the migration tool runs.",
 }
 
-// notSQL refuses a migration that is no SQL.
 func notSQL(name string) error {
 	hint := cmp.Or(toSQL[strings.Replace(strings.ToLower(filepath.Ext(name)), ".yml", ".yaml", 1)], toSQL[""])
-	return sqlerr.New(sqlerr.FeatureNotSupported, "%s is no SQL", name).WithHint("%s", hint)
+	return sqlerr.New(sqlerr.FeatureNotSupported, "%s is not an SQL file", name).WithHint("%s", hint)
 }
 
-// readMigrations reads a file, or the .sql files of a folder in the order and in the parts in which its migration tool
-// runs them. Those up to the one called after, and those that are applied, are left out. What only
-// the tool itself can run is refused.
+// readMigrations reads a file, or the .sql files of a directory, ordered and split as the migration tool would run
+// them. It skips applied migrations and those up to and including after. It rejects migrations that only the tool can
+// run.
 func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFile, error) {
 	files, programs, err := listMigrations(path)
 	if err != nil {
@@ -105,8 +104,8 @@ func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFil
 	return tool.surround(parts)
 }
 
-// listMigrations reads the .sql files of a folder in the order of their versions, without the ways back. It also names
-// the migrations that are programs.
+// listMigrations reads the .sql files of a directory in version order, skipping down migrations. It also lists the
+// non-SQL migrations.
 func listMigrations(path string) (files []migrationFile, programs []string, err error) {
 	err = filepath.WalkDir(path, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || wayBack.MatchString(filepath.ToSlash(name)) {
@@ -134,8 +133,8 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 	return files, programs, err
 }
 
-// following leaves out the migrations up to one that is called by its file, by its directory as Diesel and Prisma
-// name them, or with Liquibase by author:id.
+// following drops the migrations up to and including after, which names a file, a directory (Diesel, Prisma) or an
+// author:id (Liquibase).
 func following(path, after string, parts []migrationFile) ([]migrationFile, error) {
 	for i := len(parts) - 1; i >= 0 && after != ""; i-- {
 		name, dir := parts[i].path, within(path, filepath.Dir(parts[i].path))
@@ -149,7 +148,7 @@ func following(path, after string, parts []migrationFile) ([]migrationFile, erro
 	return parts, nil
 }
 
-// within is a file's path inside a folder.
+// within returns name relative to folder.
 func within(folder, name string) string {
 	if rest, err := filepath.Rel(folder, name); err == nil {
 		return filepath.ToSlash(rest)
@@ -157,8 +156,7 @@ func within(folder, name string) string {
 	return name
 }
 
-// compareVersions orders by the numbers of versions, so that 10 comes after 9, then by name. What a tool repeats after
-// every change comes last.
+// compareVersions orders by numeric version, so that 10 follows 9, and then by name. Repeatable migrations come last.
 func compareVersions(a, b string) int {
 	if last := cmp.Compare(btoi(repeatable.MatchString(a)), btoi(repeatable.MatchString(b))); last != 0 {
 		return last
@@ -185,8 +183,9 @@ func versionOf(name string) (out []uint64) {
 	return out
 }
 
-// joinMigrations makes one script. Each of several files gets a transaction of its own, as tools give it, unless it has
-// one or cannot run in one; transaction can say otherwise.
+// joinMigrations combines the files into one script. If there are several, each is wrapped in a transaction, as
+// migration tools do, unless it has transaction control or cannot run in a transaction. The transaction argument
+// overrides this.
 func joinMigrations(files []migrationFile, transaction string) (string, error) {
 	var out strings.Builder
 	for _, f := range files {
@@ -210,7 +209,7 @@ func joinMigrations(files []migrationFile, transaction string) (string, error) {
 	return out.String(), nil
 }
 
-// located puts an error at its line of the file.
+// located adds the file name and line number to an error.
 func located(f migrationFile, err error) error {
 	var e *sqlerr.Error
 	if !errors.As(err, &e) {

@@ -15,21 +15,21 @@ import (
 var (
 	versioned = regexp.MustCompile(`^V[0-9][0-9._]*__.*\.sql$`)
 	callback  = regexp.MustCompile(`^((?:before|after)(?:Validate|(?:Each)?Migrate(?:Statement|Applied)?|Versioned|` +
-		`Repeatables))(?:__.*)?\.sql$`) // of those, the events of flyway migrate
+		`Repeatables))(?:__.*)?\.sql$`) // only the events of flyway migrate
 	placeholder = regexp.MustCompile(`\$\{[^}\n]+\}`)
 )
 
-// flyway reads a folder as Flyway does: versioned migrations, repeatable ones, and callbacks by the names of their
-// events. Other files are nothing to it, nor are baselines where a database has tables already.
+// flyway reads a directory as Flyway does: versioned migrations, repeatable migrations, and callbacks named after their
+// events. Other files are ignored, including baselines, which do not apply to a database that has tables.
 type flyway struct {
-	callbacks map[string]string // the scripts of an event
+	callbacks map[string]string // scripts by event
 	settings  map[string]string
 }
 
-// read gives the migrations with their placeholders replaced.
+// read returns the migrations with their placeholders replaced.
 func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, error) {
 	t.callbacks, t.settings = map[string]string{}, near(path, "flyway.conf", "flyway.toml")
-	slices.SortStableFunc(files, func(a, b migrationFile) int { // in whichever folders they are
+	slices.SortStableFunc(files, func(a, b migrationFile) int { // regardless of directory
 		return compareVersions(filepath.Base(a.path), filepath.Base(b.path))
 	})
 	var out []migrationFile
@@ -58,12 +58,12 @@ func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, erro
 	}
 	if t.callbacks["beforeEachMigrateStatement"]+t.callbacks["afterEachMigrateStatement"] != "" {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s has a callback for each statement", path).
-			WithHint("Leave it out of a copy of the folder: such callbacks cannot be tested.")
+			WithHint("Such callbacks cannot be tested. Use a copy of the directory without them.")
 	}
 	return out, nil
 }
 
-// replace puts in the values of placeholders, which Flyway takes from the environment first.
+// replace substitutes placeholders. As in Flyway, the environment takes precedence.
 func (t *flyway) replace(f migrationFile) (string, error) {
 	own := near(f.path, filepath.Base(f.path)+".conf")
 	for _, settings := range []map[string]string{t.settings, own} {
@@ -98,7 +98,7 @@ func (t *flyway) replace(f migrationFile) (string, error) {
 	return text, missing
 }
 
-// surround adds the callbacks: those for each migration run in its transaction, others in one of their own.
+// surround adds the callbacks. Per-migration callbacks run in the migration's transaction, the others in separate ones.
 func (t *flyway) surround(files []migrationFile) ([]migrationFile, error) {
 	var out []migrationFile
 	add := func(events ...string) {

@@ -9,9 +9,9 @@ import (
 )
 
 var (
-	// section begins what makes or undoes a migration in the files of goose, dbmate and sql-migrate.
+	// section matches the up and down markers of goose, dbmate and sql-migrate.
 	section = regexp.MustCompile(`(?im)^--\s*(?:\+(?:goose|migrate)\s+|migrate:)(up|down)\b`)
-	// substituted is where goose replaces variables.
+	// substituted matches goose's directive for variable substitution.
 	substituted = regexp.MustCompile(`(?im)^--\s*\+goose\s+envsub(st)?\s+on\b`)
 	remark      = regexp.MustCompile(`(?m)^\s*--.*$`)
 
@@ -23,7 +23,7 @@ var (
 	attribute    = regexp.MustCompile(`(?i)\b(ignore|dbms|endDelimiter):\s*("[^"]*"|\S+)`)
 )
 
-// parts divides a file into what its tool runs as a migration of its own.
+// parts splits a file into the units that its tool runs as separate migrations.
 func (f migrationFile) parts() ([]migrationFile, error) {
 	if formattedSQL.MatchString(f.text) {
 		return f.changesets()
@@ -33,7 +33,7 @@ func (f migrationFile) parts() ([]migrationFile, error) {
 		return []migrationFile{f}, nil
 	}
 	if head := f.text[:begins[0][0]]; strings.TrimSpace(remark.ReplaceAllString(head, "")) != "" {
-		return nil, f.refuse(0, "a statement stands before the section that makes the migration", "Move it there.")
+		return nil, f.refuse(0, "a statement precedes the up section of the migration", "Move it into that section.")
 	}
 	if at := substituted.FindStringIndex(f.text); at != nil {
 		return nil, f.refuse(at[0], "goose puts variables of its environment here",
@@ -47,7 +47,7 @@ func (f migrationFile) parts() ([]migrationFile, error) {
 			end = begins[i+1][0]
 		}
 		text := f.text[at[0]:end]
-		if strings.EqualFold(f.text[at[2]:at[3]], "down") { // the lines keep their numbers
+		if strings.EqualFold(f.text[at[2]:at[3]], "down") { // preserve line numbers
 			text = strings.Repeat("\n", strings.Count(text, "\n"))
 		}
 		made.WriteString(text)
@@ -56,15 +56,15 @@ func (f migrationFile) parts() ([]migrationFile, error) {
 	return []migrationFile{f}, nil
 }
 
-// changesets divides a file of Liquibase, which runs each changeset in a transaction of its own. Preconditions are taken
-// to hold.
+// changesets splits a Liquibase file into changesets, which run in separate transactions. Preconditions are assumed to
+// hold.
 func (f migrationFile) changesets() ([]migrationFile, error) {
 	if at := ignoredLines.FindStringIndex(f.text); at != nil {
-		return nil, f.refuse(at[0], "Liquibase ignores some lines here", "Give a file without them.")
+		return nil, f.refuse(at[0], "Liquibase ignores some lines here", "Provide a file without these lines.")
 	}
 	values := near(f.path, "liquibase.properties")
 	for _, m := range property.FindAllStringSubmatch(f.text, -1) {
-		if _, ok := values["parameter."+m[1]]; !ok { // that of the command counts first
+		if _, ok := values["parameter."+m[1]]; !ok { // liquibase.properties takes precedence
 			values["parameter."+m[1]] = strings.Trim(m[2], `"`)
 		}
 	}
@@ -91,7 +91,7 @@ func (f migrationFile) changesets() ([]migrationFile, error) {
 			if v, ok := values["parameter."+p[2:len(p)-1]]; ok {
 				return v
 			}
-			return p // as Liquibase leaves it
+			return p // Liquibase leaves unknown ones unchanged
 		})
 		if d := given["enddelimiter"]; d != "" && d != ";" {
 			text = regexp.MustCompile(`(?im)`+regexp.QuoteMeta(d)+`[ \t]*$`).ReplaceAllLiteralString(text, ";")
@@ -102,7 +102,7 @@ func (f migrationFile) changesets() ([]migrationFile, error) {
 	return out, nil
 }
 
-// forPostgres reads a list of databases such as "postgresql, h2" or "!oracle".
+// forPostgres reports whether a dbms list such as "postgresql, h2" or "!oracle" includes PostgreSQL.
 func forPostgres(dbms string) bool {
 	names := strings.FieldsFunc(strings.ToLower(dbms), func(r rune) bool { return r == ',' || r == ' ' })
 	if len(names) == 0 || slices.Contains(names, "all") || slices.Contains(names, "postgresql") {
@@ -111,7 +111,7 @@ func forPostgres(dbms string) bool {
 	return strings.HasPrefix(names[0], "!") && !slices.Contains(names, "!postgresql")
 }
 
-// refuse names the line of a file that cannot be read as its tool does.
+// refuse returns an error, with the line number, for a construct that cannot be read as the tool would read it.
 func (f migrationFile) refuse(at int, what, hint string) error {
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%s:%d: %s", f.path, f.line+1+strings.Count(f.text[:at], "\n"), what).
 		WithHint("%s", hint)

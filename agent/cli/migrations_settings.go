@@ -15,14 +15,14 @@ var (
 	settingPart = regexp.MustCompile(`^\s*\[([\w.]+)\]\s*$`)
 )
 
-// near reads a tool's settings from the files of some names in the working directory, or beside or above the migrations.
-// The keys of Flyway are in lower case; it takes them in any.
+// near reads a tool's settings from the named files in the working directory, in the migrations directory or up to two
+// levels above it. Flyway's keys are case-insensitive and are lowercased.
 func near(path string, names ...string) map[string]string {
 	out := map[string]string{}
 	for _, dir := range []string{filepath.Dir(filepath.Dir(path)), filepath.Dir(path), path, "."} {
 		for _, name := range names {
 			text, err := os.ReadFile(filepath.Join(dir, name))
-			if err != nil { // most folders have none
+			if err != nil { // most directories have none
 				continue
 			}
 			part := ""
@@ -48,7 +48,7 @@ var (
 	anyChange = regexp.MustCompile(`(?i)\bchangeSet\b`)
 )
 
-// includedOrder puts files into the order of the changelog that includes them, if Liquibase has one in the folder.
+// includedOrder sorts files in the order of the Liquibase changelog that includes them, if the directory has one.
 func includedOrder(path string, files []migrationFile) ([]migrationFile, error) {
 	var logs []migrationFile
 	err := filepath.WalkDir(path, func(name string, d os.DirEntry, err error) error {
@@ -74,7 +74,7 @@ func includedOrder(path string, files []migrationFile) ([]migrationFile, error) 
 	return included(logs[0], files)
 }
 
-// included are the files that one changelog names, in its order.
+// included returns the files that a changelog includes, in order.
 func included(log migrationFile, files []migrationFile) ([]migrationFile, error) {
 	var out []migrationFile
 	for _, m := range include.FindAllStringSubmatch(log.text, -1) {
@@ -84,8 +84,8 @@ func included(log migrationFile, files []migrationFile) ([]migrationFile, error)
 			return !strings.HasSuffix(at, wanted) && (m[1] == "" || !strings.Contains(at, wanted+"/"))
 		})
 		if len(found) == 0 {
-			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s includes %s, which is not in the folder", log.path,
-				m[2]).WithHint("Give the folder that has both.")
+			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s includes %s, which is not in the directory", log.path,
+				m[2]).WithHint("Specify a directory that contains both.")
 		}
 		slices.SortFunc(found, func(a, b migrationFile) int { return strings.Compare(a.path, b.path) })
 		out = append(out, found...)

@@ -6,12 +6,12 @@ import (
 	"syscall"
 )
 
-// actAsOwner makes root the owner of a data folder for the rest of the command: the agent must be able to read what that
-// leaves there.
+// actAsOwner switches from root to the owner of the data directory, so that the agent can read the files that the
+// command creates.
 func actAsOwner(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {
-		return nil // what is missing, the command itself says best
+		return nil // the command reports a missing directory
 	}
 	owner := info.Sys().(*syscall.Stat_t)
 	if owner.Uid == 0 {

@@ -19,30 +19,30 @@ import (
 )
 
 type passwdCommand struct {
-	Login   string  `arg:"" help:"Name that the person or tool connects with."`
+	Login   string  `arg:"" help:"Login name of the person or tool."`
 	File    string  `help:"Users file." default:"users" placeholder:"FILE"`
-	Account *string `help:"Account whose approvals this login gives; none for reading logins."`
-	Person  *string `help:"The person behind the login; the login itself when empty."`
-	Role    *string `help:"Role of the primary whose privileges the login has; the login itself when empty."`
+	Account *string `help:"Account for which this login approves. Omit it for read-only logins."`
+	Person  *string `help:"Person who uses the login. Defaults to the login name."`
+	Role    *string `help:"Role on the primary whose privileges the login has. Defaults to the login name."`
 
-	Certificate *string `help:"Name that the client's certificate must have beside the password." placeholder:"NAME"`
+	Certificate *string `help:"Name required in the client's certificate, in addition to the password." placeholder:"NAME"`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (passwdCommand) Help() string {
-	return `The file holds SCRAM-SHA-256 verifiers, never passwords. Logins without an account read on this host, while
-the file names them; the agent notices changes while it runs. Members of accounts are entered at the first start only:
-later, both accounts approve ALTER ACCOUNT. What is not given stays as it is in the file; an empty value takes it away. Everybody changes the own password with \password in psql.
+	return `The file holds SCRAM-SHA-256 verifiers, never passwords. Logins without an account are read-only logins of this host;
+a running agent picks up changes to them. Account members are read from the file only at the first start;
+later, both accounts approve ALTER ACCOUNT. Omitted flags keep their values in the file, and an empty value clears one. Users change their own passwords with \password in psql.
 On a terminal the password is asked for twice; otherwise one line is read from standard input.`
 }
 
-// What may stand in a users file. A person is called as people are, in any language.
+// Names allowed in a users file. Letters of any script are accepted.
 var (
 	plainWord  = regexp.MustCompile(`^[\pL\pM\pN_.@-]*$`)
 	personName = regexp.MustCompile(`^[\pL\pM\pN_.@'’ -]*$`)
 )
 
-// Run writes the login's line, replacing an earlier one.
+// Run adds or replaces the login's entry.
 func (c passwdCommand) Run(t terminal) error {
 	if c.Person != nil && !personName.MatchString(*c.Person) {
 		return sqlerr.New(sqlerr.InvalidName, "%q is not the name of a person", *c.Person)
@@ -101,8 +101,8 @@ func notEmpty(password string) (string, error) {
 	return password, nil
 }
 
-// changeUser changes a login's line in the users file, or adds one. The file stays with its owner, the agent; a new one
-// goes to the agent's account where root makes it.
+// changeUser changes or adds a login's entry in the users file. An existing file keeps its owner. If root creates the
+// file, it is owned by the service account.
 func changeUser(name, login string, change func(*config.User)) error {
 	text, err := os.ReadFile(name)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

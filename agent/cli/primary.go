@@ -16,15 +16,15 @@ import (
 	deployed "foreshadow/deploy/sql"
 )
 
-// primary is dev's throw-away primary.
+// primary is the temporary primary of foreshadow dev.
 type primary struct {
 	server   *postgres.Server
 	database string
 }
 
-// startPrimary makes or reopens a primary under dir and runs the SQL files in it when it is new.
+// startPrimary creates or reopens a primary under dir. It runs the SQL files only in a new one.
 func startPrimary(ctx context.Context, dir, database string, files []string, out io.Writer, log *slog.Logger) (*primary, error) {
-	// No load may run against a server that could be the primary, so instances must not look like it.
+	// Loads refuse to run on a server that could be the primary, so its family must differ from that of instances.
 	options := postgres.Options{Dir: filepath.Join(dir, "primary"), Family: "primary", Log: log, Settings: map[string]string{
 		"wal_level": "logical", "max_wal_senders": "10", "max_replication_slots": "10", "shared_preload_libraries": "pg_stat_statements",
 		"max_connections": "100", "shared_buffers": "256MB", "max_wal_size": "2GB",
@@ -56,7 +56,7 @@ func startPrimary(ctx context.Context, dir, database string, files []string, out
 	return p, nil
 }
 
-// stop ends the server, also one that another process has started since, as a switch to a successor does.
+// stop stops the server, even if another process has restarted it, as a switchover does.
 func (p *primary) stop(ctx context.Context) error {
 	err := p.server.Stop(ctx, true)
 	control, failed := postgres.NewControl(p.server.BinDir(), p.server.Dir(), "")
@@ -78,7 +78,7 @@ func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error
 			return fmt.Errorf("open SQL file: %w", err)
 		}
 		cmd := p.server.Command(ctx, "psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", p.database)
-		cmd.Stdin = f // read by us: the server's account may not reach the file
+		cmd.Stdin = f // the server's OS user may not be able to open the file
 		text, err := cmd.CombinedOutput()
 		f.Close()
 		if err != nil {
@@ -86,7 +86,7 @@ func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error
 		}
 		fmt.Fprintf(out, "ran %s in %.1f s\n", file, time.Since(start).Seconds())
 	}
-	// Being a member of the tables' owners lets the agent publish them, those of today and those created later.
+	// Membership in the owning roles lets the agent publish current and future tables.
 	const owners = `DO $$ DECLARE o name; BEGIN
   FOR o IN SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema') LOOP
     EXECUTE format('GRANT %I TO foreshadow', o);
@@ -94,9 +94,9 @@ func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error
 	return p.exec(ctx, p.database,
 		"CREATE EXTENSION IF NOT EXISTS pg_stat_statements",
 		"DO $$ BEGIN CREATE ROLE foreshadow LOGIN REPLICATION; EXCEPTION WHEN duplicate_object THEN NULL; END $$",
-		"ALTER ROLE foreshadow BYPASSRLS", // a table with row-level security is copied whole; the agent's own users stay bound by it
+		"ALTER ROLE foreshadow BYPASSRLS", // copy all rows; clients stay subject to row-level security
 		"GRANT pg_monitor, pg_read_all_data TO foreshadow",
-		"GRANT "+postgres.Superuser+" TO foreshadow", // not its attribute, only what it owns: whoever tries things out makes tables as it
+		"GRANT "+postgres.Superuser+" TO foreshadow", // grants ownership, not SUPERUSER; trial users create tables as this role
 		"GRANT CONNECT, CREATE ON DATABASE "+pgx.Identifier{p.database}.Sanitize()+" TO foreshadow",
 		deployed.PublicationTrigger, owners)
 }
@@ -104,12 +104,12 @@ func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error
 func (p *primary) exec(ctx context.Context, database string, statements ...string) error {
 	conn, err := pgx.Connect(ctx, p.server.DSN(postgres.Superuser, database))
 	if err != nil {
-		return fmt.Errorf("connect to the throw-away primary: %w", err)
+		return fmt.Errorf("connect to the temporary primary: %w", err)
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	for _, s := range statements {
 		if _, err := conn.Exec(ctx, s); err != nil {
-			return fmt.Errorf("prepare the throw-away primary: %w", err)
+			return fmt.Errorf("prepare the temporary primary: %w", err)
 		}
 	}
 	return nil

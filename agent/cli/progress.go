@@ -10,10 +10,9 @@ import (
 	"foreshadow/agent/shadow/ingest"
 )
 
-// progressEvery is how often dev looks whether there is progress to print.
 const progressEvery = 200 * time.Millisecond
 
-// showProgress prints the initial copy table by table, then "ready" on a line of its own.
+// showProgress prints the progress of the initial copy, and then a line "ready".
 func showProgress(ctx context.Context, a *agent.Agent, out io.Writer) {
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()

@@ -15,7 +15,7 @@ type rebuildCommand struct {
 	config.Settings `embed:""`
 }
 
-// Run makes the shadow's DuckDB file anew from its checkpoint and segments. The agent must not be running.
+// Run rebuilds the shadow's DuckDB file from its checkpoint and segments. The agent must be stopped.
 func (c *rebuildCommand) Run(ctx context.Context, t terminal) error {
 	c.Server.DataDir = agentDir(c.Server.DataDir)
 	if err := actAsOwner(c.Server.DataDir); err != nil {
@@ -27,6 +27,6 @@ func (c *rebuildCommand) Run(ctx context.Context, t terminal) error {
 		if database != "" {
 			database += ": "
 		}
-		fmt.Fprintf(t.out, "%srebuilt up to %s; the agent goes on from there\n", database, at)
+		fmt.Fprintf(t.out, "%srebuilt up to %s; the agent resumes from there\n", database, at)
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"foreshadow/agent/config"
 )
 
-// smallerHeap is the garbage collector's percentage for the agent, which shares its machine with a primary: a few
-// hundredths more processor time save a tenth of its memory. The environment's GOGC takes precedence.
+// smallerHeap is the agent's GC percentage unless GOGC is set. The agent shares its host with a primary, and a few
+// percent more CPU time saves a tenth of its memory.
 const smallerHeap = 50
 
 type runCommand struct {
@@ -42,7 +42,7 @@ func (c *runCommand) Run(ctx context.Context, t terminal) error {
 	}
 	a, err := agent.New(ctx, agent.Options{Settings: &c.Settings, Users: users, Version: version, Log: log})
 	if err != nil && ctx.Err() != nil {
-		log.Info("stopped before the start was done", "at", err)
+		log.Info("stopped during startup", "at", err)
 		return nil
 	}
 	if err != nil {
@@ -66,7 +66,7 @@ func (c *runCommand) users() ([]config.User, error) {
 	return config.ReadUsers(f)
 }
 
-// named gives the databases that the settings name; with all, the others are found later.
+// named returns the databases in the settings. With "all", it returns only that of the connection string.
 func named(s config.Source) []string {
 	if s.All() {
 		return []string{s.Database()}
@@ -74,14 +74,14 @@ func named(s config.Source) []string {
 	return s.Names()
 }
 
-// firstStart refuses a primary that cannot be captured, before anything is kept of it. Later starts must not depend on
-// the primary, and neither does this one on its answering at once.
+// firstStart rejects a primary that cannot be captured, before any data is stored. It does nothing on later starts,
+// which must not depend on the primary. An unreachable primary causes only a warning.
 func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logger) error {
 	if agent.Kept(&c.Settings) {
 		return nil
 	}
 	names := named(c.Source)
-	var refused []string // one database that cannot be captured must not keep the others from it
+	var refused []string // one refused database must not block the others
 	for _, name := range names {
 		o, err := agent.CaptureOptions(&c.Settings, name)
 		if err != nil {
@@ -96,7 +96,7 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 		if unsafe := (failure{}); errors.As(err, &unsafe) {
 			refused = append(refused, name)
 		} else if err != nil {
-			log.Warn("the primary could not be looked at", "database", name, "error", err)
+			log.Warn("could not check the primary", "database", name, "error", err)
 		}
 	}
 	if len(refused) == len(names) {

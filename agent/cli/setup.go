@@ -13,26 +13,26 @@ import (
 )
 
 type setupCommand struct {
-	Source       string `help:"Connection string of the primary, without a password: of a role that may create others, or of the agent's own." placeholder:"DSN"`
-	PasswordFile string `help:"File that holds the password of that role; asked for when it is needed." placeholder:"FILE"`
-	Config       string `help:"Settings file to write, or to change." default:"/etc/foreshadow/foreshadow.yaml" placeholder:"FILE"`
-	DataDir      string `help:"Folder for everything the agent keeps; /var/lib/foreshadow unless the settings say otherwise." placeholder:"DIR"`
-	Listen       string `help:"Address for PostgreSQL clients; 127.0.0.1:6543 unless the settings say otherwise." placeholder:"HOST:PORT"`
+	Source       string `help:"Connection string of the primary, without a password. Use a role that may create roles, or the agent's role." placeholder:"DSN"`
+	PasswordFile string `help:"File with that role's password. By default it is prompted for if needed." placeholder:"FILE"`
+	Config       string `help:"Settings file to create or update." default:"/etc/foreshadow/foreshadow.yaml" placeholder:"FILE"`
+	DataDir      string `help:"Data directory of the agent. Defaults to the existing setting or /var/lib/foreshadow." placeholder:"DIR"`
+	Listen       string `help:"Address for PostgreSQL clients. Defaults to the existing setting or 127.0.0.1:6543." placeholder:"HOST:PORT"`
 
-	Approvers  []string `help:"Logins of the two people who approve together, when there is no users file." placeholder:"LOGIN,LOGIN"`
-	Reader     string   `help:"Reading login, when there is no users file." placeholder:"LOGIN"`
-	ReaderRole string   `help:"Role of the primary whose privileges it has; that of its own name, else the agent's." placeholder:"ROLE"`
+	Approvers  []string `help:"Logins of the two approvers, if there is no users file." placeholder:"LOGIN,LOGIN"`
+	Reader     string   `help:"Read-only login, if there is no users file." placeholder:"LOGIN"`
+	ReaderRole string   `help:"Role on the primary for the read-only login. Defaults to the role of the same name, or else the agent's role." placeholder:"ROLE"`
 
-	Owners      bool `help:"Make the agent's role a member of the tables' owners, so that it publishes new tables by itself." default:"true" negatable:""`
-	NewPassword bool `help:"Give the role foreshadow a new password when it exists already."`
-	Yes         bool `help:"Ask nothing and take what is usual." short:"y"`
-	DryRun      bool `help:"Show what would be done, and do nothing."`
+	Owners      bool `help:"Make the agent's role a member of the tables' owners, so that it can publish new tables automatically." default:"true" negatable:""`
+	NewPassword bool `help:"Reset the password of role foreshadow if the role exists."`
+	Yes         bool `help:"Accept the defaults without prompting." short:"y"`
+	DryRun      bool `help:"Show the planned changes without making them."`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (setupCommand) Help() string {
-	return `Leads from a connection string to a running agent. It asks for what flags do not say, shows what it is going to do, and
-begins only after a last question. It can be run again at any time, and then does what is missing.
+	return `Sets up an agent, starting from a connection string. It prompts for missing values, shows the planned changes, and
+asks for confirmation. You can run it again at any time to complete the remaining steps.
 
   foreshadow setup --source "host=db1 user=postgres dbname=shop"
 
@@ -40,13 +40,13 @@ On the primary it creates the role foreshadow, grants, publications and event tr
 wal_level must change, restart the primary and run the command again. On this host it writes the settings, the role's
 password and the users file, and starts the service where systemd runs. Passwords of new logins are shown once.
 
-Exit status: 0 when the agent is ready, or would only need to be started; 1 when something is left to do, which is said.`
+Exit status: 0 when the agent is ready, or only needs to be started; 1 when a step remains, which is printed.`
 }
 
 var errPassword = errors.New("the connection string must not hold a password, since others could read it: " +
-	"name its file as --password-file, or wait to be asked")
+	"use --password-file, or enter it at the prompt")
 
-// setup is one run of the command.
+// setup holds the state of one run of the command.
 type setup struct {
 	setupCommand
 	terminal
@@ -54,11 +54,11 @@ type setup struct {
 	files   files
 	primary administered
 	service service
-	account string // that the agent runs under
-	reader  string // a new reading login
+	account string // OS user of the agent
+	reader  string // a new read-only login
 }
 
-// Run does all that is missing between a connection string and a running agent.
+// Run performs the steps that remain between a connection string and a running agent.
 func (c setupCommand) Run(ctx context.Context, t terminal) error {
 	ask, err := newAsker(t, c.Yes || c.DryRun)
 	if err != nil {
@@ -104,13 +104,13 @@ func (s *setup) run(ctx context.Context) (err error) {
 		return err
 	}
 	if err := s.check(ctx); err != nil {
-		fmt.Fprintln(s.err, "The agent is not started. Mend the errors above, then run foreshadow setup again.")
+		fmt.Fprintln(s.err, "The agent is not started. Fix the errors above, then run foreshadow setup again.")
 		return err
 	}
 	return s.start(ctx)
 }
 
-// show says what is going to be done.
+// show prints the planned changes.
 func (s *setup) show() {
 	if len(s.primary.steps) > 0 {
 		fmt.Fprintf(s.err, "\nOn the primary (%s):\n", conninfo.Where(s.primary.dsn))
@@ -132,7 +132,7 @@ func (s *setup) show() {
 	fmt.Fprintln(s.err)
 }
 
-// connect opens the session on the primary, and asks for what it needs.
+// connect connects to the primary, prompting for missing details.
 func (s *setup) connect(ctx context.Context) (err error) {
 	dsn := s.Source
 	if known := s.files.settings.Source; dsn == "" && known.DSN != "" && s.files.text != "" {
@@ -141,7 +141,7 @@ func (s *setup) connect(ctx context.Context) (err error) {
 		}
 	}
 	if dsn == "" {
-		if dsn, err = s.ask.line(ctx, "Connection string of the primary (--source), with a role that may create others, "+
+		if dsn, err = s.ask.line(ctx, "Connection string of the primary (--source), with a role that may create roles, "+
 			"such as host=db1 user=postgres dbname=shop", ""); err != nil {
 			return err
 		}

@@ -15,23 +15,23 @@ import (
 	"foreshadow/deploy"
 )
 
-// files are what the agent needs on its host.
+// files holds the planned changes to the agent's files on this host.
 type files struct {
-	config   string // the settings file
-	text     string // of the settings; empty where nobody has changed those of the package
+	config   string // path of the settings file
+	text     string // its contents; empty if unchanged from the packaged example
 	settings *config.Settings
-	account  *syscall.Credential // that the agent runs under; nil for the one that runs setup
+	account  *syscall.Credential // OS user of the agent; nil for the current user
 	changes  []fileChange
-	logins   []string // of a new users file, with their passwords
+	logins   []string // new logins with their generated passwords
 }
 
-// fileChange is a file to be written, or a folder if it has no text.
+// fileChange is a file to write or, if text is empty, a directory to create.
 type fileChange struct{ name, text, shown string }
 
-// serviceAccount is the one that packages create.
+// serviceAccount is the OS user that the packages create.
 const serviceAccount = "foreshadow"
 
-// readFiles reads the settings. The account gets what root writes, if there is one of that name.
+// readFiles reads the settings. Files written by root will be owned by account, if it exists.
 func readFiles(name, account string) (f files, err error) {
 	f.config = name
 	text, err := os.ReadFile(name)
@@ -45,7 +45,7 @@ func readFiles(name, account string) (f files, err error) {
 	return f, f.parse()
 }
 
-// accountOf finds the account that gets what root writes; nil if there is none of that name, or this is not root.
+// accountOf looks up an OS user. It returns nil if the user does not exist or the process is not root.
 func accountOf(name string) *syscall.Credential {
 	known, err := user.Lookup(name)
 	if err != nil || os.Geteuid() != 0 {
@@ -56,7 +56,7 @@ func accountOf(name string) *syscall.Credential {
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 }
 
-// parse reads the settings from the text. They need not be complete yet.
+// parse parses the settings, which may still be incomplete.
 func (f *files) parse() error {
 	resolver, err := config.File(strings.NewReader(f.text))
 	if err != nil {
@@ -68,17 +68,17 @@ func (f *files) parse() error {
 	return nil
 }
 
-// beside gives the place of a file in the folder of the settings.
+// beside returns a path in the directory of the settings file.
 func (f *files) beside(name string) string { return filepath.Join(filepath.Dir(f.config), name) }
 
-// put plans a file, unless it is there with this text.
+// put plans to write a file, unless it already has this text.
 func (f *files) put(name, text, shown string) {
 	if present, err := os.ReadFile(name); err != nil || string(present) != text {
 		f.changes = append(f.changes, fileChange{name, text, shown})
 	}
 }
 
-// set plans changes of the settings, given as pairs of key and value.
+// set plans changes to the settings, given as key-value pairs.
 func (f *files) set(pairs [][2]string) (err error) {
 	text := f.text
 	if text == "" {
@@ -98,7 +98,8 @@ func (f *files) set(pairs [][2]string) (err error) {
 	return f.parse()
 }
 
-// write makes all changes. Each file is replaced as a whole; the settings, which name the others, come last.
+// write applies all changes. Each file is replaced atomically. The settings file refers to the others, so it is written
+// last.
 func (f *files) write(out io.Writer) error {
 	for _, c := range f.changes {
 		if err := f.makeFolder(filepath.Dir(c.name)); err != nil {
@@ -115,20 +116,20 @@ func (f *files) write(out io.Writer) error {
 		}
 	}
 	if len(f.logins) > 0 {
-		fmt.Fprintln(out, "New logins, as a PGPASSFILE has them. Their passwords are shown only now:")
+		fmt.Fprintln(out, "New logins, in PGPASSFILE format. Their passwords are shown only now:")
 		fmt.Fprintln(out, strings.Join(f.logins, "\n"))
 	}
 	return nil
 }
 
-// makeFolder makes a folder of the agent's account, if it is missing. Others cannot list it, but PostgreSQL's account
-// can reach data below it.
+// makeFolder creates a directory owned by the agent, if it is missing. Mode 0711 prevents listing but lets PostgreSQL's
+// OS user reach data below it.
 func (f *files) makeFolder(dir string) error {
 	if _, err := os.Stat(dir); err == nil {
 		return nil
 	}
 	if err := os.MkdirAll(dir, 0o711); err != nil {
-		return fmt.Errorf("make folder: %w", err)
+		return fmt.Errorf("create directory: %w", err)
 	}
 	return f.own(dir)
 }
@@ -140,7 +141,7 @@ func (f *files) own(name string) error {
 	return os.Chown(name, int(f.account.Uid), int(f.account.Gid))
 }
 
-// replace writes a file whole or not at all. It keeps the old one's owner and mode; a new one only the agent reads.
+// replace writes a file atomically and keeps its owner and mode. A new file is readable only by the agent.
 func (f *files) replace(name, text string) error {
 	tmp, err := os.CreateTemp(filepath.Dir(name), ".setup-*")
 	if err != nil {

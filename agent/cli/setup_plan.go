@@ -17,7 +17,7 @@ import (
 	"foreshadow/pgwire/auth"
 )
 
-// planPrimary decides what an administrator does on the primary, and with which password the agent connects to it.
+// planPrimary plans the administrative statements for the primary and returns the password of the agent's role.
 func (s *setup) planPrimary(ctx context.Context) (password string, err error) {
 	p := &s.primary
 	if p.own {
@@ -47,13 +47,13 @@ func (s *setup) planPrimary(ctx context.Context) (password string, err error) {
 	return password, err
 }
 
-// passwordName and usersName are files beside the settings.
+// Files in the directory of the settings file.
 const (
 	passwordName = "primary-password"
 	usersName    = "users"
 )
 
-// planFiles decides what is written on this host. Settings that are there change only where a flag says so.
+// planFiles plans the files to write on this host. Existing settings change only if a flag requests it.
 func (s *setup) planFiles(ctx context.Context, password string) error {
 	f, now := &s.files, s.files.settings
 	dsn, err := s.agentDSN()
@@ -81,12 +81,11 @@ func (s *setup) planFiles(ctx context.Context, password string) error {
 	}
 	set("users-file", users, now.Server.UsersFile, true)
 	if dir := cmp.Or(s.DataDir, now.Server.DataDir); missing(dir) {
-		f.put(dir, "", "folder "+dir)
+		f.put(dir, "", "directory "+dir)
 	}
 	return f.set(pairs)
 }
 
-// agentDSN is how the agent connects to the primary.
 func (s *setup) agentDSN() (string, error) {
 	if s.primary.own {
 		return s.primary.dsn, nil
@@ -99,7 +98,7 @@ func missing(name string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-// planUsers asks for two people who approve and for a reading login, unless there is a users file.
+// planUsers prompts for two approvers and a read-only login, unless a users file exists.
 func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 	text, err := os.ReadFile(file)
 	if err == nil && strings.TrimSpace(string(text)) != "" {
@@ -118,7 +117,7 @@ func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 	var users []config.User
 	var lines, shown []string
 	for _, asked := range []newLogin{
-		{approvers[0], "data_owner", "Two people approve together what changes anything. Login of the first", "data_owner"},
+		{approvers[0], "data_owner", "Every change needs approval by two people. Login of the first", "data_owner"},
 		{approvers[1], "platform_owner", "Login of the second", "platform_owner"},
 		{s.Reader, "", "Login that only reads", "analyst"},
 	} {
@@ -142,7 +141,7 @@ func (s *setup) planUsers(ctx context.Context, file, listen string) error {
 	return config.CheckPeople(users)
 }
 
-// newLogin is what a flag says of a login, and how to ask for it.
+// newLogin is a login given by a flag, with the prompt to use if the flag is absent.
 type newLogin struct{ login, account, question, usual string }
 
 func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u config.User, err error) {
@@ -154,7 +153,7 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 	if !plainWord.MatchString(n.login) {
 		return u, fmt.Errorf("login %q may hold only letters, digits and _ . @ -", n.login)
 	}
-	password, err := s.ask.password(ctx, "Password of "+n.login+" (empty: one is made)")
+	password, err := s.ask.password(ctx, "Password of "+n.login+" (empty: generate one)")
 	if err != nil {
 		return u, err
 	}
@@ -175,7 +174,7 @@ func (s *setup) planUser(ctx context.Context, n newLogin, listen string) (u conf
 		Verifier: verifier(password)}}, err
 }
 
-// readingRole is the role of the primary whose privileges a reading login has.
+// readingRole returns the role on the primary for a read-only login.
 func (s *setup) readingRole(ctx context.Context, login string) (string, error) {
 	if s.ReaderRole != "" {
 		return s.ReaderRole, nil

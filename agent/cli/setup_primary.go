@@ -21,16 +21,16 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// administered is the primary as the role of the connection string sees it.
+// administered is setup's session on the primary.
 type administered struct {
 	dsn, password string
 	conn          *pgx.Conn
-	own           bool // the role is the agent's own: it prepares nothing
-	exists        bool // the agent's role does
+	own           bool // connected as the agent's role, so no steps are planned
+	exists        bool // the agent's role exists
 	steps         []capture.Step
 }
 
-// withUser lets root connect as the superuser that packages of PostgreSQL create, if the string names nobody.
+// withUser makes root connect as postgres if the connection string names no user.
 func withUser(dsn string) string {
 	if c, err := conninfo.Parse(dsn); err == nil && os.Geteuid() == 0 && c.User == "root" {
 		return conninfo.With(dsn, "user", "postgres")
@@ -38,7 +38,6 @@ func withUser(dsn string) string {
 	return dsn
 }
 
-// connect opens the session that stays until close.
 func (p *administered) connect(ctx context.Context) error {
 	c, err := conninfo.Session(p.dsn, conninfo.Settings{"application_name": "foreshadow setup", "lock_timeout": "3s"})
 	if err != nil {
@@ -70,14 +69,14 @@ func (p *administered) close() {
 	}
 }
 
-// dialAs connects to a Unix socket under another account, as sudo -u would, for servers that ask the system who it is
-// (peer authentication). Only the thread of the call changes its account, and it ends with the call.
+// dialAs connects to a Unix socket as another OS user, like sudo -u, for peer authentication. Only one thread changes
+// its UID, and that thread exits after the call.
 func dialAs(uid int) pgconn.DialFunc {
 	return func(ctx context.Context, network, address string) (conn net.Conn, err error) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			runtime.LockOSThread() // never unlocked, so that the thread is not used again
+			runtime.LockOSThread() // never unlocked, so the thread is not reused
 			if _, _, failed := unix.RawSyscall(unix.SYS_SETRESUID, ^uintptr(0), uintptr(uid), ^uintptr(0)); failed != 0 {
 				err = failed
 				return
@@ -89,25 +88,25 @@ func dialAs(uid int) pgconn.DialFunc {
 	}
 }
 
-// wantsPassword reports that the server refused the password, or that there was none.
+// wantsPassword reports whether err is caused by a wrong or missing password.
 func wantsPassword(err error) bool {
 	var refused *pgconn.PgError
 	return errors.As(err, &refused) && refused.Code == "28P01"
 }
 
-// has says whether the primary has a role.
 func (p *administered) has(ctx context.Context, role string) (exists bool, err error) {
 	err = p.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = $1)", role).Scan(&exists)
 	return exists, err
 }
 
-// prepare runs the steps. What is refused is told, and whether the agent can do without it the check says.
+// prepare runs the steps. Most failures are only printed, because the check that follows determines whether the agent
+// can run.
 func (p *administered) prepare(ctx context.Context, out io.Writer) error {
 	restart := false
 	for _, step := range p.steps {
 		_, err := p.conn.PgConn().Exec(ctx, step.SQL).ReadAll()
 		if ctx.Err() != nil {
-			return fmt.Errorf("cancelled; run foreshadow setup again to go on: %w", ctx.Err())
+			return fmt.Errorf("cancelled; run foreshadow setup again to continue: %w", ctx.Err())
 		}
 		if err != nil {
 			fmt.Fprintf(out, "refused: %s\n    %v\n", step.Shown, err)

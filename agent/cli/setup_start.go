@@ -16,8 +16,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// check looks at the primary with the agent's settings, and under its account, so that it also finds files that the
-// account cannot read.
+// check checks the primary with the agent's settings and as the agent's OS user, which also detects unreadable files.
 func (s *setup) check(ctx context.Context) error {
 	if s.files.account == nil {
 		return checkCommand{Config: s.Config}.Run(ctx, s.terminal)
@@ -28,7 +27,7 @@ func (s *setup) check(ctx context.Context) error {
 	}
 	cmd := exec.CommandContext(ctx, program, "check", "--config", s.Config)
 	cmd.Stdout, cmd.Stderr = s.out, s.err
-	cmd.Env = append(os.Environ(), "HOME=/") // not that of root, whose files the account cannot read
+	cmd.Env = append(os.Environ(), "HOME=/") // the account cannot read root's home directory
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.files.account}
 	if err = cmd.Run(); cmd.ProcessState != nil && !cmd.ProcessState.Success() {
 		return failure{1}
@@ -36,14 +35,13 @@ func (s *setup) check(ctx context.Context) error {
 	return err
 }
 
-// service is what runs the agent on this host.
+// service is the service manager that runs the agent.
 type service interface {
 	installed(ctx context.Context) bool
-	start(ctx context.Context, again bool) error // again restarts one that runs
+	start(ctx context.Context, again bool) error // again restarts a running agent
 	failed(ctx context.Context) bool
 }
 
-// unit is the agent's service.
 const unit = "foreshadow.service"
 
 type systemd struct{}
@@ -69,7 +67,7 @@ func (systemd) failed(ctx context.Context) bool {
 	return exec.CommandContext(ctx, "systemctl", "is-failed", "--quiet", unit).Run() == nil
 }
 
-// start starts the agent and waits until it is ready, or says how to start it.
+// start starts the agent and waits until it is ready, or prints how to start it.
 func (s *setup) start(ctx context.Context) error {
 	if !s.service.installed(ctx) {
 		fmt.Fprintf(s.out, "To start the agent:\n  foreshadow run --config %s\nThen connect:\n", s.Config)
@@ -98,14 +96,14 @@ func (s *setup) printConnection() error {
 	return err
 }
 
-// psqlCommand connects to the agent. It can be pasted into a shell whatever the names are.
+// psqlCommand returns a shell-quoted psql command that connects to the agent.
 func psqlCommand(host, port, database, login string) string {
 	dsn := fmt.Sprintf("host=%s port=%s dbname=%s user=%s sslmode=require", host, port,
 		conninfo.Quote(database), conninfo.Quote(login))
 	return `psql "` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(dsn) + `"`
 }
 
-// reachable is an address of this host for one that stands for all.
+// reachable replaces a wildcard address with localhost.
 func reachable(host string) string {
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		return "localhost"
@@ -113,11 +111,11 @@ func reachable(host string) string {
 	return host
 }
 
-// wait asks the agent every second whether it is ready, and says why it is not.
+// wait polls the agent's readiness every second and prints why it is not ready.
 func (s *setup) wait(ctx context.Context) error {
 	host, port, err := net.SplitHostPort(s.files.settings.Server.AdminListen)
 	if err != nil {
-		return nil // it is turned off
+		return nil // the admin listener is disabled
 	}
 	said := ""
 	for tick := time.NewTicker(time.Second); ; {
@@ -126,7 +124,7 @@ func (s *setup) wait(ctx context.Context) error {
 			return nil
 		}
 		if s.service.failed(ctx) {
-			return errors.New("the agent has ended; journalctl -u " + unit + " says why")
+			return errors.New("the agent has exited; see journalctl -u " + unit)
 		}
 		if why != "" && why != said {
 			fmt.Fprintf(s.err, "The agent runs; waiting until it is ready: %s (Ctrl-C leaves it running)\n", why)
@@ -134,13 +132,13 @@ func (s *setup) wait(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return errors.New("not waited for; the agent goes on, and is ready when /readyz says so")
+			return errors.New("stopped waiting; the agent is still running, and /readyz reports when it is ready")
 		case <-tick.C:
 		}
 	}
 }
 
-// readiness asks the agent; why is empty if it does not answer yet.
+// readiness queries /readyz. why is empty if the agent does not respond.
 func readiness(ctx context.Context, url string) (ready bool, why string) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -25,21 +25,21 @@ import (
 
 type statusCommand struct {
 	clientFlags
-	Config string        `help:"Settings file (YAML) of an agent on this host, which says where it listens." placeholder:"FILE"`
+	Config string        `help:"Settings file (YAML) of an agent on this host, used to find its address." placeholder:"FILE"`
 	JSON   bool          `name:"json" help:"Print one JSON object."`
-	Watch  time.Duration `help:"Show it again and again, with such a pause, until Ctrl-C." placeholder:"5s"`
+	Watch  time.Duration `help:"Refresh at this interval until Ctrl-C." placeholder:"5s"`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (statusCommand) Help() string {
-	return `Asks a running agent, as any client: a login that reads is enough. Without a host and a port it is 127.0.0.1:6543.
+	return `Connects to a running agent as a client; a read-only login is enough. The default address is 127.0.0.1:6543.
 The exit status is 0 when nothing needs attention, 1 when something does, and 2 when the agent does not answer.`
 }
 
-// statusTimeout bounds one look at the agent, which must also show when it hangs.
+// statusTimeout limits one status query, so that a hung agent is reported.
 const statusTimeout = 10 * time.Second
 
-// Run shows the state once, or until the context ends.
+// Run shows the status once or, with --watch, until ctx is canceled.
 func (c statusCommand) Run(ctx context.Context, t terminal) error {
 	settings, err := c.place()
 	if err != nil {
@@ -61,7 +61,7 @@ func (c statusCommand) Run(ctx context.Context, t terminal) error {
 	}
 }
 
-// place finds out where the agent listens, as far as neither flags nor the environment say it.
+// place derives default connection parameters from the settings file and the environment.
 func (c *statusCommand) place() (s *config.Settings, err error) {
 	host, port := "127.0.0.1", "6543"
 	if c.Config != "" {
@@ -73,7 +73,7 @@ func (c *statusCommand) place() (s *config.Settings, err error) {
 			return nil, err
 		}
 		if host, port, err = net.SplitHostPort(s.Server.Listen); err != nil {
-			host, port = strings.TrimPrefix(s.Server.Listen, "unix:"), "5432" // a folder with the socket
+			host, port = strings.TrimPrefix(s.Server.Listen, "unix:"), "5432" // a socket directory
 		}
 		if ip := net.ParseIP(host); host == "" || ip.IsUnspecified() {
 			host = "127.0.0.1"
@@ -81,14 +81,14 @@ func (c *statusCommand) place() (s *config.Settings, err error) {
 		c.defaults = [][2]string{{"dbname", cmp.Or(os.Getenv("PGDATABASE"), s.Source.Database())}}
 	}
 	port = cmp.Or(os.Getenv("PGPORT"), port)
-	if c.DSN == "" && c.Port == 0 && port == "0" { // the agent chooses one at each start
+	if c.DSN == "" && c.Port == 0 && port == "0" { // the agent picks a new port at each start
 		return nil, errors.New("the agent's port is not known; give --port")
 	}
 	c.defaults = append(c.defaults, [2]string{"host", cmp.Or(os.Getenv("PGHOST"), host)}, [2]string{"port", port})
 	return s, nil
 }
 
-// show prints the state now and gives the exit status for it.
+// show prints the current status and returns the exit status.
 func (c statusCommand) show(ctx context.Context, t terminal, settings *config.Settings) int {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -110,7 +110,7 @@ func (c statusCommand) show(ctx context.Context, t terminal, settings *config.Se
 	return min(1, len(r.Attention))
 }
 
-// colors says that the output is a terminal whose user has not declined them.
+// colors reports whether out is a terminal with colors enabled.
 func colors(out io.Writer) bool {
 	return isTerminal(out) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
@@ -135,10 +135,10 @@ func (c statusCommand) ask(ctx context.Context, t terminal) (*agentStatus, error
 	return r, r.read(ctx, conn)
 }
 
-// unanswered says why there is no state to show, and what the host knows of the agent.
+// unanswered explains why no status is available, using local information about the agent.
 func (c statusCommand) unanswered(ctx context.Context, t terminal, settings *config.Settings, err error) int {
 	var pg *pgconn.PgError
-	if errors.As(err, &pg) { // it answers, and refuses
+	if errors.As(err, &pg) { // the agent responded with an error
 		status(sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint), t.err)
 		return 2
 	}
@@ -150,7 +150,7 @@ func (c statusCommand) unanswered(ctx context.Context, t terminal, settings *con
 		known = health(ctx, settings.Server.AdminListen)
 		if last, err := exec.CommandContext(ctx, "journalctl", "--unit=foreshadow", "--lines=1", "--output=cat",
 			"--quiet", "--no-pager").Output(); err == nil && len(last) > 0 {
-			known += "its last line of log: " + string(last)
+			known += "its last log line: " + string(last)
 		}
 	}
 	if c.JSON {
@@ -158,11 +158,11 @@ func (c statusCommand) unanswered(ctx context.Context, t terminal, settings *con
 		return 2
 	}
 	fmt.Fprintf(t.err, "foreshadow: the agent does not answer: %s\n%s", why, known)
-	fmt.Fprintln(t.err, "hint: Its log says why: journalctl -u foreshadow -n 20, or that of its container.")
+	fmt.Fprintln(t.err, "hint: See the agent's log: journalctl -u foreshadow -n 20, or the container's log.")
 	return 2
 }
 
-// health asks an agent that serves no clients whether it is about to: it may rebuild its database file.
+// health queries /readyz of an agent that is not serving clients, for example during a rebuild.
 func health(ctx context.Context, addr string) string {
 	if addr == "" {
 		return ""

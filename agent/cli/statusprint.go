@@ -10,7 +10,7 @@ import (
 	"unicode"
 )
 
-// print writes the state on one screen.
+// print writes the status on one screen.
 func (r *agentStatus) print(out io.Writer, colored bool) {
 	paint := func(code int, text string) string {
 		if !colored {
@@ -79,7 +79,7 @@ func lines[T any](all []T, line func(T) []string) (out [][]string) {
 	return out
 }
 
-// measured is how exactly the agent knows when it was last current.
+// measured is the precision of the time at which the agent was last caught up.
 const measured = 5 * time.Second
 
 func (r *agentStatus) databaseLines() [][]string {
@@ -127,7 +127,7 @@ func (r *agentStatus) requestLines() [][]string {
 	return all
 }
 
-// plain is a text of others on one line, without what would steer the terminal, and not longer than so many characters.
+// plain puts untrusted text on one line, removes control characters and truncates it to the given length.
 func plain(text string, most int) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Cf, r) {
@@ -148,7 +148,7 @@ func date(t *time.Time) string {
 	return t.UTC().Format(time.DateOnly)
 }
 
-// size is a number of bytes as a person reads it, in PostgreSQL's units.
+// size formats a byte count in PostgreSQL's units.
 func size(n int64) string {
 	units := []string{"bytes", "kB", "MB", "GB", "TB", "PB"}
 	v, i := float64(n), 0

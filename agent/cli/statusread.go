@@ -12,13 +12,13 @@ import (
 	"foreshadow/forecast"
 )
 
-// agentStatus is what foreshadow status tells of an agent, in the form of its JSON. Times that are not known are null.
+// agentStatus is the output of foreshadow status in its JSON form. Unknown times are null.
 type agentStatus struct {
 	Agent        string               `json:"agent"`
 	Version      string               `json:"version"`
 	At           time.Time            `json:"at"`
 	Attention    []string             `json:"attention"`
-	Unchecked    []string             `json:"unchecked"` // what this answer says nothing about, and why
+	Unchecked    []string             `json:"unchecked"` // what could not be checked, and why
 	Databases    []databaseStatus     `json:"databases"`
 	FreeBytes    int64                `json:"free_bytes"`
 	Clients      int64                `json:"clients"`
@@ -28,7 +28,7 @@ type agentStatus struct {
 	Agents       []memberStatus       `json:"agents"`
 	Certificates map[string]time.Time `json:"certificates"`
 
-	gaps     []gapStatus     // of the last day, in the database of the connection
+	gaps     []gapStatus     // within the last day, in the connected database
 	coverage []limitCoverage // one row
 }
 
@@ -45,8 +45,8 @@ type databaseStatus struct {
 	Message  *string `json:"message"`
 	Retained int64   `json:"retained_bytes"`
 
-	RetainedLimit int64      `json:"retained_limit_bytes" db:"-"` // 0 is without bound
-	Reached       *time.Time `json:"reached" db:"-"`              // everything that was committed by then is there
+	RetainedLimit int64      `json:"retained_limit_bytes" db:"-"` // 0 means unlimited
+	Reached       *time.Time `json:"reached" db:"-"`              // all commits up to this time are captured
 	Size          int64      `json:"size_bytes" db:"-"`
 	Copied        int64      `json:"tables_copied" db:"-"` // since the agent started
 	Copies        int64      `json:"tables_to_copy" db:"-"`
@@ -89,7 +89,8 @@ type measurement struct {
 	Value  float64
 }
 
-// figures finds metrics by their labels. One without a label that is asked for is that of the only database.
+// figures looks up metrics by label. A metric that lacks a requested label matches, because a single database has no
+// label.
 type figures []measurement
 
 func (f figures) find(name string, labels ...string) (value float64, ok bool) {
@@ -127,7 +128,7 @@ func (f figures) time(name string, labels ...string) *time.Time {
 	return &at
 }
 
-// read asks for all of it by the agent's own relations.
+// read queries the agent's views.
 func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 	var all figures
 	for _, question := range []struct {
@@ -160,7 +161,7 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// rows reads an answer whose columns are the fields of T.
+// rows scans a result whose columns are the fields of T.
 func rows[T any](into *[]T) func(pgx.Rows) error {
 	return func(answer pgx.Rows) (err error) {
 		*into, err = pgx.CollectRows(answer, pgx.RowToStructByPos[T])
@@ -168,7 +169,7 @@ func rows[T any](into *[]T) func(pgx.Rows) error {
 	}
 }
 
-// measure adds what only the metrics tell, and what needs attention.
+// measure adds the values that come from metrics, and the attention list.
 func (r *agentStatus) measure(all figures, now time.Time) {
 	r.At = now
 	for _, one := range all {
@@ -184,7 +185,7 @@ func (r *agentStatus) measure(all figures, now time.Time) {
 		d.Copies = all.bytes("foreshadow_capture_copies", "database", d.Name)
 		d.Differing = all.bytes("foreshadow_verify_differing_rows", "database", d.Name)
 		d.RetainedLimit = all.bytes("foreshadow_capture_retained_limit_bytes")
-		free, known := all.find("foreshadow_shadow_free_bytes", "database", d.Name) // not of one that is no longer followed
+		free, known := all.find("foreshadow_shadow_free_bytes", "database", d.Name) // absent for an inactive database
 		if known && (r.FreeBytes == 0 || int64(free) < r.FreeBytes) {
 			r.FreeBytes = int64(free)
 		}
@@ -199,15 +200,15 @@ func (r *agentStatus) measure(all figures, now time.Time) {
 	r.Attention, r.Unchecked = r.attention(all), r.unchecked(all)
 }
 
-// The alerts of deploy/monitoring have the same bounds.
+// The alerts in deploy/monitoring use the same thresholds.
 const (
-	soon     = 14 * 24 * time.Hour // how long before its end a limit or a certificate needs attention
-	behind   = 5 * time.Minute     // how late changes may arrive
-	recent   = 24 * time.Hour      // how long lost commits need attention
-	outdated = 2 * time.Hour       // the age at which forecasts need attention
+	soon     = 14 * 24 * time.Hour // warning period for limits and certificates
+	behind   = 5 * time.Minute     // maximum capture lag
+	recent   = 24 * time.Hour      // how long lost commits are reported
+	outdated = 2 * time.Hour       // maximum age of forecasts
 )
 
-// attention lists what an operator should look at.
+// attention lists the problems that need an operator.
 func (r *agentStatus) attention(all figures) []string {
 	found := []string{}
 	say := func(is bool, format string, args ...any) {
@@ -223,7 +224,7 @@ func (r *agentStatus) attention(all figures) []string {
 		say(!streams && d.State != "copying", "%s: no changes arrive, capture is %s", d.Name, d.State)
 		say(streams && d.Reached != nil && r.At.Sub(*d.Reached) > behind, "%s: the agent is behind the primary", d.Name)
 		warned, _ := all.find("foreshadow_capture_retained_warning_bool", "database", d.Name)
-		say(warned > 0, "%s: the primary keeps much log for the agent", d.Name)
+		say(warned > 0, "%s: the primary retains a lot of WAL for the agent", d.Name)
 		say(d.Differing > 0, "%s: %d rows differ from the primary", d.Name, d.Differing)
 		lost := all.time("foreshadow_capture_last_loss_timestamp_seconds", "database", d.Name)
 		say(lost != nil && r.At.Sub(*lost) < recent, "%s: the primary lost captured commits in a failover or restore", d.Name)
@@ -244,15 +245,15 @@ func (r *agentStatus) attention(all figures) []string {
 	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided")
 	say(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
 	left, _ := all.find("foreshadow_cluster_certificate_left_seconds")
-	say(left < soon.Seconds(), "a certificate ends in %.0f days, or cannot be read", left/86400)
-	say(all.bytes("foreshadow_notice_dead_deliveries") > 0, "a receiver does not take notices")
+	say(left < soon.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)
+	say(all.bytes("foreshadow_notice_dead_deliveries") > 0, "notices could not be delivered to a receiver")
 	say(all.bytes("foreshadow_audit_behind_entries") > 0, "a receiver of the audit trail is behind")
-	say(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be judged")
+	say(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be evaluated")
 	return found
 }
 
-// unlistedLimits warns of near limits that only the metrics show: those of other databases, and of tables that the login
-// may not read.
+// unlistedLimits warns of imminent limits that appear only in the metrics: those of other databases, and of tables that
+// the login may not read.
 func (r *agentStatus) unlistedLimits(all figures, database string) (found []string) {
 	connected := slices.ContainsFunc(r.coverage, func(c limitCoverage) bool { return c.Database == database })
 	for _, kind := range forecast.LimitKinds {
@@ -269,7 +270,7 @@ func (r *agentStatus) unlistedLimits(all figures, database string) (found []stri
 	return found
 }
 
-// unchecked adds what could not be checked for lack of data to the notices that came with the answers.
+// unchecked returns the server's notices, plus the checks that lacked data.
 func (r *agentStatus) unchecked(all figures) []string {
 	found := append([]string{}, r.Unchecked...)
 	for _, d := range r.Databases {

@@ -20,23 +20,23 @@ import (
 
 type testCommand struct {
 	clientFlags
-	Migration         string            `help:"File or folder of the migrations to test." required:"" placeholder:"DIR|FILE" type:"path"`
-	Instance          string            `help:"Predictive instance whose copies they run on." required:"" placeholder:"NAME"`
-	After             string            `help:"Last migration that the instance has; those up to it are left out." placeholder:"NAME"`
-	Pending           bool              `help:"Leave out the migrations that the migration tool's ledger on the instance lists."`
+	Migration         string            `help:"File or directory of the migrations to test." required:"" placeholder:"DIR|FILE" type:"path"`
+	Instance          string            `help:"Predictive instance to test on. The migrations run on a copy of it." required:"" placeholder:"NAME"`
+	After             string            `help:"Last migration applied on the instance. It and all earlier ones are skipped." placeholder:"NAME"`
+	Pending           bool              `help:"Skip the migrations listed in the migration tool's ledger on the instance."`
 	Wait              time.Duration     `help:"How long to wait for an instance that is being built or rebuilt." placeholder:"DURATION"`
 	SingleTransaction bool              `help:"Run all files in one transaction, as Alembic, Knex and Flyway's group mode do."`
 	With              map[string]string `help:"Parameter of TEST RELEASE; may be repeated." placeholder:"NAME=VALUE" mapsep:"none"`
-	Format            string            `help:"Form of the report: text, json or markdown." enum:"text,json,markdown" default:"text"`
+	Format            string            `help:"Report format: text, json or markdown." enum:"text,json,markdown" default:"text"`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (testCommand) Help() string {
-	return `Asks a running agent to run migrations on a copy of a predictive instance, under its projected load, and prints what
-they did. The exit status is 0 when they pass, 1 when they fail, and 2 when that could not be judged.`
+	return `Asks a running agent to run migrations on a copy of a predictive instance, under its projected load, and prints their
+effects. The exit status is 0 when they pass, 1 when they fail, and 2 when the test was inconclusive.`
 }
 
-// releaseReport is what is printed. Times are in milliseconds.
+// releaseReport is the command's output. Times are in milliseconds.
 type releaseReport struct {
 	Rehearsal  int64           `json:"rehearsal"`
 	Instance   string          `json:"instance"`
@@ -90,7 +90,7 @@ func (c testCommand) Run(ctx context.Context, t terminal) error {
 		}
 		status(err, t.err)
 		if sqlerr.Code(err) == sqlerr.SyntaxError {
-			return failure{1} // no server would run it
+			return failure{1} // invalid SQL counts as a failed test
 		}
 		return failure{2}
 	}
@@ -139,7 +139,8 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 	return readReport(ctx, conn, id)
 }
 
-// statement is the TEST RELEASE that the agent is sent. Several files bring a transaction each, unless they share one.
+// statement builds the TEST RELEASE statement. With several files, each runs in its own transaction unless
+// --single-transaction is set.
 func (c testCommand) statement(files []migrationFile) (string, error) {
 	with := map[string]string{}
 	maps.Copy(with, c.With)
@@ -149,7 +150,7 @@ func (c testCommand) statement(files []migrationFile) (string, error) {
 		return "", sqlerr.New(sqlerr.InvalidParameterValue, "--single-transaction conflicts with parameter \"transaction\"").
 			WithHint("Give one of them.")
 	case c.SingleTransaction:
-		transaction, with["transaction"] = "off", "on" // none for each file, one for the script
+		transaction, with["transaction"] = "off", "on" // one for the whole script instead of one per file
 	case len(files) > 1:
 		with["transaction"] = "off"
 	}
@@ -234,10 +235,10 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 	return nil
 }
 
-// line is a text on one line.
+// line collapses whitespace.
 func line(text *string) string { return strings.Join(strings.Fields(value(text)), " ") }
 
-// markup matches the characters that Markdown interprets, with the extensions of code hosts.
+// markup matches the characters that Markdown interprets, including the extensions of code hosts.
 var markup = regexp.MustCompile("[][\\\\`*_<>|&~#@$]")
 
 // markdownText escapes a text for a paragraph or a table cell.

@@ -15,10 +15,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// errAllApplied says that the instance's ledger lists every migration.
 var errAllApplied = errors.New("the instance has all migrations already")
 
-// testWhenReady waits for an instance that is being rebuilt, and starts again if the instance ends during the test.
+// testWhenReady waits for an instance that is being rebuilt, and retries if the instance is replaced during the test.
 func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseReport, error) {
 	deadline := time.Now().Add(c.Wait)
 	for {
@@ -40,8 +39,8 @@ func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseRep
 	}
 }
 
-// awaitInstance returns the number of the request that built the instance, or 0 if it is not ready by the deadline.
-// Without --wait it returns 0 at once.
+// awaitInstance returns the ID of the request that built the instance, or 0 if the instance is not ready by the
+// deadline. Without --wait it returns 0 immediately.
 func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline time.Time) (request int64, err error) {
 	if c.Wait <= 0 {
 		return 0, nil
@@ -67,13 +66,13 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline tim
 	}
 }
 
-// connectTo opens a session on the agent, to an instance if one is named.
+// connectTo connects to the agent or, if one is named, to an instance.
 func (c testCommand) connectTo(ctx context.Context, t terminal, instance string) (*pgx.Conn, error) {
 	config, err := c.config(t)
 	if err != nil {
 		return nil, err
 	}
-	if config.OnNotice = nil; instance != "" { // the notice is the verdict, which the report has
+	if config.OnNotice = nil; instance != "" { // the notice repeats the report's verdict
 		config.Database = instance
 	}
 	conn, err := pgx.ConnectConfig(ctx, config)
@@ -102,7 +101,7 @@ func (c testCommand) applied(ctx context.Context, t terminal) (ledger.Entries, e
 	if len(found) != 1 {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "--pending needs one migration ledger in the search path of "+
 			"predictive instance %q, and found %d", c.Instance, len(found)).
-			WithHint("It reads %s. Otherwise name the last applied migration with --after.", strings.Join(known, ", "))
+			WithHint("Supported ledgers are %s. Otherwise name the last applied migration with --after.", strings.Join(known, ", "))
 	}
 	rows, err := conn.Query(ctx, ledger.Queries[found[0]])
 	if err != nil {

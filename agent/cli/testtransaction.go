@@ -6,18 +6,17 @@ import (
 )
 
 var (
-	// noTransaction is how migrations ask for no transaction: those of goose, dbmate, sql-migrate, Liquibase, sqlx and
-	// Atlas.
+	// noTransaction matches the no-transaction directives of goose, dbmate, sql-migrate, Liquibase, sqlx and Atlas.
 	noTransaction = regexp.MustCompile(`(?im)^--\s*(\+goose\s+no\s+transaction|migrate:up\b.*\btransaction:\s*false|` +
 		`\+migrate\s+up\b.*\bnotransaction|changeset\b.*\brunInTransaction:\s*false|no-transaction|atlas:txmode\s+none)\b`)
-	// flywayNoTransaction is the same in the file that Flyway reads beside a migration.
+	// flywayNoTransaction matches the equivalent in a Flyway migration's .conf file.
 	flywayNoTransaction = regexp.MustCompile(`(?im)^\s*(flyway\.)?executeInTransaction\s*=\s*false\b`)
 )
 
-// withoutTransaction is a migration's text. One that asks for no transaction gets a COMMIT at its end, which does
-// nothing there: scripts with transactions of their own are put into no other.
+// withoutTransaction returns a migration's text, with COMMIT appended if the migration requests no transaction. The
+// COMMIT has no effect, except that a script with transaction control is not wrapped in a transaction.
 func withoutTransaction(f migrationFile) string {
-	settings, _ := os.ReadFile(f.path + ".conf") // most have none
+	settings, _ := os.ReadFile(f.path + ".conf") // usually absent
 	if noTransaction.MatchString(f.text) || flywayNoTransaction.Match(settings) {
 		return f.text + "\n;\nCOMMIT"
 	}

@@ -14,15 +14,15 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// clientFlags say how a command reaches a running agent, as a client.
+// clientFlags specify how to connect to a running agent.
 type clientFlags struct {
-	DSN      string `arg:"" optional:"" name:"dsn" help:"Connection string of the agent; what it leaves out is taken from PGHOST and its kin and from the password file, as psql does." placeholder:"DSN"`
+	DSN      string `arg:"" optional:"" name:"dsn" help:"Connection string of the agent. As in psql, missing values come from the PG* environment variables and the password file." placeholder:"DSN"`
 	Host     string `help:"Host of the agent." placeholder:"HOST"`
 	Port     uint16 `help:"Port of the agent." short:"p" placeholder:"PORT"`
 	Username string `help:"Login." short:"U" placeholder:"NAME"`
-	Dbname   string `help:"Source, by its database's name." short:"d" placeholder:"NAME"`
+	Dbname   string `help:"Name of the source database." short:"d" placeholder:"NAME"`
 
-	defaults [][2]string // for what neither the connection string nor a flag says
+	defaults [][2]string // used if neither the connection string nor a flag sets them
 }
 
 type verifyCommand struct {
@@ -30,13 +30,13 @@ type verifyCommand struct {
 	Table []string `help:"Only this table, as schema.table; may be repeated." short:"t" placeholder:"TABLE" sep:"none"`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (verifyCommand) Help() string {
-	return `Asks a running agent to compare the shadow with the primary by checksums, at one moment and while both go on, and prints a line for each table.
+	return `Asks a running agent to compare the shadow with the primary by checksums, at a consistent point and without pausing either, and prints a line for each table.
 The exit status is 0 when every table is equal, 1 when one differs, and 2 when none differs but some, or all, could not be verified.`
 }
 
-// Run prints each table as its comparison ends.
+// Run prints each table's result as soon as it is known.
 func (c verifyCommand) Run(ctx context.Context, t terminal) error {
 	different, unverified, err := c.verify(ctx, t)
 	switch {
@@ -55,7 +55,7 @@ func (c verifyCommand) Run(ctx context.Context, t terminal) error {
 	return nil
 }
 
-// config reads the connection string and puts the flags over it.
+// config parses the connection string. Flags override it.
 func (c clientFlags) config(t terminal) (*pgx.ConnConfig, error) {
 	dsn := c.DSN
 	for _, d := range c.defaults {
@@ -88,7 +88,7 @@ func (c clientFlags) config(t terminal) (*pgx.ConnConfig, error) {
 	return config, nil
 }
 
-// statement asks for all tables or those named, each as SQL would have it.
+// statement builds VERIFY SHADOW. Table names are passed through as SQL.
 func (c verifyCommand) statement() string {
 	if len(c.Table) == 0 {
 		return "VERIFY SHADOW"
@@ -125,7 +125,7 @@ func (c verifyCommand) verify(ctx context.Context, t terminal) (different, unver
 	return different, unverified || n == 0, rows.Err()
 }
 
-// printVerdict writes one table's line: relation, state, and what was compared or why not.
+// printVerdict prints one table's result.
 func printVerdict(out io.Writer, v [][]byte) {
 	fmt.Fprintf(out, "%-32s %s", v[0], v[1])
 	if v[2] != nil {

@@ -10,22 +10,22 @@ import (
 )
 
 type verifyExportCommand struct {
-	Dir string `arg:"" name:"dir" help:"Folder of the export." placeholder:"DIR"`
-	Key string `help:"File with the public keys that must have signed it, one a line; not from the folder." placeholder:"FILE"`
+	Dir string `arg:"" name:"dir" help:"Directory of the export." placeholder:"DIR"`
+	Key string `help:"File of public keys that must have signed the export, one per line. Do not take it from the export." placeholder:"FILE"`
 
-	Signers string `help:"File of people who must have signed its checkpoint with ssh-keygen: a name and a public key a line." placeholder:"FILE"`
+	Signers string `help:"File of people who must have signed the checkpoint with ssh-keygen: one name and public key per line." placeholder:"FILE"`
 
 	After  string `help:"Older checkpoint, which the audit log must continue." placeholder:"CHECKPOINT"`
 	Erased bool   `help:"Accept that rows were erased by erase-export, and verify the others."`
 }
 
-// Help is shown by --help.
+// Help returns the text for --help.
 func (verifyExportCommand) Help() string {
-	return `Verifies what EXPORT SNAPSHOT or EXPORT AUDIT has written. It asks no agent and no database.
-The exit status is 0 if the export is valid, 1 if it is not, and 2 if that cannot be judged, as without a key.`
+	return `Verifies the output of EXPORT SNAPSHOT or EXPORT AUDIT offline, without an agent or a database.
+The exit status is 0 if the export is valid, 1 if it is not, and 2 if that cannot be determined, for example without a key.`
 }
 
-// Run prints the judgement in one line.
+// Run prints the result on one line.
 func (c verifyExportCommand) Run(ctx context.Context, t terminal) error {
 	m, err := c.judge(ctx)
 	var unjudged *evidence.Unjudged

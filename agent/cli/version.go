@@ -6,12 +6,12 @@ import (
 	"runtime/debug"
 )
 
-// version is set by the build for releases.
+// version is set by release builds.
 var version = "0.1.0-dev"
 
 type versionCommand struct{}
 
-// Run prints the version and what the binary was built from.
+// Run prints the version and build details.
 func (versionCommand) Run(t terminal) error {
 	revision := ""
 	if info, ok := debug.ReadBuildInfo(); ok {

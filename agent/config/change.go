@@ -10,8 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Change gives the text of a settings file with one key set, such as source.dsn. Everything else stays as it is
-// written, comments too.
+// Change returns the text of a settings file with one key, such as source.dsn, set to value. Formatting and comments
+// are preserved.
 func Change(text, key, value string) (string, error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &root); err != nil {
@@ -55,9 +55,9 @@ func Change(text, key, value string) (string, error) {
 	return strings.Join(lines, ""), nil
 }
 
-var errLayout = errors.New("the settings file does not have it on a line of its own; change it there by hand")
+var errLayout = errors.New("the setting is not on a separate line in the settings file; change it manually")
 
-// entryOf finds the value of a key; nil if the node has none.
+// entryOf returns the value of a key in a mapping, or nil.
 func entryOf(n *yaml.Node, key string) *yaml.Node {
 	if n == nil || n.Kind != yaml.MappingNode {
 		return nil
@@ -72,7 +72,6 @@ func entryOf(n *yaml.Node, key string) *yaml.Node {
 
 var quotedScalar = regexp.MustCompile(`^(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')`)
 
-// replaceScalar replaces a value within its line.
 func replaceScalar(line string, old *yaml.Node, scalar string) (string, error) {
 	runes := []rune(line)
 	if old.Kind != yaml.ScalarNode || old.Column > len(runes)+1 {

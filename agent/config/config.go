@@ -1,5 +1,5 @@
-// Package config holds every setting of the agent in one struct: flag over environment over file over default.
-// The commands read it, package agent turns it into each package's own options; no other package sees it.
+// Package config defines all settings of the agent in one struct. Precedence is flag, environment, file, default. Only
+// the commands and package agent use it; other packages receive their own options.
 package config
 
 import (
@@ -17,8 +17,8 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// Settings is what `foreshadow run` needs. Secrets are named as files, never given inline; a setting that may hold one all
-// the same, as a command or a URL can, has the tag secret, and is not shown.
+// Settings configures `foreshadow run`. Secrets are given as file names, never inline. A setting that could still
+// contain one, such as a command or URL, has the tag secret and is never displayed.
 type Settings struct {
 	Source    Source    `embed:"" prefix:"source-"`
 	Server    Server    `embed:""`
@@ -34,151 +34,151 @@ type Settings struct {
 	Log       Log       `embed:"" prefix:"log-"`
 }
 
-// Source names the primary and how its log is read.
+// Source configures the connection to the primary and capture.
 type Source struct {
-	DSN          string `name:"dsn" help:"Connection string of the primary, without a password." placeholder:"DSN"`
-	PasswordFile string `help:"File that holds the password of the primary's role; read at each connection." placeholder:"FILE"`
-	// PasswordCommand is run by the shell; the password never stands in the settings.
-	PasswordCommand string `secret:"" help:"Command of the shell that prints this password instead, such as a token that ends; run every five minutes." placeholder:"COMMAND"`
-	// Databases are read through Names and All.
-	Databases   []string `help:"Databases of the primary to follow, or all, which also finds new ones; the one of the connection string when empty." placeholder:"NAME"`
-	Slot        string   `help:"Replication slot; further databases add their name to it." default:"foreshadow"`
+	DSN             string `name:"dsn" help:"Connection string of the primary, without a password." placeholder:"DSN"`
+	PasswordFile    string `help:"File that holds the password of the primary's role; read at each connection." placeholder:"FILE"`
+	PasswordCommand string `secret:"" help:"Shell command that prints the password, such as an expiring token. It runs every five minutes." placeholder:"COMMAND"`
+	// Use Names and All to read Databases.
+	Databases   []string `help:"Databases to follow, or all, which includes new ones. Defaults to the database in the connection string." placeholder:"NAME"`
+	Slot        string   `help:"Replication slot. Additional databases append their names to it." default:"foreshadow"`
 	Publication string   `help:"Publication, created when missing." default:"foreshadow"`
-	WALBudget   string   `name:"wal-budget" help:"Most log that the primary may keep for this agent; past it the slot is given up and every table copied again. 0 is without bound." default:"16GB" placeholder:"SIZE" off:"0"`
-	Failover    bool     `help:"Let standbys keep a copy of the slot, so that capture goes on after a promotion (PostgreSQL 17 and newer)." default:"true" negatable:""`
-	Triggers    bool     `help:"Create event triggers that let every schema change of the application succeed, where the agent's role is a superuser." default:"true" negatable:""`
-	Copies      int      `help:"Sessions that copy tables at the same time, of all databases; 0 means one for each core, at most 4." default:"0"`
-	// Renew costs the primary one small query, and a twentieth of the time at most for reading.
-	Renew time.Duration `help:"How often tables without a replica identity are looked at, and read again if their rows changed; 0 is never." default:"10s" off:"0"`
+	WALBudget   string   `name:"wal-budget" help:"Maximum WAL that the primary may retain for this agent. Beyond it, the slot is dropped and all tables are copied again. 0 means no limit." default:"16GB" placeholder:"SIZE" off:"0"`
+	Failover    bool     `help:"Let standbys keep a copy of the slot, so that capture continues after a promotion (PostgreSQL 17 and newer)." default:"true" negatable:""`
+	Triggers    bool     `help:"Create event triggers that keep the publication from blocking schema changes. The agent's role must be a superuser." default:"true" negatable:""`
+	Copies      int      `help:"Concurrent table copy sessions across all databases. 0 means one per core, at most 4." default:"0"`
+	// Renew costs the primary one small query per interval. Copying takes at most 5% of the time.
+	Renew time.Duration `help:"How often tables without a replica identity are checked, and copied again if they have changed. 0 means never." default:"10s" off:"0"`
 }
 
-// Server is where clients connect and what the agent keeps.
+// Server configures the listeners, the data directory and authentication.
 type Server struct {
 	Listen      string `help:"Address for PostgreSQL clients." default:"127.0.0.1:6543" placeholder:"HOST:PORT"`
 	AdminListen string `help:"Address for metrics and health over HTTP; empty turns it off." default:"127.0.0.1:6544" placeholder:"HOST:PORT" off:""`
-	DataDir     string `help:"Folder for everything the agent keeps." default:"/var/lib/foreshadow" placeholder:"DIR"`
-	TLSCertFile string `name:"tls-cert-file" help:"Server certificate (PEM); one is made when empty." placeholder:"FILE"`
+	DataDir     string `help:"Data directory of the agent." default:"/var/lib/foreshadow" placeholder:"DIR"`
+	TLSCertFile string `name:"tls-cert-file" help:"Server certificate (PEM). By default a self-signed one is generated." placeholder:"FILE"`
 	TLSKeyFile  string `name:"tls-key-file" help:"Key of the server certificate (PEM)." placeholder:"FILE"`
-	UsersFile   string `help:"Reading logins of this host, and the accounts for the first start, as foreshadow passwd writes them." placeholder:"FILE"`
-	PGBin       string `name:"pg-bin" help:"Folder of PostgreSQL's programs; found by itself when empty." placeholder:"DIR"`
-	OSUser      string `name:"os-user" help:"Unprivileged account that PostgreSQL servers run under when the agent is root." default:"postgres"`
+	UsersFile   string `help:"File of this host's read-only logins and the initial account members, written by foreshadow passwd." placeholder:"FILE"`
+	PGBin       string `name:"pg-bin" help:"Directory of the PostgreSQL programs. Detected automatically by default." placeholder:"DIR"`
+	OSUser      string `name:"os-user" help:"Unprivileged OS user that runs PostgreSQL servers when the agent is root." default:"postgres"`
 
-	ClientCAFile string `name:"client-ca-file" help:"Authority of clients' certificates (PEM), for logins that the users file gives a certificate's name." placeholder:"FILE"`
+	ClientCAFile string `name:"client-ca-file" help:"CA for client certificates (PEM), used for logins that have a certificate name in the users file." placeholder:"FILE"`
 
-	ConsoleListen string `help:"Address of the web console; empty turns it off. Beyond the loopback interface it speaks TLS." default:"127.0.0.1:6547" placeholder:"HOST:PORT" off:""`
+	ConsoleListen string `help:"Address of the web console; empty turns it off. It uses TLS except on the loopback interface." default:"127.0.0.1:6547" placeholder:"HOST:PORT" off:""`
 }
 
-// Shadow bounds the embedded database.
+// Shadow limits the resources of the embedded database.
 type Shadow struct {
-	Memory    string        `help:"Memory of the embedded database." default:"1GB" placeholder:"SIZE"`
-	Threads   int           `help:"Threads of the embedded database; 0 means one for each core." default:"0"`
-	Queries   int           `help:"Statements of clients that it computes at the same time, others wait; 0 means two for each core." default:"0"`
-	Seal      time.Duration `help:"How often the history is sealed in segments, after which the primary may let go of its log." default:"10s"`
-	MinFree   string        `help:"Capture pauses while less of the data folder's disk is free." default:"1GB" placeholder:"SIZE"`
-	Keep      string        `help:"How much of every table's past is kept: an age such as 30d, a size such as 10GB, both as 30d+10GB, or all. The last ten seconds always stay." default:"all" placeholder:"LIMIT"`
-	KeepTable []string      `help:"The same for one table, as schema.table=LIMIT." placeholder:"TABLE=LIMIT"`
+	Memory    string        `help:"Memory limit of the embedded database." default:"1GB" placeholder:"SIZE"`
+	Threads   int           `help:"Threads of the embedded database. 0 means one per core." default:"0"`
+	Queries   int           `help:"Maximum concurrent client statements in the embedded database. 0 means two per core." default:"0"`
+	Seal      time.Duration `help:"How often the history is sealed in segments, after which the primary may remove the WAL." default:"10s"`
+	MinFree   string        `help:"Free space on the data directory's disk below which capture pauses." default:"1GB" placeholder:"SIZE"`
+	Keep      string        `help:"How much history is kept for each table: an age such as 30d, a size such as 10GB, both as 30d+10GB, or all. The last ten seconds are always kept." default:"all" placeholder:"LIMIT"`
+	KeepTable []string      `help:"History limit for one table, as schema.table=LIMIT." placeholder:"TABLE=LIMIT"`
 }
 
-// Storage is an object storage that has the history too.
+// Storage configures the copy of the history in object storage.
 type Storage struct {
-	URL             string        `name:"url" help:"Place in an object storage that the history is copied to, as s3://BUCKET/PREFIX; empty is none." placeholder:"URL"`
-	Endpoint        string        `help:"Address of the storage, such as https://minio.example:9000; Amazon's when empty." placeholder:"URL"`
-	Region          string        `help:"Region of the bucket; AWS_REGION or the storage's answer when empty." placeholder:"NAME"`
-	CredentialsFile string        `help:"File with the key, in the form of ~/.aws/credentials; the environment's AWS variables when empty." placeholder:"FILE"`
+	URL             string        `name:"url" help:"Object storage location to copy the history to, as s3://BUCKET/PREFIX. Empty disables the copy." placeholder:"URL"`
+	Endpoint        string        `help:"Address of the storage, such as https://minio.example:9000. Defaults to Amazon S3." placeholder:"URL"`
+	Region          string        `help:"Region of the bucket. Defaults to AWS_REGION or the region that the storage reports." placeholder:"NAME"`
+	CredentialsFile string        `help:"Credentials file in the format of ~/.aws/credentials. Defaults to the AWS environment variables." placeholder:"FILE"`
 	InstanceRole    bool          `help:"Without other credentials, use the IAM role of the EC2 instance."`
-	CAFile          string        `name:"ca-file" help:"Authority of the storage's certificate (PEM); the system's when empty." placeholder:"FILE"`
-	Interval        time.Duration `help:"How often what was sealed is copied: what a lost host may cost." default:"1m"`
-	Local           time.Duration `help:"Versions of rows that ended longer ago are only kept in the object storage, and read from there; 0 keeps all of them here too." default:"0" off:"0"`
-	Cache           string        `help:"Most disk for what statements read from the object storage." default:"10GB" placeholder:"SIZE"`
-	Iceberg         string        `help:"Place below which the change log of each database is an Apache Iceberg table, as s3://BUCKET/PREFIX; empty is none. It needs no storage.url." placeholder:"URL"`
+	CAFile          string        `name:"ca-file" help:"CA for the storage's certificate (PEM). Defaults to the system CAs." placeholder:"FILE"`
+	Interval        time.Duration `help:"How often sealed segments are uploaded. This bounds the history lost with a host." default:"1m"`
+	Local           time.Duration `help:"Row versions superseded longer ago than this are kept only in object storage and read from there. 0 also keeps all of them locally." default:"0" off:"0"`
+	Cache           string        `help:"Maximum disk cache for data read from object storage." default:"10GB" placeholder:"SIZE"`
+	Iceberg         string        `help:"Location for each database's change log as an Apache Iceberg table, as s3://BUCKET/PREFIX. Empty disables it. Independent of storage.url." placeholder:"URL"`
 	IcebergInterval time.Duration `help:"How often changes are appended to the Iceberg table." default:"10m"`
 }
 
-// Verify sets how often the shadow is compared with the primary, and what that may ask of it.
+// Verify configures the comparison of the shadow with the primary.
 type Verify struct {
 	Interval time.Duration `help:"Time between comparisons of all tables with the primary; 0 turns them off." default:"24h" off:"0"`
-	Snapshot time.Duration `help:"How long the primary may have to keep one snapshot for a comparison." default:"2m"`
+	Snapshot time.Duration `help:"Maximum time that a comparison holds one snapshot on the primary." default:"2m"`
 }
 
-// Forecast sets how often the agent measures and predicts.
+// Forecast configures sampling and forecasting.
 type Forecast struct {
 	SampleInterval time.Duration `help:"Time between samples of the primary's statistics." default:"10s"`
 	Interval       time.Duration `help:"Time between forecast runs." default:"15m"`
-	Horizon        time.Duration `help:"Has no effect; the parameter horizon of a forecast's model decides." default:"9600h"`
-	EventsFile     string        `help:"CSV file of known events that change the load, past and coming: name,start,end[,every]; an empty end is a deployment. Read at every run." placeholder:"FILE"`
+	Horizon        time.Duration `help:"Has no effect. Use the model parameter horizon instead." default:"9600h"`
+	EventsFile     string        `help:"CSV file of past and future events that change the load: name,start,end[,every]. An empty end marks a deployment. Read at every run." placeholder:"FILE"`
 }
 
-// Cluster names the agents that decide together.
+// Cluster configures the agents that share governance.
 type Cluster struct {
-	Name     string   `help:"Name of the cluster, as it stands in the agents' certificates." default:"foreshadow"`
+	Name     string   `help:"Cluster name, as it appears in the agents' certificates." default:"foreshadow"`
 	ID       string   `name:"id" help:"This agent's stable name." default:"agent-1"`
 	Listen   string   `help:"Address for other agents." default:"127.0.0.1:6545" placeholder:"HOST:PORT"`
 	Peers    []string `help:"All agents as id=host:port, this one included; empty means this agent alone." placeholder:"ID=ADDR"`
-	CAFile   string   `name:"ca-file" help:"Certificate authority of the agents (PEM); one is made for a single agent." placeholder:"FILE"`
+	CAFile   string   `name:"ca-file" help:"Certificate authority of the agents (PEM). A single agent needs none." placeholder:"FILE"`
 	CertFile string   `help:"This agent's certificate for other agents (PEM)." placeholder:"FILE"`
 	KeyFile  string   `help:"Key of that certificate (PEM)." placeholder:"FILE"`
-	Webhook  string   `secret:"" help:"URL that is told of requests as they change, as JSON; empty is none." placeholder:"URL"`
+	Webhook  string   `secret:"" help:"URL to which request changes are posted as JSON. Empty disables it." placeholder:"URL"`
 }
 
-// Audit says where decisions, failed sign-ins and what governance refused are sent.
+// Audit configures where decisions, failed sign-ins and refused statements are sent.
 type Audit struct {
-	File    string `help:"File that the audit trail is appended to, one JSON object a line; empty is none." placeholder:"FILE"`
-	Syslog  string `help:"Syslog that it is sent to: /dev/log, tcp://HOST:PORT or tls://HOST:PORT; empty is none." placeholder:"ADDRESS"`
-	Webhook string `secret:"" help:"URL that each of its entries is posted to, as JSON; empty is none." placeholder:"URL"`
+	File    string `help:"File that the audit trail is appended to, one JSON object per line. Empty disables it." placeholder:"FILE"`
+	Syslog  string `help:"Syslog address for the audit trail: /dev/log, tcp://HOST:PORT or tls://HOST:PORT. Empty disables it." placeholder:"ADDRESS"`
+	Webhook string `secret:"" help:"URL to which each audit entry is posted as JSON. Empty disables it." placeholder:"URL"`
 }
 
-// Instances bounds predictive instances.
+// Instances configures predictive instances.
 type Instances struct {
-	MaxSize           string        `help:"Largest size of an instance unless its request says less." default:"20GB" placeholder:"SIZE"`
-	TTL               time.Duration `name:"ttl" help:"How long an instance lives unless its request says otherwise." default:"168h"`
-	Masking           string        `help:"Which columns are masked unless a request says otherwise: rules for those with a rule, strict also for all others that can hold text or look personal." enum:"rules,strict" default:"rules"`
-	Nice              int           `help:"How far builds of instances give way to other processes on the host: from 0, not at all, to 19." env:"FORESHADOW_INSTANCES_NICE" default:"10"`
+	MaxSize           string        `help:"Maximum size of an instance. A request may set a lower one." default:"20GB" placeholder:"SIZE"`
+	TTL               time.Duration `name:"ttl" help:"Default lifetime of an instance." default:"168h"`
+	Masking           string        `help:"Default masking mode. rules masks the columns that have a rule; strict also masks all others that can hold text or look personal." enum:"rules,strict" default:"rules"`
+	Nice              int           `help:"Nice value of instance builds, from 0 (normal priority) to 19." env:"FORESHADOW_INSTANCES_NICE" default:"10"`
 	RequireActivation bool          `help:"Refuse instances until both accounts have activated them (set at the first start)."`
-	Backend           string        `help:"Where instances run unless a request says otherwise: local, on the agent's host, or kubernetes." env:"FORESHADOW_INSTANCES_BACKEND" enum:"local,kubernetes" default:"local"`
-	Kubeconfig        string        `help:"File that says how to reach Kubernetes, for an agent that runs in no pod of it." env:"FORESHADOW_INSTANCES_KUBECONFIG" placeholder:"FILE"`
-	Namespace         string        `help:"Namespace of instances in Kubernetes; the agent's own when empty." placeholder:"NAME"`
-	StorageClass      string        `help:"Storage class of their volumes; the cluster's default when empty." placeholder:"NAME"`
-	PriorityClass     string        `help:"Priority class of their pods; the cluster's default when empty." placeholder:"NAME"`
-	Image             string        `help:"Image with PostgreSQL that they run; the agent's own when empty." placeholder:"IMAGE"`
-	Operator          string        `help:"Operator that runs them in Kubernetes: none, or cloudnativepg." enum:"none,cloudnativepg" default:"none"`
-	RestoreCommand    string        `secret:"" help:"Command of the shell that restores your backup of the primary into the empty folder %d, for drills." placeholder:"COMMAND"`
+	Backend           string        `help:"Default backend for instances: local (the agent's host) or kubernetes." env:"FORESHADOW_INSTANCES_BACKEND" enum:"local,kubernetes" default:"local"`
+	Kubeconfig        string        `help:"Kubeconfig file, for an agent that runs outside the Kubernetes cluster." env:"FORESHADOW_INSTANCES_KUBECONFIG" placeholder:"FILE"`
+	Namespace         string        `help:"Kubernetes namespace for instances. Defaults to the agent's namespace." placeholder:"NAME"`
+	StorageClass      string        `help:"Storage class of instance volumes. Defaults to the cluster's default." placeholder:"NAME"`
+	PriorityClass     string        `help:"Priority class of instance pods. Defaults to the cluster's default." placeholder:"NAME"`
+	Image             string        `help:"PostgreSQL image for instances. Defaults to the agent's image." placeholder:"IMAGE"`
+	Operator          string        `help:"Kubernetes operator that runs instances: none or cloudnativepg." enum:"none,cloudnativepg" default:"none"`
+	RestoreCommand    string        `secret:"" help:"Shell command that restores a backup of the primary into the empty directory %d, for drills." placeholder:"COMMAND"`
 }
 
-// Notices says who is told when a policy fires, or cannot tell whether it should.
+// Notices configures who is notified when a policy fires or cannot be evaluated.
 type Notices struct {
-	Webhook    string `secret:"" help:"URL that each notice is posted to, as JSON; empty is none." placeholder:"URL"`
-	SecretFile string `help:"File with the secret that signs what is posted there." placeholder:"FILE"`
-	Command    string `secret:"" help:"Command of the shell that gets each notice on its standard input, as JSON; empty is none." placeholder:"COMMAND"`
-	Mail       string `help:"Addresses that the host's sendmail takes notices to, comma-separated; empty is none." placeholder:"ADDRESS"`
+	Webhook    string `secret:"" help:"URL to which each notice is posted as JSON. Empty disables it." placeholder:"URL"`
+	SecretFile string `help:"File with the secret that signs webhook notices." placeholder:"FILE"`
+	Command    string `secret:"" help:"Shell command that receives each notice as JSON on standard input. Empty disables it." placeholder:"COMMAND"`
+	Mail       string `help:"Comma-separated addresses to which notices are mailed with the host's sendmail. Empty disables it." placeholder:"ADDRESS"`
 }
 
-// Successor bounds what a successor costs the primary, and says how the primary and its clients are led over to it.
+// Successor configures successors and switchovers.
 type Successor struct {
-	Dir       string        `help:"Folder for successors, on a disk that will hold the database; below the data folder when empty." placeholder:"DIR"`
+	Dir       string        `help:"Directory for successors, on a disk large enough for the database. Defaults to a subdirectory of the data directory." placeholder:"DIR"`
 	Listen    string        `help:"Address of a successor until it takes over." default:"127.0.0.1:6546" placeholder:"HOST:PORT"`
-	WALKeep   string        `name:"wal-keep" help:"Most log that the primary may keep for a successor; past it the successor is built anew." default:"16GB" placeholder:"SIZE"`
-	Rate      string        `help:"Most bytes a second that a successor copies from the primary while it is built; 0 is without bound." default:"0" placeholder:"SIZE" off:"0"`
-	Stop      string        `secret:"" help:"Command of the shell that stops the primary cleanly, such as systemctl stop postgresql; its own pg_ctl when empty." placeholder:"COMMAND"`
-	Start     string        `secret:"" help:"Command that starts the primary again after a switch that was given up; its own pg_ctl when empty." placeholder:"COMMAND"`
-	Clients   string        `secret:"" help:"Command that leads clients to the new primary; it gets its address as HOST and PORT." placeholder:"COMMAND"`
-	Pooler    string        `secret:"" help:"Connection string of PgBouncer's console, which holds clients back during the switch." placeholder:"DSN"`
-	Patroni   string        `secret:"" help:"URL of Patroni's REST API, which is asked to switch where it runs the primary." placeholder:"URL"`
-	Limit     time.Duration `help:"Longest time for a switch; past it the old primary goes on." default:"1m"`
-	Rehearsed time.Duration `help:"How old the last rehearsal on a copy may be for a successor to be ready." default:"168h"`
+	WALKeep   string        `name:"wal-keep" help:"Maximum WAL that the primary may retain for a successor. Beyond it, the successor is rebuilt." default:"16GB" placeholder:"SIZE"`
+	Rate      string        `help:"Maximum bytes per second copied from the primary while a successor is built. 0 means no limit." default:"0" placeholder:"SIZE" off:"0"`
+	Stop      string        `secret:"" help:"Shell command that stops the primary cleanly, such as systemctl stop postgresql. Defaults to the primary's pg_ctl." placeholder:"COMMAND"`
+	Start     string        `secret:"" help:"Command that restarts the primary after an aborted switchover. Defaults to the primary's pg_ctl." placeholder:"COMMAND"`
+	Clients   string        `secret:"" help:"Command that redirects clients to the new primary, whose address is in HOST and PORT." placeholder:"COMMAND"`
+	Pooler    string        `secret:"" help:"Connection string of PgBouncer's admin console, used to pause clients during a switchover." placeholder:"DSN"`
+	Patroni   string        `secret:"" help:"URL of Patroni's REST API, which performs the switchover if Patroni manages the primary." placeholder:"URL"`
+	Limit     time.Duration `help:"Timeout for a switchover, after which the old primary resumes." default:"1m"`
+	Rehearsed time.Duration `help:"Maximum age of the last passed rehearsal for a successor to count as ready." default:"168h"`
 
-	PatroniCAFile   string `name:"patroni-ca-file" help:"Certificate authority of Patroni's REST API (PEM); those of the system when empty." placeholder:"FILE"`
+	PatroniCAFile   string `name:"patroni-ca-file" help:"Certificate authority of Patroni's REST API (PEM). Defaults to the system CAs." placeholder:"FILE"`
 	PatroniCertFile string `help:"Client certificate for Patroni's REST API (PEM)." placeholder:"FILE"`
-	PatroniKeyFile  string `help:"Private key of that certificate; in the certificate's file when empty." placeholder:"FILE"`
+	PatroniKeyFile  string `help:"Private key of that certificate. By default it is read from the certificate file." placeholder:"FILE"`
 }
 
-// Log sets what the agent writes to its standard error.
+// Log configures logging to standard error.
 type Log struct {
-	Level  string        `help:"Least level written." enum:"debug,info,warn,error" default:"info"`
-	Format string        `help:"Form of a line." enum:"text,json" default:"text"`
-	Slow   time.Duration `help:"Statements of clients that take at least so long are logged, without their text; 0 is none." default:"0" off:"0"`
+	Level  string        `help:"Minimum log level." enum:"debug,info,warn,error" default:"info"`
+	Format string        `help:"Log format." enum:"text,json" default:"text"`
+	Slow   time.Duration `help:"Log client statements that take at least this long, without their text. 0 disables it." default:"0" off:"0"`
 }
 
-// Check finds what flags alone cannot: a missing source, a password in the connection string, half a certificate.
+// Check validates what flag parsing cannot, such as a missing source, a password in the connection string or a
+// certificate without its key.
 func (s *Settings) Check() error {
 	if s.Source.DSN == "" {
 		return errors.New("no primary: set source.dsn in the file, FORESHADOW_SOURCE_DSN or --source-dsn")
@@ -193,10 +193,10 @@ func (s *Settings) Check() error {
 		return errors.New("source.password-file and source.password-command exclude each other")
 	}
 	if len(s.Source.Databases) > 1 && slices.Contains(s.Source.Databases, all) {
-		return errors.New("source.databases: all stands alone, without other names")
+		return errors.New("source.databases: all cannot be combined with other names")
 	}
 	if (s.Server.TLSCertFile == "") != (s.Server.TLSKeyFile == "") {
-		return errors.New("tls-cert-file and tls-key-file go together")
+		return errors.New("tls-cert-file and tls-key-file must be set together")
 	}
 	if len(s.Cluster.Peers) > 0 && (s.Cluster.CAFile == "" || s.Cluster.CertFile == "" || s.Cluster.KeyFile == "") {
 		return errors.New("several agents need cluster.ca-file, cluster.cert-file and cluster.key-file")
@@ -207,7 +207,7 @@ func (s *Settings) Check() error {
 		}
 	}
 	if s.Storage.Local != 0 && (s.Storage.URL == "" || s.Storage.Local < time.Minute) {
-		return errors.New("storage.local needs a storage.url, and is a minute at least")
+		return errors.New("storage.local needs a storage.url and must be at least one minute")
 	}
 	if n := s.Instances.Nice; n < 0 || n > 19 {
 		return fmt.Errorf("instances.nice: %d is not between 0 and 19", n)
@@ -218,11 +218,11 @@ func (s *Settings) Check() error {
 func (s *Settings) checkNumbers() (all error) {
 	memory := s.Shadow.Memory
 	if len(s.Source.Databases) == 0 && (memory == "" || duckDBMemory.MatchString(memory)) {
-		memory = "0" // only several databases need a size, which they divide
+		memory = "0" // a size is needed only to divide it among databases
 	}
 	for _, size := range []struct {
 		key, value string
-		least      float64 // a smaller number without a unit is a mistake
+		least      float64 // smaller unitless values are assumed to be mistakes
 	}{
 		{"source.wal-budget", s.Source.WALBudget, 16e6}, {"shadow.memory", memory, 16e6},
 		{"shadow.min-free", s.Shadow.MinFree, 1e6}, {"storage.cache", s.Storage.Cache, 1e6},
@@ -287,10 +287,10 @@ func (s *Shadow) check() error {
 	return nil
 }
 
-// Default gives the settings with every default filled in.
+// Default returns the default settings.
 func Default() (*Settings, error) { return parsed() }
 
-// Read gives the settings of a file as the agent takes them: the environment before the file, which File reads.
+// Read returns the settings from a resolver made by File. The environment overrides the file.
 func Read(file kong.Resolver) (*Settings, error) {
 	s, err := parsed(kong.Resolvers(file), kong.DefaultEnvars("FORESHADOW"))
 	if err != nil {

@@ -7,22 +7,22 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// all stands for every database of the primary.
+// all selects every database of the primary.
 const all = "all"
 
-// Database is the one that the connection string names.
+// Database returns the database named in the connection string.
 func (s *Source) Database() string {
 	c, err := conninfo.Parse(s.DSN)
-	if err != nil { // Check has refused it
+	if err != nil { // reported by Check
 		return ""
 	}
 	return cmp.Or(c.Database, c.User)
 }
 
-// All says that every database is followed, also new ones.
+// All reports whether every database is followed, including new ones.
 func (s *Source) All() bool { return slices.Equal(s.Databases, []string{all}) }
 
-// Names are the databases to follow; none if these are all.
+// Names returns the databases to follow, or nil if All is true.
 func (s *Source) Names() []string {
 	switch {
 	case s.All():

@@ -12,9 +12,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// File reads a YAML settings file for kong. Keys nest as in the struct (source: {dsn: ...}) and a key that no flag has
-// is an error; one without a value is not set. The environment wins over the file: kong asks a resolver also for flags
-// that the environment has set, so those are passed over.
+// File reads a YAML settings file as a kong resolver. Keys nest as in the struct (source: {dsn: ...}). An unknown key
+// is an error, and a key without a value is ignored. kong would let the file override the environment, so the resolver
+// skips flags that the environment sets.
 func File(r io.Reader) (kong.Resolver, error) {
 	var tree map[string]*entry
 	if err := yaml.NewDecoder(r).Decode(&tree); err != nil && !errors.Is(err, io.EOF) {
@@ -25,8 +25,7 @@ func File(r io.Reader) (kong.Resolver, error) {
 	return flat, flat.checkValues()
 }
 
-// checkValues refuses values that their settings cannot take. kong would do so later, but would name a flag that the
-// user never gave.
+// checkValues rejects invalid values. kong would do so later, but its error would name a flag that the user never gave.
 func (f file) checkValues() (all error) {
 	parser, err := kong.New(&Settings{}, append(Spellings(), kong.DefaultEnvars("FORESHADOW"))...)
 	if err != nil {
@@ -55,14 +54,13 @@ func Key(flag string) string {
 	return flag
 }
 
-// entry is what stands behind a key: a branch, or a value as it is written. YAML would make a number of the database
-// 2024_10.
+// entry is a nested mapping or a value as written. YAML typing would turn the database name 2024_10 into a number.
 type entry struct {
 	branch map[string]*entry
 	value  string
 }
 
-// UnmarshalYAML reads an entry; the values of a list are joined as kong wants them.
+// UnmarshalYAML reads an entry. List values are joined in kong's format.
 func (e *entry) UnmarshalYAML(n *yaml.Node) error {
 	switch n.Kind {
 	case yaml.MappingNode:
@@ -76,7 +74,7 @@ func (e *entry) UnmarshalYAML(n *yaml.Node) error {
 	return n.Decode(&e.value)
 }
 
-// file has the values by the names of their flags.
+// file maps flag names to values.
 type file map[string]string
 
 func (f file) add(prefix string, branch map[string]*entry) {
@@ -91,7 +89,7 @@ func (f file) add(prefix string, branch map[string]*entry) {
 	}
 }
 
-// Validate refuses keys that name no setting.
+// Validate rejects unknown keys.
 func (f file) Validate(app *kong.Application) error {
 	known := map[string]bool{}
 	_ = kong.Visit(app, func(node kong.Visitable, next kong.Next) error {
@@ -113,7 +111,7 @@ func (f file) Validate(app *kong.Application) error {
 	return nil
 }
 
-// Resolve gives the file's value of a flag.
+// Resolve returns the file's value for a flag.
 func (f file) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 	value, ok := f[flag.Name]
 	if !ok || fromEnvironment(flag) {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// ParseKeep reads how much of a table's past is kept: an age such as 30d, a size such as 10GB, both as 30d+10GB, or
-// all, which is also what nothing means. Zero is without bound.
+// ParseKeep parses a retention limit: an age such as 30d, a size such as 10GB, both as 30d+10GB, or all (the same as
+// ""). A zero result means unlimited.
 func ParseKeep(text string) (age time.Duration, bytes int64, err error) {
 	if text == "" || strings.EqualFold(text, "all") {
 		return 0, 0, nil

@@ -9,7 +9,7 @@ import (
 	"foreshadow/sql/parameter"
 )
 
-// ParseSize reads a size such as 512MB or 1.5GB, in PostgreSQL's units of 1024. A number without a unit means bytes.
+// ParseSize parses a size such as 512MB or 1.5GB, in PostgreSQL's units of 1024. A number without a unit means bytes.
 func ParseSize(text string) (int64, error) {
 	n, err := parameter.ParseSize(text)
 	if err != nil {
@@ -24,7 +24,7 @@ func withoutUnit(text string) (n float64, ok bool) {
 	return n, err == nil
 }
 
-// checkSize also refuses a number without a unit that is too small to be meant as bytes.
+// checkSize validates a size. It rejects a unitless number that is too small to be meant as bytes.
 func checkSize(text string, least float64) error {
 	if _, err := ParseSize(text); err != nil {
 		return err

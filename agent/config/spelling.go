@@ -81,7 +81,7 @@ func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
 	return fmt.Errorf("%q is not one of %s", text, strings.Join(ctx.Value.EnumSlice(), ", "))
 }
 
-// boolMapper reads a flag that may be given without a value.
+// boolMapper decodes a flag that may be given without a value.
 type boolMapper struct{}
 
 func (boolMapper) IsBool() bool { return true }

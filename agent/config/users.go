@@ -13,19 +13,21 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// User is a line of the users file.
+// User is an entry of the users file.
 type User struct {
 	state.Member
-	// Certificate is a name that the client's certificate must have: beside the password, or instead where the line has no
-	// verifier.
+	// Certificate is the name required in the client's certificate. If the entry has no verifier, the certificate
+	// replaces the password.
 	Certificate string
 }
 
-// ReadUsers reads the users file: one login a line,
-// `login [verifier] [account=A] [person=P] [role=R] [certificate=NAME]`; # begins a comment, and a value with spaces
-// stands in double quotes. Lines with an account are the members that a new cluster begins with, all others the reading
-// logins of this host. Person tells people from logins: one person has logins in one account only. Role is the
-// primary's role whose privileges the login has. Both are the login unless given.
+// ReadUsers parses a users file, which has one login per line:
+//
+// \tlogin [verifier] [account=A] [person=P] [role=R] [certificate=NAME]
+//
+// # starts a comment, and values with spaces are double-quoted. Entries with an account are the initial members of a
+// new cluster; the others are this host's read-only logins. A person may have logins in only one account. The role is
+// the primary's role whose privileges the login has. Person and role default to the login.
 func ReadUsers(r io.Reader) ([]User, error) {
 	var users []User
 	seen := map[string]bool{}
@@ -38,7 +40,7 @@ func ReadUsers(r io.Reader) ([]User, error) {
 		}
 		u, err := parseUser(fields)
 		if err == nil && seen[u.Login] {
-			err = fmt.Errorf("login %q stands twice", u.Login)
+			err = fmt.Errorf("login %q appears twice", u.Login)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("users file, line %d: %w", n, err)
@@ -60,7 +62,7 @@ func words(line string) []string {
 	})
 }
 
-var errUserLine = errors.New("want a login and its SCRAM-SHA-256 verifier; foreshadow passwd writes them")
+var errUserLine = errors.New("expected a login and its SCRAM-SHA-256 verifier; foreshadow passwd writes them")
 
 func parseUser(fields []string) (User, error) {
 	u := User{Member: state.Member{Login: fields[0], Person: fields[0], Role: fields[0]}}
@@ -92,20 +94,20 @@ func parseUser(fields []string) (User, error) {
 	return u, nil
 }
 
-// CheckPeople refuses a person in two accounts, under whatever spelling.
+// CheckPeople rejects a person who is in two accounts, under any spelling.
 func CheckPeople(users []User) error {
 	for i, u := range users {
 		for _, other := range users[:i] {
 			if u.Account != "" && other.Account != "" && u.Account != other.Account && person.Same(u.Person, other.Person) {
 				return fmt.Errorf("person %q of account %s is %q of account %s: the two accounts must be held by different "+
-					"people; give two people of one name their full names", u.Person, u.Account, other.Person, other.Account)
+					"people; use full names for two people with the same name", u.Person, u.Account, other.Person, other.Account)
 			}
 		}
 	}
 	return nil
 }
 
-// UserLine gives a login's line of the users file.
+// UserLine formats an entry of the users file.
 func UserLine(u User) string {
 	line := u.Login
 	if u.Verifier != "" {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// bounded lets at most n connections of a listener be open at a time.
+// bounded limits a listener to n concurrent connections.
 func bounded(l net.Listener, n int) net.Listener {
 	return &boundedListener{Listener: l, places: make(chan struct{}, n), closed: make(chan struct{})}
 }
@@ -17,7 +17,7 @@ type boundedListener struct {
 	once   sync.Once
 }
 
-// Accept waits for a place first.
+// Accept waits for a free slot before accepting.
 func (l *boundedListener) Accept() (net.Conn, error) {
 	select {
 	case l.places <- struct{}{}:
@@ -32,7 +32,7 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 	return &placedConn{Conn: c, leave: sync.OnceFunc(func() { <-l.places })}, nil
 }
 
-// Close ends waiting, too.
+// Close also unblocks Accept.
 func (l *boundedListener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Listener.Close()
@@ -43,7 +43,7 @@ type placedConn struct {
 	leave func()
 }
 
-// Close gives the place to the next connection.
+// Close releases the connection's slot.
 func (c *placedConn) Close() error {
 	defer c.leave()
 	return c.Conn.Close()

@@ -9,7 +9,7 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// spans are what a chart shows of the past, in steps of how long, and how far it looks ahead by default.
+// span is a chart's history length, step and default horizon.
 type span struct{ back, step, ahead string }
 
 var (
@@ -17,13 +17,13 @@ var (
 	byDay  = span{"400 days", "day", "90 days"}
 )
 
-// limited are the measures that have a limit of their own, with its kind.
+// limited maps measures that have a limit to the kind of that limit.
 var limited = map[string]string{series.KeyLast.Name: "integer_key", series.DBConnections.Name: "connections",
 	series.HostMemoryUsed.Name: "memory", series.HostCPU.Name: "cpu",
 	series.LimitXIDAge.Name: "transaction_ids", series.LimitMXIDAge.Name: "multixacts",
 	series.VolumeHeapBytes.Name: "table_size", series.VolumeToastBytes.Name: "toast_size"}
 
-// seriesOf is the series that a limit is about, or "".
+// seriesOf returns the series that a limit applies to, or "".
 func seriesOf(kind, object string) string {
 	if kind == "sequence" {
 		kind = "integer_key"
@@ -39,7 +39,7 @@ func seriesOf(kind, object string) string {
 	return ""
 }
 
-// tableOf is the table whose rows or bytes a series measures, or "".
+// tableOf returns the table whose rows or bytes a series measures, or "".
 func tableOf(name string) string {
 	measure, object, _ := strings.Cut(name, ":")
 	if strings.HasPrefix(measure, "volume.") && object != "total" {
@@ -48,7 +48,6 @@ func tableOf(name string) string {
 	return ""
 }
 
-// chartData is what the page of a series shows.
 type chartData struct {
 	Database, Name, Table, Ahead                                  string
 	Series, History, Forecast, Earlier, Capacity, Limits, Changes answer
@@ -56,7 +55,7 @@ type chartData struct {
 	Wide, Narrow                                                  *plot
 }
 
-// Spans are the horizons that can be chosen.
+// Spans returns the selectable horizons.
 func (c chartData) Spans() []string {
 	if c.Series.First()["step"] == "01:00:00" {
 		return []string{"2 days", "7 days", "30 days"}
@@ -64,7 +63,7 @@ func (c chartData) Spans() []string {
 	return []string{"30 days", "90 days", "365 days", "1095 days"}
 }
 
-// ahead is the horizon that was asked for; by default one that shows where a limit is reached.
+// ahead returns the requested horizon, or by default one that includes the date when a limit is reached.
 func (c chartData) ahead(s span, asked string) string {
 	if slices.Contains(c.Spans(), asked) {
 		return asked
@@ -125,7 +124,7 @@ func points(rows []row, column string) (out []point) {
 	return out
 }
 
-// Summary says in a sentence or two what the chart shows, a limit first.
+// Summary describes the chart in a sentence or two, starting with the limit.
 func (c chartData) Summary() string {
 	unit, limit := c.Series.First()["unit"], c.Capacity.First()
 	var words []string
@@ -151,7 +150,7 @@ func between(early, late string) string {
 	return "between " + day(early) + " and " + day(late)
 }
 
-// exact is as measured, but tells keys from each other.
+// exact formats like measured, but does not round key values.
 func exact(unit, v string) string {
 	if unit == "ids" && float(v) < 1e12 {
 		return count(v)
@@ -159,7 +158,7 @@ func exact(unit, v string) string {
 	return measured(unit, v)
 }
 
-// inUnit writes a value with the name of its unit, where that does not stand in it.
+// inUnit formats a value and appends its unit, unless the format includes it.
 func inUnit(unit, v string) string {
 	switch unit {
 	case "bytes", "share", "bytes/s", "blocks/block", "s/s", "":
@@ -170,7 +169,7 @@ func inUnit(unit, v string) string {
 	return exact(unit, v) + " " + unit
 }
 
-// Some are about n rows, evenly spread, the last among them.
+// Some returns about n evenly spaced rows, including the last.
 func (a answer) Some(n int) (out []row) {
 	by := max(1, (len(a.Rows)+n-1)/n)
 	for i := len(a.Rows) - 1; i >= 0; i -= by {

@@ -1,6 +1,6 @@
-// Package console shows what the agent knows in a browser: limits, tables, requests, instances, risk, audit. The agent
-// starts it. It only reads: all it can run are its own queries, in a session of the engine as the login that has signed
-// in. It must never approve, propose or change anything, and knows nothing that its queries do not tell.
+// Package console is the read-only web interface for limits, tables, requests, instances, risk and the audit log. It
+// runs only its own fixed queries, in an engine session of the signed-in login, and has no other source of data. It
+// must never approve, propose or change anything.
 package console
 
 import (
@@ -16,17 +16,17 @@ import (
 	"foreshadow/sql/session"
 )
 
-// Door is where logins are checked and sessions opened, as for clients of the wire protocol.
+// Door authenticates logins and opens sessions, as for wire protocol clients.
 type Door interface {
-	// SignIn checks a password, with the delays and the record that failures bring. It gives what ByPassword gives.
+	// SignIn checks a password. Failures are delayed and audited. On success it returns the same value as ByPassword.
 	SignIn(ctx context.Context, user, password, remote string) (verifier string, err error)
-	// ByPassword gives a text that changes with the login's password, and "" once it may not sign in by that alone.
+	// ByPassword returns a string that changes with the login's password, or "" if a password alone is not sufficient.
 	ByPassword(ctx context.Context, user string) (verifier string, err error)
 	Connect(ctx context.Context, s session.Startup) (session.Session, error)
 }
 
-// Options of New. TLS is used on every address but those of the loopback interface. Databases names those that can be
-// read, the main one first.
+// Options configures New. TLS is used on all addresses except loopback. Databases lists the readable databases, the
+// main one first.
 type Options struct {
 	Addr      string
 	TLS       *tls.Config
@@ -35,19 +35,19 @@ type Options struct {
 	Log       *slog.Logger
 }
 
-// MaxPages is how many pages are made at the same time, each with a session of its own; others wait.
+// MaxPages limits how many pages render concurrently, each in its own session.
 const MaxPages = 8
 
-// maxClients is how many connections are open at a time; more wait to be accepted.
+// maxClients limits open connections. Further ones wait to be accepted.
 const maxClients = 100
 
-// Server is the console, already listening after New.
+// Server is the console's HTTP server.
 type Server struct {
 	o        Options
 	listener net.Listener
 	loopback bool
 	visits   visits
-	pages    chan struct{} // a place for each page that is being made
+	pages    chan struct{} // semaphore for rendering pages
 	http     *http.Server
 }
 
@@ -60,7 +60,7 @@ func New(o Options) (*Server, error) {
 	addr, _ := listener.Addr().(*net.TCPAddr)
 	s := &Server{o: o, listener: listener, loopback: addr.IP.IsLoopback(), pages: make(chan struct{}, MaxPages)}
 	if !s.loopback && o.TLS == nil {
-		return nil, errors.Join(errors.New("the console needs TLS on an address of the network"), listener.Close())
+		return nil, errors.Join(errors.New("the console needs TLS on a non-loopback address"), listener.Close())
 	}
 	s.listener = bounded(listener, maxClients)
 	s.http = &http.Server{Handler: s.handler(), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 20 * time.Second,
@@ -68,13 +68,13 @@ func New(o Options) (*Server, error) {
 		ErrorLog: slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug)}
 	if !s.loopback {
 		s.http.TLSConfig = o.TLS.Clone()
-		s.http.TLSConfig.NextProtos = nil              // of the other protocol
-		s.http.TLSConfig.ClientAuth = tls.NoClientCert // browsers would ask their user for one
+		s.http.TLSConfig.NextProtos = nil              // drop the wire protocol's ALPN names
+		s.http.TLSConfig.ClientAuth = tls.NoClientCert // browsers would prompt for a certificate
 	}
 	return s, nil
 }
 
-// URL is what a browser on this host opens.
+// URL returns the address for a browser on this host.
 func (s *Server) URL() string {
 	if s.loopback {
 		return "http://" + s.listener.Addr().String() + "/"
@@ -82,7 +82,7 @@ func (s *Server) URL() string {
 	return "https://" + s.listener.Addr().String() + "/"
 }
 
-// Run serves until the context ends. Statements of pages that are being made end with it.
+// Run serves until ctx is canceled, which also cancels running queries.
 func (s *Server) Run(ctx context.Context) error {
 	s.http.BaseContext = func(net.Listener) context.Context { return ctx }
 	stopped := make(chan struct{})
@@ -107,7 +107,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return nil
 }
 
-// Close stops listening. A server that was run has done so already, which is no error.
+// Close stops listening. It is safe to call after Run.
 func (s *Server) Close() error {
 	if err := s.listener.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 		return fmt.Errorf("close the console: %w", err)

@@ -16,12 +16,11 @@ import (
 //go:embed style.css
 var assets embed.FS
 
-// page makes what a page shows, for a login in a database. It names the template and gives its data; an error without
-// data takes the place of the page.
+// page returns the template name and data of a page. If it returns an error, the error page is shown instead.
 type page func(v *view) (template string, data any, err error)
 
-// handler routes requests. What changes nothing is a GET; the others, signing in and out and reading a text of DDL, are
-// refused when another site's page sends them.
+// handler routes requests. The POST requests (sign-in, sign-out and DDL assessment) are rejected if they are
+// cross-origin.
 func (s *Server) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /style.css", cached(http.FileServerFS(assets)))
@@ -32,12 +31,12 @@ func (s *Server) handler() http.Handler {
 		all := s.o.Databases()
 		if len(all) == 0 {
 			s.fail(w, r, frame{}, sqlerr.New(sqlerr.CannotConnectNow, "no database is followed yet").
-				WithHint("Try again when the agent has seen those of the primary."))
+				WithHint("Try again when the agent has found the primary's databases."))
 			return
 		}
 		http.Redirect(w, r, at(all[0], ""), http.StatusSeeOther)
 	})
-	mux.HandleFunc("GET /database", func(w http.ResponseWriter, r *http.Request) { // the picker
+	mux.HandleFunc("GET /database", func(w http.ResponseWriter, r *http.Request) { // the database selector
 		http.Redirect(w, r, at(r.FormValue("name"), ""), http.StatusSeeOther)
 	})
 	for pattern, make := range pages {
@@ -49,8 +48,7 @@ func (s *Server) handler() http.Handler {
 	return s.guard(http.NewCrossOriginProtection().Handler(mux))
 }
 
-// guard sets the headers of every answer, and refuses names of hosts that only a page of somebody else's can have led
-// to this host (DNS rebinding).
+// guard sets the security headers. On loopback it also rejects non-local Host headers, to prevent DNS rebinding.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -72,10 +70,9 @@ func (s *Server) guard(next http.Handler) http.Handler {
 	})
 }
 
-// maxForm is the most bytes of a form.
 const maxForm = 1 << 20
 
-// local says whether a Host header names this host itself.
+// local reports whether a Host header names the loopback interface.
 func local(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -87,7 +84,7 @@ func local(host string) bool {
 	return err == nil && addr.IsLoopback()
 }
 
-// cached is for what is the same for everybody.
+// cached allows caching of static assets.
 func cached(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=300")
@@ -95,10 +92,11 @@ func cached(next http.Handler) http.Handler {
 	})
 }
 
-// pageTime is the most time that the statements of a page take together.
+// pageTime is the timeout for all queries of a page together.
 const pageTime = 30 * time.Second
 
-// show makes a page for who has signed in; others are led to the form. The statements end when the browser leaves.
+// show renders a page for a signed-in user and redirects others to the sign-in form. Queries are canceled if the
+// browser disconnects.
 func (s *Server) show(make page) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		who, ok := s.visitor(w, r)
@@ -117,7 +115,7 @@ func (s *Server) show(make page) http.HandlerFunc {
 		case s.pages <- struct{}{}:
 			defer func() { <-s.pages }()
 		case <-ctx.Done():
-			s.fail(w, r, around, sqlerr.New(sqlerr.TooManyConnections, "too many pages are being made").
+			s.fail(w, r, around, sqlerr.New(sqlerr.TooManyConnections, "too many pages are being rendered").
 				WithHint("Try again in a moment."))
 			return
 		}
@@ -137,7 +135,6 @@ func (s *Server) show(make page) http.HandlerFunc {
 	}
 }
 
-// statusOf is the HTTP status for an error of SQL.
 func statusOf(err error) int {
 	switch sqlerr.Code(err) {
 	case sqlerr.UndefinedObject, sqlerr.UndefinedTable, sqlerr.InvalidCatalogName:

@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// pages are all that show data, by their addresses.
+// pages maps routes to the pages that show data.
 var pages = map[string]page{
 	"GET /db/{database}/":                 limitsPage,
 	"GET /db/{database}/tables":           listPage("tables"),
@@ -25,7 +25,7 @@ var pages = map[string]page{
 	"GET /db/{database}/audit":            auditPage,
 }
 
-// view is one request for a page: where its data comes from, and what was asked.
+// view is one page request with its data source.
 type view struct {
 	*reader
 	request  *http.Request
@@ -33,23 +33,23 @@ type view struct {
 	now      time.Time
 }
 
-// field is a parameter of the address, no longer than a name can sensibly be.
+// field returns a request parameter, truncated to a reasonable length for a name.
 func (v *view) field(name string) string {
 	return cut(strings.ToValidUTF8(v.request.FormValue(name), "�"), 500)
 }
 
-// perPage is how many lines a list shows. Its query asks for one more, which tells whether there are more.
+// perPage is the number of rows per list page. Queries fetch one more to detect a next page.
 const perPage = 50
 
-// list is a part of a long answer, with the way to its other parts.
+// list is one page of a long result.
 type list struct {
 	answer
 	Database, Page, Find string
-	From                 int // the lines before this one
+	From                 int // offset of the first row
 	Now                  time.Time
 }
 
-// list reads a part of a list by its query, which has the searched text and the offset as parameters.
+// list runs a list query, whose parameters are the search text and the offset.
 func (v *view) list(query, address string) list {
 	l := list{Database: v.database, Page: address, Find: v.field("find"), Now: v.now}
 	l.From, _ = strconv.Atoi(v.field("from"))
@@ -58,10 +58,10 @@ func (v *view) list(query, address string) list {
 	return l
 }
 
-// Lines are the rows shown.
+// Lines returns the rows to show.
 func (l list) Lines() []row { return l.Rows[:min(len(l.Rows), perPage)] }
 
-// Next and Before are the addresses of the neighbouring parts, or "".
+// Next returns the URL of the next page, or "".
 func (l list) Next() string {
 	if len(l.Rows) <= perPage {
 		return ""
@@ -69,7 +69,7 @@ func (l list) Next() string {
 	return l.part(l.From + perPage)
 }
 
-// Before is as Next.
+// Before returns the URL of the previous page, or "".
 func (l list) Before() string {
 	if l.From == 0 {
 		return ""
@@ -84,7 +84,7 @@ func (l list) part(from int) string {
 	return at(l.Database, l.Page, "find", l.Find, "from", strconv.Itoa(from))
 }
 
-// Empty says that there is nothing at all, where nothing was searched for.
+// Empty reports whether the unfiltered list has no rows.
 func (l list) Empty() bool { return len(l.Rows) == 0 && l.Find == "" && l.From == 0 && l.Error == nil }
 
 func listPage(name string) page {
@@ -132,7 +132,7 @@ func requestPage(v *view) (string, any, error) {
 	}{v.database, found, v.read("approvals", id)}, nil
 }
 
-// one reads what has a page of its own.
+// one runs the query for a detail page and fails if there is no row.
 func (v *view) one(query, what string, key any) (answer, error) {
 	found := v.read(query, key)
 	if found.Error != nil {
@@ -163,7 +163,6 @@ func instancePage(v *view) (string, any, error) {
 	}{v.database, found, v.read("operations", name), v.read("reports", name), v.read("rehearsals", name)}, nil
 }
 
-// maxScript is the most bytes of a pasted script.
 const maxScript = 30 << 10
 
 func riskPage(v *view) (string, any, error) {
@@ -177,7 +176,7 @@ func riskPage(v *view) (string, any, error) {
 	}
 	if err := v.request.ParseForm(); err != nil || len(v.request.PostForm.Get("ddl")) > maxScript {
 		return "", nil, sqlerr.New(sqlerr.InvalidParameterValue, "a script can have at most %d kB here", maxScript>>10).
-			WithHint("psql takes longer ones: EXPLAIN RISK.")
+			WithHint("Use EXPLAIN RISK in psql for longer scripts.")
 	}
 	data.Script = strings.ReplaceAll(v.request.PostForm.Get("ddl"), "\r\n", "\n")
 	if data.Asked = strings.TrimSpace(data.Script) != ""; data.Asked {

@@ -12,13 +12,12 @@ import (
 	"foreshadow/forecast/chart"
 )
 
-// point is a value at a time.
 type point struct {
 	at    time.Time
 	value float64
 }
 
-// drawn are the lines of a chart. capacity is NaN where there is none.
+// drawn holds the data of a chart. capacity is NaN if there is none.
 type drawn struct {
 	unit                                string
 	capacity                            float64
@@ -26,29 +25,29 @@ type drawn struct {
 	history, low, median, high, earlier []point
 }
 
-// frameOf is the size of a chart in pixels, and how many marks its axes have.
+// frameOf is a chart's size in pixels and the number of ticks on its axes.
 type frameOf struct{ width, height, left, values, dates int }
 
-// A chart is drawn for wide and for narrow windows, so that its text has one size in both.
+// Charts are drawn separately for wide and narrow windows, so that the text size is the same in both.
 var (
 	wide   = frameOf{960, 340, 64, 5, 7}
 	narrow = frameOf{360, 260, 50, 4, 3}
 )
 
-// margins around the plot: for the name of a limit above it, the dates below and half a label beside it.
+// Plot margins: for a limit's label above, the dates below and half a label at the side.
 const (
 	above  = 18
 	below  = 26
 	beside = 10
 )
 
-// plot is a chart as the template writes it: paths in SVG's words, and marks with their texts.
+// plot is a chart as the template needs it: SVG paths and labeled marks.
 type plot struct {
 	Width, Height, Left, Right, Top, Bottom int
 	Band, History, Median, Earlier          string
 	Values, Dates                           []mark
 	Capacity, Today                         *mark
-	Last                                    *mark // where the history ends
+	Last                                    *mark // end of the history
 	from, to                                time.Time
 	lo, hi                                  float64
 }
@@ -58,10 +57,10 @@ type mark struct {
 	Text string
 }
 
-// farAway is how many times the greatest value a capacity may be to be worth the room.
+// farAway is the largest multiple of the maximum value at which a capacity is still drawn.
 const farAway = 2.5
 
-// plot draws, or gives nil if there is nothing to draw.
+// plot lays out the chart, or returns nil if there is nothing to draw.
 func (d drawn) plot(f frameOf) *plot {
 	p := &plot{Width: f.width, Height: f.height, Left: f.left, Right: f.width - beside, Top: above, Bottom: f.height - below}
 	p.lo, p.hi = math.Inf(1), math.Inf(-1)
@@ -119,7 +118,7 @@ func (p *plot) lines(d drawn) {
 	}
 }
 
-// path joins points, at most one for each pixel and a half, and leaves gaps where values are missing.
+// path joins points, thinned to about one per 1.5 pixels, and leaves gaps for missing values.
 func (p *plot) path(line []point) string {
 	var b strings.Builder
 	by, next := max(1, len(line)*3/2/(p.Right-p.Left)), "M"

@@ -18,14 +18,14 @@ import (
 //go:embed queries/*.sql
 var queries embed.FS
 
-// reader runs the console's queries in a session of the engine.
+// reader runs the console's queries in an engine session.
 type reader struct {
-	ctx     context.Context // of the request: the queries end with it
+	ctx     context.Context // the request's context
 	session session.Session
-	notices []*sqlerr.Error // of all queries so far, each once
+	notices []*sqlerr.Error // deduplicated, from all queries
 }
 
-// settings are those of every session. The rest of the login's session is as in psql.
+// settings apply to every console session.
 var settings = map[string]string{"application_name": "foreshadow console", "TimeZone": "UTC", "DateStyle": "ISO",
 	"IntervalStyle": "postgres", "default_transaction_read_only": "on", "statement_timeout": "20s"}
 
@@ -39,19 +39,19 @@ func open(ctx context.Context, door Door, user, database, remote string, tls boo
 
 func (r *reader) close() { _ = r.session.Close() }
 
-// row has the texts of its columns, "" for NULL.
+// row maps column names to text values, with "" for NULL.
 type row map[string]string
 
-// answer is what a query gave, or its error, and the query as it can be pasted into psql.
+// answer is a query's rows or error, with its SQL for pasting into psql.
 type answer struct {
 	Rows  []row
 	SQL   string
 	Error *sqlerr.Error
-	// Incomplete is true if a notice came with the rows. The frame of the page shows it.
+	// Incomplete is true if the query raised a notice, which the page frame shows.
 	Incomplete bool
 }
 
-// First is the first row, without any columns if there is none.
+// First returns the first row, or an empty row.
 func (a answer) First() row {
 	if len(a.Rows) == 0 {
 		return row{}
@@ -59,12 +59,11 @@ func (a answer) First() row {
 	return a.Rows[0]
 }
 
-// read runs the query of a file with its parameters, texts and integers. One that fails does not keep others of the page from
-// being answered.
+// read runs the named query with string and integer parameters. A failure does not affect the page's other queries.
 func (r *reader) read(name string, args ...any) answer {
 	text, err := queries.ReadFile("queries/" + name + ".sql")
 	if err != nil {
-		panic(err) // the name is one of this package's
+		panic(err) // names are constants of this package
 	}
 	sql := strings.TrimRight(string(text), "; \n")
 	a := answer{SQL: filledIn(sql, args) + ";"}
@@ -118,7 +117,7 @@ func (r *reader) run(sql string, args []any) ([]row, error) {
 	return r.texts(portal.Fields(), rows)
 }
 
-// texts reads all rows as psql would get them.
+// texts reads all rows in text format.
 func (r *reader) texts(fields []result.Field, rows result.Rows) (list []row, err error) {
 	encoder, err := encode.New(fields, nil, func() (*encode.Settings, error) {
 		return encode.ParseSettings(r.session.Status())
@@ -144,7 +143,7 @@ func (r *reader) texts(fields []result.Field, rows result.Rows) (list []row, err
 	return list, nil
 }
 
-// columns reads a DataRow message: its type, length and number of columns, then each column after its length.
+// columns decodes a DataRow message.
 func columns(message []byte, fields []result.Field) row {
 	out, rest := make(row, len(fields)), message[7:]
 	for _, f := range fields {
@@ -156,7 +155,7 @@ func columns(message []byte, fields []result.Field) row {
 
 var parameter = regexp.MustCompile(`\$[0-9]+`)
 
-// filledIn puts the parameters' values into a query, for a person to paste.
+// filledIn inlines the parameter values into a query, for display.
 func filledIn(sql string, args []any) string {
 	return parameter.ReplaceAllStringFunc(sql, func(p string) string {
 		n, _ := strconv.Atoi(p[1:])
@@ -170,7 +169,7 @@ func filledIn(sql string, args []any) string {
 	})
 }
 
-// literal quotes a text as PostgreSQL's quote_literal does.
+// literal quotes a string as PostgreSQL's quote_literal does.
 func literal(v string) string {
 	quoted := "'" + strings.ReplaceAll(v, "'", "''") + "'"
 	if strings.Contains(v, `\`) {

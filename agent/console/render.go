@@ -13,7 +13,7 @@ import (
 //go:embed pages/*.html
 var pageFiles embed.FS
 
-// templates have what all pages share; each page adds its own "main" and "title".
+// templates combines the shared templates with each page's "main" and "title".
 var templates = parsePages()
 
 func parsePages() map[string]*template.Template {
@@ -27,7 +27,7 @@ func parsePages() map[string]*template.Template {
 	return all
 }
 
-// frame is what stands around every page. User is empty for who has not signed in.
+// frame is the data of the layout around every page. User is empty before sign-in.
 type frame struct {
 	Page, User, Database string
 	Databases            []string
@@ -35,7 +35,7 @@ type frame struct {
 	Notices              []*sqlerr.Error
 }
 
-// render writes a page. Nothing has been written before, so that an error of a template can still be told.
+// render writes a page. Output is buffered, so that a template error can still be reported.
 func (s *Server) render(w http.ResponseWriter, r *http.Request, status int, name string, f frame) {
 	f.Page = name
 	var text bytes.Buffer
@@ -51,13 +51,13 @@ func (s *Server) render(w http.ResponseWriter, r *http.Request, status int, name
 	}
 }
 
-// fail tells of an error in the place of a page.
+// fail renders the error page.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, around frame, err error) {
 	around.Data = sqlerr.From(err)
 	s.render(w, r, statusOf(err), "error", around)
 }
 
-// at is the address of a page of a database, with parameters as pairs of name and value.
+// at returns the URL of a database's page. params are name-value pairs.
 func at(database, page string, params ...string) string {
 	values := url.Values{}
 	for i := 0; i+1 < len(params); i += 2 {

@@ -9,11 +9,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// maxPassword bounds what is hashed.
+// maxPassword limits the input to password hashing.
 const maxPassword = 1024
 
-// cookieName has a prefix with TLS, which keeps other hosts of the domain from setting it. It has the port that the browser
-// asks, since browsers send a cookie to all ports of a host: consoles of several agents may be reached there.
+// cookieName includes the port, because browsers share cookies across a host's ports, where several consoles may run.
+// With TLS, the __Host- prefix stops other hosts in the domain from setting the cookie.
 func (s *Server) cookieName(r *http.Request) string {
 	name := "foreshadow-" + (&url.URL{Host: r.Host}).Port()
 	if s.loopback {
@@ -27,7 +27,7 @@ func (s *Server) setCookie(w http.ResponseWriter, r *http.Request, value string,
 		Secure: !s.loopback, SameSite: http.SameSiteStrictMode})
 }
 
-// visitor is who sends a request. A visit ends with its login, and with the password that it began with.
+// visitor returns the request's sign-in. A sign-in ends when its login is removed or its password changes.
 func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok bool) {
 	cookie, err := r.Cookie(s.cookieName(r))
 	if err == nil {
@@ -52,7 +52,7 @@ func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok 
 	return who, false
 }
 
-// signInForm is shown to who is to sign in.
+// signInForm is the data of the sign-in page.
 type signInForm struct{ User, Then, Error, Hint string }
 
 func (s *Server) signInForm(w http.ResponseWriter, r *http.Request) {
@@ -86,7 +86,7 @@ func (s *Server) signOut(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/sign-in", http.StatusSeeOther)
 }
 
-// own gives an address if it is one of this console's, as only these may follow signing in.
+// own returns address if it is a local path and "/" otherwise, to prevent open redirects.
 func own(address string) string {
 	if !strings.HasPrefix(address, "/") || strings.HasPrefix(address, "//") || strings.ContainsAny(address, "\\\r\n\t") {
 		return "/"

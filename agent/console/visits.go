@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// How long somebody stays signed in, without a page and at all, and in how many browsers.
+// The idle timeout and maximum lifetime of a sign-in, and the number of sign-ins per login.
 const (
 	idleTime  = time.Hour
 	visitTime = 12 * time.Hour
 	maxVisits = 10
 )
 
-// visit is a login that has signed in with a browser.
+// visit is a browser sign-in.
 type visit struct {
 	user     string
-	verifier string // what its password was checked against
+	verifier string // the verifier at sign-in
 	begun    time.Time
 	seen     time.Time
 }
 
-// visits are kept under the hashes of their cookies. The zero value is ready.
+// visits stores sign-ins by cookie hash. The zero value is ready to use.
 type visits struct {
 	mu  sync.Mutex
 	all map[[sha256.Size]byte]*visit
 }
 
-// begin gives a new visit's cookie. The login's oldest visit ends where it has too many.
+// begin starts a visit and returns its cookie. If the login has too many visits, the oldest ends.
 func (v *visits) begin(user, verifier string, now time.Time) (cookie string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -59,7 +59,7 @@ func (v *visit) over(now time.Time) bool {
 	return now.Sub(v.seen) > idleTime || now.Sub(v.begun) > visitTime
 }
 
-// find gives the visit of a cookie, and notes that it goes on.
+// find returns a cookie's visit and resets its idle timeout.
 func (v *visits) find(cookie string, now time.Time) (found visit, ok bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -76,7 +76,6 @@ func (v *visits) find(cookie string, now time.Time) (found visit, ok bool) {
 	return *known, true
 }
 
-// end forgets a visit; there need not be one.
 func (v *visits) end(cookie string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
