@@ -36,8 +36,8 @@ func (f migrationFile) parts() ([]migrationFile, error) {
 		return nil, f.refuse(0, "a statement precedes the up section of the migration", "Move it into that section.")
 	}
 	if at := substituted.FindStringIndex(f.text); at != nil {
-		return nil, f.refuse(at[0], "goose puts variables of its environment here",
-			"Give a file in which they have their values.")
+		return nil, f.refuse(at[0], "goose substitutes environment variables here",
+			"Provide a file with the values substituted.")
 	}
 	var made strings.Builder
 	made.WriteString(f.text[:begins[0][0]])

@@ -17,7 +17,7 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// words are the functions that templates write values with. Each takes the texts that a query gave.
+// words are the template functions. They format the text values that queries return.
 var words = template.FuncMap{
 	"at": at, "cut": func(n int, v string) string { return cut(v, n) }, "number": number, "size": size, "measured": measured,
 	"count": count, "day": day, "moment": moment, "days": days, "soon": soon, "share": share, "bar": bar, "spoken": spoken,
@@ -27,19 +27,19 @@ var words = template.FuncMap{
 	"plotted": func(p *plot, id, title, summary string) plotted { return plotted{p, id, title, summary} },
 }
 
-// plotted is a chart with its name and its summary in words.
+// plotted is a chart with its title and text summary.
 type plotted struct {
 	Plot               *plot
 	ID, Title, Summary string
 }
 
-// measure is one that a table's page can show.
+// measure is a series that a table's page can show.
 type measure struct{ Measure, Name string }
 
 var measures = []measure{{series.VolumeRows.Name, "Rows"}, {series.VolumeHeapBytes.Name, "Heap"},
 	{series.VolumeIndexBytes.Name, "Indexes"}, {series.VolumeToastBytes.Name, "TOAST"}}
 
-// pretty writes JSON with a line for each member. It leaves nothing out: people approve what they read here.
+// pretty indents JSON. It never truncates, because approvers read plans here.
 func pretty(v string) string {
 	var b bytes.Buffer
 	if json.Indent(&b, []byte(v), "", "  ") != nil {
@@ -48,7 +48,7 @@ func pretty(v string) string {
 	return b.String()
 }
 
-// ident quotes a name for psql, where it needs that.
+// ident quotes an identifier if necessary.
 func ident(v string) string {
 	if plain.MatchString(v) {
 		return v
@@ -58,7 +58,7 @@ func ident(v string) string {
 
 var plain = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
 
-// cut shortens a text to n characters.
+// cut truncates v to n characters.
 func cut(v string, n int) string {
 	if len(v) <= n || utf8.RuneCountInString(v) <= n {
 		return v
@@ -74,12 +74,12 @@ func float(v string) float64 {
 	return f
 }
 
-// number writes a value briefly, such as 1.2M.
+// number abbreviates a value, such as 1.2M.
 func number(v string) string { return measured("", v) }
 
 func size(v string) string { return measured("bytes", v) }
 
-// measured writes a value in its unit.
+// measured formats a value in its unit.
 func measured(unit, v string) string {
 	f := float(v)
 	if math.IsNaN(f) {
@@ -94,7 +94,7 @@ func measured(unit, v string) string {
 	return chart.Label(f, unit)
 }
 
-// count writes a whole number with its thousands apart.
+// count formats an integer with thousands separators.
 func count(v string) string {
 	f := float(v)
 	if math.IsNaN(f) {
@@ -110,13 +110,13 @@ func count(v string) string {
 	return digits
 }
 
-// parseTime reads a timestamptz of a session in UTC with ISO dates.
+// parseTime parses a timestamptz in ISO style.
 func parseTime(v string) (time.Time, bool) {
 	t, err := time.Parse("2006-01-02 15:04:05.999999999Z07", v)
 	return t.UTC(), err == nil
 }
 
-// stamp is a time as HTML wants it.
+// stamp formats a time for an HTML datetime attribute.
 func stamp(v string) string {
 	t, _ := parseTime(v)
 	return t.Format(time.RFC3339)
@@ -129,7 +129,6 @@ func day(v string) string {
 	return "–"
 }
 
-// moment is a time element's text.
 func moment(v string) string {
 	if t, ok := parseTime(v); ok {
 		return t.Format("2 Jan 2006 15:04") + " UTC"
@@ -137,7 +136,7 @@ func moment(v string) string {
 	return "–"
 }
 
-// days are those from now until a time.
+// days returns the number of days from now until a time.
 func days(now time.Time, v string) string {
 	t, ok := parseTime(v)
 	if !ok {
@@ -146,7 +145,7 @@ func days(now time.Time, v string) string {
 	return count(strconv.Itoa(max(0, int(t.Sub(now).Hours()/24))))
 }
 
-// soon says how urgent a date is, as a class of the style sheet.
+// soon returns the CSS class for a date's urgency.
 func soon(now time.Time, v string) string {
 	t, ok := parseTime(v)
 	switch left := t.Sub(now); {
@@ -160,7 +159,7 @@ func soon(now time.Time, v string) string {
 	return "calm"
 }
 
-// share is how much of the greatest value is reached, in percent from 0 to 100.
+// share returns current as a percentage of greatest, from 0 to 100.
 func share(current, greatest string) int {
 	f := 100 * float(current) / float(greatest)
 	if math.IsNaN(f) || f < 0 {
@@ -169,7 +168,7 @@ func share(current, greatest string) int {
 	return int(min(f, 100))
 }
 
-// used says how much of a limit is reached, such as 99.98 % of 2.15G ids.
+// used formats the usage of a limit, such as "99.98 % of 2.15G ids".
 func used(unit, current, greatest string) string {
 	percent := 100 * float(current) / float(greatest)
 	digits := 0
@@ -189,7 +188,7 @@ func used(unit, current, greatest string) string {
 	return text + " of " + inUnit(unit, greatest)
 }
 
-// whole are the objects of limits that are not one table's: there the kind is the name.
+// whole lists the limit objects that are not tables. Their limits are named by kind.
 var whole = map[string]bool{"host": true, "server": true}
 
 func limitName(kind, object string) string {
@@ -206,7 +205,7 @@ func limitKind(kind, object string) string {
 	return spoken(kind)
 }
 
-// bar is a share as the length of a bar of 100.
+// bar converts a percentage to a bar length from 0 to 100.
 func bar(percent string) int { return share(percent, "100") }
 
 // spoken turns a name such as integer_key into words.
@@ -221,7 +220,7 @@ func spoken(v string) string {
 	return strings.ToUpper(v[:1]) + v[1:]
 }
 
-// seconds writes a duration that was computed in seconds.
+// seconds formats a duration given in seconds.
 func seconds(v string) string {
 	f := float(v)
 	switch {
@@ -239,7 +238,7 @@ func seconds(v string) string {
 	return fmt.Sprintf("%.0f h", f/3600)
 }
 
-// stateClass groups the states of requests, instances and the like by what a reader should feel.
+// stateClass returns the CSS class for the state of a request, an instance or a similar object.
 func stateClass(v string) string {
 	switch strings.ToLower(v) {
 	case "pending", "approved", "executing", "building", "creating", "careful", "waiting", "warned", "indeterminate":

@@ -10,24 +10,25 @@ import (
 	"foreshadow/forecast"
 )
 
-// Expectations are for whole minutes, computed from counts of ten seconds, so that the first comes after half a
+// Expectations cover whole minutes. They are computed from ten-second counts, so the first is available after half a
 // minute.
 const (
 	bucket     = time.Minute
 	slice      = 10 * time.Second
 	perBucket  = int(bucket / slice)
 	minSlices  = 3
-	fromMinute = 5 // whole minutes from which minutes are compared instead of slices
+	fromMinute = 5 // minutes of data from which minutes replace slices
 )
 
-// expecting holds since when changes are observed, and the last minute with an expectation.
+// expecting tracks when observation began and the last minute that has an expectation.
 type expecting struct {
-	mu          sync.Mutex // held while the next ones are computed
+	mu          sync.Mutex // held during Expect
 	since, last time.Time
 }
 
-// Expect stores how many changes of each table the next minute should bring, before it begins: otherwise a deviation
-// would be no surprise. Run calls it several times a minute; only the first call in a minute has work to do.
+// Expect stores the expected number of changes per table for the next minute. It must do so in advance, or a deviation
+// would already influence the expectation. Run calls it several times per minute, and only the first call does any
+// work.
 func (r *Runner) Expect(ctx context.Context) error {
 	e := &r.coming
 	e.mu.Lock()
@@ -49,7 +50,7 @@ func (r *Runner) Expect(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read relations: %w", err)
 	}
-	from := e.since.Truncate(slice).Add(slice) // the first complete slice since then, or with captured changes
+	from := e.since.Truncate(slice).Add(slice) // first complete slice of observation or of captured changes
 	for _, c := range counts {
 		if at := c.At.Truncate(slice).Add(slice); at.Before(from) {
 			from = at

@@ -12,20 +12,20 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// Notes of limits that the models do not give.
+// Notes for limits that need no model.
 const (
 	atBound = "at its bound: more is refused"
 	noNulls = "from then on the column can be NOT NULL"
 )
 
-// Columns are read once an hour. Their use is stored, and reported, from these shares of the capacity on.
+// Columns are read hourly. Their usage is stored from storeShare of the capacity, and reported from tellShare.
 const (
 	lookEvery  = time.Hour
 	storeShare = 0.25
 	tellShare  = 0.5
 )
 
-// columnUse is how much of what a column can hold is used: up to bound or, if it falls, down to it.
+// columnUse is a column's usage of a capacity. Values rise toward bound, or fall toward it if falls is set.
 type columnUse struct {
 	forecast.ColumnUse
 	object     string // schema.table.column
@@ -40,14 +40,14 @@ const (
 	typeInt4    = 23
 	typeVarchar = 1043
 	typeNumeric = 1700
-	headerSize  = 4 // of a type modifier
+	headerSize  = 4 // included in a type modifier
 )
 
-// ofKey is the kind of the use of a key, which has its own limit: only its history counts.
+// ofKey is the usage kind of a key. Keys have separate limits, so only the history is used.
 const ofKey = "integer_key"
 
-// capacities lists what bounds a column: its type, unless it is a key, and check constraints. Every column can also run
-// out of NULLs.
+// capacities lists a column's limits: its type (unless it is a key), its check constraints, and the point at which no
+// NULLs remain.
 func (s samples) capacities(object string, c *change.Column) []columnUse {
 	var out []columnUse
 	add := func(kind, unit string, bound float64, falls bool) {
@@ -84,7 +84,7 @@ func (s samples) capacities(object string, c *change.Column) []columnUse {
 	return out
 }
 
-// columnUses reads how far a table's columns use their capacities, at most once an hour.
+// columnUses reads the usage of a table's columns, at most once an hour.
 func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation) ([]columnUse, error) {
 	m := r.remembered(rel)
 	if in.at.Sub(m.usesAt) < lookEvery {
@@ -108,7 +108,7 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 	return found, nil
 }
 
-// value returns the use and its bound, both with the sign by which a larger use is nearer to the bound.
+// value returns the usage and its bound, negated if necessary so that the usage rises toward the bound.
 func (u *columnUse) value() (value, bound float64) {
 	switch {
 	case u.kind == "not_null":
@@ -119,8 +119,8 @@ func (u *columnUse) value() (value, bound float64) {
 	return u.Max, u.bound
 }
 
-// share is the used part of the capacity; 1 if the capacity has no natural zero. What has fallen to its bound lies
-// there for good, such as an amount that must not be negative, and uses nothing.
+// share returns the used fraction of the capacity, or 1 if the capacity has no natural zero. It returns 0 for a value
+// at its lower bound, which is normal, as for an amount that must not be negative.
 func (u *columnUse) share() float64 {
 	value, bound := u.value()
 	switch {
@@ -132,7 +132,7 @@ func (u *columnUse) share() float64 {
 	return value / bound
 }
 
-// measure is the measure under which the use is stored.
+// measure returns the measure under which the usage is stored.
 func (u *columnUse) measure() series.Measure {
 	switch {
 	case u.kind == "not_null":
@@ -143,7 +143,7 @@ func (u *columnUse) measure() series.Measure {
 	return series.KeyColumnMax
 }
 
-// columnSamples returns the uses to store, so that later runs know the history.
+// columnSamples returns the usage samples to store for later runs.
 func (t *table) columnSamples(at time.Time) []forecast.Sample {
 	var out []forecast.Sample
 	for i := range t.columns {
@@ -162,7 +162,7 @@ func (t *table) columnSamples(at time.Time) []forecast.Sample {
 	return out
 }
 
-// columns finds when a table's columns that are near their bounds reach them.
+// columns forecasts when the columns of a table that are near their bounds will reach them.
 func (b *bounds) columns(ctx context.Context, t *table) error {
 	for i := range t.columns {
 		if err := ctx.Err(); err != nil {
@@ -194,8 +194,8 @@ func (b *bounds) columns(ctx context.Context, t *table) error {
 	return nil
 }
 
-// useHistory is the daily history of a use: from the rows by creation time if that is long enough, otherwise as
-// measured.
+// useHistory returns the daily history of a usage. It is derived from the rows' creation times if those cover enough
+// days, and from stored samples otherwise.
 func (s samples) useHistory(u *columnUse, value float64) forecast.Series {
 	out := forecast.Series{ID: u.measure().Of(u.object)}
 	if n := int(s.at.Truncate(day).Sub(u.Start) / day); len(u.Daily) > 0 && n >= minDays && !u.falls {
@@ -215,9 +215,9 @@ func (s samples) useHistory(u *columnUse, value float64) forecast.Series {
 	return until(s.at, out, append(out.Values, value))
 }
 
-// slope replaces the steps of a running maximum by lines between its records. Records are rare, so a model of single
-// days would see no growth. Until the next record is overdue, the last line continues to the end, and all values are
-// lowered so that it ends at the current maximum.
+// slope replaces the steps of a running maximum with lines between its new highs. New highs are rare, so a daily model
+// would otherwise see no growth. Unless the next high is overdue, the last line is extended to the end, and all values
+// are shifted to end at the current maximum.
 func slope(values []float64) {
 	line := func(from, to int, last float64) {
 		first := values[from]

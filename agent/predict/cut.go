@@ -46,8 +46,8 @@ func (r *Runner) VolumesFrom(ctx context.Context, cut, horizon time.Time, measur
 	return in.volumes.ahead(ctx, horizon.Sub(cut))
 }
 
-// prependCreated extends each table's measured rows into the past with the history that was derived from creation
-// times and stored. Unlike a new derivation, that history includes the rows that were deleted after the cut.
+// prependCreated extends each table's measured row counts backward with the stored history derived from creation times.
+// Unlike a fresh derivation, that history includes rows deleted after the cut.
 func (s samples) prependCreated() {
 	for _, id := range s.ids() {
 		measure, table, _ := series.Parse(id)
@@ -62,10 +62,10 @@ func (s samples) prependCreated() {
 	}
 }
 
-// cutStore shows a reader what was known at a cut, and stores nothing.
+// cutStore is a Store that shows only the data known at a cut, and discards writes.
 type cutStore struct {
 	Store
-	known samples // until the cut
+	known samples // samples up to the cut
 	rows  map[string]int64
 	names map[uint32]string
 }

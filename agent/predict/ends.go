@@ -9,19 +9,19 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// PostgreSQL numbers blocks and TOAST values by 32 bits. A TOAST page of 8 kB holds at most four chunks, at worst
-// each of another value.
+// PostgreSQL uses 32-bit numbers for blocks and TOAST values. An 8 kB TOAST page holds at most four chunks, in the
+// worst case each from a different value.
 const (
 	maxTableBytes  = 8192 * (1<<32 - 1)
 	maxToastValues = 1 << 32
 	bytesPerChunk  = 2048
-	nearSize       = 0.001 // of the limit: smaller tables are only looked at when none is larger
+	nearSize       = 0.001 // below this fraction of the limit, only the largest table is forecast
 )
 
-// modelPresent is the basis of dates that need no forecast.
+// modelPresent is the model name for dates that need no forecast.
 const modelPresent = "the present"
 
-// afterLastPartition says what happens to rows beyond the last range of a partitioned table.
+// afterLastPartition describes what happens to rows beyond the last partition range.
 func (b *bounds) afterLastPartition(object string) string {
 	if rest, _ := b.last(series.KeyPartitionDefault.Of(object)); rest > 0 {
 		return "then rows go to the default partition"
@@ -29,16 +29,16 @@ func (b *bounds) afterLastPartition(object string) string {
 	return "then rows find no partition"
 }
 
-// addedInTime is the note of a partitioned table that gets new partitions as early as usual.
+// addedInTime is the note for a table whose partitions are being added on their usual schedule.
 const addedInTime = limits.NoneInSight + ": partitions are added in time"
 
-// extensions are how often partitions must have been added to expect that it goes on.
+// extensions is how many times partitions must have been added to assume that this will continue.
 const extensions = 3
 
-// extended reports whether a partitioned table gets new partitions as early as usual. ends is the history of where its
-// last one ends, left is what is left now, and reached tells how far rows were at a time.
+// extended reports whether a table's partitions are being added on their usual schedule. ends is the history of the
+// last partition's upper bound, left is the current headroom, and reached returns the key's value at a time.
 func extended(ends forecast.Series, left float64, reached func(time.Time) float64) bool {
-	var usual []float64 // the least that can have been left when partitions were added
+	var usual []float64 // minimum headroom each time partitions were added
 	for i := 1; i < len(ends.Values); i++ {
 		if before := ends.Values[i-1]; ends.Values[i] > before {
 			spare := before - reached(ends.Start.Add(time.Duration(i+1)*ends.Step))
@@ -47,11 +47,12 @@ func extended(ends forecast.Series, left float64, reached func(time.Time) float6
 			}
 		}
 	}
-	least := forecast.Quantile(usual, 0.1) // once late is not usual
+	least := forecast.Quantile(usual, 0.1) // ignores an occasional late addition
 	return len(usual) >= extensions && least >= 0 && left > 0.9*least
 }
 
-// timePartition finds the end of a table partitioned by time. New rows belong to the present, so the date is exact.
+// timePartition finds when a table partitioned by time runs out of partitions. New rows carry the current time, so the
+// date is exact.
 func (b *bounds) timePartition(object string) {
 	id := series.KeyPartitionUntil.Of(object)
 	end, ok := b.recent(id)
@@ -71,7 +72,7 @@ func (b *bounds) timePartition(object string) {
 	b.found = append(b.found, l)
 }
 
-// keyPartition finds the end of a table partitioned by a number, which its key reaches.
+// keyPartition forecasts when a numeric key passes a table's last partition.
 func (b *bounds) keyPartition(object string) (err error) {
 	id := series.KeyPartitionEnd.Of(object)
 	end, ok := b.recent(id)
@@ -93,7 +94,8 @@ func (b *bounds) keyPartition(object string) (err error) {
 	return err
 }
 
-// sizes finds when heaps and TOAST tables reach their maximum sizes: the largest of each and others that come near.
+// sizes forecasts when heaps and TOAST tables reach their maximum size. It covers the largest of each, and any others
+// near the limit.
 func (b *bounds) sizes() error {
 	most, known := b.last(series.LimitTableBytes.Name)
 	if !known {
@@ -101,7 +103,7 @@ func (b *bounds) sizes() error {
 	}
 	for _, k := range []struct {
 		kind, unit string
-		max, per   float64 // bytes for each unit
+		max, per   float64 // bytes per unit
 		series.Measure
 	}{
 		{"table_size", "bytes", most, 1, series.VolumeHeapBytes},

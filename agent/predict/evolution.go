@@ -15,8 +15,8 @@ import (
 	"foreshadow/sql/parse"
 )
 
-// schemaEvents returns all known schema changes, oldest first, under the current table names, and since when they are
-// complete. It first stores what was captured since the last run, because that outlives the log.
+// schemaEvents returns all known schema changes, oldest first, under the current table names, and the time from which
+// the list is complete. It first stores the changes captured since the last run, so that they outlive the change log.
 func (r *reader) schemaEvents(ctx context.Context) ([]forecast.SchemaEvent, time.Time, error) {
 	from, captured, err := r.o.Store.ShapeChanges(ctx)
 	if err != nil {
@@ -42,8 +42,8 @@ func (r *reader) schemaEvents(ctx context.Context) ([]forecast.SchemaEvent, time
 	return currentEvents(events), from, nil
 }
 
-// statementEvents parses the statements of the event trigger. A text with several statements arrives once for each of
-// them and counts once in its transaction.
+// statementEvents parses the statements from the event trigger. A multi-statement text arrives once per statement, but
+// is counted once per transaction.
 func statementEvents(statements []change.Statement) []forecast.SchemaEvent {
 	seen := map[string]bool{}
 	var out []forecast.SchemaEvent
@@ -55,7 +55,7 @@ func statementEvents(statements []change.Statement) []forecast.SchemaEvent {
 		seen[once] = true
 		changes, err := parse.SchemaChanges(s.Text)
 		if err != nil {
-			continue // a later version's syntax; what it did to columns shows in the tables' shapes
+			continue // newer syntax; column changes still show in the table shapes
 		}
 		for _, c := range changes {
 			e := forecast.SchemaEvent{At: s.At, Relation: qualified(c.Schema, c.Table, &s), Kind: c.Kind,
@@ -70,8 +70,8 @@ func statementEvents(statements []change.Statement) []forecast.SchemaEvent {
 	return out
 }
 
-// qualified returns a table's name as capture writes it. A statement may rely on the search path; then the objects
-// that it changed tell the schema.
+// qualified returns a table's schema-qualified name. For an unqualified name, the schema comes from the changed objects
+// or the search path.
 func qualified(schema, table string, s *change.Statement) string {
 	if schema != "" {
 		return schema + "." + table
@@ -89,12 +89,12 @@ func qualified(schema, table string, s *change.Statement) string {
 	return "public." + table
 }
 
-// deployDelay is the longest time from writing a migration to running it. An imported event that was also captured
-// within it counts once.
+// deployDelay is the maximum time between writing and running a migration. An imported event with a captured match
+// within this time is a duplicate.
 const deployDelay = 30 * day
 
-// currentEvents gives events the current names of their tables and removes duplicates: the trigger and the table's
-// columns report the same change, and so may an import.
+// currentEvents applies the current table names to events and removes duplicates. The event trigger, the table shapes
+// and an import can all report the same change.
 func currentEvents(events []forecast.SchemaEvent) []forecast.SchemaEvent {
 	out := slices.Clone(events)
 	for i, e := range events {
@@ -102,7 +102,7 @@ func currentEvents(events []forecast.SchemaEvent) []forecast.SchemaEvent {
 			continue
 		}
 		for k := range out {
-			// in one transaction, whose events come in any order
+			// The events of one transaction arrive in any order.
 			together := out[k].At.Equal(e.At) && out[k].Kind != hazard.CreateTable
 			if out[k].Relation == e.Object && (k < i || together) {
 				out[k].Relation = e.Relation
@@ -128,8 +128,8 @@ func currentEvents(events []forecast.SchemaEvent) []forecast.SchemaEvent {
 	})
 }
 
-// schemaChanges returns the expected schema changes with their probability within a time span, and dates up to a
-// horizon. Limits that force a change count too.
+// schemaChanges returns the expected schema changes, with their probability within a time span and their dates up to a
+// horizon. It includes changes that a limit will force.
 func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast.Limit) []forecast.SchemaChange {
 	var tables []hazard.Table
 	for _, t := range in.volumes.tables {
@@ -155,7 +155,7 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 		}
 		forced := forecast.SchemaChange{Relation: relation, What: what, Within: within,
 			Probability: chanceBy(l, in.at, in.at.Add(within)), P10: l.P10, P50: l.P50, P90: l.P90, Basis: l.Basis,
-			Because: fmt.Sprintf("%s of %s is reached", l.Kind, l.Object)} // without values, which not everyone may read
+			Because: fmt.Sprintf("%s of %s is reached", l.Kind, l.Object)} // omits values, which not every login may read
 		i := slices.IndexFunc(out, func(c forecast.SchemaChange) bool {
 			return c.Relation == relation && c.What == hazard.AnyChange
 		})
@@ -168,14 +168,14 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 	return out
 }
 
-// remedies are the schema changes that a limit forces.
+// remedies maps limit kinds to the schema change that they force.
 var remedies = map[string]string{
 	"integer_key": "alter_type", "integer_range": "alter_type", "numeric_range": "alter_type",
 	"text_length": "alter_type",
 	"check_bound": "drop_constraint", "partition_range": "add_partition",
 }
 
-// either adds a forced change to the probability and dates of a table's next change of any kind.
+// either combines a forced change with the forecast of a table's next change of any kind.
 func either(any, forced forecast.SchemaChange) forecast.SchemaChange {
 	sooner := func(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, compareDates) }
 	any.Probability = 1 - (1-any.Probability)*(1-forced.Probability)
@@ -184,8 +184,8 @@ func either(any, forced forecast.SchemaChange) forecast.SchemaChange {
 	return any
 }
 
-// chanceBy is the probability that a limit is reached by a time, interpolated between its dates. Beyond the late date
-// the remainder halves with every distance between the median and the late date.
+// chanceBy returns the probability that a limit is reached by a time, interpolated between its quantile dates. After
+// P90, the remaining probability halves with each interval of P90 - P50.
 func chanceBy(l forecast.Limit, now, by time.Time) float64 {
 	from, p := now, 0.0
 	for _, q := range []struct {

@@ -8,16 +8,16 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// total is the object of series about all tables together. Tables have a schema in their names.
+// total is the object name of series that sum over all tables. It cannot collide with a table, whose name includes a
+// schema.
 const total = "total"
 
-// modelSum is the model name of a forecast that sums those of its parts.
 const modelSum = "sum of its tables"
 
-// group is a partitioned table, or all tables. Its history is daily and ends now.
+// group is a partitioned table, or the set of all tables. Its history is daily and ends now.
 type group struct {
-	table         // only its name, rows and history
-	members []int // of v.tables
+	table         // only relation, rows and history are set
+	members []int // indexes into volumes.tables
 }
 
 // addGroups finds the partitioned tables with captured partitions, and adds the total last.
@@ -48,10 +48,11 @@ func (v *volumes) addGroups(partitions []forecast.Reference) {
 	}
 }
 
-// sumHistory is the history of several tables together in one of amounts. What earlier runs have stored counts tables
-// that were dropped since. Before that it is the sum of the tables' histories. One from created-at columns begins with
-// the first rows, so earlier days count as zero, also for young partitions beside such partitions. Other tables keep
-// their first known value before it.
+// sumHistory returns the combined history of several tables for one of amounts. It uses the sums stored by earlier
+// runs, which include tables dropped since, and before those the sum of the tables' histories.
+//
+// A history derived from creation times starts with the first rows, so earlier days count as zero. The same applies to
+// young partitions whose siblings have such a history. Other tables are extended backward with their first known value.
 func (v *volumes) sumHistory(name string, members []int, m series.Measure) forecast.Series {
 	longest, dated := 0, false
 	for _, i := range members {
@@ -68,7 +69,7 @@ func (v *volumes) sumHistory(name string, members []int, m series.Measure) forec
 		for k := range longest {
 			switch at := len(past.Values) - longest + k; {
 			case at >= 0:
-				sums[k] += a.before(past.Values[at], t.rows) // a gap stays a gap
+				sums[k] += a.before(past.Values[at], t.rows) // NaN gaps propagate
 			case past.Source != "created_at" && len(past.Values) > 0 && !dated:
 				sums[k] += a.before(past.Values[0], t.rows)
 			}
@@ -78,7 +79,7 @@ func (v *volumes) sumHistory(name string, members []int, m series.Measure) forec
 	return overlay(until(v.at, s, sums), v.series[s.ID], now, v.at)
 }
 
-// nested reports whether a group lies inside another one, except the total. The outer one then decides.
+// nested reports whether a group is inside another group other than the total.
 func (v *volumes) nested(g *group) bool {
 	return slices.ContainsFunc(v.groups, func(o group) bool {
 		return o.relation != total && len(o.members) > len(g.members) &&
@@ -86,8 +87,8 @@ func (v *volumes) nested(g *group) bool {
 	})
 }
 
-// groupResults sums the tables' results, which come in the order of the tables and their amounts. Medians and bounds
-// add up, as if all tables were early or late together. The backtest is that of the model on the summed history.
+// groupResults sums the tables' results, which are ordered by table and then by amount. Medians and bounds are added as
+// if the tables were perfectly correlated. The backtest comes from the model of the summed history.
 func (v *volumes) groupResults(tables []forecast.Result, days int) ([]forecast.Result, error) {
 	var out []forecast.Result
 	for _, g := range v.groups {
@@ -112,7 +113,7 @@ func (v *volumes) groupResults(tables []forecast.Result, days int) ([]forecast.R
 	return out, nil
 }
 
-// groupSamples are the current sums, against which later runs are scored.
+// groupSamples returns the current sums, against which later runs are scored.
 func (v *volumes) groupSamples() []forecast.Sample {
 	var out []forecast.Sample
 	for _, g := range v.groups {

@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	minRows     = 50 // with fewer, ratios to them mean little
+	minRows     = 50 // per-row ratios are unreliable below this
 	maxDays     = volume.History
-	columnCheck = 6 * time.Hour // a choice of column is looked at again after so long
+	columnCheck = 6 * time.Hour // how long a choice of created-at column is cached
 )
 
-// remembered is what need not be read from a table at every run.
+// remembered caches per-table data between runs.
 type remembered struct {
 	version  int32
-	created  string // the column that tells when a row was created; empty if there is none
+	created  string // the created-at column, or ""
 	chosenAt time.Time
 	uses     []columnUse
 	usesAt   time.Time
@@ -36,8 +36,8 @@ func (r *reader) remembered(rel change.Relation) *remembered {
 	return m
 }
 
-// createdCounts returns rows by day of creation; none if no column tells it for long enough to forecast from. The
-// history of a partition may be short, because it is part of its table's.
+// createdCounts returns row counts by day of creation, or nil if no column provides enough history. A partition's
+// history may be short, because it is part of its table's.
 func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partition bool,
 	now time.Time) (time.Time, []float64, error) {
 	m := r.remembered(rel)
@@ -57,9 +57,9 @@ func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partiti
 	return r.o.Store.DailyCounts(ctx, rel.OID, m.created)
 }
 
-// cumulate turns rows by day of creation into daily row counts up to now, each at the current time of day. It starts
-// from the current count and subtracts what was created since. Only the surviving share counts: a table that is
-// emptied as it is filled did not grow from nothing. Rows without a time are distributed in proportion.
+// cumulate converts counts by day of creation to daily row counts up to now, each at the current time of day. It works
+// backward from the current count. Only the surviving fraction is subtracted, because a table that is emptied as it is
+// filled did not grow from zero. Rows without a creation time are distributed proportionally.
 func cumulate(s forecast.Series, start time.Time, counts []float64, rows, survival float64,
 	now time.Time) forecast.Series {
 	today := now.Truncate(day)
@@ -88,7 +88,7 @@ func cumulate(s forecast.Series, start time.Time, counts []float64, rows, surviv
 	for i := n; i >= 0; i-- {
 		values[i] = max(level, 0)
 		if i == n {
-			level -= scale * days[i] // all of today's lies before now
+			level -= scale * days[i] // all of today's rows were created before now
 		} else {
 			level -= scale * passed * days[i]
 		}
@@ -99,19 +99,19 @@ func cumulate(s forecast.Series, start time.Time, counts []float64, rows, surviv
 	return until(now, s, values)
 }
 
-// until makes values the last days of a series that ends now.
+// until returns s with values as its daily history, ending now.
 func until(now time.Time, s forecast.Series, values []float64) forecast.Series {
 	values = values[max(0, len(values)-maxDays):]
 	s.Start, s.Step, s.Values = now.Add(-time.Duration(len(values)-1)*day), day, values
 	return s
 }
 
-// overlay replaces the history from created-at columns by measured values from the first measured day on, and shifts
-// the older part to meet them. Without such a column the history consists of the measured values.
+// overlay replaces the history derived from creation times with measured values from the first measured day on, and
+// shifts the older part to meet them. Without a derived history, the result has only the measured values.
 func overlay(s, stored forecast.Series, rows float64, now time.Time) forecast.Series {
 	today := now.Truncate(day)
 	first := slices.IndexFunc(stored.Values, measured)
-	past := int(today.Sub(stored.Start.Truncate(day)) / day) // the stored series' index of today
+	past := int(today.Sub(stored.Start.Truncate(day)) / day) // index of today in stored
 	if first < 0 || past <= first {
 		if len(s.Values) == 0 {
 			return until(now, s, []float64{rows})
@@ -123,7 +123,7 @@ func overlay(s, stored forecast.Series, rows float64, now time.Time) forecast.Se
 	for i := range min(len(stored.Values)-first, past-first) {
 		v := stored.Values[first+i]
 		if before := stored.Values[max(first+i-1, first)]; measured(v) && measured(before) {
-			v = before + passed*(v-before) // at this time of day
+			v = before + passed*(v-before) // interpolated to this time of day
 		}
 		recent[i] = v
 	}
@@ -135,7 +135,7 @@ func overlay(s, stored forecast.Series, rows float64, now time.Time) forecast.Se
 	return until(now, s, append(older, recent...))
 }
 
-// unstored returns the days of the history from created-at columns that are not stored yet.
+// unstored returns the days of the derived history that are not stored yet.
 func (s samples) unstored(t table) []forecast.Sample {
 	created := series.VolumeRowsCreated.Series(t.relation)
 	stored := s.series[created.ID]

@@ -10,8 +10,8 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// disk finds when the primary's disk is full: by its free space or, until that is known for long enough, by the growth
-// of all tables, if they all lie there.
+// disk forecasts when the primary's disk will be full. It uses the history of free space or, if that is too short and
+// there are no separate tablespace disks, the growth of all tables.
 func (b *bounds) disk() error {
 	free, ok := b.recent(series.HostDiskFree.Name)
 	total, known := b.last(series.HostDiskTotal.Name)
@@ -28,13 +28,13 @@ func (b *bounds) disk() error {
 	return err
 }
 
-// ofTablespace reports whether an ID is that of the free space of a tablespace's own disk.
+// ofTablespace reports whether id is the free space series of a tablespace's disk.
 func ofTablespace(id string) bool {
 	measure, object, _ := series.Parse(id)
 	return measure == series.HostDiskFree && object != "" && object != series.LogDisk
 }
 
-// filled is the past of a disk of which so much is used now, if only the tables filled it.
+// filled estimates the history of disk usage from the current usage, assuming that only tables grew.
 func (b *bounds) filled(used float64) forecast.Series {
 	all := make([]int, len(b.volumes.tables))
 	for i := range all {
@@ -54,8 +54,7 @@ func (b *bounds) filled(used float64) forecast.Series {
 	return until(b.at, forecast.Series{ID: "host.disk_used"}, grown)
 }
 
-// space finds when a disk is full by its free space, which one series has measured, and its size, which another one has
-// and which may have grown.
+// space forecasts when a disk will be full, from the series of its free space and of its size, which may have grown.
 func (b *bounds) space(ask limits.Ask, id, size string, free float64) (forecast.Limit, error) {
 	s := b.weekly(id, mean, func(week []float64) float64 { return week[len(week)-1] }, 1)
 	for i := range s.Values {
@@ -68,8 +67,8 @@ func (b *bounds) space(ask limits.Ask, id, size string, free float64) (forecast.
 	return b.reach(ask, s, count(s.Values), ask.Max-free)
 }
 
-// otherDisks finds when the disks of tablespaces and of the write-ahead log are full, and that of the agent's data, if
-// it is not the primary's.
+// otherDisks forecasts the disks of tablespaces, of the WAL and of the agent's data, where they are separate from the
+// primary's.
 func (b *bounds) otherDisks() error {
 	for _, id := range b.ids() {
 		measure, object, _ := series.Parse(id)
@@ -94,11 +93,11 @@ func (b *bounds) otherDisks() error {
 	return nil
 }
 
-// busiest finds when the busiest hours reach the maximum of a resource.
+// busiest forecasts when peak hours will exhaust connections, CPU and memory.
 func (b *bounds) busiest(loads []forecast.Result) error {
 	for _, g := range []struct {
 		limits.Ask
-		series, most string // most is the series of the maximum
+		series, most string // most names the series of the maximum
 	}{
 		{limits.Ask{Kind: "connections", Object: "server", Unit: "connections"}, series.DBConnections.Name,
 			series.DBMaxConnections.Name},
@@ -126,8 +125,8 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 	return nil
 }
 
-// busy finds when the busiest hours of a series reach a maximum. near is its load forecast, if that is to be asked too:
-// it knows the hours within its horizon.
+// busy forecasts when the peak hours of a series will reach a maximum. near is an optional load forecast, which is more
+// precise within its horizon.
 func (b *bounds) busy(ask limits.Ask, id string, now float64, near *forecast.Result) (forecast.Limit, error) {
 	s := b.weekly(id, slices.Max, second, 4)
 	l, err := b.reach(ask, s, count(s.Values), now)
@@ -143,10 +142,9 @@ func (b *bounds) busy(ask limits.Ask, id string, now float64, near *forecast.Res
 	return l, nil
 }
 
-// second is the second highest of a week's daily peaks: weekends do not lower it, a single odd day does not raise it.
+// second returns the second highest of a week's daily peaks, which neither weekends nor a single outlier affect.
 func second(peaks []float64) float64 { return slices.Sorted(slices.Values(peaks))[len(peaks)-2] }
 
-// resultOf returns the forecast of a series, or nil.
 func resultOf(results []forecast.Result, id string) *forecast.Result {
 	i := slices.IndexFunc(results, func(r forecast.Result) bool { return r.Series.ID == id })
 	if i < 0 {
@@ -155,7 +153,7 @@ func resultOf(results []forecast.Result, id string) *forecast.Result {
 	return &results[i]
 }
 
-// byHour gives a limit the dates of a load forecast, which knows the hours within its horizon.
+// byHour refines a limit's dates with an hourly load forecast.
 func (b *bounds) byHour(far forecast.Limit, now float64, hours *forecast.Result) forecast.Limit {
 	near := far
 	near.Current, near.Note, near.Basis = now, "within the horizon of the load forecast", hours.Basis()
@@ -184,7 +182,7 @@ func (b *bounds) byHour(far forecast.Limit, now float64, hours *forecast.Result)
 	return far
 }
 
-// wraparound is a 32-bit counter of which half is usable, so that old values must be frozen in time.
+// wraparound describes a 32-bit counter of which half is usable, so old values must be frozen in time.
 type wraparound struct{ kind, unit, age, freeze string }
 
 var counters = []wraparound{
@@ -192,8 +190,8 @@ var counters = []wraparound{
 	{"multixacts", "multixacts", series.LimitMXIDAge.Name, series.LimitMXIDFreeze.Name},
 }
 
-// The age at which PostgreSQL stops, the default age of forced freezing, up to which multiple of it an age is healthy,
-// and the age above which none is, at which VACUUM does nothing but freeze by default (vacuum_failsafe_age).
+// maxAge is the age at which PostgreSQL stops assigning IDs, and usualFreeze is the default age of forced freezing. An
+// age is healthy below healthyShare times the freeze age, but never above the default vacuum_failsafe_age.
 const (
 	maxAge       = 1<<31 - 1 - 3_000_000
 	usualFreeze  = 200_000_000
@@ -208,7 +206,7 @@ func (b *bounds) wraparounds() error {
 	return nil
 }
 
-// wraparound has dates only if freezing lags behind: a healthy age falls by itself.
+// wraparound forecasts dates only if freezing is lagging, since autovacuum lowers a healthy age.
 func (b *bounds) wraparound(w wraparound) {
 	age, known := b.last(w.age)
 	if !known {
@@ -242,15 +240,15 @@ func (b *bounds) wraparound(w wraparound) {
 	b.found = append(b.found, l)
 }
 
-// paceHours is how much of an age's history tells its pace.
+// paceHours is the length of history used to estimate an age's growth rate.
 const paceHours = 4 * 168
 
-// paces are how much an age grows in an hour: on average, and in the slowest and fastest tenth of its weeks, or of its
-// days while fewer than two weeks are known. Single hours would not tell, because most values may be taken in one of
-// them. What freezing takes off the age does not count.
+// paces returns the hourly growth of an age: the 10th percentile, the mean and the 90th percentile over weeks, or over
+// days with less than two weeks of history. Single hours are too bursty to use. Decreases caused by freezing are
+// ignored.
 func paces(ages []float64) (slow, usual, fast float64) {
 	ages = ages[max(0, len(ages)-paceHours-1):]
-	taken, last := make([]float64, len(ages)), math.NaN() // since the first value
+	taken, last := make([]float64, len(ages)), math.NaN() // cumulative growth
 	for i, age := range ages {
 		taken[i] = taken[max(i-1, 0)]
 		if age > last {

@@ -56,7 +56,7 @@ func has(s forecast.Series, at time.Time) bool {
 	return i < len(s.Values) && measured(s.Values[i])
 }
 
-// readHistory passes a file of three columns, with or without header, to use in chunks.
+// readHistory parses a three-column file with an optional header and passes it to use in chunks.
 func readHistory(f io.Reader, use func([]forecast.Sample) error) error {
 	t, err := csvfile.Open(f, csvfile.Format{}, func(row []string) bool {
 		if len(row) != 3 {

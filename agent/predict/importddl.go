@@ -19,11 +19,11 @@ import (
 // History is the content of a file of DDL events.
 type History struct {
 	Events  []forecast.SchemaEvent
-	Bulk    int // migrations so large that they are a squashed or initial schema, of which only new tables count
+	Bulk    int // migrations treated as a squashed or initial schema; only their new tables count
 	Skipped int // rows that name no table or are about other objects
 }
 
-// A migration with this many events is bulk. An error lists this many bad rows.
+// The event count from which a migration is bulk, and the number of bad rows that an error lists.
 const (
 	bulkEvents = 60
 	listedRows = 10
@@ -65,14 +65,13 @@ func ReadHistory(f io.Reader, format csvfile.Format, project string, now time.Ti
 	return h.finish()
 }
 
-// historyFile is the state of reading a file of DDL events.
 type historyFile struct {
 	csv      *csvfile.Table
 	column   map[string]int
 	project  string
 	now      time.Time
 	rows     []forecast.SchemaEvent
-	from     []string // each row's migration
+	from     []string // the migration of each row
 	size     map[string]int
 	projects map[string]bool
 	skipped  int
@@ -106,7 +105,7 @@ func (h *historyFile) header(f io.Reader, format csvfile.Format) (err error) {
 	return nil
 }
 
-// field returns a value of a row, or an empty one if the file has no such column.
+// field returns a column's value, or "" if the file has no such column.
 func (h *historyFile) field(record []string, name string) string {
 	if i, ok := h.column[name]; ok {
 		return strings.TrimSpace(record[i])
@@ -114,7 +113,6 @@ func (h *historyFile) field(record []string, name string) string {
 	return ""
 }
 
-// row adds one event or an error.
 func (h *historyFile) row(record []string) {
 	line := h.csv.Line()
 	project := h.field(record, "project")

@@ -17,23 +17,23 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Suffixes of files in the inbox: DDL events, values of series, and files that could not be read.
+// Suffixes of inbox files: DDL events, series values and rejected files.
 const (
 	inboxDDL     = ".ddl.csv"
 	inboxSeries  = ".series.csv"
 	inboxRefused = ".refused"
 )
 
-// importInbox imports the files of the import commands and reports whether there were any. Unreadable files are
-// renamed and logged; files that could not be stored are retried.
+// importInbox imports the files queued by the import commands and reports whether it imported any. Invalid files are
+// renamed and logged. Files that could not be stored are retried.
 func (r *Runner) importInbox(ctx context.Context) (taken bool) {
 	if r.o.Inbox == "" {
 		return false
 	}
-	files, err := os.ReadDir(r.o.Inbox) // sorted by name, and the names begin with the time
+	files, err := os.ReadDir(r.o.Inbox) // names start with a timestamp, so this is in time order
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			r.o.Log.Warn("could not read the import folder", "error", err)
+			r.o.Log.Warn("could not read the import directory", "error", err)
 		}
 		return false
 	}
@@ -71,7 +71,7 @@ func (r *Runner) importInbox(ctx context.Context) (taken bool) {
 	return taken
 }
 
-// unreadable reports whether an error comes from the file, not from the store: its SQLSTATE is about data or a name.
+// unreadable reports whether an error was caused by the file rather than the store.
 func unreadable(err error) bool {
 	code := sqlerr.Code(err)
 	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "42")
@@ -99,7 +99,7 @@ func QueueHistory(inbox string, events []forecast.SchemaEvent, now time.Time) er
 		for _, e := range events {
 			table, object := e.Relation, e.Object
 			if e.Kind == "rename_table" && object != "" {
-				table, object = object, table // as ReadHistory expects it
+				table, object = object, table // the order that ReadHistory expects
 			}
 			if err := w.Write([]string{e.At.Format(time.RFC3339Nano), table, e.Kind, object}); err != nil {
 				return err
@@ -125,17 +125,17 @@ func QueueSamples(inbox string, now time.Time, read func(use func([]forecast.Sam
 	})
 }
 
-// queue writes a file into the inbox. It appears complete or not at all.
+// queue writes a file into the inbox atomically.
 func queue(inbox string, now time.Time, ending string, write func(*csv.Writer) error) error {
 	f, err := os.CreateTemp(inbox, ".import-*")
 	if err != nil {
 		return fmt.Errorf("queue import: %w", err)
 	}
-	defer os.Remove(f.Name()) // renamed by then if all went well
+	defer os.Remove(f.Name()) // no effect after the rename
 	w := csv.NewWriter(f)
 	err = write(w)
 	w.Flush()
-	// The agent may run under another account. The folder is its own.
+	// The agent may run as another OS user. The directory's mode restricts access.
 	if put := errors.Join(w.Error(), f.Chmod(0o644), f.Close()); put != nil {
 		err = errors.Join(err, fmt.Errorf("queue import: %w", put))
 	}

@@ -16,7 +16,7 @@ import (
 	"foreshadow/sql/history"
 )
 
-// inputs is everything that one run is computed from, with the parameters that were in force then.
+// inputs holds the data and parameters from which one run is computed.
 type inputs struct {
 	samples
 	p       Params
@@ -24,16 +24,16 @@ type inputs struct {
 	volumes volumes
 	loads   loads
 	schema  []forecast.SchemaEvent
-	watched time.Time         // since when all schema events are known
-	learned []forecast.Sample // what later runs should know: counts of today, and the past from created-at columns
+	watched time.Time         // schema events are complete from this time
+	learned []forecast.Sample // samples to store: today's counts and the derived history
 }
 
-// reader reads the inputs of runs. It remembers what need not be read each time.
+// reader reads the inputs of runs and caches what changes rarely.
 type reader struct {
 	o             *Options
-	mu            sync.Mutex             // held during a run: there is one at a time
+	mu            sync.Mutex             // serializes runs
 	tables        map[uint32]*remembered // by OID
-	lastStatement time.Time              // read from the event trigger
+	lastStatement time.Time              // time of the last DDL statement read
 }
 
 func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
@@ -51,7 +51,7 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	}
 	in.rename(in.schema)
 	in.loads = loads{samples: in.samples, p: p}
-	if in.loads.events, err = readEvents(r.o.Events); err != nil { // better forecasts without them than none
+	if in.loads.events, err = readEvents(r.o.Events); err != nil {
 		r.o.Log.Warn("could not read known events; forecasting without them", "error", err)
 	}
 	relations, err := r.o.Store.Relations(ctx)

@@ -11,10 +11,10 @@ import (
 
 const meetsKeys = "then it meets keys that exist"
 
-// nearlyUsed is the share of its range from which a key gets a warning even without a history.
+// nearlyUsed is the fraction of its range from which a key gets a warning even without a history.
 const nearlyUsed = 0.8
 
-// ownKey finds when a key reaches the end of its range, or the first value ahead that a row already has.
+// ownKey forecasts when a key will reach the end of its range, or the next value that a row already uses.
 func (b *bounds) ownKey(object string) error {
 	last, known := b.recent(series.KeyLast.Of(object))
 	ceiling, bounded := b.last(series.KeyMax.Of(object))
@@ -34,7 +34,7 @@ func (b *bounds) ownKey(object string) error {
 		l.Note = meetsKeys
 	}
 	if share := last / ceiling; !meets && share > nearlyUsed && share < 1 && l.P10.IsZero() && b.ahead == 0 {
-		if l.Note == tooLittle { // nothing rules out that it ends today
+		if l.Note == tooLittle { // it could run out today
 			l.P10 = b.at
 		}
 		l.Note = fmt.Sprintf("more than %.0f %% of its range is used; %s", 100*nearlyUsed, l.Note)
@@ -43,8 +43,8 @@ func (b *bounds) ownKey(object string) error {
 	return err
 }
 
-// key forecasts when an integer key reaches a ceiling, counting up or, with toward -1, down. Before the first
-// measured value the key follows the table's history.
+// key forecasts when an integer key will reach a ceiling, counting up or, if toward is -1, down. Before its first
+// sample, the key's history is derived from the table's.
 func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Limit, error) {
 	id := series.KeyLast.Of(object)
 	ask := limits.Ask{Kind: "sequence", Object: object, Unit: "ids"}
@@ -68,11 +68,11 @@ func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Lim
 	return l, err
 }
 
-// farMore is how many times as many values as rows show that the sequence was moved once, takes large steps, or that
-// most rows are deleted.
+// farMore is the ratio of key values to rows above which the sequence must have been moved, take large steps, or have
+// most of its rows deleted.
 const farMore = 10
 
-// keysPerRow is the number of values of a key that each existing row took on average.
+// keysPerRow returns the average number of key values consumed per existing row.
 func (s samples) keysPerRow(t *table, object string, last float64) float64 {
 	if first, ok := s.last(series.KeyFirst.Of(object)); ok && t.rows >= minRows {
 		return max(1, (math.Abs(last-first)+1)/t.rows)
@@ -80,16 +80,15 @@ func (s samples) keysPerRow(t *table, object string, last float64) float64 {
 	return 1
 }
 
-// keyHistory derives a key's history from its table's rows, with as many values for each row as existing rows took on
-// average: how far it was behind its current value, as numbers up to 0. With far more values than rows it is that of
-// the largest key by the rows' creation dates, if they are known.
+// keyHistory derives a key's history from its table's row counts and keysPerRow, as offsets (at most 0) from the
+// current value. If keysPerRow exceeds farMore, it uses the largest key by creation date instead, if that is known.
 func (s samples) keyHistory(t *table, object string, last float64) forecast.Series {
 	perRow, out := s.keysPerRow(t, object, last), t.past()
 	if perRow > farMore {
 		perRow = 1
 		for i := range t.columns {
 			u := &t.columns[i]
-			if u.kind == ofKey && u.object == object && len(u.Daily) > minDays && u.Max <= last { // it counts up
+			if u.kind == ofKey && u.object == object && len(u.Daily) > minDays && u.Max <= last { // an ascending key
 				out = s.useHistory(u, last)
 			}
 		}

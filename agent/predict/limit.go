@@ -14,23 +14,23 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// tooLittle is the note of a limit whose series is not known for long enough.
+// tooLittle is the note for a limit whose history is too short.
 const tooLittle = "too little history to say when"
 
-// bounds finds when keys, partitions, columns, tables, disks, CPU, memory, connections and transaction IDs run out.
+// bounds forecasts when keys, partitions, columns, tables, disks, CPU, memory, connections and transaction IDs run out.
 type bounds struct {
 	samples
 	p       Params
 	volumes *volumes
-	days    int // how far ahead
+	days    int // horizon
 	found   []forecast.Limit
 
-	// of a past day
-	back  int // days by which histories are cut, because the first run came so much later
-	ahead int // only what may be reached within so many days is forecast; 0 is all
+	// The remaining fields are set when forecasting as of a past day.
+	back  int // days to cut from histories, for a day before the first run
+	ahead int // skip limits unreachable within this many days; 0 skips none
 }
 
-// limits returns what runs out, the soonest first. loads are the run's load forecasts.
+// limits returns the forecast limits, soonest first. loads are the run's load forecasts.
 func (in *inputs) limits(ctx context.Context, loads []forecast.Result) ([]forecast.Limit, error) {
 	return in.bounds().find(ctx, "", loads)
 }
@@ -39,7 +39,7 @@ func (in *inputs) bounds() *bounds {
 	return &bounds{samples: in.samples, p: in.p, volumes: &in.volumes, days: int(in.p.LimitHorizon / day)}
 }
 
-// find returns the limits that are found together with those of a kind; all if it is empty.
+// find returns the limits of the group that includes kind, or all limits if kind is empty.
 func (b *bounds) find(ctx context.Context, kind string, loads []forecast.Result) ([]forecast.Limit, error) {
 	for _, part := range []struct {
 		what  string
@@ -97,13 +97,14 @@ func (b *bounds) allColumns(ctx context.Context) error {
 
 // compareDates sorts earlier dates first and missing ones last.
 func compareDates(a, b time.Time) int {
-	if a.IsZero() || b.IsZero() { // the zero time is before all others
+	if a.IsZero() || b.IsZero() { // the zero time would otherwise sort first
 		return b.Compare(a)
 	}
 	return a.Compare(b)
 }
 
-// reach forecasts when a series reaches a maximum. With fewer known values than minDays there is only the current one.
+// reach forecasts when a series will reach a maximum. With fewer than minDays known values, it reports only the current
+// value.
 func (b *bounds) reach(ask limits.Ask, s forecast.Series, known int, now float64) (forecast.Limit, error) {
 	known, s.Values = known-b.back, s.Values[:max(len(s.Values)-b.back, 0)]
 	if known < minDays {
@@ -119,14 +120,14 @@ func (b *bounds) reach(ask limits.Ask, s forecast.Series, known int, now float64
 		return forecast.Limit{}, err
 	}
 	l := limits.Reach(ask, s, fan)
-	if date := cmp.Or(l.P50, l.P10); date.After(fan.To) && b.p.Origins >= 0 { // the backtest at the horizon of the date
+	if date := cmp.Or(l.P50, l.P10); date.After(fan.To) && b.p.Origins >= 0 { // backtest at the horizon of that date
 		fan, err = b.p.grow(s, wholeDays(date.Sub(fan.To)))
 		l.Basis = fan.Basis()
 	}
 	return l, err
 }
 
-// lastKnown is the last value that is not a gap, or NaN.
+// lastKnown returns the last value that is not a gap, or NaN.
 func lastKnown(values []float64) float64 {
 	for _, v := range slices.Backward(values) {
 		if measured(v) {
@@ -136,8 +137,8 @@ func lastKnown(values []float64) float64 {
 	return math.NaN()
 }
 
-// steepest is twice the largest growth in one step, which leaves room for a rising rate. Backtests of conditions skip
-// what cannot reach its limit at that pace.
+// steepest returns twice the largest growth in one step, to allow for a rising rate. Backtests of conditions skip
+// series that cannot reach their limit at that rate.
 func steepest(values []float64) float64 {
 	most, before := 0.0, math.NaN()
 	for _, v := range values {
@@ -152,8 +153,8 @@ func steepest(values []float64) float64 {
 	return 2 * most
 }
 
-// lift adds the same to all values, so that none is negative, as amounts of the volume model are. It returns what it
-// has added.
+// lift shifts all values by the same amount so that none is negative, as the volume model requires. It returns the
+// shift.
 func lift(lists ...[]float64) float64 {
 	least := 0.0
 	for _, v := range slices.Concat(lists...) {

@@ -13,13 +13,13 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// Models of a statement with little history, and of a load with fewer values than the load models need.
+// Model names for a statement with little history, and for a series with too few values for the load models.
 const (
 	modelShare = "share of the whole load"
 	modelFew   = "median of few hours, wide interval"
 )
 
-// forecastLoads are forecast at every run, other loads on demand.
+// forecastLoads lists the loads that every run forecasts. Others are forecast on demand.
 var forecastLoads = []series.Measure{
 	series.LoadCalls, series.LoadInnerCalls, series.LoadTimeMS, series.LoadTotalCalls, series.LoadTotalTimeMS,
 	series.ActivityTotal, series.ActivityUser, series.ActivityApplication,
@@ -31,18 +31,18 @@ var forecastLoads = []series.Measure{
 type loads struct {
 	samples
 	p      Params
-	events []forecast.Event // what is known to change the load
+	events []forecast.Event // known events that change the load
 }
 
-// goneAfter is how long a part may have no samples before it counts as gone. What it does later is in "other".
+// goneAfter is how long a part can have no samples before it is considered gone. Its later activity counts as "other".
 const goneAfter = 24 * time.Hour
 
-// results forecasts what is stored at every run. A series that cannot be forecast costs no other one.
+// results computes the load forecasts that every run stores. A series that fails is skipped.
 func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result, error) {
 	steps := int(l.p.LoadHorizon / time.Hour)
 	totals := map[series.Measure]*forecast.Result{}
 	var out []forecast.Result
-	for _, parts := range []bool{false, true} { // each after its total
+	for _, parts := range []bool{false, true} { // totals first
 		for _, id := range l.ids() {
 			measure, object, _ := series.Parse(id)
 			if parts != (object != "") || !slices.Contains(forecastLoads, measure) {
@@ -69,10 +69,9 @@ func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result
 	return out, nil
 }
 
-// minHours is how many values the load models need.
+// minHours is the number of values that the load models need.
 const minHours = 24
 
-// forecast forecasts one series by the load models.
 func (l loads) forecast(id string, steps int) (forecast.Result, error) {
 	s, ok := l.series[id]
 	if !ok {
@@ -85,7 +84,7 @@ func (l loads) forecast(id string, steps int) (forecast.Result, error) {
 	return load.Forecast(s, steps, l.options(s))
 }
 
-// options are those of the load models. Seasons are lengths in hours.
+// options returns the options for the load models. Seasons apply only to hourly series.
 func (l loads) options(s forecast.Series) load.Options {
 	o := load.Options{Level: l.p.Level, Origins: l.p.Origins, Events: l.events}
 	if s.Step == time.Hour {
@@ -109,8 +108,8 @@ func fromFewHours(s forecast.Series, steps int, level float64) forecast.Result {
 	return r
 }
 
-// part forecasts a part of a load, such as a statement, from its own history or, while that is short, as its share of
-// the total, if there is one. The interval then widens with the square root of the missing hours.
+// part forecasts a component of a load, such as a statement. While its history is short, it is forecast as a share of
+// the total, if there is one, and the interval widens with the square root of the shortfall.
 func (l loads) part(id string, total *forecast.Result, steps int) (forecast.Result, error) {
 	long := func(s forecast.Series) bool { return time.Duration(count(s.Values))*s.Step >= l.p.MinHistory }
 	s, whole := l.series[id], forecast.Series{}
@@ -131,7 +130,7 @@ func (l loads) part(id string, total *forecast.Result, steps int) (forecast.Resu
 	return r, nil
 }
 
-// shareOf is a series' share of the total over the steps that both have.
+// shareOf returns a series' share of the total over their common steps.
 func shareOf(s, whole forecast.Series) float64 {
 	var part, all float64
 	for i, v := range s.Values {
@@ -147,9 +146,8 @@ func shareOf(s, whole forecast.Series) float64 {
 	return min(part/all, 1)
 }
 
-// growth is the expected factor between the load at the end of each day and that of the coming week, which is
-// forecast by hour. It comes from the weekly mean of all calls, forecast as a volume. It is nil without three weeks
-// of history.
+// growth returns, for each future day, the expected load relative to the coming week. It forecasts the weekly mean of
+// all calls with the volume model, and returns nil with less than three weeks of history.
 func (l loads) growth(days int) ([]forecast.Quantiles, error) {
 	s := l.weekly(series.LoadTotalCalls.Name, mean, mean, weekDays) // whole weeks, because weekends differ
 	if days <= weekDays || count(s.Values) < minDays {
@@ -169,8 +167,8 @@ func (l loads) growth(days int) ([]forecast.Quantiles, error) {
 	return fan.Quantiles, nil
 }
 
-// statements is each statement's load in the 24 hours before the horizon: the same hours of the week in the run's
-// forecast, multiplied by the last growth factor. Intervals widen with the square root of the weeks in between.
+// statements returns each statement's load in the 24 hours before the horizon: the forecast for the same hours of the
+// week, multiplied by the growth factor. Intervals widen with the square root of the number of weeks ahead.
 func (l loads) statements(run forecast.Run, horizon time.Time) ([]forecast.QueryLoad, error) {
 	factor := forecast.Quantiles{P10: 1, P50: 1, P90: 1}
 	growth, err := l.growth(wholeDays(horizon.Sub(l.at)))
@@ -223,7 +221,7 @@ func sameHour(r *forecast.Result, now, at time.Time) forecast.Quantiles {
 	return forecast.Quantiles{P10: max(0, p.Mean-z*(p.Mean-p.Lo)), P50: p.Mean, P90: p.Mean + z*(p.Hi-p.Mean)}
 }
 
-// comingWeek is a load in each hour of the next seven days.
+// comingWeek returns the load in each hour of the next seven days.
 func comingWeek(r *forecast.Result, at, now time.Time) []float64 {
 	hours := make([]float64, 168)
 	first := now.Truncate(time.Hour).Add(time.Hour)

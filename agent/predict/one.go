@@ -48,8 +48,8 @@ func (r *Runner) forecastSeries(ctx context.Context, id string, horizon time.Dur
 	return s, out, err
 }
 
-// forecast forecasts a single series by the model for its kind, as a stored run does for all of them. Among models of
-// load the backtest chooses, in forecast/load.
+// forecast forecasts a single series with the model for its kind, as a stored run does. For loads, package load selects
+// the model by backtest.
 func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecast.Result, error) {
 	measure, object, _ := series.Parse(s.ID)
 	if s.Kind != "volume" && s.Kind != "limit" {
@@ -64,7 +64,7 @@ func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecas
 		return l.part(s.ID, total, steps)
 	}
 	if t := in.volumes.named(object); t != nil {
-		if a, ok := t.amount(measure); ok && measure != series.VolumeRows { // by its rows, as in a stored run
+		if a, ok := t.amount(measure); ok && measure != series.VolumeRows { // derived from rows, as in a stored run
 			r, err := in.forecast(in.amountOf(t, series.VolumeRows), steps, level)
 			for k, p := range r.Points {
 				r.Points[k] = forecast.Point{At: p.At, Mean: a.holding(p.Mean), Lo: a.holding(p.Lo), Hi: a.holding(p.Hi)}
@@ -83,7 +83,7 @@ func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecas
 	return fan.Result, err
 }
 
-// find returns a series with its best known history: created-at columns extend those of tables and keys.
+// find returns a series with its longest known history. Creation times extend the histories of tables and keys.
 func (in *inputs) find(id string) (forecast.Series, bool) {
 	measure, object, _ := series.Parse(id)
 	if t := in.volumes.named(object); t != nil {
@@ -110,7 +110,7 @@ func (in *inputs) find(id string) (forecast.Series, bool) {
 	return stored, ok
 }
 
-// unknown is the error of a name that no series has. It suggests similar ones.
+// unknown returns the error for an unknown series, with suggestions.
 func (in *inputs) unknown(id string) error {
 	_, object, _ := strings.Cut(id, ":")
 	var near []string

@@ -12,21 +12,20 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Params are the model parameters in force.
+// Params holds the effective model parameters.
 type Params struct {
-	Level        float64       // of the intervals of load forecasts, in percent
+	Level        float64       // interval level of load forecasts, in percent
 	Seasons      []int         // season lengths of hourly series, in hours; nil detects them
-	Horizon      time.Duration // of volume forecasts
+	Horizon      time.Duration // for volume forecasts
 	LoadHorizon  time.Duration
-	LimitHorizon time.Duration // how far ahead limits are looked for
-	MinHistory   time.Duration // statements with less get their share of the total load
-	Quantile     float64       // at which instances are built by default
-	Origins      int           // earlier origins at which models are tried
-	Buckets      int           // last minutes from which the next changes are estimated
-	SchemaWithin time.Duration // time span of the probability of schema changes
+	LimitHorizon time.Duration // for limit forecasts
+	MinHistory   time.Duration // below this, statements are forecast as a share of the total
+	Quantile     float64       // default quantile for building instances
+	Origins      int           // number of backtest origins
+	Buckets      int           // minutes of history for expected changes
+	SchemaWithin time.Duration // period for the probability of schema changes
 }
 
-// parameter is a model parameter with its default.
 type parameter struct {
 	name, text, model, about string
 	read                     func(p *Params, text string) error
@@ -55,7 +54,6 @@ var parameters = []parameter{
 		span.within(day, 3650*day, func(p *Params) *time.Duration { return &p.SchemaWithin })},
 }
 
-// descriptions describes the models.
 var descriptions = map[string]string{
 	"load":    "median of seasonal-lag regressions in a pool with naive and seasonal models, chosen by rolling origins",
 	"volume":  "growth from the last value: its rate with trend and yearly season, periodic batches, or robust slopes",
@@ -65,7 +63,7 @@ var descriptions = map[string]string{
 		"and changes that limits force",
 }
 
-// inForce merges values into the defaults.
+// inForce returns the defaults overridden by values.
 func inForce(values map[string]string) map[string]string {
 	m := map[string]string{}
 	for _, p := range parameters {
@@ -102,7 +100,7 @@ func readParams(values map[string]string) (Params, error) {
 	return out, nil
 }
 
-// kind is a kind of values: how they are read and worded.
+// kind parses and formats one type of parameter value.
 type kind[T cmp.Ordered] struct {
 	name string
 	read func(text string) (T, error)
@@ -116,7 +114,7 @@ var (
 	span  = kind[time.Duration]{"an interval", parseSpan, spanText}
 )
 
-// within reads a value between two bounds into a field.
+// within returns a parser that checks the bounds and stores the value in a field.
 func (k kind[T]) within(low, high T, field func(*Params) *T) func(*Params, string) error {
 	return func(p *Params, text string) error {
 		v, err := k.read(text)

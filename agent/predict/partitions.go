@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	shareDays = 2  // over which the shares of partitions in new rows are measured
-	lateDays  = 35 // by which rows may arrive after the end of their partition's range
+	shareDays = 2  // period for measuring each partition's share of new rows
+	lateDays  = 35 // how late rows may arrive after a partition's range ends
 )
 
-// decides reports whether a group's forecast replaces those of its members, whose own history says little: the newest
-// partition has none, and the others are full.
+// decides reports whether a group's forecast replaces those of its members. Partition histories are uninformative: the
+// newest partition has none, and the others are full.
 func (v *volumes) decides(g *group) bool {
 	return g.relation != total && g.hasHistory() && !v.nested(g)
 }
 
-// distribute returns the fans with those of partitions replaced by their parts of their table's forecast. With overflow
-// the last partition also gets the rows for which no partition exists yet, so that the parts add up to the table.
+// distribute replaces the fans of partitions with their parts of their table's forecast. With overflow, the last
+// partition also receives the rows for which no partition exists yet, so that the parts add up to the table.
 func (v *volumes) distribute(fans []forecast.Fan, days int, level float64, overflow bool) ([]forecast.Fan, error) {
 	fans = slices.Clone(fans)
 	for n := range v.groups {
@@ -63,7 +63,7 @@ func (v *volumes) distribute(fans []forecast.Fan, days int, level float64, overf
 	return fans, nil
 }
 
-// ofPartition returns a table's part of the forecast of its partitioned table; nil if it is forecast by itself.
+// ofPartition returns a partition's part of its table's forecast, or nil if it is forecast independently.
 func (v *volumes) ofPartition(t *table, days int, level float64) (*forecast.Fan, error) {
 	for _, g := range v.groups {
 		if n := slices.IndexFunc(g.members, func(i int) bool { return &v.tables[i] == t }); n >= 0 && v.decides(&g) {
@@ -80,8 +80,8 @@ func (v *volumes) ofPartition(t *table, days int, level float64) (*forecast.Fan,
 // keySpan is a range of a partition key, as its distance from the present: in days for a time, in new rows for a number.
 type keySpan struct{ from, until float64 }
 
-// route is where a share of a table's new rows goes: into the ranges of one partitioned table, or into one partition.
-// The tables of one span are its subpartitions, and get equal parts.
+// route sends a share of a table's new rows to the ranges of one partitioned table, or to one partition. Tables with
+// the same span are subpartitions and get equal parts.
 type route struct {
 	share    float64
 	timed    bool
@@ -89,8 +89,8 @@ type route struct {
 	fallback []int // the default partition
 }
 
-// routes returns the routes of a group's new rows, with the shares that they had lately. Ranges decide only if new rows
-// follow them: a key such as a tenant's number or a date of birth does not advance with time.
+// routes returns the routes of a group's new rows, with their recent shares. Ranges are used only if new rows follow
+// them, because a key such as a tenant ID or a birth date does not advance with time.
 func (v *volumes) routes(g *group) []*route {
 	gains, gained := v.gains(g)
 	byName, ranges := map[string]*route{}, v.rangesOf(g)
@@ -127,13 +127,13 @@ func (v *volumes) routes(g *group) []*route {
 	return out
 }
 
-// gains returns the members' shares in the recent growth of a group, and that growth. Without growth the shares are
-// those in its rows.
+// gains returns each member's share of a group's recent growth, and that growth. Without growth, it returns the shares
+// of the rows.
 func (v *volumes) gains(g *group) (shares map[int]float64, gained float64) {
 	shares = map[int]float64{}
 	for _, i := range g.members {
 		past := v.tables[i].past()
-		before := 0.0 // all of a new partition came lately
+		before := 0.0 // all rows of a new partition are recent
 		if at := len(past.Values) - 1 - shareDays; at >= 0 && measured(past.Values[at]) {
 			before = past.Values[at]
 		}
@@ -150,7 +150,7 @@ func (v *volumes) gains(g *group) (shares map[int]float64, gained float64) {
 	return shares, gained
 }
 
-// rangesOf returns the ranges that hold for each member of a group: the outermost first, then its own.
+// rangesOf returns the ranges that apply to each member of a group, outermost first.
 func (v *volumes) rangesOf(g *group) map[int][]forecast.PartitionRange {
 	members := map[string][]int{}
 	for _, o := range v.groups {
@@ -230,7 +230,7 @@ func (v *volumes) route(g *group, routes []*route, growth []float64, overflow bo
 	return rows
 }
 
-// below is the part of the growth up to its last day whose keys lie below a distance from the present.
+// below returns the part of the total growth whose keys are below a distance from the present.
 func (r *route) below(distance float64, growth []float64) float64 {
 	last := growth[len(growth)-1]
 	switch {

@@ -12,11 +12,12 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// Past tells what Reach would have said at the beginning of each day since a time (UTC), oldest first, and only of what
-// would have been reached within a span of time. Every day knows only what was stored by then. The first run also
-// stored the growth of tables before it, by the rows' creation dates, and earlier days rest on that. Of a Limit only
-// Current, Max and P50 count; of a load, Current is the peak of the day before. The note says what else to know of the
-// answer; it may be empty.
+// Past returns what Reach would have returned at the start of each day (UTC) from since on, oldest first, limited to
+// crossings within ahead. Each day uses only the data stored by then. Days before the first run use the table growth
+// that the first run derived from creation times.
+//
+// Only Current, Max and P50 of each Limit are meaningful. For a load, Current is the previous day's peak. The note, if
+// any, qualifies the result.
 func (r *Runner) Past(ctx context.Context, t forecast.Threshold, ahead time.Duration,
 	since time.Time) (days []forecast.Prospect, note string, err error) {
 	last, err := r.latest(ctx)
@@ -47,14 +48,14 @@ func (r *Runner) Past(ctx context.Context, t forecast.Threshold, ahead time.Dura
 	return days, note, nil
 }
 
-// hindsight makes the inputs of past days.
+// hindsight reconstructs the inputs of past days.
 type hindsight struct {
 	forecast.Threshold
 	now                    *inputs
 	references, partitions []forecast.Reference
-	first                  time.Time // from which day on tables were measured
-	derived                bool      // whether earlier days follow from the growth of tables
-	base                   *inputs   // for those days
+	first                  time.Time // first day with measured tables
+	derived                bool      // earlier days can be derived from table growth
+	base                   *inputs   // inputs for those earlier days
 	hours                  *forecast.Result
 }
 
@@ -63,7 +64,7 @@ func (r *Runner) hindsight(in *inputs, t forecast.Threshold) *hindsight {
 	h.now = &inputs{samples: in.samples, p: in.p, loads: in.loads}
 	h.now.volumes.tables, h.now.volumes.groups = in.volumes.tables, in.volumes.groups
 	h.now.volumes.ranges = in.volumes.ranges
-	h.now.volumes.samples, h.now.p.Origins = in.samples, -1 // medians need none
+	h.now.volumes.samples, h.now.p.Origins = in.samples, -1 // medians need no backtest
 	h.now.volumes.p = h.now.p
 	if h.load() != "" {
 		return h
@@ -80,7 +81,7 @@ func (r *Runner) hindsight(in *inputs, t forecast.Threshold) *hindsight {
 	return h
 }
 
-// load is the hourly series that the threshold is about, which has its own history; empty for others.
+// load returns the hourly series that the threshold applies to, or "".
 func (h *hindsight) load() string {
 	switch h.Kind {
 	case "connections":
@@ -97,7 +98,7 @@ func (h *hindsight) load() string {
 	return ""
 }
 
-// on is the prospect at the beginning of a day.
+// on returns the prospect at the start of a day.
 func (h *hindsight) on(ctx context.Context, at time.Time, ahead int) (forecast.Prospect, error) {
 	in, back := h.base, 0
 	if at.Before(h.first) {
@@ -128,14 +129,14 @@ func (h *hindsight) on(ctx context.Context, at time.Time, ahead int) (forecast.P
 	return p, err
 }
 
-// Load forecasts of past days are made once a week, because they take long, and from so many weeks of history.
+// Load forecasts are slow, so for past days they are computed once a week, from loadWeeks of history.
 const (
 	loadWeeks = 4
 	hoursAll  = 2 * 168
 )
 
-// coming is the load forecast of the next hours as of the inputs; nil for a threshold that is not about a load, or is
-// far from it.
+// coming returns the hourly load forecast as of the inputs. It returns nil if the threshold is not a load, or is far
+// from being reached.
 func (h *hindsight) coming(in *inputs) ([]forecast.Result, error) {
 	id := h.load()
 	s := in.series[id]
@@ -161,7 +162,7 @@ func (h *hindsight) coming(in *inputs) ([]forecast.Result, error) {
 	return []forecast.Result{coming}, nil
 }
 
-// before makes the inputs that a run at a time would have had, from what was stored by then.
+// before returns the inputs that a run would have had at a time.
 func (h *hindsight) before(at time.Time) *inputs {
 	in := &inputs{samples: h.now.samples.before(at), p: h.now.p}
 	in.loads = loads{samples: in.samples, p: h.now.loads.p}
@@ -183,7 +184,7 @@ func (h *hindsight) before(at time.Time) *inputs {
 	return in
 }
 
-// before cuts samples off at a time: a step that ended later is not known.
+// before returns the samples whose steps had ended by a time.
 func (s samples) before(at time.Time) samples {
 	past := samples{at: at, series: maps.Clone(s.series)}
 	for id, one := range past.series {
@@ -200,7 +201,7 @@ func (s samples) before(at time.Time) samples {
 	return past
 }
 
-// tableBefore is a table as the samples know it; false if they do not.
+// tableBefore reconstructs a table from the samples. It reports false if they do not cover it.
 func (in *inputs) tableBefore(now *table) (table, bool) {
 	t := table{relation: now.relation, history: series.VolumeRows.Series(now.relation)}
 	created, counted := in.series[series.VolumeRowsCreated.Of(t.relation)], in.series[t.history.ID]
@@ -226,7 +227,7 @@ func (in *inputs) tableBefore(now *table) (table, bool) {
 	return t, true
 }
 
-// useBefore is how far a column used its capacity, by the stored samples.
+// useBefore reconstructs a column's usage from the samples.
 func (s samples) useBefore(u columnUse) columnUse {
 	v, known := s.last(u.measure().Of(u.object))
 	u.Daily = nil

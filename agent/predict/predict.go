@@ -1,6 +1,6 @@
-// Package predict turns the shadow's data into forecasts of volumes, load, limits, schema changes and the next
-// minute's changes. The agent runs it beside capture; the SQL engine and the orchestrator ask it for the predicted
-// state. It chooses and prepares series and stores runs. The models are in package forecast.
+// Package predict turns the shadow's data into forecasts of volumes, load, limits, schema changes and the next minute's
+// changes. It selects and prepares series, calls the models in package forecast, and stores the runs. The SQL engine
+// and the orchestrator get predicted states from it.
 package predict
 
 import (
@@ -22,7 +22,7 @@ import (
 
 const day = 24 * time.Hour
 
-// Store provides series and keeps runs.
+// Store provides series and stores runs.
 type Store interface {
 	Relations(ctx context.Context) ([]change.Relation, error)
 	Position(ctx context.Context) (history.LSN, time.Time, error)
@@ -34,7 +34,7 @@ type Store interface {
 	ColumnUses(ctx context.Context, oid uint32, w []forecast.ColumnWish, created string) ([]forecast.ColumnUse, error)
 	ChangeCounts(ctx context.Context, since time.Time, bucket time.Duration) ([]forecast.ChangeBucket, error)
 	SaveRun(ctx context.Context, run forecast.Run) (int64, error)
-	Thin(ctx context.Context, now time.Time) error // of samples that are no longer needed
+	Thin(ctx context.Context, now time.Time) error // removes samples that are no longer needed
 	SaveExpectations(ctx context.Context, expectations []forecast.Expectation) error
 	ShapeChanges(ctx context.Context) (from time.Time, events []forecast.SchemaEvent, err error)
 	SchemaStatements(ctx context.Context, after time.Time) ([]change.Statement, error)
@@ -45,21 +45,21 @@ type Store interface {
 // Options configures a Runner. Only Store is required. Interval is 15 minutes by default.
 type Options struct {
 	Store      Store
-	Ready      <-chan struct{}                  // closed when the initial copy is complete; nil if it is
+	Ready      <-chan struct{}                  // closed when the initial copy is complete; nil means ready
 	Sampled    <-chan struct{}                  // closed when keys, references and partitions have been read; may be nil
-	Ranges     func() []forecast.PartitionRange // of partitions
-	References func() []forecast.Reference      // foreign keys, by which tables without times follow their parents
-	Partitions func() []forecast.Reference      // each partition with the tables above it
-	Held       func() map[string]sampler.Held   // tables that transactions hold now
-	Inbox      string                           // where import commands leave their files; may be empty
-	Events     string                           // a file of known changes of the load, read at every run; may be empty
+	Ranges     func() []forecast.PartitionRange // partition bounds
+	References func() []forecast.Reference      // foreign keys; tables without timestamps follow their parents
+	Partitions func() []forecast.Reference      // each partition with its ancestors
+	Held       func() map[string]sampler.Held   // tables currently locked by transactions
+	Inbox      string                           // directory of queued imports; may be empty
+	Events     string                           // file of known load events, read at every run; may be empty
 	Interval   time.Duration
-	Rates      risk.Rates // of schema changes; zero means the shipped ones
+	Rates      risk.Rates // speeds of schema changes; zero means the defaults
 	Clock      func() time.Time
 	Log        *slog.Logger
 }
 
-// Runner runs forecasts periodically and answers from the last run. Its methods may be called concurrently.
+// Runner computes forecasts periodically and answers queries from the last run. It is safe for concurrent use.
 type Runner struct {
 	o      Options
 	reader reader
@@ -67,7 +67,7 @@ type Runner struct {
 
 	mu     sync.Mutex
 	last   *snapshot
-	failed bool // the last periodic run
+	failed bool // the last periodic run failed
 	params Params
 	model  Model
 }
@@ -85,7 +85,7 @@ type snapshot struct {
 	run forecast.Run
 }
 
-// New makes a runner with default parameters.
+// New returns a Runner with default parameters.
 func New(o Options) (*Runner, error) {
 	if o.Store == nil {
 		return nil, errors.New("predict needs a store")
@@ -123,7 +123,7 @@ func New(o Options) (*Runner, error) {
 	return r, err
 }
 
-// SetModel puts parameters into force from the next run on. Invalid ones are rejected and change nothing.
+// SetModel sets the parameters for later runs. Invalid ones are rejected and change nothing.
 func (r *Runner) SetModel(m Model) error {
 	params, err := readParams(m.Values)
 	if err != nil {
@@ -136,15 +136,15 @@ func (r *Runner) SetModel(m Model) error {
 	return nil
 }
 
-// Params returns the parameters in force.
+// Params returns the effective parameters.
 func (r *Runner) Params() Params {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.params
 }
 
-// Run forecasts at each interval, once capture is ready, and stores the expected changes every minute. It logs failed
-// runs and retries them; it ends with ctx.
+// Run waits for capture to be ready, then forecasts at each interval and stores the expected changes every minute,
+// until ctx is canceled. Failed runs are logged and retried.
 func (r *Runner) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -179,7 +179,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	return nil
 }
 
-// every calls f at once and at each tick until ctx ends.
+// every calls f immediately and then at each tick, until ctx is canceled.
 func every(ctx context.Context, d time.Duration, f func()) {
 	tick := time.NewTicker(d)
 	defer tick.Stop()
@@ -195,7 +195,7 @@ func every(ctx context.Context, d time.Duration, f func()) {
 
 // Refresh forecasts everything now, stores the run and returns it.
 func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
-	if r.o.Sampled != nil { // a run without the keys would say that no limit is in sight
+	if r.o.Sampled != nil { // a run without the keys would wrongly report no limits
 		select {
 		case <-r.o.Sampled:
 		case <-ctx.Done():
@@ -235,7 +235,7 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 		return nil, fmt.Errorf("save run: %w", err)
 	}
 	if err := r.o.Store.Thin(ctx, run.StartedAt); err != nil {
-		r.o.Log.Warn("old samples stay for now", "error", err)
+		r.o.Log.Warn("could not remove old samples", "error", err)
 	}
 	r.mu.Lock()
 	r.last = &snapshot{in: in, run: run}
@@ -245,8 +245,7 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 	return &run, nil
 }
 
-// Last gives when the forecasts were made that are in force, and the limits among them; zero before the first run since
-// the start.
+// Last returns the time and limits of the latest run, or zero values before the first run since startup.
 func (r *Runner) Last() (at time.Time, limits []forecast.Limit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -263,7 +262,7 @@ func (r *Runner) Failed() bool {
 	return r.failed
 }
 
-// latest returns the last run with its inputs. The first call after a start makes one.
+// latest returns the last run with its inputs, and computes one if there is none yet.
 func (r *Runner) latest(ctx context.Context) (*snapshot, error) {
 	r.mu.Lock()
 	last := r.last

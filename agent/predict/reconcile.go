@@ -13,9 +13,9 @@ var wholes = map[series.Measure]series.Measure{
 	series.ActivityUser: series.ActivityTotal, series.ActivityApplication: series.ActivityTotal,
 }
 
-// reconcile adjusts parts so that they add up to the total at each step. The total stays, because it is smoother and
-// has the longest history. The difference is distributed by the parts' variances: weighted least squares with
-// independent errors and a certain total (Wickramasuriya et al., 2019).
+// reconcile adjusts the parts so that they add up to the total at each step. The total is unchanged, because it is
+// smoother and has the longest history. The difference is distributed in proportion to the parts' variances: weighted
+// least squares with independent errors and an exact total (Wickramasuriya et al., 2019).
 func reconcile(results []forecast.Result) {
 	byID := map[string]*forecast.Result{}
 	parts := map[series.Measure][]*forecast.Result{}
@@ -44,7 +44,6 @@ func reconcile(results []forecast.Result) {
 	}
 }
 
-// pointAt returns a result's point at a time, or nil.
 func pointAt(r *forecast.Result, at time.Time) *forecast.Point {
 	if len(r.Points) == 0 || r.Series.Step <= 0 {
 		return nil
@@ -58,7 +57,7 @@ func pointAt(r *forecast.Result, at time.Time) *forecast.Point {
 
 // share shifts points with their intervals until they add up to sum. None falls below zero.
 func share(points []*forecast.Point, sum float64) {
-	for range points { // each round but the last brings a point to zero
+	for range points { // every round except the last clamps a point to zero
 		var missing, variance, left float64
 		missing = sum
 		for _, p := range points {

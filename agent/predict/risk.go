@@ -11,7 +11,7 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// Assess compares the steps of a script with a catalog and the forecasts at a horizon; zero is now.
+// Assess evaluates the steps of a script against a catalog and the forecasts at a horizon; zero means now.
 func (t Tables) Assess(ctx context.Context, steps []risk.Step, c *risk.Catalog,
 	horizon time.Duration) ([]risk.Assessment, error) {
 	if horizon != 0 {
@@ -34,8 +34,8 @@ func (t Tables) Assess(ctx context.Context, steps []risk.Step, c *risk.Catalog,
 	return risk.Assess(steps, c, o, days), nil
 }
 
-// applyHeld makes a change of today wait for the transactions that hold its tables now: one that has run for long is
-// expected to run as long again, whatever is usual.
+// applyHeld accounts for the transactions that currently hold locks. Each is expected to run as long again as it
+// already has, even if that exceeds the usual wait.
 func applyHeld(o *risk.Outlook, held map[string]sampler.Held) {
 	for name, h := range held {
 		t, known := o.Tables[name]
@@ -45,7 +45,7 @@ func applyHeld(o *risk.Outlook, held map[string]sampler.Held) {
 	}
 }
 
-// likely is the probability from which an expected schema change is assessed.
+// likely is the minimum probability at which an expected schema change is assessed.
 const likely = 0.1
 
 // changes returns the schema changes expected within a time after the last run, and the risks of the likely ones.
@@ -72,7 +72,7 @@ func (r *Runner) changes(ctx context.Context, last *snapshot, ahead time.Duratio
 	return all, risks, nil
 }
 
-// outlook collects what a run knows of tables, statements and the host.
+// outlook collects a run's data about tables, statements and the host.
 func (r *Runner) outlook(ctx context.Context, last *snapshot, days int) (*risk.Outlook, error) {
 	in := last.in
 	fans, err := in.volumes.forecast(ctx, days)

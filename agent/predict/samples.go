@@ -11,16 +11,15 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// samples are the series that were measured until a moment. Nothing changes them.
+// samples holds the series measured up to a time. It is immutable once gathered.
 type samples struct {
 	at     time.Time
 	series map[string]forecast.Series // by ID
 }
 
-// ids are in order, so that equal samples give equal runs.
+// ids returns the IDs in sorted order, so that runs are deterministic.
 func (s samples) ids() []string { return slices.Sorted(maps.Keys(s.series)) }
 
-// last returns the last measured value of a series.
 func (s samples) last(id string) (float64, bool) {
 	v := lastKnown(s.series[id].Values)
 	if !measured(v) {
@@ -29,13 +28,13 @@ func (s samples) last(id string) (float64, bool) {
 	return v, true
 }
 
-// recent returns the last value if it was sampled in the last two days: an object that was dropped leaves an old one.
+// recent returns the last value if it was sampled within two days, which excludes dropped objects.
 func (s samples) recent(id string) (float64, bool) {
 	v, ok := s.last(id)
 	return v, ok && s.series[id].End().After(s.at.Add(-2*day))
 }
 
-// cut removes the steps that begin after the present, which a clock that was ahead has left.
+// cut removes steps in the future, left by a clock that was ahead.
 func (s samples) cut() {
 	for id, one := range s.series {
 		if one.Step <= 0 {
@@ -50,8 +49,8 @@ func (s samples) cut() {
 	}
 }
 
-// rename continues the series of renamed tables, and of their keys, under the current names. A name that was measured
-// before the table got it keeps its own past.
+// rename moves the series of renamed tables and their keys to the current names. A name that was already measured
+// before the rename keeps its own history.
 func (s samples) rename(events []forecast.SchemaEvent) {
 	for _, e := range slices.Backward(events) {
 		if e.Kind != "rename_table" || e.Object == "" {
@@ -69,7 +68,7 @@ func (s samples) rename(events []forecast.SchemaEvent) {
 	}
 }
 
-// join puts the values of a series until a time before those of another one.
+// join prepends the values of former, up to a time, to the series now.
 func (s samples) join(former, now forecast.Series, at time.Time) {
 	if former.Step <= 0 {
 		return
@@ -92,8 +91,8 @@ func (s samples) join(former, now forecast.Series, at time.Time) {
 	s.series[now.ID] = own
 }
 
-// survival is the share of inserted rows that were not deleted, by the primary's statistics; 1 for fewer than 1,000
-// inserts.
+// survival returns the fraction of inserted rows that were not deleted, according to the primary's statistics. It
+// returns 1 for fewer than 1,000 inserts.
 func (s samples) survival(relation string) float64 {
 	inserted, _ := s.last(series.VolumeRowsInserted.Of(relation))
 	deleted, _ := s.last(series.VolumeRowsDeleted.Of(relation))
@@ -103,7 +102,7 @@ func (s samples) survival(relation string) float64 {
 	return max(0, 1-deleted/inserted)
 }
 
-// rowsPerCall is how many rows a call of a statement has returned or changed; 0 if that is not known.
+// rowsPerCall returns the mean number of rows that a statement returns or changes, or 0 if unknown.
 func (s samples) rowsPerCall(statement string) float64 {
 	calls := mean(s.series[series.LoadCalls.Of(statement)].Values)
 	if calls <= 0 {
@@ -112,7 +111,8 @@ func (s samples) rowsPerCall(statement string) float64 {
 	return mean(s.series[series.LoadRows.Of(statement)].Values) / calls
 }
 
-// complete drops the current, incomplete step if there is enough history: its mean would cover a few minutes only.
+// complete drops the current, incomplete step if there is enough history, because its mean may cover only a few
+// minutes.
 func (s samples) complete(one forecast.Series) forecast.Series {
 	if one.Step > 0 && one.End().After(s.at) && count(one.Values) > 24 {
 		one.Values = one.Values[:len(one.Values)-1]
@@ -120,14 +120,14 @@ func (s samples) complete(one forecast.Series) forecast.Series {
 	return one
 }
 
-// A day counts with this many measured hours.
+// A day needs dayHours measured hours to count.
 const (
 	dayHours = 18
 	weekDays = 7
 )
 
-// weekly reduces an hourly series to one value a day, computed from the week up to it, so that no weekday shows. Days
-// and weeks with too little to go by are gaps: a week needs this many known days.
+// weekly reduces an hourly series to one value per day, computed over the trailing week to remove weekday effects. Days
+// with too few measured hours, and weeks with fewer than the given number of days, become gaps.
 func (s samples) weekly(id string, ofDay, ofWeek func([]float64) float64, days int) forecast.Series {
 	hourly := s.series[id]
 	first := hourly.Start.Truncate(day)
@@ -152,13 +152,14 @@ func (s samples) weekly(id string, ofDay, ofWeek func([]float64) float64, days i
 	return out
 }
 
-// Hours needed to know the wait for a table by hour of day, and by hour of week.
+// Hours of history needed to estimate lock waits by hour of day, and by hour of week.
 const (
 	daysOfWaits  = 7 * 24
 	weeksOfWaits = 4 * 168
 )
 
-// waits returns how long a table is usually held in each hour of the coming week; nil if too few hours were sampled.
+// waits returns how long a table is usually locked in each hour of the coming week, or nil if too few hours were
+// sampled.
 func (s samples) waits(id string, now time.Time) []float64 {
 	held := s.series[id]
 	known, period := count(held.Values), 168
@@ -185,7 +186,7 @@ func (s samples) waits(id string, now time.Time) []float64 {
 	return out
 }
 
-// valueBefore is that of the step that ends at a time, or NaN.
+// valueBefore returns the value of the step that ends at a time, or NaN.
 func valueBefore(s forecast.Series, end time.Time) float64 {
 	if i := int(end.Sub(s.Start)/max(s.Step, 1)) - 1; i >= 0 && i < len(s.Values) {
 		return s.Values[i]
@@ -196,14 +197,14 @@ func valueBefore(s forecast.Series, end time.Time) float64 {
 // measured reports whether a value is not a gap.
 func measured(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
 
-// known leaves out the gaps.
+// known returns the values without gaps.
 func known(values []float64) []float64 {
 	return slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return !measured(v) })
 }
 
 func count(values []float64) int { return len(known(values)) }
 
-// mean ignores gaps; it is zero if there is nothing else.
+// mean ignores gaps, and returns 0 if there are no values.
 func mean(values []float64) float64 {
 	var sum float64
 	values = known(values)
@@ -213,7 +214,7 @@ func mean(values []float64) float64 {
 	return sum / float64(max(len(values), 1))
 }
 
-// times multiplies copies of the values.
+// times returns a scaled copy of values.
 func times(values []float64, factor float64) []float64 {
 	out := make([]float64, len(values))
 	for i, v := range values {

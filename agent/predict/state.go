@@ -38,7 +38,6 @@ func (r *Runner) PredictedState(ctx context.Context, horizon time.Time) (state f
 	return state, err
 }
 
-// checkHorizon rejects horizons outside the supported range.
 func checkHorizon(ahead time.Duration) error {
 	if ahead <= 0 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "horizon must be in the future").
@@ -51,8 +50,8 @@ func checkHorizon(ahead time.Duration) error {
 	return nil
 }
 
-// LoadGrowth is how many times the load of the coming week is expected at the end of each day after from. The days
-// reach to a time or to the horizon of the limits, whichever is later. There are none without three weeks of history.
+// LoadGrowth returns the expected load at the end of each day after from, relative to the coming week. The days extend
+// to the later of to and the limit horizon. With less than three weeks of history, there are none.
 func (r *Runner) LoadGrowth(ctx context.Context, to time.Time) (from time.Time, days []forecast.Quantiles, err error) {
 	last, err := r.latest(ctx)
 	if err != nil {

@@ -7,29 +7,28 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// minDays is how many days of history are needed to trust its changes.
+// minDays is the minimum history for forecasting.
 const minDays = 14
 
-// table is one captured table. Its history is daily and ends with the current row count; it is empty if the past is
-// unknown.
+// table is a captured table. Its history is daily, ends with the current row count, and is empty if unknown.
 type table struct {
 	relation           string
 	rows               float64
 	heap, index, toast amount
 	history            forecast.Series
-	doubt              float64 // rows a day by which deleted rows may distort the growth in created-at columns
-	insertOnly         bool    // it is not known to have lost a row
+	doubt              float64 // rows per day by which deletions may distort the derived growth
+	insertOnly         bool    // no row is known to have been deleted
 	columns            []columnUse
-	parent             *table // followed if there is no history
+	parent             *table // table to follow if there is no history
 }
 
-// amount is how much a table has of something now, and takes for each row.
+// amount is a table's current row count or size, and its increase per row.
 type amount struct{ now, perRow float64 }
 
 // hasHistory reports whether the history is long enough to forecast from.
 func (t *table) hasHistory() bool { return len(t.history.Values) >= minDays }
 
-// past is the table's own history, or its parent's in proportion.
+// past returns the table's history, or its parent's history scaled to this table.
 func (t *table) past() forecast.Series {
 	if t.hasHistory() || t.parent == nil {
 		return t.history
@@ -60,14 +59,15 @@ func (t *table) amount(m series.Measure) (amount, bool) {
 	return amount{}, false
 }
 
-// holding is the size of a file with so many rows. Deleted rows leave room for new ones, and the file does not shrink.
+// holding returns the size of a file with the given number of rows. Files do not shrink, since deleted rows leave room
+// for new ones.
 func (a amount) holding(rows float64) float64 { return max(a.now, a.perRow*rows) }
 
-// before is the amount that a table had with fewer rows, or more, than now.
+// before returns the amount that the table had at another row count.
 func (a amount) before(rows, now float64) float64 { return max(0, a.now-a.perRow*(now-rows)) }
 
-// measureSizes sets the sizes of a table whose rows are known. Rows take what they took on the day with the most of
-// them: later the files may be half empty. Tables that always were small keep their size.
+// measureSizes sets a table's sizes. Bytes per row come from the day with the most rows, because the files may have
+// been half empty since. Tables that were always small keep their size.
 func (s samples) measureSizes(t *table) {
 	rows := s.series[series.VolumeRows.Of(t.relation)]
 	size := func(m series.Measure) amount {
@@ -77,7 +77,7 @@ func (s samples) measureSizes(t *table) {
 		for i, n := range rows.Values {
 			at := i + int(rows.Start.Sub(bytes.Start)/day)
 			if n > most && at >= 0 && at < len(bytes.Values) && measured(bytes.Values[at]) &&
-				bytes.Values[at] <= now { // a file that was larger has been rewritten since
+				bytes.Values[at] <= now { // a larger file means that the table has been rewritten since
 				most, then = n, bytes.Values[at]
 			}
 		}
@@ -89,7 +89,7 @@ func (s samples) measureSizes(t *table) {
 	t.heap, t.index, t.toast = size(series.VolumeHeapBytes), size(series.VolumeIndexBytes), size(series.VolumeToastBytes)
 }
 
-// amountOf is a table's history in one of amounts: as measured and, before that, by its rows.
+// amountOf returns a table's history for one of amounts: measured values, preceded by estimates from row counts.
 func (s samples) amountOf(t *table, m series.Measure) forecast.Series {
 	out, past := m.Series(t.relation), t.past()
 	a, _ := t.amount(m)

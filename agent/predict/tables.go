@@ -12,13 +12,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Tables answers the functions and views of schema foreshadow that are about forecasts.
+// Tables implements the forecasting functions and views of schema foreshadow.
 type Tables struct{ r *Runner }
 
 // Tables returns the runner's results as tables.
 func (r *Runner) Tables() Tables { return Tables{r} }
 
-// Function answers a function of schema foreshadow.
+// Function evaluates a function of schema foreshadow.
 func (t Tables) Function(ctx context.Context, name string, args catalog.Args) ([][]any, error) {
 	series, horizon := args.Texts["series"], args.Intervals["horizon"]
 	switch name {
@@ -116,8 +116,8 @@ func (t Tables) forecast(ctx context.Context, series string, horizon time.Durati
 
 const windowDays = 7
 
-// lowLoadWindows is foreshadow.low_load_windows(duration, series): the window of least load on each of the next days.
-// Parts of an hour are rounded up.
+// lowLoadWindows is foreshadow.low_load_windows(duration, series): the window of lowest load on each of the next days.
+// The duration is rounded up to whole hours.
 func (t Tables) lowLoadWindows(ctx context.Context, series string, duration time.Duration) (rows [][]any, err error) {
 	last, err := t.r.latest(ctx)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Reach tells when a threshold is reached by the last run, as limits_forecast, volume_forecast and load_forecast show
-// it. Beyond the horizon of the latter two it looks as far ahead as limits are looked for.
+// Reach returns when a threshold will be reached according to the last run, consistently with limits_forecast,
+// volume_forecast and load_forecast. Beyond the horizons of the last two, it forecasts up to the limit horizon.
 func (r *Runner) Reach(ctx context.Context, t forecast.Threshold) (forecast.Prospect, error) {
 	last, err := r.latest(ctx)
 	if err != nil {
@@ -30,7 +30,8 @@ func (r *Runner) Reach(ctx context.Context, t forecast.Threshold) (forecast.Pros
 	return p, nil
 }
 
-// noLimit is nil if an object has a limit of a kind, only so far away that it is not listed.
+// noLimit returns the error for an object without a limit of the kind, or nil if the limit exists but is too distant to
+// be listed.
 func (in *inputs) noLimit(t forecast.Threshold, found []forecast.Limit) error {
 	for i := range in.volumes.tables {
 		if slices.ContainsFunc(in.volumes.tables[i].columns,
@@ -48,11 +49,11 @@ func (in *inputs) noLimit(t forecast.Threshold, found []forecast.Limit) error {
 	if len(names) == 0 {
 		return err.WithHint("See foreshadow.limits_forecast for all limits.")
 	}
-	return err.WithHint("Those that have one are %s.", strings.Join(names, ", "))
+	return err.WithHint("Objects with such a limit include %s.", strings.Join(names, ", "))
 }
 
-// ofKind picks a threshold's limits and sorts out those with too little history. Of several, those that use less than
-// half of their capacity do not matter.
+// ofKind selects a threshold's limits and lists those with too little history as unknown. Unknown limits below half of
+// their capacity are ignored if another limit is known.
 func (in *inputs) ofKind(t forecast.Threshold, found []forecast.Limit) forecast.Prospect {
 	p := forecast.Prospect{At: in.at, Until: in.at.Add(in.p.LimitHorizon)}
 	var small []string
@@ -62,7 +63,7 @@ func (in *inputs) ofKind(t forecast.Threshold, found []forecast.Limit) forecast.
 		}
 		switch {
 		case l.Note == atBound && t.Object == "" && l.Kind == "check_bound":
-			// many columns lie at such a bound for good, such as a share at 100
+			// Many columns stay at such a bound permanently, such as a percentage at 100.
 		case l.Note == atBound:
 			l.P10, l.P50, l.P90 = in.at, in.at, in.at
 			p.Limits = append(p.Limits, l)
@@ -85,7 +86,7 @@ func (in *inputs) young(l forecast.Limit) bool {
 	if l.Note == limits.Reached || l.Basis.Model == modelPresent {
 		return false
 	}
-	if l.Kind == "connections" { // a load forecast may be trained from a recent change of the level on
+	if l.Kind == "connections" { // a load forecast may be trained only since a recent level shift
 		return in.age(series.DBConnections.Name) < minDays*day
 	}
 	if l.Basis.Model == "" {
@@ -94,7 +95,7 @@ func (in *inputs) young(l forecast.Limit) bool {
 	return l.Basis.To.Sub(l.Basis.From) < minDays*day
 }
 
-// age is for how long a series is known.
+// age returns the length of a series' history.
 func (s samples) age(id string) time.Duration {
 	one := s.series[id]
 	first := slices.IndexFunc(one.Values, measured)
@@ -104,12 +105,12 @@ func (s samples) age(id string) time.Duration {
 	return s.at.Sub(one.Start.Add(time.Duration(first) * one.Step))
 }
 
-// reachValue finds when series reach a value of the asker's. results are the forecasts to agree with, where there are
-// any.
+// reachValue forecasts when a sum of series will reach a given value. The answer is consistent with the stored
+// forecasts in results, if any.
 func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast.Result) (forecast.Prospect, error) {
 	p := forecast.Prospect{At: in.at, Until: in.at.Add(in.p.LimitHorizon)}
 	s, err := in.sum(t.Series)
-	if err != nil && b.ahead > 0 { // it did not exist on that past day
+	if err != nil && b.ahead > 0 { // the series did not exist on that past day
 		p.Unknown = t.Series[:1]
 		return p, nil
 	}
@@ -162,7 +163,7 @@ func (in *inputs) sum(ids []string) (sum forecast.Series, err error) {
 	return sum, nil
 }
 
-// reachByHour is for loads: by the forecast of the next hours, then by the growth of the busiest ones.
+// reachByHour handles loads. It uses the hourly forecast within its horizon, and the growth of peak hours beyond it.
 func (in *inputs) reachByHour(b *bounds, ask limits.Ask, s forecast.Series, hours *forecast.Result) (forecast.Limit,
 	error) {
 	unknown := forecast.Limit{Object: ask.Object, Unit: ask.Unit, Max: ask.Max, Note: tooLittle}
@@ -180,7 +181,8 @@ func (in *inputs) reachByHour(b *bounds, ask limits.Ask, s forecast.Series, hour
 	return b.busy(ask, s.ID, now, hours)
 }
 
-// reachByDay is for amounts: by the stored forecast as far as it reaches, which may be nil, then by the model.
+// reachByDay handles amounts. It uses the stored forecast, which may be nil, within its horizon, and the model beyond
+// it.
 func (b *bounds) reachByDay(ask limits.Ask, s forecast.Series, stored *forecast.Fan) (forecast.Limit, error) {
 	last := lastKnown(s.Values)
 	far, err := b.reach(ask, s, count(s.Values), last)
@@ -201,14 +203,14 @@ func (b *bounds) reachByDay(ask limits.Ask, s forecast.Series, stored *forecast.
 		switch {
 		case !date.near.IsZero():
 			*date.far = *date.near
-		case !date.far.IsZero() && date.far.Before(end): // the models differ by a little
+		case !date.far.IsZero() && date.far.Before(end): // the models can differ slightly
 			*date.far = end
 		}
 	}
 	return far, nil
 }
 
-// together adds up the stored forecasts of series as a fan; nil if one is missing.
+// together sums the stored forecasts of several series, or returns nil if one is missing.
 func together(ids []string, results []forecast.Result) *forecast.Fan {
 	var sum *forecast.Fan
 	for _, id := range ids {

@@ -14,21 +14,21 @@ import (
 	"foreshadow/forecast/volume"
 )
 
-// Models of tables without enough history.
+// Model names for tables without enough history.
 const (
 	modelParent = "rows per parent row"
 	modelNaive  = "last value, wide interval"
 )
 
-// volumeLevel is the level of stored volume forecasts: Lo and Hi are the 10 % and 90 % points.
+// volumeLevel is the level of stored volume forecasts: Lo and Hi are the 10th and 90th percentiles.
 const volumeLevel = 80
 
-// grow forecasts an amount by the volume model, with a value for each day.
+// grow forecasts daily values with the volume model.
 func (p Params) grow(s forecast.Series, days int) (forecast.Fan, error) {
 	return volume.Forecast(s, days, volume.Options{Level: volumeLevel, Origins: p.Origins})
 }
 
-// volumes are the rows of all captured tables over time, of each and of partitioned ones as a whole.
+// volumes holds the row histories of all captured tables and of partitioned tables as a whole.
 type volumes struct {
 	samples
 	p      Params
@@ -37,16 +37,16 @@ type volumes struct {
 	ranges []forecast.PartitionRange
 
 	mu   sync.Mutex
-	fans []forecast.Fan // the last forecast, because many tables take a while
-	days int            // that it reaches
+	fans []forecast.Fan // cached forecast, since many tables are slow to compute
+	days int            // horizon of fans
 }
 
-// chooseParents gives each table without a created-at column a parent to follow: of the tables that it references, the
-// largest that has a history and fewer rows, such as orders for order_items; failing that, one with up to ten times its
-// rows. A parent that follows another table stands for that one. Once the table has its own measured history, the
-// parent's supplies the time before it.
+// chooseParents assigns each table without a created-at column a parent to follow. Among the tables that it references,
+// it picks the largest that has a history and no more rows, such as orders for order_items, or failing that one with up
+// to ten times its rows. A parent that follows another table is replaced by that table. Once the table has enough
+// measured history, the parent supplies only the earlier days.
 func (v *volumes) chooseParents(references []forecast.Reference) {
-	for _, most := range []float64{1, 1, 1, 10, 1} { // each round reaches one generation further
+	for _, most := range []float64{1, 1, 1, 10, 1} { // each round covers one more generation
 		chosen := map[*table]*table{}
 		for _, ref := range references {
 			child, parent := v.named(ref.Child), v.named(ref.Parent)
@@ -76,7 +76,7 @@ func (v *volumes) chooseParents(references []forecast.Reference) {
 	}
 }
 
-// extendHistory prepends the parent's history, in proportion, to a measured history that has grown.
+// extendHistory prepends the parent's scaled history to a measured history that shows growth.
 func (t *table) extendHistory() {
 	own, parent := t.history.Values, t.parent.history.Values
 	if n := len(parent) - len(own); t.hasHistory() && n > 0 && own[0] < t.rows && parent[n] > 0 {
@@ -85,7 +85,6 @@ func (t *table) extendHistory() {
 	}
 }
 
-// named returns a table, or nil.
 func (v *volumes) named(relation string) *table {
 	i, ok := slices.BinarySearchFunc(v.tables, relation, func(t table, name string) int {
 		return strings.Compare(t.relation, name)
@@ -96,7 +95,7 @@ func (v *volumes) named(relation string) *table {
 	return &v.tables[i]
 }
 
-// tableOf returns the table of a key such as public.events.id; nil for a sequence of its own.
+// tableOf returns the table of a key such as public.events.id, or nil for a standalone sequence.
 func (v *volumes) tableOf(object string) *table {
 	for i := range v.tables {
 		if rest, ok := strings.CutPrefix(object, v.tables[i].relation+"."); ok && rest != "" {
@@ -173,8 +172,9 @@ func followParent(t *table, fan forecast.Fan) forecast.Fan {
 	return fan
 }
 
-// unchanged forecasts a table with little history: it stays as it is, within a tenth after a week and wider with the
-// square root of time, or goes on at the pace that it had so far. Lo and Hi are at a level in percent.
+// unchanged forecasts a table with little history as constant. The interval is 10% after a week and widens with the
+// square root of time, or covers the table's pace so far if that is greater. level is the interval level of Lo and Hi,
+// in percent.
 func unchanged(t *table, days int, level float64) forecast.Fan {
 	s := t.history
 	pace := (t.rows - s.Values[0]) / float64(max(len(s.Values)-1, 1))
@@ -200,7 +200,7 @@ func withoutValues(s forecast.Series) forecast.Series {
 	return s
 }
 
-// each applies f to all points of a distribution.
+// each applies f to every quantile.
 func each(q forecast.Quantiles, f func(float64) float64) forecast.Quantiles {
 	return forecast.Quantiles{P10: f(q.P10), P50: f(q.P50), P90: f(q.P90)}
 }
@@ -226,7 +226,6 @@ func (v *volumes) results(ctx context.Context) ([]forecast.Result, error) {
 	return append(v.tableResults(fans, days), sums...), nil
 }
 
-// tableResults returns the results of each table's amounts.
 func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result {
 	var out []forecast.Result
 	for i, fan := range fans {
@@ -252,7 +251,7 @@ func (v *volumes) tableResults(fans []forecast.Fan, days int) []forecast.Result 
 	return out
 }
 
-// ahead returns every table's size at a time after the inputs. The last partition of a table includes the rows of those
+// ahead returns every table's size at a time after the inputs. A table's last partition includes the rows of partitions
 // that do not exist yet.
 func (v *volumes) ahead(ctx context.Context, ahead time.Duration) ([]forecast.TableVolume, error) {
 	fans, err := v.forecast(ctx, wholeDays(ahead))

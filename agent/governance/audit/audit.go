@@ -1,6 +1,6 @@
-// Package audit sends the audit trail on as it grows: to a file, to syslog and to a URL. The trail is the audit log of
-// decisions, which all agents have, and a log of this agent's own of what was refused. The process calls it. It decides
-// nothing, and nobody waits for it: a receiver that is down gets later what it has missed.
+// Package audit forwards the audit trail to a file, syslog and a webhook. The trail consists of the replicated audit
+// log of decisions and this agent's log of refusals. Forwarding is asynchronous: a receiver that is down catches up
+// later.
 package audit
 
 import (
@@ -17,32 +17,32 @@ import (
 
 // Decisions is the audit log of decisions.
 type Decisions interface {
-	// ClusterID names the log: governance that is begun anew has another one, numbered from 1 again.
+	// ClusterID identifies the log. Reinitialized governance has a new ID and numbers entries from 1 again.
 	ClusterID() string
-	// AuditEntries is the number of the last entry.
+	// AuditEntries returns the number of the last entry.
 	AuditEntries() uint64
-	// AuditAfter gives entries that follow a number, some at a time.
+	// AuditAfter returns a batch of the entries after seq.
 	AuditAfter(seq uint64) ([]state.AuditEntry, error)
 }
 
-// Options says what is sent, and where; "" is nowhere.
+// Options configures Open. An empty destination is disabled.
 type Options struct {
-	Dir       string // for refusals, and how far each receiver is
+	Dir       string // stores refusals and each receiver's offsets
 	Agent     string
 	Decisions Decisions
-	File      string // lines of JSON are appended to it
+	File      string // receives JSON lines
 	Syslog    string // /dev/log, tcp://host:port or tls://host:port
 	Webhook   string // http or https
 	Log       *slog.Logger
 }
 
-// Trail is what was decided and refused.
+// Trail holds the log of refusals and the senders.
 type Trail struct {
 	*Refusals
 	senders []*sender
 }
 
-// Open reads what the agent has kept.
+// Open loads the stored refusals and offsets.
 func Open(o Options) (*Trail, error) {
 	r, err := OpenRefusals(filepath.Join(o.Dir, "refusals.jsonl"), o.Log)
 	if err != nil {
@@ -71,7 +71,7 @@ func Open(o Options) (*Trail, error) {
 	return t, nil
 }
 
-// Run sends until ctx ends.
+// Run forwards entries until ctx is canceled.
 func (t *Trail) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	for _, s := range t.senders {
@@ -81,7 +81,7 @@ func (t *Trail) Run(ctx context.Context) error {
 	return nil
 }
 
-// Behind is how many entries the receiver lacks that is furthest behind.
+// Behind returns the backlog of the slowest receiver, in entries.
 func (t *Trail) Behind() (most uint64) {
 	for _, s := range t.senders {
 		most = max(most, s.behind())

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// file appends lines. It is opened anew each time, so that logrotate may rename it or cut it short at any time.
+// file appends lines to a file. The file is reopened for each batch, so logrotate may rename or truncate it at any
+// time.
 type file string
 
 func newFile(path string) (receiver, error) {
@@ -21,7 +22,7 @@ func newFile(path string) (receiver, error) {
 	return file(path), nil
 }
 
-// pipePatience is how long somebody who reads a pipe may let it be full.
+// pipePatience is the write timeout for a full pipe.
 const pipePatience = 10 * time.Second
 
 func (f file) take(_ context.Context, records []record) (int, error) {
@@ -29,7 +30,7 @@ func (f file) take(_ context.Context, records []record) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	_ = to.SetWriteDeadline(time.Now().Add(pipePatience)) // other files have none
+	_ = to.SetWriteDeadline(time.Now().Add(pipePatience)) // regular files do not support deadlines
 	var text []byte
 	if cutShort(to) {
 		text = append(text, '\n')
@@ -41,7 +42,7 @@ func (f file) take(_ context.Context, records []record) (int, error) {
 	if err == nil {
 		err = to.Sync()
 	}
-	if errors.Is(err, syscall.EINVAL) { // a pipe keeps nothing
+	if errors.Is(err, syscall.EINVAL) { // pipes do not support fsync
 		err = nil
 	}
 	if err = errors.Join(err, to.Close()); err != nil {
@@ -50,7 +51,7 @@ func (f file) take(_ context.Context, records []record) (int, error) {
 	return len(records), nil
 }
 
-// cutShort says whether the last line has no end, because the disk was full or the host failed.
+// cutShort reports whether the last line is unterminated, as after a full disk or a crash.
 func cutShort(f *os.File) bool {
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {

@@ -7,7 +7,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// record is an entry on its way: its text is one line of JSON, without the end of the line.
+// record is an entry to send. text is one line of JSON without the newline.
 type record struct {
 	seq     uint64
 	at      time.Time
@@ -15,7 +15,7 @@ type record struct {
 	text    []byte
 }
 
-// origin is what every line begins with. A log and a number name one entry; those of decisions are the same on all
+// origin starts every line. The log name and sequence number identify an entry. Decisions have the same numbers on all
 // agents.
 type origin struct {
 	Log   string `json:"log"`
@@ -27,10 +27,10 @@ func originOf(log, agent string, at state.Millis) origin {
 	return origin{log, agent, at.Time().UTC().Format("2006-01-02T15:04:05.000Z")}
 }
 
-// source is one of the logs.
+// source is the log of decisions or the log of refusals.
 type source interface {
 	name() string
-	place() string // under which it is written down how far a receiver is
+	place() string // key for a receiver's saved offset
 	last() uint64
 	after(seq uint64) ([]record, error)
 }

@@ -18,37 +18,38 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Refusal is a sign-in that failed, or a decision that governance has refused.
+// Refusal is a failed sign-in or a decision that governance refused.
 type Refusal struct {
 	Seq     uint64       `json:"seq"`
 	At      state.Millis `json:"at"`
-	Actor   string       `json:"actor"`  // "" for a name that nobody has: it may be a password in the wrong field
-	Action  string       `json:"action"` // SIGN IN, or as the audit log calls it
+	Actor   string       `json:"actor"`  // "" for an unknown name, which could be a mistyped password
+	Action  string       `json:"action"` // SIGN IN, or an action of the audit log
 	Request uint64       `json:"request,omitempty"`
 	Detail  string       `json:"detail"`
-	Times   int          `json:"times"` // which one of the actor's it was, of that kind and in that hour
+	Times   int          `json:"times"` // ordinal among the actor's refusals of this kind in this hour
 }
 
-// SignIn is the action of who could not prove who he is.
+// SignIn is the action of a failed authentication.
 const SignIn = "SIGN IN"
 
-// Anybody can have things refused, as often as he likes. So of those of one actor in one hour the first few are kept,
-// and then the 16th, the 32nd, the 64th and so on.
+// Any client can cause unlimited refusals. For each actor and hour, only the first keptInFull are recorded, and then
+// the 16th, 32nd, 64th and so on.
 const (
 	keptInFull = 8
-	mostKept   = 50_000 // of all; then the oldest go
+	mostKept   = 50_000 // in total; the oldest are dropped
 )
 
-// Refusals is this agent's log of them. It is not replicated: whoever floods an agent must not fill all disks.
+// Refusals is this agent's log of refusals. It is not replicated, so that flooding one agent cannot fill every agent's
+// disk.
 type Refusals struct {
 	file string
 	log  *slog.Logger
 
 	mu    sync.Mutex
 	all   []Refusal
-	torn  bool // the file has not what all has
+	torn  bool // the file does not match all
 	hour  int64
-	times map[kind]int // in that hour
+	times map[kind]int // counts in the current hour
 }
 
 type kind struct {
@@ -56,7 +57,7 @@ type kind struct {
 	signIn bool
 }
 
-// OpenRefusals reads the log. A line that a crash has cut is left out.
+// OpenRefusals reads the log, skipping a line that a crash truncated.
 func OpenRefusals(file string, log *slog.Logger) (*Refusals, error) {
 	r := &Refusals{file: file, log: log}
 	text, err := os.ReadFile(file)
@@ -77,7 +78,7 @@ func OpenRefusals(file string, log *slog.Logger) (*Refusals, error) {
 	return r, nil
 }
 
-// Add notes a refusal, whose Seq and Times it sets.
+// Add records a refusal and sets its Seq and Times.
 func (r *Refusals) Add(at time.Time, x Refusal) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,13 +96,13 @@ func (r *Refusals) Add(at time.Time, x Refusal) {
 	}
 	if err := r.write(x); err != nil {
 		r.torn = true
-		r.log.Error("a refusal could not be written down", "actor", x.Actor, "action", x.Action, "error", err)
+		r.log.Error("could not record a refusal", "actor", x.Actor, "action", x.Action, "error", err)
 		return
 	}
 	r.all = append(r.all, x)
 }
 
-// write brings a refusal to the disk before anybody is told of it: its number must never be given again.
+// write syncs a refusal to disk before it is forwarded, so that its number is never reused.
 func (r *Refusals) write(x Refusal) error {
 	if r.torn || len(r.all) >= 2*mostKept {
 		r.all = slices.Clone(r.all[max(0, len(r.all)-mostKept):])
@@ -121,7 +122,7 @@ func (r *Refusals) write(x Refusal) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// List gives those that are kept after a number, the oldest first.
+// List returns the stored refusals after a sequence number, oldest first.
 func (r *Refusals) List(after uint64) []Refusal {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -17,26 +17,26 @@ import (
 	"foreshadow/agent/governance/evidence"
 )
 
-// receiver takes records in their order and says how many have arrived. What has not, comes again.
+// receiver delivers records in order and returns how many were delivered. The rest are sent again.
 type receiver interface {
 	take(ctx context.Context, records []record) (int, error)
 }
 
-// mostAtOnce is after how many records it is written down how far a receiver is.
+// mostAtOnce is the number of records sent between saved offsets.
 const mostAtOnce = 100
 
 // sender keeps one receiver up to date.
 type sender struct {
 	to   receiver
 	logs []source
-	file string // that has sent
+	file string // stores the offsets
 	log  *slog.Logger
 
-	look   time.Duration // how often it is seen whether there is something new
+	look   time.Duration // poll interval
 	pauses backoff.BackOff
 
 	mu   sync.Mutex
-	sent map[string]uint64 // the number of the last entry of each log that has arrived, by its place
+	sent map[string]uint64 // last delivered entry of each log, by offset key
 }
 
 func (s *sender) read() error {
@@ -49,18 +49,18 @@ func (s *sender) read() error {
 		err = json.Unmarshal(text, &s.sent)
 	}
 	if err != nil {
-		return fmt.Errorf("read how much of the audit trail was sent: %w", err)
+		return fmt.Errorf("read the audit trail offsets: %w", err)
 	}
 	return nil
 }
 
-// run sends what there is, and waits for more. After an error it tries again, with longer and longer pauses.
+// run polls for entries and sends them, retrying with exponential backoff.
 func (s *sender) run(ctx context.Context) {
 	failed := func(err error, pause time.Duration) {
-		s.log.Warn("the audit trail could not be sent on", "behind", s.behind(), "again_in", pause, "error", err)
+		s.log.Warn("could not forward the audit trail", "behind", s.behind(), "again_in", pause, "error", err)
 	}
 	for ctx.Err() == nil {
-		more, _ := backoff.Retry(ctx, func() (bool, error) { return s.round(ctx) }, // its only error is the end of ctx
+		more, _ := backoff.Retry(ctx, func() (bool, error) { return s.round(ctx) }, // fails only when ctx is canceled
 			backoff.WithBackOff(s.pauses), backoff.WithMaxElapsedTime(0), backoff.WithNotify(failed))
 		if more {
 			continue
@@ -72,8 +72,8 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
-// round sends some entries of each log and says whether there were any. A log that cannot be read does not keep the
-// other one back.
+// round sends one batch from each log and reports whether there was anything to send. An unreadable log does not block
+// the other.
 func (s *sender) round(ctx context.Context) (more bool, err error) {
 	for _, l := range s.logs {
 		if err := s.claim(l); err != nil {
@@ -102,7 +102,7 @@ func (s *sender) at(l source) uint64 {
 	return s.sent[l.place()]
 }
 
-// claim takes what earlier versions have written down, without saying of which cluster, for what the log has now.
+// claim migrates an offset that an earlier version saved without a cluster ID to the current cluster.
 func (s *sender) claim(l source) error {
 	s.mu.Lock()
 	n, old := s.sent[l.name()]
@@ -116,7 +116,7 @@ func (s *sender) claim(l source) error {
 	return s.arrived(l, n)
 }
 
-// arrived writes down how far the receiver is.
+// arrived saves the receiver's offset.
 func (s *sender) arrived(l source, seq uint64) error {
 	s.mu.Lock()
 	s.sent[l.place()] = seq
@@ -127,14 +127,14 @@ func (s *sender) arrived(l source, seq uint64) error {
 		err = evidence.Write(s.file, text)
 	}
 	if err != nil {
-		return fmt.Errorf("write how much of the audit trail was sent: %w", err)
+		return fmt.Errorf("write the audit trail offsets: %w", err)
 	}
 	return nil
 }
 
 func (s *sender) behind() (n uint64) {
 	for _, l := range s.logs {
-		if last := l.last(); last > s.at(l) { // after a start, decisions are still being read
+		if last := l.last(); last > s.at(l) { // the decisions may still be loading after a start
 			n += last - s.at(l)
 		}
 	}

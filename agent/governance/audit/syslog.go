@@ -14,26 +14,27 @@ import (
 	"time"
 )
 
-// The priority of a message is its facility, authpriv, and its severity.
+// A message's priority combines the facility (authpriv) and the severity.
 const (
 	facility        = 10 << 3
 	severityWarning = 4
 	severityNotice  = 5
 )
 
-// syslogPatience is how long a server may take for some messages.
+// syslogPatience is the timeout for one batch.
 const syslogPatience = 10 * time.Second
 
-// mostDoubts is how often a server that has closed connections may leave one open until it is taken for one that never does.
+// mostDoubts is the number of batches that time out before a server that used to close connections is assumed to leave
+// them open.
 const mostDoubts = 30
 
-// syslog sends messages to a server as RFC 5424 has them, with their length before each (RFC 6587), or to the host's
-// own socket in the older form that is understood there.
+// syslog sends RFC 5424 messages with length prefixes (RFC 6587) to a server, or messages in the traditional format to
+// a local socket.
 type syslog struct {
 	network, address string
-	tls              *tls.Config // nil for none
+	tls              *tls.Config // nil for plain TCP
 	host             string
-	doubts           *atomic.Int32 // how often the server may still leave a connection open before it is believed
+	doubts           *atomic.Int32 // timeouts left before an open connection counts as success
 }
 
 func newSyslog(to string) (receiver, error) {
@@ -56,8 +57,8 @@ func newSyslog(to string) (receiver, error) {
 	return s, nil
 }
 
-// take has a connection of its own for some messages: one that is kept would first have to be found broken, and what was
-// written into it before would be lost.
+// take opens a new connection for each batch. Data written to a reused connection would be lost if the connection
+// turned out to be broken.
 func (s syslog) take(ctx context.Context, records []record) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, syslogPatience)
 	defer cancel()
@@ -93,8 +94,9 @@ func (s syslog) take(ctx context.Context, records []record) (int, error) {
 	return len(records), nil
 }
 
-// finish tells the server that this was all and waits until it closes the connection too, having read it: syslog has no
-// other answer. A server that leaves it open is believed, but for some minutes after it has closed one: it may not read.
+// finish half-closes the connection and waits for the server to close it, which is syslog's only acknowledgment. A
+// server that never closes is assumed to have read the data. If it closed a connection recently, a timeout is an error
+// instead, because the server may have stopped reading.
 func (s syslog) finish(ctx context.Context, conn net.Conn) error {
 	if err := conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
 		return err

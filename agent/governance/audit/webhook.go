@@ -6,7 +6,7 @@ import (
 	"foreshadow/agent/governance/notice/post"
 )
 
-// webhook gets one entry at a time.
+// webhook posts one entry per request.
 type webhook string
 
 func newWebhook(to string) (receiver, error) { return webhook(to), post.Check(to) }

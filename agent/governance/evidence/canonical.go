@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Canonical writes a value as JSON in the one form that RFC 8785 allows, so that whoever reads it and writes it again
-// gets the same bytes. Numbers must be integers and keys ASCII.
+// Canonical encodes a value as canonical JSON (RFC 8785), so decoding and re-encoding yields the same bytes. Numbers
+// must be integers and keys must be ASCII.
 func Canonical(v any) ([]byte, error) {
 	plain, err := json.Marshal(v)
 	if err != nil {
@@ -49,10 +49,10 @@ func appendTree(b []byte, v any) []byte {
 	case nil:
 		return append(b, "null"...)
 	}
-	return fmt.Append(b, v) // a number as it stood, or a boolean
+	return fmt.Append(b, v) // a json.Number or a bool
 }
 
-// short are the characters that have an escape of their own.
+// short maps the characters that have a two-character escape.
 var short = map[byte]byte{'"': '"', '\\': '\\', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't'}
 
 func appendText(b []byte, s string) []byte {

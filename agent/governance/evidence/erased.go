@@ -11,21 +11,21 @@ import (
 	"strings"
 )
 
-// ErasedFile names the folders of tables from which rows were erased since the export. Nobody has signed it: who
-// verifies decides whether that is accepted.
+// ErasedFile lists the table directories from which rows were erased after the export. It is unsigned, so the person
+// verifying decides whether to accept erasures.
 const ErasedFile = "ERASED.json"
 
 type erased struct {
 	Folders []string `json:"folders"`
 }
 
-// Read reads the manifest of an export, without judging it.
+// Read reads an export's manifest without verifying it.
 func Read(dir string) (*Manifest, error) {
 	e := &export{dir: dir}
 	return &e.manifest, e.readManifest()
 }
 
-// NoteErased enters a table's folder in ErasedFile.
+// NoteErased adds a table's directory to ErasedFile.
 func NoteErased(dir, folder string) error {
 	e := &export{dir: dir}
 	if err := e.readErased(); err != nil {
@@ -43,7 +43,6 @@ func NoteErased(dir, folder string) error {
 	return Write(filepath.Join(dir, ErasedFile), text)
 }
 
-// readErased reads ErasedFile if there is one.
 func (e *export) readErased() error {
 	if _, err := os.Lstat(filepath.Join(e.dir, ErasedFile)); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -58,13 +57,13 @@ func (e *export) readErased() error {
 	return nil
 }
 
-// excused says whether a file may be another one than was exported, since rows were erased from it.
+// excused reports whether a file may differ from the manifest because rows were erased from it.
 func (e *export) excused(file string) bool {
 	base := path.Base(file)
 	return (base == RowsFile || base == SaltsFile) && slices.Contains(e.erased.Folders, path.Dir(file))
 }
 
-// checkErased wants the rows that are left in such tables to be as they were.
+// checkErased verifies the remaining rows of tables with erasures.
 func (e *export) checkErased() error {
 	if len(e.erased.Folders) == 0 {
 		return nil

@@ -1,7 +1,7 @@
-// Package evidence is the form of exports that an outsider can verify: what stands in their files, how they are tied
-// to the audit log and signed, and how they are judged. agent/governance/snapshots writes them, the command verify-export judges
-// them. It reads no database. deploy/evidence has a second verifier, which shares nothing with this one: a change of
-// the form is a new format number, and belongs in both.
+// Package evidence defines the format of exports that a third party can verify: their files, their link to the audit
+// log, their signatures and their verification. Package snapshots writes exports, and verify-export checks them without
+// a database. deploy/evidence has a second, independent verifier. Any format change needs a new format number and must
+// be made in both.
 package evidence
 
 import (
@@ -11,50 +11,50 @@ import (
 	"strings"
 )
 
-// Numbers of the form. A verifier judges no export with one that it does not know.
+// Format numbers. A verifier reports an unknown number as inconclusive.
 const (
 	Format       = 1
-	PolicyFormat = 2 // of snapshots that a policy approved: their requests begin with the policy's
+	PolicyFormat = 2 // for policy-approved snapshots; the policy's request comes first
 )
 
-// The files of an export that its manifest does not name. The manifest's own hash stands in the audit log, PROOFS.json
-// proves that it does, and CHECKPOINT has the signatures.
+// Files that the manifest does not list. The audit log contains the manifest's hash, PROOFS.json proves that it does,
+// and CHECKPOINT holds the signatures.
 const (
 	ManifestFile   = "MANIFEST.json"
 	ProofsFile     = "PROOFS.json"
 	CheckpointFile = "CHECKPOINT"
 )
 
-// Files that exports have by the manifest.
+// Files that the manifest lists.
 const (
-	RequestsFile = "requests.json" // by number, with their approvals, as package state has them
-	AuditFile    = "audit.json"    // the audit log; only in its own export
-	RefusalsFile = "refusals.json" // what the agent has refused, beside it
+	RequestsFile = "requests.json" // state.Request values with approvals, ordered by ID
+	AuditFile    = "audit.json"    // the audit log; only in audit exports
+	RefusalsFile = "refusals.json" // the agent's refusals; only in audit exports
 )
 
-// What is exported.
+// Kinds of export.
 const (
 	KindSnapshot = "snapshot"
 	KindAudit    = "audit"
 )
 
-// Manifest names all that an export has.
+// Manifest lists the contents of an export.
 type Manifest struct {
 	Format     int               `json:"format"`
 	Kind       string            `json:"kind"`
 	ExportedAt string            `json:"exported_at"`
 	Audit      Audit             `json:"audit"`
-	Files      []File            `json:"files"` // by path
+	Files      []File            `json:"files"` // sorted by path
 	Snapshot   *Snapshot         `json:"snapshot,omitempty"`
 	Versions   map[string]string `json:"versions"`
 
-	// What Verify has found besides.
-	Erased   int64    `json:"-"` // rows that were erased since
-	SignedBy []string `json:"-"` // those of the wanted signers who have signed it: all of them
-	Unjudged int      `json:"-"` // signatures of others, while no signers are wanted
+	// The remaining fields are set by Verify.
+	Erased   int64    `json:"-"` // rows erased after the export
+	SignedBy []string `json:"-"` // the required signers, all of whom signed
+	Unjudged int      `json:"-"` // signature files ignored because no signers were required
 }
 
-// String says in a few words what was exported, and who vouches for it.
+// String summarizes the export and who signed it.
 func (m *Manifest) String() string {
 	text := m.contents()
 	if len(m.SignedBy) > 0 {
@@ -83,30 +83,31 @@ func (m *Manifest) contents() string {
 	return text
 }
 
-// Audit says which entries of the audit log prove the export, besides that of the export itself.
+// Audit lists the audit log entries that prove the export, other than the export's own entry.
 type Audit struct {
 	Cluster string   `json:"cluster"`
 	Entries []uint64 `json:"entries"`
 }
 
-// File is a file by its path in the export, with slashes.
+// File describes a file by its slash-separated path in the export.
 type File struct {
 	Path   string `json:"path"`
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
 }
 
-// Source is a state of a database.
+// Source identifies a state of a database.
 type Source struct {
 	Database         string `json:"database"`
 	SystemIdentifier string `json:"system_identifier"`
-	Timeline         int32  `json:"timeline"` // that the agent followed when the snapshot was proposed
+	Timeline         int32  `json:"timeline"` // at the time the snapshot was proposed
 	Position         string `json:"position"`
-	// of the last commit that is in it, or of the copy of the tables if none has followed; empty if that is not known
+	// CommitTime is the time of the last included commit, or of the table copy if no commit followed. It is empty if
+	// unknown.
 	CommitTime string `json:"commit_time"`
 }
 
-// Snapshot is a state of a database that is held.
+// Snapshot is a retained state of a database.
 type Snapshot struct {
 	Name     string     `json:"name"`
 	Request  uint64     `json:"request"`
@@ -116,32 +117,32 @@ type Snapshot struct {
 	Gaps     []Gap      `json:"gaps"`
 }
 
-// Table is a table's rows at that time. Hash is that of the file hashes in its folder, which has the hash of every row,
-// sorted, one a line: so it does not depend on the rows' order.
+// Table describes a table's rows in a snapshot. Hash is the hash of the table's HashesFile, which lists the row hashes
+// in sorted order, so it does not depend on row order.
 type Table struct {
 	Schema  string   `json:"schema"`
 	Name    string   `json:"name"`
 	Folder  string   `json:"folder"`
-	Columns []Column `json:"columns"` // in the order of the Parquet file's
+	Columns []Column `json:"columns"` // in the order of the Parquet file
 	Rows    int64    `json:"rows"`
 	Hash    string   `json:"hash"`
-	Note    string   `json:"note,omitempty"` // what a reader must know
+	Note    string   `json:"note,omitempty"` // a caveat for readers
 }
 
-// Column is a column; Type is PostgreSQL's.
+// Column is a column with its PostgreSQL type.
 type Column struct {
 	Name string `json:"name"`
 	Type string `json:"type"`
 }
 
-// Excluded is a table that the snapshot does not have. Without a name the reason is about several.
+// Excluded is a table that the snapshot omits. An entry without a name covers several tables.
 type Excluded struct {
 	Schema string `json:"schema,omitempty"`
 	Name   string `json:"name,omitempty"`
 	Reason string `json:"reason"`
 }
 
-// Gap is a stretch of the primary's log that could not be captured.
+// Gap is a range of the primary's WAL that could not be captured.
 type Gap struct {
 	Table  string `json:"table,omitempty"`
 	From   string `json:"from"`
@@ -149,7 +150,7 @@ type Gap struct {
 	Reason string `json:"reason"`
 }
 
-// held is what the digest of a snapshot covers of a table.
+// held is the part of a Table that a snapshot's digest covers.
 type held struct {
 	Schema string `json:"schema"`
 	Name   string `json:"name"`
@@ -157,7 +158,8 @@ type held struct {
 	Hash   string `json:"hash"`
 }
 
-// Receipt is what the audit log says of a snapshot when it was made: the digest of all rows. The export has to match.
+// Receipt returns the digest of all rows, which the audit log records when a snapshot is created. An export must match
+// it.
 func Receipt(tables []Table) (string, error) {
 	all := make([]held, len(tables))
 	for i, t := range tables {

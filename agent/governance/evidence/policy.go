@@ -10,9 +10,8 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Ruled gives the numbers of the entries that tell whether a policy was in force for a request which it approved: from
-// the one that put it in force to the beginning of the work. An outsider needs all of them to know that nobody had
-// paused, altered or dropped it.
+// Ruled returns the range of audit entries from a policy's activation to the claim of a request that it approved. A
+// verifier needs all of them to know that the policy was not paused, altered or dropped in between.
 func Ruled(log []state.AuditEntry, policy, request uint64) (first, last uint64) {
 	for i := range log {
 		switch e := &log[i]; {
@@ -25,7 +24,7 @@ func Ruled(log []state.AuditEntry, policy, request uint64) (first, last uint64) 
 	return first, last
 }
 
-// lets says whether an entry is the approval of a request by a policy.
+// lets reports whether an entry records a policy's approval of a request.
 func lets(policy uint64, r *state.Request, e *state.AuditEntry) bool {
 	return e.Request == r.ID && isRun(policy, e) && strings.HasSuffix(e.Detail, " hash "+r.Hash)
 }
@@ -34,7 +33,7 @@ func isRun(policy uint64, e *state.AuditEntry) bool {
 	return e.Action == "APPROVE" && strings.HasPrefix(e.Detail, fmt.Sprintf("by request %d, run ", policy))
 }
 
-// checkPolicy wants a policy to allow a request, and to have been in force when the work on it began.
+// checkPolicy verifies that a policy covers a request and was in force when the request was claimed.
 func checkPolicy(p, r *state.Request, log []state.AuditEntry) error {
 	item := fmt.Sprintf("request %d", r.ID)
 	if refusal := state.Covers(p, r); refusal != nil {
@@ -45,7 +44,7 @@ func checkPolicy(p, r *state.Request, log []state.AuditEntry) error {
 	if from < 0 || last < first {
 		return invalid(item, "its policy was not in force")
 	}
-	allowed := false // by the last that was decided about the request
+	allowed := false // according to the request's latest entry
 	for i, seq := from, first; seq <= last; i, seq = i+1, seq+1 {
 		if i == len(log) || log[i].Seq != seq {
 			return invalid(fmt.Sprintf("entry %d of the audit log", seq), "it is missing")
@@ -63,14 +62,14 @@ func checkPolicy(p, r *state.Request, log []state.AuditEntry) error {
 	return nil
 }
 
-// Why a policy approves nothing for a while.
+// Reasons why a policy is temporarily inactive.
 const (
 	paused = "it was paused"
 	frozen = "governance was frozen"
 )
 
-// resting says why a policy approved nothing by the end of a part of the audit log, which begins as it came into force;
-// "" if it did.
+// resting returns why a policy was inactive at the end of log, or "" if it was active. log must start at the policy's
+// activation.
 func resting(p *state.Request, log []state.AuditEntry) string {
 	name := "policy " + p.Target.String()
 	effects, rests, runs := effectsOn(p, name), map[string]bool{paused: log[0].Detail != name+" is in force"}, 0
@@ -91,7 +90,7 @@ func resting(p *state.Request, log []state.AuditEntry) string {
 			}
 		}
 	}
-	ends, _ := strconv.ParseInt(p.Args[state.ArgEnds], 10, 64) // what is no number allows nothing
+	ends, _ := strconv.ParseInt(p.Args[state.ArgEnds], 10, 64) // an invalid number allows nothing
 	most, _ := strconv.Atoi(p.Args[state.ArgRuns])
 	rests["its end had passed"] = int64(log[len(log)-1].At) >= ends
 	rests["its runs were used up"] = runs > most
@@ -103,14 +102,14 @@ func resting(p *state.Request, log []state.AuditEntry) string {
 	return ""
 }
 
-// effect is what a decision of both accounts does to a policy: it rests from then on, or no longer, for a reason.
+// effect is the result of a decision on a policy: it sets or clears one reason for being inactive.
 type effect struct {
 	why   string
 	rests bool
 }
 
-// effectsOn gives the decisions that matter to a policy, by what the audit log says when they take effect. Its approval
-// counts as long as those who gave it are members and their keys valid.
+// effectsOn maps the audit details of decisions to their effects on a policy. A policy's approval is valid only while
+// its approvers are members and their keys are valid.
 func effectsOn(p *state.Request, name string) map[string]effect {
 	over := effect{"it had been altered or dropped", true}
 	all := map[string]effect{name + " is in force": over, name + " is altered, and still paused": over,

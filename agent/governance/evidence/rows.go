@@ -11,24 +11,24 @@ import (
 	"strings"
 )
 
-// The files of a table's folder.
+// Files in a table's directory.
 const (
 	RowsFile   = "rows.parquet"
-	SaltsFile  = "salts.parquet" // of each row in turn
+	SaltsFile  = "salts.parquet" // one salt per row, in row order
 	HashesFile = "hashes"
 )
 
-// HashLine is how many bytes the hash of a row takes in the file hashes.
+// HashLine is the length in bytes of one line of HashesFile.
 const HashLine = 65
 
-// Plan is what is approved with a snapshot.
+// Plan is the approved content of a snapshot.
 type Plan struct {
 	Source   Source     `json:"source"`
 	Tables   []Planned  `json:"tables"`
 	Excluded []Excluded `json:"excluded"`
 }
 
-// Planned is a table that a snapshot is to hold. Only leaves out the rows of its child tables.
+// Planned is a table to include in a snapshot. Only excludes the rows of child tables.
 type Planned struct {
 	OID    uint32 `json:"oid"`
 	Schema string `json:"schema"`
@@ -36,9 +36,9 @@ type Planned struct {
 	Only   bool   `json:"only,omitempty"`
 }
 
-// Folder is a table's folder in an export. Names are the users' text: all but small letters, digits, _ and - is written
-// as %XX, so that no name leads elsewhere and no two are one on a system that takes A for a. A very long one ends in
-// its hash.
+// Folder returns a table's directory in an export. Bytes other than lowercase letters, digits, _ and - are escaped as
+// %XX, which prevents path traversal and collisions on case-insensitive file systems. A long name is truncated and ends
+// in a hash.
 func Folder(schema, name string) string {
 	folder := escaped(schema) + "." + escaped(name)
 	const longest = 200
@@ -61,7 +61,7 @@ func escaped(name string) string {
 	return b.String()
 }
 
-// Describe reads a file and says what a manifest has of it.
+// Describe reads a file and returns its manifest entry.
 func Describe(name, as string) (File, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -72,7 +72,7 @@ func Describe(name, as string) (File, error) {
 	return File{as, n, hex.EncodeToString(h.Sum(nil))}, errors.Join(err, f.Close())
 }
 
-// Sort brings the files of a manifest into their order.
+// Sort sorts a manifest's files by path.
 func Sort(files []File) {
 	slices.SortFunc(files, func(a, b File) int { return strings.Compare(a.Path, b.Path) })
 }

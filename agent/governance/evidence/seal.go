@@ -10,12 +10,12 @@ import (
 	verifier "foreshadow/deploy/evidence"
 )
 
-// VerifierFile is a program that verifies the export it lies in, or another one.
+// VerifierFile is the standalone verifier included in every export.
 const VerifierFile = "verify_export.py"
 
-// Seal completes an export whose other files lie in a folder: with the requests, the manifest of all files, and the
-// proofs. attest enters the hash of the manifest in the audit log and gives the log up to that entry. Nothing of the
-// folder may be changed afterwards. It gives the hash of the manifest.
+// Seal completes an export by adding the requests, the manifest and the proofs to dir, and returns the manifest's hash.
+// attest records that hash in the audit log and returns the log up to that entry. The directory must not change
+// afterward.
 func Seal(
 	dir string, m *Manifest, requests []state.Request, k *Key, attest func(hash string) ([]state.AuditEntry, error),
 ) (string, error) {
@@ -73,7 +73,7 @@ func describeAll(dir string) (files []File, err error) {
 	return files, err
 }
 
-// SyncDir makes the names in a folder durable.
+// SyncDir makes a directory's entries durable.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// signedTree is the log that a checkpoint is about.
+// signedTree is the Merkle tree that a checkpoint describes.
 type signedTree struct {
 	size int64
 	root tlog.Hash
@@ -27,7 +27,6 @@ func (t signedTree) has(e *state.AuditEntry, proof tlog.RecordProof) bool {
 		tlog.CheckRecord(proof, t.size, t.root, int64(e.Seq)-1, leaf(e)) == nil
 }
 
-// checkpoint reads the text that was signed.
 func (e *export) checkpoint() (signedTree, error) {
 	raw, err := e.read(CheckpointFile, nil)
 	if err != nil {
@@ -36,7 +35,7 @@ func (e *export) checkpoint() (signedTree, error) {
 	return e.readTree(CheckpointFile, raw)
 }
 
-// readTree reads a checkpoint of the export's log, from whatever file.
+// readTree parses a checkpoint of the export's audit log.
 func (e *export) readTree(file string, raw []byte) (t signedTree, err error) {
 	text, _, _ := strings.Cut(string(raw), "\n\n")
 	lines := strings.Split(text, "\n")
@@ -52,7 +51,7 @@ func (e *export) readTree(file string, raw []byte) (t signedTree, err error) {
 	return t, nil
 }
 
-// checkSignatures wants the signatures of all keys, and no others.
+// checkSignatures requires a signature from every given key, and no others.
 func (e *export) checkSignatures() error {
 	keys := e.wanted.Keys
 	if len(keys) == 0 {
@@ -91,7 +90,7 @@ func (e *export) checkSignatures() error {
 	}
 	again := n.Text + "\n"
 	for _, s := range n.Sigs {
-		b, _ := base64.StdEncoding.DecodeString(s.Base64) // note has read it
+		b, _ := base64.StdEncoding.DecodeString(s.Base64) // already validated by note.Open
 		again += "— " + s.Name + " " + base64.StdEncoding.EncodeToString(b) + "\n"
 	}
 	if again != string(raw) {
@@ -103,7 +102,7 @@ func (e *export) checkSignatures() error {
 	return nil
 }
 
-// ReadKeys reads a file of public keys, one a line.
+// ReadKeys reads a file with one public key per line.
 func ReadKeys(file string) (keys []string, err error) {
 	b, err := os.ReadFile(filepath.Clean(file))
 	if err != nil {

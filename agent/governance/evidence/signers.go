@@ -13,9 +13,9 @@ import (
 	"foreshadow/cluster/signature"
 )
 
-// Whoever is root on the agent's host can sign with its key. So people sign the checkpoint too, with keys that never
-// leave their machines: each signature is a file beside it, as "ssh-keygen -Y sign" writes it, such as
-// CHECKPOINT.alice.sig. The name of the file means nothing; the key says who has signed.
+// Root on the agent's host can sign with the agent's key. People therefore also sign the checkpoint, with keys that
+// stay on their own machines. Each signature is a file from "ssh-keygen -Y sign", such as CHECKPOINT.alice.sig. The key
+// identifies the signer; the file name is irrelevant.
 const (
 	signatureNamespace = "foreshadow-checkpoint@v1"
 	signatureSuffix    = ".sig"
@@ -26,11 +26,11 @@ func isSignature(file string) bool {
 		!strings.Contains(file, "/")
 }
 
-// Signers are names with the keys of each, of which any may have signed.
+// Signers maps names to keys. A signature by any one of a person's keys is sufficient.
 type Signers map[string][]string
 
-// ReadSigners reads lines of a name and a public key, which OpenSSH calls allowed signers. Its patterns and options are
-// refused: this program and OpenSSH would have to understand them alike.
+// ReadSigners reads an OpenSSH allowed signers file, with a name and a public key per line. Patterns and options are
+// rejected, because this program might interpret them differently from OpenSSH.
 func ReadSigners(file string) (Signers, error) {
 	b, err := os.ReadFile(filepath.Clean(file))
 	if err != nil {
@@ -62,7 +62,7 @@ func ReadSigners(file string) (Signers, error) {
 	return all, nil
 }
 
-// checkSigners wants every file of a signature to have one of this checkpoint, and one of each signer.
+// checkSigners verifies that every signature file signs this checkpoint and that every required signer has signed.
 func (e *export) checkSigners() error {
 	if len(e.wanted.Signers) == 0 {
 		e.manifest.Unjudged = len(e.signed)
@@ -93,7 +93,7 @@ func (e *export) checkSigners() error {
 	return nil
 }
 
-// checkAfter wants the log to go on from the older checkpoint.
+// checkAfter verifies that the audit log extends the older checkpoint.
 func (e *export) checkAfter() error {
 	if e.wanted.After == "" {
 		return nil
@@ -121,7 +121,7 @@ func (e *export) checkAfter() error {
 	return err
 }
 
-// rootAt gives the root that the log had with so many entries.
+// rootAt returns the root that the log had at the given size.
 func (e *export) rootAt(size, now int64) (tlog.Hash, error) {
 	if size <= int64(len(e.log)) {
 		read, err := hashesOf(e.log[:size])
@@ -138,8 +138,8 @@ func (e *export) rootAt(size, now int64) (tlog.Hash, error) {
 	return tlog.Hash{}, &Unjudged{"it has no proof that its audit log continues the older checkpoint; EXPORT AUDIT has"}
 }
 
-// rootBefore computes the root of the tree that ended with a leaf, from the proof that this leaf stands in a larger one.
-// What is at its left is the same in both; what is at its right came later.
+// rootBefore computes the root of the tree that ended at leaf n, from the leaf's inclusion proof in a larger tree. The
+// hashes to the left of the leaf are the same in both trees; those to the right came later.
 func rootBefore(leaf tlog.Hash, n, size int64, proof []tlog.Hash) tlog.Hash {
 	if len(proof) == 0 {
 		return leaf

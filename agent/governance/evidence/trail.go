@@ -15,7 +15,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Entry is an entry of the audit log. Proof is why it stands in the signed log, where that is not seen otherwise.
+// Entry is an exported audit log entry. Proof is its inclusion proof, if one is needed.
 type Entry struct {
 	Seq     uint64       `json:"seq"`
 	Index   uint64       `json:"index"`
@@ -29,18 +29,18 @@ type Entry struct {
 	Proof   []tlog.Hash  `json:"proof,omitempty"`
 }
 
-// proven is an Entry whose proof is there also if it is empty.
+// proven is an Entry whose proof is encoded even if empty.
 type proven struct {
 	Entry
 	Proof []tlog.Hash `json:"proof"`
 }
 
-// proofs is PROOFS.json.
+// proofs is the content of PROOFS.json.
 type proofs struct {
 	Entries []proven `json:"entries"`
 }
 
-// Entries gives audit entries as they are exported.
+// Entries converts audit entries to their exported form.
 func Entries(log []state.AuditEntry) []Entry {
 	out := make([]Entry, len(log))
 	for i, e := range log {
@@ -54,13 +54,13 @@ func (e *Entry) audit() state.AuditEntry {
 		Detail: e.Detail, Prev: e.Prev, Hash: e.Hash}
 }
 
-// Key signs for one agent. Public is what a verifier needs.
+// Key is an agent's signing key. Public is the verification key.
 type Key struct {
 	signer note.Signer
 	Public string
 }
 
-// OpenKey reads an agent's key, or makes one at the first start. Name says whose it is.
+// OpenKey reads an agent's key, creating it on first use. name identifies the key's owner.
 func OpenKey(file, name string) (*Key, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -78,7 +78,7 @@ func OpenKey(file, name string) (*Key, error) {
 }
 
 func newKey(file, name string) ([]byte, error) {
-	plain := strings.Map(func(r rune) rune { // a key's name has neither spaces nor a plus
+	plain := strings.Map(func(r rune) rune { // key names cannot contain spaces or plus signs
 		if r == '+' || r <= ' ' || r > '~' {
 			return '_'
 		}
@@ -95,7 +95,7 @@ func newKey(file, name string) ([]byte, error) {
 	return text, Write(file, text)
 }
 
-// Write writes a file that is there as a whole or not at all, and is still there after a power cut.
+// Write writes a file atomically and durably.
 func Write(file string, text []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(file), ".new-*")
 	if err != nil {
@@ -115,13 +115,12 @@ func Write(file string, text []byte) error {
 	return SyncDir(filepath.Dir(file))
 }
 
-// origin is the first line of a checkpoint: which log it is about.
+// origin returns a checkpoint's first line, which identifies the log.
 func origin(cluster string) string { return "foreshadow/audit/" + cluster }
 
-// leaf is what the tree has of an entry: its hash in the chain, which covers the entry and all before it.
+// leaf returns an entry's Merkle leaf. It hashes the chain hash, which covers the entry and all earlier ones.
 func leaf(e *state.AuditEntry) tlog.Hash { return tlog.RecordHash([]byte(e.Hash)) }
 
-// hashesOf gives the hashes of a log's tree.
 func hashesOf(log []state.AuditEntry) (tlog.HashReader, error) {
 	var stored []tlog.Hash
 	read := tlog.HashReaderFunc(func(indexes []int64) ([]tlog.Hash, error) {
@@ -141,7 +140,8 @@ func hashesOf(log []state.AuditEntry) (tlog.HashReader, error) {
 	return read, nil
 }
 
-// Prove gives PROOFS.json and CHECKPOINT: that some entries and the last one stand in a log, and its root, signed.
+// Prove returns the contents of PROOFS.json, with inclusion proofs for the given entries and the last one, and of
+// CHECKPOINT, the signed root.
 func (k *Key) Prove(cluster string, log []state.AuditEntry, which []uint64) (inLog, checkpoint []byte, err error) {
 	read, err := hashesOf(log)
 	if err != nil {

@@ -15,43 +15,43 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Invalid says what is the first thing in an export that is not as it was exported.
+// Invalid describes the first item in an export that fails verification.
 type Invalid struct{ Item, Why string }
 
 func (e *Invalid) Error() string { return e.Item + ": " + e.Why }
 
-// Unjudged says why an export can be called neither valid nor invalid.
+// Unjudged explains why an export's validity cannot be determined.
 type Unjudged struct{ Why string }
 
 func (e *Unjudged) Error() string { return e.Why }
 
 func invalid(item, why string, args ...any) error { return &Invalid{item, fmt.Sprintf(why, args...)} }
 
-// Wanted is what an export has to stand up to. All of it must have come by another way than the export.
+// Wanted holds the requirements for verification. They must be obtained separately from the export.
 type Wanted struct {
-	Keys    []string // public keys of the agents that must have signed it, all of them and no others
-	Signers Signers  // who else must have signed its checkpoint
-	After   string   // file of an older checkpoint, which its audit log has to continue
+	Keys    []string // exactly the agent keys that must have signed
+	Signers Signers  // people who must also have signed the checkpoint
+	After   string   // file with an older checkpoint that the log must extend
 
-	// Remaining checks the rows that are left in a table's folder and counts them; nil accepts no erasure.
+	// Remaining verifies and counts the remaining rows in a table's directory. If it is nil, erasures are rejected.
 	Remaining func(folder string) (int64, error)
 }
 
-// export is one that is being judged.
+// export holds the state of one verification.
 type export struct {
 	dir      string
 	wanted   Wanted
 	manifest Manifest
-	raw      []byte // the manifest as it stands in its file
+	raw      []byte // the manifest file's bytes
 	entries  []proven
-	log      []state.AuditEntry // the whole audit log, in its own export
-	madeWith string             // the key that the audit log has for it
+	log      []state.AuditEntry // the whole audit log; only for audit exports
+	madeWith string             // the signing key recorded in the audit log
 	requests []state.Request
 	erased   erased
-	signed   []string // files with signatures of others
+	signed   []string // signature files
 }
 
-// Verify judges an export: it is valid if the error is nil. The error is an *Invalid or an *Unjudged.
+// Verify verifies an export. The error is nil, an *Invalid or an *Unjudged.
 func Verify(dir string, w Wanted) (*Manifest, error) {
 	e := &export{dir: dir, wanted: w}
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
@@ -92,7 +92,7 @@ func (e *export) readManifest() (err error) {
 	return err
 }
 
-// checkFiles wants exactly the files of the manifest, and no folder beside theirs. Signatures may have come later.
+// checkFiles requires exactly the manifest's files and directories. Signature files may be added later.
 func (e *export) checkFiles() error {
 	listed := map[string]*File{ManifestFile: nil, ProofsFile: nil, CheckpointFile: nil}
 	if len(e.erased.Folders) > 0 {
@@ -138,14 +138,14 @@ func (e *export) checkFiles() error {
 	return nil
 }
 
-// is says whether a file has the size and the hash that it had.
+// is reports whether a file has the recorded size and hash.
 func (f *File) is(name string) bool {
 	now, err := Describe(name, f.Path)
 	return err == nil && now == *f
 }
 
-// checkProofs wants the entries that the manifest names, and that of the export itself, to stand in the log whose root
-// is in the checkpoint.
+// checkProofs verifies that the manifest's audit entries, and the export's own entry, are in the log that the
+// checkpoint signs.
 func (e *export) checkProofs() error {
 	var p proofs
 	raw, err := e.read(ProofsFile, &p)
@@ -181,7 +181,7 @@ func (e *export) checkProofs() error {
 	return nil
 }
 
-// checkContents wants the requests, and what was exported, to be what the audit log says.
+// checkContents verifies the requests and the exported data against the audit log.
 func (e *export) checkContents() error {
 	if _, err := e.read(RequestsFile, &e.requests); err != nil {
 		return err
@@ -204,7 +204,7 @@ func (e *export) checkContents() error {
 	return err
 }
 
-// checkAudit wants the whole log to be chained up to the entry that is proven.
+// checkAudit verifies the hash chain up to the proven entry.
 func (e *export) checkAudit() ([]state.AuditEntry, error) {
 	var all []Entry
 	if _, err := e.read(AuditFile, &all); err != nil {
@@ -233,8 +233,7 @@ func (e *export) checkAudit() ([]state.AuditEntry, error) {
 	return log, nil
 }
 
-// checkSnapshot wants the snapshot to be the one that two accounts approved, with the rows that it had when it was
-// made.
+// checkSnapshot verifies that two accounts approved the snapshot and that its rows match the digest from its creation.
 func (e *export) checkSnapshot(log []state.AuditEntry) error {
 	s, n := e.manifest.Snapshot, 1
 	if e.manifest.Format == PolicyFormat {
@@ -273,7 +272,7 @@ func (e *export) checkSnapshot(log []state.AuditEntry) error {
 	return nil
 }
 
-// checkRequest wants a request to be the one that was proposed and approved according to the audit log.
+// checkRequest verifies a request and its approvals against the audit log.
 func checkRequest(r *state.Request, log []state.AuditEntry, cluster string) error {
 	item := fmt.Sprintf("request %d", r.ID)
 	if state.HashOf(r, cluster) != r.Hash {

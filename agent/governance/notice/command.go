@@ -16,11 +16,10 @@ import (
 	"foreshadow/agent/governance/notice/post"
 )
 
-// commandPatience is how long a command may take.
 const commandPatience = time.Minute
 
-// command of the user's gets the JSON, and the main fields by themselves for a shell, which reads none. Those for people
-// may well be printed on a terminal; a statement stays exact.
+// command runs a user's command with the notice as JSON on standard input, and its main fields in environment variables
+// for shell scripts. Text for people is sanitized for terminals; the statement is passed unchanged.
 type command struct {
 	text     string
 	patience time.Duration
@@ -36,24 +35,24 @@ func (c command) take(ctx context.Context, m *message) error {
 	return run(ctx, cmd, append(post.Line(m), '\n'), c.patience)
 }
 
-// failure of a command. What it has said may hold secrets: it is for the log alone.
+// failure is a failed command. Its output may contain secrets, so it appears only in the log.
 type failure struct {
 	error
 	output string
 }
 
-// LogValue is what the log has of it.
+// LogValue includes the command's output.
 func (f failure) LogValue() slog.Value { return slog.StringValue(f.Error() + ": " + f.output) }
 
-// run gives a command its input and ends it, with all that it has started, after some time.
+// run runs a command with the given input. It kills the process group on timeout and on exit.
 func run(ctx context.Context, cmd *exec.Cmd, input []byte, patience time.Duration) error {
-	// The kernel ends the command with the thread that started it, not only with our process.
+	// Pdeathsig fires when the starting thread exits, not only when the process does.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	out := &tail{}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	cmd.WaitDelay = time.Second // for children that hold its output
+	cmd.WaitDelay = time.Second // for children that keep the output pipe open
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -73,7 +72,7 @@ func run(ctx context.Context, cmd *exec.Cmd, input []byte, patience time.Duratio
 	return failure{err, strings.ToValidUTF8(string(out.text), "?")}
 }
 
-// tail keeps the end of what is written.
+// tail keeps the last 1000 bytes written.
 type tail struct{ text []byte }
 
 func (t *tail) Write(p []byte) (int, error) {

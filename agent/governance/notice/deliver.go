@@ -11,23 +11,23 @@ import (
 	"foreshadow/agent/governance/notice/post"
 )
 
-// triesInOrder is how often a notice is tried before later ones of the same object, which takes some minutes.
+// triesInOrder is the number of attempts, a few minutes' worth, during which a notice blocks later ones for the same
+// object.
 const triesInOrder = 10
 
-// receiver takes a message or says why it does not.
 type receiver interface {
 	take(ctx context.Context, m *message) error
 }
 
-// outlet is a receiver with its own time: it waits for no other one.
+// outlet is a receiver with its own retry schedule.
 type outlet struct {
 	name   string
 	to     receiver
-	wake   chan struct{} // there is a new notice
+	wake   chan struct{} // signals a new notice
 	pauses backoff.BackOff
 }
 
-// Run delivers until ctx ends.
+// Run delivers notices until ctx is canceled.
 func (s *Sender) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	for _, o := range s.outlets {
@@ -37,8 +37,8 @@ func (s *Sender) Run(ctx context.Context) error {
 	return nil
 }
 
-// serve brings one receiver what waits for it, with longer and longer pauses while nothing arrives. A new notice is tried
-// at once.
+// serve delivers one receiver's pending notices, with exponential backoff while all attempts fail. A new notice is
+// tried immediately.
 func (s *Sender) serve(ctx context.Context, o outlet) {
 	var again <-chan time.Time
 	failing := false
@@ -67,9 +67,9 @@ func (s *Sender) serve(ctx context.Context, o outlet) {
 	}
 }
 
-// round tries each notice once, and says how many have arrived, how many are left and how the last try failed that did.
-// What is said of one object arrives in its order, so that the last thing people read is true. A notice that is never
-// taken does not keep others back for long.
+// round tries each pending notice once. It returns the numbers delivered and remaining, and the last error. Notices for
+// one object are delivered in order, so that the last one received is current, but a notice that keeps failing blocks
+// the others only briefly.
 func (s *Sender) round(ctx context.Context, o outlet) (arrived, left int, failed error) {
 	waiting := s.waiting(o.name)
 	behind := map[[2]string]bool{}
@@ -111,8 +111,8 @@ func (s *Sender) waiting(receiver string) (list []*kept) {
 	return list
 }
 
-// begin counts a try and gives what is sent, or nothing while the notice has to wait. From here on the notice stays as
-// it is.
+// begin counts an attempt and returns the message, or nil while the notice is rate-limited. The notice no longer
+// changes afterward.
 func (s *Sender) begin(k *kept, receiver string) (m *message, tries int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,7 +124,7 @@ func (s *Sender) begin(k *kept, receiver string) (m *message, tries int) {
 	return k.forChats(), d.Tries
 }
 
-// tried notes what became of a try.
+// tried records the result of an attempt.
 func (s *Sender) tried(k *kept, receiver string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

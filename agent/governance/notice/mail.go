@@ -20,12 +20,12 @@ import (
 	"foreshadow/agent/governance/notice/post"
 )
 
-// sendmail hands mail to the host, which keeps trying. Postfix, Exim, OpenSMTPD, msmtp and sendmail itself all have a
-// program of that name and these options. Most need privileges of their own for it, which a process cannot gain under
-// our systemd unit: then the host's server gets the mail, if there is one.
+// sendmail hands mail to the host's mail system, which retries delivery. Postfix, Exim, OpenSMTPD, msmtp and sendmail
+// all provide a sendmail program with these options. Most need elevated privileges, which the systemd unit forbids; in
+// that case mail goes to the local SMTP server, if there is one.
 type sendmail struct {
-	program string // "" is where the host has it
-	server  string // "" is none
+	program string // "" searches the usual locations
+	server  string // SMTP address, or ""
 	to      []*mail.Address
 	host    string
 	log     *slog.Logger
@@ -64,12 +64,12 @@ func (s sendmail) take(ctx context.Context, m *message) error {
 		}
 	}
 	if program == "" {
-		return errors.New("this host has no program sendmail")
+		return errors.New("this host has no sendmail program")
 	}
 	return run(ctx, exec.Command(program, "-t", "-i"), s.write(m), commandPatience)
 }
 
-// write makes a mail. Its lines end as files' do here: the program makes them the network's.
+// write formats a mail with LF line endings. The mail system converts them to CRLF.
 func (s sendmail) write(m *message) []byte {
 	var to []string
 	for _, a := range s.to {
@@ -93,12 +93,12 @@ func (s sendmail) write(m *message) []byte {
 			fmt.Fprintf(q, "\n%s\n", post.Visible(text))
 		}
 	}
-	_ = q.Close() // a buffer takes all
+	_ = q.Close() // writes to a buffer cannot fail
 	b.Write(bytes.ReplaceAll(body.Bytes(), []byte("\r\n"), []byte("\n")))
 	return b.Bytes()
 }
 
-// encode writes the value of a header, in several lines where it is long. What looks encoded already is a user's text.
+// encode encodes and folds a header value. It breaks up "=?" so that user text is never decoded as an encoded word.
 func encode(text string) string {
 	coded := mime.QEncoding.Encode("utf-8", strings.ReplaceAll(text, "=?", "= ?"))
 	return strings.ReplaceAll(coded, "?= =?", "?=\n =?")

@@ -1,6 +1,6 @@
-// Package notice tells people what a policy, a successor or another part of the agent has to say: clients that LISTEN,
-// a webhook, a command and mail. The process calls it. It decides nothing, and nobody waits for it: a receiver that is
-// down gets later what it has missed, and what it does not take for a day stays visible.
+// Package notice delivers notifications from policies, successors and other components to LISTEN clients, a webhook, a
+// command and mail. Delivery is asynchronous: a receiver that is down catches up later, and a notice that is
+// undelivered after a day remains listed as dead.
 package notice
 
 import (
@@ -12,57 +12,57 @@ import (
 	"foreshadow/agent/governance/notice/post"
 )
 
-// Notice says what happened, when and why, and which statement answers it. Its texts may hold names and words of users:
-// everywhere they stay text. Each change is told once; what goes on, nobody needs to tell again.
+// Notice describes an event: what happened, when, why, and which statement to run in response. Its text may contain
+// user input and is escaped for every receiver. Send one notice per change, not while a state persists.
 type Notice struct {
-	Topic     string    `json:"topic"`               // what it is about, in a word: policy, successor
-	Object    string    `json:"object"`              // which one
-	Source    string    `json:"source,omitempty"`    // the database that it is about, if it is about one
-	Subject   string    `json:"subject"`             // what happened, in one line that names the object
-	Text      string    `json:"why,omitempty"`       // why, in some sentences
-	Statement string    `json:"statement,omitempty"` // SQL that answers it
-	At        time.Time `json:"at"`                  // now, if it is zero
-	Stands    bool      `json:"-"`                   // what is said of the object later does not replace it
+	Topic     string    `json:"topic"`               // kind of object, such as policy or successor
+	Object    string    `json:"object"`              // name of the object
+	Source    string    `json:"source,omitempty"`    // related database, if any
+	Subject   string    `json:"subject"`             // one line that names the object and the event
+	Text      string    `json:"why,omitempty"`       // the reason, in a few sentences
+	Statement string    `json:"statement,omitempty"` // SQL to run in response
+	At        time.Time `json:"at"`                  // defaults to now
+	Stands    bool      `json:"-"`                   // later notices for the object do not replace this one
 }
 
-// Options says where notices are kept and who gets them; "" is nobody.
+// Options configures New. An empty receiver is disabled.
 type Options struct {
 	Dir        string
-	Agent      string // its name, for those who hear of several
+	Agent      string // the agent's name
 	Webhook    string // http or https
-	SecretFile string // signs what the webhook gets; "" does not
-	Command    string // of the shell
+	SecretFile string // secret for signing webhook posts; "" disables signing
+	Command    string // shell command
 	Mail       string // addresses, comma-separated
 	Log        *slog.Logger
 }
 
-// State is what became of a delivery.
+// State is the state of a delivery.
 type State string
 
 // The states of a delivery.
 const (
 	Sent    State = "sent"
-	Waiting State = "waiting" // it is tried, again and again
-	Dead    State = "dead"    // it was tried for a day
+	Waiting State = "waiting" // being retried
+	Dead    State = "dead"    // given up after a day
 )
 
-// Delivery is a notice on its way to one receiver.
+// Delivery is the status of a notice for one receiver.
 type Delivery struct {
 	Notice
 	ID       uint64
-	Receiver string // webhook, command, mail; listen where there is no other
+	Receiver string // webhook, command or mail; listen if none is configured
 	State    State
 	Tries    int
-	Error    string // of the last try, if it failed
+	Error    string // error of the last attempt
 }
 
-// message is what receivers get. Text is for chats, which show it.
+// message is the payload for receivers. Chat is the text that chat services display.
 type message struct {
 	Chat  string `json:"text,omitempty"`
 	ID    uint64 `json:"notice"`
-	Key   string `json:"id"` // the same in each try, and never that of another notice
+	Key   string `json:"id"` // unique per notice and stable across attempts
 	Agent string `json:"agent"`
-	Times int    `json:"times"` // how often it happened since it was last told
+	Times int    `json:"times"` // occurrences since the last notice sent
 	Notice
 }
 
@@ -75,7 +75,7 @@ func (m *message) repeated() string {
 
 func (m *message) when() string { return m.At.UTC().Format("2006-01-02 15:04 MST") }
 
-// chat writes the notice so that a chat shows users' words and reads nothing into them.
+// chat formats the notice so that chat services show user text literally.
 func (m *message) chat() string {
 	text := fmt.Sprintf("%s, %s: %s%s", post.Code(m.Agent), m.when(), post.Code(m.Subject), m.repeated())
 	for line := range strings.Lines(m.Text) {
@@ -89,18 +89,18 @@ func (m *message) chat() string {
 	return text
 }
 
-// Limits in bytes. With the first, a notice without its longer texts fits into a NOTIFY of PostgreSQL's even where each
-// byte takes six.
+// Limits in bytes. longestName ensures that a notice without its long texts fits in a NOTIFY payload even if every byte
+// is escaped as six.
 const (
 	longestName  = 500
 	longestText  = 4 << 10
 	longestSQL   = 32 << 10
 	longestHeard = 8000 - 1
-	longestChat  = 4000 // some refuse what is longer
+	longestChat  = 4000 // some chat services reject longer messages
 )
 
-// fit leaves longer texts out until the notice is short enough as length has it. A part of a statement could be another
-// one: it becomes the statement that shows it.
+// fit drops long texts until length is within the limit. A truncated statement could mean something else, so the
+// statement is replaced by a query that shows it.
 func (m *message) fit(longest int, length func() int) {
 	for _, shorter := range []func(){
 		func() { m.Statement = fmt.Sprintf("SELECT statement FROM foreshadow.notices WHERE notice = %d", m.ID) },
@@ -112,7 +112,7 @@ func (m *message) fit(longest int, length func() int) {
 	}
 }
 
-// forChats is the message with a text for chats.
+// forChats returns the message with Chat set.
 func (m message) forChats() *message {
 	short := m
 	short.fit(longestChat, func() int { return len(short.chat()) })
@@ -120,13 +120,13 @@ func (m message) forChats() *message {
 	return &m
 }
 
-// heard is the message for clients that LISTEN.
+// heard returns the payload for LISTEN clients.
 func (m message) heard() string {
 	m.fit(longestHeard, func() int { return len(post.Line(m)) })
 	return string(post.Line(m))
 }
 
-// clean makes texts such that every receiver can take them.
+// clean truncates and sanitizes the texts so that every receiver accepts them.
 func (n *Notice) clean() {
 	for text, longest := range map[*string]int{&n.Topic: longestName / 10, &n.Object: longestName, &n.Subject: longestName,
 		&n.Text: longestText} {

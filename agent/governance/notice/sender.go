@@ -19,29 +19,29 @@ import (
 const (
 	day = 24 * time.Hour
 
-	// quiet is how long a notice is counted and not told when it comes again.
+	// quiet is how long duplicates of a notice are counted instead of sent.
 	quiet = time.Hour
 
-	// mostAnHour is how many notices of one object are told in that time. Of what comes then only the last is, later.
+	// mostAnHour limits the notices sent per object in that period. Of any further ones, only the last is sent, later.
 	mostAnHour = 10
 
-	// revived is how old a dead notice may be to be tried once more when the agent starts, maybe with other settings.
+	// revived is the maximum age of a dead notice that is retried at startup, when the settings may have changed.
 	revived = 7 * day
 )
 
-// Sender keeps notices and brings them to their receivers.
+// Sender stores notices and delivers them.
 type Sender struct {
 	agent    string
 	log      *slog.Logger
 	outlets  []outlet
-	patience time.Duration // with one delivery
+	patience time.Duration // retry limit per delivery
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	store    *store
 	watching []chan string
 }
 
-// New reads the notices that are kept. Run sends.
+// New loads the stored notices. Call Run to deliver them.
 func New(o Options) (*Sender, error) {
 	s := &Sender{agent: o.Agent, log: o.Log, patience: day}
 	for _, kind := range []struct {
@@ -63,12 +63,12 @@ func New(o Options) (*Sender, error) {
 	}
 	s.revive(time.Now())
 	if err := s.greet(o); err != nil {
-		s.log.Warn("it could not be written down which receivers notices have", "error", err)
+		s.log.Warn("could not record the notice receivers", "error", err)
 	}
 	return s, nil
 }
 
-// greet sends a notice when receivers were set or changed, so that who did it sees whether notices arrive.
+// greet sends a test notice when the receivers have changed.
 func (s *Sender) greet(o Options) error {
 	file := filepath.Join(o.Dir, "receivers")
 	now := fmt.Sprintf("%x", sha256.Sum256(post.Line([]string{o.Webhook, o.SecretFile, o.Command, o.Mail})))
@@ -76,11 +76,11 @@ func (s *Sender) greet(o Options) error {
 		return nil
 	}
 	s.Send(Notice{Topic: "notices", Object: o.Agent, Subject: "notices of agent " + o.Agent + " arrive here",
-		Text: "This one comes when a receiver was set or changed.", Statement: "SELECT * FROM foreshadow.notices"})
+		Text: "This test notice is sent when a receiver is configured or changed.", Statement: "SELECT * FROM foreshadow.notices"})
 	return evidence.Write(file, []byte(now))
 }
 
-// revive has dead notices tried once more, and gives up those whose receiver is not set any more.
+// revive retries recent dead notices, and gives up on those whose receiver is no longer configured.
 func (s *Sender) revive(now time.Time) {
 	for _, k := range s.store.all {
 		for i := range k.Deliveries {
@@ -96,7 +96,8 @@ func (s *Sender) revive(now time.Time) {
 	}
 }
 
-// Send keeps a notice and waits for no receiver. What was last said of the object, within an hour, is only counted.
+// Send stores a notice without waiting for delivery. A duplicate of the object's last notice within an hour is only
+// counted.
 func (s *Sender) Send(n Notice) {
 	n.clean()
 	s.mu.Lock()
@@ -107,13 +108,13 @@ func (s *Sender) Send(n Notice) {
 	switch {
 	case last == nil:
 	case again && n.At.Sub(last.At).Abs() < quiet:
-		if last.Again++; last.Again&(last.Again-1) == 0 { // often enough for a count
+		if last.Again++; last.Again&(last.Again-1) == 0 { // save only at powers of two
 			s.written(last, s.store.write(last))
 		}
 		return
 	case again:
 		k.Times += last.Again
-	case !last.tried() && s.store.held(last, n.At): // nobody has heard of it, and now it is no longer true
+	case !last.tried() && s.store.held(last, n.At): // replace an unsent notice that is now outdated
 		last.Source, last.Subject, last.Text, last.Statement, last.At = n.Source, n.Subject, n.Text, n.Statement, n.At
 		last.Times, last.Again = last.Times+last.Again+1, 0
 		s.written(last, s.store.write(last))
@@ -136,14 +137,14 @@ func (s *Sender) Send(n Notice) {
 	}
 }
 
-// written complains of a disk that does not keep a notice. It is sent all the same, and maybe again after a restart.
+// written logs a failure to store a notice. The notice is still sent, possibly again after a restart.
 func (s *Sender) written(k *kept, err error) {
 	if err != nil {
-		s.log.Error("a notice could not be written down", "notice", k.ID, "subject", k.Subject, "error", err)
+		s.log.Error("could not store a notice", "notice", k.ID, "subject", k.Subject, "error", err)
 	}
 }
 
-// List gives the deliveries that are kept, the oldest first.
+// List returns the stored deliveries, oldest first.
 func (s *Sender) List() (list []Delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,7 +156,7 @@ func (s *Sender) List() (list []Delivery) {
 	return list
 }
 
-// Dead is how many deliveries were given up and are still kept.
+// Dead returns the number of stored deliveries that were given up.
 func (s *Sender) Dead() (n int) {
 	for _, d := range s.List() {
 		if d.State == Dead {
@@ -165,7 +166,7 @@ func (s *Sender) Dead() (n int) {
 	return n
 }
 
-// Watch gives each new notice as JSON of less than 8000 bytes, until ctx ends. Who does not read misses the oldest.
+// Watch streams new notices as JSON of less than 8000 bytes until ctx is canceled. A slow reader loses the oldest ones.
 func (s *Sender) Watch(ctx context.Context) <-chan string {
 	c := make(chan string, 100)
 	s.mu.Lock()
@@ -180,7 +181,7 @@ func (s *Sender) Watch(ctx context.Context) <-chan string {
 	return c
 }
 
-// publish needs the lock: nobody else may fill the place that it makes.
+// publish requires the lock, so that no other sender fills the slot that it frees.
 func (s *Sender) publish(text string) {
 	for _, c := range s.watching {
 		if len(c) == cap(c) {

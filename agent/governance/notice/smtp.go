@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// submit hands a mail to the server of this host. Its sender is this process's user at the name by which the server
-// greets, which net/smtp would keep to itself. An address that the server refuses, maybe of somebody who has left, does
-// not keep the mail from the others.
+// submit sends a mail to the local SMTP server. The sender is the process's user at the host name in the server's
+// greeting, which net/smtp does not expose. A rejected recipient does not prevent delivery to the others.
 func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte) (refused, err error) {
 	stop := conn.SetDeadline
 	if err := stop(time.Now().Add(commandPatience)); err != nil {
@@ -50,7 +49,7 @@ func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte)
 			refused = errors.Join(refused, fmt.Errorf("%s: %w", a.Address, no))
 		}
 	}
-	if err := say(354, "DATA"); err != nil { // nobody is left
+	if err := say(354, "DATA"); err != nil { // no recipient was accepted
 		return nil, cmp.Or(refused, err)
 	}
 	w := c.DotWriter()
@@ -59,7 +58,7 @@ func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte)
 		return nil, err
 	}
 	if _, _, err = c.ReadResponse(250); err == nil {
-		_ = c.PrintfLine("QUIT") // the server has the mail, whatever it says now
+		_ = c.PrintfLine("QUIT") // the mail is accepted, whatever the reply
 	}
 	return refused, err
 }

@@ -14,16 +14,16 @@ import (
 	"foreshadow/agent/governance/evidence"
 )
 
-// What is kept at most. The newest notice always is, for its number.
+// Retention limits. The newest notice is always kept, to preserve the ID sequence.
 const (
 	mostKept    = 1000
 	longestKept = 90 * 24 * time.Hour
 )
 
-// kept is a notice with what became of it, in a file of its own.
+// kept is a notice with its deliveries. Each is stored in a separate file.
 type kept struct {
 	message
-	Again      int        `json:"again"` // how often it happened after it was told
+	Again      int        `json:"again"` // duplicates since it was sent
 	Stands     bool       `json:"stands,omitempty"`
 	Deliveries []delivery `json:"deliveries"`
 }
@@ -53,31 +53,31 @@ func (k *kept) tried() bool {
 	return slices.ContainsFunc(k.Deliveries, func(d delivery) bool { return d.Tries > 0 })
 }
 
-// store is a folder of notices, the oldest first.
+// store is a directory of notices, oldest first.
 type store struct {
 	dir  string
 	most int
 	all  []*kept
 }
 
-// openStore reads a folder. One notice that cannot be read must not keep the agent from starting.
+// openStore loads the notices. An unreadable one is skipped, so that the agent can start.
 func openStore(dir string, log *slog.Logger) (*store, error) {
 	s := &store{dir: dir, most: mostKept}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("open the folder of notices: %w", err)
+		return nil, fmt.Errorf("open the notices directory: %w", err)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
 	if err != nil {
-		return nil, fmt.Errorf("open the folder of notices: %w", err)
+		return nil, fmt.Errorf("open the notices directory: %w", err)
 	}
-	for _, file := range files { // in the order of their numbers
+	for _, file := range files { // in ID order
 		k := &kept{}
 		text, err := os.ReadFile(file)
 		if err == nil {
 			err = json.Unmarshal(text, k)
 		}
 		if err != nil {
-			log.Error("a notice cannot be read and is left out", "file", file, "error", err)
+			log.Error("skipping an unreadable notice", "file", file, "error", err)
 			continue
 		}
 		s.all = append(s.all, k)
@@ -95,7 +95,8 @@ func (s *store) write(k *kept) error {
 	return evidence.Write(s.file(k), text)
 }
 
-// add gives a notice its number and keeps it, also if the disk does not take it: that may be the news.
+// add assigns an ID and stores the notice. The notice is kept in memory even if the write fails, because it may be
+// reporting the disk problem.
 func (s *store) add(k *kept) error {
 	k.ID = 1
 	if n := len(s.all); n > 0 {
@@ -105,7 +106,7 @@ func (s *store) add(k *kept) error {
 	return errors.Join(s.drop(k.At), s.write(k))
 }
 
-// drop deletes what is too old and what is too much: first what waits for nobody.
+// drop deletes expired and excess notices, preferring those with no pending delivery.
 func (s *store) drop(now time.Time) error {
 	var failed error
 	drop := func(i int) {
@@ -123,7 +124,6 @@ func (s *store) drop(now time.Time) error {
 	return failed
 }
 
-// last gives the newest notice about an object.
 func (s *store) last(topic, object string) *kept {
 	for _, k := range slices.Backward(s.all) {
 		if k.Topic == topic && k.Object == object {
@@ -133,8 +133,8 @@ func (s *store) last(topic, object string) *kept {
 	return nil
 }
 
-// held says whether a notice has to wait, because its object has had its share of them within an hour. Those that stand
-// have none.
+// held reports whether a notice must wait because its object has reached the hourly limit. Notices marked Stands are
+// exempt.
 func (s *store) held(k *kept, now time.Time) bool {
 	before := 0
 	for _, other := range s.all {

@@ -16,8 +16,8 @@ import (
 	"foreshadow/agent/governance/notice/post"
 )
 
-// webhook posts notices as the specification of Standard Webhooks (version 1.0.0) has it, which has libraries in many
-// languages to verify a signature.
+// webhook posts notices according to Standard Webhooks 1.0.0, for which signature verification libraries exist in many
+// languages.
 type webhook struct{ to, secretFile string }
 
 func newWebhook(o Options) (receiver, error) {
@@ -45,7 +45,7 @@ func (w webhook) take(ctx context.Context, m *message) error {
 	return post.JSON(ctx, w.to, body, header)
 }
 
-// keys reads the secrets anew each time, so that they can be changed. While there are two, in a line each, both sign.
+// keys rereads the secrets for each post, so they can be rotated. Every secret in the file signs.
 func (w webhook) keys() (keys [][]byte, err error) {
 	if w.secretFile == "" {
 		return nil, nil
@@ -62,12 +62,12 @@ func (w webhook) keys() (keys [][]byte, err error) {
 		}
 		key, err := base64.StdEncoding.DecodeString(string(coded))
 		if err != nil {
-			return nil, errors.New("what follows whsec_ in the secret is not base64")
+			return nil, errors.New("the text after whsec_ in the secret is not base64")
 		}
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("the file of the secret is empty")
+		return nil, errors.New("the secret file is empty")
 	}
 	return keys, nil
 }

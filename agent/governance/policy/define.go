@@ -14,27 +14,27 @@ import (
 
 const (
 	day          = 24 * time.Hour
-	longest      = 90 * day // for which a policy may act by itself
-	usualRuns    = 10       // that a condition may cause
+	longest      = 90 * day // maximum lifetime of a policy
+	usualRuns    = 10       // default run limit for a condition
 	usualPause   = 7 * day
-	testLifetime = day              // of the instance of TEST RELEASE
-	mostHeld     = 100              // snapshots of a schedule, since all agents keep their plans
-	shortestLife = 10 * time.Minute // of an instance that a schedule builds again and again
+	testLifetime = day              // lifetime of a TEST RELEASE instance
+	mostHeld     = 100              // snapshots per schedule; every agent stores their plans
+	shortestLife = 10 * time.Minute // minimum lifetime of a scheduled instance
 )
 
-// Intent is CREATE PREDICTIVE POLICY with its clauses evaluated; Merge gives the statement that ALTER comes to.
+// Intent is a CREATE PREDICTIVE POLICY statement with its clauses evaluated. For ALTER, Merge produces the statement.
 type Intent struct {
 	Statement ast.CreatePolicy
 	Source    string
-	Within    time.Duration // of the condition
-	MaxSize   int64         // the largest instance that this agent builds
-	TTL       time.Duration // how long one lives unless its statement says so
+	Within    time.Duration // the condition's horizon
+	MaxSize   int64         // the agent's maximum instance size
+	TTL       time.Duration // the default instance lifetime
 	Now       time.Time
 }
 
-// Define checks a policy for all that would keep it from ever running as it is meant. The errors have a SQLSTATE and a
-// hint. What needs data is left to the caller: whether Statement can be planned now, whether the condition can be
-// judged, and when it would have fired.
+// Define validates a policy and returns its definition. Errors have a SQLSTATE and a hint. Checks that need data are
+// left to the caller: whether Statement can be planned, whether the condition can be evaluated, and when it would have
+// fired.
 func Define(in Intent) (Definition, error) {
 	st := in.Statement
 	d := Definition{Name: st.Name, Source: in.Source, Do: strings.Trim(st.Do, "; \t\r\n")}
@@ -55,17 +55,17 @@ func Define(in Intent) (Definition, error) {
 	return d, d.onSchedule(in, l)
 }
 
-// checkName refuses names that pass for another one, since whoever stops a policy in a hurry types what he sees.
+// checkName rejects names that could be mistaken for others, because an operator who pauses a policy in a hurry types
+// the name as displayed.
 func checkName(name string) error {
 	unseen := func(r rune) bool { return !unicode.IsPrint(r) }
 	if len(name) > 63 || strings.TrimSpace(name) != name || strings.ContainsFunc(name, unseen) {
 		return sqlerr.New(sqlerr.InvalidName, "invalid name for a predictive policy: %q", name).
-			WithHint("Use at most 63 bytes, without signs that cannot be seen.")
+			WithHint("Use at most 63 bytes, without invisible characters.")
 	}
 	return nil
 }
 
-// onCondition fills in what a condition needs.
 func (d *Definition) onCondition(in Intent, l limits) error {
 	c, err := condition.Parse(*in.Statement.When, in.Within)
 	d.When, d.Runs, d.PauseSeconds = &c, l.runs, int64(l.pause/time.Second)
@@ -75,11 +75,11 @@ func (d *Definition) onCondition(in Intent, l limits) error {
 	return err
 }
 
-// onSchedule fills in what a schedule needs: by default all runs until it ends.
+// onSchedule fills in a scheduled policy. The default run limit is the number of scheduled times before it ends.
 func (d *Definition) onSchedule(in Intent, l limits) error {
 	if l.given["pause"] != "" {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "parameter \"pause\" needs a condition").
-			WithHint("Omit it. A schedule says itself when it runs.")
+			WithHint("Omit it. The schedule determines when the policy runs.")
 	}
 	zone, err := location(in.Statement.TimeZone)
 	if err != nil {
@@ -100,7 +100,7 @@ func (d *Definition) onSchedule(in Intent, l limits) error {
 	}
 	if d.Runs == 0 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "schedule \"%s\" does not come before the policy ends", d.Every).
-			WithDetail("It comes on %s, and the policy ends on %s.", moment(s.Next(in.Now)), moment(d.Ends)).
+			WithDetail("The first run would be on %s, and the policy ends on %s.", moment(s.Next(in.Now)), moment(d.Ends)).
 			WithHint("Choose another schedule, or a later end: at most 90 days ahead.")
 	}
 	if l.runs != 0 {
@@ -108,12 +108,11 @@ func (d *Definition) onSchedule(in Intent, l limits) error {
 	}
 	if d.Action == state.CreateSnapshot && d.Runs > mostHeld {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would take %d snapshots, more than %d", d.Runs, mostHeld).
-			WithHint("Choose a rarer schedule, or fewer runs: each snapshot stays, with the history it needs, until DROP SNAPSHOT.")
+			WithHint("Choose a less frequent schedule or fewer runs: each snapshot retains its history until DROP SNAPSHOT.")
 	}
 	return d.makeRoom(in, shortGap, longGap)
 }
 
-// schedule reads when the policy runs.
 func (d *Definition) schedule() (cron.Schedule, error) {
 	zone, err := location(d.TimeZone)
 	if err != nil {
@@ -122,8 +121,8 @@ func (d *Definition) schedule() (cron.Schedule, error) {
 	return cron.Parse(d.Every, zone)
 }
 
-// makeRoom has each instance of a schedule gone before the next one takes its name. The gaps are the shortest and the
-// longest time between two runs.
+// makeRoom ensures that each scheduled instance expires before the next run reuses its name. shortGap and longGap are
+// the shortest and longest intervals between runs.
 func (d *Definition) makeRoom(in Intent, shortGap, longGap time.Duration) error {
 	st, builds := in.Statement.Action.(ast.CreateInstance)
 	ttl := time.Duration(d.TTLSeconds) * time.Second
@@ -136,16 +135,17 @@ func (d *Definition) makeRoom(in Intent, shortGap, longGap time.Duration) error 
 	said := isSuccessor(st) || d.With["ttl"] != "" || param(st.Params, "ttl") != ""
 	if said || shortGap-spare(shortGap) < shortestLife {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "predictive instance \"%s\" would still exist at the next run",
-			st.Name).WithHint("Choose a rarer schedule, or a shorter ttl.")
+			st.Name).WithHint("Choose a less frequent schedule or a shorter ttl.")
 	}
-	d.TTLSeconds = int64(min(ttl, longGap) / time.Second) // at most; see starting
+	d.TTLSeconds = int64(min(ttl, longGap) / time.Second) // an upper bound; see starting
 	return nil
 }
 
-// spare is for how long a schedule goes without its instance before it builds the next one.
+// spare returns the margin between an instance's expiry and the next run.
 func spare(between time.Duration) time.Duration { return min(between/10, 5*time.Minute) }
 
-// starting is the definition for a run that begins now, maybe late: its instance is gone when the schedule comes again.
+// starting returns the definition for a run that starts now, possibly late, with the TTL shortened to end before the
+// next run.
 func (p plan) starting(now time.Time) Definition {
 	d := p.def
 	if d.Every != "" && d.Runs > 1 {
@@ -155,13 +155,12 @@ func (p plan) starting(now time.Time) Definition {
 	return d
 }
 
-// location finds a time zone by its name, also in small letters, as PostgreSQL does. The default is UTC, never that of
-// the host.
+// location looks up a time zone case-insensitively, as PostgreSQL does. The default is UTC, never the host's zone.
 func location(name string) (*time.Location, error) {
 	if name == "" {
 		return time.UTC, nil
 	}
-	words := []byte(strings.ToLower(name)) // Europe/Berlin
+	words := []byte(strings.ToLower(name)) // capitalized as in Europe/Berlin
 	for i := range words {
 		if i == 0 || strings.IndexByte("/_-", words[i-1]) >= 0 {
 			words[i] = strings.ToUpper(string(words[i]))[0]

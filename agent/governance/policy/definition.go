@@ -15,37 +15,39 @@ import (
 	"foreshadow/sql/parse"
 )
 
-// Definition is a policy as two accounts approve it: the plan of its request. Of When and Every one is set.
+// Definition is a policy as two accounts approve it, and is stored as the plan of its request. Exactly one of When and
+// Every is set.
 type Definition struct {
 	Name     string               `json:"name"`
 	Source   string               `json:"source"`
 	When     *condition.Condition `json:"when,omitempty"`
 	Every    string               `json:"every,omitempty"`
 	TimeZone string               `json:"time_zone,omitempty"`
-	Next     []time.Time          `json:"next,omitempty"` // the first runs of a schedule, which show what it means
+	Next     []time.Time          `json:"next,omitempty"` // the first scheduled runs, shown to approvers
 	Do       string               `json:"do"`             // the statement as written
 
-	// The envelope: runs within it need nobody. Action is the kind of the request that a run makes, "" if it makes none.
+	// The following fields are the envelope: runs within these limits need no approval. Action is the kind of request
+	// that a run creates, or "" if it creates none.
 	Action       state.Kind `json:"action,omitempty"`
 	Ends         time.Time  `json:"ends"`
 	Runs         int        `json:"runs"`
-	Instances    int        `json:"instances,omitempty"` // that may exist at a time
+	Instances    int        `json:"instances,omitempty"` // maximum concurrent instances
 	MaxSize      int64      `json:"max_size_bytes,omitempty"`
-	TTLSeconds   int64      `json:"ttl_seconds,omitempty"`   // of an instance
-	PauseSeconds int64      `json:"pause_seconds,omitempty"` // after a run that a condition caused
-	Asks         string     `json:"asks,omitempty"`          // why each run waits for people all the same
+	TTLSeconds   int64      `json:"ttl_seconds,omitempty"`   // instance lifetime
+	PauseSeconds int64      `json:"pause_seconds,omitempty"` // cooldown after a condition's run
+	Asks         string     `json:"asks,omitempty"`          // why every run still needs approval
 
-	// Masked has the columns that each instance masks, as state.Masked finds them in the plan of one that would be made now.
+	// Masked lists the columns that each instance masks, taken by state.Masked from a trial plan.
 	Masked map[string]string `json:"masked,omitempty"`
 
-	// With has the limits that the statement itself gave. ALTER keeps these and finds the others anew.
+	// With holds the limits given in the statement. ALTER keeps them and recomputes the others.
 	With map[string]string `json:"with,omitempty"`
 
 	WouldHaveFired []condition.Firing `json:"would_have_fired,omitempty"`
 	Note           string             `json:"note,omitempty"`
 }
 
-// Parse reads the plan of a policy's request. Unknown fields are errors, because nothing would follow them.
+// Parse parses the plan of a policy's request. Unknown fields are errors, because they would not be enforced.
 func Parse(plan string) (Definition, error) {
 	var d Definition
 	r := json.NewDecoder(strings.NewReader(plan))
@@ -56,31 +58,31 @@ func Parse(plan string) (Definition, error) {
 	return d, nil
 }
 
-// Args are the arguments of the policy's request, by which the replicated state judges what a run asks for.
+// Args returns the request arguments that the state machine uses to check a run against the envelope.
 func (d Definition) Args() map[string]string {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	args := map[string]string{state.ArgEnds: number(int64(state.At(d.Ends))), state.ArgRuns: strconv.Itoa(d.Runs)}
 	if d.Action != "" {
 		args[state.ArgAction], args[state.ArgDo] = string(d.Action), d.Do
 	}
-	if d.Action == state.CreateInstance { // a successor has no limits, and so the least ones that there are
+	if d.Action == state.CreateInstance { // a successor has no limits, so it gets the smallest valid values
 		args[state.ArgInstances], args[state.ArgMaxSize] = strconv.Itoa(max(d.Instances, 1)), number(max(d.MaxSize, 1))
 		args[state.ArgLifetime] = number(max(d.TTLSeconds, 1) * 1000)
-		if masked, _ := json.Marshal(d.Masked); len(d.Masked) > 0 { // texts always become JSON
+		if masked, _ := json.Marshal(d.Masked); len(d.Masked) > 0 { // cannot fail for strings
 			args[state.ArgMasked] = string(masked)
 		}
 	}
 	return args
 }
 
-// Statement is what a run at a time executes: Do, filled in; nil for NOTIFY.
+// Statement returns Do, filled in for a run at the given time, or nil for NOTIFY.
 func (d Definition) Statement(at time.Time) (ast.Statement, error) {
 	st, _, err := parse.Action(d.Do)
 	return d.Fill(st, at), err
 }
 
-// Fill adds to a statement what it leaves to the policy: the limits of an instance, the day that AS OF counts from, and
-// for each snapshot a name of its own, since nothing may take the name of one that is held.
+// Fill completes a statement for one run. It sets the instance limits, resolves a relative AS OF, and gives each
+// snapshot a unique name.
 func (d Definition) Fill(st ast.Statement, at time.Time) ast.Statement {
 	switch st := st.(type) {
 	case ast.CreateInstance:
@@ -104,14 +106,14 @@ func (d Definition) Fill(st ast.Statement, at time.Time) ast.Statement {
 	}
 }
 
-// relative are the words of PostgreSQL's times that count from the present.
+// relative matches PostgreSQL's relative time keywords.
 var relative = regexp.MustCompile(`(?i)\b(now|yesterday|today|tomorrow)\b`)
 
-// Relative says that a time counts from the present.
+// Relative reports whether a time literal is relative to the present.
 func Relative(text string) bool { return relative.MatchString(text) }
 
-// asOf has the relative words of a time count from a moment, in the time zone of the schedule: a run that comes late is
-// for the day on which it was due.
+// asOf resolves relative keywords against the due time, in the schedule's time zone, so that a late run still refers to
+// the day on which it was due.
 func (d Definition) asOf(text string, at time.Time) string {
 	zone, err := location(d.TimeZone)
 	if err != nil || d.Every == "" {

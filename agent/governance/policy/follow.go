@@ -10,10 +10,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// skew is by how much the clock of all agents may be behind that of this host.
+// skew is how far the cluster's clock may lag this host's.
 const skew = 10 * time.Minute
 
-// follow finds out what became of the runs that have not ended.
+// follow updates the runs that have not ended.
 func (r *Runner) follow(ctx context.Context) {
 	for _, run := range r.unfinished() {
 		if ctx.Err() != nil {
@@ -27,7 +27,7 @@ func (r *Runner) follow(ctx context.Context) {
 	}
 }
 
-// unfinished gives the runs that nobody is at work on.
+// unfinished returns the open runs that no goroutine is executing.
 func (r *Runner) unfinished() (out []Run) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -39,21 +39,21 @@ func (r *Runner) unfinished() (out []Run) {
 	return out
 }
 
-// takeUp goes on with a run that was broken off before its request was known. If the agents know that request, the run
-// has it now; if they do not, nothing was done, and it begins again. What makes no request may have been done in part,
-// and is not done twice.
+// takeUp resumes a run that was interrupted before its request ID was recorded. If the cluster has the request, the run
+// adopts it; otherwise nothing happened, and the run restarts. A statement that creates no request may have run
+// partially, so it is not repeated.
 func (r *Runner) takeUp(ctx context.Context, run Run) {
 	all := r.policies()
 	i := slices.IndexFunc(all, func(k known) bool { return k.Request.ID == run.Made })
 	switch {
-	case notifies(run.Statement): // who is told twice of one thing hears it once; see package notice
+	case notifies(run.Statement): // safe to repeat; package notice suppresses duplicates
 	case run.Kind == "":
 		r.end(run.ID, Failed, "the agent was stopped while the statement ran")
 		return
 	default:
 		requests, err := r.o.Requests(ctx)
 		if err != nil {
-			return // as long as the agents cannot say
+			return // retried when the cluster is reachable
 		}
 		if q := r.made(requests, run); q != 0 {
 			r.change(run.ID, func(run *Run) { run.Request = q })
@@ -65,7 +65,7 @@ func (r *Runner) takeUp(ctx context.Context, run Run) {
 		r.end(run.ID, Failed, "the policy was paused, altered or dropped before the run had begun")
 	case run.Tries >= mostTries:
 		r.end(run.ID, Failed, fmt.Sprintf("no request could be made, %d times", run.Tries))
-	case r.frozen(run.Kind) != "": // it begins afterwards
+	case r.frozen(run.Kind) != "": // restarted after the freeze
 	default:
 		run = r.change(run.ID, func(run *Run) { run.Tries++ })
 		r.mu.Lock()
@@ -75,8 +75,8 @@ func (r *Runner) takeUp(ctx context.Context, run Run) {
 	}
 }
 
-// made finds the request that a run has made: the same statement, proposed since the run began by the policy's proposer or
-// by one who approved it in his place, that no other run has.
+// made finds the request that a run created. It has the same statement, was proposed after the run began by the
+// policy's proposer or an approver, and belongs to no other run.
 func (r *Runner) made(requests []state.Request, run Run) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,7 +98,7 @@ func (r *Runner) made(requests []state.Request, run Run) uint64 {
 	return 0
 }
 
-// check looks where the request of a run stands.
+// check updates a run from the phase of its request.
 func (r *Runner) check(ctx context.Context, run Run) {
 	q, err := r.o.Request(run.Request)
 	if sqlerr.Code(err) == sqlerr.UndefinedObject {
@@ -117,7 +117,7 @@ func (r *Runner) check(ctx context.Context, run Run) {
 	case state.Pending:
 		if !run.Asked {
 			r.approve(ctx, run, q)
-		} else if run.Outcome == Running { // the approval was taken back before the work began
+		} else if run.Outcome == Running { // the approval was revoked before execution
 			r.ask(run, "an approval was taken back")
 		}
 	case state.Approved, state.Executing, state.Indeterminate:
@@ -129,23 +129,24 @@ func (r *Runner) check(ctx context.Context, run Run) {
 	}
 }
 
-// approve gives a request the standing approval of the policy. Where that does not reach, people are asked.
+// approve applies the policy's standing approval to a request. If the request is outside the envelope, it asks for
+// manual approval.
 func (r *Runner) approve(ctx context.Context, run Run, q state.Request) {
 	_, err := r.o.Approve(ctx, q.ID, q.Hash, run.Made)
 	if unreached(err) || ctx.Err() != nil {
-		return // it is asked again
+		return // retried later
 	}
 	run = r.change(run.ID, func(run *Run) { run.Asked = true })
 	if err == nil {
 		return
 	}
-	_, _ = r.o.Requests(ctx) // the refusal may be newer than what this agent knows
+	_, _ = r.o.Requests(ctx) // catch up, since the refusal may reflect newer state
 	if now, unknown := r.o.Request(q.ID); unknown != nil || now.Phase == state.Pending {
 		r.ask(run, sqlerr.From(err).Message)
 	}
 }
 
-// ask leaves the request of a run to people.
+// ask marks a run as waiting for manual approval and sends a notice.
 func (r *Runner) ask(run Run, why string) {
 	r.change(run.ID, func(run *Run) { run.Outcome, run.Detail = Requested, why })
 	r.tell(run.Policy, fmt.Sprintf("asks for the approval of request %d", run.Request), why,

@@ -18,7 +18,7 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Runs are kept so long, and so many of a policy at most.
+// Retention of runs: the maximum age, and the maximum number per policy.
 const (
 	kept     = 400 * day
 	mostKept = 10_000
@@ -26,45 +26,45 @@ const (
 
 const (
 	progressFile = "progress.json"
-	clusterFile  = "cluster" // names the history of decisions that the runs followed
+	clusterFile  = "cluster" // the cluster ID that the runs belong to
 )
 
-// record is the part of progress that outlives the process.
+// record is the persistent part of progress.
 type record struct {
-	First uint64               `json:"first"`   // the request that made the policy
-	Of    uint64               `json:"request"` // the one that altered it last, or the same
+	First uint64               `json:"first"`   // the request that created the policy
+	Of    uint64               `json:"request"` // the request that last created or altered it
 	When  *condition.Condition `json:"when,omitempty"`
 
-	Seen    time.Time         `json:"seen"` // the last time of the schedule that was dealt with
+	Seen    time.Time         `json:"seen"` // the last scheduled time that was handled
 	Holding condition.Holding `json:"holding"`
-	Counted time.Time         `json:"counted,omitzero"` // when Holding last took a finding
-	Fires   time.Time         `json:"fires,omitzero"`   // since when the condition asks for a run that has not begun
-	Rested  bool              `json:"rested,omitempty"` // it was paused when the agent looked last
+	Counted time.Time         `json:"counted,omitzero"` // when Holding was last updated
+	Fires   time.Time         `json:"fires,omitzero"`   // when the condition fired, while its run is pending
+	Rested  bool              `json:"rested,omitempty"` // the policy was paused at the last check
 
-	// What people were told, so that they are told once.
+	// The remaining fields record which notices were sent, to avoid duplicates.
 	Warned   bool   `json:"warned,omitempty"`
-	Alarmed  bool   `json:"alarmed,omitempty"`  // that the condition cannot be judged
-	Failing  bool   `json:"failing,omitempty"`  // that its runs fail
-	Foretold bool   `json:"foretold,omitempty"` // that it is about to end
+	Alarmed  bool   `json:"alarmed,omitempty"`  // the condition cannot be evaluated
+	Failing  bool   `json:"failing,omitempty"`  // runs are failing
+	Foretold bool   `json:"foretold,omitempty"` // the policy ends soon
 	Ended    bool   `json:"ended,omitempty"`
 	Verdict  string `json:"verdict,omitempty"` // of the last rehearsal
 }
 
-// progress is what is known of a policy besides its text.
+// progress is the runtime state of a policy.
 type progress struct {
 	record
 
-	plan    *plan     // of the policy's request
-	checked time.Time // the last look since the start of the agent and since a pause, and what it found
+	plan    *plan
+	checked time.Time // last evaluation since startup or resumption
 	finding condition.Finding
 	trouble error
-	since   time.Time // of the trouble
+	since   time.Time // when trouble began
 
-	unwritten error // why its run cannot begin
+	unwritten error // why the next run could not be stored
 }
 
-// progressOf finds what is known of a policy. After ALTER a schedule counts from then on, and another condition begins
-// with nothing; one that stayed the same goes on.
+// progressOf returns a policy's state. After ALTER, a schedule starts from the time of the change, a changed condition
+// starts over, and an unchanged condition keeps its state.
 func (r *Runner) progressOf(q state.Request) *progress {
 	p := r.progress[q.Target.Name]
 	if p != nil && p.Of == q.ID && p.plan != nil {
@@ -84,8 +84,8 @@ func (r *Runner) progressOf(q state.Request) *progress {
 	return p
 }
 
-// load reads the runs and the progress of policies, and removes old runs. What cannot be read is left out, since the
-// agent must start: each half keeps a schedule from running twice.
+// load reads the runs and the progress of policies, and removes old runs. Unreadable files are skipped so that the
+// agent can start; either the runs or the progress alone prevents a scheduled run from repeating.
 func (r *Runner) load() error {
 	if err := os.MkdirAll(r.o.Dir, 0o700); err != nil {
 		return err
@@ -105,7 +105,7 @@ func (r *Runner) load() error {
 		}
 		var run Run
 		if err := read(path, &run); err != nil {
-			r.o.Log.Error("a run of a policy is left out", "error", err)
+			r.o.Log.Error("skipping an unreadable policy run", "error", err)
 			continue
 		}
 		r.runs = append(r.runs, run)
@@ -115,10 +115,10 @@ func (r *Runner) load() error {
 	if err := read(filepath.Join(r.o.Dir, progressFile), &r.progress); err != nil {
 		r.progress = map[string]*progress{}
 		if !errors.Is(err, fs.ErrNotExist) {
-			r.o.Log.Error("the progress of policies is lost, and conditions have to hold anew", "error", err)
+			r.o.Log.Error("could not read the progress of policies; conditions start over", "error", err)
 		}
 	}
-	for _, run := range r.runs { // a run is written before the progress that it means
+	for _, run := range r.runs { // a run is written before the matching progress
 		if p := r.progress[run.Policy]; p != nil && p.Of == run.Made {
 			p.began(run)
 		}
@@ -126,15 +126,15 @@ func (r *Runner) load() error {
 	return nil
 }
 
-// follows puts away what followed another history of decisions: governance was begun anew, and its requests have the
-// numbers of earlier ones. What an earlier version has left is taken to belong to this one.
+// follows archives the runs if the cluster ID has changed, because reinitialized governance reuses request IDs. Runs
+// from versions that stored no cluster ID are assumed to belong to the current cluster.
 func (r *Runner) follows(cluster string) {
 	file := filepath.Join(r.o.Dir, clusterFile)
 	before, err := os.ReadFile(file)
 	if string(before) == cluster || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	err = nil // none is written yet at the first start
+	err = nil // the file is absent at the first start
 	if len(before) > 0 {
 		away := filepath.Join(r.o.Dir, "cluster-"+filepath.Base(string(before)))
 		err = os.MkdirAll(away, 0o700)
@@ -143,7 +143,7 @@ func (r *Runner) follows(cluster string) {
 		}
 		r.runs, r.progress = nil, map[string]*progress{}
 		r.save()
-		r.o.Log.Info("governance was begun anew; earlier runs of policies are put away", "folder", away)
+		r.o.Log.Info("governance was reinitialized; archived earlier policy runs", "folder", away)
 	}
 	if err = errors.Join(err, evidence.Write(file, []byte(cluster))); err != nil {
 		r.o.Log.Error("earlier runs of policies may count again after the next start", "error", err)
@@ -173,8 +173,8 @@ func (r *Runner) path(id int64) string {
 	return filepath.Join(r.o.Dir, strconv.FormatInt(id, 10)+".json")
 }
 
-// forget removes runs that are too old, or too many of one policy: those of another one tell what it has left, and how
-// long it rests. One that has not ended stays.
+// forget removes ended runs that are too old or exceed the limit. The limit is per policy, because a policy's runs
+// determine its remaining runs and its cooldown.
 func (r *Runner) forget(now time.Time) {
 	many := map[string]int{}
 	for _, run := range r.runs {
@@ -184,20 +184,20 @@ func (r *Runner) forget(now time.Time) {
 		gone := !run.EndedAt.IsZero() && (many[run.Policy] > mostKept || now.Sub(run.EndedAt) > kept)
 		if gone {
 			many[run.Policy]--
-			_ = os.Remove(r.path(run.ID)) // or the next start removes it
+			_ = os.Remove(r.path(run.ID)) // otherwise removed at the next start
 		}
 		return gone
 	})
 }
 
-// save writes the progress of all policies. Without it the worst is that people are told twice, so nothing waits for it.
+// save writes the progress of all policies. A failure is only logged, since the worst result is a duplicate notice.
 func (r *Runner) save() {
 	if err := write(filepath.Join(r.o.Dir, progressFile), r.progress); err != nil {
 		r.o.Log.Warn("the progress of policies could not be written", "error", err)
 	}
 }
 
-// began takes over what a run says that was written after the progress.
+// began updates the progress for a run that has started.
 func (p *progress) began(run Run) {
 	switch {
 	case run.Cause != ByCondition:

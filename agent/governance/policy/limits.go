@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// limits are the parameters of a policy. What was not given is zero, but for the end and the pause.
+// limits holds a policy's parameters. Omitted ones are zero, except ends and pause.
 type limits struct {
 	now, ends       time.Time
 	runs, instances int
@@ -36,11 +36,11 @@ func readLimits(params ast.Params, now time.Time) (limits, error) {
 	}
 	err := parameters.Read(&l, "predictive policy", l.given)
 	l.ends = l.ends.UTC().Truncate(time.Second)
-	l.given["ends"] = l.ends.Format(time.RFC3339) // ALTER keeps the day, not the span
+	l.given["ends"] = l.ends.Format(time.RFC3339) // so that ALTER keeps the date, not the interval
 	return l, err
 }
 
-// readEnd takes an interval, or a day with or without its time, in UTC.
+// readEnd parses an interval, or a date with an optional time in UTC.
 func readEnd(l *limits, v string) error {
 	l.ends = time.Time{}
 	if i, err := parameter.ParseInterval(v); err == nil {
@@ -59,7 +59,7 @@ func readEnd(l *limits, v string) error {
 			WithHint("Give a later end, such as ends = '90 days'.")
 	case l.ends.After(l.now.Add(longest)):
 		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would end more than 90 days ahead, on %s", moment(l.ends)).
-			WithHint("Both accounts look at it again after 90 days at the latest: ALTER PREDICTIVE POLICY renews it.")
+			WithHint("Both accounts must review a policy at least every 90 days. ALTER PREDICTIVE POLICY renews it.")
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func readSize(v string, to *int64) error {
 	return nil
 }
 
-// readSpan reads an interval that lasts from a shortest one up to a year.
+// readSpan parses an interval between shortest and one year.
 func readSpan(v, name string, shortest time.Duration, to *time.Duration) error {
 	i, err := parameter.ParseInterval(v)
 	start := time.Unix(0, 0).UTC()
@@ -82,8 +82,8 @@ func readSpan(v, name string, shortest time.Duration, to *time.Duration) error {
 	return nil
 }
 
-// kindOf gives the kind of request that a statement makes, "" if it makes none; ok is false for what is no work of a
-// policy.
+// kindOf returns the kind of request that a statement creates, or "" if it creates none. ok is false if a policy cannot
+// run the statement.
 func kindOf(st ast.Statement) (kind state.Kind, ok bool) {
 	switch st := st.(type) {
 	case nil, ast.RunLoad, ast.RunDrill: // nil is NOTIFY
@@ -102,7 +102,7 @@ func kindOf(st ast.Statement) (kind state.Kind, ok bool) {
 	}
 }
 
-// limitAction sets what the statement of a policy may do, and refuses limits that do not fit it.
+// limitAction sets the limits of the policy's statement, and rejects limits that do not apply to it.
 func (d *Definition) limitAction(in Intent, l limits) error {
 	kind, ok := kindOf(in.Statement.Action)
 	if !ok {
@@ -126,17 +126,17 @@ func (d *Definition) limitAction(in Intent, l limits) error {
 	return nil
 }
 
-// isSuccessor says whether a statement builds the next primary, which lives until it is dropped.
+// isSuccessor reports whether a statement creates a successor, which has no lifetime limit.
 func isSuccessor(st ast.Statement) bool {
 	create, ok := st.(ast.CreateInstance)
 	return ok && strings.EqualFold(param(create.Params, "role"), "successor")
 }
 
-// ofInstances are the limits that only instances have.
+// ofInstances lists the limits that apply only to instances.
 var ofInstances = []string{"instances", "max_size", "ttl"}
 
-// limitInstances sets what an instance may take: what its statement says, else what the policy says, else what the agent
-// does anyway.
+// limitInstances sets the instance limits from the statement, the policy's parameters or the agent's defaults, in that
+// order.
 func (d *Definition) limitInstances(in Intent, l limits) error {
 	own := limits{ttl: testLifetime}
 	create, named := in.Statement.Action.(ast.CreateInstance)

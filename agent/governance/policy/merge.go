@@ -10,8 +10,8 @@ import (
 	"foreshadow/sql/parse"
 )
 
-// Merge gives the whole statement that a policy has after ALTER: what that leaves out stays as it was. Limits that no
-// longer mean anything are dropped with what they limited.
+// Merge returns the complete policy statement that results from an ALTER. Omitted clauses keep their values, and limits
+// that no longer apply are dropped.
 func Merge(d Definition, st ast.AlterPolicy) (ast.CreatePolicy, error) {
 	out := ast.CreatePolicy{Name: d.Name, When: st.When, Every: st.Every, TimeZone: st.TimeZone,
 		Do: st.Do, Action: st.Action, Notice: st.Notice}

@@ -1,6 +1,6 @@
-// Package policy runs what two accounts have let the agent do by itself: statements on a schedule, or when a forecast
-// says that something will happen within some time. The process calls it. It decides on no approval and builds nothing:
-// package condition judges the forecasts, the replicated state says what a run may do, and Options.Act does it.
+// Package policy runs approved statements automatically, either on a schedule or when a forecast predicts an event
+// within a given horizon. It neither approves nor builds anything: package condition evaluates forecasts, the
+// replicated state decides what a run may do, and Options.Act executes it.
 package policy
 
 import (
@@ -19,53 +19,52 @@ import (
 
 // Options configures a Runner. All but Look, Hold and Log are required.
 type Options struct {
-	Dir      string // of the runs
-	Agent    string // whose policies run here; others run theirs
+	Dir      string // directory for runs
+	Agent    string // only this agent's policies run here
 	Policies func() []state.Policy
 
-	// Evaluate judges d.When with the rights of the login that proposed the policy, or of one that approved it if the
-	// other has gone.
+	// Evaluate evaluates d.When with the privileges of the policy's proposer or, if that login is gone, of an approver.
 	Evaluate func(ctx context.Context, p state.Policy, d Definition) (condition.Finding, error)
-	// Act runs d.Statement(at), with d.Do as its text, as one of these too, and waits until it has ended. at is when the
-	// run was due. If it only made a request, that is all: the Runner has it approved and follows it.
+	// Act runs d.Statement(at) as the same kind of login, with d.Do as its text, and waits for it. at is the due time.
+	// If the statement creates a request, Act returns, and the Runner approves and tracks the request.
 	Act func(ctx context.Context, p state.Policy, d Definition, at time.Time) (Outcome, error)
-	// Approve gives a request the standing approval of a policy. A refusal leaves it to people.
+	// Approve applies a policy's standing approval to a request. After a refusal, the request needs manual approval.
 	Approve func(ctx context.Context, id uint64, hash string, policy uint64) (state.Request, error)
-	// Request gives a request as this agent knows it.
+	// Request returns a request from this agent's local state.
 	Request func(id uint64) (state.Request, error)
-	// Requests gives all requests of late; none that was made before the call is missing.
+	// Requests returns the recent requests, including all that were created before the call.
 	Requests  func(ctx context.Context) ([]state.Request, error)
-	Instances func() []state.Instance             // those that ended included
-	Frozen    func() (reason string, frozen bool) // whether nobody can make requests
-	Cluster   func() string                       // names the agents' history of decisions, once Requests has answered
+	Instances func() []state.Instance // includes ended instances
+	Frozen    func() (reason string, frozen bool)
+	Cluster   func() string // the cluster ID; valid once Requests has succeeded
 	Tell      func(notice.Notice)
 
-	Look time.Duration // between two looks at a condition; 15 minutes
-	Hold time.Duration // at most between two looks that count; a day
+	Look time.Duration // evaluation interval; default 15 minutes
+	Hold time.Duration // maximum interval between counted evaluations; default one day
 	Log  *slog.Logger
 }
 
-// Outcome is what a statement came to: the request that it made, or 0 and what it said, which for a rehearsal begins like
-// "rehearsal 7: fail".
+// Outcome is the result of a statement: the ID of the request that it created, or 0 and its message. A rehearsal's
+// message begins like "rehearsal 7: fail".
 type Outcome struct {
 	Request uint64
 	Text    string
 }
 
-// Runner runs policies and keeps what became of them. Its methods may be called concurrently.
+// Runner runs policies and records their runs. It is safe for concurrent use.
 type Runner struct {
 	o      Options
-	pace   time.Duration // at which it looks whether something is due
+	pace   time.Duration // poll interval
 	acting sync.WaitGroup
 
 	mu       sync.Mutex
-	current  bool                 // what was decided while the agent was away is known
-	runs     []Run                // the oldest first
-	busy     map[int64]bool       // runs that this process is at work on
-	progress map[string]*progress // by policy
+	current  bool                 // caught up with the cluster since startup
+	runs     []Run                // oldest first
+	busy     map[int64]bool       // runs being executed
+	progress map[string]*progress // by policy name
 }
 
-// New reads what earlier runs came to.
+// New loads the stored runs.
 func New(o Options) (*Runner, error) {
 	if o.Dir == "" || o.Agent == "" || o.Policies == nil || o.Evaluate == nil || o.Act == nil || o.Approve == nil ||
 		o.Request == nil || o.Requests == nil || o.Instances == nil || o.Frozen == nil || o.Cluster == nil ||
@@ -85,12 +84,12 @@ func New(o Options) (*Runner, error) {
 	return r, r.load()
 }
 
-// Run works until ctx ends, and then until the statements that it runs have. What they had not done yet is taken up at
-// the next start. It begins when the agent can run statements: what was missed is made up for at once.
+// Run runs policies until ctx is canceled, then waits for running statements. Interrupted runs resume at the next
+// start. Missed runs start immediately, so call Run only once the agent can execute statements.
 func (r *Runner) Run(ctx context.Context) error {
 	defer r.acting.Wait()
 	r.every(ctx, func() bool { return !r.catchUp(ctx) })
-	r.acting.Go(func() { // judging may take long, and no schedule waits for it
+	r.acting.Go(func() { // evaluation can be slow and must not delay schedules
 		r.every(ctx, func() bool {
 			r.each(ctx, r.look)
 			return true
@@ -104,7 +103,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	return nil
 }
 
-// catchUp hears what was decided while the agent was away: a policy may be altered, paused or gone.
+// catchUp waits for decisions made while the agent was down, which may have altered, paused or dropped policies.
 func (r *Runner) catchUp(ctx context.Context) bool {
 	_, err := r.o.Requests(ctx)
 	r.mu.Lock()
@@ -115,7 +114,7 @@ func (r *Runner) catchUp(ctx context.Context) bool {
 	return r.current
 }
 
-// every calls f at once and again and again, as long as that wants more, until ctx ends.
+// every calls f immediately and then periodically, until f returns false or ctx is canceled.
 func (r *Runner) every(ctx context.Context, f func() (more bool)) {
 	tick := time.NewTicker(r.pace)
 	defer tick.Stop()
@@ -127,18 +126,18 @@ func (r *Runner) every(ctx context.Context, f func() (more bool)) {
 	}
 }
 
-// known is a policy of this agent: as it was approved, and what became of it so far.
+// known is one of this agent's policies with its parsed plan and runtime state.
 type known struct {
 	state.Policy
 	plan
 	*progress
 }
 
-// plan is the plan of a policy's request, read.
+// plan is the parsed plan of a policy's request.
 type plan struct {
 	def      Definition
 	schedule cron.Schedule
-	err      error // why it cannot be read
+	err      error // parse error
 }
 
 func readPlan(text string) (p plan) {
@@ -148,7 +147,7 @@ func readPlan(text string) (p plan) {
 	return p
 }
 
-// policies lists the policies of this agent by name.
+// policies returns this agent's policies, ordered by name.
 func (r *Runner) policies() (out []known) {
 	all := r.o.Policies()
 	r.mu.Lock()
@@ -163,7 +162,7 @@ func (r *Runner) policies() (out []known) {
 	return out
 }
 
-// each calls f for the policies that may run now.
+// each calls f for every policy that is in force.
 func (r *Runner) each(ctx context.Context, f func(context.Context, known, time.Time)) {
 	for _, k := range r.policies() {
 		if now := time.Now(); ctx.Err() == nil && r.inForce(k, now) {
@@ -172,19 +171,19 @@ func (r *Runner) each(ctx context.Context, f func(context.Context, known, time.T
 	}
 }
 
-// inForce says whether a policy may run. Who relies on one is told when it has ended.
+// inForce reports whether a policy may run. It sends a notice when the policy ends.
 func (r *Runner) inForce(k known, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, last := range []*time.Time{&k.Seen, &k.Counted} {
-		if last.After(now) { // the clock of this host was wrong, and nothing waits until it is so late again
+		if last.After(now) { // the host clock was ahead; do not wait for it to catch up
 			*last = now
 		}
 	}
 	if k.err != nil {
 		return false
 	}
-	if k.Paused || k.Rested { // what was asked for in the meantime is not made up for, also if the agent was away then
+	if k.Paused || k.Rested { // skip runs due during a pause, even if the agent was down
 		k.Seen, k.checked = now, time.Time{}
 	}
 	if k.Rested != k.Paused {
@@ -204,11 +203,11 @@ func (r *Runner) inForce(k known, now time.Time) bool {
 	return why == ""
 }
 
-// aheadOfEnd is how long before the end of a policy people are told of it.
+// aheadOfEnd is how long before a policy ends a reminder is sent.
 const aheadOfEnd = 7 * day
 
-// foretell tells people that a policy is about to end, since renewing it takes both accounts. One that was approved for
-// less than the time ahead ends as they have just decided.
+// foretell sends a reminder that a policy ends soon, since renewal needs both accounts. A policy that was approved
+// within the reminder period gets none.
 func (r *Runner) foretell(k known, now time.Time) {
 	from := k.def.Ends.Add(-aheadOfEnd)
 	if k.Foretold || now.Before(from) || !now.Before(k.def.Ends) || !k.Request.ChangedAt.Time().Before(from) {
@@ -216,10 +215,10 @@ func (r *Runner) foretell(k known, now time.Time) {
 	}
 	k.Foretold = true
 	r.save()
-	r.tell(k.def.Name, "ends on "+moment(k.def.Ends), "Both accounts can renew it before.", k.renew())
+	r.tell(k.def.Name, "ends on "+moment(k.def.Ends), "Both accounts can renew it before then.", k.renew())
 }
 
-// over says why a policy has ended; "" if it has not.
+// over returns why a policy has ended, or "".
 func (r *Runner) over(k known, now time.Time) string {
 	switch {
 	case !now.Before(k.def.Ends):

@@ -18,52 +18,52 @@ import (
 const (
 	ByCondition = "condition"
 	BySchedule  = "schedule"
-	Missed      = "missed" // a schedule that could not begin in time, made up for once
+	Missed      = "missed" // a late scheduled run, executed once
 )
 
 // Outcomes of a run.
 const (
 	Running   = "running"
 	Done      = "done"
-	Requested = "requested" // it waits for both accounts
-	Skipped   = "skipped"   // the one before had not ended, or that of another policy did the same
+	Requested = "requested" // waiting for both accounts
+	Skipped   = "skipped"   // the previous run was open, or another policy ran the same statement
 	Failed    = "failed"
 )
 
-// Run is a row of foreshadow.policy_runs. It is written before anything is done, so a run that was broken off shows.
+// Run is a row of foreshadow.policy_runs. It is stored before execution starts, so an interrupted run remains visible.
 type Run struct {
 	ID        int64     `json:"run"`
 	Policy    string    `json:"policy"`
 	Source    string    `json:"source"`
 	At        time.Time `json:"at"`
-	Due       time.Time `json:"due,omitzero"` // by the schedule
+	Due       time.Time `json:"due,omitzero"` // scheduled time
 	Cause     string    `json:"cause"`
 	Outcome   string    `json:"outcome"`
-	Request   uint64    `json:"request_id,omitempty"` // that it made
+	Request   uint64    `json:"request_id,omitempty"` // the request that the run created
 	EndedAt   time.Time `json:"ended_at,omitzero"`
 	Statement string    `json:"statement"`
 	Detail    string    `json:"detail,omitempty"`
 
-	Made     uint64     `json:"made"`            // the request that the policy had then
-	Proposer string     `json:"proposer"`        // of the policy, and so of the request that the run makes
-	Kind     state.Kind `json:"kind,omitempty"`  // of the request that it makes; "" if it makes none
-	Tries    int        `json:"tries"`           // to make it
-	Asked    bool       `json:"asked,omitempty"` // whether the policy approves it
-	Times    int        `json:"times,omitempty"` // how many runs were skipped
+	Made     uint64     `json:"made"`            // the policy's request at the time of the run
+	Proposer string     `json:"proposer"`        // proposer of the policy, and thus of the run's request
+	Kind     state.Kind `json:"kind,omitempty"`  // kind of request created; "" if none
+	Tries    int        `json:"tries"`           // attempts to create the request
+	Asked    bool       `json:"asked,omitempty"` // the policy's approval was attempted
+	Times    int        `json:"times,omitempty"` // number of skipped runs
 }
 
-// mostTries is how often a run makes its request before it is given up. It tries again only if the agent was stopped, or
-// cut off from the others, and they know of no request.
+// mostTries limits a run's attempts to create its request. A run retries only if the agent was stopped or disconnected
+// and the cluster has no such request.
 const mostTries = 3
 
-// Runs gives the runs of the last 400 days, the oldest first.
+// Runs returns the runs of the last 400 days, oldest first.
 func (r *Runner) Runs() []Run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.runs)
 }
 
-// open finds the run of a policy that has not ended.
+// open returns a policy's unfinished run, or nil.
 func (r *Runner) open(policy string) *Run {
 	for i := range r.runs {
 		if run := &r.runs[i]; run.Policy == policy && run.EndedAt.IsZero() {
@@ -73,8 +73,7 @@ func (r *Runner) open(policy string) *Run {
 	return nil
 }
 
-// beside says why a run would be one too many; "" if it is not. Policies with the same statement whose schedules
-// coincide have one run.
+// beside returns why a run must be skipped, or "". Policies with the same statement and due time share one run.
 func (r *Runner) beside(run Run) string {
 	if before := r.open(run.Policy); before != nil {
 		return fmt.Sprintf("run %d had not ended", before.ID)
@@ -88,7 +87,8 @@ func (r *Runner) beside(run Run) string {
 	return ""
 }
 
-// used counts the runs since the policy was approved. One that could not make its request has done nothing.
+// used counts the runs since the policy was approved, except skipped ones and those that failed to create their
+// request.
 func (r *Runner) used(k known) (n int) {
 	for _, run := range r.runs {
 		idle := run.Kind != "" && run.Outcome == Failed && run.Request == 0
@@ -96,10 +96,10 @@ func (r *Runner) used(k known) (n int) {
 			n++
 		}
 	}
-	return max(n, k.Runs) // more than there are were approved if the agent has lost its files
+	return max(n, k.Runs) // the cluster's count is higher if the agent lost its files
 }
 
-// frozen says why no request of a kind can be made; "" if it can.
+// frozen returns why no request of this kind can be created, or "".
 func (r *Runner) frozen(kind state.Kind) string {
 	if reason, frozen := r.o.Frozen(); frozen && kind != "" {
 		return "governance is frozen" + also(reason)
@@ -107,7 +107,7 @@ func (r *Runner) frozen(kind state.Kind) string {
 	return ""
 }
 
-// begin writes a new run down, or that it was skipped.
+// begin stores a new run and reports whether it should execute.
 func (r *Runner) begin(k known, cause string, due, now time.Time) (Run, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,7 +121,7 @@ func (r *Runner) begin(k known, cause string, due, now time.Time) (Run, bool) {
 	}
 	err := write(r.path(run.ID), run)
 	if err != nil && k.unwritten == nil {
-		r.o.Log.Error("a policy cannot run because its run cannot be written down", "policy", run.Policy, "error", err)
+		r.o.Log.Error("a policy cannot run because its run could not be stored", "policy", run.Policy, "error", err)
 	}
 	if k.unwritten = err; err != nil {
 		return run, false
@@ -141,7 +141,7 @@ func (r *Runner) begin(k known, cause string, due, now time.Time) (Run, bool) {
 	return run, true
 }
 
-// skipped makes a run one that was left out. Of several in a row there is one, which counts them.
+// skipped marks a run as skipped. Consecutive skips are merged into one counted entry.
 func (r *Runner) skipped(run Run, why string) Run {
 	if last := r.runs[len(r.runs)-1]; last.Outcome == Skipped && last.Policy == run.Policy {
 		last.Due = run.Due
@@ -154,7 +154,7 @@ func (r *Runner) skipped(run Run, why string) Run {
 	return run
 }
 
-// change alters a run and writes it down.
+// change modifies a run and stores it.
 func (r *Runner) change(id int64, alter func(*Run)) Run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -163,13 +163,13 @@ func (r *Runner) change(id int64, alter func(*Run)) Run {
 	alter(&r.runs[i])
 	if r.runs[i] != before {
 		if err := write(r.path(id), r.runs[i]); err != nil {
-			r.o.Log.Error("what became of a run cannot be written down", "policy", before.Policy, "run", id, "error", err)
+			r.o.Log.Error("could not store the outcome of a run", "policy", before.Policy, "run", id, "error", err)
 		}
 	}
 	return r.runs[i]
 }
 
-// act runs the statement of a policy.
+// act runs a policy's statement in the background.
 func (r *Runner) act(ctx context.Context, k known, run Run) {
 	r.acting.Go(func() {
 		defer func() {
@@ -195,15 +195,15 @@ func (r *Runner) act(ctx context.Context, k known, run Run) {
 			r.check(ctx, r.change(run.ID, func(run *Run) { run.Request = out.Request }))
 		case err == nil:
 			r.end(run.ID, Done, out.Text)
-		case ctx.Err() != nil || run.Kind != "" && unreached(err): // follow finds out what became of it
+		case ctx.Err() != nil || run.Kind != "" && unreached(err): // follow determines the outcome
 		default:
 			r.end(run.ID, Failed, sqlerr.From(err).Message)
 		}
 	})
 }
 
-// end writes down what a run came to, and tells people what they have not heard yet. A condition whose run failed has to
-// hold anew before there is another one.
+// end records a run's outcome and sends a notice if the outcome has changed. After a failed run, a condition must hold
+// again before the next one.
 func (r *Runner) end(id int64, outcome, detail string) {
 	run := r.change(id, func(run *Run) { run.Outcome, run.Detail, run.EndedAt = outcome, detail, time.Now().UTC() })
 	r.mu.Lock()
@@ -221,7 +221,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	}
 	r.save()
 	if outcome == Failed || run.Request == 0 {
-		detail = "" // errors and reports can hold values of rows, and notices leave the host
+		detail = "" // errors and reports can contain row values, and notices leave the host
 	}
 	switch {
 	case p.Failing && !before.Failing:
@@ -234,10 +234,10 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	}
 }
 
-// rehearsed finds the verdict in what a rehearsal, or a request with one, says of itself.
+// rehearsed extracts the verdict from a rehearsal's or request's message.
 var rehearsed = regexp.MustCompile(`\brehearsal \d+: (pass|fail|unknown)\b`)
 
-// unreached says whether an error leaves open if a request was made.
+// unreached reports whether err leaves it unknown if a request was created.
 func unreached(err error) bool {
 	code := sqlerr.Code(err)
 	return code == sqlerr.CannotConnectNow || code == sqlerr.TransactionUnknown || code == sqlerr.QueryCanceled

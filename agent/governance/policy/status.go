@@ -9,25 +9,25 @@ import (
 	"foreshadow/agent/governance/policy/condition"
 )
 
-// States of a policy. Failed is one too: its last run failed, or its condition cannot be judged.
+// States of a policy. Failed is also a state: the last run failed, or the condition cannot be evaluated.
 const (
 	Watching = "watching"
-	Warned   = "warned"  // the early date lies within the time of the condition
-	Fired    = "fired"   // it has acted, and the date has not moved away since
-	Waiting  = "waiting" // for the end of its pause, a freeze or an instance, or for the approval of what it asked for
+	Warned   = "warned"  // the early date is within the horizon
+	Fired    = "fired"   // has acted, and the date has not receded since
+	Waiting  = "waiting" // for a cooldown, a freeze, an instance or an approval
 	Paused   = "paused"
 	NoData   = "no data"
 	Ended    = "ended"
 )
 
-// Status is a row of foreshadow.policies. Message always says why the policy does not act now.
+// Status is a row of foreshadow.policies. Message explains why the policy is not acting now.
 type Status struct {
 	Name, Source, Agent, State       string
 	Condition                        string // "" for a schedule
 	Schedule, TimeZone               string // "" for a condition
 	Action                           string
 	Value                            string
-	Early, Median, CheckedAt, NextAt time.Time // zero if it is not known, or not in sight
+	Early, Median, CheckedAt, NextAt time.Time // zero if unknown or not forecast
 	Holds                            int
 	Runs                             int64
 	EndsAt                           time.Time
@@ -35,7 +35,7 @@ type Status struct {
 	Message                          string
 }
 
-// Status gives the policies of this agent by name.
+// Status returns this agent's policies, ordered by name.
 func (r *Runner) Status() []Status {
 	var out []Status
 	for _, k := range r.policies() {
@@ -62,7 +62,7 @@ func (r *Runner) status(k known, now time.Time) Status {
 	return s
 }
 
-// next is when the schedule comes, or the condition is looked at again.
+// next returns the next scheduled run or evaluation.
 func (r *Runner) next(k known, now time.Time) time.Time {
 	if k.def.When != nil {
 		if t := k.nextLook(r.o.Look); t.After(now) {
@@ -73,13 +73,13 @@ func (r *Runner) next(k known, now time.Time) time.Time {
 	return k.schedule.Next(now)
 }
 
-// state says how a policy is and why it does not act: first what keeps it from acting at all.
+// state returns a policy's state and why it is not acting. Reasons that block all runs take precedence.
 func (r *Runner) state(k known, now time.Time) (state, why string) {
 	if k.err != nil {
 		return Failed, "this agent cannot read it: " + k.err.Error()
 	}
 	if !r.current {
-		return Waiting, "it goes on when the other agents say what was decided while this one was away"
+		return Waiting, "waiting to catch up with the decisions of the other agents"
 	}
 	if k.Paused {
 		return Paused, "paused by " + k.PausedBy + also(k.Reason)
@@ -89,7 +89,7 @@ func (r *Runner) state(k known, now time.Time) (state, why string) {
 			return Waiting, fmt.Sprintf("request %d waits for both accounts: %s", run.Request, run.Detail)
 		}
 		if run.Request == 0 && !r.busy[run.ID] {
-			return Waiting, fmt.Sprintf("run %d goes on when the other agents say what became of it", run.ID)
+			return Waiting, fmt.Sprintf("run %d resumes when the other agents are reachable", run.ID)
 		}
 		return Fired, fmt.Sprintf("run %d is at work", run.ID)
 	}
@@ -107,7 +107,7 @@ func (r *Runner) state(k known, now time.Time) (state, why string) {
 	case k.trouble != nil:
 		return Failed, reason(k.trouble)
 	case k.unwritten != nil:
-		return Failed, "its run cannot be written down: " + k.unwritten.Error()
+		return Failed, "its run could not be stored: " + k.unwritten.Error()
 	case k.Failing && last != nil:
 		return Failed, fmt.Sprintf("run %d failed%s", last.ID, also(last.Detail))
 	case k.def.When == nil:
@@ -116,7 +116,7 @@ func (r *Runner) state(k known, now time.Time) (state, why string) {
 	return r.watching(k, now)
 }
 
-// watching says how far a condition is that can be judged.
+// watching returns the state of a condition that can be evaluated.
 func (r *Runner) watching(k known, now time.Time) (state, why string) {
 	state, within := Watching, k.def.When.Within
 	if k.Warned {
@@ -124,7 +124,7 @@ func (r *Runner) watching(k known, now time.Time) (state, why string) {
 	}
 	switch ahead := k.finding.Median.Sub(k.finding.At); {
 	case k.checked.IsZero():
-		why = "its condition has not been judged yet"
+		why = "its condition has not been evaluated yet"
 	case !k.Fires.IsZero() && now.Before(r.pausedUntil(k)):
 		return Waiting, "it acts when the pause after its last run is over, on " + moment(r.pausedUntil(k))
 	case k.Holding.Fired:
@@ -143,7 +143,7 @@ func (r *Runner) watching(k known, now time.Time) (state, why string) {
 	return state, why + also(k.asks())
 }
 
-// asks says why the next run will wait for people; "" if it need not, as one that makes no request.
+// asks returns why the next run will need manual approval, or "".
 func (k known) asks() string {
 	if k.def.Action == "" {
 		return ""
@@ -151,7 +151,7 @@ func (k known) asks() string {
 	return cmp.Or(k.Waits, k.def.Asks)
 }
 
-// last is the last run of a policy that was not skipped.
+// last returns a policy's latest run that was not skipped.
 func (r *Runner) last(k known) *Run {
 	for i := len(r.runs) - 1; i >= 0; i-- {
 		if run := &r.runs[i]; run.Policy == k.def.Name && run.Outcome != Skipped {

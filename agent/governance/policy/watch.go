@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	patience = time.Minute     // with one judgement
-	punctual = 2 * time.Minute // by which a run of a schedule may be late
+	patience = time.Minute     // timeout of one evaluation
+	punctual = 2 * time.Minute // a later scheduled run counts as missed
 )
 
-// look judges the condition of a policy when it is time.
+// look evaluates a policy's condition if an evaluation is due.
 func (r *Runner) look(ctx context.Context, k known, now time.Time) {
 	r.mu.Lock()
 	next := k.nextLook(r.o.Look)
@@ -37,7 +37,8 @@ func (r *Runner) look(ctx context.Context, k known, now time.Time) {
 	r.judge(k, f, now)
 }
 
-// nextLook is sooner while something is wrong: after a start the forecasts may only be on their way.
+// nextLook returns the time of the next evaluation. It is sooner after an error, because forecasts may not be ready yet
+// after startup.
 func (p *progress) nextLook(usual time.Duration) time.Time {
 	if p.trouble != nil {
 		usual = min(usual, time.Minute)
@@ -45,7 +46,7 @@ func (p *progress) nextLook(usual time.Duration) time.Time {
 	return p.checked.Add(usual)
 }
 
-// alarm tells people once that a condition cannot be judged, if that lasts.
+// alarm sends one notice if evaluation keeps failing.
 func (r *Runner) alarm(k known, err error, now time.Time) {
 	if k.trouble == nil {
 		k.since = now
@@ -58,18 +59,18 @@ func (r *Runner) alarm(k known, err error, now time.Time) {
 	}
 }
 
-// spacing is how far the looks that count for a run lie apart: the thirtieth part of the time that the condition looks
-// ahead, and a day at most. So a whim of one day's forecasts builds nothing, and a condition on the next hours is in time.
+// spacing returns the interval between evaluations that count toward firing: 1/30 of the horizon, and at most
+// Options.Hold. A single day's outlier thus triggers nothing, while a short horizon still fires in time.
 func (r *Runner) spacing(d Definition) time.Duration { return min(r.o.Hold, d.When.Within/30) }
 
-// judge follows what is found of a condition. Each look may warn; those that count may ask for a run.
+// judge applies a finding. Any evaluation can raise a warning, but only counted ones can trigger a run.
 func (r *Runner) judge(k known, f condition.Finding, now time.Time) {
 	before := k.record
 	k.trouble, k.Alarmed, k.finding = nil, false, f
-	early := condition.Holding{Fired: k.Warned} // the early date is in sight, and is over, by the same rule
+	early := condition.Holding{Fired: k.Warned} // the warning applies the same hysteresis to the early date
 	early.Next(*k.def.When, condition.Finding{At: f.At, Median: f.Early})
 	k.Warned = early.Fired || early.Runs > 0
-	k.Failing = k.Failing && k.Warned // what a failed run was for may be over
+	k.Failing = k.Failing && k.Warned // the reason for the failed run may be gone
 	if now.Sub(k.Counted) >= r.spacing(k.def) {
 		k.Counted = now
 		if k.Holding.Next(*k.def.When, f) {
@@ -92,7 +93,7 @@ func (r *Runner) judge(k known, f condition.Finding, now time.Time) {
 	}
 }
 
-// start begins the run of a policy that is due.
+// start starts a policy's run if one is due.
 func (r *Runner) start(ctx context.Context, k known, now time.Time) {
 	cause, due := "", time.Time{}
 	if k.def.When == nil {
@@ -116,14 +117,14 @@ func (r *Runner) start(ctx context.Context, k known, now time.Time) {
 	r.act(ctx, k, run)
 }
 
-// obstacle says why a run that is due cannot begin yet; "" if it can.
+// obstacle returns why a due run cannot start yet, or "".
 func (r *Runner) obstacle(k known) string {
 	if why := r.frozen(k.def.Action); why != "" {
 		return why
 	}
 	for _, in := range r.o.Instances() {
 		if in.Exists && slices.ContainsFunc(r.runs, func(run Run) bool {
-			return run.Request == in.Request && run.Statement == k.def.Do // of any policy: it gives the name
+			return run.Request == in.Request && run.Statement == k.def.Do // any policy with this statement uses the same name
 		}) {
 			return "the next run needs the name of instance " + in.Name + ", which an earlier one has made"
 		}
@@ -131,7 +132,7 @@ func (r *Runner) obstacle(k known) string {
 	return ""
 }
 
-// due says whether a policy has to run, as far as its schedule or the pause of its condition tell.
+// due reports whether the schedule, or a fired condition past its cooldown, calls for a run.
 func (r *Runner) due(k known, now time.Time) bool {
 	if k.def.When == nil {
 		return !k.schedule.Next(k.Seen).After(now)
@@ -139,8 +140,8 @@ func (r *Runner) due(k known, now time.Time) bool {
 	return !k.Fires.IsZero() && !now.Before(r.pausedUntil(k))
 }
 
-// wanted says whether a condition asks for a run, and holds still when the pause after the one before is over. What was
-// found before the agent was away, or the policy paused, proves nothing.
+// wanted reports whether a condition has fired and still holds after the cooldown. Findings from before a restart or a
+// pause do not count.
 func (r *Runner) wanted(k known, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -148,7 +149,8 @@ func (r *Runner) wanted(k known, now time.Time) bool {
 	return r.due(k, now) && holds && r.open(k.def.Name) == nil
 }
 
-// pausedUntil is when the pause after the last run is over. One that could not even begin needs none.
+// pausedUntil returns the end of the cooldown after the last run. A run that failed without creating a request has no
+// cooldown.
 func (r *Runner) pausedUntil(k known) (t time.Time) {
 	for _, run := range r.runs {
 		if run.Policy == k.def.Name && run.Made >= k.First && run.Cause == ByCondition &&
@@ -159,8 +161,8 @@ func (r *Runner) pausedUntil(k known) (t time.Time) {
 	return t
 }
 
-// scheduled says for which time of its schedule a policy has to run now, and why. Of several that have passed the last
-// one stands for all.
+// scheduled returns the cause and due time of the scheduled run to start now. Several missed times result in one run,
+// for the latest.
 func (r *Runner) scheduled(k known, now time.Time) (cause string, due time.Time) {
 	r.mu.Lock()
 	seen := k.Seen

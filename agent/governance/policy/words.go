@@ -12,13 +12,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// tell sends a notice of a policy: what happened, why, and a statement that answers it.
+// tell sends a notice about a policy.
 func (r *Runner) tell(name, what, why, statement string) {
 	r.o.Tell(notice.Notice{Topic: "policy", Object: name, Subject: fmt.Sprintf("policy %s %s", name, what), Text: why,
 		Statement: statement, At: time.Now()})
 }
 
-// notify is the work of a policy that only tells people: each run does, whatever was told before.
+// notify runs a NOTIFY policy. Every run sends a notice, regardless of earlier ones.
 func (r *Runner) notify(k known, run Run, text string) {
 	why, what := "its schedule, "+k.def.Every, "is due"
 	if k.def.When != nil {
@@ -34,51 +34,48 @@ func (r *Runner) notify(k known, run Run, text string) {
 	r.end(run.ID, Done, text)
 }
 
-// notifies says whether a statement is NOTIFY.
 func notifies(do string) bool {
 	st, _, err := parse.Action(do)
 	return err == nil && st == nil
 }
 
-// found words what is known of a condition.
+// found describes a finding.
 func found(f condition.Finding) string {
 	when := "It is not in sight."
 	if !f.Median.IsZero() {
 		when = "It is expected on " + moment(f.Median) + "."
 	}
 	if !f.Early.IsZero() {
-		when += " One chance in ten is that it comes before " + moment(f.Early) + "."
+		when += " There is a 10% chance that it comes before " + moment(f.Early) + "."
 	}
 	return strings.TrimSpace(strings.TrimSpace(f.Object+" "+f.Value) + ". " + when)
 }
 
-// reason words an error for people.
 func reason(err error) string {
 	e := sqlerr.From(err)
 	return strings.TrimSpace(e.Message + ". " + e.Hint)
 }
 
-// moment words a time for people.
 func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
 
-// show is the statement that shows a policy.
+// show returns a query for the policy.
 func (k known) show() string {
 	return "SELECT * FROM foreshadow.policies WHERE name = " + literal(k.def.Name)
 }
 
-// renew is the statement that lets a policy go on for as long as it may.
+// renew returns the statement that extends a policy to the maximum lifetime.
 func (k known) renew() string {
 	return "ALTER PREDICTIVE POLICY " + identifier(k.def.Name) + " SET (ends = '90 days')"
 }
 
-// show is the statement that shows a run.
+// show returns a query for the run.
 func (run Run) show() string {
 	return fmt.Sprintf("SELECT * FROM foreshadow.policy_runs WHERE run = %d", run.ID)
 }
 
 var plain = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
 
-// identifier writes a name as SQL has it.
+// identifier quotes an SQL identifier if necessary.
 func identifier(name string) string {
 	if plain.MatchString(name) {
 		return name
@@ -86,7 +83,7 @@ func identifier(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
-// also puts a text that may be missing behind another one.
+// also prefixes nonempty text with ": ".
 func also(text string) string {
 	if text == "" {
 		return ""
@@ -94,7 +91,7 @@ func also(text string) string {
 	return ": " + text
 }
 
-// span words a length of time exactly, as an interval.
+// span formats a duration exactly, as an interval.
 func span(d time.Duration) string {
 	n, unit := d/time.Second, "second"
 	for _, u := range []struct {

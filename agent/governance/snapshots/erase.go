@@ -15,14 +15,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// scratch opens a DuckDB that keeps nothing and may read the files of exports. What does not fit into its memory goes
-// to a folder.
+// scratch opens an in-memory DuckDB that can read export files and spills to temp.
 func scratch(temp string) (*duckdb.DB, error) {
 	return duckdb.Open(":memory:", map[string]string{"memory_limit": "256MB", "threads": "2", "temp_directory": temp,
 		"autoinstall_known_extensions": "false", "autoload_known_extensions": "false"})
 }
 
-// within runs something on a scratch DuckDB.
+// within runs do on a scratch DuckDB.
 func within(ctx context.Context, do func(c *duckdb.Conn) error) error {
 	temp, err := os.MkdirTemp("", "foreshadow-")
 	if err != nil {
@@ -43,14 +42,14 @@ func within(ctx context.Context, do func(c *duckdb.Conn) error) error {
 	return do(c)
 }
 
-// numbered is the table function that reads a Parquet file with the place of each row as its last column. A folder such
-// as year=2026 above it is no column.
+// numbered returns a table function that reads a Parquet file and appends the row number. Hive partitioning is off, so
+// a parent directory such as year=2026 adds no column.
 func numbered(file string) string {
 	return "read_parquet(" + duckdb.Quote(file) + ", hive_partitioning = false, " + rowNumber + " = true)"
 }
 
-// Remaining checks the rows of a table's folder after others were erased: each must have its hash among those that the
-// table had. It gives the number of rows.
+// Remaining counts the rows in a table's directory after an erasure, and verifies that each row's hash is among the
+// exported hashes.
 func Remaining(ctx context.Context, folder string) (left int64, err error) {
 	err = within(ctx, func(c *duckdb.Conn) error {
 		rows, salts := numbered(filepath.Join(folder, evidence.RowsFile)), numbered(filepath.Join(folder, evidence.SaltsFile))
@@ -76,8 +75,8 @@ func Remaining(ctx context.Context, folder string) (left int64, err error) {
 	return left, err
 }
 
-// Erase removes the rows of a table whose column has a value, as text, from an export, with their salts. Their hashes
-// stay, from which nobody can find out what the rows were, so that the others can still be verified.
+// Erase removes from an export the rows whose column, as text, equals value, along with their salts. The hashes remain,
+// so the other rows can still be verified. Without the salts they reveal nothing about the erased rows.
 func Erase(ctx context.Context, dir, name, column, value string) (n int64, err error) {
 	m, err := evidence.Read(dir)
 	if err != nil {
@@ -122,7 +121,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 	return n, os.RemoveAll(old)
 }
 
-// remove writes a table's files to another folder, without the rows whose column has a value.
+// remove copies a table's files to another directory without the matching rows.
 func remove(ctx context.Context, from, to string, column int, value string) (n int64, err error) {
 	err = within(ctx, func(c *duckdb.Conn) error {
 		rows, salts := numbered(filepath.Join(from, evidence.RowsFile)), numbered(filepath.Join(from, evidence.SaltsFile))
@@ -163,7 +162,7 @@ func copyFile(from, to string) error {
 	return errors.Join(err, out.Close())
 }
 
-// Condition reads COLUMN=VALUE.
+// Condition parses COLUMN=VALUE.
 func Condition(s string) (column, value string, err error) {
 	column, value, ok := strings.Cut(s, "=")
 	if !ok || column == "" {

@@ -22,17 +22,17 @@ import (
 // Trail is the audit log.
 type Trail interface {
 	ClusterID() string
-	// All gives every request, by number, and the whole audit log.
+	// All returns every request, ordered by ID, and the whole audit log.
 	All(ctx context.Context) ([]state.Request, []state.AuditEntry, error)
-	// Attest enters the manifest of an export and gives the log up to that entry; log is what All gave.
+	// Attest records an export's manifest and returns the log up to that entry. log is the result of All.
 	Attest(ctx context.Context, c state.Attest, log []state.AuditEntry) ([]state.AuditEntry, error)
 }
 
-// unfinished begins the names of folders in which exports are written.
+// unfinished is the name prefix of directories in which exports are being written.
 const unfinished = ".unfinished-"
 
-// Snapshot exports a snapshot, by the request that made it, to a new folder. each is called as every table is written,
-// and last for the folder.
+// Snapshot exports the snapshot created by r to a new directory. It calls each for every table written, and finally for
+// the directory.
 func (k *Keeper) Snapshot(
 	ctx context.Context, trail Trail, by string, r state.Request, folder string, each func(Line) error,
 ) error {
@@ -93,12 +93,13 @@ func (k *Keeper) snapshot(
 	})
 }
 
-// continued is how many earlier exports a snapshot's proves that the audit log goes on from their checkpoints.
+// continued is the number of earlier exports for which a snapshot export proves that the audit log extends their
+// checkpoints.
 const continued = 100
 
-// provenEntries are those of a snapshot's request and of the last exports. Each of these is the last entry of its
-// checkpoint, so that its proof tells whether the log continues that one. If a policy approved the snapshot, its request
-// comes first, and what was decided while it was in force belongs to it.
+// provenEntries selects the audit entries of a snapshot's request and of recent exports. An export's entry is the last
+// one of its checkpoint, so its proof shows whether the log extends that checkpoint. If a policy approved the snapshot,
+// the policy's request is first in requests, and all entries from its activation to the claim are included.
 func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uint64) {
 	first, last, exports := uint64(1), uint64(0), 0
 	if len(requests) > 1 {
@@ -120,7 +121,7 @@ func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uin
 	return seqs
 }
 
-// Trail exports the audit log, with all requests, to a new folder.
+// Trail exports the audit log and all requests to a new directory.
 func (k *Keeper) Trail(ctx context.Context, trail Trail, by, folder string, each func(Line) error) error {
 	return k.o.Sparing(ctx, func(ctx context.Context) error { return k.trail(ctx, trail, by, folder, each) })
 }
@@ -149,43 +150,43 @@ func (k *Keeper) trail(ctx context.Context, trail Trail, by, folder string, each
 	})
 }
 
-// export has a folder written and sealed, and gives it its name at the end, so that no half of it looks whole.
+// export writes and seals a temporary directory and then renames it, so that a partial export never looks complete.
 func (k *Keeper) export(folder string, write, seal, done func(dir string) error) (err error) {
 	to := filepath.Join(k.o.Exports, folder)
 	const longest = 200
 	if folder != filepath.Base(to) || folder[0] == '.' || len(folder) > longest || strings.ContainsFunc(folder, control) {
-		return sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" is not the name of a folder", folder).
-			WithHint("Exports lie in %s. Give the name of a new folder there, without slashes.", k.o.Exports)
+		return sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" is not a valid directory name", folder).
+			WithHint("Exports are written to %s. Give the name of a new directory there, without slashes.", k.o.Exports)
 	}
 	if _, err := os.Lstat(to); err == nil {
-		return sqlerr.New(sqlerr.DuplicateObject, "folder \"%s\" already exists", folder).
+		return sqlerr.New(sqlerr.DuplicateObject, "directory \"%s\" already exists", folder).
 			WithHint("Choose another name, or remove %s first.", to)
 	}
 	if err := os.MkdirAll(k.o.Exports, 0o700); err != nil {
-		return fmt.Errorf("make the folder of exports: %w", err)
+		return fmt.Errorf("create the exports directory: %w", err)
 	}
 	dir, err := os.MkdirTemp(k.o.Exports, unfinished)
 	if err != nil {
-		return fmt.Errorf("make the folder of an export: %w", err)
+		return fmt.Errorf("create the directory of an export: %w", err)
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }() // unless it has its name by then
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }() // no effect after the rename
 	for _, step := range []func(string) error{write, seal, durable} {
 		if err := step(dir); err != nil {
 			return err
 		}
 	}
 	if err := os.Rename(dir, to); err != nil {
-		return fmt.Errorf("name an export: %w", err)
+		return fmt.Errorf("rename an export: %w", err)
 	}
 	if err := evidence.SyncDir(k.o.Exports); err != nil {
-		return fmt.Errorf("name an export: %w", err)
+		return fmt.Errorf("rename an export: %w", err)
 	}
 	return done(to)
 }
 
 func control(r rune) bool { return r < ' ' || r == 0x7f }
 
-// durable brings all files and folders to the disk.
+// durable syncs all files and directories under dir.
 func durable(dir string) error {
 	return filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
 		if err != nil {
@@ -195,7 +196,7 @@ func durable(dir string) error {
 	})
 }
 
-// PublicKey is what the exports of this agent are verified with.
+// PublicKey returns the key that verifies this agent's exports.
 func (k *Keeper) PublicKey() (string, error) {
 	key, err := k.key()
 	if err != nil {
@@ -234,7 +235,7 @@ func (k *Keeper) seal(
 	return err
 }
 
-// keyBefore gives the key with which this agent signed its last export but one, if it was another.
+// keyBefore returns the key that signed this agent's previous export, if it differs from the current one.
 func keyBefore(log []state.AuditEntry, now string) string {
 	agent, _, _ := strings.Cut(now, "+")
 	for _, e := range slices.Backward(log[:max(0, len(log)-1)]) {
@@ -254,7 +255,6 @@ func exported(e state.AuditEntry) bool {
 	return e.Action == state.ExportSnapshot || e.Action == state.ExportAudit
 }
 
-// gapsOf lists what could not be captured.
 func gapsOf(ctx context.Context, s Source) ([]evidence.Gap, error) {
 	rows, err := readAll(ctx, s.Shadow, "SELECT coalesce(relation, ''), from_lsn, to_lsn, reason FROM gaps ORDER BY ALL")
 	gaps := make([]evidence.Gap, len(rows))
@@ -268,7 +268,7 @@ func gapsOf(ctx context.Context, s Source) ([]evidence.Gap, error) {
 	return gaps, err
 }
 
-// versions are those of what made an export.
+// versions returns the software versions to record in an export.
 func versions() map[string]string {
 	v := map[string]string{"foreshadow": "unknown"}
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -277,19 +277,19 @@ func versions() map[string]string {
 	return v
 }
 
-// writer writes tables. It has a DuckDB of its own, which may read the export's files.
+// writer writes tables. It uses a separate DuckDB, which is allowed to read the export's files.
 type writer struct {
 	dir      string
 	db       *duckdb.DB
 	versions map[string]string
 }
 
-// sorting is where the writer's DuckDB puts what does not fit into memory.
+// sorting returns the writer's spill directory.
 func sorting(dir string) string { return dir + ".sorting" }
 
 func (w *writer) close() {
 	w.db.Close()
-	_ = os.RemoveAll(sorting(w.dir)) // the next start tries again
+	_ = os.RemoveAll(sorting(w.dir)) // otherwise removed at the next start
 }
 
 func newWriter(dir string) (*writer, error) {
@@ -310,13 +310,13 @@ func newWriter(dir string) (*writer, error) {
 	return w, nil
 }
 
-// table writes the files of a table, whose rows must be those that it had when the snapshot was made.
+// table writes a table's files, and fails if its rows have changed since the snapshot was created.
 func (w *writer) table(
 	ctx context.Context, s Source, p evidence.Planned, at history.LSN, t *evidence.Table, of *record,
 ) error {
 	folder := filepath.Join(w.dir, filepath.FromSlash(t.Folder))
 	if err := os.MkdirAll(folder, 0o700); err != nil {
-		return fmt.Errorf("make the folder of a table: %w", err)
+		return fmt.Errorf("create the directory of a table: %w", err)
 	}
 	ctx, done := s.Shadow.Reading(ctx)
 	defer done()
@@ -353,7 +353,7 @@ func (w *writer) table(
 		return err
 	}
 	if count != t.Rows || hash != t.Hash {
-		return sqlerr.New(sqlerr.Internal, "table \"%s.%s\" has other rows than when the snapshot was made", t.Schema,
+		return sqlerr.New(sqlerr.Internal, "table \"%s.%s\" has different rows than when the snapshot was created", t.Schema,
 			t.Name).WithHint("VERIFY SNAPSHOT names all such tables.")
 	}
 	return nil

@@ -20,15 +20,15 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// pins begins the names under which the shadow keeps the past of snapshots; their requests' numbers follow.
+// pins is the name prefix of the shadow's pins for snapshots. The request ID follows.
 const pins = "snapshot:"
 
 func pin(request uint64) string { return fmt.Sprint(pins, request) }
 
-// Release lets go of what a database keeps for snapshots that governance does not know: it was begun anew since. held
-// says which it knows, at the time of the call, also of those that are being made.
+// Release removes a database's pins for snapshots that governance does not know, as after reinitialization. held
+// returns the IDs of the known snapshots, including those being created.
 func Release(ctx context.Context, db *shadow.DB, held func() (requests []uint64, err error)) (released int, err error) {
-	all, err := db.Pins(ctx) // first, so that governance knows the requests of all
+	all, err := db.Pins(ctx) // before calling held, so that no new pin appears unknown
 	all = slices.DeleteFunc(all, func(p shadow.Pin) bool { return !strings.HasPrefix(p.Name, pins) })
 	if err != nil || len(all) == 0 {
 		return 0, err
@@ -50,9 +50,9 @@ func Release(ctx context.Context, db *shadow.DB, held func() (requests []uint64,
 	return released, nil
 }
 
-// Create carries out an approved CREATE SNAPSHOT and gives the receipt for the audit log. It may be called again.
+// Create executes an approved CREATE SNAPSHOT and returns the receipt for the audit log. It is idempotent.
 func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
-	if done, err := k.recall(r.ID); err == nil && done.Request == r.Hash { // before a crash
+	if done, err := k.recall(r.ID); err == nil && done.Request == r.Hash { // completed before a crash
 		return evidence.Receipt(done.Tables)
 	}
 	plan, at, err := PlanOf(r)
@@ -92,7 +92,7 @@ func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
 	return evidence.Receipt(made.Tables)
 }
 
-// PlanOf reads what was approved with a snapshot, and its position.
+// PlanOf returns a snapshot's approved plan and its LSN.
 func PlanOf(r state.Request) (p evidence.Plan, at history.LSN, err error) {
 	if err = json.Unmarshal([]byte(r.Plan), &p); err == nil {
 		at, err = history.ParseLSN(p.Source.Position)
@@ -103,10 +103,10 @@ func PlanOf(r state.Request) (p evidence.Plan, at history.LSN, err error) {
 	return p, at, err
 }
 
-// create reads every table once.
+// create hashes every table.
 func create(ctx context.Context, s Source, plan evidence.Plan, at history.LSN) (record, error) {
 	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // it never fails
+	_, _ = rand.Read(secret) // never fails
 	made := record{Secret: hex.EncodeToString(secret), Tables: make([]evidence.Table, len(plan.Tables))}
 	if changes, err := s.Shadow.Former(ctx, 0); err != nil {
 		return made, err
@@ -126,7 +126,7 @@ func create(ctx context.Context, s Source, plan evidence.Plan, at history.LSN) (
 	return made, nil
 }
 
-// describe says what a table was like at a position, but for its rows.
+// describe returns a table's definition at an LSN.
 func describe(ctx context.Context, s Source, p evidence.Planned, at history.LSN) (t evidence.Table, err error) {
 	shape, err := s.Shadow.At(ctx, history.Named{OID: p.OID}, history.AsOf{LSN: at})
 	if err != nil {
@@ -155,10 +155,10 @@ func describe(ctx context.Context, s Source, p evidence.Planned, at history.LSN)
 type Dropping struct {
 	Drop     string `json:"drop"`
 	Database string `json:"database"`
-	Request  uint64 `json:"request"` // that made it
+	Request  uint64 `json:"request"` // the request that created the snapshot
 }
 
-// Drop carries out an approved DROP SNAPSHOT. It may be called again.
+// Drop executes an approved DROP SNAPSHOT. It is idempotent.
 func (k *Keeper) Drop(ctx context.Context, r state.Request) error {
 	var d Dropping
 	if err := json.Unmarshal([]byte(r.Plan), &d); err != nil {
@@ -172,12 +172,12 @@ func (k *Keeper) Drop(ctx context.Context, r state.Request) error {
 		return err
 	}
 	if err := os.Remove(k.file(d.Request)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("forget a snapshot: %w", err)
+		return fmt.Errorf("remove the record of a snapshot: %w", err)
 	}
 	return nil
 }
 
-// Line is what came of one table of a snapshot, or of an export as a whole.
+// Line is the result for one table of a snapshot, or for a whole export.
 type Line struct {
 	Relation string
 	State    string
@@ -185,7 +185,7 @@ type Line struct {
 	Detail   string
 }
 
-// Verify reads the rows of a snapshot again and holds them against what the audit log says of them since it was made.
+// Verify rehashes a snapshot's rows and compares them with the hashes that the audit log recorded at its creation.
 func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) error) error {
 	plan, at, err := PlanOf(r)
 	if err != nil {
@@ -218,22 +218,22 @@ func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) er
 	})
 }
 
-// made finds what is remembered of a snapshot, if it is what the audit log says.
+// made loads a snapshot's record and checks it against the audit log.
 func (k *Keeper) made(r state.Request, plan evidence.Plan) (record, error) {
 	made, err := k.recall(r.ID)
 	if err != nil || len(made.Tables) != len(plan.Tables) {
-		return made, sqlerr.New(sqlerr.ObjectNotInState, "what the agent remembered of snapshot \"%s\" is lost",
+		return made, sqlerr.New(sqlerr.ObjectNotInState, "the agent's record of snapshot \"%s\" is lost",
 			r.Target.Name).WithHint("Restore %s from a backup, or drop the snapshot and create it again.", k.o.Dir)
 	}
 	if receipt, err := evidence.Receipt(made.Tables); err != nil || receipt != r.Message {
 		return made, sqlerr.New(sqlerr.ObjectNotInState,
-			"what the agent remembers of snapshot \"%s\" is not what the audit log says", r.Target.Name).
-			WithHint("Somebody has changed a file in the agent's data folder.")
+			"the agent's record of snapshot \"%s\" does not match the audit log", r.Target.Name).
+			WithHint("A file in the agent's data directory has been modified.")
 	}
 	return made, nil
 }
 
-// end is nil for the end of rows.
+// end maps io.EOF to nil.
 func end(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil

@@ -17,9 +17,9 @@ import (
 	"foreshadow/sql/types"
 )
 
-// outward gives the SELECT of a table's rows at a position as Parquet can hold them, and the number of its columns.
-// Only an interval would lose something there: it goes as text. Texts that the primary's catalog has changed since the
-// snapshot was made, such as labels of an enum, are as they were then.
+// outward returns a SELECT of a table's rows at an LSN, in types that Parquet can store, and the number of columns.
+// Intervals would lose information, so they are cast to text. Text that the primary's catalog has changed since the
+// snapshot was created, such as enum labels, is mapped back.
 func outward(
 	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, labeled int64,
 ) (sql string, n int, err error) {
@@ -43,13 +43,13 @@ func outward(
 		if c[1] == "INTERVAL" {
 			value += "::VARCHAR"
 		}
-		if pairs := former[i]; len(pairs) > 0 && c[1] == "VARCHAR" { // no other column has texts of the catalog
+		if pairs := former[i]; len(pairs) > 0 && c[1] == "VARCHAR" { // only text columns can contain catalog names
 			from += fmt.Sprintf(" LEFT JOIN (VALUES %s) f%d(now, former) ON f%[2]d.now = %s", strings.Join(pairs, ", "), i,
 				value)
 			value = fmt.Sprintf("coalesce(f%d.former, %s)", i, value)
 		}
 		name := types.ColumnName(held)
-		for taken[strings.ToLower(name)] { // DuckDB takes A for a
+		for taken[strings.ToLower(name)] { // DuckDB identifiers are case-insensitive
 			name += "_"
 		}
 		taken[strings.ToLower(name)] = true
@@ -58,8 +58,8 @@ func outward(
 	return "SELECT " + strings.Join(list, ", ") + " FROM " + from, len(columns), nil
 }
 
-// formerTexts finds the texts in a table's columns, by their places, that were others at a place in the journal, as pairs
-// for VALUES.
+// formerTexts finds the values that catalog changes after number labeled have rewritten. It returns (current, former)
+// pairs in VALUES syntax, by column index.
 func formerTexts(
 	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, labeled int64, sql string,
 ) (map[int][]string, error) {
@@ -96,11 +96,11 @@ func formerTexts(
 	return out, nil
 }
 
-// rowNumber is what DuckDB calls the place of a row in its Parquet file.
+// rowNumber is DuckDB's column for a row's position in its Parquet file.
 const rowNumber = "file_row_number"
 
-// rowTexts gives the SELECT of the text of each row of a relation, row_text: the texts of its n columns, each with its
-// length before it, or - for NULL. more names columns of the relation behind those.
+// rowTexts returns a SELECT that encodes each row as row_text: the text of its first n columns, each prefixed with its
+// length, or - for NULL. more names additional columns to pass through.
 func rowTexts(relation string, n int, more ...string) string {
 	names, texts := make([]string, n), make([]string, n)
 	for i := range n {
@@ -112,14 +112,14 @@ func rowTexts(relation string, n int, more ...string) string {
 		strings.Join(append(names, more...), ", "))
 }
 
-// hashed gives the SELECT of salt and hash of each of these texts. The same row of a snapshot always has the same salt.
+// hashed returns a SELECT of the salt and hash of each row text. Within a snapshot, equal rows have equal salts.
 func hashed(texts, secret string, more ...string) string {
 	also := strings.Join(append([]string{""}, more...), ", ")
 	return fmt.Sprintf("SELECT salt, sha256(salt || row_text) AS hash%[1]s FROM (SELECT row_text, "+
 		"left(sha256('%[2]s' || sha256(row_text)), 32) AS salt%[1]s FROM (%[3]s))", also, secret, texts)
 }
 
-// hashAsOf computes the hash of a table's rows at a position for a snapshot.
+// hashAsOf computes the hash of a table's rows at an LSN.
 func hashAsOf(
 	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, of *record,
 ) (rows int64, hash string, err error) {
@@ -143,13 +143,13 @@ func hashAsOf(
 	if err != nil {
 		return 0, "", err
 	}
-	if len(now) != len(before) { // texts have changed since the SELECT was made
+	if len(now) != len(before) { // the catalog changed after the SELECT was built
 		return hashAsOf(ctx, db, p, at, of)
 	}
 	return writeHashes(ctx, found, io.Discard)
 }
 
-// writeHashes writes sorted hashes, one a line, and gives their number and the hash of all.
+// writeHashes writes sorted hashes, one per line, and returns their count and the hash of the output.
 func writeHashes(ctx context.Context, rows result.Rows, to io.Writer) (n int64, hash string, err error) {
 	h := sha256.New()
 	both := io.MultiWriter(h, to)
@@ -167,7 +167,7 @@ func writeHashes(ctx context.Context, rows result.Rows, to io.Writer) (n int64, 
 	}
 }
 
-// readAll reads a small answer.
+// readAll reads a small result into memory.
 func readAll(ctx context.Context, db *shadow.DB, sql string) (out [][]any, err error) {
 	rows, err := db.Query(ctx, history.Query{SQL: sql})
 	if err != nil {

@@ -1,6 +1,5 @@
-// Package snapshots holds states of the database, so that retention keeps what they need, and exports them and the
-// audit log in the form of agent/governance/evidence. The process calls it for statements and for what two accounts have approved.
-// It decides nothing: which snapshots there are is known to governance.
+// Package snapshots pins states of a database against retention, and exports them and the audit log in the format of
+// package evidence. Governance decides which snapshots exist.
 package snapshots
 
 import (
@@ -27,42 +26,42 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Source is a database of which states can be held.
+// Source is a database whose states can be pinned.
 type Source struct {
 	Shadow *shadow.DB
-	// Reached waits for what had committed by a time; nil does not.
+	// Reached, if set, waits for the transactions committed by a time.
 	Reached func(ctx context.Context, at time.Time) error
-	// Complete waits for the tables that the primary has now, and gives those of which the shadow has no rows; nil does not.
+	// Complete, if set, waits for the primary's current tables, and returns those whose rows the shadow lacks.
 	Complete func(ctx context.Context) ([]change.Relation, error)
-	// Schema gives the definitions of the database's objects as SQL.
+	// Schema returns the database's schema as SQL.
 	Schema func(ctx context.Context) (string, error)
-	// Types gives the names of columns' types.
+	// Types returns the type names of columns.
 	Types func(ctx context.Context, columns []history.Column) ([]string, error)
-	// LeftOut names the tables that are not captured, with reasons.
+	// LeftOut lists the tables that are not captured, with reasons.
 	LeftOut func() string
 }
 
-// Options says where things are kept.
+// Options configures a Keeper.
 type Options struct {
-	Dir     string // for the key, and what is remembered of each snapshot
-	Exports string // in which a folder is made for each export, in the file system of the shadow
-	Agent   string // the name on the key
+	Dir     string // stores the key and the snapshot records
+	Exports string // parent of export directories; on the shadow's file system
+	Agent   string // name in the signing key
 	Source  func(database string) (Source, error)
-	// Refusals gives what this agent has refused, after a number.
+	// Refusals returns this agent's refusals after a sequence number.
 	Refusals func(after uint64) []audit.Refusal
-	// Sparing does something that writes to the disk, as sorting many rows does too, and ends its context when no room is
-	// left there; nil does not.
+	// Sparing, if set, runs work that writes to disk, including large sorts, and cancels it when the disk runs out of
+	// space.
 	Sparing func(ctx context.Context, do func(context.Context) error) error
 	Log     *slog.Logger
 }
 
-// Keeper holds snapshots and exports them.
+// Keeper creates, verifies and exports snapshots.
 type Keeper struct {
 	o      Options
-	making sync.Mutex // of the key, once
+	making sync.Mutex // serializes key creation
 }
 
-// New removes what exports have left that were cut off.
+// New returns a Keeper, after removing the remains of interrupted exports.
 func New(o Options) (*Keeper, error) {
 	left, err := os.ReadDir(o.Exports)
 	for _, dir := range left {
@@ -79,7 +78,7 @@ func New(o Options) (*Keeper, error) {
 	return &Keeper{o: o}, nil
 }
 
-// Plan says what a snapshot as of a time holds: some tables, by their OIDs, or all.
+// Plan plans a snapshot of the given tables, or of all tables if the list is nil.
 func (k *Keeper) Plan(
 	ctx context.Context, database string, at history.AsOf, tables []uint32,
 ) (p evidence.Plan, err error) {
@@ -146,7 +145,7 @@ func (k *Keeper) Plan(
 		case code == sqlerr.SnapshotTooOld || code == sqlerr.ObjectNotInState:
 			p.Excluded = append(p.Excluded, evidence.Excluded{Schema: known[oid].Schema, Name: known[oid].Name,
 				Reason: sqlerr.From(err).Message})
-		case err != nil && code != sqlerr.UndefinedTable: // it was dropped before
+		case err != nil && code != sqlerr.UndefinedTable: // UndefinedTable means that it was dropped earlier
 			return p, err
 		}
 	}
@@ -163,7 +162,7 @@ func (k *Keeper) Plan(
 	return p, nil
 }
 
-// catchUp waits for the primary's tables, and for what had committed by a time, which may be zero.
+// catchUp waits for the primary's tables and, unless at is zero, for the transactions committed by then.
 func (s Source) catchUp(ctx context.Context, at time.Time) (lacking []change.Relation, err error) {
 	if s.Complete != nil {
 		lacking, err = s.Complete(ctx)
@@ -174,7 +173,7 @@ func (s Source) catchUp(ctx context.Context, at time.Time) (lacking []change.Rel
 	return lacking, err
 }
 
-// positionOf is the last position that belongs to a time, and when it was reached if that is known.
+// positionOf returns the last LSN at or before a point in time, and its commit time if known.
 func positionOf(ctx context.Context, db *shadow.DB, at history.AsOf) (history.LSN, time.Time, error) {
 	if !at.Time.IsZero() {
 		return db.PositionAt(ctx, at.Time)
@@ -187,7 +186,7 @@ func positionOf(ctx context.Context, db *shadow.DB, at history.AsOf) (history.LS
 	return at.LSN, time.Time{}, err
 }
 
-// relations are all tables that were ever captured, those that were dropped since too.
+// relations returns all tables ever captured, including dropped ones.
 func relations(db *shadow.DB, now shadow.State) map[uint32]change.Relation {
 	all := map[uint32]change.Relation{}
 	for oid, t := range now.Tables {
@@ -199,8 +198,8 @@ func relations(db *shadow.DB, now shadow.State) map[uint32]change.Relation {
 	return all
 }
 
-// planned completes a table with the name that it had at a position; nil if there was none. If the position is that of a
-// time, the rows must be known then too: a gap may have begun in between.
+// planned fills in a table's name at an LSN, or returns nil if the table did not exist. If the LSN was derived from a
+// time, the rows must also be known at that time, because a gap may have begun in between.
 func planned(ctx context.Context, db *shadow.DB, t evidence.Planned, at history.LSN, when time.Time) (*evidence.Planned, error) {
 	shape, err := db.At(ctx, history.Named{OID: t.OID}, history.AsOf{LSN: at})
 	if err != nil || shape == nil {
@@ -215,12 +214,12 @@ func planned(ctx context.Context, db *shadow.DB, t evidence.Planned, at history.
 	return &t, err
 }
 
-// record is what the agent remembers of a snapshot. The secret makes the salts of its rows: without it nobody can find
-// out by trying whether a row that was erased from an export had been there.
+// record is the agent's stored data about a snapshot. Row salts are derived from Secret, so that an erased row cannot
+// be confirmed by guessing.
 type record struct {
-	Request string           `json:"request,omitempty"` // the hash of the one that made it
+	Request string           `json:"request,omitempty"` // hash of the creating request
 	Secret  string           `json:"secret"`
-	Labeled int64            `json:"labeled,omitempty"` // the last change of texts before, as shadow.Former numbers them
+	Labeled int64            `json:"labeled,omitempty"` // number of the last shadow.Former change at creation
 	Tables  []evidence.Table `json:"tables"`
 }
 

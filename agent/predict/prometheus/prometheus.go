@@ -1,5 +1,5 @@
-// Package prometheus imports the history of postgres_exporter and node_exporter from Prometheus as samples of the
-// agent's series. The import command calls it and decides where samples go.
+// Package prometheus converts the history of postgres_exporter and node_exporter in Prometheus to samples of the
+// agent's series. The import command decides where the samples go.
 package prometheus
 
 import (
@@ -23,9 +23,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Options says what to read. Header goes with every request. Database is the name that postgres_exporter reports;
-// Postgres and Node are further label matchers for either exporter, such as instance="db1:9187"; Mountpoint holds the
-// primary's data. Retry is the first wait after a temporary error; zero is one second.
+// Options configures Read. Header is sent with every request. Database is the name that postgres_exporter reports.
+// Postgres and Node are additional label matchers for each exporter, such as instance="db1:9187". Mountpoint is where
+// the primary's data is mounted. Retry is the initial backoff; zero means one second.
 type Options struct {
 	URL        string
 	Header     http.Header
@@ -39,7 +39,7 @@ type Options struct {
 	Progress   func(Progress)
 }
 
-// Progress reports that Done of Total time was read for Series, with Values values so far.
+// Progress reports how much of the time range has been read for Series, and the number of values so far.
 type Progress struct {
 	Series      string
 	Done, Total time.Duration
@@ -92,8 +92,8 @@ func Read(ctx context.Context, o Options, use func([]forecast.Sample) error) (mi
 	return missing, nil
 }
 
-// checkOneServer refuses matchers that select several servers at a time, because the queries would add them up. One
-// server after another is accepted, as after a failover or the restart of a pod.
+// checkOneServer rejects matchers that select several servers at the same time, because the queries would add them up.
+// Consecutive servers, as after a failover or a pod restart, are accepted.
 func (c client) checkOneServer(ctx context.Context, e *exporter) error {
 	c.o.Progress = func(Progress) {}
 	servers, names := map[time.Time]float64{}, map[string]bool{}
@@ -122,7 +122,7 @@ type client struct {
 	endpoint string
 }
 
-// again is an error that a smaller query or, unless large, a later one may avoid.
+// again is a retryable error. If large is set, only a smaller query can succeed.
 type again struct {
 	error
 	large bool
@@ -131,8 +131,8 @@ type again struct {
 // Unwrap returns the server's error.
 func (a again) Unwrap() error { return a.error }
 
-// read queries one source in chunks. It retries with smaller chunks and, when the server is busy or away, after a
-// pause.
+// read queries one source in chunks. It retries with smaller chunks, and backs off if the server is busy or
+// unreachable.
 func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample) error) (n int, err error) {
 	from, to := c.o.From.Truncate(s.Step), c.o.To.Truncate(s.Step)
 	most, query := chunkSteps*s.Step, s.text(&c.o)
@@ -178,7 +178,7 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 	return n, nil
 }
 
-// Chunks stay far below Prometheus's limit of 11,000 points for each series. Tries counts attempts in a row.
+// chunkSteps is far below Prometheus's limit of 11,000 points per series. tries limits consecutive attempts.
 const (
 	chunkSteps = 720
 	maxAnswer  = 256 << 20
@@ -190,13 +190,13 @@ type timeSeries struct {
 	Values []value           `json:"values"`
 }
 
-// value is a point that JSON has as [seconds, "text"].
+// value is a point, encoded in JSON as [seconds, "text"].
 type value struct {
 	at time.Time
 	v  float64
 }
 
-// UnmarshalJSON reads Prometheus's form.
+// UnmarshalJSON decodes a point.
 func (v *value) UnmarshalJSON(b []byte) error {
 	var seconds float64
 	var text string
@@ -211,12 +211,12 @@ func (v *value) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// answer is the form of all responses.
+// answer is the envelope of all responses.
 type answer struct {
 	Status    string   `json:"status"`
 	ErrorType string   `json:"errorType"`
 	Error     string   `json:"error"`
-	Warnings  []string `json:"warnings"` // the response is incomplete, such as when a store was away
+	Warnings  []string `json:"warnings"` // the response is incomplete, e.g. because a store was down
 	Data      struct {
 		ResultType string       `json:"resultType"`
 		Result     []timeSeries `json:"result"`
@@ -237,7 +237,7 @@ func (c *client) ask(ctx context.Context, query string, from, to time.Time, step
 	response, err := c.o.Client.Do(request)
 	if err != nil {
 		var u *url.Error
-		if errors.As(err, &u) { // its text contains the whole query
+		if errors.As(err, &u) { // url.Error would include the whole query
 			err = u.Err
 		}
 		return nil, again{error: sqlerr.New(sqlerr.ConnectionFailure, "could not connect to Prometheus: %s", err)}
@@ -254,7 +254,7 @@ func (c *client) ask(ctx context.Context, query string, from, to time.Time, step
 	return understand(response.StatusCode, body)
 }
 
-// understand reads a response. Executing a query fails when it would load more samples than the server allows.
+// understand parses a response. An execution error means that the query would load more samples than the server allows.
 func understand(status int, body []byte) ([]timeSeries, error) {
 	var a answer
 	err := json.Unmarshal(body, &a)
@@ -284,7 +284,7 @@ func understand(status int, body []byte) ([]timeSeries, error) {
 	return a.Data.Result, nil
 }
 
-// refused is the error of a query that was understood but not answered.
+// refused returns the error for a query that Prometheus rejected.
 func refused(a answer) error {
 	err := sqlerr.New(sqlerr.InvalidParameterValue, "Prometheus rejected the query (%s): %s", a.ErrorType, a.Error)
 	if a.ErrorType == "execution" {
@@ -293,7 +293,7 @@ func refused(a answer) error {
 	return err
 }
 
-// said is the error in a response, or its shortened text.
+// said returns a response's error message, or its truncated body.
 func said(a answer, body []byte) string {
 	if a.Error != "" {
 		return a.Error

@@ -11,16 +11,16 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// source is a query that gives a series, or several of them that labels tell apart.
+// source is a query that yields one series, or several that differ by labels.
 type source struct {
 	series.Measure
-	query  string   // $db, $pg, $node and $fs stand for label matchers
-	labels []string // whose values, joined by a dot, are the object
+	query  string   // $db, $pg, $node and $fs are replaced by label matchers
+	labels []string // their values, joined by dots, form the object name
 }
 
-// sources lists what is imported. Rates and means cover the hour that ends at each point; levels are those at the end
-// of a day. The exporter has only the busiest statements, whose sum is not the total load, and table sizes with
-// TOAST.
+// sources lists the imported series. Rates and means cover the hour that ends at each point; levels are taken at the
+// end of a day. The exporter reports only the busiest statements, so their sum is not the total load. Its table sizes
+// include TOAST.
 var sources = []source{
 	{series.DBCommits, `sum(rate(pg_stat_database_xact_commit{$db}[1h]))`, nil},
 	{series.DBRollbacks, `sum(rate(pg_stat_database_xact_rollback{$db}[1h]))`, nil},
@@ -49,7 +49,7 @@ var sources = []source{
 	{series.HostDiskFree, `min(avg_over_time(node_filesystem_avail_bytes{$fs}[1h]))`, nil},
 	{series.HostDiskTotal, `min(last_over_time(node_filesystem_size_bytes{$fs}[1h]))`, nil},
 	{series.VolumeRows, `max by (schemaname, relname) (last_over_time(pg_stat_user_tables_n_live_tup{$db}[1h]))`,
-		[]string{"schemaname", "relname"}}, // the statistics' estimate
+		[]string{"schemaname", "relname"}}, // an estimate
 	{series.VolumeTableBytes,
 		`max by (schemaname, relname) (last_over_time(pg_stat_user_tables_table_size_bytes{$db}[1h]))`,
 		[]string{"schemaname", "relname"}},
@@ -71,7 +71,7 @@ var exporters = []exporter{
 		`count by (instance) (count by (instance) (node_cpu_seconds_total{$node}))`, []string{"instance"}}},
 }
 
-// text is the query with its label matchers.
+// text returns the query with its label matchers filled in.
 func (s *source) text(o *Options) string {
 	and := func(matchers ...string) string {
 		var out []string
@@ -99,7 +99,7 @@ func (s *source) samples(found []timeSeries) []forecast.Sample {
 				parts = append(parts, found[i].Metric[l])
 			}
 			if slices.Contains(parts, "") {
-				continue // the exporter does not tell them apart
+				continue // the exporter omits the identifying label
 			}
 			object = strings.Join(parts, ".")
 		}

@@ -1,7 +1,6 @@
-// Package rates measures what the host's hardware does in a second of schema changes, on a private PostgreSQL with
-// tables of its own. The command `foreshadow calibrate` calls it. The agent reads what it kept, corrected by what tests
-// of releases and drills have measured since. It never touches the primary; the rates hold for it where it runs on the
-// same hardware with its tables in memory.
+// Package rates measures the speed of schema changes on this host, using a private PostgreSQL server, for `foreshadow
+// calibrate`. The agent reads the stored rates and corrects them with measurements from release tests and drills. The
+// package never touches the primary. The rates apply to it if it runs on the same hardware with its tables in memory.
 package rates
 
 import (
@@ -21,51 +20,48 @@ import (
 	"foreshadow/forecast/risk"
 )
 
-// Options say where the private server lives for the time of measuring, and how many rows its table has; zero is half a
-// million, with which every change takes longer than the noise.
+// Options configures the private server. Rows is the size of its table. The default of 500,000 makes every change take
+// long enough to measure.
 type Options struct {
 	Dir, BinDir, OSUser string
 	Rows                int
 }
 
-// factor is how far off measured rates are taken to be: less than those of another machine.
+// factor is the assumed error factor of measured rates, which is smaller than that of the default rates.
 const factor = 2
 
-// parents are the rows that foreign keys are looked up in.
+// parents is the number of rows in the table that foreign keys reference.
 const parents = 100_000
 
-// settings keep the disk out of it, as far as PostgreSQL can, and parallel workers, which a busy server has none to
-// spare of.
+// settings minimize disk I/O and disable parallel workers, which a busy server cannot spare.
 var settings = map[string]string{"shared_buffers": "256MB", "max_wal_size": "8GB", "maintenance_work_mem": "64MB",
 	"max_parallel_maintenance_workers": "0", "autovacuum": "off", "jit": "off"}
 
-// Measure makes a server, times one change of each class and removes the server. each is told every rate as it is
-// known.
+// Measure creates a server, times one change of each class, and removes the server. It calls each with every rate.
 func Measure(ctx context.Context, o Options, each func(name string, perSecond float64)) (r risk.Rates, err error) {
 	if o.Rows == 0 {
 		o.Rows = 500_000
 	}
 	s, err := postgres.Create(ctx, postgres.Options{Dir: o.Dir, BinDir: o.BinDir, OSUser: o.OSUser, Settings: settings})
 	if err != nil {
-		return r, fmt.Errorf("make a server to measure on: %w", err)
+		return r, fmt.Errorf("create the calibration server: %w", err)
 	}
 	defer func() { err = errors.Join(err, s.Destroy(context.WithoutCancel(ctx))) }()
 	if err := s.Start(ctx); err != nil {
-		return r, fmt.Errorf("start a server to measure on: %w", err)
+		return r, fmt.Errorf("start the calibration server: %w", err)
 	}
 	conn, err := pgx.Connect(ctx, s.DSN(postgres.Superuser, "postgres"))
 	if err != nil {
-		return r, fmt.Errorf("connect to the server to measure on: %w", err)
+		return r, fmt.Errorf("connect to the calibration server: %w", err)
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	r, err = measure(ctx, conn, float64(o.Rows), each)
 	return r, err
 }
 
-// tries is how often each change is timed; the fastest counts, as it was disturbed least.
+// tries is how often each change is timed. The fastest run is used, as the least disturbed.
 const tries = 3
 
-// measure times the changes, inside the session, and takes each back.
 func measure(ctx context.Context, conn *pgx.Conn, rows float64, each func(string, float64)) (risk.Rates, error) {
 	r := risk.DefaultRates
 	for _, sql := range []string{
@@ -77,7 +73,7 @@ func measure(ctx context.Context, conn *pgx.Conn, rows float64, each func(string
 		`VACUUM ANALYZE child`,
 	} {
 		if _, err := conn.Exec(ctx, sql); err != nil {
-			return r, fmt.Errorf("fill tables to measure on: %w", err)
+			return r, fmt.Errorf("fill the calibration tables: %w", err)
 		}
 	}
 	var heap float64
@@ -106,7 +102,7 @@ func measure(ctx context.Context, conn *pgx.Conn, rows float64, each func(string
 		*c.rate = c.amount / fastest
 		each(c.name, *c.rate)
 	}
-	speed := r.Rewrite / risk.DefaultRates.Rewrite // what is not measured is taken to go along
+	speed := r.Rewrite / risk.DefaultRates.Rewrite // scale the rates that are not measured
 	r.Copy, r.Replay = r.Copy*speed, r.Replay*speed
 	r.Factor, r.Measured = factor, time.Now().UTC()
 	return r, nil
@@ -118,16 +114,15 @@ func timed(ctx context.Context, conn *pgx.Conn, sql string) (time.Duration, erro
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // what it changed is in the way
+	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
 	began := time.Now()
 	_, err = tx.Exec(ctx, sql)
 	return time.Since(began), err
 }
 
-// file is where a data folder keeps its rates.
 func file(dir string) string { return filepath.Join(dir, "rates.json") }
 
-// Write keeps rates in a data folder.
+// Write stores rates in a data directory.
 func Write(dir string, r risk.Rates) error {
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -143,8 +138,8 @@ func Write(dir string, r risk.Rates) error {
 	return nil
 }
 
-// Read gives the rates of a data folder as they are by now, and later through their Renew: those that were measured, or
-// else the shipped ones, corrected by rehearsals. After an error they lack what cannot be read.
+// Read returns the current rates of a data directory: the calibrated or default rates, corrected by rehearsals. Their
+// Renew field rereads them later. On error, the rates omit the unreadable part.
 func Read(dir string) (risk.Rates, error) {
 	r, err := calibrated(dir)
 	all, unread := rehearsed(dir)
@@ -153,16 +148,16 @@ func Read(dir string) (risk.Rates, error) {
 	return r, errors.Join(err, unread)
 }
 
-// folder is a data folder whose rates change while an agent runs.
+// folder is a data directory whose rates can change while the agent runs.
 type folder string
 
-// Rates leaves out what cannot be read, which the agent has been told when it began.
+// Rates rereads the rates. It ignores errors, which the agent logged at startup.
 func (f folder) Rates() risk.Rates {
 	r, _ := Read(string(f))
 	return r
 }
 
-// rehearsed is what package rehearse keeps of the statements that it has timed.
+// rehearsed reads the statement timings that package rehearse stores.
 func rehearsed(dir string) (all []risk.Measured, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, "rehearsals", "measured"))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -172,12 +167,12 @@ func rehearsed(dir string) (all []risk.Measured, err error) {
 		err = json.Unmarshal(text, &all)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read what rehearsals have measured: %w", err)
+		return nil, fmt.Errorf("read the measurements of rehearsals: %w", err)
 	}
 	return all, nil
 }
 
-// calibrated are the rates that Write has kept, or the shipped ones.
+// calibrated returns the rates stored by Write, or the defaults.
 func calibrated(dir string) (risk.Rates, error) {
 	text, err := os.ReadFile(file(dir))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -15,11 +15,11 @@ import (
 //go:embed sql/activity.sql
 var activitySQL string
 
-// activity ranks users and applications by recent sessions. Applications choose their names freely, so only the
-// busiest have series of their own; the others are summed as "other".
+// activity ranks users and applications by recent sessions. Application names are unbounded, so only the busiest get
+// separate series, and the others are summed as "other".
 type activity struct {
 	top                 int
-	users, applications map[string]float64 // decaying active sessions
+	users, applications map[string]float64 // exponentially decaying session counts
 }
 
 // readActivity counts the active sessions of each user and application.
@@ -46,11 +46,11 @@ func (s *Sampler) readActivity(ctx context.Context, b *batch) error {
 	return nil
 }
 
-// emit writes a value for each of the busiest names, also when it is idle, and the sum of the others. A name is
-// forgotten after some idle days, so that a nightly job keeps its series.
+// emit adds a value for each of the busiest names, even when idle, and the sum of the others. A name is forgotten only
+// after several idle days, so that a nightly job keeps its series.
 func (a *activity) emit(b *batch, m series.Measure, score, now map[string]float64) {
 	for name := range now {
-		score[name] += 0 // a new name takes part
+		score[name] += 0 // adds a new name
 	}
 	names := make([]string, 0, len(score))
 	for name := range score {

@@ -13,12 +13,12 @@ type batch struct {
 	samples []forecast.Sample
 }
 
-// add appends a value of an object; the object is empty for what is measured of the whole server.
+// add appends a sample. The object is empty for server-wide measures.
 func (b *batch) add(m series.Measure, object string, value float64) {
 	b.samples = append(b.samples, forecast.Sample{Series: m.Series(object), At: b.at, Value: value})
 }
 
-// addStatement appends a value of a statement, described by its text, which is empty as long as it is not known.
+// addStatement appends a sample for a statement. text is empty until it is known.
 func (b *batch) addStatement(m series.Measure, id, text string, value float64) {
 	m.Text = text
 	b.add(m, id, value)

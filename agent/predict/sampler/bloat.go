@@ -15,7 +15,7 @@ import (
 //go:embed sql/bloat.sql
 var bloatSQL string
 
-// Smaller heaps are skipped: their estimates would be noise.
+// Heaps below bloatFloor are skipped, because their estimates would be noise.
 const (
 	bloatEvery = time.Hour
 	bloatFloor = 10 << 20
@@ -27,16 +27,16 @@ const (
 	linePointer = 4
 	rowHeader   = 23
 	maxAlign    = 8
-	shortValue  = 127 // bytes up to which a value of variable length has a header of one byte and is not aligned
+	shortValue  = 127 // varlena values up to this size have a 1-byte header and no alignment
 )
 
-// column holds a column's statistics. Length is negative for a variable length; width is the mean stored in the row.
+// column holds a column's statistics. length is negative for variable-length types; width is the mean stored width.
 type column struct {
 	length, alignment int
 	nulls, width      float64
 }
 
-// heap holds a table's figures from the catalogs. Natts includes dropped columns.
+// heap holds a table's catalog statistics. natts includes dropped columns.
 type heap struct {
 	block, pages, tuples, fillfactor float64
 	natts                            int
@@ -68,16 +68,16 @@ func (s *Sampler) readBloat(ctx context.Context, b *batch) error {
 	return nil
 }
 
-// bloat is the size of the pages that the live rows would not need at the table's fill factor. It estimates by mean
-// widths, like check_postgres and pgsql-bloat-estimation, and adds alignment as PostgreSQL lays out rows.
+// bloat returns the size of the pages that the live rows would not need at the table's fill factor. It uses mean
+// widths, like check_postgres and pgsql-bloat-estimation, and adds PostgreSQL's alignment padding.
 func (h *heap) bloat() float64 {
 	perPage := max(1, math.Floor((h.block*h.fillfactor/100-pageHeader)/(linePointer+h.row())))
 	return max(0, h.pages-math.Ceil(h.tuples/perPage)) * h.block
 }
 
-// row is the expected length of a row with its header.
+// row returns the expected length of a row, including its header.
 func (h *heap) row() float64 {
-	whole := 1.0 // the share of rows without any NULL
+	whole := 1.0 // fraction of rows without NULLs
 	if len(h.columns) < h.natts {
 		whole = 0
 	}
@@ -114,8 +114,8 @@ func (o *offset) add(c column) {
 	o.remainder = (o.remainder + c.length) % o.known
 }
 
-// align adds the expected padding for the share of rows that have the column. Positions that the remainder leaves
-// open count as equally likely.
+// align adds the expected padding for the fraction of rows that have the column. All offsets consistent with the known
+// remainder are treated as equally likely.
 func (o *offset) align(to int, share float64) {
 	step := min(to, o.known)
 	o.bytes += share * (float64((step-o.remainder%step)%step) + float64(to-step)/2)

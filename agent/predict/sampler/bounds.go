@@ -61,7 +61,7 @@ func (s *Sampler) readBounds(ctx context.Context, b *batch) error {
 			if !again {
 				order = append(order, k)
 			}
-			if !again || (c.measure == series.KeyCheckLower) == (c.bound > before) { // the narrower one counts
+			if !again || (c.measure == series.KeyCheckLower) == (c.bound > before) { // keep the tighter bound
 				bounds[k] = c.bound
 			}
 		}
@@ -110,7 +110,7 @@ func (s *Sampler) readPartitions(ctx context.Context, b *batch) error {
 	return nil
 }
 
-// check is one bound that a constraint puts on a column. Its measure is that of upper, lower or length bounds.
+// check is an upper, lower or length bound that a constraint puts on a column.
 type check struct {
 	measure series.Measure
 	bound   float64
@@ -119,7 +119,7 @@ type check struct {
 // comparison matches a column, or its length, compared with a constant, as PostgreSQL prints check constraints.
 var comparison = regexp.MustCompile(`^(length|char_length)?\(*("(?:[^"]|"")+"|\w+)\)*(?:::[a-z ]+)?\)* (<=|<|>=|>) \(*'?([^'()]+)'?(?:\)*(?:::[a-z ]+)?)*$`)
 
-// checks reads the bounds in a constraint that joins comparisons with AND. Dates are in seconds since 1970.
+// checks extracts the bounds from a conjunction of comparisons. Dates are in seconds since 1970.
 func checks(expr, column string) []check {
 	if strings.Contains(expr, " OR ") {
 		return nil
@@ -138,7 +138,7 @@ func checks(expr, column string) []check {
 		measure := series.KeyCheckUpper
 		switch {
 		case m[3][0] == '>' && m[1] != "":
-			continue // a minimum length is no limit
+			continue // a minimum length is not a limit
 		case m[3][0] == '>':
 			measure = series.KeyCheckLower
 		case m[1] != "":

@@ -9,7 +9,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 )
 
-// session holds the settings of the only connection: it cannot write, wait for locks or run long.
+// session configures the sampler's only connection: read-only, with short lock and statement timeouts.
 var session = conninfo.Settings{
 	"application_name":                    "foreshadow sampler",
 	"default_transaction_read_only":       "on",
@@ -32,7 +32,7 @@ func (s *Sampler) connect(ctx context.Context) bool {
 	defer cancel()
 	config, err := conninfo.Session(s.o.DSN, session)
 	if err == nil {
-		config.ConnectTimeout = 5 * time.Second // for each host
+		config.ConnectTimeout = 5 * time.Second // per host
 		s.conn, err = pgx.ConnectConfig(within, config)
 	}
 	if err != nil {

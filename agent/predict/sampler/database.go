@@ -12,7 +12,7 @@ import (
 //go:embed sql/database.sql
 var databaseSQL string
 
-// rates are the counters of database.sql in order.
+// rates lists the counters of database.sql in order.
 var rates = []series.Measure{
 	series.DBCommits, series.DBRollbacks, series.DBRowsReturned, series.DBRowsFetched,
 	series.DBRowsInserted, series.DBRowsUpdated, series.DBRowsDeleted, series.DBBlocksRead, series.DBBlocksHit,
@@ -22,7 +22,7 @@ var rates = []series.Measure{
 // gauges are the columns of database.sql after the counters.
 var gauges = []series.Measure{series.DBConnections, series.DBMaxConnections, series.LimitXIDAge}
 
-// database keeps the last counters.
+// database holds the previous counter values.
 type database struct {
 	before []float64
 	at     time.Time
@@ -55,7 +55,7 @@ func (s *Sampler) major() int {
 	return major
 }
 
-// emit turns counters into rates. A counter that fell was reset, so its value is the growth.
+// emit converts counters to rates. A counter that decreased was reset, so its value is the increase.
 func (d *database) emit(b *batch, now []float64) {
 	before, seconds := d.before, b.at.Sub(d.at).Seconds()
 	d.before, d.at = now, b.at
@@ -68,7 +68,7 @@ func (d *database) emit(b *batch, now []float64) {
 		if growth < 0 {
 			growth = now[i]
 			if m == series.DBWALBytes {
-				continue // the LSN of another server or timeline gives no rate
+				continue // an LSN from another server or timeline is not comparable
 			}
 		}
 		growths[m] = growth

@@ -1,5 +1,5 @@
-// Package post sends JSON to URLs that the operator has named, which may be chats: changes of requests, the audit trail
-// and notices all go through it. It tries once, and Pauses says when its callers should try again.
+// Package post sends JSON to operator-configured URLs, which may be chat services. It serves request changes, the audit
+// trail and notices. Each call makes one attempt; callers retry according to Pauses.
 package post
 
 import (
@@ -15,24 +15,23 @@ import (
 	"github.com/cenkalti/backoff/v5"
 )
 
-// patience is how long a server may take to answer.
 const patience = 10 * time.Second
 
-// What a server may say: that it would refuse the same body again, and that it wants fewer messages.
+// ErrRefused means that a retry of the same body would fail too. ErrBusy means that the server is rate-limiting.
 var (
-	ErrRefused = errors.New("it refuses the message")
-	ErrBusy    = errors.New("it wants fewer messages")
+	ErrRefused = errors.New("the server refused the message")
+	ErrBusy    = errors.New("the server is rate-limiting messages")
 )
 
-// Check finds a setting that is no URL. It can hold a token, so that no error may show it.
+// Check validates a URL. The error omits the URL, which can contain a token.
 func Check(to string) error {
 	if u, err := url.Parse(to); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return errors.New("it is not a URL of http or https")
+		return errors.New("not an http or https URL")
 	}
 	return nil
 }
 
-// JSON posts a body, and follows no redirect: the operator named one URL. No error shows it.
+// JSON posts a body without following redirects. Errors omit the URL.
 func JSON(ctx context.Context, to string, body []byte, header http.Header) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -52,7 +51,7 @@ func JSON(ctx context.Context, to string, body []byte, header http.Header) error
 		return err
 	}
 	defer answer.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 1<<16)) // so that the connection can be used again
+	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 1<<16)) // allow connection reuse
 	switch code := answer.StatusCode; {
 	case code < 300:
 		return nil
@@ -65,7 +64,7 @@ func JSON(ctx context.Context, to string, body []byte, header http.Header) error
 	}
 }
 
-// Pauses are those between tries: they double from a second to a minute.
+// Pauses returns the retry backoff, which doubles from one second to one minute.
 func Pauses() *backoff.ExponentialBackOff {
 	return &backoff.ExponentialBackOff{InitialInterval: time.Second, Multiplier: 2, RandomizationFactor: 0.1,
 		MaxInterval: time.Minute}

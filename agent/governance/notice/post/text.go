@@ -8,12 +8,12 @@ import (
 	"unicode/utf16"
 )
 
-// Line writes JSON in which nothing can move a terminal's cursor, turn the text's direction or pass for a space: users
-// choose names and reasons.
+// Line encodes v as JSON with all nonprintable characters escaped, so that user text cannot control a terminal, reverse
+// the text direction or imitate a space.
 func Line(v any) []byte {
 	plain, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // callers have only texts, numbers and times
+		panic(err) // callers pass only strings, numbers and times
 	}
 	out := make([]byte, 0, len(plain))
 	for _, r := range string(plain) {
@@ -29,13 +29,13 @@ func Line(v any) []byte {
 	return out
 }
 
-// Code writes a text as code, in which chats look neither for links nor for signs that call everybody.
+// Code formats text as inline code, where chat services do not expand links or mentions.
 func Code(text string) string { return "`" + inCode.Replace(Visible(text)) + "`" }
 
-// Block writes a text of several lines, such as a statement, as code.
+// Block formats multiline text as a code block.
 func Block(text string) string { return "```\n" + inBlock.Replace(Visible(text)) + "\n```" }
 
-// Visible replaces what could make a text look like another one, such as signs that turn its direction.
+// Visible replaces characters that could disguise text, such as bidirectional overrides.
 func Visible(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -48,8 +48,8 @@ func Visible(text string) string {
 	}, text)
 }
 
-// A sign that would end the code becomes one that looks alike and ends nothing in SQL either. Slack reads the others
-// before all else.
+// A backtick becomes a similar character that has no meaning in Markdown or SQL. Slack interprets &, < and > even in
+// code.
 var (
 	signs   = []string{"`", "ˋ", "&", "&amp;", "<", "&lt;", ">", "&gt;"}
 	inBlock = strings.NewReplacer(signs...)

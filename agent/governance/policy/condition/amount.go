@@ -10,11 +10,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// all is the object of the series about all tables together.
+// all is the object name of the series that sum over all tables.
 const all = "total"
 
-// volume is the threshold of VOLUME ('table' [, 'measure']) > 'value'. Bytes are those of the table, its indexes and its
-// TOAST; retained log is no part of them.
+// volume returns the threshold of VOLUME ('table' [, 'measure']) > 'value'. Bytes cover the heap, indexes and TOAST,
+// but not retained WAL.
 func (c Condition) volume() (t forecast.Threshold, err error) {
 	object := c.Object
 	if object == "*" {
@@ -40,13 +40,12 @@ func (c Condition) volume() (t forecast.Threshold, err error) {
 	return t, err
 }
 
-// bytesOf are the series that make up the bytes of a table.
 func bytesOf(object string) []string {
 	return []string{series.VolumeHeapBytes.Of(object), series.VolumeIndexBytes.Of(object),
 		series.VolumeToastBytes.Of(object)}
 }
 
-// loads are short names of series, with the series that 100 % stands for.
+// loads maps short names to series, each with the series that represents 100%.
 var loads = map[string]struct{ name, whole series.Measure }{
 	"cpu":         {name: series.HostCPU},
 	"memory":      {series.HostMemoryUsed, series.HostMemoryTotal},
@@ -54,7 +53,7 @@ var loads = map[string]struct{ name, whole series.Measure }{
 	"statements":  {name: series.LoadTotalCalls},
 }
 
-// load is the threshold of LOAD 'series' > 'value'.
+// load returns the threshold of LOAD 'series' > 'value'.
 func (c Condition) load() (t forecast.Threshold, err error) {
 	id := c.Measure
 	if short, ok := loads[id]; ok {
@@ -66,7 +65,7 @@ func (c Condition) load() (t forecast.Threshold, err error) {
 		return t, sqlerr.New(sqlerr.UndefinedObject, "series %q does not exist", c.Measure).
 			WithHint("Name cpu, memory, connections, statements or a series of foreshadow.series.")
 	case m == series.HostDiskFree || m == series.HostDiskFree.OfAgent() || series.OfKey(id):
-		return t, sqlerr.New(sqlerr.FeatureNotSupported, "series %q is no load", c.Measure).
+		return t, sqlerr.New(sqlerr.FeatureNotSupported, "series %q is not a load series", c.Measure).
 			WithHint("Write LIMIT 'disk' REACHED, or another kind of foreshadow.limits_forecast.")
 	}
 	t.Series = []string{id}
@@ -84,8 +83,8 @@ func (c Condition) load() (t forecast.Threshold, err error) {
 	return t, err
 }
 
-// CheckShare refuses a load that was meant in percent and would be read otherwise: 80 as 80 times all there is, or as
-// bytes. It is for conditions that somebody writes now, as policies of earlier versions can have one.
+// CheckShare rejects a load value that was probably meant as a percentage, such as 80, which would be read as 8000% or
+// as bytes. Call it only for new conditions, because policies from earlier versions can have such values.
 func (c Condition) CheckShare() error {
 	if c.Kind != kindLoad {
 		return nil
@@ -107,15 +106,15 @@ func (c Condition) CheckShare() error {
 	return nil
 }
 
-// ofWhole reports whether a load is one of the whole host or database, and so has values sooner or later.
+// ofWhole reports whether a load series covers the whole host or database, and so will eventually have values.
 func (c Condition) ofWhole() bool { return !strings.Contains(c.Measure, ":") }
 
 // sizes are the units of PostgreSQL's pg_size_bytes.
 var sizes = map[string]float64{"": 1, "b": 1, "bytes": 1, "kb": 1 << 10, "mb": 1 << 20, "gb": 1 << 30, "tb": 1 << 40,
 	"pb": 1 << 50}
 
-// parseAmount reads a positive amount of a series' unit: sizes as PostgreSQL writes them, shares in percent, others as
-// a number, which the unit may follow.
+// parseAmount parses a positive amount in a series' unit: a PostgreSQL size, a percentage, or a number with an optional
+// unit.
 func parseAmount(text, unit string) (float64, error) {
 	number := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ%/ ")
 	suffix := strings.TrimSpace(text[len(number):])
@@ -140,7 +139,7 @@ func parseAmount(text, unit string) (float64, error) {
 		hint = "Write a rate such as '2000/s'."
 	}
 	if v *= factor; err != nil || !known || !(v > 0) || math.IsInf(v, 0) {
-		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "%q is no value to compare with", text).WithHint("%s", hint)
+		return 0, sqlerr.New(sqlerr.InvalidParameterValue, "%q is not a valid threshold", text).WithHint("%s", hint)
 	}
 	return v, nil
 }

@@ -12,15 +12,15 @@ import (
 // Outcomes of a firing.
 const (
 	Right      = "right"
-	Early      = "early"    // it came later than the condition said, but soon enough for the warning to be useful
-	TooLate    = "too late" // it had come by then
+	Early      = "early"    // the event came after the horizon, but the warning was still useful
+	TooLate    = "too late" // the event had already happened
 	FalseAlarm = "false alarm"
 	Undecided  = "not decided yet"
 )
 
-// Firing is a day on which a policy would have acted. It is right if what it forecast came within the condition's span
-// of time, and early if it came within one and a half times that span. WarningDays is the
-// time from At to Reached, the day on which it came.
+// Firing is a day on which a policy would have acted. It is right if the event occurred within the condition's horizon,
+// and early if it occurred within 1.5 times the horizon. WarningDays is the time from At to Reached, the day of the
+// event.
 type Firing struct {
 	At          time.Time `json:"at"`
 	Object      string    `json:"object,omitempty"`
@@ -29,11 +29,10 @@ type Firing struct {
 	WarningDays *int      `json:"days_of_warning,omitempty"`
 }
 
-// testedDays is how far a backtest looks back.
 const testedDays = 90
 
-// Backtest tells on which of the last 90 days a policy would have acted, and whether rightly, from what was known on
-// each day. The note says why it tells nothing, or what else to know of the answer; it may be empty.
+// Backtest returns the days among the last 90 on which a policy would have acted, using only the data known on each
+// day, and whether it was right. The note, if any, explains an empty or limited result.
 func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (fired []Firing, note string, err error) {
 	switch c.Kind {
 	case kindRisk:
@@ -42,7 +41,7 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 		return nil, "which plans were expected on past days is not recorded", nil
 	}
 	if c.Within < RunsToHold*day {
-		return nil, "the past is tested by the day, too coarse for so short a time", nil
+		return nil, "the backtest works in days, which is too coarse for such a short horizon", nil
 	}
 	t, err := c.threshold()
 	if err != nil {
@@ -78,7 +77,7 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 	return fired, note, nil
 }
 
-// outcome compares a finding with the days from then on.
+// outcome scores a finding against the following days.
 func (c Condition) outcome(f Finding, days []forecast.Prospect) Firing {
 	out := Firing{At: f.At, Object: f.Object, Outcome: Undecided}
 	if !f.Median.After(f.At) {
@@ -112,7 +111,7 @@ func limitOf(p forecast.Prospect, object string) (forecast.Limit, bool) {
 	return forecast.Limit{}, false
 }
 
-// reached reports whether an amount is at the maximum of a limit. That of a key or a column may lie below where it was.
+// reached reports whether an amount has reached a limit. The limit of a key or column can be below its current value.
 func reached(l forecast.Limit, now float64) bool {
 	if l.Kind != "" && l.Current > l.Max {
 		return now <= l.Max

@@ -1,6 +1,5 @@
-// Package condition says when the condition of a policy comes true: from which date on a forecast amount is expected
-// beyond a value, and how early that may be. Package policy asks it at every run. It makes no forecast of its own:
-// agent/predict, which it asks, knows them, also those of past days.
+// Package condition evaluates the conditions of policies: the date on which a forecast is expected to exceed a
+// threshold, and how early that could happen. It computes no forecasts; current and past ones come from agent/predict.
 package condition
 
 import (
@@ -28,7 +27,7 @@ const (
 	kindPlanChanges = "plan_changes"
 )
 
-// Condition is when a policy acts, with the fields of ast.Condition. Its JSON is part of what people approve.
+// Condition defines when a policy acts. It has the fields of ast.Condition, and its JSON is part of the approved plan.
 type Condition struct {
 	Kind    string        `json:"kind"`
 	Object  string        `json:"object,omitempty"`
@@ -37,21 +36,20 @@ type Condition struct {
 	Within  time.Duration `json:"-"`
 }
 
-// ErrNoData and ErrStale are wrapped by errors that say why a condition cannot be judged. It is then neither true nor
-// false.
+// ErrNoData and ErrStale are wrapped by errors for a condition that cannot be evaluated. Such a condition is neither
+// true nor false.
 var (
 	ErrNoData = errors.New("no data")
 	ErrStale  = errors.New("the forecast is out of date")
 )
 
-// Forecasts are by the hour, and the longest leaves room for Clear.
+// Forecasts are hourly, and maxWithin leaves room for Clear within the longest forecast.
 const (
 	minWithin = time.Hour
 	maxWithin = 3000 * day
 )
 
-// Parse reads a condition as written; within is the evaluated Within. It refuses every mistake that shows without
-// data.
+// Parse validates a condition as far as is possible without data. within is the evaluated WITHIN clause.
 func Parse(c ast.Condition, within time.Duration) (Condition, error) {
 	out := Condition{Kind: c.Kind, Object: c.Object, Measure: c.Measure, Value: strings.TrimSpace(c.Value), Within: within}
 	if within < minWithin || within > maxWithin {
@@ -71,7 +69,7 @@ func Parse(c ast.Condition, within time.Duration) (Condition, error) {
 	return out, sqlerr.New(sqlerr.FeatureNotSupported, "conditions of kind %q are not supported", c.Kind)
 }
 
-// threshold is what a condition about amounts compares with forecasts.
+// threshold returns the value that a LIMIT, VOLUME or LOAD condition compares with forecasts.
 func (c Condition) threshold() (forecast.Threshold, error) {
 	switch c.Kind {
 	case kindVolume:
@@ -86,7 +84,7 @@ func (c Condition) threshold() (forecast.Threshold, error) {
 	return forecast.Threshold{Kind: c.Value, Object: c.Object}, nil
 }
 
-// The verdicts that a policy can wait for, the milder one first.
+// The verdicts that a policy can wait for, in order of severity.
 var verdicts = []string{"careful", "dangerous"}
 
 func (c Condition) checkRisk() error {
@@ -101,7 +99,7 @@ func (c Condition) checkRisk() error {
 	return nil
 }
 
-// flips is the number of changed plans that must be exceeded; 0 if none is written.
+// flips returns the number of changed plans that must be exceeded. The default is 0.
 func (c Condition) flips() (int, error) {
 	if c.Value == "" {
 		return 0, nil
@@ -114,7 +112,7 @@ func (c Condition) flips() (int, error) {
 	return n, nil
 }
 
-// String is the condition as it stands in a statement.
+// String returns the condition in SQL syntax.
 func (c Condition) String() string {
 	var what string
 	switch c.Kind {
@@ -143,10 +141,9 @@ func (c Condition) String() string {
 	return what + " WITHIN " + quote(c.within())
 }
 
-// quote writes a string constant.
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// within is the horizon as people read it, such as 30 days.
+// within formats the horizon, such as "30 days".
 func (c Condition) within() string {
 	if c.Within%day != 0 {
 		return fmt.Sprintf("%.0f seconds", c.Within.Seconds())
@@ -157,7 +154,7 @@ func (c Condition) within() string {
 // plain is a Condition without its methods.
 type plain Condition
 
-// MarshalJSON writes Within in words.
+// MarshalJSON encodes Within as text, such as "30 days".
 func (c Condition) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
 		plain
@@ -165,7 +162,7 @@ func (c Condition) MarshalJSON() ([]byte, error) {
 	}{plain(c), c.within()})
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote.
+// UnmarshalJSON is the inverse of MarshalJSON.
 func (c *Condition) UnmarshalJSON(text []byte) (err error) {
 	var in struct {
 		plain
@@ -179,7 +176,7 @@ func (c *Condition) UnmarshalJSON(text []byte) (err error) {
 	n, err := strconv.ParseInt(number, 10, 64)
 	length, known := map[string]time.Duration{"days": day, "seconds": time.Second}[unit]
 	if err != nil || !known {
-		return fmt.Errorf("%q is no horizon of a condition", in.Within)
+		return fmt.Errorf("%q is not a valid horizon for a condition", in.Within)
 	}
 	c.Within = time.Duration(n) * length
 	return nil

@@ -11,48 +11,48 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Forecasts is what agent/predict knows of one database.
+// Forecasts provides one database's forecasts.
 type Forecasts interface {
-	// Reach tells when a threshold is reached, by the last run.
+	// Reach returns when a threshold will be reached according to the last run.
 	Reach(ctx context.Context, t forecast.Threshold) (forecast.Prospect, error)
-	// Past tells the same of the beginning of each day since a time, oldest first, as far as it comes within a span of
-	// time. The note says what else to know of the answer.
+	// Past returns what Reach would have returned at the start of each day from since on, oldest first, limited to
+	// crossings within ahead. The note qualifies the result.
 	Past(ctx context.Context, t forecast.Threshold, ahead time.Duration, since time.Time) (days []forecast.Prospect,
 		note string, err error)
 }
 
-// Verdict is how the risk of one statement is judged at a horizon, as in foreshadow.assess_ddl.
+// Verdict is the risk of one statement at a horizon, as in foreshadow.assess_ddl.
 type Verdict struct {
 	Verdict, Because string
-	ChangesOn        time.Time // when Becomes is the verdict instead; zero if that is not in sight
+	ChangesOn        time.Time // when the verdict changes to Becomes; zero if not forecast
 	ChangesEarly     time.Time
 	Becomes          string
 }
 
-// Options has whom an Evaluator asks about one database.
+// Options configures an Evaluator for one database.
 type Options struct {
 	Forecasts Forecasts
-	Interval  time.Duration // at which forecasts are renewed
-	// Assess judges each statement of a script so far ahead; 0 is now.
+	Interval  time.Duration // time between forecast runs
+	// Assess assesses each statement of a script at a horizon; 0 means now.
 	Assess func(ctx context.Context, ddl string, horizon time.Duration) ([]Verdict, error)
-	// Flips tells when statements get another plan on an instance made with fidelity = plan, which looks ahead until a
-	// time.
+	// Flips returns when statements change plans on an instance with fidelity = plan, and the end of that instance's
+	// horizon.
 	Flips func(ctx context.Context, instance string) (at []time.Time, until time.Time, err error)
 }
 
-// Finding is what a condition comes to at a time. It holds if Median lies within the condition's span of time.
+// Finding is the result of evaluating a condition. The condition holds if Median is within its horizon.
 type Finding struct {
 	At     time.Time
-	Object string    // that comes first, such as public.events.id
-	Value  string    // in words
-	Early  time.Time // one chance in ten that it comes sooner; zero if it is not in sight
-	Median time.Time // zero if it is not in sight
+	Object string    // first object to cross, such as public.events.id
+	Value  string    // description for people
+	Early  time.Time // 10th percentile; zero if not forecast
+	Median time.Time // zero if not forecast
 }
 
-// Evaluator judges the conditions of one database. Its methods may be called concurrently.
+// Evaluator evaluates conditions for one database. It is safe for concurrent use.
 type Evaluator struct{ o Options }
 
-// New makes an evaluator.
+// New returns an Evaluator.
 func New(o Options) *Evaluator {
 	if o.Interval <= 0 {
 		o.Interval = 15 * time.Minute
@@ -60,10 +60,10 @@ func New(o Options) *Evaluator {
 	return &Evaluator{o}
 }
 
-// staleRuns is after how many missed runs a forecast is out of date.
+// staleRuns is the number of missed runs after which a forecast is stale.
 const staleRuns = 3
 
-// Evaluate judges a condition at a time. The error wraps ErrNoData or ErrStale if that is why it cannot be judged.
+// Evaluate evaluates a condition. If forecasts are missing or stale, the error wraps ErrNoData or ErrStale.
 func (e *Evaluator) Evaluate(ctx context.Context, c Condition, now time.Time) (Finding, error) {
 	switch c.Kind {
 	case kindRisk:
@@ -90,7 +90,6 @@ func (e *Evaluator) Evaluate(ctx context.Context, c Condition, now time.Time) (F
 	return f, err
 }
 
-// fresh fails if forecasts have not been renewed for long.
 func (e *Evaluator) fresh(p forecast.Prospect, now time.Time) error {
 	if now.Sub(p.At) > staleRuns*e.o.Interval {
 		return fmt.Errorf("%w: the last run began at %s", ErrStale, p.At.UTC().Format(time.DateTime+" MST"))
@@ -98,7 +97,8 @@ func (e *Evaluator) fresh(p forecast.Prospect, now time.Time) error {
 	return nil
 }
 
-// tables says how much of a disk is data: the rest may be retained log, which no larger instance cures.
+// tables describes how much of the disk holds table data. The rest may be retained WAL, which a larger instance would
+// not fix.
 func (e *Evaluator) tables(ctx context.Context) string {
 	p, err := e.o.Forecasts.Reach(ctx, forecast.Threshold{Series: bytesOf(all), Max: 1})
 	if err != nil || len(p.Limits) == 0 {
@@ -107,20 +107,20 @@ func (e *Evaluator) tables(ctx context.Context) string {
 	return "; tables and indexes hold " + amount(p.Limits[0].Current, "bytes")
 }
 
-// explain words an error about names in terms of the condition.
+// explain rewords an unknown-series error in terms of the condition.
 func (c Condition) explain(err error) error {
 	if c.Kind == kindVolume && sqlerr.Code(err) == sqlerr.UndefinedObject {
 		return sqlerr.New(sqlerr.UndefinedTable, "table %q has no forecast", c.Object).
-			WithHint("Write its name with its schema, as foreshadow.volume_forecast has it.")
+			WithHint("Use the schema-qualified name, as in foreshadow.volume_forecast.")
 	}
 	if c.Kind == kindLoad && sqlerr.Code(err) == sqlerr.UndefinedObject && c.ofWhole() {
-		return fmt.Errorf("%w: %s has not been measured yet, which takes some minutes after the first start of an agent, and "+
-			"for a host an agent on it", ErrNoData, c.Measure)
+		return fmt.Errorf("%w: %s has not been measured yet, which takes a few minutes after an agent first starts; "+
+			"host series also need an agent on that host", ErrNoData, c.Measure)
 	}
 	return noneYet(err)
 }
 
-// noneYet marks the error of forecasts that were not made yet.
+// noneYet wraps ErrNoData around the error for forecasts that do not exist yet.
 func noneYet(err error) error {
 	if sqlerr.Code(err) == sqlerr.ObjectNotInState {
 		return fmt.Errorf("%w: %w", ErrNoData, err)
@@ -128,7 +128,7 @@ func noneYet(err error) error {
 	return err
 }
 
-// judge reduces a prospect to its earliest dates: of several objects, whichever comes first counts.
+// judge reduces a prospect to the earliest dates among its objects.
 func (c Condition) judge(t forecast.Threshold, p forecast.Prospect) (Finding, error) {
 	f := Finding{At: p.At}
 	if len(p.Limits) == 0 {
@@ -146,10 +146,10 @@ func (c Condition) judge(t forecast.Threshold, p forecast.Prospect) (Finding, er
 	return f, c.certain(t, p)
 }
 
-// Holds reports whether the median comes within the condition's span of time.
+// Holds reports whether the median date is within the condition's horizon.
 func (c Condition) Holds(f Finding) bool { return !f.Median.IsZero() && f.Median.Sub(f.At) <= c.Within }
 
-// earlier compares dates, of which a zero one never comes.
+// earlier compares dates. The zero time means never and sorts last.
 func earlier(a, b time.Time) int {
 	if a.IsZero() || b.IsZero() {
 		return b.Compare(a)
@@ -157,7 +157,7 @@ func earlier(a, b time.Time) int {
 	return a.Compare(b)
 }
 
-// certain fails if a condition that does not hold might do so, for all that is known.
+// certain fails if the data is insufficient to conclude that the condition is false.
 func (c Condition) certain(t forecast.Threshold, p forecast.Prospect) error {
 	switch {
 	case len(p.Unknown) > 0:
@@ -170,7 +170,7 @@ func (c Condition) certain(t forecast.Threshold, p forecast.Prospect) error {
 	return nil
 }
 
-// beyond is the error of a condition that looks further ahead than forecasts do.
+// beyond returns the error for a horizon longer than the forecasts.
 func beyond(p forecast.Prospect) error {
 	return fmt.Errorf("%w: forecasts end on %s; ALTER PREDICTIVE MODEL can set a longer limit_horizon", ErrNoData,
 		p.Until.Format(time.DateOnly))

@@ -2,20 +2,19 @@ package condition
 
 import "time"
 
-// RunsToHold is in how many daily runs in a row a condition must hold before the policy acts.
+// RunsToHold is the number of consecutive counted evaluations in which a condition must hold before the policy acts.
 const RunsToHold = 3
 
-// clearShare is the share of the horizon by which the date must have moved beyond it before the policy may act again.
+// clearShare is the hysteresis: the date must recede this fraction beyond the horizon before the policy can fire again.
 const clearShare = 0.2
 
-// Holding follows a condition from run to run. The backtest uses it too, so both mean the same by "fires". Its zero
-// value is that of a new policy.
+// Holding tracks a condition across evaluations, for both policies and backtests. The zero value is the initial state.
 type Holding struct {
-	Runs  int  `json:"runs"`  // in a row in which the condition held
-	Fired bool `json:"fired"` // and was not clear since
+	Runs  int  `json:"runs"`  // consecutive evaluations in which the condition held
+	Fired bool `json:"fired"` // has fired and not cleared since
 }
 
-// Next takes a run's finding and says whether the policy fires by it. Runs without a finding are left out.
+// Next applies a finding and reports whether the policy fires. Failed evaluations are not passed to it.
 func (h *Holding) Next(c Condition, f Finding) (fires bool) {
 	switch {
 	case c.Holds(f):
@@ -30,5 +29,5 @@ func (h *Holding) Next(c Condition, f Finding) (fires bool) {
 	return fires
 }
 
-// Clear is how far ahead the date must be for the condition to be over.
+// Clear returns how far ahead the date must be for the condition to clear.
 func (c Condition) Clear() time.Duration { return time.Duration((1 + clearShare) * float64(c.Within)) }

@@ -10,19 +10,19 @@ import (
 	"foreshadow/forecast"
 )
 
-// fails is the verdict of a change that the server would refuse.
+// fails is the verdict for a change that the server would reject.
 const fails = "fails"
 
-var errNotAsked = errors.New("this agent cannot judge such conditions")
+var errNotAsked = errors.New("this agent cannot evaluate such conditions")
 
-// risk finds from when on a schema change has a verdict, or a worse one. An assessment tells only the next change of
-// the verdict, so a change that is careful in between is assessed again as of then.
+// risk finds when a schema change reaches the condition's verdict or a worse one. An assessment reports only the next
+// change of verdict, so the change is reassessed at each intermediate one.
 func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Finding, error) {
 	f, from := Finding{At: now}, now
 	if e.o.Assess == nil {
 		return f, errNotAsked
 	}
-	p, err := e.o.Forecasts.Reach(ctx, forecast.Threshold{Kind: "disk"}) // for the run that the assessment rests on
+	p, err := e.o.Forecasts.Reach(ctx, forecast.Threshold{Kind: "disk"}) // only to check the age of the last run
 	if err == nil {
 		err = e.fresh(p, now)
 	}
@@ -65,12 +65,13 @@ func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Findi
 	return f, nil
 }
 
-// met reports whether a verdict is as bad as the one that the condition waits for.
+// met reports whether a verdict is at least as severe as the condition's.
 func (c Condition) met(verdict string) bool {
 	return verdict != "" && slices.Index(verdicts, verdict) >= slices.Index(verdicts, c.Value)
 }
 
-// planChanges finds when more statements than allowed have another plan. There is one date: plans have no quantiles.
+// planChanges finds when more than the allowed number of statements have changed plans. Plans have no quantiles, so
+// both dates are equal.
 func (e *Evaluator) planChanges(ctx context.Context, c Condition, now time.Time) (Finding, error) {
 	f := Finding{At: now, Object: c.Object}
 	allowed, err := c.flips()

@@ -8,7 +8,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// words says where an amount is now and what it must not reach.
+// words describes a limit and its current value.
 func words(l forecast.Limit) string {
 	text := "limit " + amount(l.Max, l.Unit)
 	if !math.IsNaN(l.Current) {
@@ -20,7 +20,7 @@ func words(l forecast.Limit) string {
 	return text
 }
 
-// amount words a value in the unit of its series, and sizes as PostgreSQL does, in units of 1024.
+// amount formats a value in its unit. Sizes use PostgreSQL's units of 1024.
 func amount(v float64, unit string) string {
 	rest, size := strings.CutPrefix(unit, "bytes")
 	switch {
@@ -41,7 +41,7 @@ func amount(v float64, unit string) string {
 	return figure(v) + " " + unit
 }
 
-// figure rounds to three digits, but never a digit before the decimal point.
+// figure rounds to three significant digits, but keeps all digits before the decimal point.
 func figure(v float64) string {
 	if math.Abs(v) >= 100 {
 		return fmt.Sprintf("%.0f", v)

@@ -1,26 +1,26 @@
-// Package cron reads schedules of five fields, as crontab and pg_cron have them, and says when they come. Policies ask
-// it. It has no clock: the time is an argument.
+// Package cron parses five-field schedules, as in crontab and pg_cron, and computes their next times. It never reads
+// the clock.
 package cron
 
 import (
 	"time"
 )
 
-// Schedule is a parsed schedule in a time zone. Each field is a set of numbers, one bit each.
+// Schedule is a parsed schedule in a time zone. Each field is a bit set.
 type Schedule struct {
 	minute, hour, day, month, weekday uint64
 
-	either bool // of day and weekday one is enough: both are restricted
+	either bool // day and weekday are both restricted, so either may match
 	zone   *time.Location
 }
 
-// longest is how far apart two times of a schedule can be: 29 February, over a century that is no leap year.
+// longest is the maximum gap in days between two runs: February 29 across a century year that is not a leap year.
 const longest = 8*366 + 1
 
-// Next is the first time after a time, zero if there is none, as for 30 February.
+// Next returns the first scheduled time after the given one, or zero if there is none, as for February 30.
 //
-// A schedule is a list of readings of the clock on the wall, and each comes once. One that daylight saving time leaves
-// out comes when the clock is put forward, all of them together; one that comes twice counts the first time.
+// Each scheduled wall-clock time occurs once. Times skipped by daylight saving time occur together when the clock moves
+// forward. A repeated time occurs only at its first instance.
 func (s Schedule) Next(after time.Time) time.Time {
 	wall := naive(after.In(s.zone)).Truncate(time.Minute)
 	for end := wall.AddDate(0, 0, longest); ; {
@@ -34,8 +34,8 @@ func (s Schedule) Next(after time.Time) time.Time {
 	}
 }
 
-// match finds the first reading from one on that is in the schedule, zero if there is none before end. Readings are
-// times in UTC, where every minute has one.
+// match returns the first scheduled wall-clock time at or after wall, or zero if there is none before end. Wall-clock
+// times are represented in UTC, which has no gaps.
 func (s Schedule) match(wall, end time.Time) time.Time {
 	for wall.Before(end) {
 		year, month, day := wall.Date()
@@ -55,7 +55,7 @@ func (s Schedule) match(wall, end time.Time) time.Time {
 	return time.Time{}
 }
 
-// on says whether the day is in the schedule.
+// on reports whether the day is scheduled.
 func (s Schedule) on(wall time.Time) bool {
 	day, weekday := has(s.day, wall.Day()), has(s.weekday, int(wall.Weekday()))
 	if s.either {
@@ -64,13 +64,13 @@ func (s Schedule) on(wall time.Time) bool {
 	return day && weekday
 }
 
-// reached is the first moment at which the clock in the zone shows a reading or a later one.
+// reached returns the first instant at which the zone's clock shows wall or later.
 func (s Schedule) reached(wall time.Time) time.Time {
 	year, month, day := wall.Date()
 	t := time.Date(year, month, day, wall.Hour(), wall.Minute(), 0, 0, s.zone)
 	start, end := t.ZoneBounds()
 	switch shown := naive(t); {
-	case shown.After(wall): // the clock jumped over it; time.Date may choose either side
+	case shown.After(wall): // the clock skipped it; time.Date may choose either side
 		return start
 	case shown.Before(wall):
 		return end
@@ -84,7 +84,7 @@ func (s Schedule) reached(wall time.Time) time.Time {
 	return t
 }
 
-// naive is the reading of a clock as a time in UTC.
+// naive returns t's wall-clock time, represented in UTC.
 func naive(t time.Time) time.Time {
 	_, offset := t.Zone()
 	return t.UTC().Add(time.Duration(offset) * time.Second)

@@ -8,11 +8,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// field is what one of the five fields may hold.
+// field describes the valid values of a schedule field.
 type field struct {
 	name      string
 	low, high int
-	names     string // of the numbers from low on, three letters each
+	names     string // three letters per value, starting at low
 }
 
 var fields = [5]field{
@@ -28,7 +28,7 @@ var shortcuts = map[string]string{
 	"@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
 }
 
-// Parse reads a schedule. A mistake is refused with 22023 and a hint, also a schedule that never comes.
+// Parse parses a schedule. An invalid schedule, or one that never runs, fails with SQLSTATE 22023 and a hint.
 func Parse(text string, zone *time.Location) (Schedule, error) {
 	parts := strings.Fields(strings.ToLower(text))
 	if len(parts) == 1 && shortcuts[parts[0]] != "" {
@@ -46,10 +46,10 @@ func Parse(text string, zone *time.Location) (Schedule, error) {
 		}
 	}
 	s.weekday |= s.weekday >> 7 & 1
-	// As crontab has it: a field that begins with a star restricts nothing by itself, even as */2.
+	// As in crontab, a field that starts with a star counts as unrestricted here, even */2.
 	s.either = parts[2][0] != '*' && parts[4][0] != '*'
 	if s.Next(time.Unix(0, 0)).IsZero() {
-		return Schedule{}, invalid(text, "it never comes").WithHint("No month that it names has such a day.")
+		return Schedule{}, invalid(text, "it never comes").WithHint("None of the given months has such a day.")
 	}
 	return s, nil
 }
@@ -58,7 +58,7 @@ func invalid(text, why string) *sqlerr.Error {
 	return sqlerr.New(sqlerr.InvalidParameterValue, "invalid schedule \"%s\": %s", text, why)
 }
 
-// parse reads a list of numbers, ranges and steps as a set.
+// parse converts a list of numbers, ranges and steps to a set.
 func (f field) parse(text string) (set uint64, err *sqlerr.Error) {
 	for part := range strings.SplitSeq(text, ",") {
 		span, step, stepped := strings.Cut(part, "/")
@@ -86,8 +86,8 @@ func (f field) parse(text string) (set uint64, err *sqlerr.Error) {
 		if stepped {
 			n, failed := strconv.Atoi(step)
 			if failed != nil || n < 1 || n > f.high {
-				return 0, f.refuse("\"%s\" is no step", step).
-					WithHint("Steps begin anew in each field, so they are numbers from 1 to %d.", f.high)
+				return 0, f.refuse("\"%s\" is not a valid step", step).
+					WithHint("Steps restart within each field, so use a number from 1 to %d.", f.high)
 			}
 			every = n
 		}
@@ -98,7 +98,6 @@ func (f field) parse(text string) (set uint64, err *sqlerr.Error) {
 	return set, nil
 }
 
-// number reads a number or a name.
 func (f field) number(text string) (int, *sqlerr.Error) {
 	if at := strings.Index(f.names, text); len(text) == 3 && at >= 0 && at%3 == 0 {
 		return f.low + at/3, nil
@@ -114,7 +113,7 @@ func (f field) number(text string) (int, *sqlerr.Error) {
 	return n, nil
 }
 
-// refuse words a mistake in the field; Parse puts it behind the whole schedule.
+// refuse returns an error that names the field. Parse adds the schedule.
 func (f field) refuse(format string, args ...any) *sqlerr.Error {
 	e := sqlerr.New(sqlerr.InvalidParameterValue, format, args...)
 	e.Message = "in the " + f.name + ", " + e.Message
