@@ -12,7 +12,7 @@ const MaxHorizon = 100_000
 // ErrNoValues means that a series has no values.
 var ErrNoValues = errors.New("the series holds no values")
 
-// Check validates a forecast of a series by horizon steps with an interval of level percent, where 0 is the default.
+// Check validates the arguments of a forecast: horizon in steps, and level in percent, where 0 is the default.
 func Check(s Series, horizon int, level float64) error {
 	if horizon < 1 || horizon > MaxHorizon {
 		return fmt.Errorf("horizon of %d steps is not between 1 and %d", horizon, MaxHorizon)

@@ -7,18 +7,17 @@ import (
 	"strings"
 )
 
-// Bounds of a created-at column, and of one whose history is long enough to forecast from.
+// Requirements for a created-at column, and for its history to be long enough to forecast from.
 const (
 	maxNullShare   = 0.02
 	maxFutureShare = 0.001
 	minCreatedDays = 14
 	minCreatedRows = 50
-	minBatchDays   = 3 // with rows, if they are spread over minCreatedDays
+	minBatchDays   = 3 // days with rows, if they span minCreatedDays
 )
 
-// CreatedColumn chooses the column that tells when rows were created. It must be almost free of NULLs and future
-// times. Columns with enough history win, then the most telling name, then the most days. The name is empty if none
-// qualifies.
+// CreatedColumn selects the column that records when rows were created. It must have almost no NULLs or future times.
+// Columns are ranked by sufficient history, then by name, then by number of days. The name is empty if none qualifies.
 func CreatedColumn(columns []TimeColumn) (name string, history bool) {
 	best := -1.0
 	for _, c := range columns {
@@ -40,11 +39,11 @@ func CreatedColumn(columns []TimeColumn) (name string, history bool) {
 // clock matches names of numeric columns that may contain times.
 var clock = regexp.MustCompile(`(?i)time|date|stamp|creat|expir|seen|unix|epoch|(?:at|ts|since|until)$`)
 
-// NamesTime reports whether a numeric column may contain times since 1970. Ticks then decides by its values.
+// NamesTime reports whether a numeric column's name suggests Unix times. Ticks then checks its values.
 func NamesTime(column string) bool { return clock.MatchString(column) }
 
-// Ticks returns how many units of a column make a second if it counts time since 1970, otherwise 0. All positive
-// values, from low to high, must lie in this century; zero and less mean never.
+// Ticks returns the units per second of a column of Unix times, or 0 if it is not one. All positive values, from low to
+// high, must be in this century. Values of zero or less mean "never".
 func Ticks(low, high float64) int64 {
 	const from, until = 946684800, 4102444800
 	for _, unit := range []int64{1, 1e3, 1e6, 1e9} {

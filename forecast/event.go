@@ -7,8 +7,8 @@ import "time"
 type Event struct {
 	Name  string
 	From  time.Time
-	To    time.Time     // just after the last moment; zero for what changed for good, such as a deployment
-	Every time.Duration // the distance at which it comes again after From; 0 for once
+	To    time.Time     // exclusive end; zero for a permanent change, such as a deployment
+	Every time.Duration // recurrence interval; 0 for a single event
 }
 
 // Covers reports whether a time lies within the event.

@@ -12,24 +12,24 @@ type Sample struct {
 // SeriesFilter selects stored series. Empty fields match all.
 type SeriesFilter struct{ Kind, Object, ID string }
 
-// TimeColumn summarizes a column of times, also stored as numbers (Ticks). Nulls and Future count rows, Days the days
-// with rows; First and Last are the extreme values.
+// TimeColumn summarizes a column of timestamps, which may be stored as numbers (see Ticks). Nulls and Future count
+// rows, and Days counts the days that have rows. First and Last are the extreme values.
 type TimeColumn struct {
 	Name                      string
 	Rows, Nulls, Future, Days int64
 	First, Last               time.Time
 }
 
-// ColumnWish requests the extreme values of a column: with Length those of the length of its texts, with OnlyNulls
-// none.
+// ColumnWish requests a column's extreme values. With Length, it requests the extreme text lengths instead; with
+// OnlyNulls, only the NULL count.
 type ColumnWish struct {
 	Name              string
 	Length, OnlyNulls bool
 }
 
-// ColumnUse summarizes the current rows of a column: the smallest and largest value or length, with times in seconds
-// since 1970, and NaN for none. Daily is the largest by the end of each day (UTC) from Start on, by the rows'
-// creation time. It is empty if no column tells that.
+// ColumnUse summarizes a column's current rows. Min and Max are values or lengths, with times in Unix seconds and NaN
+// for none. Daily is the running maximum at the end of each day (UTC) from Start, by the rows' creation time. It is
+// empty without a created-at column.
 type ColumnUse struct {
 	ColumnWish
 	Nulls    int64
@@ -46,14 +46,14 @@ type ChangeBucket struct {
 	Inserts, Updates, Deletes, Bytes int64
 }
 
-// Transactions are those that made the same kinds of changes. Writes has each kind with its table, such as
-// "insert public.orders", in the order in which they came.
+// Transactions counts the transactions that made the same kinds of changes. Writes lists each kind with its table, such
+// as "insert public.orders", in order of occurrence.
 type Transactions struct {
 	Writes []string
 	Count  int64
 }
 
-// Expectation is how many changes of a table are expected in a bucket. It is stored before the bucket begins.
+// Expectation is the expected number of changes to a table in a bucket. It is stored before the bucket begins.
 type Expectation struct {
 	OID              uint32
 	Bucket           time.Time
@@ -61,7 +61,7 @@ type Expectation struct {
 	Expected, Lo, Hi float64
 }
 
-// Reference is a foreign key between two tables, or a partition and a table above it, by qualified names.
+// Reference is a foreign key between two tables, or links a partition to an ancestor. Names are qualified.
 type Reference struct{ Child, Parent string }
 
 // PartitionRange is the range of a partition whose parent is partitioned by one integer or time column, Key. Times are

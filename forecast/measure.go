@@ -2,15 +2,15 @@ package forecast
 
 import "math"
 
-// Median is the middle value; NaN for none. The argument is left as it was.
+// Median returns the median, or NaN for no values. It does not modify values.
 func Median(values []float64) float64 {
 	return Quantile(values, 0.5)
 }
 
-// Quantile is the value below which the share p lies, with linear interpolation between order statistics
-// (type 7 of Hyndman and Fan, 1996); NaN for none. The argument is left as it was and must hold no NaN.
+// Quantile returns the p-quantile, interpolating linearly between order statistics (type 7 of Hyndman and Fan, 1996),
+// or NaN for no values. values must not contain NaN and is not modified.
 func Quantile(values []float64, p float64) float64 {
-	return SelectQuantile(append(make([]float64, 0, 16), values...), p) // a few values stay on the stack
+	return SelectQuantile(append(make([]float64, 0, 16), values...), p) // small inputs stay on the stack
 }
 
 // SelectQuantile is Quantile without a copy: it reorders the values.
@@ -33,9 +33,10 @@ func SelectQuantile(values []float64, p float64) float64 {
 	return below + (at-float64(i))*(above-below)
 }
 
-// Nth returns the value that sorting would put at index k. It reorders the values around it, which is faster.
+// Nth returns the value that sorting would put at index k. It uses quickselect and reorders v.
 func Nth(v []float64, k int) float64 {
-	// Pivots come from scattered places, the same in every call: the ends and the middle are poor in smooth series.
+	// Pivots come from deterministic pseudorandom positions, because the ends and the middle are poor pivots in smooth
+	// series.
 	var state uint64
 	scattered := func() float64 {
 		state = state*6364136223846793005 + 1442695040888963407 // Knuth's generator for MMIX
@@ -52,7 +53,7 @@ func Nth(v []float64, k int) float64 {
 			v = v[:n]
 			continue
 		}
-		if n == 0 { // the pivot is the smallest value, and may be there many times
+		if n == 0 { // the pivot is the minimum and may have duplicates
 			if n = partition(v, math.Nextafter(pivot, math.Inf(1))); k < n || n == 0 {
 				break
 			}
@@ -102,7 +103,7 @@ func ConformalOfSorted(sorted []float64, p float64) float64 {
 	return sorted[ConformalRank(len(sorted), p)-1]
 }
 
-// ConformalRank is the place of ConformalOfSorted's value among n sorted ones; 1 is the smallest.
+// ConformalRank returns the 1-based rank of ConformalOfSorted's value among n values.
 func ConformalRank(n int, p float64) int {
 	return min(max(int(math.Ceil(float64(n+1)*p)), 1), n)
 }

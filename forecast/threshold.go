@@ -2,18 +2,18 @@ package forecast
 
 import "time"
 
-// Threshold is what an amount may reach: a limit of a kind, which has its own maximum, or a value of the asker's.
+// Threshold is a level that a forecast may reach: either a built-in kind of limit or a caller-supplied value.
 type Threshold struct {
-	Kind   string // such as disk; empty for a value of the asker's
-	Object string // of the limit; empty for any
-	// the IDs of the series that reach Max together, such as the bytes of a table, its indexes and its TOAST
+	Kind   string // such as disk; empty for a caller-supplied value
+	Object string // the limit's object; empty for any
+	// Series lists the series whose sum is compared with Max, such as a table's heap, index and TOAST bytes.
 	Series []string
 	Max    float64
-	Of     string // a series, such as host.memory_total; Max is then a share of its last value
+	Of     string // if set, Max is a fraction of this series' last value
 }
 
-// Prospect has the limits that a run at a time knew for a threshold, with dates up to Until. Only a limit of a kind can
-// have several. Unknown names those whose history is too short to say when.
+// Prospect holds the limits that the run at At forecast for a threshold, with dates up to Until. Only a threshold with
+// a Kind can have several. Unknown lists the objects whose history is too short.
 type Prospect struct {
 	At      time.Time
 	Until   time.Time
@@ -26,5 +26,5 @@ var LimitKinds = []string{"integer_key", "sequence", "transaction_ids", "multixa
 	"connections", "table_size", "toast_size", "toast_values", "partition_range", "text_length", "integer_range",
 	"numeric_range", "check_bound", "not_null"}
 
-// ColumnLimits are the kinds of which a column has no limit before it uses half of its capacity.
+// ColumnLimits are the kinds that are reported only once a column uses half of its capacity.
 var ColumnLimits = LimitKinds[len(LimitKinds)-5:]

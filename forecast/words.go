@@ -1,11 +1,11 @@
-// Package forecast defines the types of forecasts of load, volumes, limits and schema changes. The models are in the
-// packages below it. All of them are pure: data and time are arguments, with no clock, database or goroutine, and
-// fixed seeds. They do not know where a series comes from.
+// Package forecast defines the types for forecasts of load, volumes, limits and schema changes. The models are in its
+// subpackages. They are pure functions of the data and time passed to them: they use no clock, database or goroutine,
+// and their random seeds are fixed.
 package forecast
 
 import "time"
 
-// Series has equally spaced values. Values[i] is at Start + i*Step; NaN is a missing one.
+// Series is an equally spaced time series. Values[i] is at Start + i*Step, and NaN marks a missing value.
 type Series struct {
 	ID      string // unique, such as volume.rows:public.orders
 	Kind    string // volume, load, host, limit, changes
@@ -13,7 +13,7 @@ type Series struct {
 	Measure string // rows, heap_bytes, calls, ...
 	Unit    string
 	Source  string // created_at, sample, change_log, import
-	Text    string // what a person should see, such as a statement's text
+	Text    string // display text, such as a statement
 	Start   time.Time
 	Step    time.Duration
 	Values  []float64
@@ -33,7 +33,7 @@ type Backtest struct {
 	Origins  int
 	MASE     float64 // mean absolute error over the in-sample error of the seasonal naive
 	Skill    float64 // 1 - error / error of the seasonal naive; at or below zero the model adds nothing
-	Coverage float64 // share of actual values inside the interval
+	Coverage float64 // fraction of actual values inside the interval
 }
 
 // Result is the forecast of one series.
@@ -46,20 +46,19 @@ type Result struct {
 	Backtest Backtest
 }
 
-// Quantiles gives the 10 %, 50 % and 90 % points of one of the result's points, with normal distributions.
+// Quantiles returns the 10th, 50th and 90th percentiles of a point, assuming a normal distribution on each side.
 func (r *Result) Quantiles(p Point) Quantiles {
 	z := NormalQuantile(0.9) / NormalQuantile((1+r.Level/100)/2)
 	return Quantiles{P10: p.Mean - z*(p.Mean-p.Lo), P50: p.Mean, P90: p.Mean + z*(p.Hi-p.Mean)}
 }
 
-// Fan is a Result with the 10 %, 50 % and 90 % points of each step.
+// Fan is a Result with the 10th, 50th and 90th percentiles of each step.
 type Fan struct {
 	Result
 	Quantiles []Quantiles
 }
 
-// Basis names the model, training window and backtest of a forecast without points. It is empty if nothing was
-// forecast.
+// Basis is a forecast's model, training window and backtest. It is empty if nothing was forecast.
 type Basis struct {
 	Model    string
 	From, To time.Time
@@ -74,8 +73,8 @@ type Run struct {
 	ID         int64
 	StartedAt  time.Time
 	Horizon    time.Duration
-	Version    int64             // of the model parameters
-	Parameters map[string]string // every one that was in force
+	Version    int64             // version of the model parameters
+	Parameters map[string]string // all effective parameters
 	Results    []Result
 	Limits     []Limit
 	Schema     []SchemaChange
@@ -87,15 +86,15 @@ type Limit struct {
 	Object        string
 	Current, Max  float64
 	Unit          string
-	P10, P50, P90 time.Time // P10 is the early date: one chance in ten that it comes sooner
+	P10, P50, P90 time.Time // P10 is the early date, with a 10% chance of an earlier one
 	Note          string    // such as "no limit in sight"
 	Basis         Basis
 }
 
-// Quantiles are the 10 %, 50 % and 90 % points of a forecast.
+// Quantiles are the 10th, 50th and 90th percentiles of a forecast.
 type Quantiles struct{ P10, P50, P90 float64 }
 
-// At is any quantile, with a normal distribution on each side of the median.
+// At returns the q-quantile, assuming a normal distribution on each side of the median.
 func (p Quantiles) At(q float64) float64 {
 	z := NormalQuantile(q) / NormalQuantile(0.9)
 	if z >= 0 {
@@ -118,7 +117,7 @@ type QueryLoad struct {
 	At          time.Time
 	CallsPerSec Quantiles
 	MsPerSec    Quantiles
-	RowsPerCall float64 // returned or changed until now; 0 if that is not known
+	RowsPerCall float64 // mean rows returned or changed; 0 if unknown
 }
 
 // RoleUsage is what pg_stat_statements has counted for one role and one statement since the entry was created.
@@ -138,8 +137,8 @@ type SchemaChange struct {
 	Basis          Basis
 }
 
-// SchemaEvent is a past change of a table's schema. Kind is such as add_column; Object is the column, index or
-// constraint, or the table's former name; Source is captured or imported.
+// SchemaEvent is a past change to a table's schema. Kind is a name such as add_column. Object is the column, index or
+// constraint, or the table's former name. Source is captured or imported.
 type SchemaEvent struct {
 	Relation, Kind, Object string
 	At                     time.Time
@@ -164,11 +163,11 @@ type RiskAssessment struct {
 	Changes []ChangeRisk
 }
 
-// ChangeRisk is the effect of a schema change made by its usual statement: its lock, the work under that lock, its
-// duration in seconds, and whether that is safe, careful or dangerous.
+// ChangeRisk is the effect of making a schema change with its usual statement: the lock, the work done under it, its
+// duration in seconds, and the verdict (safe, careful or dangerous).
 type ChangeRisk struct {
 	Relation, What, Lock, Work string
-	Probability                float64 // that the change comes by the horizon
+	Probability                float64 // that the change occurs by the horizon
 	Hold                       Quantiles
 	Verdict, Because           string
 }

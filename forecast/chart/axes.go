@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// farthest is where values are drawn at most, so that no sum overflows.
+// farthest caps the values drawn, so that sums cannot overflow.
 const farthest = 1e300
 
-// Scale gives an axis for values from lo to hi: round ends, and the round step between about so many marks. Zero is on it
-// where that costs little.
+// Scale returns an axis for values from lo to hi, with round ends and a round step that gives about the requested
+// number of ticks. The axis starts at zero if that wastes little space.
 func Scale(lo, hi float64, marks int) (from, to, step float64) {
 	if !finite(lo) || !finite(hi) {
 		lo, hi = 0, 1
@@ -34,7 +34,7 @@ func Scale(lo, hi float64, marks int) (from, to, step float64) {
 	return lo, hi, step
 }
 
-// round is the next number of 1, 2, 2.5 or 5 times a power of ten.
+// round rounds up to 1, 2, 2.5 or 5 times a power of ten.
 func round(v float64) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(v)))
 	for _, by := range []float64{1, 2, 2.5, 5} {
@@ -45,7 +45,7 @@ func round(v float64) float64 {
 	return 10 * power
 }
 
-// Label writes a value in a few characters, as it stands at an axis.
+// Label formats a value as a short axis label.
 func Label(v float64, unit string) string {
 	if unit == "bytes" {
 		return number(v) + "B"
@@ -53,7 +53,7 @@ func Label(v float64, unit string) string {
 	return number(v)
 }
 
-// Tick writes a mark's value as Label does, or in the step's unit where that would not tell it from the next mark.
+// Tick formats a tick like Label, but with more digits if Label would not distinguish it from its neighbors.
 func Tick(v, step float64, unit string) string {
 	text := Label(v, unit)
 	if text != Label(v+step, unit) && text != Label(v-step, unit) {
@@ -67,13 +67,13 @@ func Tick(v, step float64, unit string) string {
 	return strconv.FormatFloat(v, 'f', -1, 64)
 }
 
-// Date is a mark on the axis of time.
+// Date is a tick on the time axis.
 type Date struct {
 	At   time.Time
 	Text string
 }
 
-// Dates gives the round dates within a time, at most so many: hours, days, weeks, months or years apart.
+// Dates returns a limited number of round dates in a time range, spaced by hours, days, weeks, months or years.
 func Dates(from, to time.Time, most int) (marks []Date) {
 	from, to = from.UTC(), to.UTC()
 	for _, k := range ticks {

@@ -1,5 +1,5 @@
-// Package chart draws a series and its forecast with plain text for a terminal. The command and the SQL function
-// foreshadow.chart call it. It only draws: no colour, no cursor movement, no knowledge of where it is shown.
+// Package chart draws a series and its forecast as plain text, for the SQL function foreshadow.chart. The output has no
+// colors or cursor movements.
 package chart
 
 import (
@@ -13,24 +13,24 @@ import (
 	"foreshadow/forecast"
 )
 
-// The marks that a chart is made of; they stay apart without colour.
+// Chart symbols, which are distinguishable without color.
 const (
 	historyMark  = '•'
-	spanMark     = '│' // history that moved within one column
+	spanMark     = '│' // range of the history within one column
 	medianMark   = '━'
 	intervalMark = '░'
 	nowMark      = '┊'
 )
 
-// Smallest and largest sizes that are drawn; others are brought within.
+// Chart sizes are clamped to these limits.
 const (
 	minWidth, maxWidth   = 30, 400
 	minHeight, maxHeight = 6, 200
 )
 
-// Draw plots the history (the end of it, up to twice the forecast's length or two thirds of the width), the median and
-// the interval, with labelled axes. width and height are in characters and include labels and the legend. Missing
-// values are left blank. It returns lines that end in a newline, the same for the same input.
+// Draw plots the recent history, the median and the interval, with labeled axes. The history is limited to twice the
+// forecast's length or two thirds of the width, whichever is more. width and height are in characters and include the
+// labels and the legend. Missing values are left blank. The output is deterministic, and every line ends in a newline.
 func Draw(history forecast.Series, f forecast.Result, width, height int) string {
 	c := &canvas{width: min(max(width, minWidth), maxWidth), height: min(max(height, minHeight), maxHeight)}
 	c.title, c.unit = title(history, f), history.Unit
@@ -67,7 +67,7 @@ func title(s forecast.Series, f forecast.Result) string {
 	return strings.Join(words, "  ")
 }
 
-// clean replaces what would break the lines.
+// clean replaces control characters.
 func clean(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
@@ -77,10 +77,10 @@ func clean(s string) string {
 	}, s)
 }
 
-// column is what one character's width of the plot shows.
+// column is one character column of the plot.
 type column struct {
 	past           bool
-	lo, mean, hi   float64 // of a past column: least, mean and greatest value; NaN where nothing was measured
+	lo, mean, hi   float64 // minimum, mean and maximum; NaN if nothing was measured
 	from           time.Time
 	firstOfForward bool
 }
@@ -89,17 +89,16 @@ type column struct {
 type canvas struct {
 	title         string
 	width, height int
-	rows          int // of the plot itself
+	rows          int // height of the plot area
 	label         int // width of the value labels
 	lo, hi        float64
-	step          float64 // between value labels
+	step          float64 // distance between value labels
 	unit          string
 }
 
-// valueWidth is the room for the value labels and the axis.
 const valueWidth = 9
 
-// columns cuts history and forecast into the columns of the plot.
+// columns divides the history and the forecast into plot columns.
 func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
 	c.label = valueWidth
 	room := c.width - c.label - 2
@@ -134,7 +133,7 @@ func (c *canvas) columns(s forecast.Series, f forecast.Result) []column {
 	return out
 }
 
-// connect stretches each past column to its neighbour before, so that steep moves stay one line.
+// connect extends each history column to the previous one, so that steep changes form a continuous line.
 func connect(columns []column) {
 	for i := len(columns) - 1; i > 0; i-- {
 		a, b := columns[i-1], &columns[i]
@@ -175,7 +174,7 @@ func forward(points []forecast.Point, first bool) column {
 	return col
 }
 
-// frame finds the range of values and the rows.
+// frame sets the value range and the number of rows.
 func (c *canvas) frame(columns []column) {
 	c.rows = c.height - 4 // title, axis, dates, legend
 	c.lo, c.hi = math.Inf(1), math.Inf(-1)
@@ -187,16 +186,14 @@ func (c *canvas) frame(columns []column) {
 	c.lo, c.hi, c.step = Scale(c.lo, c.hi, c.rows/rowsPerLabel)
 }
 
-// rowsPerLabel is about how many rows lie from one value label to the next.
 const rowsPerLabel = 2
 
-// row is the line, from the top, that a value falls on.
+// row returns a value's line, counted from the top.
 func (c *canvas) row(v float64) int {
 	share := v/2/(c.hi/2-c.lo/2) - c.lo/2/(c.hi/2-c.lo/2)
 	return c.rows - 1 - int(math.Round(min(max(share, 0), 1)*float64(c.rows-1)))
 }
 
-// render puts marks on the grid and writes it with its axes.
 func (c *canvas) render(columns []column, f forecast.Result) string {
 	grid := make([][]rune, c.rows)
 	for i := range grid {

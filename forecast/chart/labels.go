@@ -10,13 +10,13 @@ import (
 	"foreshadow/forecast"
 )
 
-// units are the largest first.
+// units are in descending order.
 var units = []struct {
 	size   float64
 	suffix string
 }{{1e12, "T"}, {1e9, "G"}, {1e6, "M"}, {1e3, "k"}}
 
-// number writes a value in at most eight characters, with k, M, G, T for thousands and so on.
+// number formats a value in at most eight characters, with the suffixes k, M, G and T.
 func number(v float64) string {
 	if v == 0 {
 		return "0"
@@ -33,7 +33,7 @@ func number(v float64) string {
 	return short(v)
 }
 
-// short writes a value below a thousand with three digits or so.
+// short formats a value below 1000 with about three digits.
 func short(v float64) string {
 	digits := 0
 	switch abs := math.Abs(v); {
@@ -54,12 +54,12 @@ func short(v float64) string {
 	return s
 }
 
-// values gives each row its label: round values at the rows that are nearest to them, bytes as such.
+// values returns each row's label. Round values label their nearest rows.
 func (c *canvas) values() []string {
 	out := make([]string, c.rows)
 	n := math.Round((c.hi - c.lo) / c.step)
 	if !(n >= 1 && n <= float64(c.rows)) {
-		// a range too large for sums, or too small for its distance from zero
+		// The range overflows, or is too narrow for its magnitude.
 		out[0], out[c.rows-1] = number(c.hi), number(c.lo)
 		return out
 	}
@@ -73,14 +73,14 @@ func (c *canvas) values() []string {
 	return out
 }
 
-// tick is one distance of marks on the time axis: so many months, or so long.
+// tick is a tick spacing on the time axis, in months or as a duration.
 type tick struct {
 	months int
 	span   time.Duration
 	layout string
 }
 
-// The layouts of marks: dates where days are told apart, with the time where hours are.
+// Label layouts, by resolution.
 const (
 	byDay    = "2006-01-02"
 	byMinute = "2006-01-02 15:04"
@@ -89,7 +89,7 @@ const (
 
 const day = 24 * time.Hour
 
-// ticks are the distances from which the narrowest is taken whose labels have room. Weeks begin on Monday.
+// ticks lists the candidate spacings. The narrowest whose labels fit is used. Weeks begin on Monday.
 var ticks = []tick{
 	{0, time.Second, bySecond}, {0, 10 * time.Second, bySecond}, {0, time.Minute, byMinute},
 	{0, 5 * time.Minute, byMinute}, {0, 15 * time.Minute, byMinute}, {0, time.Hour, byMinute},
@@ -99,17 +99,17 @@ var ticks = []tick{
 	{600, 0, byDay}, {1200, 0, byDay}, {12000, 0, byDay},
 }
 
-// before is the last mark that is not after a time.
+// before returns the last tick at or before a time.
 func (k tick) before(at time.Time) time.Time {
 	if k.months > 0 {
 		m := at.Year()*12 + int(at.Month()) - 1
 		return time.Date(0, time.Month(m-m%k.months+1), 1, 0, 0, 0, 0, time.UTC)
 	}
-	return at.Truncate(k.span) // counted from the year 1, which began on a Monday
+	return at.Truncate(k.span) // Truncate counts from year 1, which began on a Monday
 }
 
-// dates gives the time axis with a mark wherever a round date begins, and below it the dates, each beginning under its
-// mark. Series without dates have the numbers of steps.
+// dates returns the time axis, with ticks at round dates, and the line of labels below it. Series without dates are
+// labeled with step numbers.
 func (c *canvas) dates(columns []column, f forecast.Result) (axis, dates string) {
 	line, below := []rune(strings.Repeat("─", len(columns))), []rune(strings.Repeat(" ", c.width))
 	put := func(x int, text string) {
@@ -138,11 +138,11 @@ func (c *canvas) dates(columns []column, f forecast.Result) (axis, dates string)
 		}
 		return string(line), strings.TrimRight(string(below), " ")
 	}
-	put(0, first.Format(byMinute)) // no round date lies within
+	put(0, first.Format(byMinute)) // the range contains no round date
 	return string(line), strings.TrimRight(string(below), " ")
 }
 
-// end is the last moment of a column.
+// end returns the last instant of a column.
 func end(columns []column, x int) time.Time {
 	if x+1 < len(columns) {
 		return columns[x+1].from.UTC().Add(-1)
@@ -150,7 +150,7 @@ func end(columns []column, x int) time.Time {
 	return columns[x].from.UTC()
 }
 
-// marks are the columns in which a mark lies.
+// marks returns the columns that contain a tick.
 func marks(columns []column, k tick) []int {
 	var out []int
 	for x := range columns {
@@ -161,7 +161,7 @@ func marks(columns []column, k tick) []int {
 	return out
 }
 
-// minor are marks without labels between those of a tick: the closest of its kind, months or spans, that stay apart.
+// minor returns unlabeled ticks that evenly subdivide the given spacing, as densely as fits.
 func minor(columns []column, of tick) []int {
 	for _, k := range ticks {
 		even := k.months > 0 && of.months > 0 && of.months%k.months == 0 || k.span > 0 && of.span > 0 &&
@@ -173,7 +173,7 @@ func minor(columns []column, of tick) []int {
 	return nil
 }
 
-// apart says that there is room for labels between marks.
+// apart reports whether all ticks are at least room columns apart.
 func apart(at []int, room int) bool {
 	for i := 1; i < len(at); i++ {
 		if at[i]-at[i-1] < room {
@@ -183,7 +183,7 @@ func apart(at []int, room int) bool {
 	return true
 }
 
-// stepOf counts time from the first column in steps of the forecast, or in columns.
+// stepOf returns a column's offset from the first, in forecast steps or else in columns.
 func stepOf(columns []column, x int, f forecast.Result) int {
 	if f.Series.Step > 0 {
 		return int(columns[x].from.Sub(columns[0].from) / f.Series.Step)

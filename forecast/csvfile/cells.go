@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// The spellings that tell how a file writes numbers and dates, and those that can be read in two ways.
+// Patterns that reveal a file's number and date formats, and patterns that are ambiguous.
 var (
 	spaces     = strings.NewReplacer(" ", "", "\u00a0", "", "\u202f", "", "\u2009", "", "'", "", "’", "", "−", "-")
 	grouped    = regexp.MustCompile(`^[-+−]?\d{1,3}([ \x{a0}\x{202f}\x{2009}'’]\d{3})+([.,]\d+)?$`)
@@ -25,8 +25,8 @@ var (
 	pointSigns = strings.NewReplacer(",", "")
 )
 
-// learn finds out how the file writes numbers and dates. In a file separated by commas a number that is not quoted has
-// a decimal point.
+// learn detects the file's number and date formats. In a comma-separated file, an ambiguous point is taken as a decimal
+// point.
 func (t *Table) learn(f Format, sample []byte, separator rune, above int) {
 	t.comma, t.sure = f.Decimal == "comma", f.Decimal == "comma" || f.Decimal == "point"
 	t.month, t.ordered = f.Dates == "mdy", f.Dates == "mdy" || f.Dates == "dmy"
@@ -79,7 +79,7 @@ func number(digits string) int {
 	return n
 }
 
-// Number reads a cell; an empty one, NA, NaN and null are missing values.
+// Number parses a cell. An empty cell, NA, NaN and null yield NaN.
 func (t *Table) Number(cell string) (float64, error) {
 	cell = strings.TrimSpace(cell)
 	switch strings.ToLower(cell) {
@@ -95,7 +95,7 @@ func (t *Table) Number(cell string) (float64, error) {
 		text = spaces.Replace(cell)
 	}
 	if !t.sure && twoWays.MatchString(text) && text == cell {
-		return 0, fmt.Errorf("%q can be read in two ways; say with --decimal point or --decimal comma which sign comes "+
+		return 0, fmt.Errorf("%q can be read in two ways; use --decimal point or --decimal comma to specify the sign "+
 			"before the decimals", cell)
 	}
 	switch {
@@ -111,7 +111,7 @@ func (t *Table) Number(cell string) (float64, error) {
 	return v, nil
 }
 
-// The forms of a date, of a time of day after it, and of a zone after that; without a zone it is UTC.
+// Layouts for the date, the time of day and the zone. The default zone is UTC.
 var (
 	dates = []string{"2006-1-2", "2006/1/2", "2006.1.2", "2.1.2006", "2.1.06", "2-Jan-2006", "2 Jan 2006",
 		"2 January 2006", "Jan 2, 2006", "January 2, 2006", "2-Jan-06", "2006-01", "Jan 2006"}
@@ -121,15 +121,15 @@ var (
 	byMon  = []string{"1/2/2006", "1-2-2006", "1/2/06", "1-2-06"}
 )
 
-// Spreadsheets keep a time as days since 1899-12-30. A file whose first time is a number between those of 2000 and
-// 2100 has such days, as seconds they would all lie on the first day of 1970.
+// Spreadsheets store times as days since 1899-12-30. A file is assumed to do so if its first time, read that way, falls
+// between 2000 and 2100. As Unix seconds, such values would all fall on January 1, 1970.
 const (
 	unixDay  = 25569
 	firstDay = 36526
 	lastDay  = 73051
 )
 
-// Time reads a date with or without the time of day, or a number of seconds, or milliseconds, since 1970.
+// Time parses a date with an optional time of day, or a Unix time in seconds or milliseconds.
 func (t *Table) Time(cell string) (time.Time, error) {
 	cell = strings.TrimSpace(cell)
 	text := strings.ReplaceAll(cell, "\u202f", " ")
@@ -159,7 +159,7 @@ func (t *Table) Time(cell string) (time.Time, error) {
 	forms := dates
 	if m := slashed.FindStringSubmatch(text); m != nil {
 		if !t.ordered && m[1] != m[2] {
-			return time.Time{}, fmt.Errorf("%q can be read in two ways; say with --dates dmy or --dates mdy what comes first",
+			return time.Time{}, fmt.Errorf("%q can be read in two ways; use --dates dmy or --dates mdy",
 				cell)
 		}
 		if forms = byDay; t.month {
@@ -177,7 +177,7 @@ func (t *Table) Time(cell string) (time.Time, error) {
 		}
 	}
 	if named.MatchString(text) {
-		return time.Time{}, fmt.Errorf("%q names a time zone, which can mean several; write its distance from UTC, such as "+
+		return time.Time{}, fmt.Errorf("%q names a time zone, which can be ambiguous; write the offset from UTC, such as "+
 			"2026-01-31 15:04:05 -05:00", cell)
 	}
 	return time.Time{}, fmt.Errorf("%q is not a time such as 2026-01-31 15:04:05, a date or seconds since 1970", cell)

@@ -1,7 +1,7 @@
-// Package csvfile reads series from CSV and writes forecasts to it, for the command's forecast and backtest. Three
-// shapes are read: wide, one series a line (id,V1,V2,...); long, one value a line (id,time,value); and dated, one series
-// a column (day,orders,users). Table reads any CSV file as people save it, also for the imports of agent/predict. It
-// makes no forecasts.
+// Package csvfile reads series from CSV and writes forecasts as CSV, for the forecast and backtest commands. It reads
+// three shapes: wide, with one series per line (id,V1,V2,...); long, with one value per line (id,time,value); and
+// dated, with one series per column (day,orders,users). Table reads CSV files in any common dialect, and also serves
+// the imports of agent/predict.
 package csvfile
 
 import (
@@ -17,17 +17,15 @@ import (
 	"foreshadow/forecast"
 )
 
-// WideStep is the step given to series of the wide shape, which carries no times: they are counted in steps, as hours
-// from year one.
+// WideStep is the step of series in the wide shape, which has no timestamps. They start at the zero time.
 const WideStep = time.Hour
 
-// maxSteps bounds the steps between the first and the last time of a long series, so that one wrong date cannot fill
-// the memory.
+// maxSteps limits the length of a series in the long shape, so that one wrong date cannot exhaust memory.
 const maxSteps = 2_000_000
 
-// Each gives the series of a CSV file to take, in the order they first appear; Values are NaN where nothing was
-// measured. Errors name the line. Of the wide shape one series at a time is held. An error of take ends the reading
-// and is returned as it is.
+// Each passes the series of a CSV file to take, in order of first appearance. Missing values are NaN, and errors
+// include the line number. For the wide shape, only one series is in memory at a time. An error from take stops reading
+// and is returned unchanged.
 func Each(in io.Reader, f Format, take func(forecast.Series) error) error {
 	t, err := Open(in, f, func(header []string) bool {
 		_, long := longColumns(header)
@@ -75,7 +73,7 @@ func eachWide(t *Table, take func(forecast.Series) error) error {
 		line := t.Line()
 		id := strings.Clone(strings.TrimSpace(row[0]))
 		if before, dup := seen[id]; dup {
-			return fmt.Errorf("line %d: series %q stands on line %d already", line, id, before)
+			return fmt.Errorf("line %d: series %q already appears on line %d", line, id, before)
 		}
 		seen[id] = line
 		values := make([]float64, 0, len(row)-1)
@@ -86,7 +84,7 @@ func eachWide(t *Table, take func(forecast.Series) error) error {
 			}
 			values = append(values, v)
 		}
-		// lines end in empty cells where series differ in length
+		// Shorter series are padded with empty cells.
 		for len(values) > 0 && math.IsNaN(values[len(values)-1]) {
 			values = values[:len(values)-1]
 		}
@@ -103,7 +101,7 @@ func eachWide(t *Table, take func(forecast.Series) error) error {
 	return nil
 }
 
-// Write puts forecasts out as id,h,mean,lo,hi with h counted from 1.
+// Write writes forecasts as id,h,mean,lo,hi, with h counted from 1.
 func Write(out io.Writer, results []*forecast.Result) error {
 	w := csv.NewWriter(out)
 	if err := w.Write([]string{"id", "h", "mean", "lo", "hi"}); err != nil {
@@ -121,5 +119,5 @@ func Write(out io.Writer, results []*forecast.Result) error {
 	return w.Error()
 }
 
-// text writes a value with ten significant digits, which keeps results equal between machines.
+// text formats a value with ten significant digits, so that output is the same on all machines.
 func text(v float64) string { return strconv.FormatFloat(v, 'g', 10, 64) }

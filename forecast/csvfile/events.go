@@ -11,8 +11,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// Events reads known events: name,start,end and, where any recurs, every. An empty end is a change for good, such as a
-// deployment; every is a duration such as 168h. Names that differ only in case are one event. Errors name the line.
+// Events reads events with the columns name, start, end and, optionally, every. An empty end marks a permanent change,
+// such as a deployment. every is a duration such as 168h. Names are case-insensitive. Errors include the line number.
 func Events(in io.Reader, f Format) ([]forecast.Event, error) {
 	t, err := Open(in, f, func(header []string) bool { return eventColumns(header) != nil })
 	if errors.Is(err, io.EOF) {
@@ -53,7 +53,7 @@ func Events(in io.Reader, f Format) ([]forecast.Event, error) {
 	}
 }
 
-// eventColumns are the places of name, start, end and, where it is there, every; nil for another header.
+// eventColumns returns the indexes of name, start, end and, if present, every. It returns nil for any other header.
 func eventColumns(header []string) []int {
 	var columns []int
 	for _, name := range []string{"name", "start", "end", "every"} {

@@ -15,13 +15,13 @@ import (
 	"foreshadow/forecast"
 )
 
-// columns are the places of the long shape's columns.
+// columns holds the column indexes of the long shape.
 type columns struct {
 	id, time int
 	values   []int
 }
 
-// longColumns finds the long shape by its header, in any order of columns; id may be missing for a single series.
+// longColumns recognizes the long shape by its header, in any column order. A single series needs no id column.
 func longColumns(header []string) (columns, bool) {
 	c := columns{id: -1, time: -1}
 	for i, name := range header {
@@ -56,14 +56,13 @@ func (t *Table) datedColumns(cell string) (columns, bool) {
 	return c, dated && c.values != nil && !strings.EqualFold(t.Header[0], "id") && t.Header[1] != "V1"
 }
 
-// measured is one line of the long shape.
 type measured struct {
 	at    time.Time
 	value float64
 	line  int
 }
 
-// eachLong reads times and values. With byHeader each column of values is a series.
+// eachLong reads times and values. With byHeader, each value column is a separate series.
 func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) error) error {
 	byID := map[string][]measured{}
 	var order []string
@@ -88,7 +87,7 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 		if err != nil {
 			return fmt.Errorf("line %d, column %d: %w", line, c.time+1, err)
 		}
-		row = append(row, make([]string, max(0, len(t.Header)-len(row)))...) // the last cells may be left out
+		row = append(row, make([]string, max(0, len(t.Header)-len(row)))...) // trailing cells may be omitted
 		for _, column := range c.values {
 			v, err := t.Number(row[column])
 			if err != nil {
@@ -122,11 +121,10 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 	return nil
 }
 
-// maxSpan bounds the time between the first and the last value of a series.
 const maxSpan = 200 * 365 * 24 * time.Hour
 
-// regular puts values on an equal step, the most frequent distance between them; several within a step become their
-// mean, steps without are NaN.
+// regular resamples values to their most frequent spacing. Several values in one step are averaged, and empty steps are
+// NaN.
 func regular(id string, rows []measured) (forecast.Series, error) {
 	slices.SortStableFunc(rows, func(a, b measured) int { return a.at.Compare(b.at) })
 	step := usualStep(rows)
@@ -162,8 +160,8 @@ func regular(id string, rows []measured) (forecast.Series, error) {
 // month is the mean length of a calendar month.
 const month = 2629746 * time.Second
 
-// usualStep is the most frequent distance between times, the least of those equally frequent; an hour for a single
-// value. For calendar months, quarters and years it is their mean length, so that no value meets the next one.
+// usualStep returns the most frequent spacing, the smallest in a tie, or an hour for a single value. For calendar
+// months, quarters and years it returns their mean length, so that no two values share a step.
 func usualStep(rows []measured) time.Duration {
 	counts := map[time.Duration]int{}
 	for i := 1; i < len(rows); i++ {

@@ -16,39 +16,38 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Format says how a file is written, where the file does not say it itself. The zero value is fit for use.
+// Format resolves ambiguities in a file's format. The zero value detects everything automatically.
 type Format struct {
 	Encoding string `help:"Encoding of the CSV file, such as windows-1252, when it is neither UTF-8 nor UTF-16." placeholder:"NAME"`
-	Decimal  string `help:"Decimal sign in the CSV file, when its numbers can be read in two ways." enum:"auto,point,comma" default:"auto"`
-	Dates    string `help:"Order of dates such as 01/02/2026 in the CSV file, when they can be read in two ways." enum:"auto,dmy,mdy" default:"auto"`
+	Decimal  string `help:"Decimal sign in the CSV file, if its numbers are ambiguous." enum:"auto,point,comma" default:"auto"`
+	Dates    string `help:"Order of dates such as 01/02/2026 in the CSV file, if they are ambiguous." enum:"auto,dmy,mdy" default:"auto"`
 }
 
-// Table is a CSV file as people, spreadsheets and other programs save it: with its own separator, signs and spellings,
-// and perhaps titles above the header.
+// Table reads a CSV file in any common dialect. It detects the separator and the number and date formats, and skips
+// titles above the header.
 type Table struct {
 	Header  []string
 	csv     *csv.Reader
-	unread  []string // the row that Read returns next, if it was only looked at
-	comma   bool     // the decimal sign
-	sure    bool     // the file shows which one it is, or the caller said it
-	month   bool     // 01/02/2026 begins with the month
-	ordered bool     // the file shows it, or the caller said it
-	layout  string   // of the last time that was read
-	counted bool     // a time was a number
-	days    bool     // such numbers are a spreadsheet's days since 1899
+	unread  []string // peeked row that Read returns next
+	comma   bool     // the decimal sign is a comma
+	sure    bool     // the decimal sign is known
+	month   bool     // 01/02/2026 starts with the month
+	ordered bool     // the date order is known
+	layout  string   // layout of the last time parsed
+	counted bool     // a numeric time has been seen
+	days    bool     // numeric times are spreadsheet days
 }
 
-// sampleSize is how much of a file is looked at to find out how it is written.
+// sampleSize is the number of bytes examined to detect the format.
 const sampleSize = 1 << 20
 
-// The rows among which the header is looked for, and what may separate cells, the likeliest first.
+// The number of rows searched for the header, and the candidate separators, most likely first.
 const (
 	titleRows  = 20
 	separators = ",;\t|"
 )
 
-// Open finds the header: the first row that known accepts or, where there is none, the first of several cells. known
-// may be nil.
+// Open finds the header: the first row that known accepts, or else the first row with several cells. known may be nil.
 func Open(in io.Reader, f Format, known func(header []string) bool) (*Table, error) {
 	text, err := decoded(in, f.Encoding)
 	if err != nil {
@@ -60,7 +59,7 @@ func Open(in io.Reader, f Format, known func(header []string) bool) (*Table, err
 		return nil, fmt.Errorf("read CSV: %w", err)
 	}
 	whole := errors.Is(err, io.EOF)
-	if end := bytes.LastIndexByte(sample, '\n'); !whole && end >= 0 { // without the line that is cut
+	if end := bytes.LastIndexByte(sample, '\n'); !whole && end >= 0 { // drop the truncated line
 		sample = sample[:end+1]
 	}
 	separator, above := layout(sample, known)
@@ -87,8 +86,8 @@ func reader(in io.Reader, separator rune) *csv.Reader {
 	return r
 }
 
-// layout gives the separator and the number of rows above the header: that by which known accepts a row, or else that
-// of the earliest row of several cells, with the most of them.
+// layout returns the separator and the number of rows above the header. It prefers a separator with which known accepts
+// a row, then the earliest row with several cells, then the most cells.
 func layout(sample []byte, known func([]string) bool) (separator rune, above int) {
 	separator, most := ',', 0
 	for _, s := range separators {
@@ -117,7 +116,6 @@ func layout(sample []byte, known func([]string) bool) (separator rune, above int
 	return separator, above
 }
 
-// filled is the number of cells that are not empty.
 func filled(cells []string) int {
 	n := 0
 	for _, c := range cells {
@@ -128,7 +126,7 @@ func filled(cells []string) int {
 	return n
 }
 
-// Read gives the next row that is not empty; it is valid until the next call.
+// Read returns the next nonempty row, which is valid until the next call.
 func (t *Table) Read() ([]string, error) {
 	if row := t.unread; row != nil {
 		t.unread = nil
@@ -154,13 +152,13 @@ func (t *Table) Read() ([]string, error) {
 	}
 }
 
-// Line is that of the row that was read last.
+// Line returns the line number of the last row read.
 func (t *Table) Line() int {
 	line, _ := t.csv.FieldPos(0)
 	return line
 }
 
-// decoded gives the text in UTF-8 with line feeds, whatever its marks or its name say that it is in.
+// decoded converts the input to UTF-8 with LF line endings, according to its byte order mark or the named encoding.
 func decoded(in io.Reader, name string) (io.Reader, error) {
 	buffered := bufio.NewReader(in)
 	start, _ := buffered.Peek(512)
@@ -174,12 +172,12 @@ func decoded(in io.Reader, name string) (io.Reader, error) {
 		text = transform.NewReader(buffered, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder())
 	case bytes.HasPrefix(start, []byte("\ufeff")):
 		_, _ = buffered.Discard(len("\ufeff"))
-	case bytes.Count(start, []byte{0}) > len(start)/4: // half of such a text's bytes are
+	case bytes.Count(start, []byte{0}) > len(start)/4: // UTF-16 without a BOM has many zero bytes
 		text = transform.NewReader(buffered, unmarked.NewDecoder())
 	case name != "":
 		encoding, err := htmlindex.Get(name)
 		if err != nil {
-			return nil, fmt.Errorf("encoding %q is not known; names are such as windows-1252, iso-8859-2 or shift_jis", name)
+			return nil, fmt.Errorf("encoding %q is not known; use a name such as windows-1252, iso-8859-2 or shift_jis", name)
 		}
 		text = transform.NewReader(buffered, encoding.NewDecoder())
 	}
@@ -189,7 +187,7 @@ func decoded(in io.Reader, name string) (io.Reader, error) {
 	return text, nil
 }
 
-// lineFeeds ends lines as other programs do, in files that end them by carriage returns alone.
+// lineFeeds converts CR line endings to LF.
 type lineFeeds struct{ transform.NopResetter }
 
 // Transform implements transform.Transformer.

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// SharedData finds a data file in a folder named shared beside a folder above this one; the test is skipped where
-// there is none.
+// SharedData finds a file under shared/data in any ancestor of the working directory, or skips the test.
 func SharedData(t testing.TB, parts ...string) string {
 	t.Helper()
 	dir, err := os.Getwd()

@@ -5,10 +5,10 @@ import "math"
 // features is the number of regressors.
 const features = 10
 
-// halfLives, in days, weigh past changes.
+// halfLives, in days, weight past changes.
 var halfLives = [...]float64{30, 90, 365}
 
-// The activity assumed for a new schema, with the weight of usualDays of history, which halves every usualDays.
+// The prior activity of a new schema. It has the weight of usualDays of history, which halves every usualDays.
 const (
 	usualActivity = 6.3e-4
 	usualDays     = 30
@@ -17,7 +17,7 @@ const (
 // activity is the rate of changes per table and day, with recent changes weighted more.
 type activity struct{ slow, fast float64 }
 
-// activityAt uses half-lives of a year and a quarter. A short history counts with its own length.
+// activityAt uses half-lives of a year and a quarter, normalized by the actual length of the history.
 func (h *history) activityAt(at float64) activity {
 	var a activity
 	tables := 0.0
@@ -38,12 +38,12 @@ func (h *history) activityAt(at float64) activity {
 	return a
 }
 
-// exposure is the number of days that a decayed count covers after so many days of history.
+// exposure returns the effective number of days that a decayed count covers.
 func exposure(days, halfLife float64) float64 {
 	return halfLife / math.Ln2 * (1 - math.Exp2(-max(days, 1)/halfLife))
 }
 
-// decayed counts the changes before a day, halved with every half-life that passed.
+// decayed returns the exponentially decayed count of changes before a day.
 func (l *life) decayed(at, halfLife float64) float64 {
 	sum := 0.0
 	for _, c := range l.changes[:l.before(at)] {
@@ -52,7 +52,7 @@ func (l *life) decayed(at, halfLife float64) float64 {
 	return sum
 }
 
-// featuresAt describes a table by what was known at a day.
+// featuresAt computes a table's features from the data known on a day.
 func (l *life) featuresAt(at float64, a activity) [features]float64 {
 	age := at - l.born
 	n := l.before(at)
@@ -67,6 +67,6 @@ func (l *life) featuresAt(at float64, a activity) [features]float64 {
 	x[6] = math.Log(a.slow + 1e-5)
 	x[7] = math.Log((a.fast + 1e-5) / (a.slow + 1e-5))
 	x[8] = math.Exp(-age / 60)
-	x[9] = math.Log((float64(n) + 0.5) / (age + 365)) // the rate over its whole life
+	x[9] = math.Log((float64(n) + 0.5) / (age + 365)) // lifetime rate
 	return x
 }

@@ -17,7 +17,7 @@ const Name = "logistic hazard"
 // AnyChange marks a table's next change of any kind.
 const AnyChange = "any change"
 
-// least is the probability from which a kind of change has its own row.
+// least is the minimum probability at which a kind of change is listed.
 const least = 0.05
 
 // Table is an existing table. It existed at Since, which is zero if unknown.
@@ -26,9 +26,9 @@ type Table struct {
 	Since time.Time
 }
 
-// Options configures a forecast. Dates are limited to Horizon; probabilities are for Within, by default 90 days.
-// Tables are the existing ones, by default those that events imply; events of others only count as activity. All
-// events after From are known; by default it is the first event.
+// Options configures a forecast. Dates are limited to Horizon. Probabilities apply to Within, by default 90 days.
+// Tables lists the existing tables and defaults to those that the events imply; events of other tables count only as
+// activity. From is the time from which the events are complete, by default the first event.
 type Options struct {
 	At, From        time.Time
 	Within, Horizon time.Duration
@@ -79,7 +79,7 @@ func Forecast(events []forecast.SchemaEvent, o Options) []forecast.SchemaChange 
 	return out
 }
 
-// next is the next change if its probability within the window is p.
+// next returns the forecast of a change whose probability within the window is p.
 func (l *life) next(what string, p float64, o Options) forecast.SchemaChange {
 	date := func(q float64) time.Time {
 		d := daysUntil(p, q)
@@ -104,13 +104,13 @@ func (l *life) because(at float64) string {
 		at-l.changes[n-1])
 }
 
-// share is one kind's part of a table's changes.
+// share is the fraction of a table's changes that are of one kind.
 type share struct {
 	name  string
 	share float64
 }
 
-// shares are those of the whole schema, smoothed by other applications'.
+// shares returns the schema's distribution of change kinds, smoothed with that of other applications.
 func (h *history) shares() map[string]float64 {
 	const prior = 30 // events
 	out, total := map[string]float64{}, 0.0
@@ -122,7 +122,7 @@ func (h *history) shares() map[string]float64 {
 			out[k] += n
 		}
 	}
-	for _, k := range slices.Sorted(maps.Keys(out)) { // in one order, so that the same events give the same bits
+	for _, k := range slices.Sorted(maps.Keys(out)) { // a fixed order keeps the floating-point sum deterministic
 		total += out[k]
 	}
 	for k := range out {
@@ -152,8 +152,8 @@ func (l *life) likeliest(schema map[string]float64) []share {
 // origins is the number of past quarters in the backtest.
 const origins = 4
 
-// backtest evaluates the model on the schema's last quarters. Skill is 1 - Brier score / that of the share of changed
-// tables; NaN if none or all changed.
+// backtest evaluates the model on the schema's last quarters. Skill is the Brier skill score against the base rate of
+// changed tables, or NaN if no table or every table changed.
 func (m *Model) backtest(h *history, at float64) forecast.Backtest {
 	b := forecast.Backtest{MASE: math.NaN(), Skill: math.NaN(), Coverage: math.NaN()}
 	var brier, changed, n float64

@@ -27,14 +27,14 @@ func (m *Model) standard(l *life, at float64, a activity) [size]float64 {
 	return out
 }
 
-// Distance of the training origins and half-life of their weights, in days.
+// The spacing of the training origins and the half-life of their weights, in days.
 const (
 	every  = 45.0
 	recent = 1500.0
 )
 
-// examples are the tables at earlier days whose outcome is known. Their windows overlap, so each has the weight of
-// its part.
+// examples returns the tables at earlier days whose outcome is known. Their windows overlap, so each is weighted down
+// accordingly.
 func (m *Model) examples(h *history, until float64) []example {
 	var out []example
 	for at := until - window; at > 0; at -= every {
@@ -72,8 +72,7 @@ func (m *Model) chances(h *history, at float64) map[string]float64 {
 	return out
 }
 
-// shape describes how the probability grows with time: changes come in bursts, so the first days have more than their
-// share.
+// shape is the Weibull shape of the time to the next change. It is below 1 because changes come in bursts.
 const shape = 0.85
 
 // chanceWithin converts a probability from the window to another number of days.

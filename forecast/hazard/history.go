@@ -10,30 +10,30 @@ import (
 
 const day = 24 * time.Hour
 
-// The events that begin and end a table. All others, and its end, are changes.
+// The events that create and drop a table. Every event except creation counts as a change.
 const (
 	CreateTable = "create_table"
 	DropTable   = "drop_table"
 )
 
-// history is the schema's past, with times in days since epoch.
+// history is a schema's history, with times in days since epoch.
 type history struct {
 	epoch  time.Time
-	tables []life // by name
+	tables []life // sorted by name
 }
 
 // life is the history of one table. Changes on the same day, such as of one migration, count as one.
 type life struct {
 	name    string
 	born    float64
-	gone    float64 // +Inf while it lives
+	gone    float64 // +Inf while the table exists
 	changes []float64
-	kinds   map[string]float64 // how many of its events were of each kind, its making aside; nil before the first
+	kinds   map[string]float64 // event counts by kind, except creation; nil before the first event
 }
 
-// newHistory groups events by table. They are complete since a time, or since the first event if that is zero. A
-// table whose creation is unknown is as old as its first event, unless tables says more. A table created again
-// continues.
+// newHistory groups events by table. They are complete from since or, if that is zero, from the first event. A table
+// whose creation is unknown starts at its first event, unless tables gives an earlier time. A re-created table
+// continues its history.
 func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) *history {
 	events = slices.Clone(events)
 	slices.SortStableFunc(events, func(a, b forecast.SchemaEvent) int { return a.At.Compare(b.At) })
@@ -43,7 +43,7 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 	h := &history{epoch: since.Truncate(day)}
 	byName := map[string]*life{}
 	for _, t := range tables {
-		l := &life{name: t.Name, born: -math.Expm1(shipped.mean[0]), gone: math.Inf(1)} // as old as tables usually are
+		l := &life{name: t.Name, born: -math.Expm1(shipped.mean[0]), gone: math.Inf(1)} // the mean age in the training data
 		if !t.Since.IsZero() {
 			l.born = h.day(t.Since)
 		}
@@ -91,7 +91,6 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 	return h
 }
 
-// day converts a time to days since the epoch.
 func (h *history) day(at time.Time) float64 { return at.Sub(h.epoch).Hours() / 24 }
 
 // alive reports whether the table existed at a day, as far as was known then.

@@ -14,12 +14,11 @@ type coefficients [size]float64
 
 // example is a table at an earlier day with its outcome.
 type example struct {
-	x      [size]float64 // standardised, 1 first
+	x      [size]float64 // standardized, with a leading 1
 	y      bool
 	weight float64
 }
 
-// chance is the probability for a table.
 func (c *coefficients) chance(x *[size]float64) float64 {
 	z := 0.0
 	for i, v := range x {

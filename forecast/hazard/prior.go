@@ -1,8 +1,8 @@
 package hazard
 
-// shipped was trained on the migrations of five open-source applications over 14 to 20 years, at origins 45 days
-// apart. Its spread was chosen by forecasting each of them from the others, at origins before 2022. TestPrintPrior
-// prints the numbers.
+// shipped was trained on the migrations of five open-source applications over 14 to 20 years, at origins 45 days apart.
+// Its spread was chosen by forecasting each application from the others, at origins before 2022. TestPrintPrior prints
+// the numbers.
 var shipped = Model{
 	mean: [features]float64{7.32260149, 0.99484802, 6.82937401, 0.02689182, 0.07509319, 0.25191236, -7.36393279,
 		-0.32211124, 0.01719305, -6.91741249},
@@ -13,8 +13,8 @@ var shipped = Model{
 	spread: [size]float64{0.2, 0.05, 0.05, 0.05, 0.05, 0.05, 0.05, 0.05, 0.05, 0.05, 0.05},
 }
 
-// kinds are the shares of the kinds of changes in those applications, without new tables. They smooth a schema's own
-// shares.
+// kinds is the distribution of change kinds in those applications, excluding new tables. It is the prior for a schema's
+// distribution.
 var kinds = map[string]float64{
 	"add_column": 0.31, "add_index": 0.25, "drop_column": 0.08, "add_constraint": 0.07, "alter_null": 0.06,
 	"alter_type": 0.05, "drop_index": 0.035,

@@ -1,4 +1,4 @@
-// Package limits finds the dates at which a forecast amount reaches a maximum. It makes no forecast of its own.
+// Package limits finds the dates at which a given forecast reaches a maximum.
 package limits
 
 import (
@@ -22,9 +22,9 @@ type Ask struct {
 	Max                float64
 }
 
-// Reach returns when a series reaches the maximum. P10, the early date, is where the 90 % point of the amount reaches
-// it, P50 where the median does, and P90 where the 10 % point does. Dates beyond the forecast are zero; those within
-// a step are interpolated.
+// Reach returns when a series will reach the maximum. P10, the early date, is when the forecast's 90th percentile
+// reaches it, P50 when the median does, and P90 when the 10th percentile does. Dates are interpolated within a step,
+// and are zero beyond the forecast.
 func Reach(ask Ask, s forecast.Series, fan forecast.Fan) forecast.Limit {
 	limit := forecast.Limit{Kind: ask.Kind, Object: ask.Object, Unit: ask.Unit, Max: ask.Max, Current: math.NaN(),
 		Basis: fan.Basis()}

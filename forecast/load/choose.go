@@ -16,9 +16,9 @@ const (
 
 // How the pool is combined. The power was chosen on the training parts of the M4, Azure and NAB series.
 const (
-	fewestSeasons = 4    // short seasons of history before the pool is mixed; the seasonal naive answers until then
+	fewestSeasons = 4    // short seasons needed to mix the pool; until then, the seasonal naive is used
 	power         = 2    // weights fall with this power of the error
-	smallest      = 0.01 // added to errors, so that what never erred does not decide alone
+	smallest      = 0.01 // added to errors, so that an error-free model does not dominate
 )
 
 // run is one forecast in progress, with the paths of every model at the earlier origins and at the end.
@@ -27,11 +27,11 @@ type run struct {
 	horizon int
 	level   float64
 	origins []int         // earlier origins, ascending
-	tested  int           // steps after each earlier origin that are compared
-	paths   [][][]float64 // by origin (the end is last), by row of the pool; nil where a model cannot answer
+	tested  int           // steps compared after each earlier origin
+	paths   [][][]float64 // by origin (the end is last) and model; nil if a model has no forecast
 	model   string
-	chosen  [][]float64 // the path of what was chosen, by origin; nil where it cannot answer
-	// the errors of the reference, by earlier origin
+	chosen  [][]float64 // the selected path by origin; nil if there is no forecast
+	// references holds the reference model's error at each earlier origin.
 	references []float64
 }
 
@@ -47,9 +47,9 @@ func newRun(p *prepared, horizon int, opt Options) *run {
 	return r
 }
 
-// origins returns up to count earlier origins, one cycle apart. The last one leaves the horizon to compare, or a
-// third of the values. At least half of the values come before each origin: with fewer, the models would differ from
-// the final ones.
+// origins returns up to count earlier origins, one cycle apart. The last leaves the horizon, or at most a third of the
+// values, for comparison. At least half of the values precede each origin, because models fitted on fewer would differ
+// from the final ones.
 func origins(n, horizon, cycle, count int) (at []int, tested int) {
 	tested = max(1, min(horizon, n/3))
 	least := (n + 1) / 2
@@ -119,7 +119,6 @@ func (r *run) choose() {
 	}
 }
 
-// take chooses one model.
 func (r *run) take(name string) {
 	r.model = name
 	for _, paths := range r.paths {
@@ -127,13 +126,13 @@ func (r *run) take(name string) {
 	}
 }
 
-// mix chooses the weighted median, corrected by the network.
+// mix selects the weighted median, corrected by the neural network.
 func (r *run) mix() {
 	r.model = mixed
 	r.correct(r.medians())
 }
 
-// medians takes the weighted medians and returns the weights.
+// medians computes the weighted medians and returns the weights.
 func (r *run) medians() []float64 {
 	weights := r.weights()
 	for _, paths := range r.paths {
@@ -154,8 +153,8 @@ func (r *run) weights() []float64 {
 
 type weighted struct{ value, weight float64 }
 
-// weightedMedian is the value at which half of the weight is reached, at each step. It interpolates between values,
-// so that equal weights give the usual median. Missing paths are skipped.
+// weightedMedian returns the weighted median of the paths at each step. It interpolates between values, so that equal
+// weights give the ordinary median. Missing paths are skipped.
 func weightedMedian(paths [][]float64, weights []float64) []float64 {
 	steps := len(slices.MaxFunc(paths, func(a, b []float64) int { return cmp.Compare(len(a), len(b)) }))
 	out := make([]float64, steps)

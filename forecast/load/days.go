@@ -8,16 +8,17 @@ import (
 	"foreshadow/forecast/ols"
 )
 
-// Two models compare whole days, of a cycle each. These numbers were chosen on origins inside the training parts of the
-// M4, Azure and NAB series, where others do about as well.
+// Parameters of the two models that compare whole days (cycles). They were chosen on origins inside the training parts
+// of the M4, Azure and NAB series, and the results are not sensitive to them.
 const (
-	alikeDays  = 4   // are averaged
-	fewestDays = 5   // to regress on
-	mostDays   = 60  // are looked at, so that a long history stays affordable
+	alikeDays  = 4   // number of similar days averaged
+	fewestDays = 5   // minimum for the regression
+	mostDays   = 60  // maximum considered, to limit the cost
 	daysRidge  = 0.3 // see ols.NewDual
 )
 
-// similarDays is the mean of what followed the past days most like the last one, each moved half-way to its level.
+// similarDays averages what followed the past days most similar to the last one, each shifted halfway to the last day's
+// level.
 func similarDays(p *prepared, origin, horizon int) []float64 {
 	m, long := p.cycle, p.seasons[len(p.seasons)-1]
 	if long == 1 || origin < max((alikeDays+1)*m, long) {
@@ -42,7 +43,7 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 	for _, d := range days[:alikeDays] {
 		for k := range out {
 			t := d.end + k
-			if t >= origin { // not known yet: as it was a season before
+			if t >= origin { // not observed yet, so use the previous season
 				t -= (t-origin)/long*long + long
 			}
 			out[k] += (p.onScale[t] + d.move) / alikeDays
@@ -51,8 +52,8 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 	return out
 }
 
-// nextDay adds to the profile what a day's distances from it say of the next day's: a ridge regression with a row for
-// each day and a regressor for each of its steps.
+// nextDay predicts the next day's deviations from the profile from the current day's. It is a ridge regression with one
+// row per day and one regressor per step of the day.
 func nextDay(p *prepared, origin, horizon int) []float64 {
 	for _, season := range slices.Backward(p.seasons) {
 		if days := min((origin-season)/p.cycle-1, mostDays); season > 1 && days >= fewestDays {

@@ -50,8 +50,8 @@ func withoutEvents(
 }
 
 // effects estimates the effect of events at each step of the history and the horizon, on the model's scale. It
-// regresses the change over a cycle or long season on the change of being in an event. So what recurs with the season
-// stays in the season.
+// regresses the seasonal difference of the values on that of the event indicator, so an effect that recurs with the
+// season is attributed to the season.
 func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Event) []float64 {
 	m := p.cycle
 	if long := p.season(longSeason); long > 0 && 3*long <= len(p.onScale) {
@@ -94,7 +94,7 @@ func (p *prepared) effects(s forecast.Series, horizon int, events []forecast.Eve
 	return out
 }
 
-// rows are the steps where the change over m steps was measured.
+// rows returns the steps at which the difference over m steps is known.
 func (p *prepared) rows(m int) []int {
 	var out []int
 	for t := m; t < len(p.onScale); t++ {
@@ -105,7 +105,6 @@ func (p *prepared) rows(m int) []int {
 	return out
 }
 
-// names returns the distinct names of events.
 func names(events []forecast.Event) []string {
 	var out []string
 	for _, e := range events {
@@ -115,7 +114,7 @@ func names(events []forecast.Event) []string {
 	return slices.Compact(out)
 }
 
-// during is 1 at steps that begin within an event of the name, otherwise 0.
+// during returns an indicator that is 1 for the steps that begin within an event of the given name.
 func during(events []forecast.Event, name string, s forecast.Series, steps int) []float64 {
 	out := make([]float64, steps)
 	for i := range out {

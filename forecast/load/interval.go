@@ -12,15 +12,15 @@ import (
 // fewOrigins is the number of origins below which their residuals alone do not suffice for an interval.
 const fewOrigins = 3
 
-// residual is the error a number of steps after an origin, on the model's scale and relative to the variability at
-// that place in the season.
+// residual is the error at a step after an origin, on the model's scale and relative to the variability at that phase
+// of the season.
 type residual struct {
 	origin int
 	step   int
 	amount float64
 }
 
-// residuals are the errors of the chosen path at all earlier origins, and how many origins have any.
+// residuals returns the errors of the selected path at all earlier origins, and the number of origins that have any.
 func (r *run) residuals() (all []residual, origins int) {
 	all = make([]residual, 0, len(r.origins)*r.tested)
 	for i, origin := range r.origins {
@@ -37,7 +37,7 @@ func (r *run) residuals() (all []residual, origins int) {
 	return all, origins
 }
 
-// bounds are the ends of the intervals at each step, on the model's scale.
+// bounds returns the interval bounds at each step, on the model's scale.
 func (r *run) bounds() (lo, hi []float64) {
 	all, used := r.residuals()
 	half, meanError := r.spread(all, -1, r.changes(used))
@@ -53,14 +53,14 @@ func (r *run) bounds() (lo, hi []float64) {
 	for k := range out {
 		if k < len(half) {
 			out[k] = half[k]
-		} else { // beyond what could be compared, as a random walk grows
+		} else { // beyond the tested steps, widen like a random walk
 			out[k] = half[len(half)-1] * math.Sqrt(float64(k+1)/float64(len(half)))
 		}
 	}
 	return r.ends(len(r.p.onScale), r.chosen[len(r.origins)], out, meanError)
 }
 
-// extent is the range of a number of values.
+// extent is the range and count of some values.
 type extent struct {
 	least, most float64
 	values      int
@@ -70,22 +70,22 @@ func extentOf(values []float64) extent {
 	return extent{floats.Min(values), floats.Max(values), len(values)}
 }
 
-// after is the range that values are expected to keep for a number of steps, as a random walk would widen it. It bounds
-// intervals, because what is symmetric on a logarithmic scale can be a thousand times too high.
+// after returns the range that the values are expected to stay within for a number of steps, widened like a random
+// walk. It clips intervals, because an interval that is symmetric on a log scale can be a thousand times too high.
 func (e extent) after(steps int) (least, most float64) {
 	beyond := (e.most - e.least) * math.Sqrt(float64(steps)/float64(e.values))
 	return e.least - beyond, e.most + beyond
 }
 
-// Variability depends on the place in a season if a tenth of the places vary this many times more than another tenth.
-// Each place is smoothed by the whole series with the weight of steadySeasons.
+// Variability is modeled per seasonal phase if its 90th percentile over phases is at least restless times its 10th.
+// Each phase is shrunk toward the overall mean with a weight of steadySeasons.
 const (
 	restless      = 5
 	steadySeasons = 6
 )
 
-// findVariability measures how much values change between seasons at each place, relative to the mean, if places
-// differ much: a quiet weekend says nothing about weekdays.
+// findVariability measures the relative season-to-season change at each phase, if the phases differ enough. A quiet
+// weekend, for example, says nothing about weekdays.
 func (p *prepared) findVariability() {
 	m := p.seasons[len(p.seasons)-1]
 	if m == 1 {
@@ -112,7 +112,7 @@ func (p *prepared) findVariability() {
 	p.variabilities = places
 }
 
-// variability is that at step t; 1 is average.
+// variability returns the relative variability at step t; 1 is average.
 func (p *prepared) variability(t int) float64 {
 	if p.variabilities == nil {
 		return 1
@@ -129,14 +129,14 @@ func mean(values []float64) float64 {
 	return sum / float64(len(values))
 }
 
-// margin widens intervals, because the residuals come from the origins that chose the weights, and from a shorter
-// history.
+// margin widens intervals, because the residuals come from a shorter history and from the same origins that chose the
+// weights.
 func (r *run) margin() float64 { return 1 + float64(r.p.cycle)/float64(len(r.p.filled)) }
 
-// changes are the half widths that the whole history suggests, nil with few origins: the quantile of its changes over
-// whole seasons, times the chosen path's error relative to the reference's. The earlier origins alone see only the last
-// days and seldom a shock. On earlier origins of the M4, Azure and NAB series, the mean of both has a better interval
-// score than the origins' residuals, in each half of each set.
+// changes returns half widths derived from the whole history, or nil with few origins: the quantile of its seasonal
+// differences, scaled by the selected path's error relative to the reference's. The earlier origins cover only the last
+// days and rarely include a shock. On the M4, Azure and NAB series, averaging both estimates gives a better interval
+// score than the residuals alone, in each half of each set.
 func (r *run) changes(used int) []float64 {
 	if used < fewOrigins {
 		return nil
@@ -149,9 +149,9 @@ func (r *run) changes(used int) []float64 {
 	return out
 }
 
-// spread returns the half widths that the residuals suggest, without those of one origin, or their mean with changes if
-// there are any: the usual error at each step times the conformal quantile of all errors relative to it. mean is that of the
-// residuals.
+// spread returns the half widths derived from the residuals, excluding one origin: the typical error at each step times
+// the conformal quantile of the relative errors. If changes is given, the result is averaged with it. mean is the mean
+// residual.
 func (r *run) spread(all []residual, without int, changes []float64) (out []float64, mean float64) {
 	usual, mean := r.usualErrors(all, without)
 	out = make([]float64, r.tested)
@@ -173,11 +173,11 @@ func (r *run) spread(all []residual, without int, changes []float64) (out []floa
 	return out, mean
 }
 
-// nearSteps is how many steps on either side count as the same time after an origin.
+// nearSteps is the radius of the window over which errors are averaged.
 const nearSteps = 3
 
-// usualErrors are the mean errors at each step, without those of one origin: three parts of those near the step and one of
-// all. The latter is returned too; it is zero if there are none.
+// usualErrors returns the typical error at each step, excluding one origin: three quarters of the mean near that step
+// plus one quarter of the overall mean. It also returns the overall mean, which is zero without errors.
 func (r *run) usualErrors(all []residual, without int) (usual []float64, mean float64) {
 	sum, count := make([]float64, r.tested+1), make([]float64, r.tested+1)
 	for _, res := range all {
@@ -202,11 +202,11 @@ func (r *run) usualErrors(all []residual, without int) (usual []float64, mean fl
 	return usual, mean
 }
 
-// rare makes the share of changes that count as shocks: that outside the interval to this power.
+// rare sets the fraction of changes that count as shocks: (1 - level) to this power.
 const rare = 1.5
 
-// rough estimates half widths without a backtest, from how much values changed over whole seasons, relative to
-// the variability there. Shocks widen them where they are larger than normally distributed changes would have.
+// rough estimates half widths without a backtest, from seasonal differences relative to the local variability. It
+// widens them if the shocks are larger than a normal distribution would produce.
 func (r *run) rough() []float64 {
 	m := r.p.seasons[0]
 	level := r.level / 100
@@ -233,7 +233,7 @@ func (r *run) rough() []float64 {
 		case len(r.p.onScale) > 1:
 			out[k] = r.p.scale.hi - r.p.scale.lo
 		default:
-			out[k] = math.Abs(r.p.onScale[0]) // one value: nothing is known of its changes
+			out[k] = math.Abs(r.p.onScale[0]) // a single value shows no variation
 		}
 		if k > 0 {
 			out[k] = max(out[k], out[k-1])
@@ -242,7 +242,7 @@ func (r *run) rough() []float64 {
 	return out
 }
 
-// covered is the share of values inside intervals made from the other origins' residuals.
+// covered returns the fraction of values inside intervals built from the other origins' residuals.
 func (r *run) covered() float64 {
 	all, used := r.residuals()
 	if used < 2 {

@@ -7,22 +7,22 @@ import (
 	"foreshadow/forecast/ols"
 )
 
-// lagSpec is a regression of each value on earlier ones and on the profile, which is the usual value at the same place
-// of the last longest seasons, such as the hour of the week. It resembles the sparse periodic auto-regression of P-Store
-// (SIGMOD 2018). The profile needs one coefficient where single seasons need several, and is less noisy than each.
+// lagSpec is a regression of each value on earlier values and on the profile: the typical value at the same phase of
+// the last longest seasons, such as the hour of the week. It resembles the sparse periodic autoregression of P-Store
+// (SIGMOD 2018). The profile needs one coefficient instead of one per season, and is less noisy than any single season.
 type lagSpec struct {
-	lags    func(short, long int) []int // of the values; long is 0 without a second season
-	profile func(short int) []int       // of the profile, 0 included; nil without
-	// regress the distance from the profile on earlier distances
+	lags    func(short, long int) []int // lags of the values; long is 0 without a second season
+	profile func(short int) []int       // lags of the profile, including 0; may be nil
+	// deviation regresses the deviation from the profile on earlier deviations.
 	deviation bool
-	raw       bool // not on the log scale
-	days      int  // over which weights halve; 0 weighs all alike
+	raw       bool // do not use the log scale
+	days      int  // half-life of row weights; 0 means equal weights
 }
 
 // profileSeasons is how many seasons a profile averages.
 const profileSeasons = 4
 
-// near are the last steps and those around the same place of the season before; dense has a whole day of hours.
+// near returns the last few lags and those around one season. dense covers a whole day of hours.
 func near(s, _ int) []int { return join(span(1, 3), span(s-1, s+1)) }
 
 func dense(s, _ int) []int { return join(span(1, 25), span(2*s-1, 2*s+1)) }
@@ -57,11 +57,11 @@ const ridge = 1e-5
 
 var huber = ols.Huber{K: 2, Passes: 3, Ridge: ridge}
 
-// regressors are what a regression uses at an origin.
+// regressors are the inputs of a regression at one origin.
 type regressors struct {
-	lags    []int // of the values, or of the distances from the profile
+	lags    []int // lags of the values or deviations
 	profile []int // lags of the profile
-	season  int   // of the profile; 0 without
+	season  int   // the profile's season, or 0
 }
 
 func (g regressors) count() int { return len(g.lags) + len(g.profile) }
@@ -84,8 +84,8 @@ func last(lags []int) int {
 	return lags[len(lags)-1]
 }
 
-// at returns the regressors that the values before origin suffice to estimate: with the profile of the longest season
-// possible, and without the longest lags where needed. It is false if there are none.
+// at returns the regressors that can be estimated from the values before origin. It uses the profile of the longest
+// feasible season, and drops the longest lags if necessary. It reports false if none are feasible.
 func (m *lagSpec) at(p *prepared, origin int) (regressors, bool) {
 	lags := m.lags(p.seasons[0], p.season(longSeason))
 	lags = slices.DeleteFunc(lags, func(l int) bool { return l < 1 })
@@ -109,8 +109,8 @@ func (m *lagSpec) at(p *prepared, origin int) (regressors, bool) {
 	return regressors{}, false
 }
 
-// usual is the profile at step t: the mean of v at the same place of the seasons before, without the highest and the
-// lowest of three or more, so that an outage is forgotten.
+// usual returns the profile at step t: the mean of v at the same phase of the previous seasons. With three or more
+// seasons it drops the highest and the lowest, so that an outage has no effect.
 func usual(v []float64, t, season int) float64 {
 	var sum, n float64
 	lo, hi := math.Inf(1), math.Inf(-1)
@@ -253,5 +253,5 @@ func (m *lagSpec) path(p *prepared, f *fitted, origin, horizon int) []float64 {
 	return out
 }
 
-// least is the smallest value of which the logarithm is taken.
+// least returns the lower clipping bound in the series' unit.
 func (s scale) least() float64 { return s.back(s.lo) }

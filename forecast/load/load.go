@@ -1,5 +1,5 @@
-// Package load forecasts seasonal series, such as query and host load, by a pool of models (pool.go). Rolling-origin
-// cross-validation on the series itself weighs the models and gives intervals.
+// Package load forecasts seasonal series, such as query and host load, with a pool of models (pool.go). Rolling-origin
+// cross-validation on the series itself provides the model weights and the intervals.
 package load
 
 import (
@@ -16,13 +16,14 @@ const DefaultOrigins = 9
 
 // Options configures a forecast. The zero value is usable.
 type Options struct {
-	Level   float64 // of the interval in percent, above 0 and below 100; 0 is 95
-	Seasons []int   // season lengths in steps, such as 24 and 168; nil finds them in the values, empty is none
-	// earlier origins to try models at; 0 is DefaultOrigins, negative is none: points first, with a rough interval
+	Level   float64 // interval level in percent, between 0 and 100; 0 means 95
+	Seasons []int   // season lengths in steps, such as 24 and 168; nil detects them, empty means none
+	// Origins is the number of backtest origins; 0 means DefaultOrigins. A negative value skips the backtest and gives
+	// only rough intervals.
 	Origins int
-	Events  []forecast.Event // what is known to have changed the load, and to change it again
+	Events  []forecast.Event // known past and future events that change the load
 
-	raw bool // values may fall below zero, whatever they were
+	raw bool // allow negative forecasts regardless of the history
 }
 
 // Forecast returns the horizon's steps after the end of s. Missing values are NaN or infinite. Lo <= Mean <= Hi
@@ -80,7 +81,7 @@ func (t *trend) put(step int, mean, lo, hi float64, nonNegative bool) (float64, 
 	return mean, lo, hi
 }
 
-// interval converts a point and its ends at a number of steps ahead from the model's scale to ordered values.
+// interval converts a point and its bounds from the model's scale to ordered values.
 func (p *prepared) interval(path, low, high float64, step int) (mean, lo, hi float64) {
 	least, most := p.extent.after(step)
 	mean = p.floor(p.scale.back(path))

@@ -9,18 +9,18 @@ import (
 	"gonum.org/v1/gonum/floats"
 )
 
-// What the models' disagreement says of the error of their weighted median is much the same for all series. A small
-// network has learned it from many (TestTrain).
+// The relation between the models' disagreement and the error of their weighted median is similar for all series. A
+// small neural network was trained on many series to predict that error (TestTrain).
 
 //go:embed network.bin
 var networkFile []byte
 
 var learned = readNetwork(networkFile)
 
-// widths are those of the network's layers, from the inputs to the correction.
+// widths are the layer sizes, from the inputs to the output.
 var widths = []int{2*len(pool) + 5, 64, 32, 1}
 
-// network holds a matrix for each layer: a row for each input and one for the constant, as wide as the next layer.
+// network holds a weight matrix per layer, with one row per input and one for the bias.
 type network [][]float64
 
 func newNetwork() network {
@@ -31,7 +31,7 @@ func newNetwork() network {
 	return n
 }
 
-// readNetwork takes the weights as 32-bit floats, little endian.
+// readNetwork decodes the weights from little-endian 32-bit floats.
 func readNetwork(file []byte) network {
 	n := newNetwork()
 	for _, layer := range n {
@@ -43,7 +43,7 @@ func readNetwork(file []byte) network {
 	return n
 }
 
-// run fills in the values of all layers; those of the first are the inputs.
+// run evaluates the network. values[0] holds the inputs, and the other layers are overwritten.
 func (n network) run(values [][]float64) float64 {
 	for i, layer := range n {
 		x, out := values[i], values[i+1]
@@ -63,7 +63,7 @@ func (n network) run(values [][]float64) float64 {
 	return values[len(n)][0]
 }
 
-// layers makes room for the values of all layers.
+// layers allocates the activations of all layers.
 func layers() [][]float64 {
 	out := make([][]float64, len(widths))
 	for i, w := range widths {
@@ -77,14 +77,13 @@ const (
 	hoursOfDay     = 24
 	networkHistory = 14 * hoursOfDay
 	networkSteps   = 2 * hoursOfDay
-	// trust is the share of the correction that is applied, less the median's usual error relative to the spread of the
-	// series: where a series is hardly predictable, the network is no better than the median. It was chosen on series
-	// that the network had not seen.
+	// The fraction of the correction that is applied is trust minus the median's typical error, relative to the spread
+	// of the series. For barely predictable series, the network is no better than the median. The value was chosen on
+	// held-out series.
 	trust = 0.5
 )
 
-// mixture is what the network looks at: the models' paths after an origin, with their weights, their median and its
-// usual error.
+// mixture is the network's input: the models' paths after an origin, their weights, their median and its typical error.
 type mixture struct {
 	paths   [][]float64
 	weights []float64
@@ -92,7 +91,7 @@ type mixture struct {
 	usual   float64
 }
 
-// inputs describes the disagreement of the models at step k, in units of the usual error.
+// inputs encodes the models' disagreement at step k, in units of the typical error.
 func (m mixture) inputs(k int, x []float64) {
 	off := func(v float64) float64 { return min(max((v-m.median[k])/m.usual, -6), 6) }
 	for i, path := range m.paths {
@@ -106,7 +105,7 @@ func (m mixture) inputs(k int, x []float64) {
 	x[3], x[4] = off(m.median[min(k+1, len(m.median)-1)]), off(m.median[max(k-1, 0)])
 }
 
-// correct adds to the medians after all origins what the network says of their errors.
+// correct applies the network's correction to the medians of all origins.
 func (r *run) correct(weights []float64) {
 	usual := r.usualError()
 	if r.p.cycle != hoursOfDay || len(r.p.filled) < networkHistory || !(usual > 0 && usual < trust) {
@@ -123,7 +122,8 @@ func (r *run) correct(weights []float64) {
 	}
 }
 
-// usualError is the mean error of the chosen path at the earlier origins, on the model's scale; NaN without any.
+// usualError returns the selected path's mean error at the earlier origins, on the model's scale, or NaN if there are
+// none.
 func (r *run) usualError() float64 {
 	var sum, n float64
 	for i, origin := range r.origins {

@@ -6,7 +6,7 @@ import "slices"
 type model struct {
 	name string
 	lags *lagSpec
-	// on the scale of prepared.onScale; nil when the history is too short
+	// rule returns a path on the scale of prepared.onScale, or nil if the history is too short.
 	rule func(p *prepared, origin, horizon int) []float64
 }
 
@@ -26,7 +26,6 @@ var pool = []model{
 	{name: "season-median", rule: seasonMedian},
 }
 
-// row returns the index of a model.
 func row(name string) int {
 	return slices.IndexFunc(pool, func(m model) bool { return m.name == name })
 }

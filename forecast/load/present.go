@@ -11,21 +11,22 @@ import (
 // trend is a linear trend with its uncertainty, per step.
 type trend struct {
 	slope, doubt float64
-	from         int // the first value on the line
+	from         int // index at which the trend starts
 }
 
-// A trend exists if the medians of this many equal parts change by similar amounts, with values close to the line.
+// A trend exists if the medians of stretches equal parts change by similar amounts, and the values are close to the
+// line.
 const (
 	stretches = 8
-	// times the usual change between stretches is the largest at most, and the smallest at least this part of it
+	// Each change between parts must be within this factor of the median change.
 	unlike     = 2.5
-	closeness  = 5 // times the usual distance from the line is the whole rise at least
-	leastShare = 5 // of the history a line is at least this part
-	levelDays  = 3 // for which a new level must have stood, and for two seasons and ten values
+	closeness  = 5 // minimum ratio of the total rise to the typical residual
+	leastShare = 5 // a trend must cover at least 1/leastShare of the history
+	levelDays  = 3 // minimum age of a new level; also two seasons and ten values
 )
 
-// present returns the values since the last permanent level shift, without their linear trend. A series with neither,
-// or whose seasons would not fit into the rest, stays as it is.
+// present returns the values since the last permanent level shift, with any linear trend removed. A series that has
+// neither, or whose seasons would not fit in the remainder, is returned unchanged.
 func (p *prepared) present(s forecast.Series) (forecast.Series, *trend) {
 	unit := max(p.cycle, 7)
 	season := p.seasons[len(p.seasons)-1]
@@ -50,8 +51,7 @@ func (p *prepared) present(s forecast.Series) (forecast.Series, *trend) {
 	return s, line
 }
 
-// findLine returns the longest linear trend at the end of the values, over at least a minimum number; nil if there is
-// none.
+// findLine returns the longest linear trend at the end of the values that covers the given minimum length, or nil.
 func findLine(values []float64, unit, least int) *trend {
 	for n := len(values); n >= max(least, stretches*unit); n = n * 4 / 5 {
 		line := lineOf(values[len(values)-n:])
@@ -67,7 +67,7 @@ func findLine(values []float64, unit, least int) *trend {
 	return nil
 }
 
-// returns reports whether the trend only covers earlier values again, without a jump at its start: a slow
+// returns reports whether the trend merely retraces earlier values without a jump at its start, which indicates a slow
 // oscillation.
 func returns(values []float64, line *trend) bool {
 	before := measured(values[:line.from])
@@ -118,9 +118,9 @@ func lineOf(values []float64) *trend {
 	}
 	usualOff := forecast.Quantile(off, 0.75)
 	if math.Abs(medians[stretches-1]-medians[0]) < closeness*usualOff || atEnd > 2*usualOff {
-		return nil // too loose, or bent
+		return nil // too noisy, or not linear
 	}
-	for i := width; i > 0; i-- { // what came before the line began
+	for i := width; i > 0; i-- { // exclude the values before the trend began
 		if math.Abs(values[i-1]-line.slope*float64(i-1)-middle) > closeness*usualOff {
 			line.from += i
 			break
@@ -131,8 +131,8 @@ func lineOf(values []float64) *trend {
 	return &line
 }
 
-// newLevel returns the index after the last permanent level shift, 0 for none. From there on all values lie outside
-// nearly all of the ten units before, by more than their own range.
+// newLevel returns the index of the first value after the last permanent level shift, or 0. The values from that index
+// on must be separated from the central 80% of the preceding ten units by more than their own range.
 func newLevel(values []float64, unit, least int) int {
 	at, widest := 0, 0.0
 	lo, hi := math.Inf(1), math.Inf(-1)

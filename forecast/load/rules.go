@@ -17,7 +17,7 @@ func seasonalNaive(s season) func(*prepared, int, int) []float64 {
 	}
 }
 
-// phaseMedian is the median at the same place of the last seasons, such as the hour of the day.
+// phaseMedian returns the median at the same phase of the last seasons, such as the hour of the day.
 func phaseMedian(s season, seasons int) func(*prepared, int, int) []float64 {
 	return func(p *prepared, origin, horizon int) []float64 {
 		m := p.season(s)
@@ -41,7 +41,6 @@ func phaseMedian(s season, seasons int) func(*prepared, int, int) []float64 {
 	}
 }
 
-// naive repeats the last value.
 func naive(p *prepared, origin, horizon int) []float64 {
 	return level(p.onScale[origin-1], horizon)
 }

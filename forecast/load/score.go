@@ -6,8 +6,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// relative is a model's absolute error divided by the reference's, at the origins where both answer. It is 1 if those
-// are fewer than half.
+// relative returns a model's absolute error divided by the reference's, over the origins where the model has a
+// forecast. It returns 1 if those are fewer than half.
 func (r *run) relative(at int) float64 {
 	var own, reference float64
 	n := 0
@@ -43,7 +43,8 @@ func (r *run) reference(i int) []float64 {
 // rounding is the relative error below which a forecast counts as exact.
 const rounding = 1e-9
 
-// err is the mean absolute error after an earlier origin, in the series' unit; false if nothing was measured there.
+// err returns the mean absolute error after an earlier origin, in the series' unit. It reports false if no values were
+// measured there.
 func (r *run) err(i int, path []float64) (float64, bool) {
 	var sum float64
 	n := 0
@@ -86,7 +87,7 @@ func (r *run) backtest() forecast.Backtest {
 	if b.MASE = own / float64(b.Origins) / scale; own == 0 {
 		b.MASE = 0
 	} else if scale == 0 {
-		b.MASE = math.NaN() // nothing moved before, so there is no measure
+		b.MASE = math.NaN() // undefined for a constant history
 	}
 	b.Skill = 1 - ratio(own, reference)
 	b.Coverage = r.covered()

@@ -12,18 +12,17 @@ import (
 	"foreshadow/forecast"
 )
 
-// Standard errors by which the autocorrelation of a season must exceed zero. Loads are expected to repeat daily and
-// weekly, so a false positive of 5 % is accepted; other periods are the best of many and need more. Chosen on the
-// training parts of the M4, Azure and NAB series.
+// The number of standard errors by which a season's autocorrelation must exceed zero. Daily and weekly seasons are
+// expected, so a 5% false positive rate is accepted. Other periods are the best of many candidates and need more. The
+// values were chosen on the training parts of the M4, Azure and NAB series.
 const (
 	likely = 1.645
 	surely = 5
 )
 
-// findSeasons returns the season lengths of values: a day and a week in steps if the values repeat over them, the
-// week after removing the day; without either, another period up to a third of the history. A shorter divisor
-// replaces a season that repeats sooner. Assumed is a day or week for which the history is too short to decide,
-// otherwise 0.
+// findSeasons detects the season lengths of values. It tests a day, then a week after removing the daily season, and
+// failing both, any period up to a third of the history. A season that repeats sooner is replaced by its divisor.
+// assumed is a day or week for which the history is too short to decide, or 0.
 func findSeasons(values []float64, calendar []int) (found []int, assumed int) {
 	take := func(m int, errors float64) {
 		if p := newPeriod(values, m); p.likeness() > errors {
@@ -55,12 +54,12 @@ func undecided(values []float64, m int) bool {
 // period is a series prepared to test a season of a number of steps; empty for less than two periods.
 type period struct {
 	steps    int
-	x        []float64 // without the mean over a period, clipped
-	sharp    []float64 // x without what is left of that mean, so that what moves slowly is no season
+	x        []float64 // detrended over one period and clipped
+	sharp    []float64 // x detrended again, so that slow drift is not taken for a season
 	variance float64   // of x
 }
 
-// newPeriod clips values that stand out in less than every other period.
+// newPeriod clips outliers that occur in fewer than half of the periods.
 func newPeriod(values []float64, m int) period {
 	if m < 2 || 2*m > len(values) {
 		return period{}
@@ -70,13 +69,14 @@ func newPeriod(values []float64, m int) period {
 	return period{m, x, detrended(x, m), variance}
 }
 
-// at is the autocorrelation at k steps, with the number of pairs.
+// at returns the autocorrelation at lag k and the number of pairs.
 func (p period) at(k int) (r float64, pairs int) {
 	r, pairs = covariance(p.x, p.sharp, k)
 	return r / p.variance, pairs
 }
 
-// standardError is that of a single pair without a season, from the autocorrelation of near values (Bartlett, 1946).
+// standardError returns the standard error for a single pair in the absence of a season, from the autocorrelation at
+// short lags (Bartlett, 1946).
 func (p period) standardError() float64 {
 	variance := 1.0
 	for k := 1; k <= p.steps/2; k++ {
@@ -86,8 +86,8 @@ func (p period) standardError() float64 {
 	return math.Sqrt(variance)
 }
 
-// likeness is the mean autocorrelation at the multiples of the period, in standard errors. It is 0 if the next period
-// alone differs.
+// likeness returns the mean autocorrelation at multiples of the period, in standard errors. It returns 0 unless the
+// autocorrelation at one period is positive.
 func (p period) likeness() float64 {
 	if next, _ := p.at(p.steps); !(next > 0) {
 		return 0
@@ -96,8 +96,8 @@ func (p period) likeness() float64 {
 	return sum / p.variance / math.Sqrt(pairs) / p.standardError()
 }
 
-// products sums x times sharp at all multiples of the period that leave a whole period of pairs, and counts the measured
-// pairs. Each value is multiplied once, by the sum of the earlier ones at its place.
+// products sums x times sharp over all multiples of the period that leave a whole period of pairs, and counts the
+// measured pairs. Each value is multiplied only once, by the sum of the earlier values at its phase.
 func (p period) products() (sum, pairs float64) {
 	n, m := len(p.x), p.steps
 	for place := range m {
@@ -115,8 +115,8 @@ func (p period) products() (sum, pairs float64) {
 	return sum - last*float64(few), pairs - float64(few)
 }
 
-// shortest returns the period's steps or their smallest divisor with the same autocorrelation, within a standard error,
-// whose removal leaves no such period. values are those that it was made of.
+// shortest returns the smallest divisor of the period that has the same autocorrelation, within a standard error, and
+// whose removal eliminates the period. Without one, it returns the period. values is the series that p was built from.
 func (p period) shortest(values []float64, errors float64) int {
 	m := p.steps
 	r, pairs := p.at(m)
@@ -167,7 +167,7 @@ func atMultiples(r []float64, k int) float64 {
 
 // detrended subtracts from each value the mean of the m values around it, or of the m nearest to the end.
 func detrended(values []float64, m int) []float64 {
-	var entered, left, count, mean float64 // the sums of what has entered the window and of what has left it
+	var entered, left, count, mean float64 // running sums of the values that entered and left the window
 	out := make([]float64, len(values))
 	to := 0
 	for i, v := range values {
@@ -199,7 +199,6 @@ func clip(values []float64, tail float64) []float64 {
 	return values
 }
 
-// measured returns the values that are not missing.
 func measured(values []float64) []float64 {
 	out := slices.Clone(values)
 	if floats.HasNaN(out) {
@@ -208,7 +207,7 @@ func measured(values []float64) []float64 {
 	return out
 }
 
-// covariance is that of x with y shifted by k steps, both with mean zero, over the measured pairs.
+// covariance returns the covariance of two zero-mean series at lag k, over the measured pairs.
 func covariance(x, y []float64, k int) (mean float64, pairs int) {
 	sum := floats.Dot(x[k:], y[:len(y)-k])
 	if !math.IsNaN(sum) {
@@ -224,7 +223,7 @@ func covariance(x, y []float64, k int) (mean float64, pairs int) {
 	return sum / float64(max(pairs, 1)), pairs
 }
 
-// without subtracts a season of m steps: the median at each of its places.
+// without removes a season of m steps by subtracting the median at each phase.
 func without(values []float64, m int) []float64 {
 	x, out := detrended(values, m), slices.Clone(values)
 	same := make([]float64, 0, len(x)/m+1)
@@ -235,7 +234,7 @@ func without(values []float64, m int) []float64 {
 				same = append(same, x[i])
 			}
 		}
-		usual := forecast.SelectQuantile(same, 0.5) // NaN only where all values are
+		usual := forecast.SelectQuantile(same, 0.5) // NaN only if all values are NaN
 		for i := phase; i < len(out); i += m {
 			out[i] -= usual
 		}
@@ -254,7 +253,7 @@ func calendar(step time.Duration) []int {
 	return out
 }
 
-// usable sorts season lengths and drops those longer than n values. Without any, one step stands for no season.
+// usable sorts season lengths and drops those longer than n. If none remain, it returns {1}, which means no season.
 func usable(seasons []int, n int) []int {
 	var out []int
 	for _, m := range seasons {
@@ -269,7 +268,8 @@ func usable(seasons []int, n int) []int {
 	return out
 }
 
-// cycle is the distance between origins: as many short seasons as cover a day, or one if n values do not suffice.
+// cycle returns the distance between origins: as many short seasons as cover a day, or one season if n values are too
+// few.
 func cycle(season int, step time.Duration, n int) int {
 	if step <= 0 {
 		return season

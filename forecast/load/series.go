@@ -9,7 +9,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// maxTraining limits the values that models use, so that a long history of short steps stays affordable.
+// maxTraining limits the number of values that models use, to bound the cost of long histories.
 const maxTraining = 12_000
 
 // valueCap limits values so that sums of products do not overflow.
@@ -20,17 +20,17 @@ type prepared struct {
 	first         int       // index in the series of values[0]
 	values        []float64 // as measured; NaN where missing
 	filled        []float64
-	extent        extent // of filled
+	extent        extent // range of filled
 	missing       []bool
-	seasons       []int // ascending, at least one, each no longer than the values; a season of one step is none
-	assumed       int   // the one of seasons that was not found in the values; 0 where there is none
+	seasons       []int // ascending, nonempty, none longer than the values; {1} means no season
+	assumed       int   // a season that was assumed rather than detected, or 0
 	cycle         int   // see func cycle
 	nonNegative   bool
 	scale         scale     // log where the values allow it
 	onScale       []float64 // filled, on scale
 	raw           scale
 	onRaw         []float64
-	variabilities []float64 // by place in the season; nil if similar
+	variabilities []float64 // by phase of the season; nil if uniform
 }
 
 // scale maps values to zero mean and unit spread, optionally of their logarithm.
@@ -38,7 +38,7 @@ type scale struct {
 	log        bool
 	offset     float64 // added before the logarithm
 	mean, unit float64
-	lo, hi     float64 // what a path is clipped to
+	lo, hi     float64 // clipping bounds for paths
 }
 
 func (s scale) to(v float64) float64 {
@@ -90,7 +90,7 @@ func prepare(s forecast.Series, opt Options) (*prepared, error) {
 	p.seasons = usable(seasons, len(p.values))
 	p.cycle = cycle(p.seasons[0], s.Step, len(p.values))
 	p.dropSpikes()
-	if p.filled == nil || slices.Contains(p.missing, true) { // without gaps the season changes nothing
+	if p.filled == nil || slices.Contains(p.missing, true) { // the season matters only for filling gaps
 		p.fillAndScale(p.seasons[0])
 	}
 	p.raw, p.onRaw = p.scale, p.onScale
@@ -104,7 +104,6 @@ func prepare(s forecast.Series, opt Options) (*prepared, error) {
 
 func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
 
-// fillAndScale fills gaps by a season and scales the values.
 func (p *prepared) fillAndScale(season int) {
 	p.filled = fill(p.values, season)
 	p.scale, p.onScale = p.makeScale(p.nonNegative)

@@ -10,9 +10,9 @@ import (
 // shiftSpreads is the minimum size of a level shift, in robust standard deviations of earlier changes.
 const shiftSpreads = 6
 
-// shifted reports whether the level moved within the last two cycles by more than it ever did, so that older values
-// say little. It compares windows of an eighth of a cycle with the median at the same place of the three cycles
-// before.
+// shifted reports whether the level has moved within the last two cycles by more than ever before, which makes older
+// values uninformative. It compares windows of an eighth of a cycle with the median at the same phase of the previous
+// three cycles.
 func (p *prepared) shifted() bool {
 	m := p.cycle
 	w := max(m/8, 3)
@@ -37,15 +37,15 @@ func (p *prepared) shifted() bool {
 		p.unseen(len(p.onScale)-2*w, len(p.onScale)-2*m)
 }
 
-// unseen reports whether all values from an index on lie outside the range before another index by half of that
-// range. This tells a new level from a known burst.
+// unseen reports whether all values from index from on are outside the range of those before until, by half of that
+// range. This distinguishes a new level from a known burst.
 func (p *prepared) unseen(from, until int) bool {
 	lo, hi := slices.Min(p.onScale[:until]), slices.Max(p.onScale[:until])
 	beyond := (hi - lo) / 2
 	return slices.Min(p.onScale[from:]) > hi+beyond || slices.Max(p.onScale[from:]) < lo-beyond
 }
 
-// change is the median difference to the median at the same place of the three cycles before.
+// change returns the median deviation from the median at the same phase of the previous three cycles.
 func (p *prepared) change(from, to, m int) float64 {
 	moves := make([]float64, 0, to-from)
 	for t := from; t < to; t++ {

@@ -8,9 +8,9 @@ import (
 	"foreshadow/forecast"
 )
 
-// A spike lies this many times further than nearly all values from its neighbours, both adjacent and at the same
-// place in other seasons, and hardly any others do. Only the last third is searched, because older spikes have little
-// influence.
+// A spike deviates from its neighbors, both adjacent and seasonal, by spikeTimes the 95th percentile of such
+// deviations, and at most spikeShare of the values do so. Only the last third is searched, because older spikes have
+// little influence.
 const (
 	spikeTimes = 10
 	spikeShare = 0.01
@@ -42,8 +42,8 @@ func (p *prepared) dropSpikes() {
 	}
 }
 
-// off is the distance of a value from the median of its neighbours m steps apart; NaN if it is missing. With either,
-// only the nearer side counts: the last value before a level shift is no spike.
+// off returns a value's distance from the median of its neighbors m steps apart, or NaN if it is missing. With either,
+// only the closer side counts, so that the last value before a level shift is not a spike.
 func (p *prepared) off(t, m int, either bool) float64 {
 	side := func(step int) []float64 {
 		near := make([]float64, 0, 2*spikeNear)

@@ -6,29 +6,29 @@ import (
 	"foreshadow/forecast"
 )
 
-// A series wanders, rather than keeps a rhythm, the more its errors grow from the first to the second of these shares of
-// its spread. Like the lengths below, they were chosen on the training parts of the M4, Azure and NAB series.
+// A series counts as wandering rather than periodic to a degree that rises as its mean error, relative to its spread,
+// goes from rhythmic to wandering. These values and the lengths below were chosen on the training parts of the M4,
+// Azure and NAB series.
 const (
 	rhythmic  = 0.2
 	wandering = 0.4
 )
 
-// How many cycles the usual values are taken from, and from how many a level may come back.
+// The number of cycles that define the typical values, and the number from which a level may recur.
 const (
 	usualCycles  = 14
 	recentCycles = 7
 )
 
-// ends are those of the intervals around a path from an origin, on the model's scale. Where a series wanders, they also
-// reach to the levels that it had lately: those of the last half cycle, which may stay, with half of the width around
-// them, and those of the last cycles, which may come back. A level is a distance from the usual value at that place of the
-// season.
+// ends returns the interval bounds around a path from an origin, on the model's scale. For a wandering series, the
+// bounds also cover recent levels: those of the last half cycle, which may persist (with a margin of half the width),
+// and those of the last cycles, which may recur. A level is a deviation from the typical value at that phase.
 func (r *run) ends(origin int, path, half []float64, meanError float64) (lo, hi []float64) {
 	lo, hi = make([]float64, len(path)), make([]float64, len(path))
 	for k, v := range path {
 		lo[k], hi[k] = v-half[k], v+half[k]
 	}
-	weight := ramp(meanError, rhythmic, wandering) * ramp(r.level, 80, 95) // narrower intervals need not hold what is rare
+	weight := ramp(meanError, rhythmic, wandering) * ramp(r.level, 80, 95) // narrow intervals need not cover rare levels
 	if weight == 0 {
 		return lo, hi
 	}
@@ -50,11 +50,10 @@ func (r *run) ends(origin int, path, half []float64, meanError float64) (lo, hi 
 	return lo, hi
 }
 
-// central is the range in which another one of the values would lie, at the intervals' level. It reorders them.
+// central returns the conformal prediction range of values at the interval level. It reorders values.
 func (r *run) central(values []float64) (lo, hi float64) {
 	rank := forecast.ConformalRank(len(values), (1+r.level/100)/2)
 	return forecast.Nth(values, len(values)-rank), forecast.Nth(values, rank-1)
 }
 
-// ramp rises from 0 to 1 between two values.
 func ramp(v, from, to float64) float64 { return min(max((v-from)/(to-from), 0), 1) }

@@ -7,14 +7,15 @@ import (
 	"foreshadow/forecast"
 )
 
-// Window is the time of one day with the least expected load, such as for a backup or migration (Seagull, VLDB 2021).
+// Window is the period of a day with the lowest expected load, for work such as a backup or migration (Seagull, VLDB
+// 2021).
 type Window struct {
 	From, To     time.Time
 	Mean, Day    float64 // expected mean load within the window and over its whole day
-	Hits, Tested int     // on days as far ahead of earlier origins: how often the window was a low one, of how many
+	Hits, Tested int     // backtest at the same lead time: days on which the window was low, and days tested
 }
 
-// nearlyLowest is how much more load than the lowest window a hit may have, relative to the day's mean.
+// nearlyLowest is how much a hit's load may exceed the lowest window's, relative to the day's mean.
 const nearlyLowest = 0.1
 
 // LowWindows returns the window of width steps with the least expected load on each of the next days, counted from
@@ -54,7 +55,7 @@ func LowWindows(s forecast.Series, width, days int, opt Options) ([]Window, erro
 	return out, nil
 }
 
-// expected returns the chosen values from a step after an origin; nil if there are none.
+// expected returns the selected path's values from a step after an origin, or nil.
 func (r *run) expected(origin, from, steps int) []float64 {
 	path := r.chosen[origin]
 	if len(path) < from+steps {
@@ -67,7 +68,7 @@ func (r *run) expected(origin, from, steps int) []float64 {
 	return out
 }
 
-// hits evaluates the windows that earlier origins would have named. Days with missing values do not count.
+// hits evaluates the windows that earlier origins would have chosen. Days with missing values are skipped.
 func (r *run) hits(from, day, width int) (hits, tested int) {
 	for i, origin := range r.origins {
 		expected := r.expected(i, from, day)
@@ -88,7 +89,7 @@ func (r *run) hits(from, day, width int) (hits, tested int) {
 	return hits, tested
 }
 
-// lowest is where the window of least mean begins, the first of equals, and its mean; -1 where a value is missing.
+// lowest returns the start and mean of the first window with the lowest mean. at is -1 if a value is missing.
 func lowest(values []float64, width int) (at int, mean float64) {
 	at = -1
 	for i := range len(values) - width + 1 {

@@ -10,7 +10,7 @@ import (
 // prediction is a weighted sum of the rows' targets, with weights that do not depend on them.
 type Dual struct {
 	rows   [][]float64
-	matrix []float64 // products of rows, with the ridge
+	matrix []float64 // inner products of the rows, plus the ridge
 }
 
 // NewDual takes the regressors of each row. ridge is relative to the mean square length of a row.
@@ -30,7 +30,7 @@ func NewDual(rows [][]float64, ridge float64) *Dual {
 	return d
 }
 
-// Weights are those of the rows' targets in the prediction at x. They are zero if the rows say nothing.
+// Weights returns the weights of the rows' targets in the prediction at x. They are zero if the system is singular.
 func (d *Dual) Weights(x []float64) []float64 {
 	out := make([]float64, len(d.rows))
 	for i, row := range d.rows {

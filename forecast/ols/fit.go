@@ -10,8 +10,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// ErrSingular says that the regressors do not determine the coefficients: too few rows, or columns that depend on each
-// other.
+// ErrSingular means that the coefficients are not determined: there are too few rows, or the columns are collinear.
 var ErrSingular = errors.New("regressors are collinear or too few rows")
 
 // Fit is a fitted line: Intercept + Slopes . x.
@@ -20,7 +19,7 @@ type Fit struct {
 	Slopes    []float64
 }
 
-// centred gives the moments about the weighted means, with ridge times the sum of weights on the diagonal.
+// centred returns the moments about the weighted means, with ridge times the sum of weights added to the diagonal.
 func (g *Gram) centred(ridge float64) (sxx *mat.SymDense, sxy, xbar []float64, ybar float64) {
 	p, w := g.p, g.weight()
 	data := make([]float64, p*p)
@@ -39,7 +38,8 @@ func (g *Gram) centred(ridge float64) (sxx *mat.SymDense, sxy, xbar []float64, y
 	return mat.NewSymDense(p, data), sxy, xbar, ybar
 }
 
-// Solve is ridge least squares with an unpenalised intercept, by Cholesky. ridge is relative to the sum of weights.
+// Solve computes ridge least squares with an unpenalized intercept, by Cholesky decomposition. ridge is relative to the
+// sum of weights.
 func (g *Gram) Solve(ridge float64) (Fit, error) {
 	if g.p == 0 || !(g.weight() > 0) {
 		return Fit{}, ErrSingular
@@ -51,9 +51,9 @@ func (g *Gram) Solve(ridge float64) (Fit, error) {
 	return newFit(slopes, xbar, ybar)
 }
 
-// solve replaces b by the solution of a x = b for a positive definite matrix, by Cholesky; false if it is singular. a
-// holds the upper triangle in rows and is overwritten. gonum's Cholesky also estimates the condition each time, which
-// this does without: a pivot that nearly vanishes is enough to know.
+// solve overwrites b with the solution of a x = b by Cholesky decomposition, and reports false if a is singular. a
+// holds the upper triangle in row order and is overwritten. Unlike gonum's Cholesky, it skips the costly condition
+// estimate and only checks for a vanishing pivot.
 func solve(a, b []float64) bool {
 	p := len(b)
 	for i := range p {
@@ -86,16 +86,16 @@ func newFit(slopes, xbar []float64, ybar float64) (Fit, error) {
 	return f, nil
 }
 
-// Huber says how rows far from the line are weighed down (Huber, 1964).
+// Huber configures the down-weighting of outliers (Huber, 1964).
 type Huber struct {
 	K      float64 // residuals beyond K robust standard deviations lose weight
 	Passes int     // reweighting passes
 	Ridge  float64
 }
 
-// Fit solves the problem of the design's first rows robustly. base must be the Gram matrix of those rows. start, when
-// given, is a fit to weigh by at once. Only the rows that lose weight are touched in each pass, so a pass costs little
-// more than the residuals.
+// Fit computes a robust fit of the design's first rows. base must be the Gram matrix of those rows. start, if given,
+// provides the initial weights. Each pass updates only the down-weighted rows, so it costs little more than computing
+// the residuals.
 func (h Huber) Fit(d *Design, rows int, base *Gram, start *Fit) (Fit, error) {
 	var fit Fit
 	var err error
@@ -138,7 +138,7 @@ func (h Huber) Fit(d *Design, rows int, base *Gram, start *Fit) (Fit, error) {
 	return fit, nil
 }
 
-// residuals fills out with those of the first rows.
+// residuals fills out with the residuals of the first rows.
 func (d *Design) residuals(f Fit, out []float64) {
 	copy(out, d.columns[len(d.columns)-1])
 	floats.AddConst(-f.Intercept, out)

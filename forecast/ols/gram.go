@@ -1,5 +1,5 @@
-// Package ols is least squares as the forecast models need it: weighted, with ridge and Huber's weights, on any number
-// of rows in little memory. The models in forecast/load call it; it knows nothing of series or time.
+// Package ols implements weighted, ridge and Huber least squares in memory that does not grow with the number of rows.
+// The models in forecast/load use it.
 package ols
 
 import (
@@ -9,19 +9,19 @@ import (
 	"gonum.org/v1/gonum/floats"
 )
 
-// Design is a regression problem, by columns. Its first k rows are the problem as it stood earlier.
+// Design is a regression problem, stored by column. Its first k rows are the problem at an earlier origin.
 type Design struct {
 	columns [][]float64 // the regressors, a constant of 1, the target
-	lagged  []bool      // the column is the one before it, a row later
-	weights []float64   // zero for rows that are left out
-	growth  float64     // of the weight from one row to the next
+	lagged  []bool      // the column is the previous one, delayed by a row
+	weights []float64   // zero for excluded rows
+	growth  float64     // weight ratio of consecutive rows
 }
 
-// NewDesign makes a problem of finite columns of equal length, which it does not copy. Rows marked as missing are left
-// out; missing may be nil. Weights halve every halfLife rows back from the last; 0 weighs all alike.
+// NewDesign builds a problem from finite columns of equal length, which it does not copy. Rows marked as missing are
+// excluded; missing may be nil. Weights halve every halfLife rows back from the last row; 0 means equal weights.
 //
-// Lags are cheap: a regressor that is a slice of the same array as the one before it, and starts one element earlier,
-// gets most of its sums of products from that one.
+// Lags are cheap: a regressor that slices the same array as the previous one, starting one element earlier, reuses most
+// of its sums of products.
 func NewDesign(regressors [][]float64, target []float64, missing []bool, halfLife float64) *Design {
 	n := len(target)
 	d := &Design{
@@ -45,27 +45,27 @@ func NewDesign(regressors [][]float64, target []float64, missing []bool, halfLif
 	return d
 }
 
-// Count is how many of the first rows are not left out.
+// Count returns how many of the first rows are not excluded.
 func (d *Design) Count(rows int) int {
 	return floats.Count(func(w float64) bool { return w > 0 }, d.weights[:rows])
 }
 
-// Gram holds the weighted sums of products of regressors, constant and target: all that least squares needs of the
-// rows. Only the upper triangle is kept.
+// Gram holds the weighted sums of products of the regressors, the constant and the target, which are sufficient for
+// least squares. Only the upper triangle is stored.
 type Gram struct {
 	p int
 	a []float64
 }
 
-// NewGram is the Gram matrix of no rows.
+// NewGram returns a zero Gram matrix for p regressors.
 func NewGram(p int) *Gram {
 	return &Gram{p: p, a: make([]float64, (p+2)*(p+2))}
 }
 
-// shortRun is the number of rows between two gaps up to which adding them singly is cheaper than sharing sums.
+// shortRun is the longest run of rows for which adding them singly is cheaper than sharing sums.
 const shortRun = 8
 
-// Add takes rows from up to but not including to of the design into the sums.
+// Add adds the design's rows in [from, to).
 func (g *Gram) Add(d *Design, from, to int) {
 	sums, weighted := make([]float64, len(g.a)), make([]float64, to-from)
 	var single []int
@@ -88,8 +88,8 @@ func (g *Gram) Add(d *Design, from, to int) {
 	g.addRows(d, single, weights)
 }
 
-// products sets sums to the Gram matrix of len(weighted) rows, none of them left out, and overwrites weighted. The sum
-// for two lagged columns has the same terms as that for the two columns before them, but for the first and the last.
+// products sets sums to the Gram matrix of len(weighted) rows, none of them excluded, and overwrites weighted. The sum
+// for two lagged columns shares all terms except the first and last with that of the two preceding columns.
 func (d *Design) products(sums []float64, first int, weighted []float64) {
 	q, end := len(d.columns), first+len(weighted)
 	for i, x := range d.columns {
@@ -117,8 +117,7 @@ func (d *Design) products(sums []float64, first int, weighted []float64) {
 	}
 }
 
-// addRows takes single rows of the design into the sums, with the given weights. It adds four at a time, which reads
-// and writes each sum a quarter as often.
+// addRows adds individual rows with the given weights. It processes four at a time to reduce memory traffic.
 func (g *Gram) addRows(d *Design, rows []int, weights []float64) {
 	q := len(d.columns)
 	z := make([][4]float64, q)
@@ -144,5 +143,4 @@ func (g *Gram) addRows(d *Design, rows []int, weights []float64) {
 
 func (g *Gram) at(i, j int) float64 { return g.a[i*(g.p+2)+j] }
 
-// weight is the sum of all weights.
 func (g *Gram) weight() float64 { return g.at(g.p, g.p) }

@@ -7,10 +7,10 @@ import (
 	"gonum.org/v1/gonum/mat"
 )
 
-// Regress solves the same problem as Solve through sajari/regression, exactly. That library materialises a matrix of
-// rows x rows and knows neither weights nor ridge, so it is given 2p rows that have the same normal equations: the
-// Cholesky factor of the centred moments and its mirror image, whose intercept is zero. Cost grows with p squared and
-// not with the rows; meant for final coefficients of few regressors.
+// Regress solves the same problem as Solve, using sajari/regression. That library builds a rows-by-rows matrix and
+// supports neither weights nor ridge, so it receives 2p rows with the same normal equations: the Cholesky factor of the
+// centered moments and its negation, which makes the intercept zero. The cost grows with p squared rather than with the
+// rows. Use it for final coefficients with few regressors.
 func (g *Gram) Regress(ridge float64) (Fit, error) {
 	if g.p == 0 || !(g.weight() > 0) {
 		return Fit{}, ErrSingular
@@ -29,7 +29,7 @@ func (g *Gram) Regress(ridge float64) (Fit, error) {
 	}
 	r := new(regression.Regression)
 	r.SetObserved("y")
-	for range 2 - min(p-1, 1) { // the library wants more than two rows
+	for range 2 - min(p-1, 1) { // the library needs more than two rows
 		for i := range p {
 			row, mirror := make([]float64, p), make([]float64, p)
 			for j := i; j < p; j++ {

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// addColumn needs a rewrite if every row gets its own value, and a scan if the new column has a constraint.
+// addColumn needs a rewrite if each row gets a different value, and a scan if the new column has a constraint.
 func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 	def := c.Def.GetColumnDef()
 	if _, exists := a.r.column(def.Colname); exists {
@@ -52,8 +52,7 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 	return each(e, true)
 }
 
-// saferValue fills the column beside the clients instead of rewriting the table, if it has no more than a default and
-// NOT NULL.
+// saferValue suggests a batched backfill instead of a rewrite, if the column has only a default and NOT NULL.
 func (a *alteration) saferValue(c *pg.AlterTableCmd, value *pg.Node) bool {
 	def, notNull := c.Def.GetColumnDef(), false
 	for _, n := range def.Constraints {
@@ -73,7 +72,7 @@ func (a *alteration) saferValue(c *pg.AlterTableCmd, value *pg.Node) bool {
 	return true
 }
 
-// inBatches says how to change all rows of the table, and what else happens then.
+// inBatches returns the SQL comment for a batched update, naming the triggers that it fires.
 func (a *alteration) inBatches() string {
 	text := " -- by key, in batches of some thousand rows, each its own transaction"
 	var fired []string
@@ -86,7 +85,7 @@ func (a *alteration) inBatches() string {
 	return text
 }
 
-// saferUnique adds the column first and its unique index beside reads and writes.
+// saferUnique suggests adding the column first and building its unique index concurrently.
 func (a *alteration) saferUnique(c *pg.AlterTableCmd) {
 	bare := proto.Clone(c).(*pg.AlterTableCmd)
 	def := bare.Def.GetColumnDef()
@@ -99,7 +98,7 @@ func (a *alteration) saferUnique(c *pg.AlterTableCmd) {
 		return unique
 	})
 	deferred := slices.ContainsFunc(def.Constraints, func(n *pg.Node) bool {
-		return n.GetConstraint().Contype >= pg.ConstrType_CONSTR_ATTR_DEFERRABLE // of the key or of a foreign key
+		return n.GetConstraint().Contype >= pg.ConstrType_CONSTR_ATTR_DEFERRABLE // may belong to the key or to a foreign key
 	})
 	if len(keys) != 1 || deferred {
 		return
@@ -109,19 +108,19 @@ func (a *alteration) saferUnique(c *pg.AlterTableCmd) {
 	a.saferKey(keys[0], nil)
 }
 
-// notNullSteps make a column NOT NULL without a scan under a lock.
+// notNullSteps returns statements that set NOT NULL without a scan under an exclusive lock.
 func notNullSteps(table, column string) []string {
 	name, column := ident(withSuffix(column, "_not_null")), ident(column)
 	return []string{
 		"ALTER TABLE " + table + " ADD CONSTRAINT " + name + " CHECK (" + column + " IS NOT NULL) NOT VALID;",
 		"ALTER TABLE " + table + " VALIDATE CONSTRAINT " + name + ";",
-		// in one statement with DROP CONSTRAINT that would come first, and all rows be read
+		// If combined with DROP CONSTRAINT, the drop would run first and force a scan.
 		"ALTER TABLE " + table + " ALTER COLUMN " + column + " SET NOT NULL;",
 		"ALTER TABLE " + table + " DROP CONSTRAINT " + name + ";",
 	}
 }
 
-// isVolatile reports whether an expression may give another value for each row.
+// isVolatile reports whether an expression can return a different value for each row.
 func (c *Catalog) isVolatile(expr *pg.Node) (found bool) {
 	walk(expr, func(m any) {
 		if f, ok := m.(*pg.FuncCall); ok && slices.Contains(c.Volatile, last(f.Funcname)) {

@@ -9,33 +9,32 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// alteration tells what the subcommands of one ALTER TABLE do to a table.
+// alteration analyzes the subcommands of one ALTER TABLE.
 type alteration struct {
 	*Catalog
 	r    *Relation
-	rv   *pg.RangeVar // the table as the script names it
+	rv   *pg.RangeVar // the table as named in the script
 	st   *statement
 	step *Step
-	made map[string]bool // names that the script gives
+	made map[string]bool // names that the script creates
 	cmds []*pg.Node
 
-	taken []string   // names that the safer way gives to constraints
-	moved []*pg.Node // subcommands that the safer way does together with others
-	apart bool       // one has a safer way only without the others, which are about its column
+	taken []string   // constraint names that the safer alternative uses
+	moved []*pg.Node // subcommands folded into another one's safer alternative
+	apart bool       // a safer alternative conflicts with other subcommands on its column
 }
 
-// change is the lock and the work of a subcommand, on the table or also on all below it.
+// change is a subcommand's lock and work, on the table and optionally its descendants.
 type change struct {
 	lock    Lock
 	recurse bool
 	work    func(r *Relation) Effect // nil if no rows are touched
-	below   Lock                     // on the tables below, where it is not that of the whole statement
+	below   Lock                     // lock on descendants, if different from the statement's
 }
 
-// catalogOnly touches no rows.
 func catalogOnly(lock Lock, recurse bool) change { return change{lock: lock, recurse: recurse} }
 
-// each is a change that does the same to every table.
+// each returns a change with the same effect on every table.
 func each(e Effect, recurse bool) change {
 	return change{lock: AccessExclusive, recurse: recurse, work: func(*Relation) Effect { return e }}
 }
@@ -54,7 +53,7 @@ func (k *classifier) alterTable(n *pg.AlterTableStmt) {
 	}
 }
 
-// apply takes the strongest lock of the subcommands on every table that one of them reaches.
+// apply records the strongest lock of all subcommands on every table that any of them affects.
 func (a *alteration) apply() {
 	lock, heavy := NoLock, false
 	all, eased := make([]change, len(a.cmds)), make([]bool, len(a.cmds))
@@ -82,8 +81,8 @@ func (a *alteration) apply() {
 	a.together(eased, heavy)
 }
 
-// together completes the safer way: the subcommands that need none come first, in a statement of their own. There is no
-// safer way while one of them is heavy.
+// together completes the safer alternative by running the other subcommands first, in a separate statement. If one of
+// those is expensive, no alternative is offered.
 func (a *alteration) together(eased []bool, heavy bool) {
 	var rest []*pg.Node
 	drops := false
@@ -93,7 +92,7 @@ func (a *alteration) together(eased []bool, heavy bool) {
 		}
 		drops = drops || c.GetAlterTableCmd().Subtype == pg.AlterTableType_AT_DropColumn
 	}
-	if a.st.newer.any() { // which cannot be written again
+	if a.st.newer.any() { // newer syntax cannot be deparsed
 		a.step.Safer = nil
 		return
 	}
@@ -101,25 +100,25 @@ func (a *alteration) together(eased []bool, heavy bool) {
 		return
 	}
 	first := a.with(rest...)
-	if a.apart || heavy || first == nil || drops && len(a.moved) > 0 { // the key may go with its column
+	if a.apart || heavy || first == nil || drops && len(a.moved) > 0 { // dropping a column may drop the key
 		a.step.Safer = nil
-		a.step.note("some of these changes have a safer way: ask about each in a statement of its own")
+		a.step.note("some of these changes have a safer way: assess each in a separate statement")
 		return
 	}
 	a.step.Safer = slices.Concat(first, a.step.Safer)
 }
 
-// with is the statement with other subcommands.
+// with returns the statement with its subcommands replaced.
 func (a *alteration) with(cmds ...*pg.Node) []string {
 	return a.st.changed(func(n *pg.Node) { n.GetAlterTableStmt().Cmds = cmds })
 }
 
-// objectName is what the statement calls the object.
+// objectName returns an object type's SQL keyword.
 func objectName(t pg.ObjectType) string {
 	return strings.NewReplacer("OBJECT_", "", "MATVIEW", "MATERIALIZED VIEW", "_", " ").Replace(t.String())
 }
 
-// subcommand handles one of them. Locks follow AlterTableGetLockLevel in PostgreSQL 14 to 18.
+// subcommand analyzes one subcommand. Locks follow AlterTableGetLockLevel in PostgreSQL 14 to 18.
 func (a *alteration) subcommand(c *pg.AlterTableCmd) change {
 	switch c.Subtype {
 	case pg.AlterTableType_AT_AddColumn:
@@ -144,7 +143,7 @@ func (a *alteration) subcommand(c *pg.AlterTableCmd) change {
 		return each(Effect{Rewrite: true}, true)
 	case pg.AlterTableType_AT_SetLogged, pg.AlterTableType_AT_SetUnLogged:
 		rewrite := (c.Subtype == pg.AlterTableType_AT_SetLogged) != (a.r.Persistence == "p")
-		if rewrite && a.Version >= 15 { // since when its own sequences change too
+		if rewrite && a.Version >= 15 { // since PostgreSQL 15, owned sequences change too
 			a.step.locks(AccessExclusive, a.sequences(a.r)...)
 		}
 		return each(Effect{Rewrite: rewrite}, false)
@@ -175,7 +174,7 @@ func (a *alteration) subcommand(c *pg.AlterTableCmd) change {
 	return catalogOnly(AccessExclusive, false)
 }
 
-// alsoLocked are the relations beside the table that subcommands lock which only change the catalog.
+// alsoLocked records the other locks and the breaking changes of catalog-only subcommands.
 func (a *alteration) alsoLocked(c *pg.AlterTableCmd) {
 	column, _ := a.r.column(c.Name)
 	switch c.Subtype {
@@ -188,7 +187,7 @@ func (a *alteration) alsoLocked(c *pg.AlterTableCmd) {
 	case pg.AlterTableType_AT_DropIdentity:
 		a.step.locks(AccessExclusive, a.identity(a.r, column.Number))
 	case pg.AlterTableType_AT_AlterConstraint:
-		if con, _ := a.r.constraint(c.Def.GetConstraint().GetConname()); a.st.newer.unenforced { // it loses its triggers
+		if con, _ := a.r.constraint(c.Def.GetConstraint().GetConname()); a.st.newer.unenforced { // NOT ENFORCED drops the triggers
 			a.step.locks(AccessExclusive, a.relation(con.References))
 		}
 	case pg.AlterTableType_AT_EnableRowSecurity:
@@ -200,7 +199,7 @@ func (a *alteration) alsoLocked(c *pg.AlterTableCmd) {
 	}
 }
 
-// optionsLock is that of the storage parameters: all of tables' own but user_catalog_table go beside reads and writes.
+// optionsLock returns the lock for changing storage parameters. Most do not block reads or writes.
 func optionsLock(c *pg.AlterTableCmd) Lock {
 	for _, o := range c.Def.GetList().GetItems() {
 		switch o.GetDefElem().GetDefname() {
@@ -211,7 +210,7 @@ func optionsLock(c *pg.AlterTableCmd) Lock {
 	return ShareUpdateExclusive
 }
 
-// existing finds the column that a subcommand needs.
+// existing returns a subcommand's column, and records a failure if it is missing.
 func (a *alteration) existing(c *pg.AlterTableCmd) (Column, bool) {
 	column, ok := a.r.column(c.Name)
 	if !ok && !c.MissingOk {
@@ -220,7 +219,7 @@ func (a *alteration) existing(c *pg.AlterTableCmd) (Column, bool) {
 	return column, ok
 }
 
-// dropColumn leaves the stored values. Statements that name the column fail afterwards.
+// dropColumn does not touch the stored values. Statements that name the column fail afterward.
 func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 	col, ok := a.existing(c)
 	if !ok {
@@ -232,14 +231,14 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 	}
 	if col.Feeds != "" {
 		behavior := c.Behavior
-		if a.Version < 15 { // the column goes along unasked
+		if a.Version < 15 { // the generated column is dropped implicitly
 			behavior = pg.DropBehavior_DROP_CASCADE
 		}
 		a.step.cascades(behavior, fmt.Sprintf("column %s is computed from column %q", col.Feeds, c.Name))
 	}
 	a.step.Reshaped = a.r
 	a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "dropped", Certain: true})
-	a.step.note("the column's space is not given back before the rows are written anew")
+	a.step.note("the column's space is not reclaimed until the rows are rewritten")
 	a.step.locks(AccessExclusive, a.references(a.r, col.Number)...)
 	for _, i := range a.r.Indexes {
 		if slices.Contains(i.Uses, col.Number) {
@@ -263,7 +262,7 @@ func (a *alteration) setNotNull(c *pg.AlterTableCmd) change {
 	return scansForNull(c.Name)
 }
 
-// scansForNull reads the rows of tables that may hold a NULL.
+// scansForNull scans each table in which the column may be NULL.
 func scansForNull(column string) change {
 	return change{lock: AccessExclusive, recurse: true,
 		work: func(t *Relation) Effect { return Effect{Scan: !t.neverNull(column)} }}

@@ -16,7 +16,7 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 		return catalogOnly(AccessExclusive, true)
 	}
 	if views := a.viewsOf(a.r, col.Number); views != "" {
-		a.step.Fails = fmt.Sprintf("view %s reads column %q; drop it before and make it again after", views, c.Name)
+		a.step.Fails = fmt.Sprintf("view %s reads column %q; drop the view first and re-create it afterward", views, c.Name)
 	}
 	if col.Feeds != "" {
 		a.step.Fails = fmt.Sprintf("column %s is computed from column %q", col.Feeds, c.Name)
@@ -30,9 +30,9 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 		a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "of another type"})
 		a.endsEarlier(col, to)
 	}
-	a.step.locks(AccessExclusive, a.references(a.r, col.Number)...) // their foreign keys are made again
+	a.step.locks(AccessExclusive, a.references(a.r, col.Number)...) // their foreign keys are re-created
 	looksUp := rewrite || a.resorts(col, to)
-	// PostgreSQL knows that the foreign keys still hold if neither is so
+	// Without either, PostgreSQL does not revalidate the foreign keys.
 	a.step.on(Effect{Lock: AccessExclusive, Scan: looksUp, Check: looksUp}, a.referring(a.r, col.Number)...)
 	if rewrite && to.Kind == "d" {
 		a.step.note("a column of the domain's base type, with the domain's conditions as CHECKs that are added NOT VALID, " +
@@ -58,19 +58,19 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	}}
 }
 
-// endsEarlier notes that a column's own sequence does not grow with it, but for that of an identity column.
+// endsEarlier notes that a serial column's sequence keeps its narrower type, unlike an identity column's.
 func (a *alteration) endsEarlier(col Column, to Type) {
 	for _, s := range a.r.Sequences {
 		if s.Column == col.Number && !s.Identity && to.Name == "int8" {
-			a.step.note("its sequence keeps its own type, and ends with that: ALTER SEQUENCE " + identOf(s.Name) + " AS bigint")
+			a.step.note("its sequence keeps its type, and thus its maximum: ALTER SEQUENCE " + identOf(s.Name) + " AS bigint")
 		}
 	}
 }
 
-// microseconds is the precision of times that are not rounded.
+// microseconds is the maximum precision of time types.
 const microseconds = 6
 
-// target is the type that a TypeName means, with its modifier in PostgreSQL's encoding; -1 is none.
+// target resolves a TypeName to a type and its typmod, which is -1 if there is none.
 func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 	typ := c.typ(c.TypeNames[typeKey(t)])
 	var mods []int32
@@ -93,7 +93,7 @@ func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 		}
 		return typ, mods[0]<<16 | scale&0x7ff + 4
 	case "timestamp", "timestamptz", "time", "timetz":
-		if mods[0] == microseconds { // as without one
+		if mods[0] == microseconds { // equivalent to no typmod
 			return typ, -1
 		}
 	}
@@ -124,7 +124,7 @@ func (c *Catalog) rewrites(col Column, to Type, mod int32, def *pg.ColumnDef) bo
 	case slices.Contains(c.Casts, [2]uint32{from.OID, to.OID}):
 		return mod >= 0 && !(from.Name == "varchar" && to.Name == "varchar")
 	case from.Name == "timestamp" && to.Name == "timestamptz" || from.Name == "timestamptz" && to.Name == "timestamp":
-		// as PostgreSQL tests whether a zone is always UTC
+		// approximates PostgreSQL's test for a zone that is always UTC
 		return !slices.Contains([]string{"UTC", "GMT", "Etc/UTC", "Etc/GMT"}, c.TimeZone) || mod >= 0
 	}
 	return true
@@ -147,15 +147,15 @@ func widens(typ string, from, to int32) bool {
 	return false
 }
 
-// resorts reports whether an index of a column must be built anew for another type though the rows stay as they are:
-// its operators are of another family. Expressions are not compared by PostgreSQL, so their indexes are always built.
+// resorts reports whether a type change without a rewrite still rebuilds a column's indexes, because the operator
+// family changes. Expression indexes are always rebuilt.
 func (c *Catalog) resorts(col Column, to Type) bool {
 	text := []string{"text", "varchar"}
 	return col.Type != to.OID && !(slices.Contains(text, c.typ(col.Type).Name) && slices.Contains(text, to.Name))
 }
 
-// alterAttributes is ALTER TYPE of a composite type. PostgreSQL rejects changes of stored values. Lost attributes,
-// and tables of the type, show on the copy.
+// alterAttributes handles ALTER TYPE on a composite type. PostgreSQL rejects changes to stored values. Dropped
+// attributes and typed tables are detected by the trial run on a copy.
 func (k *classifier) alterAttributes(n *pg.AlterTableStmt, r *Relation) {
 	k.step.locks(AccessExclusive, r)
 	for _, c := range n.Cmds {

@@ -11,12 +11,11 @@ import (
 	"foreshadow/forecast"
 )
 
-// Verdict is the effect on clients.
+// Verdict rates a change's effect on clients.
 type Verdict string
 
-// Clients hardly notice a safe change. A careful one needs lock_timeout, a quiet hour or prepared clients. A
-// dangerous one blocks them for longer than they wait, fills the disk or breaks their statements. One that fails
-// changes nothing.
+// Clients barely notice a safe change. A careful one needs lock_timeout, a quiet hour or prepared clients. A dangerous
+// one blocks clients for too long, fills the disk or breaks their statements. A change that fails has no effect.
 const (
 	Safe      Verdict = "safe"
 	Careful   Verdict = "careful"
@@ -26,7 +25,7 @@ const (
 
 var severity = map[Verdict]int{Safe: 0, Careful: 1, Dangerous: 2, Fails: 3}
 
-// The bounds of the verdicts: seconds that clients stand still, and seconds that a change may wait for older
+// Verdict thresholds in seconds: two for how long clients are blocked, and one for how long a change waits for older
 // transactions.
 const (
 	hardlyNoticed = 1
@@ -38,40 +37,41 @@ const (
 type Finding struct {
 	Effect
 	Known       bool // whether the relation's size is known
-	Kept        bool // most of the time comes from later statements of the same transaction, which keeps the lock
+	Kept        bool // the lock is held mostly for later statements of the transaction
 	Rows, Bytes forecast.Quantiles
-	Hold        forecast.Quantiles // seconds from getting the lock to the transaction's end
-	// expected seconds until the lock is had, with everything that comes later waiting behind it
+	Hold        forecast.Quantiles // seconds from acquiring the lock to the end of the transaction
+	// Wait is the expected time in seconds to acquire the lock. Later statements queue behind it.
 	Wait float64
-	// statements a second that would wait, on the week's average; NaN when no load is known
+	// Conflicting is the weekly mean rate of statements that would be blocked, per second, or NaN if the load is
+	// unknown.
 	Conflicting float64
-	Queued      float64 // statements that wait in the end, at the average
+	Queued      float64 // total blocked statements at that rate
 	Verdict     Verdict
 	Because     string
-	BestHour    time.Time // the coming hour in which the fewest statements queue up
-	AtBest      float64   // such statements a second in it
-	QueuedBest  float64   // that wait in the end in it
+	BestHour    time.Time // the coming hour with the fewest blocked statements
+	AtBest      float64   // Conflicting in BestHour
+	QueuedBest  float64   // Queued in BestHour
 }
 
 // Assessment is a step with its effects at the horizon.
 type Assessment struct {
 	Step
-	Findings   []Finding // of relations that clients use; indexes and sequences go with their tables
+	Findings   []Finding // for relations that clients use; tables include their indexes and sequences
 	Disk, WAL  float64   // bytes, at the median size
 	ReplicaLag float64   // seconds
-	Broken     []string  // statements of the load that stop working
-	BrokenRate float64   // their calls a second
+	Broken     []string  // observed statements that would fail
+	BrokenRate float64   // their calls per second
 	Verdict    Verdict
 	Because    string
-	// the first day on which the verdict is another, at the median size; zero when it stays within the forecast
+	// ChangesOn is the first day on which the verdict changes at the median size, or zero if it does not change within
+	// the forecast.
 	ChangesOn time.Time
-	EarlyOn   time.Time // the same at the 90 % point
+	EarlyOn   time.Time // the same at the 90th percentile
 	Becomes   Verdict
-	Rates     Rates // that the durations rest on
+	Rates     Rates // rates used for the durations
 }
 
-// Assess compares steps with an outlook at a future day. The verdict uses the median size and the week's average
-// load.
+// Assess evaluates steps against an outlook on a future day. The verdict uses the median size and the weekly mean load.
 func Assess(steps []Step, c *Catalog, o *Outlook, day int) []Assessment {
 	o = o.renewed()
 	days := max(day, len(o.Load))
@@ -89,7 +89,7 @@ func Assess(steps []Step, c *Catalog, o *Outlook, day int) []Assessment {
 	return at
 }
 
-// Worst returns the index of the first statement with the most severe verdict, which is that of the whole script.
+// Worst returns the index of the first statement with the most severe verdict, which is the script's verdict.
 func Worst(all []Assessment) (worst int) {
 	for i := range all {
 		if severity[all[i].Verdict] > severity[all[worst].Verdict] {
@@ -99,20 +99,21 @@ func Worst(all []Assessment) (worst int) {
 	return worst
 }
 
-// Which point of the sizes a verdict is made at.
+// Indexes of the size quantiles.
 const (
 	low = iota
 	median
 	high
 )
 
-// stride is after how many days a verdict is computed again. Shorter changes are missed.
+// stride is the number of days between sampled verdicts. A verdict that lasts for less time can be missed.
 const stride = 28
 
-// turning finds the first day with another verdict, by strides and then by bisection: sizes grow, but load may fall.
+// turning finds the first day with a different verdict. It scans in strides before bisecting, because load can fall and
+// the verdict is not monotonic.
 func (o *scriptCosts) turning(i int, c *Catalog, now Verdict, day, days, point int) (time.Time, Verdict) {
 	verdict := func(d int) Verdict { return o.assess(i, c, d, point).Verdict }
-	if v := verdict(day); v != now && day < days { // the 90 % point differs at once
+	if v := verdict(day); v != now && day < days { // the 90th percentile already differs
 		return o.Now.AddDate(0, 0, day), v
 	}
 	for from := day; from < days; from += stride {
@@ -133,11 +134,12 @@ type scriptCosts struct {
 	days  map[int][]held
 }
 
-// held has a step's own cost, and how long its locks are held including the rest of its transaction, for each size.
+// held is a step's own cost, and how long its locks are held including the rest of its transaction, for each size
+// quantile.
 type held struct {
 	own     [3]cost
 	seconds [3]float64
-	untimed string // the access method of an index that is built meanwhile, for how long nobody knows
+	untimed string // access method of an index build whose duration is unknown
 }
 
 // at returns the costs of all steps at a day.
@@ -151,7 +153,7 @@ func (o *scriptCosts) at(day int) []held {
 		h.untimed = h.own[median].untimed
 		for k := range h.own {
 			h.seconds[k] = h.own[k].seconds
-			if i+1 < len(all) && o.steps[i+1].Group == o.steps[i].Group { // what this step locks, it keeps
+			if i+1 < len(all) && o.steps[i+1].Group == o.steps[i].Group { // locks are held until the transaction ends
 				h.seconds[k] += all[i+1].seconds[k] + o.wait(o.steps[i+1])
 				h.untimed = cmp.Or(h.untimed, all[i+1].untimed)
 			}
@@ -175,7 +177,7 @@ func (o *scriptCosts) assess(i int, c *Catalog, day, point int) Assessment {
 	o.judge(&a, c, o.grown(day, point))
 	if slices.ContainsFunc(a.Findings, func(f Finding) bool { return f.Kept && f.Verdict != Safe }) {
 		a.Notes = append(slices.Clone(a.Notes),
-			"the lock is kept until COMMIT, through what comes after: give each statement a transaction of its own")
+			"the lock is kept until COMMIT, including the later statements: run each statement in a separate transaction")
 	}
 	if a.Because == "" {
 		a.Because = "nothing that clients do waits for more than a moment"
@@ -206,7 +208,7 @@ func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 			texts, calls = o.broken(c, b)
 			a.Broken, a.BrokenRate = append(a.Broken, texts...), a.BrokenRate+grown*calls
 		}
-		if b.Omitted != "" && !b.Certain && len(texts) == 0 { // clients know the column
+		if b.Omitted != "" && !b.Certain && len(texts) == 0 { // clients already supply the column
 			continue
 		}
 		a.Breaks = append(a.Breaks, b)
@@ -219,7 +221,7 @@ func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 	}
 	if a.Reshaped != nil && o.used(c, a.Reshaped, (*uses).readWhole) {
 		a.Notes = append(slices.Clone(a.Notes), "SELECT * from "+a.Reshaped.Name+" fails where it was prepared before "+
-			"(\"cached plan must not change result type\"), until it is prepared anew")
+			"(\"cached plan must not change result type\"), until it is prepared again")
 	}
 	o.advise(a, c)
 	if a.Waits && o.Snapshot > longWait {
@@ -230,9 +232,9 @@ func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 	}
 }
 
-// advise leaves of the safer way what serves, and says what to mind.
+// advise removes a safer alternative that would not work, and adds caveats.
 func (o *Outlook) advise(a *Assessment, c *Catalog) {
-	if a.Fails != "" && !a.Remedy { // as the safer way would
+	if a.Fails != "" && !a.Remedy { // the alternative would fail too
 		a.Safer = nil
 	}
 	var notes []string
@@ -247,7 +249,7 @@ func (o *Outlook) advise(a *Assessment, c *Catalog) {
 		}
 	}
 	if len(a.Safer) > 1 {
-		notes = append(notes, "each step of the safer way needs a transaction of its own")
+		notes = append(notes, "each step of the safer way needs a separate transaction")
 	}
 	a.Notes = slices.Concat(a.Notes, notes)
 }
@@ -273,9 +275,9 @@ func (o *Outlook) wait(s Step) (longest float64) {
 	return longest
 }
 
-// waitFor is the expected wait for a lock: the mean age of the transactions that hold the table. One found at a
-// random time has, on average, as long to live as it has lived (Cox, Renewal Theory, 1962). A statement that gives up
-// waits no longer than that.
+// waitFor returns the expected wait for a lock: the mean age of the transactions that hold the table. A transaction
+// observed at a random time has, on average, as long left to run as it has already run (Cox, Renewal Theory, 1962).
+// givesUp, the lock timeout, caps the wait.
 func (o *Outlook) waitFor(e Effect, givesUp float64) Wait {
 	t := o.Tables[e.Relation.Name]
 	switch {
@@ -287,7 +289,7 @@ func (o *Outlook) waitFor(e Effect, givesUp float64) Wait {
 	return Wait{}
 }
 
-// finding is what a step does to one relation, with how long its lock is held.
+// finding computes a step's effect on one relation, including how long its lock is held.
 func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int, h held) Finding {
 	t, ok := o.Tables[e.Relation.Name]
 	wait, held := o.waitFor(e, givesUp), h.seconds[point]
@@ -320,7 +322,7 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 	if h.untimed != "" {
 		f.Hold = forecast.Quantiles{P10: math.NaN(), P50: math.NaN(), P90: math.NaN()}
 		if f.Verdict != Dangerous {
-			f.Verdict, f.Because = Careful, fmt.Sprintf("%s on %s wait while an index with %s is built: how long is not known",
+			f.Verdict, f.Because = Careful, fmt.Sprintf("%s on %s wait while an index with %s is built, for an unknown time",
 				f.Blocks(), f.Relation.Name, h.untimed)
 		}
 	}
@@ -358,7 +360,7 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 	return Careful, blocked + crowd
 }
 
-// Seconds words a length of time.
+// Seconds formats a duration given in seconds.
 func Seconds(s float64) string {
 	switch {
 	case s < 1:
@@ -371,7 +373,7 @@ func Seconds(s float64) string {
 	return fmt.Sprintf("%.1f h", s/3600)
 }
 
-// Bytes words an amount.
+// Bytes formats a size.
 func Bytes(b float64) string {
 	units := []string{"B", "kB", "MB", "GB", "TB", "PB"}
 	i := 0

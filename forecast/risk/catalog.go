@@ -19,28 +19,28 @@ import (
 //go:embed catalog.sql
 var CatalogSQL string
 
-// Catalog describes everything that a script names, with related objects.
+// Catalog describes every object that a script names, and related objects.
 type Catalog struct {
-	Version      int               `json:"version"` // the server's major
+	Version      int               `json:"version"` // major version
 	TimeZone     string            `json:"time_zone"`
-	AccessMethod string            `json:"access_method"` // of new tables
+	AccessMethod string            `json:"access_method"` // default for new tables
 	Named        map[string]uint32 `json:"names"`
 	Relations    []*Relation       `json:"relations"`
 	TypeNames    map[string]uint32 `json:"type_names"`
 	Types        []Type            `json:"types"`
-	Casts        [][2]uint32       `json:"casts"`    // pairs of types with the same bytes
-	Volatile     []string          `json:"volatile"` // functions that give another value for each row
-	Hidden       []uint32          `json:"hidden"`   // relations that the role who asked may not read
+	Casts        [][2]uint32       `json:"casts"`    // binary-coercible type pairs
+	Volatile     []string          `json:"volatile"` // volatile functions
+	Hidden       []uint32          `json:"hidden"`   // relations that the role may not read
 }
 
-// Relation is a table, view, sequence, index or composite type. Of an index only the name and the table are known.
+// Relation is a table, view, sequence, index or composite type. For an index, only the name and the table are known.
 type Relation struct {
 	OID          uint32       `json:"oid"`
 	Name         string       `json:"name"` // schema.name
 	Kind         string       `json:"kind"` // as in pg_class.relkind
 	Persistence  string       `json:"persistence"`
 	Identity     string       `json:"replica_identity"` // as in pg_class.relreplident
-	Readable     bool         `json:"readable"`         // by the role that asked
+	Readable     bool         `json:"readable"`         // by the requesting role
 	AccessMethod string       `json:"access_method"`
 	Tablespace   string       `json:"tablespace"`
 	Grants       []Grant      `json:"grants"`
@@ -49,21 +49,22 @@ type Relation struct {
 	Constraints  []Constraint `json:"constraints"`
 	Views        []ViewUse    `json:"views"`
 	Sequences    []Sequence   `json:"sequences"`
-	Triggers     []string     `json:"triggers"` // that every UPDATE fires
-	Strategy     string       `json:"strategy"` // of a partitioned table: r, l or h
-	Key          []int16      `json:"key"`      // its columns
-	Default      uint32       `json:"default"`  // its default partition
+	Triggers     []string     `json:"triggers"` // triggers that every UPDATE fires
+	Strategy     string       `json:"strategy"` // partitioning strategy: r, l or h
+	Key          []int16      `json:"key"`      // partition key columns
+	Default      uint32       `json:"default"`  // default partition
 	Parents      []uint32     `json:"parents"`
 	Children     []uint32     `json:"children"`
-	Table        *Relation    `json:"-"` // of an index
-	Unread       string       `json:"-"` // why its rows could not be copied to try a script on
-	Copied       int          `json:"-"` // how many were, of a table that has more; otherwise 0
-	Filled       int          `json:"-"` // how many were in any case
-	// how many it has at least, if those that the script updates and deletes were all copied
+	Table        *Relation    `json:"-"` // the table of an index or sequence
+	Unread       string       `json:"-"` // why its rows could not be copied for the trial run
+	Copied       int          `json:"-"` // rows copied if only a part was copied; otherwise 0
+	Filled       int          `json:"-"` // rows copied
+	// Least is a lower bound on the row count. It is set only if all rows that the script updates or deletes were
+	// copied.
 	Least int `json:"-"`
 }
 
-// Column is a column as pg_attribute has it.
+// Column is a row of pg_attribute.
 type Column struct {
 	Number    int16  `json:"number"`
 	Name      string `json:"name"`
@@ -71,13 +72,14 @@ type Column struct {
 	Mod       int32  `json:"mod"`
 	NotNull   bool   `json:"not_null"`
 	Generated bool   `json:"generated"`
-	Feeds     string `json:"feeds"` // the generated columns that are computed from it
+	Feeds     string `json:"feeds"` // generated columns that depend on it
 	Default   string `json:"default"`
-	// more stands on it than its default, its sequence, keys and indexes, such as foreign keys, policies and privileges
+	// Bound reports dependents other than its default, sequence, keys and indexes, such as foreign keys, policies and
+	// privileges.
 	Bound bool `json:"bound"`
 }
 
-// Grant has privileges on a relation or on some of its columns.
+// Grant is a set of privileges on a relation or its columns.
 type Grant struct {
 	What string `json:"what"`
 	Whom string `json:"whom"`
@@ -88,24 +90,23 @@ type Index struct {
 	OID         uint32  `json:"oid"`
 	Name        string  `json:"name"`
 	Columns     []int16 `json:"columns"`
-	Uses        []int16 `json:"uses"` // also in expressions and the predicate
+	Uses        []int16 `json:"uses"` // includes expressions and the predicate
 	Unique      bool    `json:"unique"`
 	Primary     bool    `json:"primary"`
-	Identity    bool    `json:"identity"` // it was made the replica identity
+	Identity    bool    `json:"identity"` // is the replica identity
 	Valid       bool    `json:"valid"`
 	Whole       bool    `json:"whole"`       // not partial
-	Expressions bool    `json:"expressions"` // in its key or its predicate
+	Expressions bool    `json:"expressions"` // has expressions in its key or predicate
 	Parent      uint32  `json:"parent"`
 	Definition  string  `json:"definition"` // as CREATE INDEX
 }
 
-// using is what an index's definition says after the table: the access method, the columns and the rest.
+// using returns the part of the index definition after USING.
 func (i Index) using() string {
 	_, text, _ := strings.Cut(i.Definition, " USING ")
 	return text
 }
 
-// method is the access method.
 func (i Index) method() string {
 	method, _, _ := strings.Cut(i.using(), " ")
 	return method
@@ -121,17 +122,17 @@ type Constraint struct {
 	Referenced []int16 `json:"referenced"`
 	Index      uint32  `json:"index"`
 	Check      string  `json:"check"`    // the expression of a CHECK
-	Foreign    string  `json:"foreign"`  // the definition of a foreign key, but for those that others bring along
+	Foreign    string  `json:"foreign"`  // definition of a foreign key; empty for derived ones
 	Deferral   string  `json:"deferral"` // such as DEFERRABLE INITIALLY DEFERRED
 }
 
-// ViewUse is a view that reads a column, or with 0 any part of the table.
+// ViewUse is a view that reads a column or, if Column is 0, any part of the table.
 type ViewUse struct {
 	OID    uint32 `json:"oid"`
 	Column int16  `json:"column"`
 }
 
-// Sequence belongs to a column.
+// Sequence is a sequence owned by a column.
 type Sequence struct {
 	OID      uint32 `json:"oid"`
 	Name     string `json:"name"`
@@ -139,7 +140,7 @@ type Sequence struct {
 	Identity bool   `json:"identity"`
 }
 
-// Type is a data type; Base and Mod are a domain's.
+// Type is a data type. Base and Mod apply to domains.
 type Type struct {
 	OID         uint32 `json:"oid"`
 	Name        string `json:"name"`
@@ -149,10 +150,9 @@ type Type struct {
 	Constrained bool   `json:"constrained"`
 }
 
-// querier runs a query and gives its rows as texts.
 type querier func(ctx context.Context, sql string, args ...string) ([][]*string, error)
 
-// Catalog reads the catalog for a script, which must have a change to assess.
+// Catalog reads the catalog for a script. It fails if the script has no change to assess.
 func (s *Script) Catalog(ctx context.Context,
 	query func(ctx context.Context, sql string, args ...string) ([][]*string, error)) (*Catalog, error) {
 	if err := s.assessable(); err != nil {
@@ -161,8 +161,8 @@ func (s *Script) Catalog(ctx context.Context,
 	return s.facts(ctx, query, s.searchPath())
 }
 
-// facts are what the catalog says of all that the script names, which are looked for in the schemas of path first.
-// Relations mentioned only in code within it have no names, because it is not known whether the code means them.
+// facts reads the catalog entries for everything that the script names, searching the schemas in path first. Relations
+// that appear only inside procedural code are left out of Named, because the words may not refer to them.
 func (s *Script) facts(ctx context.Context, query querier, path []string) (*Catalog, error) {
 	relations, types, functions := s.Names()
 	names := slices.Concat(relations, s.spoken())
@@ -200,7 +200,7 @@ func (s *Script) onlyRead() map[string]bool {
 		}
 	}
 	for _, st := range s.statements {
-		walk(st.node, func(m any) { // it visits a node before its children
+		walk(st.node, func(m any) { // parents are visited before their children
 			switch m := m.(type) {
 			case *pg.SelectStmt:
 				from(m.FromClause...)
@@ -230,7 +230,7 @@ func (s *Script) onlyRead() map[string]bool {
 	return names
 }
 
-// forgetSystem removes system catalogs that are only read. The copy has its own, and reading them blocks nobody.
+// forgetSystem removes system catalogs that are only read. The copy has its own, and reading them blocks no clients.
 func (c *Catalog) forgetSystem(onlyRead map[string]bool) {
 	maps.DeleteFunc(c.Named, func(name string, oid uint32) bool { return onlyRead[name] && c.relation(oid).system() })
 	named := slices.Collect(maps.Values(c.Named))
@@ -243,7 +243,7 @@ func (r *Relation) system() bool {
 	return r != nil && (strings.HasPrefix(r.Name, "pg_catalog.") || strings.HasPrefix(r.Name, "information_schema."))
 }
 
-// within is a relation's name as to_regclass reads it, in a schema if it has none.
+// within qualifies a to_regclass name with a schema, unless it has one.
 func within(schema, name string) string {
 	if strings.Contains(name, `"."`) {
 		return name
@@ -251,7 +251,7 @@ func within(schema, name string) string {
 	return quote(schema) + "." + name
 }
 
-// searchPath are the schemas that the script sets search_path to.
+// searchPath returns the schemas that the script sets search_path to.
 func (s *Script) searchPath() (out []string) {
 	for _, st := range s.statements {
 		if set := st.node.GetVariableSetStmt(); set.GetName() == "search_path" {
@@ -265,7 +265,7 @@ func (s *Script) searchPath() (out []string) {
 	return out
 }
 
-// array writes a text[] as PostgreSQL reads it.
+// array formats a text[] literal.
 func array(items []string) string {
 	quoted := make([]string, len(items))
 	for i, item := range items {
@@ -274,7 +274,7 @@ func array(items []string) string {
 	return "{" + strings.Join(quoted, ",") + "}"
 }
 
-// ReadCatalog reads the answer to CatalogSQL.
+// ReadCatalog parses the result of CatalogSQL.
 func ReadCatalog(text string) (*Catalog, error) {
 	var c Catalog
 	if err := json.Unmarshal([]byte(text), &c); err != nil {
@@ -297,7 +297,7 @@ func ReadCatalog(text string) (*Catalog, error) {
 	return &c, nil
 }
 
-// hidden stands for a relation that the role may not read.
+// hidden replaces the name of a relation that the role may not read.
 const hidden = "another relation"
 
 // Restrict rejects relations that the role may not read or that belong to the system, and hides the names of related
@@ -328,7 +328,6 @@ func (c *Catalog) Restrict() error {
 	return nil
 }
 
-// first is the first item for which a condition holds.
 func first[T any](items []T, is func(T) bool) (item T, ok bool) {
 	if i := slices.IndexFunc(items, is); i >= 0 {
 		return items[i], true
@@ -336,16 +335,15 @@ func first[T any](items []T, is func(T) bool) (item T, ok bool) {
 	return item, false
 }
 
-// relation finds a relation by its OID; nil when it is not known.
 func (c *Catalog) relation(oid uint32) *Relation {
 	r, _ := first(c.Relations, func(r *Relation) bool { return r.OID == oid })
 	return r
 }
 
-// named finds the relation that a statement names; nil when there is none.
+// named returns the relation that a statement names, or nil.
 func (c *Catalog) named(rv *pg.RangeVar) *Relation { return c.relation(c.Named[key(rv)]) }
 
-// mentioned are the relations that are named anywhere in a statement; nil stands for one that is not known.
+// mentioned returns all relations named in a statement, with nil for unknown ones.
 func (c *Catalog) mentioned(n *pg.Node) (out []*Relation) {
 	walk(n, func(m any) {
 		if rv, ok := m.(*pg.RangeVar); ok {
@@ -360,7 +358,7 @@ func (c *Catalog) typ(oid uint32) Type {
 	return t
 }
 
-// reach is a relation with those that next names for it, and for each of them in turn.
+// reach returns the transitive closure of next, starting with r.
 func (c *Catalog) reach(r *Relation, next func(*Relation) []uint32) []*Relation {
 	out := []*Relation{r}
 	for i := 0; i < len(out); i++ {
@@ -373,7 +371,7 @@ func (c *Catalog) reach(r *Relation, next func(*Relation) []uint32) []*Relation 
 	return out
 }
 
-// tree is a relation and, unless only is set, all below it.
+// tree returns a relation and, unless only is set, its descendants.
 func (c *Catalog) tree(r *Relation, only bool) []*Relation {
 	if only {
 		return []*Relation{r}
@@ -381,7 +379,7 @@ func (c *Catalog) tree(r *Relation, only bool) []*Relation {
 	return c.reach(r, func(o *Relation) []uint32 { return o.Children })
 }
 
-// partitions are a relation itself and its partitions, without tables that inherit from it; none of nil.
+// partitions returns a relation and its partitions, but not inheritance children. r may be nil.
 func (c *Catalog) partitions(r *Relation) []*Relation {
 	if r == nil {
 		return nil
@@ -389,14 +387,13 @@ func (c *Catalog) partitions(r *Relation) []*Relation {
 	return c.tree(r, r.Kind != "p")
 }
 
-// ancestors are all tables above a relation.
 func (c *Catalog) ancestors(r *Relation) []*Relation {
 	return c.reach(r, func(o *Relation) []uint32 { return o.Parents })[1:]
 }
 
-// What follows takes the number of a column, or 0 for the whole table. A relation that is not known is nil.
+// The following methods take a column number, or 0 for the whole table. Unknown relations are nil.
 
-// readers are the views that read a column, and the views of those.
+// readers returns the views that read a column, directly or through other views.
 func (c *Catalog) readers(r *Relation, column int16) []*Relation {
 	return c.reach(r, func(o *Relation) []uint32 {
 		if o == r {
@@ -406,7 +403,7 @@ func (c *Catalog) readers(r *Relation, column int16) []*Relation {
 	})[1:]
 }
 
-// readBy are the views that read a column themselves.
+// readBy returns the views that read a column directly.
 func (r *Relation) readBy(column int16) (out []uint32) {
 	for _, use := range r.Views {
 		if column == 0 || use.Column == column {
@@ -416,7 +413,7 @@ func (r *Relation) readBy(column int16) (out []uint32) {
 	return out
 }
 
-// viewsOf names the views that read a column themselves.
+// viewsOf names the views that read a column directly.
 func (c *Catalog) viewsOf(r *Relation, column int16) string {
 	var out []string
 	for _, oid := range r.readBy(column) {
@@ -428,7 +425,7 @@ func (c *Catalog) viewsOf(r *Relation, column int16) string {
 	return strings.Join(slices.Compact(out), ", ")
 }
 
-// references are the tables that foreign keys with a column refer to.
+// references returns the tables referenced by foreign keys that include a column.
 func (c *Catalog) references(r *Relation, column int16) (out []*Relation) {
 	for _, f := range r.Constraints {
 		if f.Type == "f" && (column == 0 || slices.Contains(f.Columns, column)) {
@@ -438,7 +435,7 @@ func (c *Catalog) references(r *Relation, column int16) (out []*Relation) {
 	return out
 }
 
-// referring are the tables with a foreign key that refers to a column.
+// referring returns the tables with a foreign key that references a column.
 func (c *Catalog) referring(r *Relation, column int16) (out []*Relation) {
 	for _, o := range c.Relations {
 		if slices.ContainsFunc(o.Constraints, func(f Constraint) bool {
@@ -459,12 +456,11 @@ func (c *Catalog) indexes(tables ...*Relation) (out []*Relation) {
 	return out
 }
 
-// withIndexes are tables together with their indexes.
 func (c *Catalog) withIndexes(tables ...*Relation) []*Relation {
 	return slices.Concat(tables, c.indexes(tables...))
 }
 
-// sequences are those that belong to columns of some tables.
+// sequences returns the sequences owned by the tables' columns.
 func (c *Catalog) sequences(tables ...*Relation) (out []*Relation) {
 	for _, t := range tables {
 		for _, s := range t.Sequences {
@@ -474,13 +470,13 @@ func (c *Catalog) sequences(tables ...*Relation) (out []*Relation) {
 	return out
 }
 
-// identity is the sequence of an identity column.
+// identity returns the sequence of an identity column.
 func (c *Catalog) identity(r *Relation, column int16) *Relation {
 	s, _ := first(r.Sequences, func(s Sequence) bool { return s.Identity && s.Column == column })
 	return c.relation(s.OID)
 }
 
-// owner is the table of an index or a sequence, and any other relation itself.
+// owner returns the table of an index or sequence, or else the relation itself.
 func (r *Relation) owner() *Relation {
 	if r != nil && r.Table != nil {
 		return r.Table
@@ -502,7 +498,7 @@ func (r *Relation) constraint(name string) (Constraint, bool) {
 	return first(r.Constraints, func(c Constraint) bool { return c.Name == name })
 }
 
-// keyOf is the primary key or unique constraint that an index belongs to; nil if there is none.
+// keyOf returns the primary key or unique constraint that an index backs, or nil.
 func (r *Relation) keyOf(i Index) *Constraint {
 	for _, c := range r.Constraints {
 		if c.Index == i.OID && (c.Type == "p" || c.Type == "u") {
@@ -512,7 +508,7 @@ func (r *Relation) keyOf(i Index) *Constraint {
 	return nil
 }
 
-// key is what kind of key a constraint is, as SQL.
+// key returns the SQL keyword for a key constraint.
 func (c *Constraint) key() string {
 	return map[string]string{"p": "PRIMARY KEY", "u": "UNIQUE"}[c.Type]
 }
@@ -528,7 +524,7 @@ func (r *Relation) neverNull(name string) bool {
 	return slices.ContainsFunc(r.checked(), func(p predicate) bool { return p.column == name && p.notNull })
 }
 
-// checked is what valid CHECKs prove of every row.
+// checked returns the predicates that valid CHECK constraints guarantee.
 func (r *Relation) checked() (out []predicate) {
 	for _, c := range r.Constraints {
 		if c.Type == "c" && c.Valid {

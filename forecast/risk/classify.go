@@ -8,14 +8,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// classifier tells from rules what the statements of a script do, one after the other.
+// classifier applies rules to determine the effects of a script's statements, in order.
 type classifier struct {
-	*Catalog                 // before the statement
-	made     map[string]bool // names that the script gives or takes: that one is not there is no error of who asks
-	lost     bool            // an earlier statement did not do its part, so any name may be missing
+	*Catalog                 // state before the statement
+	made     map[string]bool // names that the script creates or removes; their absence is not a user error
+	lost     bool            // an earlier statement failed or was skipped, so any name may be missing
 	st       *statement
 	step     *Step
-	err      error // the first name that the user must correct
+	err      error // the first unknown name that the user must correct
 }
 
 // Classify derives the effects of each statement from rules alone, all with the same catalog. Unknown names are
@@ -38,7 +38,7 @@ func (s *Script) Classify(c *Catalog) ([]Step, error) {
 	return steps, nil
 }
 
-// classify is the table of statements.
+// classify dispatches on the statement type.
 func (k *classifier) classify(st *statement, step *Step) error {
 	k.st, k.step, k.err = st, step, nil
 	step.Command = commandOf(st.node)
@@ -130,17 +130,16 @@ func (k *classifier) find(name string, location int32, missingOK bool) *Relation
 		k.step.Fails = e.Message
 	case k.err == nil:
 		k.err = k.st.at(e, location).
-			WithHint("Write its schema in front of it, or set search_path as for the migration itself.")
+			WithHint("Qualify the name with its schema, or set search_path as for the migration itself.")
 	}
 	return r
 }
 
-// rel resolves a relation as a statement names it.
 func (k *classifier) rel(r *pg.RangeVar, missingOK bool) *Relation {
 	return k.find(key(r), r.GetLocation(), missingOK)
 }
 
-// makes notes that the script gives a name in the schema of a relation.
+// makes records that the script creates a name in a relation's schema.
 func (k *classifier) makes(name string, beside *pg.RangeVar) {
 	k.made[quote(name)] = true
 	k.made[key(&pg.RangeVar{Schemaname: beside.Schemaname, Relname: name})] = true

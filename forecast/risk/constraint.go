@@ -34,7 +34,8 @@ func (a *alteration) addConstraint(con *pg.Constraint) change {
 	return catalogOnly(AccessExclusive, true)
 }
 
-// columnsOf is the column of an expression if there is only one, as PostgreSQL names a CHECK after it.
+// columnsOf returns an expression's column if it has exactly one. PostgreSQL names a CHECK constraint after that
+// column.
 func columnsOf(expr *pg.Node) (out []string) {
 	walk(expr, func(m any) {
 		if c, ok := m.(*pg.ColumnRef); ok && !slices.Contains(out, last(c.Fields)) {
@@ -47,7 +48,7 @@ func columnsOf(expr *pg.Node) (out []string) {
 	return out
 }
 
-// nameOf is a constraint's name, or else the one that PostgreSQL makes of the table's and these words.
+// nameOf returns a constraint's name, or the one that PostgreSQL would generate from the table name and words.
 func (a *alteration) nameOf(con *pg.Constraint, words ...string) string {
 	if con.Conname != "" {
 		return con.Conname
@@ -66,8 +67,8 @@ func (a *alteration) nameOf(con *pg.Constraint, words ...string) string {
 	return name
 }
 
-// replacing is the statement that adds a constraint together with the subcommands that drop what it takes the place of,
-// so that the table is never without either.
+// replacing returns a statement that adds a constraint and drops the ones that it replaces, so that the table always
+// has one of them.
 func (a *alteration) replacing(con *pg.Constraint, name string) []string {
 	kinds := map[pg.ConstrType]string{pg.ConstrType_CONSTR_PRIMARY: "pu", pg.ConstrType_CONSTR_UNIQUE: "pu",
 		pg.ConstrType_CONSTR_FOREIGN: "f", pg.ConstrType_CONSTR_CHECK: "c"}
@@ -111,7 +112,8 @@ func (a *alteration) addForeignKey(con *pg.Constraint) change {
 		work: func(*Relation) Effect { return Effect{Scan: scans, Check: scans} }}
 }
 
-// nullable are those columns of a primary key that may hold NULL as far as the catalog knows; none of another key.
+// nullable returns the columns of a primary key that the catalog does not prove to be NOT NULL. It returns nil for
+// other keys.
 func (a *alteration) nullable(con *pg.Constraint, columns []string) []string {
 	if con.Contype != pg.ConstrType_CONSTR_PRIMARY {
 		return nil
@@ -130,12 +132,12 @@ func (a *alteration) useIndex(con *pg.Constraint) change {
 	if !index.Unique || !index.Valid || !index.Whole || index.Expressions {
 		a.step.Fails = fmt.Sprintf("index %q is not a valid unique index of plain columns", con.Indexname)
 	}
-	if con.Conname != "" && con.Conname != con.Indexname { // it is renamed
+	if con.Conname != "" && con.Conname != con.Indexname { // the index is renamed
 		a.step.locks(ShareUpdateExclusive, a.relation(index.OID))
 	}
 	nullable := a.nullable(con, a.r.names(index.Columns))
 	if len(nullable) > 0 {
-		a.step.note("its columns may hold NULL as far as the catalog knows: every row is looked at")
+		a.step.note("its columns may hold NULL according to the catalog, so every row is checked")
 		for _, c := range nullable {
 			a.step.say(notNullSteps(written(a.rv), c)...)
 		}
@@ -163,7 +165,7 @@ func (a *alteration) addKey(con *pg.Constraint) change {
 	return ch
 }
 
-// saferKey builds the key's index beside reads and writes; it only becomes the constraint's under the lock.
+// saferKey suggests building the key's index concurrently, and taking the lock only to attach it.
 func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
 	columns := parts(con.Keys)
 	words := append(slices.Clone(columns), "key")
@@ -179,7 +181,7 @@ func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
 	}
 	name := a.nameOf(con, words...)
 	index := name
-	if _, taken := a.r.index(name); taken { // by the key that this one replaces
+	if _, taken := a.r.index(name); taken { // taken by the key being replaced
 		index = withSuffix(name, "_new")
 	}
 	a.step.say(deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: &pg.IndexStmt{Idxname: index, Relation: a.rv,

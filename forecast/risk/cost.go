@@ -8,38 +8,38 @@ import (
 )
 
 // Rates are a server's throughput per second. The defaults are about half of what one core of a small virtual machine
-// reached in memory, and all of it for indexes of random text (see agent/predict/rates). Servers that read from disk are
-// slower, those with parallel workers faster. Factor is the uncertainty of hold times each way, at the 10 % and 90 %
-// points.
+// achieved in memory, except Index, which is the full rate for random text (see agent/predict/rates). Servers that read
+// from disk are slower, and those with parallel workers are faster. Factor is the multiplicative uncertainty of hold
+// times at the 10th and 90th percentiles.
 type Rates struct {
 	Scan    float64 // bytes read and checked
 	Lookup  float64 // rows looked up in another table
-	Rewrite float64 // bytes of rows written anew
-	Index   float64 // index entries sorted and written, over the binary logarithm of the rows
+	Rewrite float64 // bytes of rows rewritten
+	Index   float64 // index entries sorted and written, times log2(rows)
 	Change  float64 // rows updated or deleted one by one
 	Copy    float64 // bytes of files copied
-	Replay  float64 // bytes of write-ahead log that a replica applies
+	Replay  float64 // bytes of WAL that a replica applies
 	Factor  float64
-	// Measured is when; zero for the shipped rates.
+	// Measured is the time of calibration, or zero for the default rates.
 	Measured time.Time
-	// Renew gives the rates as they are by now, since tests of releases correct them while an agent runs; it may be nil.
+	// Renew, if set, returns the current rates. Release tests correct them while the agent runs.
 	Renew interface{ Rates() Rates } `json:"-"`
 
-	corrected [kinds]time.Time // when each was, in the order of pairs; zero if it never was
+	corrected [kinds]time.Time // time of each rate's last correction, in the order of pairs
 }
 
-// DefaultRates apply without a measurement on the primary's hardware.
+// DefaultRates apply if the primary's hardware has not been measured.
 var DefaultRates = Rates{Scan: 300e6, Lookup: 1e6, Rewrite: 60e6, Index: 8e6, Change: 25e3, Copy: 200e6,
 	Replay: 60e6, Factor: 3}
 
 // instant is the duration of a catalog change in seconds.
 const instant = 0.01
 
-// handful is of how many rows any index is built in a moment.
+// handful is the row count up to which any index build is negligible.
 const handful = 2000
 
-// cost is an effect's work in seconds, and its bytes on disk and in the WAL. The seconds lack an index of the access
-// method untimed.
+// cost is an effect's duration in seconds, and its bytes on disk and in the WAL. seconds excludes an index build with
+// the access method untimed.
 type cost struct {
 	seconds, disk, wal float64
 	untimed            string
@@ -49,7 +49,6 @@ func (c cost) add(o cost) cost {
 	return cost{c.seconds + o.seconds, c.disk + o.disk, c.wal + o.wal, cmp.Or(c.untimed, o.untimed)}
 }
 
-// costOf is an effect's cost at a size.
 func (r Rates) costOf(e Effect, t Table, rows, factor float64) cost {
 	heap, index, toast := t.Heap*factor, t.Index*factor, t.Toast*factor
 	oneIndex := rows * 24
@@ -75,7 +74,8 @@ func (r Rates) costOf(e Effect, t Table, rows, factor float64) cost {
 	return c
 }
 
-// quantiles returns a cost at the 10 %, 50 % and 90 % points of a table's size, without the uncertainty of the rates.
+// quantiles returns the cost at the 10th, 50th and 90th percentiles of a table's size, without the uncertainty of the
+// rates.
 func (r Rates) quantiles(e Effect, t Table, day int) (q [3]cost) {
 	rows, factor := t.at(day)
 	for i, s := range [][2]float64{{rows.P10, factor.P10}, {rows.P50, factor.P50}, {rows.P90, factor.P90}} {

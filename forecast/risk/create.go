@@ -46,7 +46,7 @@ func (k *classifier) createTable(n *pg.CreateStmt) {
 // saferPartition creates the table first and then attaches it, which takes a weaker lock on the parent.
 func (k *classifier) saferPartition(n *pg.CreateStmt, above *Relation, parent *pg.RangeVar) {
 	if slices.ContainsFunc(n.TableElts, func(e *pg.Node) bool { return e.GetColumnDef() != nil }) {
-		return // options of a column have no place beside LIKE
+		return // column options cannot be combined with LIKE
 	}
 	const all = 0x7fffffff // INCLUDING ALL
 	like := &pg.TableLikeClause{Relation: parent, Options: all}
@@ -63,7 +63,7 @@ func (k *classifier) saferPartition(n *pg.CreateStmt, above *Relation, parent *p
 	if table == nil || attached == nil {
 		return
 	}
-	if slices.ContainsFunc(above.Sequences, func(s Sequence) bool { return s.Identity }) { // a partition has its parent's
+	if slices.ContainsFunc(above.Sequences, func(s Sequence) bool { return s.Identity }) { // a partition uses its parent's identity
 		table[0] = strings.Replace(table[0], "INCLUDING ALL", "INCLUDING ALL EXCLUDING IDENTITY", 1)
 	}
 	k.step.say(table[0], attached[0])

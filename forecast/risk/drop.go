@@ -6,7 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// drop handles DROP of everything that is a relation or belongs to one.
+// drop handles DROP of relations and of objects that belong to one.
 func (k *classifier) drop(n *pg.DropStmt) {
 	k.step.Command = "DROP " + objectName(n.RemoveType)
 	for _, o := range n.Objects {
@@ -36,7 +36,7 @@ func (k *classifier) drop(n *pg.DropStmt) {
 	}
 }
 
-// dropIndex locks the table too, and with CONCURRENTLY neither reads nor writes of it.
+// dropIndex also locks the table. With CONCURRENTLY, it blocks neither reads nor writes.
 func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 	if r.Table == nil {
 		k.step.Fails = r.Name + " is not an index"
@@ -67,7 +67,7 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 	needed := slices.ContainsFunc(k.referring(r.Table, 0), func(o *Relation) bool {
 		return slices.ContainsFunc(o.Constraints, func(f Constraint) bool { return f.Type == "f" && f.Index == r.OID })
 	})
-	if r.Kind == "i" && !needed { // PostgreSQL takes one at a time, and no CASCADE
+	if r.Kind == "i" && !needed { // CONCURRENTLY allows only one index and no CASCADE
 		k.step.say(k.st.changed(func(n *pg.Node) {
 			s := n.GetDropStmt()
 			s.Concurrent, s.Behavior, s.Objects = true, pg.DropBehavior_DROP_RESTRICT, []*pg.Node{o}
@@ -90,7 +90,8 @@ func (k *classifier) dropRelation(n *pg.DropStmt, r *Relation) {
 	k.step.locks(AccessExclusive, k.takenAlong(n.Behavior, r, r)...)
 }
 
-// takenAlong are the tables whose foreign keys refer to one, but for some: CASCADE drops or empties them too.
+// takenAlong returns the tables, except those in but, whose foreign keys reference r and which CASCADE therefore
+// affects.
 func (k *classifier) takenAlong(b pg.DropBehavior, r *Relation, but ...*Relation) (out []*Relation) {
 	for _, o := range k.referring(r, 0) {
 		if !slices.Contains(but, o) && k.step.cascades(b, "a foreign key of "+o.Name+" refers to "+r.Name) {

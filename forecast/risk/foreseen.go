@@ -1,7 +1,7 @@
 package risk
 
-// foreseen has the effect of the usual statement for each kind of change that package hazard forecasts: a type change
-// with a rewrite, a validated constraint, an index built without CONCURRENTLY.
+// foreseen maps each kind of change that package hazard forecasts to the effect of its usual statement, such as a type
+// change with a rewrite, a validated constraint or an index built without CONCURRENTLY.
 var foreseen = map[string]Effect{
 	"add_column":      {Lock: AccessExclusive},
 	"drop_column":     {Lock: AccessExclusive},
@@ -19,7 +19,7 @@ var foreseen = map[string]Effect{
 	"add_partition":   {Lock: AccessExclusive},
 }
 
-// entry is about the size of an index entry. It gives the number of a table's indexes from their bytes.
+// entry is the approximate size of an index entry, used to estimate a table's number of indexes.
 const entry = 30
 
 // Foreseen assesses a kind of change on a table at a future day, from the outlook alone; ok is false for a kind

@@ -33,7 +33,7 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 		return
 	}
 	build := Effect{Lock: Share, Builds: 1, Method: n.AccessMethod}
-	if r.Kind != "p" || !n.Relation.Inh { // tables that inherit get none
+	if r.Kind != "p" || !n.Relation.Inh { // inheritance children get no index
 		k.step.on(build, r)
 		if r.Kind != "p" {
 			k.step.say(k.st.changed(func(n *pg.Node) { n.GetIndexStmt().Concurrent = true })...)
@@ -51,8 +51,8 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 	k.perPartition(n, r, Index{})
 }
 
-// form is what PostgreSQL compares of two indexes to find out whether a partition's can be a part of the one above:
-// not their names, their order or how they are stored.
+// form returns the part of an index definition that PostgreSQL compares to decide whether a partition's index can be
+// attached. It omits the name, sort order and storage options.
 func form(n *pg.IndexStmt) string {
 	s := proto.Clone(n).(*pg.IndexStmt)
 	s.Idxname, s.Options, s.TableSpace, s.Concurrent, s.IfNotExists = "", nil, "", false, false
@@ -64,7 +64,6 @@ func form(n *pg.IndexStmt) string {
 	return strings.Join(deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: s}}), "")
 }
 
-// form is that of its definition.
 func (i Index) form() string {
 	tree, err := pgquery.Parse(i.Definition)
 	if err != nil || len(tree.Stmts) == 0 {
@@ -73,12 +72,12 @@ func (i Index) form() string {
 	return form(tree.Stmts[0].Stmt.GetIndexStmt())
 }
 
-// match is an index that becomes a part of a new one of the table above, so that none is built.
+// match returns an existing index that a new index on the parent would attach instead of building one.
 func (r *Relation) match(form string) (Index, bool) {
 	return first(r.Indexes, func(i Index) bool { return i.Valid && i.Parent == 0 && i.form() == form })
 }
 
-// below is a partitioned table with its partitions, but for those of a partition that has a match for its index.
+// below returns a partitioned table and its partitions, except those under a partition that has a matching index.
 func (c *Catalog) below(r *Relation, form string) []*Relation {
 	return c.reach(r, func(o *Relation) []uint32 {
 		if _, has := o.match(form); has && o != r {
@@ -88,7 +87,7 @@ func (c *Catalog) below(r *Relation, form string) []*Relation {
 	})
 }
 
-// usualName is the one that PostgreSQL gives an index without a name.
+// usualName returns the name that PostgreSQL generates for an unnamed index.
 func usualName(n *pg.IndexStmt) string {
 	words := []string{n.Relation.Relname}
 	for _, p := range n.IndexParams {
@@ -97,7 +96,8 @@ func usualName(n *pg.IndexStmt) string {
 	return strings.Join(append(words, "idx"), "_")
 }
 
-// leftover is CREATE INDEX with the name of an index that there is. PostgreSQL does not look whether that one is valid.
+// leftover handles CREATE INDEX with the name of an existing index. PostgreSQL does not check whether that index is
+// valid.
 func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 	lock := Share
 	if n.Concurrent {
@@ -114,7 +114,7 @@ func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 	k.step.breaks(Break{Object: "index " + old.Name, How: "left INVALID by an earlier attempt: no query uses it, and " +
 		"nothing is built"})
 	k.step.Remedy = true
-	if r.Kind == "p" { // it lacks parts, and becomes valid with the last
+	if r.Kind == "p" { // it becomes valid when its last partition index is attached
 		nested := func(t *Relation) bool { return t != r && t.Kind == "p" }
 		if old.form() == form(n) && !slices.ContainsFunc(k.tree(r, false), nested) {
 			k.perPartition(n, r, old)
@@ -125,12 +125,12 @@ func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 	k.step.say(k.st.changed(func(n *pg.Node) { n.GetIndexStmt().Concurrent = true })...)
 }
 
-// perPartition is the safer way for a partitioned table: an index on each partitioned table alone, one on each other
-// partition CONCURRENTLY, and ATTACH PARTITION for each. The last one makes those above valid. begun is the index of the
-// table itself, if there is one that lacks parts.
+// perPartition suggests the safer alternative for a partitioned table: an index on ONLY each partitioned table, a
+// concurrent index on each leaf partition, and ATTACH PARTITION for each. The last attachment makes the parent indexes
+// valid. begun is the table's incomplete index, if it has one.
 func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 	name, wanted := cmp.Or(n.Idxname, usualName(n)), form(n)
-	names := map[*Relation]string{} // of the indexes, with their schemas
+	names := map[*Relation]string{} // qualified index names
 	for _, t := range k.below(r, wanted) {
 		if len(k.step.Safer) > 8 { // four partitions
 			k.step.say("-- and so on for every partition")
@@ -161,7 +161,7 @@ func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 	}
 }
 
-// alterIndex never touches the rows of the table.
+// alterIndex never touches the table's rows.
 func (k *classifier) alterIndex(n *pg.AlterTableStmt, r *Relation) {
 	for _, c := range n.Cmds {
 		lock := AccessExclusive
@@ -176,7 +176,6 @@ func (k *classifier) alterIndex(n *pg.AlterTableStmt, r *Relation) {
 	}
 }
 
-// concurrently says whether a REINDEX is done so.
 func concurrently(n *pg.ReindexStmt) bool {
 	return slices.ContainsFunc(n.Params, func(p *pg.Node) bool { return p.GetDefElem().GetDefname() == "concurrently" })
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Measured is work that was timed on this host.
+// Measured is an amount of work timed on this host.
 type Measured struct {
 	At      time.Time `json:"at"`
 	Seconds float64   `json:"seconds"`
@@ -13,21 +13,21 @@ type Measured struct {
 }
 
 const (
-	// shortest is the time in seconds below which a measurement tells more of the host's other work.
+	// shortest is the duration in seconds below which a measurement is mostly noise.
 	shortest = 0.1
-	// farthest is how many times faster or slower than expected a measurement counts at most.
+	// farthest caps the ratio between a measurement and its expected value.
 	farthest = 4
-	// remembered is how many measurements a rate rests on. More weigh the latest one as if there were no others, so that
-	// rates follow a host that has changed.
+	// remembered caps the weight of earlier measurements, so that rates follow a host that has changed.
 	remembered = 4
 )
 
-// Learn corrects the rates by what was measured since they were, the oldest first. A rate is about the geometric mean of
-// itself and of what was measured for it. So one odd measurement moves it by a factor of 2 at most, later by 1.3, while
-// several that agree prevail. Work of several kinds corrects each rate by its share of the time.
+// Learn corrects the rates with the measurements made since calibration, oldest first. Each rate becomes roughly the
+// geometric mean of its old value and its measurements. One outlier changes a rate by a factor of at most 2, and later
+// of 1.3, while several consistent measurements prevail. Mixed work corrects each rate in proportion to its share of
+// the time.
 func (r Rates) Learn(all []Measured) Rates {
 	since := r.Measured
-	var seen [kinds]float64 // how many measurements each rate rests on
+	var seen [kinds]float64 // number of measurements behind each rate
 	for _, m := range all {
 		expected, took := r.seconds(m.Work), m.Seconds-instant
 		if m.Seconds < shortest || m.At.Before(since) || !(expected > 0) || math.IsInf(expected, 0) {
@@ -47,7 +47,7 @@ func (r Rates) Learn(all []Measured) Rates {
 	return r
 }
 
-// basis are the rates with the time at which that was measured on which most of a step's duration rests.
+// basis returns the rates, with Measured set to the measurement time of the rate that dominates a step's duration.
 func (o *Outlook) basis(s Step, day int) Rates {
 	r, longest := o.Rates, 0.0
 	for _, e := range s.Effects {
@@ -66,7 +66,7 @@ func (o *Outlook) basis(s Step, day int) Rates {
 	return r
 }
 
-// renewed is the outlook with the rates as they are by now.
+// renewed returns the outlook with the current rates.
 func (o *Outlook) renewed() *Outlook {
 	if o.Rates.Renew == nil {
 		return o

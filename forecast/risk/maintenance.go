@@ -46,18 +46,18 @@ func (k *classifier) vacuum(n *pg.VacuumStmt) {
 	}
 }
 
-// rewriteWhole is what CLUSTER and VACUUM FULL do.
+// rewriteWhole records the effect of CLUSTER and VACUUM FULL.
 func (k *classifier) rewriteWhole(r *Relation) {
 	if r == nil {
 		return
 	}
 	k.step.on(Effect{Lock: AccessExclusive, Rewrite: true}, k.partitions(r)...)
 	k.step.locks(AccessExclusive, k.indexes(k.partitions(r)...)...)
-	k.step.note("pg_repack and pg_squeeze do the same beside reads and writes")
+	k.step.note("pg_repack and pg_squeeze do the same without blocking reads and writes")
 }
 
 // everyTable notes that the statement rewrites or reindexes all tables of a schema or database, one after the other.
 func (k *classifier) everyTable() {
-	k.step.breaks(Break{Object: "any table", How: "locked while its rows or indexes are written anew; " +
-		"name one table for how long"})
+	k.step.breaks(Break{Object: "any table", How: "locked while its rows or indexes are rewritten; " +
+		"name a single table to get a duration"})
 }

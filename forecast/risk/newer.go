@@ -9,13 +9,13 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// newer marks syntax of PostgreSQL 18, which the parser of 17 does not know.
+// newer flags PostgreSQL 18 syntax, which the version 17 parser does not accept.
 type newer struct {
 	virtual    bool // GENERATED ... VIRTUAL
 	unenforced bool // NOT ENFORCED
-	notNull    bool // ADD [CONSTRAINT c] NOT NULL column, read as CHECK (column IS NOT NULL)
+	notNull    bool // ADD [CONSTRAINT c] NOT NULL column, parsed as a CHECK
 	overlaps   bool // a key WITHOUT OVERLAPS
-	other      bool // words that make no difference here
+	other      bool // syntax that does not affect the assessment
 }
 
 func (n newer) any() bool { return n != newer{} }
@@ -23,15 +23,16 @@ func (n newer) any() bool { return n != newer{} }
 // translation rewrites a statement token by token.
 type translation struct {
 	text  string
-	words []string // in lower case
-	at    [][2]int // where they stand
+	words []string // lowercased tokens
+	at    [][2]int // byte ranges of the tokens
 	out   strings.Builder
-	from  int // what is before it is written
+	from  int // text before this offset has been written
 	newer newer
 }
 
-// older rewrites syntax of 18 for the parser of 17: VIRTUAL as STORED, a table's NOT NULL constraint as a CHECK, NOT
-// ENFORCED as NOT VALID where 17 has that, and what else is new it leaves out. ok is false if there is none.
+// older rewrites PostgreSQL 18 syntax for the version 17 parser. VIRTUAL becomes STORED, a table-level NOT NULL
+// constraint becomes a CHECK, NOT ENFORCED becomes NOT VALID where possible, and other new syntax is removed. ok is
+// false if there is none.
 func older(text string) (plain string, n newer, ok bool) {
 	scan, err := pgquery.Scan(text)
 	if err != nil {
@@ -46,7 +47,7 @@ func older(text string) (plain string, n newer, ok bool) {
 		t.at = append(t.at, [2]int{int(k.Start), int(k.End)})
 	}
 	depth, generated := 0, -1
-	clause := "" // the subcommand of ALTER TABLE under way
+	clause := "" // the current ALTER TABLE subcommand
 	for i, word := range t.words {
 		switch word {
 		case "(":
@@ -74,7 +75,7 @@ func older(text string) (plain string, n newer, ok bool) {
 	return t.out.String() + text[t.from:], t.newer, t.newer.any()
 }
 
-// word18 translates a word that stands for itself.
+// word18 translates a single keyword.
 func (t *translation) word18(i int, clause string, depth int) {
 	negated := t.word(i-1) == "not"
 	constraint := slices.Contains([]string{"add constraint", "add check", "add foreign"}, clause)
@@ -113,7 +114,8 @@ func (t *translation) word18(i int, clause string, depth int) {
 	}
 }
 
-// beginsTableConstraint says whether a word follows ADD or begins an element of CREATE TABLE, apart from CONSTRAINT name.
+// beginsTableConstraint reports whether a word follows ADD or starts an element of CREATE TABLE, ignoring "CONSTRAINT
+// name".
 func (t *translation) beginsTableConstraint(i, depth int) bool {
 	if t.word(i-2) == "constraint" {
 		i -= 2
@@ -122,15 +124,15 @@ func (t *translation) beginsTableConstraint(i, depth int) bool {
 	return before == "add" || t.word(0) == "create" && depth == 1 && (before == "(" || before == ",")
 }
 
-// ofForeignKey says whether a word stands in one of the two column lists of a foreign key.
+// ofForeignKey reports whether a word is in either column list of a foreign key.
 func (t *translation) ofForeignKey(i int) bool {
 	for i >= 0 && t.words[i] != "(" {
 		i--
 	}
-	return t.word(i-2) == "foreign" || t.word(i-2) == "references" || t.word(i-4) == "references" // with a schema
+	return t.word(i-2) == "foreign" || t.word(i-2) == "references" || t.word(i-4) == "references" // schema-qualified
 }
 
-// word is one of the words; empty outside of them.
+// word returns token i, or "" if i is out of range.
 func (t *translation) word(i int) string {
 	if i < 0 || i >= len(t.words) {
 		return ""
@@ -138,9 +140,9 @@ func (t *translation) word(i int) string {
 	return t.words[i]
 }
 
-// replace writes something else for the words from first to last.
+// replace replaces the tokens from first to last.
 func (t *translation) replace(first, last int, by string) {
-	if t.at[first][0] < t.from { // only in a statement that is wrong anyway
+	if t.at[first][0] < t.from { // happens only in invalid statements
 		return
 	}
 	t.out.WriteString(t.text[t.from:t.at[first][0]] + by)

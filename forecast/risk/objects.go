@@ -7,8 +7,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// object handles objects that are not relations: types, functions, schemas, extensions, roles, privileges. What
-// clients may miss is a Break; dropped tables show on the copy.
+// object handles objects that are not relations: types, functions, schemas, extensions, roles and privileges. Anything
+// that clients may depend on becomes a Break. Dropped tables are detected by the trial run.
 func (k *classifier) object(n *pg.Node) {
 	gone := func(what, how string) { k.step.breaks(Break{Object: what, How: how}) }
 	switch s := n.Node.(type) {
@@ -69,7 +69,7 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 			continue
 		}
 		identity := r.identity()
-		if r.Identity == "f" { // every row is sent whole: the filter may have any column, and the list must have all
+		if r.Identity == "f" { // with REPLICA IDENTITY FULL, the filter may use any column and the list must have all
 			identity = r.columnNames()
 		}
 		if identity == nil || r.Identity == "n" {
@@ -89,7 +89,7 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 	}
 }
 
-// changes says whether a publication has updates or deletes.
+// changes reports whether a publication publishes updates or deletes.
 func changes(options []*pg.Node) bool {
 	o, ok := first(options, func(n *pg.Node) bool { return n.GetDefElem().GetDefname() == "publish" })
 	what := o.GetDefElem().GetArg().GetString_().GetSval()
@@ -103,7 +103,7 @@ func (r *Relation) columnNames() (names []string) {
 	return names
 }
 
-// identity are the columns that tell its rows apart in the log, as far as an index does; nil without one.
+// identity returns the columns of the replica identity index or primary key, or nil.
 func (r *Relation) identity() []string {
 	i, ok := first(r.Indexes, func(i Index) bool { return i.Identity })
 	if !ok {
@@ -119,7 +119,7 @@ func containsAll(all, some []string) bool {
 	return !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(all, s) })
 }
 
-// commands are the statements whose name is not the parser's word for their kind.
+// commands lists the statements whose command name differs from the parser's node name.
 var commands = map[string]string{
 	"ALTER_DATABASE_SET": "ALTER DATABASE", "ALTER_ENUM": "ALTER TYPE", "ALTER_EVENT_TRIG": "ALTER EVENT TRIGGER",
 	"ALTER_ROLE_SET": "ALTER ROLE", "ALTER_SEQ": "ALTER SEQUENCE", "COMPOSITE_TYPE": "CREATE TYPE",
@@ -131,7 +131,7 @@ var commands = map[string]string{
 	"VARIABLE_SET": "SET", "VARIABLE_SHOW": "SHOW", "VIEW": "CREATE VIEW",
 }
 
-// commandOf names a statement by the parser's word for its kind.
+// commandOf derives a statement's command name from its node type.
 func commandOf(n *pg.Node) string {
 	m := n.ProtoReflect()
 	kind := m.WhichOneof(m.Descriptor().Oneofs().Get(0)).Name()
@@ -142,7 +142,7 @@ func commandOf(n *pg.Node) string {
 	return strings.ReplaceAll(word, "_", " ")
 }
 
-// objectOf names what DROP or ALTER is about when that is no relation and does not stand on one; empty for others.
+// objectOf names the object of a DROP or ALTER. It returns "" for a relation or an object that belongs to one.
 func objectOf(kind pg.ObjectType, n *pg.Node) string {
 	if len(dropped(kind, n)) > 0 {
 		return ""

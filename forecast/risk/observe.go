@@ -27,20 +27,20 @@ type shape struct {
 	Name    string            `json:"name"`
 	Kind    string            `json:"kind"`
 	File    uint32            `json:"file"`
-	Table   uint32            `json:"table"`   // of an index
-	Read    int64             `json:"read"`    // rows, by scans or through an index
-	Changed int64             `json:"changed"` // rows, by UPDATE and DELETE
-	Added   int64             `json:"added"`   // rows
+	Table   uint32            `json:"table"`   // the table of an index
+	Read    int64             `json:"read"`    // rows read by scans or through an index
+	Changed int64             `json:"changed"` // rows updated or deleted
+	Added   int64             `json:"added"`   // rows inserted
 	Method  string            `json:"method"`  // access method of an index
 	Columns map[string]string `json:"columns"` // names by number
-	// numbers of the columns that are NOT NULL and that nothing but an INSERT fills; a trigger before it may fill any
+	// Required lists the numbers of NOT NULL columns that an INSERT must supply. A BEFORE INSERT trigger may fill any
+	// column.
 	Required []string `json:"required"`
 }
 
-// stored says whether it has rows of its own.
 func (s shape) stored() bool { return s.Kind == "r" || s.Kind == "m" }
 
-// modes are the locks as pg_locks spells them.
+// modes maps the lock names in pg_locks.
 var modes = map[string]Lock{"AccessShareLock": AccessShare, "RowShareLock": RowShare, "RowExclusiveLock": RowExclusive,
 	"ShareUpdateExclusiveLock": ShareUpdateExclusive, "ShareLock": Share, "ShareRowExclusiveLock": ShareRowExclusive,
 	"ExclusiveLock": Exclusive, "AccessExclusiveLock": AccessExclusive}
@@ -68,7 +68,7 @@ func observe(ctx context.Context, db Scratch, was *snapshot) (*snapshot, error) 
 	}
 	for _, l := range found.Locks {
 		s.locks[l.OID] = max(s.locks[l.OID], modes[l.Mode])
-		delete(s.relations, l.OID) // it may be dropped
+		delete(s.relations, l.OID) // it may have been dropped
 	}
 	for _, r := range found.Relations {
 		s.relations[r.OID] = r
@@ -76,7 +76,7 @@ func observe(ctx context.Context, db Scratch, was *snapshot) (*snapshot, error) 
 	return s, nil
 }
 
-// inspect takes a new snapshot of the copy, based on an earlier one where nothing changed since.
+// inspect takes a new snapshot of the copy, reusing the unchanged parts of was.
 func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
 	now, err := observe(ctx, r.db, was)
 	if err == nil {
@@ -85,8 +85,8 @@ func (r *rehearsal) inspect(ctx context.Context, was *snapshot) error {
 	return err
 }
 
-// locksAll reports whether a statement holds a lock on every relation that it changed. One that runs code may have
-// renamed a schema.
+// locksAll reports whether a statement locks every relation that it changes. Procedural code does not, because it may
+// rename a schema.
 func locksAll(n *pg.Node) bool {
 	switch s := n.Node.(type) {
 	case *pg.Node_AlterTableStmt, *pg.Node_IndexStmt, *pg.Node_CreateStmt, *pg.Node_ViewStmt,
@@ -98,7 +98,7 @@ func locksAll(n *pg.Node) bool {
 	return changesRows(n)
 }
 
-// committed is the same snapshot for the next transaction.
+// committed returns the snapshot with locks and counters reset for the next transaction.
 func (s *snapshot) committed() *snapshot {
 	next := &snapshot{relations: map[uint32]shape{}, locks: map[uint32]Lock{}}
 	for oid, r := range s.relations {
@@ -108,9 +108,9 @@ func (s *snapshot) committed() *snapshot {
 	return next
 }
 
-// seen returns a statement's effects on existing relations. New files mean a rewrite. An index with a new OID and an
-// old file was taken over, not built. The copied rows of a large table represent all, unless they are known to
-// include all changes.
+// seen returns a statement's observed effects on existing relations. A new file means a rewrite. An index with a new
+// OID but an old file was reused, not built. The copied rows of a large table are treated as a sample, unless they are
+// known to include all changed rows.
 func seen(was, now *snapshot, c *Catalog) map[uint32]Effect {
 	files := map[uint32]bool{}
 	for _, r := range was.relations {
@@ -148,7 +148,7 @@ func seen(was, now *snapshot, c *Catalog) map[uint32]Effect {
 	return out
 }
 
-// sources are the relations whose rows a statement may read. Into others it only puts new ones.
+// sources returns the relations whose rows a statement may read, excluding insert targets.
 func (c *Catalog) sources(n *pg.Node) (out []*Relation) {
 	var targets []*pg.RangeVar
 	walk(n, func(m any) {
@@ -168,8 +168,8 @@ func (c *Catalog) sources(n *pg.Node) (out []*Relation) {
 	return out
 }
 
-// copying finds the table from whose rows a statement makes others, the largest that it names and reads, and how much
-// work they are for each of its rows. Code names nothing: of what it reads, only scans count.
+// copying finds the table from which a statement copies rows, taken to be the largest that it names and reads, and the
+// work per source row. For procedural code, only observed reads count.
 func (r *rehearsal) copying(n *pg.Node, was *snapshot) (from uint32, each Work) {
 	var w Work
 	for oid, s := range r.now.relations {
@@ -191,7 +191,7 @@ func (r *rehearsal) copying(n *pg.Node, was *snapshot) (from uint32, each Work) 
 	rows := 0
 	for _, rel := range r.all.Relations {
 		size := rel.Filled
-		if rel.Copied > 0 { // a part of more than any whole table has
+		if rel.Copied > 0 { // a partly copied table is larger than any fully copied one
 			size += WholeTable
 		}
 		reads := r.now.relations[rel.OID].Read > was.relations[rel.OID].Read
@@ -202,7 +202,7 @@ func (r *rehearsal) copying(n *pg.Node, was *snapshot) (from uint32, each Work) 
 			from, rows, each = rel.OID, size, w.times(1/float64(rel.Filled))
 		}
 	}
-	if 20*each.Change <= 1 { // chosen rows, of which the copy has more than its share
+	if 20*each.Change <= 1 { // selected rows, which the copy over-represents
 		return 0, Work{}
 	}
 	return from, each
@@ -213,7 +213,7 @@ func lost(was, now *snapshot, relation func(shape) *Relation) []Break {
 	var out []Break
 	for _, oid := range slices.Sorted(maps.Keys(was.relations)) {
 		r, after := was.relations[oid], now.relations[oid]
-		// of a whole type the statement itself tells
+		// The rules already report a dropped composite type.
 		if r.Table != 0 || relation(r) == nil || r.Kind == "c" && after.Name == "" {
 			continue
 		}

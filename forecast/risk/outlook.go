@@ -12,17 +12,17 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// Outlook describes the database at the time of a script. Unknown figures are NaN.
+// Outlook describes the database at the time when a script runs. Unknown values are NaN.
 type Outlook struct {
 	Now        time.Time
 	Tables     map[string]Table // by schema.name
 	Statements []Statement
-	// the load at the end of each coming day, as a factor of that in Statements; empty when its growth is not known
+	// Load is the load at the end of each coming day, relative to Statements. It is empty if the growth is unknown.
 	Load            []forecast.Quantiles
 	Rates           Rates
-	FreeConnections float64 // that statements may wait in
+	FreeConnections float64 // available to blocked statements
 	DiskFree        float64 // bytes
-	Snapshot        float64 // expected seconds until every transaction of now has ended
+	Snapshot        float64 // expected seconds until all current transactions have ended
 }
 
 // Table is a table's current size and its expected rows at the end of each day.
@@ -30,7 +30,7 @@ type Table struct {
 	Rows, Heap, Index, Toast float64
 	Days                     []forecast.Quantiles
 	Readers, Writers         Wait
-	Unsized                  bool // nothing but the waits is known
+	Unsized                  bool // only the waits are known
 }
 
 // Wait is how many seconds transactions are expected to hold a table, on average and, if known, in each coming hour.
@@ -38,11 +38,10 @@ type Table struct {
 type Wait struct {
 	Mean  float64
 	Hours []float64
-	limit float64 // of all of them; 0 is none
-	cut   bool    // the mean was more than the limit
+	limit float64 // cap on all waits; 0 means none
+	cut   bool    // the mean exceeded the limit
 }
 
-// at is the wait in a coming hour.
 func (w Wait) at(hour int) float64 {
 	seconds := w.Mean
 	if hour < len(w.Hours) {
@@ -54,7 +53,7 @@ func (w Wait) at(hour int) float64 {
 	return seconds
 }
 
-// upTo is the wait of who gives up after some seconds; 0 is never.
+// upTo caps the wait at a lock timeout; 0 means no timeout.
 func (w Wait) upTo(seconds float64) Wait {
 	if seconds > 0 && w.Mean > seconds {
 		w.Mean, w.cut = seconds, true
@@ -63,7 +62,8 @@ func (w Wait) upTo(seconds float64) Wait {
 	return w
 }
 
-// at is the table's size so many days ahead, as a factor of today's bytes. Files do not shrink when rows are deleted.
+// at returns the table's rows on a future day, and its size relative to today. Files do not shrink when rows are
+// deleted.
 func (t Table) at(day int) (rows, factor forecast.Quantiles) {
 	rows = forecast.Quantiles{P10: t.Rows, P50: t.Rows, P90: t.Rows}
 	if n := len(t.Days); n > 0 && day > 0 {
@@ -83,14 +83,14 @@ type Statement struct {
 // uses are the relations and columns that a statement names.
 type uses struct {
 	reads, writes []string // name or schema.name
-	changes       []string // of the writes, those that are no INSERT
-	inserts       []string // of the writes, the others
+	changes       []string // writes other than INSERT
+	inserts       []string // INSERT targets
 	columns       map[string]bool
-	whole         bool // it reads rows by *
-	unnamed       bool // it inserts without a list of columns
+	whole         bool // uses *
+	unnamed       bool // inserts without a column list
 }
 
-// read takes a statement apart; one that cannot be parsed uses nothing.
+// read parses a statement and caches the result. A statement that cannot be parsed uses nothing.
 func (s *Statement) read() *uses {
 	if s.uses != nil {
 		return s.uses
@@ -106,7 +106,6 @@ func (s *Statement) read() *uses {
 	return s.uses
 }
 
-// note adds what one node names.
 func (u *uses) note(m any) {
 	var target *pg.RangeVar
 	switch m := m.(type) {
@@ -136,14 +135,14 @@ func (u *uses) note(m any) {
 	}
 }
 
-// targets are the columns that a statement sets.
+// targets records the columns that a statement sets.
 func (u *uses) targets(list []*pg.Node) {
 	for _, n := range list {
 		u.columns[n.GetResTarget().GetName()] = true
 	}
 }
 
-// plain is a relation's name as written, unquoted.
+// plain returns a relation's name as written, unquoted.
 func plain(r *pg.RangeVar) string {
 	if r.Schemaname != "" {
 		return r.Schemaname + "." + r.Relname
@@ -151,13 +150,13 @@ func plain(r *pg.RangeVar) string {
 	return r.Relname
 }
 
-// names are those by which statements reach a relation: its own, those of the tables above it, and the views that read
-// it.
+// names returns the names through which statements can reach a relation: its own, its ancestors', and those of views on
+// them.
 func (c *Catalog) names(r *Relation) []string {
 	return c.spellings(append([]*Relation{r}, c.ancestors(r)...))
 }
 
-// spellings are the names, with and without their schemas, of relations and of the views that read them.
+// spellings returns the qualified and unqualified names of relations and of the views that read them.
 func (c *Catalog) spellings(all []*Relation) (out []string) {
 	for _, one := range all[:len(all):len(all)] {
 		all = append(all, c.readers(one, 0)...)
@@ -169,8 +168,8 @@ func (c *Catalog) spellings(all []*Relation) (out []string) {
 	return out
 }
 
-// conflicting is how many statements a second a lock blocks in each hour, at least; nil if unknown, as for types, and where
-// only statements without a known text may be blocked.
+// conflicting returns a lower bound on the statements per second that a lock blocks in each hour. It returns nil if
+// that is unknown: for composite types, or if only statements without a known text could be blocked.
 func (o *Outlook) conflicting(c *Catalog, e Effect) []float64 {
 	if len(o.Statements) == 0 || e.Relation.Kind == "c" {
 		return nil
@@ -181,7 +180,7 @@ func (o *Outlook) conflicting(c *Catalog, e Effect) []float64 {
 	}
 	var out []float64
 	loaded := func(hours []float64) bool { return slices.ContainsFunc(hours, func(v float64) bool { return v > 0 }) }
-	textless := false // some statement of the load, so it may be any
+	textless := false // a statement without text could use any table
 	for i := range o.Statements {
 		s := &o.Statements[i]
 		textless = textless || s.Text == "" && loaded(s.Hours)
@@ -210,15 +209,15 @@ func (o *Outlook) grown(day, point int) float64 {
 	return [...]float64{low: q.P10, median: q.P50, high: q.P90}[point]
 }
 
-// broken returns the statements that stop working, with their calls per second. Those that name a table above, such as
-// that of a partition, go on.
+// broken returns the statements that would fail, with their calls per second. Statements that name an ancestor, such as
+// a partition's parent, keep working.
 func (o *Outlook) broken(c *Catalog, b Break) (texts []string, calls float64) {
 	names := c.spellings([]*Relation{b.Relation})
 	for i := range o.Statements {
 		s := &o.Statements[i]
 		u := s.read()
 		concerned, by := b.Column == "" || u.columns[b.Column], slices.Concat(u.reads, u.writes)
-		if b.Omitted != "" { // without a list an INSERT fills the columns that it knows
+		if b.Omitted != "" { // an INSERT without a column list supplies the existing columns
 			concerned, by = !u.columns[b.Omitted] && (b.Certain || !u.unnamed), u.inserts
 		}
 		if concerned && slices.ContainsFunc(by, func(n string) bool { return slices.Contains(names, n) }) {
@@ -229,7 +228,7 @@ func (o *Outlook) broken(c *Catalog, b Break) (texts []string, calls float64) {
 	return texts, calls
 }
 
-// readWhole are the relations of which all columns are read, whichever they are.
+// readWhole returns the relations that are read with *.
 func (u *uses) readWhole() []string {
 	if u.whole {
 		return u.reads
@@ -237,7 +236,7 @@ func (u *uses) readWhole() []string {
 	return nil
 }
 
-// filledWhole are the relations that rows are inserted into by the order of their columns.
+// filledWhole returns the relations that are inserted into without a column list.
 func (u *uses) filledWhole() []string {
 	if u.unnamed {
 		return u.inserts
@@ -245,7 +244,7 @@ func (u *uses) filledWhole() []string {
 	return nil
 }
 
-// used says whether a statement of the load uses a relation in some way.
+// used reports whether any statement of the load uses a relation in the given way.
 func (o *Outlook) used(c *Catalog, r *Relation, way func(*uses) []string) bool {
 	names := c.spellings([]*Relation{r})
 	for i := range o.Statements {
@@ -256,7 +255,6 @@ func (o *Outlook) used(c *Catalog, r *Relation, way func(*uses) []string) bool {
 	return false
 }
 
-// mean is the average; NaN of nothing.
 func mean(values []float64) float64 {
 	var sum float64
 	for _, v := range values {
@@ -265,8 +263,8 @@ func mean(values []float64) float64 {
 	return sum / float64(len(values))
 }
 
-// quietest is the hour in which the fewest statements wait for a lock of this duration; among equal ones, that with
-// the shortest wait.
+// quietest returns the hour in which a lock of this duration blocks the fewest statements. Ties go to the shortest
+// wait.
 func quietest(load []float64, wait Wait, seconds float64) int {
 	best := 0
 	queued := func(h int) float64 { return load[h] * (seconds + wait.at(h)) }
@@ -278,5 +276,4 @@ func quietest(load []float64, wait Wait, seconds float64) int {
 	return best
 }
 
-// known says whether a figure is.
 func known(v float64) bool { return !math.IsNaN(v) }

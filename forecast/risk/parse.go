@@ -17,21 +17,21 @@ import (
 // Script is a parsed migration.
 type Script struct {
 	statements []*statement
-	psql       bool // it is written for psql, which sends statement after statement
+	psql       bool // written for psql, which sends statements one at a time
 }
 
-// statement is one statement with its place in the script; offset counts characters.
+// statement is one statement of a script. offset counts characters.
 type statement struct {
 	text   string
 	offset int
 	node   *pg.Node
 	newer  newer
-	end    int    // in bytes, where its text ends in the script
+	end    int    // byte offset of its end
 	data   string // the rows that follow COPY ... FROM STDIN
 }
 
-// Parse reads a script. It fails for syntax errors, with their position, and for scripts without any statement. psql's
-// own commands and COPY data are only recognized where PostgreSQL's parser fails.
+// Parse parses a script. It fails for syntax errors, which include a position, and for empty scripts. psql
+// meta-commands and COPY data are recognized only if PostgreSQL's parser fails.
 func Parse(sql string) (*Script, error) {
 	s, err := parse(sql)
 	if err != nil {
@@ -50,24 +50,23 @@ func Parse(sql string) (*Script, error) {
 	return s, nil
 }
 
-// assessable refuses scripts that change nothing by what they say. To run one is another matter: a SELECT may call a
-// function that fills a column.
+// assessable rejects scripts that contain no explicit change. Such scripts can still be run, because a SELECT may call
+// a function that modifies data.
 func (s *Script) assessable() error {
 	if slices.ContainsFunc(s.statements, func(st *statement) bool { return !companion(st.node) }) {
 		return nil
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "there is no schema change to assess").
-		WithHint("Give ALTER, CREATE, DROP and the like; UPDATE, DELETE and INSERT of a migration may stand among them.")
+		WithHint("Give ALTER, CREATE, DROP and the like; a migration may also contain UPDATE, DELETE and INSERT.")
 }
 
-// parse reads statements as PostgreSQL does.
 func parse(sql string) (*Script, error) {
 	pieces, err := pgquery.Split(sql)
 	if err != nil {
 		return nil, syntaxError(sql, 0, err)
 	}
 	s := &Script{}
-	from, counted, offset := 0, 0, 0 // offset characters stand before the byte counted
+	from, counted, offset := 0, 0, 0 // offset is the number of characters before byte counted
 	for _, text := range pieces {
 		if text == "" {
 			continue
@@ -84,14 +83,14 @@ func parse(sql string) (*Script, error) {
 		if st.node, st.newer, err = read(text); err != nil {
 			return nil, syntaxError(text, st.offset, err)
 		}
-		if st.node != nil { // a comment
+		if st.node != nil { // nil for a comment
 			s.statements = append(s.statements, st)
 		}
 	}
 	return s, nothing(sql, from, len(sql))
 }
 
-// comments is where a statement begins behind the comments in front of it, which would stand for it in a report.
+// comments returns the length of a statement's leading comments, which would otherwise represent it in a report.
 func comments(text string) int {
 	if !strings.HasPrefix(text, "--") && !strings.HasPrefix(text, "/*") {
 		return 0
@@ -106,8 +105,8 @@ func comments(text string) int {
 	return 0
 }
 
-// nothing holds that there is no statement between two places. The scanner passes over those without any key word, such
-// as one whose first word is misspelt.
+// nothing checks that there is no statement between two offsets. The splitter skips statements without a keyword, such
+// as one whose first word is misspelled.
 func nothing(sql string, from, to int) error {
 	between := sql[from:to]
 	if strings.Trim(between, "; \t\r\n") == "" {
@@ -119,7 +118,7 @@ func nothing(sql string, from, to int) error {
 	return nil
 }
 
-// read parses one statement, in the grammar of PostgreSQL 17 or else with what 18 added.
+// read parses one statement with the PostgreSQL 17 grammar, falling back to the additions of 18.
 func read(text string) (*pg.Node, newer, error) {
 	tree, err := pgquery.Parse(text)
 	var n newer
@@ -140,7 +139,7 @@ func read(text string) (*pg.Node, newer, error) {
 	return tree.Stmts[0].Stmt, n, nil
 }
 
-// companion reports whether a statement accompanies changes without being one.
+// companion reports whether a statement is auxiliary, such as BEGIN, SET or SELECT, rather than a change.
 func companion(n *pg.Node) bool {
 	switch n.Node.(type) {
 	case *pg.Node_TransactionStmt, *pg.Node_VariableSetStmt, *pg.Node_VariableShowStmt, *pg.Node_SelectStmt,
@@ -150,7 +149,7 @@ func companion(n *pg.Node) bool {
 	return false
 }
 
-// syntaxError words an error of PostgreSQL's parser.
+// syntaxError converts an error from PostgreSQL's parser.
 func syntaxError(text string, offset int, err error) error {
 	if sqlerr.Code(err) == sqlerr.StatementTooComplex {
 		return err
@@ -166,7 +165,7 @@ func syntaxError(text string, offset int, err error) error {
 	return e
 }
 
-// at puts an error at a place of the statement, which the parser gives in bytes.
+// at sets an error's position from a byte offset in the statement.
 func (s *statement) at(e *sqlerr.Error, location int32) *sqlerr.Error {
 	if s.newer.any() || location < 0 || int(location) > len(s.text) {
 		return e
@@ -174,7 +173,7 @@ func (s *statement) at(e *sqlerr.Error, location int32) *sqlerr.Error {
 	return e.At(s.offset + utf8.RuneCountInString(s.text[:location]) + 1)
 }
 
-// changed is the statement after a change of its tree, for a safer way; nothing if it is of 18's grammar.
+// changed returns the statement's text after a change to its parse tree, or nil if it uses PostgreSQL 18 syntax.
 func (s *statement) changed(change func(n *pg.Node)) []string {
 	tree, err := pgquery.Parse(s.text)
 	if err != nil {
@@ -184,7 +183,7 @@ func (s *statement) changed(change func(n *pg.Node)) []string {
 	return deparsed(tree.Stmts[0].Stmt)
 }
 
-// Names are what the script calls relations, types and functions, as CatalogSQL wants them.
+// Names returns the relations, types and functions that the script names, in the form that CatalogSQL expects.
 func (s *Script) Names() (relations, types, functions []string) {
 	for _, st := range s.statements {
 		walk(st.node, func(m any) {
@@ -234,10 +233,10 @@ func (s *Script) spoken() (out []string) {
 	return slices.Compact(out)
 }
 
-// maxQuoting is the depth of nested string constants up to which they are searched for names.
+// maxQuoting is the maximum nesting depth of string constants that are searched for names.
 const maxQuoting = 5
 
-// unquoted is the text of a string constant. Backslash escapes stay as they are.
+// unquoted returns the content of a string constant. Backslash escapes are not processed.
 func unquoted(constant string) string {
 	if constant[0] == '$' {
 		tag := strings.IndexByte(constant[1:], '$') + 2
@@ -247,8 +246,8 @@ func unquoted(constant string) string {
 	return strings.ReplaceAll(strings.TrimSuffix(text, "'"), "''", "'")
 }
 
-// words are the names in a piece of code, each as it is and with the one before it as its schema; those of the system
-// are left out.
+// words returns the identifiers in a piece of code, both alone and qualified by a preceding identifier. System names
+// are omitted.
 func words(code string, depth int) (out []string) {
 	scan, err := pgquery.Scan(code)
 	if err != nil || depth == 0 {
@@ -282,8 +281,8 @@ func words(code string, depth int) (out []string) {
 	return out
 }
 
-// dropped names the relations that an object of DROP or COMMENT stands for: its own name, or the one of the table that
-// it is on.
+// dropped returns the relation that an object of DROP or COMMENT refers to: the object itself, or the table that it
+// belongs to.
 func dropped(kind pg.ObjectType, object *pg.Node) []string {
 	items := object.GetList().GetItems()
 	switch kind {
@@ -300,7 +299,6 @@ func dropped(kind pg.ObjectType, object *pg.Node) []string {
 	return nil
 }
 
-// walk calls f for every message of a tree.
 func walk(m protoreflect.ProtoMessage, f func(any)) {
 	f(m)
 	m.ProtoReflect().Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {

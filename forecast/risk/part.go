@@ -10,10 +10,10 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// most is how many constants of a script are looked for in the keys of a large table.
+// most is the maximum number of a script's constants that are looked up in the keys of a large table.
 const most = 2000
 
-// constants are the values that a script writes or compares with, as SQL.
+// constants returns the values that a script writes or compares with, as SQL literals.
 func (s *Script) constants() (out []string) {
 	for _, st := range s.statements {
 		switch st.node.Node.(type) {
@@ -41,8 +41,8 @@ func (s *Script) constants() (out []string) {
 	return slices.Compact(out)
 }
 
-// changed are conditions for the rows of a large table that the script updates or deletes. all says that there are no
-// others.
+// changed returns conditions for the rows of a large table that the script updates or deletes. all reports whether they
+// cover every such row.
 func (f *filling) changed(r *Relation) (out []string, all bool) {
 	all = true
 	for _, st := range f.script.statements {
@@ -64,8 +64,7 @@ func (f *filling) changed(r *Relation) (out []string, all bool) {
 	return out, all
 }
 
-// met are conditions for rows of a large table whose keys, or references to other tables, are among the script's
-// constants.
+// met returns conditions for the rows of a large table whose keys or foreign keys match the script's constants.
 func (f *filling) met(r *Relation) (out []string) {
 	values := f.script.constants()
 	if len(values) == 0 || len(values) > most {
@@ -83,7 +82,7 @@ func (f *filling) met(r *Relation) (out []string) {
 		}
 	}
 	names := r.names(keys)
-	for _, st := range f.script.statements { // and those that become keys
+	for _, st := range f.script.statements { // include columns that the script turns into keys
 		walk(st.node, func(m any) {
 			switch m := m.(type) {
 			case *pg.Constraint:
@@ -101,8 +100,7 @@ func (f *filling) met(r *Relation) (out []string) {
 	return out
 }
 
-// partly names a table that was copied in part, where rows that are not on the copy may break the statement all the
-// same.
+// partly names a partly copied table whose other rows could still make the statement fail.
 func (r *rehearsal) partly(n *pg.Node, step *Step) string {
 	for _, e := range step.Effects {
 		inserts := n.GetInsertStmt() != nil &&
@@ -114,7 +112,7 @@ func (r *rehearsal) partly(n *pg.Node, step *Step) string {
 	return ""
 }
 
-// asked says whether the rows that could break a statement were looked for in the whole table.
+// asked reports whether the whole table was searched for rows that could make a statement fail.
 func (r *rehearsal) asked(n *pg.Node, rel *Relation) bool {
 	plain := func(columns []string) bool { return len(columns) == 0 || rel.has(columns) }
 	switch s := n.Node.(type) {
@@ -150,7 +148,7 @@ func (r *rehearsal) asked(n *pg.Node, rel *Relation) bool {
 	return false
 }
 
-// computes says whether a statement does more with values than compare and store them.
+// computes reports whether a statement does more with values than compare and store them.
 func computes(n *pg.Node) (found bool) {
 	walk(n, func(m any) {
 		switch m := m.(type) {
@@ -163,8 +161,8 @@ func computes(n *pg.Node) (found bool) {
 	return found
 }
 
-// absent says that an error may come from rows that were not copied: what a row refers to, or what the script's own
-// code looks for.
+// absent reports whether an error may be caused by rows that were not copied: referenced rows, or rows that the
+// script's code looks for.
 func (r *rehearsal) absent(n *pg.Node, e *sqlerr.Error) bool {
 	if n.GetAlterTableStmt() != nil || e.Code != "23503" && !strings.HasPrefix(e.Code, "P0") {
 		return false

@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// attach scans the new partition, unless a CHECK proves what the bound says, and the default partition for rows that
-// belong elsewhere.
+// attach scans the new partition, unless a CHECK constraint implies the bound, and scans the default partition for rows
+// that belong to the new one.
 func (a *alteration) attach(p *pg.PartitionCmd) change {
 	onParent := catalogOnly(ShareUpdateExclusive, false)
 	if a.r.Kind == "I" {
@@ -22,7 +22,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 		return onParent
 	}
 	parents := a.references(a.r, 0)
-	for _, o := range a.references(child, 0) { // its own foreign keys become parts of the parent's
+	for _, o := range a.references(child, 0) { // matching foreign keys are attached to the parent's
 		if slices.Contains(parents, o) {
 			a.step.locks(AccessExclusive, o)
 		}
@@ -38,7 +38,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	for _, f := range foreign {
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.partitions(a.relation(f.References))...)
 	}
-	if child.Kind == "p" && len(missing)+len(foreign) > 0 { // which takes neither CONCURRENTLY nor NOT VALID
+	if child.Kind == "p" && len(missing)+len(foreign) > 0 { // partitioned tables allow neither CONCURRENTLY nor NOT VALID
 		return onParent
 	}
 	for _, i := range missing {
@@ -59,8 +59,8 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	return onParent
 }
 
-// newPartition is what a new partition does to the other tables: it gets the parent's foreign keys and indexes, and
-// the default partition must hold none of its rows.
+// newPartition records a new partition's effects on other tables. It inherits the parent's foreign keys and indexes,
+// and the default partition is scanned for its rows.
 func newPartition(c *Catalog, step *Step, parent *Relation, bound *pg.PartitionBoundSpec) {
 	if d := c.relation(parent.Default); d != nil && !bound.GetIsDefault() {
 		step.on(Effect{Lock: AccessExclusive, Scan: true}, c.tree(d, false)...)
@@ -71,7 +71,7 @@ func newPartition(c *Catalog, step *Step, parent *Relation, bound *pg.PartitionB
 	step.locks(ShareUpdateExclusive, c.indexes(parent)...)
 }
 
-// saferIndex builds a match for an index of the partitioned table beside reads and writes.
+// saferIndex suggests building a match for a parent's index concurrently.
 func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 	table, unique := written(rv), ""
 	if i.Unique {
@@ -96,7 +96,7 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 	a.step.say("ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + con.key() + " USING INDEX " + name + con.Deferral + ";")
 }
 
-// missingIndexes are the indexes of a partitioned table that a table has no match for.
+// missingIndexes returns the parent's indexes that child has no match for.
 func missingIndexes(parent, child *Relation) []Index {
 	return slices.DeleteFunc(slices.Clone(parent.Indexes), func(p Index) bool {
 		return slices.ContainsFunc(child.Indexes, func(c Index) bool {
@@ -106,7 +106,7 @@ func missingIndexes(parent, child *Relation) []Index {
 	})
 }
 
-// missingForeign are the foreign keys of a partitioned table that a table has no match for.
+// missingForeign returns the parent's foreign keys that child has no match for.
 func missingForeign(parent, child *Relation) []Constraint {
 	return slices.DeleteFunc(slices.Clone(parent.Constraints), func(p Constraint) bool {
 		return p.Foreign == "" || !p.Valid || slices.ContainsFunc(child.Constraints,
@@ -114,7 +114,7 @@ func missingForeign(parent, child *Relation) []Constraint {
 	})
 }
 
-// saferForeign gives a table a foreign key of the partitioned table and checks it beside reads and writes.
+// saferForeign suggests adding a parent's foreign key as NOT VALID and then validating it.
 func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar) {
 	name := f.Name
 	if _, taken := child.constraint(name); taken {
@@ -128,7 +128,7 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 		return
 	}
 	walk(tree.Stmts[0].Stmt, func(m any) {
-		if con, ok := m.(*pg.Constraint); ok { // the definition leaves out schemas of the search path
+		if con, ok := m.(*pg.Constraint); ok { // the definition omits schemas that are in the search path
 			con.Pktable.Schemaname, con.Pktable.Relname, _ = strings.Cut(other.Name, ".")
 		}
 	})
@@ -136,7 +136,7 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 	a.step.say(alter + " VALIDATE CONSTRAINT " + ident(name) + ";")
 }
 
-// proves says whether a table's valid CHECKs hold all that a bound asks for.
+// proves reports whether a table's valid CHECK constraints imply a partition bound.
 func (c *Catalog) proves(t, parent *Relation, bound *pg.PartitionBoundSpec) bool {
 	wanted, have, zone := boundOf(parent, bound), t.checked(), zoneOf(c.TimeZone)
 	return wanted != nil && !slices.ContainsFunc(wanted, func(w predicate) bool {
@@ -145,7 +145,7 @@ func (c *Catalog) proves(t, parent *Relation, bound *pg.PartitionBoundSpec) bool
 	})
 }
 
-// boundOf is what a bound asks of rows, for one column by range or list; nil for what is not understood.
+// boundOf converts a single-column range or list bound to predicates. It returns nil for other bounds.
 func boundOf(parent *Relation, b *pg.PartitionBoundSpec) []predicate {
 	names := parent.names(parent.Key)
 	if b == nil || b.IsDefault || len(parent.Key) != 1 || len(names) != 1 {
@@ -171,13 +171,13 @@ func boundOf(parent *Relation, b *pg.PartitionBoundSpec) []predicate {
 	return nil
 }
 
-// open says that a side of a range has no end.
+// open reports whether a range bound is MINVALUE or MAXVALUE.
 func open(datums []*pg.Node) bool {
 	word := last(datums[0].GetColumnRef().GetFields())
 	return word == "minvalue" || word == "maxvalue"
 }
 
-// boundCheck words a bound as the expression of a CHECK; empty for what is not understood.
+// boundCheck returns a bound as a CHECK expression, or "" if it is unsupported.
 func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
 	var out []string
 	for _, p := range boundOf(parent, b) {
@@ -197,7 +197,7 @@ func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
 	return strings.Join(out, " AND ")
 }
 
-// detach takes the whole table's lock unless it is done concurrently.
+// detach locks the whole table exclusively, unless it runs concurrently.
 func (a *alteration) detach(c *pg.AlterTableCmd) change {
 	p := c.Def.GetPartitionCmd()
 	child := a.named(p.Name)

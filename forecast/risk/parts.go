@@ -10,15 +10,15 @@ import (
 type Part struct {
 	Text string
 	Data string // the rows that follow COPY ... FROM STDIN
-	// Control says that it begins or ends a transaction, or concerns a savepoint.
+	// Control is set for transaction and savepoint commands.
 	Control bool
-	// Alone says that PostgreSQL refuses it inside a transaction block, such as CREATE INDEX CONCURRENTLY.
+	// Alone is set if the statement cannot run in a transaction block, such as CREATE INDEX CONCURRENTLY.
 	Alone bool
-	// Code says that it may end transactions itself, as DO and CALL do.
+	// Code is set for DO and CALL, which may end transactions.
 	Code bool
 }
 
-// Parts are the script's statements in order, for somebody who runs them.
+// Parts returns the script's statements in order, for execution.
 func (s *Script) Parts() []Part {
 	var out []Part
 	for _, st := range s.statements {
@@ -29,7 +29,7 @@ func (s *Script) Parts() []Part {
 	return out
 }
 
-// alone reports whether a statement needs transactions of its own.
+// alone reports whether a statement cannot run in a transaction block.
 func alone(n *pg.Node) bool {
 	switch n := n.Node.(type) {
 	case *pg.Node_IndexStmt:

@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// predicate is one part of a CHECK that compares a column with constants, or says that it is not NULL.
+// predicate is a conjunct of a CHECK constraint: a comparison of a column with constants, or IS NOT NULL.
 type predicate struct {
 	column  string
 	notNull bool
@@ -18,7 +18,7 @@ type predicate struct {
 	values  []string
 }
 
-// implies says whether p is the same as w, or allows only values that w allows.
+// implies reports whether p equals w, or allows only values that w allows.
 func (p predicate) implies(w predicate, zone *time.Location) bool {
 	same := func(a, b string) bool { return sameConstant(a, b, zone) }
 	if p.column != w.column || p.notNull != w.notNull {
@@ -32,8 +32,8 @@ func (p predicate) implies(w predicate, zone *time.Location) bool {
 	return p.op == w.op && slices.EqualFunc(p.values, w.values, same)
 }
 
-// conjuncts takes apart the expression of a CHECK into what must hold together. Parts that are not understood are left
-// out: they can only narrow what the others allow.
+// conjuncts splits a CHECK expression into predicates. Unsupported conjuncts are safe to omit, because they can only
+// narrow the others.
 func conjuncts(check string) []predicate {
 	tree, err := pgquery.Parse("SELECT " + check)
 	if err != nil || check == "" {
@@ -67,7 +67,7 @@ func conjunctsOf(n *pg.Node) (out []predicate) {
 	return out
 }
 
-// bare takes casts off an expression.
+// bare strips casts from an expression.
 func bare(n *pg.Node) *pg.Node {
 	for n.GetTypeCast() != nil {
 		n = n.GetTypeCast().Arg
@@ -75,7 +75,7 @@ func bare(n *pg.Node) *pg.Node {
 	return n
 }
 
-// items are those of a list or an array, or the expression itself.
+// items returns the elements of a list or array, or else the expression itself.
 func items(n *pg.Node) []*pg.Node {
 	n = bare(n)
 	if list := n.GetList().GetItems(); list != nil {
@@ -87,7 +87,7 @@ func items(n *pg.Node) []*pg.Node {
 	return []*pg.Node{n}
 }
 
-// constants reads constants as texts; ok is false if one of them is something else.
+// constants returns constants as text. ok is false if any item is not a constant.
 func constants(list []*pg.Node) (out []string, ok bool) {
 	for _, n := range list {
 		v, ok := constant(bare(n))
@@ -99,7 +99,6 @@ func constants(list []*pg.Node) (out []string, ok bool) {
 	return out, true
 }
 
-// constant reads one constant as text.
 func constant(n *pg.Node) (string, bool) {
 	if e := n.GetAExpr(); e != nil && e.Lexpr == nil && last(e.Name) == "-" {
 		v, ok := constant(e.Rexpr)
@@ -118,11 +117,11 @@ func constant(n *pg.Node) (string, bool) {
 	return "", false
 }
 
-// layouts are how constants of dates and times are commonly written.
+// layouts are the common formats of date and time constants.
 var layouts = []string{"2006-01-02 15:04:05-07", "2006-01-02 15:04:05-07:00", "2006-01-02 15:04:05",
 	"2006-01-02 15:04", "2006-01-02"}
 
-// zoneOf is a session's time zone, UTC where its name is not known here.
+// zoneOf loads a time zone, defaulting to UTC if the name is unknown.
 func zoneOf(name string) *time.Location {
 	zone, err := time.LoadLocation(name)
 	if err != nil {
@@ -131,8 +130,8 @@ func zoneOf(name string) *time.Location {
 	return zone
 }
 
-// sameConstant says whether two texts are certainly the same value: alike, or alike as numbers or times. Times without
-// a zone are in that given.
+// sameConstant reports whether two constants are certainly equal as text, numbers or times. zone applies to times
+// without one.
 func sameConstant(a, b string, zone *time.Location) bool {
 	if a == b {
 		return true
@@ -145,7 +144,7 @@ func sameConstant(a, b string, zone *time.Location) bool {
 	return !x.IsZero() && x.Equal(y)
 }
 
-// moment reads a constant as a time; zero if it is none.
+// moment parses a constant as a time, or returns zero.
 func moment(s string, zone *time.Location) time.Time {
 	for _, l := range layouts {
 		if t, err := time.ParseInLocation(l, s, zone); err == nil {

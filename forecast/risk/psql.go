@@ -12,20 +12,20 @@ var (
 	metaCommand   = regexp.MustCompile(`^\s*\\([a-z!?]+)`)
 )
 
-// unseen are psql's commands that bring SQL from elsewhere or send what follows elsewhere, so that a script cannot be
-// read without them.
+// unseen lists the psql meta-commands that include other SQL or redirect later statements. A script that uses them
+// cannot be analyzed.
 var unseen = map[string]bool{"i": true, "ir": true, "include": true, "include_relative": true, "c": true,
 	"connect": true, "gexec": true, "copy": true,
 	"if": true, "elif": true, "else": true, "endif": true}
 
-// rowsOf are the lines that follow a COPY, by where its text ends.
+// rowsOf is the data of a COPY, identified by the offset at which the statement ends.
 type rowsOf struct {
 	end  int
 	data string
 }
 
-// forPsql blanks out what only psql understands, so that places stay as they are: lines that are commands of its own,
-// and the rows of COPY ... FROM STDIN. ok is false when there is nothing of the kind.
+// forPsql blanks out psql meta-commands and the data of COPY ... FROM STDIN, preserving offsets. ok is false if there
+// are none.
 func forPsql(sql string) (plain string, rows []rowsOf, ok bool) {
 	var out strings.Builder
 	blank := func(line string) {
@@ -38,7 +38,7 @@ func forPsql(sql string) (plain string, rows []rowsOf, ok bool) {
 		}
 	}
 	var copying *rowsOf
-	begun := 0 // where the statement under way begins in what is written
+	begun := 0 // output offset of the current statement
 	for line := range strings.Lines(sql) {
 		bare := strings.TrimRight(line, "\r\n")
 		switch {
@@ -70,7 +70,7 @@ func forPsql(sql string) (plain string, rows []rowsOf, ok bool) {
 	return out.String(), rows, ok
 }
 
-// take gives each COPY its rows, and refuses a script that cannot be read without psql.
+// take attaches the data to each COPY, and rejects a script that only psql can run.
 func (s *Script) take(sql string, rows []rowsOf) error {
 	s.psql = true
 	for _, r := range rows {
@@ -83,7 +83,7 @@ func (s *Script) take(sql string, rows []rowsOf) error {
 	for line := range strings.Lines(sql) {
 		if m := metaCommand.FindStringSubmatch(line); m != nil && unseen[m[1]] {
 			return sqlerr.New(sqlerr.FeatureNotSupported, "what psql's command \\%s does cannot be read here", m[1]).
-				WithHint("Give the SQL that it stands for.")
+				WithHint("Replace it with the SQL that it would run.")
 		}
 	}
 	return nil

@@ -10,12 +10,11 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// sample is how many rows of a large table answer each question.
+// sample is the number of rows fetched from a large table for each condition.
 const sample = 100
 
-// questions are the conditions, each from WHERE on, for the rows of a large table on which the script's statements
-// fail if there are any. PostgreSQL decides on the copy whether they do; columns that the script makes itself are
-// filled there.
+// questions returns WHERE clauses that select the rows of a large table on which the script could fail. The trial run
+// then determines whether it does. Columns that the script creates are filled on the copy.
 func (f *filling) questions(r *Relation) (out []string) {
 	for _, c := range f.altering(r) {
 		out = append(out, f.asked(r, c)...)
@@ -32,13 +31,13 @@ func (f *filling) questions(r *Relation) (out []string) {
 	return out
 }
 
-// concerns says whether a statement about one relation looks at the rows of another: itself or one below it.
+// concerns reports whether a statement on rv affects the rows of r, which is rv or one of its descendants.
 func (f *filling) concerns(r *Relation, rv *pg.RangeVar) bool {
 	named := f.named(rv)
 	return named != nil && slices.Contains(f.tree(named, false), r)
 }
 
-// altering are the subcommands of ALTER TABLE that look at the rows of a table.
+// altering returns the ALTER TABLE subcommands that affect a table.
 func (f *filling) altering(r *Relation) (out []*pg.AlterTableCmd) {
 	for _, st := range f.script.statements {
 		if n := st.node.GetAlterTableStmt(); n != nil && f.concerns(r, n.Relation) {
@@ -50,7 +49,7 @@ func (f *filling) altering(r *Relation) (out []*pg.AlterTableCmd) {
 	return out
 }
 
-// asked are the questions of one subcommand of ALTER TABLE.
+// asked returns the conditions for one ALTER TABLE subcommand.
 func (f *filling) asked(r *Relation, c *pg.AlterTableCmd) []string {
 	switch c.Subtype {
 	case pg.AlterTableType_AT_SetNotNull:
@@ -85,19 +84,19 @@ func (f *filling) asked(r *Relation, c *pg.AlterTableCmd) []string {
 	return nil
 }
 
-// link is a foreign key of one table to another, which is nil when it is not known.
+// link is a foreign key. parent is nil if the referenced table is unknown.
 type link struct {
 	columns []string
 	parent  *Relation
 	keys    []string
 }
 
-// whole says that both tables have the columns before the script.
+// whole reports whether both tables have the columns before the script runs.
 func (l link) whole(r *Relation) bool {
 	return l.parent != nil && r.has(l.columns) && l.parent.has(l.keys) && len(l.columns) == len(l.keys)
 }
 
-// kept is a foreign key that there is.
+// kept returns the link for an existing foreign key.
 func (f *filling) kept(r *Relation, c Constraint) link {
 	l := link{columns: r.names(c.Columns), parent: f.relation(c.References)}
 	if l.parent != nil {
@@ -106,17 +105,17 @@ func (f *filling) kept(r *Relation, c Constraint) link {
 	return l
 }
 
-// added is a foreign key that the script adds.
+// added returns the link for a foreign key that the script adds.
 func (f *filling) added(con *pg.Constraint) link {
 	l := link{columns: parts(con.FkAttrs), parent: f.named(con.Pktable), keys: parts(con.PkAttrs)}
-	if l.parent != nil && len(l.keys) == 0 { // it refers to the primary key
+	if l.parent != nil && len(l.keys) == 0 { // defaults to the primary key
 		primary, _ := first(l.parent.Indexes, func(i Index) bool { return i.Primary })
 		l.keys = l.parent.names(primary.Columns)
 	}
 	return l
 }
 
-// links are the foreign keys of a table, with those that the script adds.
+// links returns a table's foreign keys, including those that the script adds.
 func (f *filling) links(r *Relation) (out []link) {
 	for _, c := range r.Constraints {
 		if c.Type == "f" {
@@ -124,7 +123,7 @@ func (f *filling) links(r *Relation) (out []link) {
 		}
 	}
 	for _, c := range f.altering(r) {
-		if con := c.GetDef().GetConstraint(); con.GetPktable() != nil { // which that of ALTER CONSTRAINT has not
+		if con := c.GetDef().GetConstraint(); con.GetPktable() != nil { // nil for ALTER CONSTRAINT
 			out = append(out, f.added(con))
 		}
 	}
@@ -142,12 +141,12 @@ func (r *Relation) names(numbers []int16) (out []string) {
 	return out
 }
 
-// has says whether the table has all these columns before the script.
+// has reports whether the table has all these columns before the script runs.
 func (r *Relation) has(columns []string) bool {
 	return len(columns) > 0 && !slices.ContainsFunc(columns, func(c string) bool { _, ok := r.column(c); return !ok })
 }
 
-// perColumn writes something about every column.
+// perColumn formats each quoted column and joins the results.
 func perColumn(columns []string, format, between string) string {
 	var out []string
 	for _, c := range columns {
@@ -163,7 +162,7 @@ func null(r *Relation, columns []string) []string {
 	return []string{" WHERE " + perColumn(columns, "%s IS NULL", " OR ")}
 }
 
-// twice finds values that stand in more than one row.
+// twice returns a condition for duplicate values.
 func twice(r *Relation, columns []string) []string {
 	if !r.has(columns) {
 		return nil
@@ -174,7 +173,7 @@ func twice(r *Relation, columns []string) []string {
 		perColumn(columns, "%s IS NOT NULL", " AND "), list)}
 }
 
-// orphans finds rows that refer to nothing.
+// orphans returns a condition for rows that violate a foreign key.
 func orphans(r *Relation, l link) []string {
 	if !l.whole(r) {
 		return nil
@@ -184,8 +183,7 @@ func orphans(r *Relation, l link) []string {
 		perColumn(l.keys, "%s", ", "), l.parent.quoted(), perColumn(l.keys, "%s IS NOT NULL", " AND "))}
 }
 
-// extremes finds the values that a narrower or another type is least likely to hold: the longest, the first and the
-// last.
+// extremes returns conditions for the values least likely to fit a new type: the longest, the smallest and the largest.
 func extremes(r *Relation, column string) []string {
 	if !r.has([]string{column}) {
 		return nil
@@ -195,8 +193,8 @@ func extremes(r *Relation, column string) []string {
 		" WHERE " + c + " IS NOT NULL ORDER BY " + c, " WHERE " + c + " IS NOT NULL ORDER BY " + c + " DESC"}
 }
 
-// parents adds what the chosen rows of all tables refer to in large ones, so that no reference is missing on the copy
-// alone.
+// parents adds the rows of large tables that the copied rows reference, so that partial copying causes no foreign key
+// violations.
 func (f *filling) parents(ctx context.Context) error {
 	for _, child := range f.tables {
 		for _, l := range f.links(child.Relation) {

@@ -14,57 +14,56 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Scratch is a copy of the database that a script is meant for, which the script may change as it likes. Errors of
-// statements are *sqlerr.Error.
+// Scratch is a disposable copy of a script's target database. Statement errors are *sqlerr.Error.
 type Scratch interface {
 	// Exec runs one statement.
 	Exec(ctx context.Context, sql string) error
-	// Query asks a question of our own in the session that runs the script.
+	// Query runs an internal query in the script's session.
 	Query(ctx context.Context, sql string, args ...string) ([][]*string, error)
-	// Copy runs COPY ... FROM STDIN with its data, as a part of the script.
+	// Copy runs one of the script's COPY ... FROM STDIN statements with its data.
 	Copy(ctx context.Context, sql, data string) error
-	// Role makes a role of that name until the copy is dropped; the script's own role may not.
+	// Role creates a role that lasts until the copy is dropped. The script's role lacks the privilege to do so.
 	Role(ctx context.Context, name string) error
-	// Fill copies rows into the tables, each by COPY ... FROM STDIN, past triggers and foreign keys, and runs what is
-	// to follow. It comes before all else.
+	// Fill loads the tables with COPY ... FROM STDIN, bypassing triggers and foreign keys, and then runs the statements
+	// in after. It must be called first.
 	Fill(ctx context.Context, copies [][2]string, after []string) error
 }
 
-// rehearsalTime and perStatement bound a rehearsal: the copy's tables are small, so what takes longer waits for
-// something or does not end.
+// rehearsalTime and perStatement limit a trial run. The copy's tables are small, so a slower script is blocked or does
+// not terminate.
 const (
 	rehearsalTime = 30 * time.Second
 	perStatement  = 50 * time.Millisecond
 )
 
-// rehearsal is a script that is being run on a copy.
+// rehearsal is the trial run of a script on a copy.
 type rehearsal struct {
 	rules   *classifier
 	db      Scratch
-	all     *Catalog // every relation that the script touches and has not made, as it was before the script
+	all     *Catalog // all preexisting relations that the script touches, in their original state
 	start   *snapshot
 	now     *snapshot
-	names   string // for which the catalog of this moment was asked for, while it holds
+	names   string // cache key of the current catalog
 	inBlock bool
-	stopped string // why no more statements are tried
-	doubt   string // the first statement that could not be tried: those after it may miss what it makes
+	stopped string // why the trial run stopped
+	doubt   string // first untried statement; later ones may lack its objects
 	steps   []Step
 }
 
-// Rehearse runs a script on a copy of its database, each statement on what those before it have left there, and tells
-// of each what it does: by the rules of Classify with the catalog of that moment, and by what can be seen on the copy.
-// The catalog c is that of the whole script's Names before it runs; the relations of all steps are in it afterwards.
+// Rehearse runs a script on a copy of its database and returns each statement's effects. It combines the rules of
+// Classify, applied to the catalog as it is before each statement, with observations of the copy. c is the catalog for
+// the script's Names before it runs; afterward it contains the relations of all steps.
 func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, error) {
 	trial, cancel := context.WithTimeout(ctx, s.patience())
 	defer cancel()
 	r := &rehearsal{rules: &classifier{Catalog: c, made: map[string]bool{}}, db: db, all: c}
-	for name := range c.Named { // a name that the script has taken from its relation is no longer the user's error
+	for name := range c.Named { // a name that the script drops or renames is not a user error
 		r.rules.made[name] = true
 	}
 	r.flush(trial)
 	var err error
 	if r.start, err = observe(trial, db, nil); err != nil {
-		return nil, fmt.Errorf("look at the copy of the database: %w", err)
+		return nil, fmt.Errorf("inspect the copy of the database: %w", err)
 	}
 	r.now = r.start
 	for i, at := range s.places() {
@@ -88,7 +87,6 @@ func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, 
 	return r.steps, nil
 }
 
-// patience is how long a script may run on the copy.
 func (s *Script) patience() time.Duration {
 	return rehearsalTime + time.Duration(len(s.statements))*perStatement
 }
@@ -105,7 +103,7 @@ func (r *rehearsal) perform(ctx context.Context, st *statement, at place) error 
 	return err
 }
 
-// worded is an error with the first of its details.
+// worded formats an error with the first line of its detail.
 func worded(e *sqlerr.Error) string {
 	detail, _, more := strings.Cut(e.Detail, "\n")
 	if detail == "" {
@@ -117,11 +115,11 @@ func worded(e *sqlerr.Error) string {
 	return e.Message + ": " + strings.TrimSuffix(detail, ".")
 }
 
-// statement classifies one statement and tries it, unless nothing is tried any more.
+// statement classifies one statement and, unless the trial run has stopped, tries it.
 func (r *rehearsal) statement(ctx context.Context, st *statement, at place) error {
 	step := Step{Text: st.text, Group: at.group, GivesUp: at.givesUp}
 	if r.stopped != "" {
-		r.rules.Catalog, r.rules.lost = r.all, true // what the script has made is not known
+		r.rules.Catalog, r.rules.lost = r.all, true // objects that the script created are unknown
 	} else if err := r.catalog(ctx, st); err != nil {
 		return err
 	}
@@ -145,8 +143,8 @@ func (r *rehearsal) statement(ctx context.Context, st *statement, at place) erro
 	return nil
 }
 
-// catalog asks for what the catalog says of a statement's names at this moment. Statements about the same tables that
-// only change rows share it.
+// catalog reads the current catalog for a statement's names. Consecutive DML statements on the same tables share one
+// reading.
 func (r *rehearsal) catalog(ctx context.Context, st *statement) error {
 	one := &Script{statements: []*statement{st}}
 	relations, types, functions := one.Names()
@@ -158,7 +156,7 @@ func (r *rehearsal) catalog(ctx context.Context, st *statement) error {
 	if err != nil {
 		return err
 	}
-	for _, rel := range c.Relations { // the copy has another owner
+	for _, rel := range c.Relations { // the copy's grants differ, because it has another owner
 		rel.Grants = nil
 		if was := r.all.relation(rel.OID); was != nil {
 			rel.Grants = was.Grants
@@ -171,12 +169,13 @@ func (r *rehearsal) catalog(ctx context.Context, st *statement) error {
 	return nil
 }
 
-// changesRows says that a statement does nothing else, though triggers may.
+// changesRows reports whether a statement is plain DML. Its triggers may do more.
 func changesRows(n *pg.Node) bool {
 	return n.GetInsertStmt() != nil || n.GetUpdateStmt() != nil || n.GetDeleteStmt() != nil || n.GetCopyStmt() != nil
 }
 
-// try runs a statement and adds what can be seen of it. One that cannot stand in a transaction is run without.
+// try runs a statement and adds its observed effects. A statement that cannot run in a transaction block runs outside
+// one.
 func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step) error {
 	if why := elsewhere(st.node); why != "" {
 		if drops(st.node) {
@@ -225,8 +224,8 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 	return nil
 }
 
-// unread tells of rows that decide whether the statement runs, or for how long, and could not be copied. What code
-// does with them is only seen where there are some.
+// unread reports rows that could not be copied but determine whether, or how long, a statement runs. The effects of
+// procedural code can be observed only if there are rows.
 func unread(n *pg.Node, step *Step) string {
 	code := n.GetDoStmt() != nil || n.GetCallStmt() != nil || n.GetSelectStmt() != nil
 	for _, e := range step.Effects {
@@ -237,7 +236,7 @@ func unread(n *pg.Node, step *Step) string {
 	return ""
 }
 
-// guarded runs a statement so that the transaction goes on if it fails.
+// guarded runs a statement in a savepoint, so that the transaction survives a failure.
 func (r *rehearsal) guarded(ctx context.Context, st *statement) error {
 	const name = "foreshadow_statement"
 	if err := r.db.Exec(ctx, "SAVEPOINT "+name); err != nil {
@@ -249,7 +248,7 @@ func (r *rehearsal) guarded(ctx context.Context, st *statement) error {
 	}
 	if _, refused := errors.AsType[*sqlerr.Error](err); refused {
 		if back := r.db.Exec(ctx, "ROLLBACK TO "+name); back != nil {
-			return fmt.Errorf("go back behind a statement that failed: %w", back)
+			return fmt.Errorf("roll back a failed statement: %w", back)
 		}
 	}
 	return err
@@ -266,7 +265,7 @@ func (r *rehearsal) run(ctx context.Context, st *statement) error {
 	return r.db.Exec(ctx, st.text)
 }
 
-// keepKnown leaves of a step what is about relations that were there before the script: nobody uses the others yet.
+// keepKnown restricts a step to relations that existed before the script, since no client uses the others yet.
 func (r *rehearsal) keepKnown(step *Step) {
 	var effects []Effect
 	for _, e := range step.Effects {
@@ -274,7 +273,7 @@ func (r *rehearsal) keepKnown(step *Step) {
 			effects = append(effects, e)
 		}
 	}
-	for i, e := range effects { // foreign keys of a new table look up its few rows, and do not read the other
+	for i, e := range effects { // a new table's foreign key checks its few rows without scanning the referenced table
 		if len(effects) < len(step.Effects) && e.Lock == ShareRowExclusive && !e.Check {
 			effects[i].Scan = false
 		}
@@ -293,7 +292,7 @@ func (r *rehearsal) keepKnown(step *Step) {
 	step.Reshaped, step.Last = r.known(step.Reshaped), r.known(step.Last)
 }
 
-// known is a relation as it was before the script; nil when the script has made it.
+// known returns a relation as it was before the script, or nil if the script created it.
 func (r *rehearsal) known(rel *Relation) *Relation {
 	if rel == nil {
 		return nil
@@ -318,7 +317,7 @@ func (r *rehearsal) known(rel *Relation) *Relation {
 	return &k
 }
 
-// add completes a step by what has changed on the copy since before its statement.
+// add adds to a step the changes observed on the copy since the snapshot was.
 func (r *rehearsal) add(step *Step, was *snapshot) {
 	of := func(s shape) *Relation {
 		rel := r.rules.relation(s.OID)
@@ -329,7 +328,7 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 	}
 	commits := !r.inBlock && (r.rules.st.node.GetDoStmt() != nil || r.rules.st.node.GetCallStmt() != nil)
 	if commits {
-		step.note("the code commits by itself, so its locks can only be inferred from the rows and files that it changed")
+		step.note("the code commits internally, so its locks can only be inferred from the rows and files that it changed")
 	}
 	effects := seen(was, r.now, r.all)
 	if from, each := r.copying(r.rules.st.node, was); from != 0 {
@@ -339,7 +338,7 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 	}
 	for oid, e := range effects {
 		s := was.relations[oid]
-		if e.Changes { // the lock is not new if an earlier statement took it
+		if e.Changes { // the lock is not seen as new if an earlier statement took it
 			e.Lock = max(e.Lock, RowExclusive)
 		}
 		if commits {
@@ -362,7 +361,8 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 	step.Breaks = append(step.Breaks, r.demanded(was, of)...)
 }
 
-// afterCommits adds the lock that the work must have taken. Code that commits has released it before it can be observed.
+// afterCommits infers the lock that the work required. Code that commits releases its locks before they can be
+// observed.
 func (e Effect) afterCommits() Effect {
 	switch {
 	case e.Rewrite:
@@ -375,7 +375,7 @@ func (e Effect) afterCommits() Effect {
 	return e
 }
 
-// complete adds what was seen to what the rules say, which know more kinds of work.
+// complete merges an observed effect into the step. The rules distinguish more kinds of work, so they take precedence.
 func (s *Step) complete(e Effect) {
 	i := slices.IndexFunc(s.Effects, func(o Effect) bool { return o.Relation == e.Relation })
 	if i < 0 {

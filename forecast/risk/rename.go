@@ -23,7 +23,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 	if r == nil {
 		return
 	}
-	lock, also := AccessExclusive, false // whether the tables below are locked too
+	lock, also := AccessExclusive, false // also: descendants are locked too
 	table, is := written(n.Relation), ident(n.Newname)
 	switch n.RenameType {
 	case pg.ObjectType_OBJECT_INDEX:
@@ -40,7 +40,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 			table + " DROP COLUMN " + ident(n.Subname))
 	case pg.ObjectType_OBJECT_TABLE, pg.ObjectType_OBJECT_VIEW, pg.ObjectType_OBJECT_MATVIEW,
 		pg.ObjectType_OBJECT_SEQUENCE, pg.ObjectType_OBJECT_FOREIGN_TABLE:
-		if r.Table != nil && r.Kind != "S" { // ALTER TABLE of an index
+		if r.Table != nil && r.Kind != "S" { // ALTER TABLE on an index
 			lock = ShareUpdateExclusive
 			break
 		}
@@ -54,8 +54,8 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 	k.step.locks(lock, k.tree(r, !also)...)
 }
 
-// oldName lets clients go on with a view under the old name, with their own rights: it reads the table as whoever asks.
-// Before PostgreSQL 15 it reads it as its owner, who may see more.
+// oldName suggests a security_invoker view under the old name, so that clients keep working with their own privileges.
+// Before PostgreSQL 15, a view runs as its owner, who may see more.
 func (k *classifier) oldName(n *pg.RenameStmt, r *Relation) {
 	renamed := k.st.changed(func(*pg.Node) {})
 	switch {
@@ -72,7 +72,7 @@ func (k *classifier) oldName(n *pg.RenameStmt, r *Relation) {
 	for _, g := range r.Grants {
 		steps = append(steps, "GRANT "+g.What+" ON "+old+" TO "+g.Whom+";")
 	}
-	k.step.say(strings.Join(steps, " ") + " COMMIT; -- the old name goes on until clients have moved")
+	k.step.say(strings.Join(steps, " ") + " COMMIT; -- the old name keeps working until clients have moved")
 }
 
 // setSchema moves the table with its indexes and sequences. It breaks statements that name the old schema.

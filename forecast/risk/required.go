@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// demanded are the columns that a statement leaves without a value unless INSERT gives one. Clients cannot know those
-// that the script adds.
+// demanded returns the columns that a statement makes mandatory for INSERT. Clients cannot know about those that the
+// script adds.
 func (r *rehearsal) demanded(was *snapshot, of func(shape) *Relation) (out []Break) {
 	for _, oid := range slices.Sorted(maps.Keys(was.relations)) {
 		s := r.now.relations[oid]
@@ -22,7 +22,7 @@ func (r *rehearsal) demanded(was *snapshot, of func(shape) *Relation) (out []Bre
 	return out
 }
 
-// settle takes back that a column is required, where a later statement gave it a default or dropped it.
+// settle removes the break for a mandatory column if a later statement gave it a default or dropped it.
 func (r *rehearsal) settle() {
 	for i := range r.steps {
 		r.steps[i].Breaks = slices.DeleteFunc(r.steps[i].Breaks, func(b Break) bool {
@@ -31,7 +31,7 @@ func (r *rehearsal) settle() {
 	}
 }
 
-// required are the names of the columns that are NOT NULL and that nothing but an INSERT fills.
+// required returns the names of the NOT NULL columns that an INSERT must supply.
 func (s shape) required() (out []string) {
 	for _, number := range s.Required {
 		out = append(out, s.Columns[number])

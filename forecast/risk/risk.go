@@ -1,7 +1,7 @@
-// Package risk tells what a schema change does to a running database before it is run: which locks it takes on which
-// relations, whether it scans, builds indexes or rewrites, by the server's version, and how long that holds clients up
-// at a size and a load to come. The SQL engine runs the script with it on a copy of the database, agent/predict adds
-// the forecasts. The copy, the rows and all forecasts are arguments; it opens no connection.
+// Package risk predicts the effect of a schema change on a running database: the locks that it takes, whether it scans,
+// builds indexes or rewrites on the server's version, and how long it blocks clients at a future size and load. The SQL
+// engine uses it to try a script on a copy of the database, and agent/predict supplies the forecasts. The package opens
+// no connections; the copy, the rows and the forecasts are arguments.
 package risk
 
 import (
@@ -11,11 +11,10 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Lock is a mode of PostgreSQL's table locks, in the order of the manual ("Explicit Locking"): a later one conflicts
-// with more.
+// Lock is a PostgreSQL table lock mode, ordered by strength as in the manual ("Explicit Locking").
 type Lock int
 
-// The modes.
+// The lock modes.
 const (
 	NoLock Lock = iota
 	AccessShare
@@ -31,16 +30,16 @@ const (
 var lockNames = [...]string{"none", "ACCESS SHARE", "ROW SHARE", "ROW EXCLUSIVE", "SHARE UPDATE EXCLUSIVE", "SHARE",
 	"SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"}
 
-// String is the mode as LOCK TABLE spells it.
+// String returns the mode's name in LOCK TABLE.
 func (l Lock) String() string { return lockNames[l] }
 
-// BlocksReads says whether a SELECT waits for the lock.
+// BlocksReads reports whether SELECT waits for the lock.
 func (l Lock) BlocksReads() bool { return l == AccessExclusive }
 
-// BlocksWrites says whether INSERT, UPDATE and DELETE wait for the lock.
+// BlocksWrites reports whether INSERT, UPDATE and DELETE wait for the lock.
 func (l Lock) BlocksWrites() bool { return l >= Share }
 
-// Blocks says in words whom the lock holds up.
+// Blocks describes what the lock blocks.
 func (l Lock) Blocks() string {
 	switch {
 	case l.BlocksReads():
@@ -59,26 +58,25 @@ func (l Lock) Blocks() string {
 type Effect struct {
 	Relation  *Relation
 	Lock      Lock
-	Rewrite   bool // every row and every index is written anew
-	Copy      bool // its own file is copied as it is
+	Rewrite   bool // all rows and indexes are rewritten
+	Copy      bool // the file is copied unchanged
 	Fresh     bool // files are replaced by empty ones
 	Scan      bool // every row is read under the lock
-	Check     bool // the scan looks every row up in another table
-	Changes   bool // every row is changed by itself
-	Builds    int  // indexes that are built from all rows, besides those of a rewrite
-	Repeats   int  // passes over the table: 2 for what is done concurrently, otherwise 1
-	Batched   bool // the rows are changed by code that commits in between
-	Unplanned bool // no statement that uses it can be planned, because an index of it is locked exclusively
+	Check     bool // the scan looks up every row in another table
+	Changes   bool // every row is updated or deleted
+	Builds    int  // index builds, other than those of a rewrite
+	Repeats   int  // passes over the table: 2 for concurrent builds, otherwise 1
+	Batched   bool // procedural code commits between the row changes
+	Unplanned bool // planning is blocked, because an index is locked exclusively
 
-	Method string // access method of an index that is built; of several, one without a rate
-	Each   Work   // what is done for each of its rows besides, as for the copies that INSERT ... SELECT makes
+	Method string // access method of a built index; one without a rate takes precedence
+	Each   Work   // additional work per row, such as copies by INSERT ... SELECT
 }
 
-// rated are the access methods whose indexes are built at the rate of Rates.Index. The others take many times longer,
-// by what they index.
+// rated lists the access methods that build at Rates.Index. The others are many times slower, depending on the data.
 var rated = []string{"", "btree", "hash", "brin"}
 
-// untimed is the access method of an index whose build has no rate; empty without one.
+// untimed returns the access method of an index build that has no rate, or "".
 func (e Effect) untimed() string {
 	methods := []string{e.Method}
 	if e.Rewrite {
@@ -90,7 +88,7 @@ func (e Effect) untimed() string {
 	return method
 }
 
-// Work says in words what is done to the relation's rows.
+// Work describes what happens to the relation's rows.
 func (e Effect) Work() string {
 	switch {
 	case e.Rewrite:
@@ -109,10 +107,10 @@ func (e Effect) Work() string {
 	return "metadata"
 }
 
-// BlocksReads says whether a SELECT from the relation waits.
+// BlocksReads reports whether a SELECT from the relation waits.
 func (e Effect) BlocksReads() bool { return e.Lock.BlocksReads() || e.Unplanned }
 
-// Blocks says in words whom the statement holds up.
+// Blocks describes what the statement blocks.
 func (e Effect) Blocks() string {
 	switch {
 	case e.Unplanned:
@@ -123,10 +121,10 @@ func (e Effect) Blocks() string {
 	return e.Lock.Blocks()
 }
 
-// Stops says whether clients that change rows of the relation wait: for its lock, or for the rows themselves.
+// Stops reports whether clients that write to the relation wait, for its lock or for row locks.
 func (e Effect) Stops() bool { return e.Lock.BlocksWrites() || e.Changes || e.Unplanned }
 
-// merge adds what another subcommand of the same statement does: one pass over the rows serves them all.
+// merge adds the effect of another subcommand of the same statement. They share one pass over the rows.
 func (e *Effect) merge(o Effect) {
 	e.Lock = max(e.Lock, o.Lock)
 	e.Rewrite, e.Copy, e.Fresh = e.Rewrite || o.Rewrite, e.Copy || o.Copy, e.Fresh || o.Fresh
@@ -140,18 +138,18 @@ func (e *Effect) merge(o Effect) {
 	e.Each = e.Each.add(o.Each)
 }
 
-// Break is what a statement takes from clients that use it: a relation, one column of it, or something else of which
-// only the name is known. Certain is false where only some uses fail.
+// Break is a change that can break clients: to a relation, one of its columns, or another named object. Certain is
+// false if only some uses fail.
 type Break struct {
 	Relation *Relation // nil for an Object
 	Column   string    // empty for the whole relation
-	Omitted  string    // a column without which no INSERT succeeds; only such are concerned
-	Object   string    // such as a type, with its kind
+	Omitted  string    // a newly mandatory column; affects only INSERTs that omit it
+	Object   string    // kind and name, such as of a type
 	How      string    // dropped, renamed, ...
 	Certain  bool
 }
 
-// What names the thing.
+// What returns the name of the affected object.
 func (b Break) What() string {
 	switch {
 	case b.Relation == nil:
@@ -162,28 +160,28 @@ func (b Break) What() string {
 	return b.Relation.Name + "." + b.Column
 }
 
-// Step is one statement of a script, classified.
+// Step is one classified statement of a script.
 type Step struct {
 	Text    string
 	Command string // such as ALTER TABLE
 	Effects []Effect
 	Breaks  []Break
-	Fails   string   // why the server will refuse it, or empty
-	Code    string   // the SQLSTATE of the refusal, where a server gave one
-	Untried string   // why it could not be tried, so that nobody knows whether it runs, or empty
-	Safer   []string // statements that reach the same with less harm; empty when there is nothing better
-	Remedy  bool     // Safer does what the statement fails to do
-	Notes   []string // what else to know
-	Group   int      // statements of one transaction share it: locks are held to the group's end
-	Waits   bool     // it waits for every older snapshot of the database, as CONCURRENTLY does
-	GivesUp float64  // seconds that it waits for a lock at most, as lock_timeout says; 0 without a limit
+	Fails   string   // why the server will reject it, or ""
+	Code    string   // SQLSTATE of the rejection, if a server returned one
+	Untried string   // why it could not be tried, or ""
+	Safer   []string // less disruptive statements with the same result, if any
+	Remedy  bool     // Safer succeeds where the statement fails
+	Notes   []string
+	Group   int     // transaction number; locks are held until the group ends
+	Waits   bool    // waits for all older snapshots, as CONCURRENTLY does
+	GivesUp float64 // lock_timeout in seconds; 0 means none
 
-	Reshaped *Relation // its rows have other columns afterwards, so that SELECT * gives something else
-	Last     *Relation // Safer puts one of its columns behind the others
+	Reshaped *Relation // relation whose SELECT * result changes
+	Last     *Relation // relation in which Safer moves a column to the end
 }
 
-// felt are the effects on what clients name. A statement cannot be planned while an index of its tables is locked
-// exclusively: that stops reads of the table, whatever lock the table itself has.
+// felt returns the effects on relations that clients name. An exclusive lock on an index blocks planning, and therefore
+// reads of its table, regardless of the table's own lock.
 func (s *Step) felt() []Effect {
 	var out []Effect
 	for _, e := range s.Effects {
@@ -205,7 +203,7 @@ func (s *Step) felt() []Effect {
 	return out
 }
 
-// on adds an effect on relations; nil ones are passed over. One without rows of its own is only locked.
+// on adds an effect on relations, skipping nil ones. A relation without storage is only locked.
 func (s *Step) on(e Effect, rels ...*Relation) {
 	for _, r := range rels {
 		if r == nil {
@@ -224,17 +222,18 @@ func (s *Step) on(e Effect, rels ...*Relation) {
 	}
 }
 
-// locks adds a lock on relations; nil ones are passed over.
+// locks adds a lock on relations, skipping nil ones.
 func (s *Step) locks(l Lock, rels ...*Relation) { s.on(Effect{Lock: l}, rels...) }
 
 func (s *Step) note(text string) { s.Notes = append(s.Notes, text) }
 
 func (s *Step) breaks(b Break) { s.Breaks = append(s.Breaks, b) }
 
-// say adds statements to the safer way.
+// say adds statements to the safer alternative.
 func (s *Step) say(sql ...string) { s.Safer = append(s.Safer, sql...) }
 
-// cascades says that the statement takes along what needs the thing that it drops; without CASCADE it fails.
+// cascades records that a dropped object has a dependent, and reports whether CASCADE drops that too. Otherwise the
+// statement fails.
 func (s *Step) cascades(b pg.DropBehavior, why string) bool {
 	if b != pg.DropBehavior_DROP_CASCADE {
 		s.Fails = why

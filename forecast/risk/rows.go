@@ -9,43 +9,44 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Ask reads rows of the real database, by a SELECT in PostgreSQL's dialect, in the text form of COPY. It stops after
-// the row with which they have so many bytes.
+// Ask runs a SELECT in PostgreSQL's dialect on the real database and returns the rows in COPY text format. It stops
+// after the row that reaches the byte limit.
 type Ask func(ctx context.Context, sql string, bytes int) (string, error)
 
-// WholeTable is how many rows of a table are copied to try a script on. Of a larger one those are taken that the
-// script is likely to stumble over.
+// WholeTable is the largest row count at which a table is copied entirely for a trial run. From a larger table, the
+// rows most likely to make the script fail are copied.
 const WholeTable = 100_000
 
-// few rows are always copied if they fit. A table has no more than so many bytes, and all tables of a script.
+// A table with at most few rows is always copied if it fits. wholeBytes limits one table, and allBytes all tables of a
+// script.
 const (
 	few        = 5000
 	wholeBytes = 32 << 20
 	allBytes   = 2 * wholeBytes
 )
 
-// filling is what is being copied for a script.
+// filling holds the state of copying rows for a script.
 type filling struct {
 	*Catalog
 	script *Script
 	ask    Ask
 	whole  int
-	left   int // bytes that there is room for
+	left   int // remaining byte budget
 	tables []*filled
 }
 
-// filled is a table with the rows that were chosen.
+// filled is a table with its selected rows.
 type filled struct {
 	*Relation
-	names []string // of the columns that are not computed
+	names []string // columns, except generated ones
 	lines []string
-	part  bool // there are more
-	full  bool // some did not fit
+	part  bool // the table has more rows
+	full  bool // the byte limit was reached
 }
 
-// Fill copies rows of the tables that a script touches, and of those that they refer to, into its scratch database.
-// What the asking login may not read is noted in the catalog's relations. A table of more than whole rows is copied in
-// part.
+// Fill copies rows of the tables that a script touches, and of the tables that they reference, into the scratch
+// database. Tables that the login may not read are marked in the catalog. A table with more than whole rows is copied
+// partly.
 func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, ask Ask) error {
 	f := &filling{Catalog: c, script: s, ask: ask, whole: whole, left: allBytes}
 	for _, r := range c.Relations {
@@ -88,7 +89,7 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 	return db.Fill(ctx, copies, after)
 }
 
-// choose takes all rows of a table, or of a large one some, and those that the script's statements ask about.
+// choose selects all rows of a small table. For a large one, it selects a sample and the rows relevant to the script.
 func (f *filling) choose(ctx context.Context, t *filled) error {
 	if t.Name == hidden {
 		t.Unread = "you may not read it"
@@ -122,7 +123,7 @@ func (f *filling) choose(ctx context.Context, t *filled) error {
 			return err
 		}
 		exact = exact && (i >= len(changed) || n < most && t.Unread == unread && !t.full)
-		t.Unread = unread // a condition may need what the script makes
+		t.Unread = unread // a condition may fail because it needs the script's new objects
 	}
 	if exact {
 		t.Least = least
@@ -130,7 +131,7 @@ func (f *filling) choose(ctx context.Context, t *filled) error {
 	return nil
 }
 
-// drop keeps the first rows alone.
+// drop discards all but the first keep rows.
 func (f *filling) drop(t *filled, keep int) {
 	keep = min(keep, len(t.lines))
 	for _, line := range t.lines[keep:] {
@@ -139,8 +140,8 @@ func (f *filling) drop(t *filled, keep int) {
 	t.lines, t.full = t.lines[:keep], false
 }
 
-// add reads rows by a condition, says how many there were and keeps those that are not there yet. A refusal is noted:
-// the shadow may not know the table, or the login may not read it.
+// add reads the rows that match a condition, keeps the new ones and returns the number read. An error is recorded in
+// Unread, since the shadow may not have the table or the login may not read it.
 func (f *filling) add(ctx context.Context, t *filled, where string, limit int) (n int, err error) {
 	room := min(wholeBytes, f.left)
 	text, err := f.ask(ctx, fmt.Sprintf("SELECT %s FROM %s%s%s LIMIT %d", strings.Join(t.names, ", "), t.only(),
@@ -167,7 +168,7 @@ func (f *filling) add(ctx context.Context, t *filled, where string, limit int) (
 	return n, nil
 }
 
-// only keeps the rows of tables that inherit apart.
+// only returns "ONLY " for a table with children.
 func (r *Relation) only() string {
 	if len(r.Children) > 0 {
 		return "ONLY "
@@ -175,22 +176,21 @@ func (r *Relation) only() string {
 	return ""
 }
 
-// ident is the relation's name as SQL, quoted where it must be.
 func (r *Relation) ident() string { return identOf(r.Name) }
 
-// identOf is schema.name as SQL, quoted where it must be.
+// identOf formats schema.name, quoting where necessary.
 func identOf(name string) string {
 	schema, short, _ := strings.Cut(name, ".")
 	return ident(schema) + "." + ident(short)
 }
 
-// quoted is the relation's name as SQL.
+// quoted returns the relation's fully quoted name.
 func (r *Relation) quoted() string {
 	schema, name, _ := strings.Cut(r.Name, ".")
 	return quote(schema) + "." + quote(name)
 }
 
-// sequences go on after the values that the table has.
+// sequences returns statements that advance the table's sequences past its values.
 func (r *Relation) sequences() (out []string) {
 	for _, s := range r.Sequences {
 		if i := slices.IndexFunc(r.Columns, func(c Column) bool { return c.Number == s.Column }); i >= 0 &&

@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// saferType fills a second column beside the clients, which then takes the place of the first.
+// saferType suggests backfilling a second column and then swapping it with the first.
 func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 	if a.touched(c) {
 		a.apart = true
@@ -21,16 +21,16 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 	if a.r.Columns[len(a.r.Columns)-1].Number != col.Number {
 		a.step.Last = a.r
 	}
-	if len(a.r.Children) > 0 && a.r.Kind != "p" { // whose rows no trigger of this table sees
+	if len(a.r.Children) > 0 && a.r.Kind != "p" { // the parent's triggers do not fire for inheritance children
 		a.step.say("-- add " + wide + " beside " + old + ", with a trigger on " + table + " and on each table that inherits " +
 			"from it to fill it; update all rows in batches; then, in one transaction, drop " + old + " and rename " + wide)
 		return
 	}
 	value := def.RawDefault
-	if value == nil { // assigned and not cast, so that a value that does not fit is refused and not cut off
+	if value == nil { // assignment rejects a value that a cast would truncate
 		value = columnRef(col.Name)
 	}
-	// triggers fire in the order of their names, and this one has to see what the others have set
+	// Triggers fire in name order, and this one must run last.
 	trigger := ident("zz_" + next)
 	function := written(&pg.RangeVar{Schemaname: a.rv.Schemaname, Relname: a.rv.Relname + "_" + next})
 	a.step.say("ALTER TABLE "+table+" ADD COLUMN "+wide+" "+typeText(def)+";",
@@ -50,12 +50,13 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 		strings.Join(swap, " ") + " COMMIT;")
 }
 
-// asHere has a function convert values as the session that makes it does, whoever calls it.
+// asHere makes a function convert values with the creating session's settings, regardless of the caller.
 const asHere = " SET search_path FROM CURRENT SET timezone FROM CURRENT SET datestyle FROM CURRENT" +
 	" SET intervalstyle FROM CURRENT"
 
-// successor lets a new column take over what stands on another: beside are statements that disturb no client, swap are
-// those of the moment in which it takes the other's place. ok is false where that takes more.
+// successor returns statements that move a column's default, constraints, sequence and indexes to a new column. beside
+// runs without blocking clients, and swap runs in the final transaction. ok is false if the column has other
+// dependents.
 func (a *alteration) successor(col Column, next string) (beside, swap []string, ok bool) {
 	table, old, wide := written(a.rv), ident(col.Name), ident(next)
 	related := len(a.r.Parents)+len(a.r.Children) > 0
@@ -97,7 +98,7 @@ func (a *alteration) successor(col Column, next string) (beside, swap []string, 
 	return beside, swap, true
 }
 
-// touched says whether other subcommands are about the same column.
+// touched reports whether other subcommands affect the same column.
 func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
 	for _, n := range a.cmds {
 		if n.GetAlterTableCmd() == c {
@@ -115,7 +116,7 @@ func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
 	return found
 }
 
-// over is the same index with another column in the place of one, built beside reads and writes.
+// over returns a statement that builds the same index concurrently with one column replaced.
 func (i Index) over(column, next, name string) []string {
 	tree, err := pgquery.Parse(i.Definition)
 	if err != nil {
@@ -146,7 +147,7 @@ func columnRef(names ...string) *pg.Node {
 	return &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: ref}}
 }
 
-// ofNew is an expression about the row that a trigger looks at.
+// ofNew rewrites an expression's columns to refer to a trigger's NEW row.
 func ofNew(expr *pg.Node) *pg.Node {
 	expr = proto.Clone(expr).(*pg.Node)
 	walk(expr, func(m any) {

@@ -9,10 +9,9 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// quote writes a name so that it is read as it is.
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// ident quotes a name where it must be.
+// ident quotes a name if necessary.
 func ident(name string) string {
 	plain := name != "" &&
 		strings.IndexFunc(name, func(c rune) bool { return c != '_' && (c < 'a' || c > 'z') && (c < '0' || c > '9') }) < 0
@@ -24,7 +23,7 @@ func ident(name string) string {
 	return quote(name)
 }
 
-// withSuffix is a name with something behind it, shortened so that PostgreSQL does not cut that off.
+// withSuffix appends a suffix, shortening name so that PostgreSQL does not truncate the result.
 func withSuffix(name, suffix string) string {
 	const longest = 63 // bytes
 	for len(name)+len(suffix) > longest {
@@ -34,7 +33,6 @@ func withSuffix(name, suffix string) string {
 	return name + suffix
 }
 
-// literal writes a text as SQL.
 func literal(text string) string {
 	if strings.Contains(text, `\`) {
 		return "E'" + strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(text) + "'"
@@ -42,7 +40,7 @@ func literal(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
 }
 
-// written is a relation's name as in the script, quoted if necessary.
+// written returns a relation's name as in the script, quoted if necessary.
 func written(r *pg.RangeVar) string {
 	if r.Schemaname != "" {
 		return ident(r.Schemaname) + "." + ident(r.Relname)
@@ -50,7 +48,7 @@ func written(r *pg.RangeVar) string {
 	return ident(r.Relname)
 }
 
-// key is a relation's name as to_regclass reads it.
+// key returns a relation's name in the form that to_regclass accepts.
 func key(r *pg.RangeVar) string {
 	if r.GetSchemaname() != "" {
 		return quote(r.Schemaname) + "." + quote(r.Relname)
@@ -58,7 +56,7 @@ func key(r *pg.RangeVar) string {
 	return quote(r.GetRelname())
 }
 
-// typeKey is a type's name as to_regtype reads it.
+// typeKey returns a type's name in the form that to_regtype accepts.
 func typeKey(t *pg.TypeName) string {
 	if len(t.ArrayBounds) > 0 {
 		return quoted(t.Names) + "[]"
@@ -66,7 +64,7 @@ func typeKey(t *pg.TypeName) string {
 	return quoted(t.Names)
 }
 
-// parts are the words of a list of names.
+// parts returns the strings of a name list.
 func parts(list []*pg.Node) []string {
 	var out []string
 	for _, n := range list {
@@ -75,7 +73,6 @@ func parts(list []*pg.Node) []string {
 	return out
 }
 
-// quoted joins a list of names.
 func quoted(list []*pg.Node) string {
 	names := parts(list)
 	for i := range names {
@@ -84,7 +81,6 @@ func quoted(list []*pg.Node) string {
 	return strings.Join(names, ".")
 }
 
-// last is the last of a list of names.
 func last(list []*pg.Node) string {
 	if len(list) == 0 {
 		return ""
@@ -92,9 +88,9 @@ func last(list []*pg.Node) string {
 	return list[len(list)-1].GetString_().GetSval()
 }
 
-// expression is the text of an expression.
+// expression deparses an expression.
 func expression(n *pg.Node) string {
-	tree, _ := pgquery.Parse("SELECT NULL") // which is always understood
+	tree, _ := pgquery.Parse("SELECT NULL") // cannot fail
 	tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val = n
 	text, err := pgquery.Deparse(tree)
 	if err != nil {
@@ -103,9 +99,9 @@ func expression(n *pg.Node) string {
 	return strings.TrimPrefix(text, "SELECT ")
 }
 
-// deparsed is a statement as text; nothing if it has none.
+// deparsed deparses a statement, or returns nil on failure.
 func deparsed(n *pg.Node) []string {
-	tree, _ := pgquery.Parse("SELECT NULL") // which is always understood
+	tree, _ := pgquery.Parse("SELECT NULL") // cannot fail
 	tree.Stmts[0].Stmt = n
 	text, err := pgquery.Deparse(tree)
 	if err != nil {
@@ -114,7 +110,7 @@ func deparsed(n *pg.Node) []string {
 	return []string{text + ";"}
 }
 
-// typeText is a column's type as the script has it, with its collation.
+// typeText returns a column's type as in the script, with its collation.
 func typeText(def *pg.ColumnDef) string {
 	null := &pg.Node{Node: &pg.Node_AConst{AConst: &pg.A_Const{Isnull: true}}}
 	text := expression(&pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: null, TypeName: def.TypeName}}})

@@ -11,17 +11,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// place says where a statement stands: in which of the script's transactions, whether that may have others, and
-// whether it ends there.
+// place is a statement's transaction context: the transaction's number, whether it can contain other statements, and
+// whether it ends here.
 type place struct {
 	group        int
 	inside, last bool
-	givesUp      float64 // seconds that it waits for a lock at most; 0 without a limit
+	givesUp      float64 // lock_timeout in seconds; 0 means none
 }
 
-// places tells the place of each statement. Statements between BEGIN and COMMIT are one transaction; without any BEGIN
-// all of the script is, as it is when it is sent as one string. It is not if it is written for psql, or if one of its
-// statements would fail in a transaction, so that its author has to send one after the other.
+// places returns the context of each statement. Statements between BEGIN and COMMIT form one transaction. A script
+// without BEGIN is a single transaction, as if it were sent as one string. The exceptions are scripts for psql and
+// scripts with a statement that cannot run in a transaction block, which must be sent one statement at a time.
 func (s *Script) places() []place {
 	out := make([]place, len(s.statements))
 	apart, several := s.psql, 0
@@ -36,7 +36,7 @@ func (s *Script) places() []place {
 	if inside {
 		group = 1
 	}
-	whole, timeout, outer := inside, 0.0, 0.0 // outer is what SET LOCAL hides until the transaction's end
+	whole, timeout, outer := inside, 0.0, 0.0 // outer is the value that SET LOCAL overrides
 	for i, st := range s.statements {
 		if set := st.node.GetVariableSetStmt(); !set.GetIsLocal() {
 			timeout = lockTimeout(set, timeout)
@@ -63,7 +63,7 @@ func (s *Script) places() []place {
 	return out
 }
 
-// lockTimeout is lock_timeout after a SET, in seconds; what it was after any other statement.
+// lockTimeout returns lock_timeout in seconds after a statement, given its previous value.
 func lockTimeout(set *pg.VariableSetStmt, was float64) float64 {
 	if set == nil || set.Name != "lock_timeout" && set.Kind != pg.VariableSetKind_VAR_RESET_ALL {
 		return was
@@ -101,7 +101,7 @@ func savepoint(t *pg.TransactionStmt) bool {
 		t.Kind == pg.TransactionStmtKind_TRANS_STMT_RELEASE || t.Kind == pg.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO
 }
 
-// enter begins the transaction in which a statement stands, or runs the script's own statement about transactions.
+// enter begins a statement's transaction, or runs the script's own transaction command.
 func (r *rehearsal) enter(ctx context.Context, st *statement, at place) error {
 	t := st.node.GetTransactionStmt()
 	switch {
@@ -138,7 +138,7 @@ func (r *rehearsal) enter(ctx context.Context, st *statement, at place) error {
 	return nil
 }
 
-// end ends the transaction. What PostgreSQL looks at only then is a failure of the last statement.
+// end ends the transaction. An error from a deferred check is attributed to the last statement.
 func (r *rehearsal) end(ctx context.Context, how string) error {
 	r.inBlock = false
 	err := r.db.Exec(ctx, how)
@@ -157,8 +157,8 @@ func (r *rehearsal) end(ctx context.Context, how string) error {
 	return r.inspect(ctx, nil)
 }
 
-// flush has the session forget what its transactions have read and changed, which it otherwise does now and then. It
-// cannot before PostgreSQL 15.
+// flush resets the session's pending row counters, which PostgreSQL otherwise flushes at unpredictable times. It fails
+// before PostgreSQL 15.
 func (r *rehearsal) flush(ctx context.Context) bool {
 	_, err := r.db.Query(ctx, "SELECT pg_catalog.pg_stat_force_next_flush()")
 	return err == nil

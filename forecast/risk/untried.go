@@ -8,8 +8,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// elsewhere says why a statement is not run on a copy: what it is about belongs to the whole server, or is left out of
-// the copy. None of them locks a table against clients.
+// elsewhere returns why a statement is not run on a copy: it affects the whole server, or objects that the copy omits.
+// None of these statements blocks clients.
 func elsewhere(n *pg.Node) string {
 	switch n.Node.(type) {
 	case *pg.Node_CreatePublicationStmt, *pg.Node_AlterPublicationStmt, *pg.Node_CreateSubscriptionStmt,
@@ -30,13 +30,13 @@ func elsewhere(n *pg.Node) string {
 	return ""
 }
 
-// drops says that a statement takes something away that others may still need, which PostgreSQL then refuses.
+// drops reports whether a statement drops a global object, which PostgreSQL rejects if the object is still in use.
 func drops(n *pg.Node) bool {
 	return n.GetDropRoleStmt() != nil || n.GetDropdbStmt() != nil || n.GetDropTableSpaceStmt() != nil
 }
 
-// notOurs says that an error tells of the copy and not of the statement: the role that runs the script is no
-// superuser, the host lacks an extension, a limit of the copy is reached.
+// notOurs reports whether an error is caused by the copy rather than the statement: the role is not a superuser, the
+// host lacks an extension, or a resource limit was reached.
 func notOurs(n *pg.Node, e *sqlerr.Error) bool {
 	switch {
 	case e.Code == sqlerr.InsufficientPrivilege:
@@ -47,13 +47,13 @@ func notOurs(n *pg.Node, e *sqlerr.Error) bool {
 	return slices.Contains([]string{"08", "53", "57", "58", "F0", "XX"}, e.Code[:2])
 }
 
-// missing says that an error is about something that is not there.
+// missing reports whether an error is about an undefined object.
 func missing(e *sqlerr.Error) bool {
 	return slices.Contains([]string{sqlerr.UndefinedTable, sqlerr.UndefinedColumn, sqlerr.UndefinedObject,
 		sqlerr.UndefinedFunction, "3F000"}, e.Code)
 }
 
-// published says what helps where a statement fails because the agent publishes its table: a change of rows without a
+// published adds advice for a statement that fails because the agent publishes its table: a row change without a
 // replica identity, or SET UNLOGGED.
 func published(n *pg.Node, step *Step) {
 	if alter := n.GetAlterTableStmt(); alter != nil {

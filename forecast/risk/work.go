@@ -18,15 +18,13 @@ func (w Work) add(o Work) Work {
 		w.Copy + o.Copy, w.Replay + o.Replay}
 }
 
-// times is so many times the work.
 func (w Work) times(n float64) Work {
 	return Work{n * w.Scan, n * w.Lookup, n * w.Rewrite, n * w.Index, n * w.Change, n * w.Copy, n * w.Replay}
 }
 
-// kinds is how many kinds of work there are.
 const kinds = 7
 
-// pair is an amount of work with the rate at which it is done.
+// pair is an amount of work with its rate.
 type pair struct {
 	rate   *float64
 	amount float64
@@ -39,7 +37,6 @@ func (r *Rates) pairs(w Work) [kinds]pair {
 		{&r.Change, w.Change}, {&r.Copy, w.Copy}, {&r.Replay, w.Replay}}
 }
 
-// seconds is how long work takes.
 func (r Rates) seconds(w Work) (sum float64) {
 	for _, p := range r.pairs(w) {
 		sum += p.seconds()
@@ -47,7 +44,7 @@ func (r Rates) seconds(w Work) (sum float64) {
 	return sum
 }
 
-// work is what an effect does to a table's rows. The table has so many, and factor times its bytes.
+// work returns an effect's work on a table with the given row count and size factor.
 func (e Effect) work(t Table, rows, factor float64) (w Work) {
 	heap, toast := t.Heap*factor, t.Toast*factor
 	build := rows * math.Log2(max(rows, 2))
@@ -67,9 +64,9 @@ func (e Effect) work(t Table, rows, factor float64) (w Work) {
 	return w.add(Work{Change: rows * e.Each.Change, Index: build * e.Each.Index, Lookup: rows * e.Each.Lookup})
 }
 
-// Works tells how much each statement does, in the order of Parts, to tables of these sizes, by schema.name. It is zero
-// where nothing is done to rows, and where the time says little of the work: the statement waits for other transactions,
-// or its table has another size by then.
+// Works returns the work of each statement, in the order of Parts, for tables of the given sizes. The work is zero if a
+// statement touches no rows, or if its duration would not reflect the work, because it waits for other transactions or
+// an earlier statement resized its table.
 func (s *Script) Works(c *Catalog, tables map[string]Table) []Work {
 	k := &classifier{Catalog: c, made: map[string]bool{}, lost: true}
 	out, resized := make([]Work, len(s.statements)), map[*Relation]bool{}

@@ -2,7 +2,7 @@ package risk
 
 import pg "github.com/pganalyze/pg_query_go/v6"
 
-// write handles statements that change rows; all says that it changes every one.
+// write handles DML. all means that the statement changes every row.
 func (k *classifier) write(rv *pg.RangeVar, all bool) {
 	r := k.rel(rv, false)
 	if r == nil {
@@ -15,7 +15,7 @@ func (k *classifier) write(rv *pg.RangeVar, all bool) {
 	}
 }
 
-// truncate gives the tables new, empty files, and with CASCADE also those that refer to them.
+// truncate gives the tables new, empty files. CASCADE extends this to referencing tables.
 func (k *classifier) truncate(n *pg.TruncateStmt) {
 	for _, t := range n.Relations {
 		r := k.rel(t.GetRangeVar(), false)

@@ -12,7 +12,7 @@ func add(kind string, step time.Duration, name, measure, unit, text string) Meas
 	return m
 }
 
-// Loads and figures of a host are rates or gauges, averaged over an hour.
+// Load and host measures are rates or gauges, averaged over an hour.
 func load(name, measure, unit, text string) Measure {
 	return add("load", time.Hour, name, measure, unit, text)
 }
@@ -20,7 +20,7 @@ func host(name, measure, unit, text string) Measure {
 	return add("host", time.Hour, name, measure, unit, text)
 }
 
-// Volumes and limits are levels, of which the last one in a step counts. Ages of transactions are limits by the hour.
+// Volumes and limits are levels, for which the last value in a step is kept. Transaction ages are hourly limits.
 func volume(name, measure, unit, text string) Measure {
 	return add("volume", day, name, measure, unit, text)
 }
@@ -31,7 +31,7 @@ func age(name, measure, unit, text string) Measure {
 	return add("limit", time.Hour, name, measure, unit, text)
 }
 
-// All measures, called by their names.
+// All measures.
 var (
 	VolumeRows        = volume("volume.rows", "rows", "rows", "rows of a table")
 	VolumeRowsCreated = volume("volume.rows_created", "rows_created", "rows",

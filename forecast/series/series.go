@@ -1,4 +1,4 @@
-// Package series names the measured series. Whoever writes or reads one takes its name from here; it holds no values.
+// Package series defines the names of the measured series, for both writers and readers. It holds no values.
 package series
 
 import (
@@ -8,43 +8,43 @@ import (
 	"foreshadow/forecast"
 )
 
-// Measure is what a series measures. Its Name, such as load.total_calls, is the ID of the one series of the server;
-// for a measure of several objects it is followed by a colon and the object: volume.rows:public.orders. Names are
-// stored and shown to users, so they never change.
+// Measure describes what a series measures. For a server-wide measure, Name is the series ID, such as load.total_calls.
+// For a per-object measure, the ID adds a colon and the object, as in volume.rows:public.orders. Names are stored and
+// shown to users, so they must never change.
 type Measure struct {
 	Name    string
 	Kind    string // volume, load, host or limit
-	Measure string // as the views show it
+	Measure string // short name shown in views
 	Unit    string
 	Text    string
 	Step    time.Duration
 }
 
-// Others is the object that stands for all statements without a series of their own.
+// Others is the object for all statements that have no separate series.
 const Others = "other"
 
-// LogDisk is the object of the disk that holds only the write-ahead log. Those of tablespaces are folders.
+// LogDisk is the object for a dedicated WAL disk. Tablespace disks are named by directory.
 const LogDisk = "pg_wal"
 
-// OwnStatement is the text of a statement that the agent has sent.
+// OwnStatement replaces the text of the agent's own statements.
 const OwnStatement = "a statement of the agent's own"
 
 const agentPrefix, hostPrefix, keyPrefix = "agent.", "host.", "key."
 
-// Of is the ID of an object's series.
+// Of returns the ID of an object's series.
 func (m Measure) Of(object string) string { return m.Name + ":" + object }
 
-// OfAgent is the same measure of the agent's host, where that is not known to be the primary's.
+// OfAgent returns the same measure for the agent's host, used when the primary is not known to run there.
 func (m Measure) OfAgent() Measure {
 	m.Name = agentPrefix + strings.TrimPrefix(m.Name, hostPrefix)
 	m.Text += ", of the agent's own, which is not known to be the primary's"
 	return m
 }
 
-// OfKey says that an ID is that of a series about a key, which tells of a table's values.
+// OfKey reports whether id is a key series. Such series reveal a table's values.
 func OfKey(id string) bool { return strings.HasPrefix(id, keyPrefix) }
 
-// Parse splits the ID of a series into its measure and its object, which is empty for a series of the server.
+// Parse splits a series ID into its measure and object. The object is empty for a server-wide series.
 func Parse(id string) (m Measure, object string, ok bool) {
 	name, object, _ := strings.Cut(id, ":")
 	if rest, agent := strings.CutPrefix(name, agentPrefix); agent {
@@ -55,7 +55,7 @@ func Parse(id string) (m Measure, object string, ok bool) {
 	return m, object, ok
 }
 
-// Series describes an object's series, or the one of the server where object is empty. It has no values.
+// Series returns the description of an object's series, or of the server-wide one if object is empty. It has no values.
 func (m Measure) Series(object string) forecast.Series {
 	id := m.Of(object)
 	if object == "" {

@@ -12,9 +12,10 @@ const minOrigin = 4
 // rounding is the relative error below which a forecast counts as exact.
 const rounding = 1e-9
 
-// backtest runs the model at up to count earlier origins. MASE divides errors by the mean absolute change over as many
-// steps, and skill compares them with those of the last value. Coverage is that at the horizon itself. It is NaN unless
-// the history holds two horizons that do not overlap; the errors are then those of at most a third of the history.
+// backtest runs the model at up to count earlier origins. MASE divides errors by the mean absolute change over the same
+// number of steps, and skill compares them with the errors of the last value. Coverage is measured at the horizon
+// itself. If the history is too short for two non-overlapping horizons, coverage is NaN and errors are measured over at
+// most a third of the history.
 func backtest(values []float64, horizon, count int, level float64) forecast.Backtest {
 	out := forecast.Backtest{MASE: math.NaN(), Skill: math.NaN(), Coverage: math.NaN()}
 	tested, known := horizon, len(values) >= max(minOrigin, horizon/3)+2*horizon
@@ -22,7 +23,7 @@ func backtest(values []float64, horizon, count int, level float64) forecast.Back
 		tested = max(1, min(horizon, len(values)/3))
 	}
 	first, last := max(minOrigin, tested/3), len(values)-tested
-	first = max(first, min(tested, last-tested)) // a forecast from a few values says little about one from many
+	first = max(first, min(tested, last-tested)) // forecasts from few values are not representative
 	if count < 1 || last < first {
 		return out
 	}

@@ -7,7 +7,7 @@ import (
 	"foreshadow/forecast"
 )
 
-// drops are the steps at which more than a share of the amount disappeared.
+// drops returns the steps at which the amount fell by more than the fraction drop.
 func drops(values []float64) []int {
 	var at []int
 	for t := 1; t < len(values); t++ {
@@ -18,8 +18,8 @@ func drops(values []float64) []int {
 	return at
 }
 
-// interval is the mean distance between steps of a series if they are so regular that a job must cause them, and the
-// next one is not overdue; otherwise 0. jitter is the largest deviation from it.
+// interval returns the mean distance between the given steps if they are regular enough to come from a scheduled job
+// and the next one is not overdue, and 0 otherwise. jitter is the largest deviation from the mean.
 func interval(at []int, steps int) (period, jitter float64) {
 	if len(at) < habit {
 		return 0, 0
@@ -34,8 +34,7 @@ func interval(at []int, steps int) (period, jitter float64) {
 	return period, jitter
 }
 
-// archived is the number of steps between the regular drops of the last year, with the values since the first of
-// them; 0 if there are none.
+// archived returns the period of the last year's regular drops, or 0, and the values since the first drop.
 func archived(values []float64) (period float64, since []float64) {
 	values = lastSteps(values, window)
 	at := drops(values)
@@ -68,17 +67,18 @@ func byCycle(values []float64, period float64, horizon int) curve {
 type batches struct {
 	at    []int // the step at which each begins
 	sizes []float64
-	rest  []float64 // the series without them
+	rest  []float64 // the series without the batches
 }
 
-// A load within batchSteps of another continues it. Recent batches differ in size by at most the factor alike.
+// A load within batchSteps of another continues it. Recent batches may differ in size by at most the factor alike.
 const (
 	batchSteps = 4
 	alike      = 4
 )
 
-// findBatches returns the steps that exceed the growth of so many mean steps: those of the last year, and older ones
-// up to a number of four, because three even ones occur by chance. It reports whether they are of similar size.
+// findBatches finds the steps whose growth exceeds meanSteps times the mean change, and reports whether they are of
+// similar size. It keeps those of the last year, plus older ones up to a total of four, because three evenly spaced
+// ones can occur by chance.
 func findBatches(values []float64, meanSteps float64) (batches, bool) {
 	changes := differences(values, 1)
 	threshold, usual := meanSteps*meanAbs(lastSteps(changes, window)), forecast.Median(lastSteps(changes, window))
@@ -113,8 +113,8 @@ func findBatches(values []float64, meanSteps float64) (batches, bool) {
 	return b, slices.Max(recent) <= alike*slices.Min(recent)
 }
 
-// byBatches forecasts a series with monthly, quarterly or other periodic loads as their schedule plus the growth of
-// the rest. It returns nil for other series. Weekly loads need no schedule, because the rate model knows weekdays.
+// byBatches forecasts a series with monthly, quarterly or other periodic loads as their schedule plus the growth of the
+// remainder. It returns nil for other series. Weekly loads need no schedule, because the rate model handles weekdays.
 func byBatches(values []float64, horizon int) curve {
 	for _, meanSteps := range []float64{8, 3} {
 		b, similar := findBatches(values, meanSteps)
@@ -146,8 +146,8 @@ func (b batches) schedule(period, jitter float64, horizon int) curve {
 	}
 }
 
-// batchPace is the mean growth per step of a series that gets nearly all its growth from similar loads at irregular
-// times; 0 for other series.
+// batchPace returns the mean growth per step of a series that grows almost only through similar loads at irregular
+// times, and 0 for other series.
 func batchPace(values []float64) float64 {
 	values = lastSteps(values, window)
 	b, similar := findBatches(values, 8)

@@ -8,10 +8,10 @@ import (
 	"foreshadow/forecast"
 )
 
-// byDrift forecasts a series without a regular rate of growth: bursts between pauses, or a level that fluctuates or
-// falls. The median is that of three robust slopes and of the last weeks' pace as it fades.
-// Quantiles are those of the changes observed over as many steps.
-// recent are the values since the last change of pace, without single drops.
+// byDrift forecasts a series without a regular growth rate: bursts between pauses, or a level that fluctuates or falls.
+// The forecast median is the median of three robust slopes and of the damped recent pace. Quantiles come from the
+// changes observed over the same number of steps. recent holds the values since the last change of pace, without
+// isolated drops.
 func byDrift(values, recent []float64, horizon int) curve {
 	at, year, lately := knots(horizon), lastSteps(recent, window), lastSteps(recent, lastWeeks*week+1)
 	paths := [][]float64{drift(year, at), medianChange(year, at), drift(lastSteps(recent, 2*window), at)}
@@ -24,25 +24,25 @@ func byDrift(values, recent []float64, horizon int) curve {
 		out, z, width := slices.Clone(median), score(p), 0.0
 		for i := 0; i < len(at) && z != 0; i++ {
 			least := math.Abs(z*median[i]) * max(drifting(at[i]), 1-float64(len(values))/surePoints)
-			width = max(width, least, seenWidth(values, at[i], median[i], p)) // it never narrows with the horizon
+			width = max(width, least, seenWidth(values, at[i], median[i], p)) // never narrows with the horizon
 			out[i] += math.Copysign(width, z)
 		}
 		return between(at, out, horizon)
 	}
 }
 
-// surePoints is the number of values from which growth counts as known.
+// surePoints is the number of values from which the growth rate is considered known.
 const surePoints = 30
 
-// drifting is the least uncertainty of the growth of k steps, as a share of it: no pace lasts forever.
+// drifting returns the minimum relative uncertainty of the growth over k steps, since rates change over time.
 func drifting(k int) float64 { return 0.15 * math.Sqrt(float64(k)/window) }
 
 // unknownShare is the uncertainty after one step if no change was observed.
 const unknownShare = 0.1
 
-// seenWidth is the distance from the expected change over k steps to a quantile of the observed ones. Beyond half of
-// the values they are extrapolated in proportion. Few of them are independent, so the distance is at least in
-// proportion to their mean deviation, in either direction.
+// seenWidth returns the distance from the expected change over k steps to a quantile of the observed changes. Beyond
+// half of the history, they are extrapolated linearly. Few of them are independent, so the distance has a floor
+// proportional to their mean absolute deviation.
 func seenWidth(values []float64, k int, expected, p float64) float64 {
 	lag, z := reach(values, k), score(p)
 	if lag == 0 {
@@ -55,15 +55,16 @@ func seenWidth(values []float64, k int, expected, p float64) float64 {
 	return max(1.4*math.Abs(z)*meanAbs(off), forecast.Nth(off, forecast.ConformalRank(len(off), max(p, 1-p))-1))
 }
 
-// drop is the share that must disappear in one step to count as a purge.
+// drop is the fraction that must disappear in one step to count as a purge.
 const drop = 0.1
 
-// withoutDrops removes single drops by shifting earlier values, so that slopes show the growth around them. Frequent
-// drops belong to the series and stay. If they have ended, only the values since the last one count.
+// withoutDrops removes isolated drops by shifting earlier values, so that slopes reflect the growth around them.
+// Frequent drops are part of the pattern and are kept. If they have stopped, only the values since the last one are
+// returned.
 func withoutDrops(values []float64) []float64 {
 	at := drops(values)
 	if n := len(at); n >= habit && len(values)-at[n-1] > max(outgrown*(at[n-1]-at[0])/(n-1), 30) {
-		return values[at[n-1]:] // a job that has ended
+		return values[at[n-1]:] // the purge job has stopped
 	}
 	if len(at) == 0 || len(at) >= habit*max(1, len(values)/window) || len(at)*oftenDays > len(values) {
 		return values
@@ -78,20 +79,20 @@ func withoutDrops(values []float64) []float64 {
 	return out
 }
 
-// From habit drops a year on a job causes them; a second one within oftenDays is frequent too. They have ended
-// after outgrown times their usual distance.
+// Drops are frequent if there are habit or more per year, or more than one per oftenDays. They have stopped after
+// outgrown times their usual interval.
 const (
 	habit     = 3
 	oftenDays = 90
 	outgrown  = 3
 )
 
-// fewTimes is how many weeks must have had a change for it to count in full.
+// fewTimes is the number of weeks in which a change must occur to escape clipping.
 const fewTimes = 4
 
-// drift is the winsorised mean change per week, so that what is purged at weekends is not left out of the growth; with
-// few values it is that per step. Changes that come less than once in the steps ahead, or came only a few times, are
-// clipped: the median path has none of them.
+// drift extrapolates the winsorized mean weekly change, so that weekend purges count toward the growth. With few values
+// it uses the change per step. Changes expected less than once within the horizon, or seen only a few times, are
+// clipped, because the median path has none.
 func drift(values []float64, at []int) []float64 {
 	lag := week
 	if len(values) <= lastWeeks*week {
@@ -118,7 +119,7 @@ func drift(values []float64, at []int) []float64 {
 	return out
 }
 
-// medianChange is the median change over as many steps; beyond half of the values it is extrapolated in proportion.
+// medianChange returns the median change over each number of steps, extrapolated linearly beyond half of the history.
 func medianChange(values []float64, at []int) []float64 {
 	out := make([]float64, len(at))
 	for i, k := range at {
@@ -130,10 +131,9 @@ func medianChange(values []float64, at []int) []float64 {
 	return out
 }
 
-// reach is the number of steps, at most k, over which there are enough changes to compare: half of the values.
+// reach limits a lag to half of the history, so that there are enough changes to compare.
 func reach(values []float64, k int) int { return min(k, len(values)/2) }
 
-// differences are the changes over lag steps.
 func differences(values []float64, lag int) []float64 {
 	out := make([]float64, 0, len(values))
 	for t := lag; t < len(values); t++ {

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// The process sees three years and forecasts two.
+// The process uses three years of history and forecasts two.
 const (
 	yearWeeks   = 52
 	pastWeeks   = 3 * yearWeeks
@@ -16,10 +16,10 @@ const (
 // process is a stationary Gaussian process over weeks, up to a scale (Rasmussen and Williams, 2006, chapter 2). Past
 // weeks are ordered from the last one backwards, so that one factorization serves histories of every length.
 type process struct {
-	factor [][]float64 // the rows of the Cholesky factor of the covariances of past weeks
-	future [][]float64 // by week ahead: its covariances with past weeks, solved by the factor
-	season float64     // the variance of the yearly season
-	prior  []float64   // by week ahead: the variance of the sum up to that week
+	factor [][]float64 // rows of the Cholesky factor of the past weeks' covariance
+	future [][]float64 // per week ahead: covariances with past weeks, solved by factor
+	season float64     // variance of the yearly season
+	prior  []float64   // per week ahead: variance of the cumulative sum
 }
 
 // processes are all combinations of a weak or strong wandering level, a weak or strong trend, and no, a weak or a
@@ -65,7 +65,7 @@ func newProcess(covariance func(lag float64) float64) process {
 	return p
 }
 
-// solve divides a vector by the factor, by forward substitution.
+// solve applies the inverse of the factor, by forward substitution.
 func (p process) solve(v []float64) []float64 {
 	out := make([]float64, len(v))
 	for i := range v {
@@ -74,9 +74,9 @@ func (p process) solve(v []float64) []float64 {
 	return out
 }
 
-// regress forecasts weeks from past ones, the last first, by all processes, weighted by their likelihood. For each
-// week ahead it returns the mean, and the standard deviation of the average up to that week. noise is the standard
-// deviation of a single week.
+// regress forecasts weekly values from past ones, newest first, by averaging all processes weighted by their
+// likelihood. For each week ahead it returns the mean, and the standard deviation of the average up to that week. noise
+// is the standard deviation of a single week.
 func regress(past []float64, ahead int) (mean, deviation []float64, noise float64) {
 	level, n := meanAbs(past[:min(len(past), yearWeeks/2)]), float64(len(past))
 	centered := make([]float64, len(past))
@@ -84,7 +84,7 @@ func regress(past []float64, ahead int) (mean, deviation []float64, noise float6
 		centered[i] = v - level
 	}
 	all := processes()
-	if len(past) < yearWeeks+minWeeks { // a strong season cannot be told from a trend before it has come twice
+	if len(past) < yearWeeks+minWeeks { // a strong season is indistinguishable from a trend until it repeats
 		all = slices.DeleteFunc(slices.Clone(all), func(p process) bool { return p.season > 1 })
 	}
 	solved, weights := make([][]float64, len(all)), make([]float64, len(all))
@@ -103,7 +103,7 @@ func regress(past []float64, ahead int) (mean, deviation []float64, noise float6
 			continue
 		}
 		total, noise = total+weight, noise+weight*scale
-		// Residuals that resemble their neighbors show a more persistent series than the process, with larger errors.
+		// Autocorrelated residuals mean that the series is more persistent than the process, so its errors are larger.
 		persistence := min(max(dot(solved[i][1:], solved[i])/max(n*scale, tiny), 0), 0.7)
 		scale *= (1 + persistence) / (1 - persistence)
 		sum := make([]float64, len(past))
@@ -121,7 +121,7 @@ func regress(past []float64, ahead int) (mean, deviation []float64, noise float6
 	return mean, deviation, math.Sqrt(noise / total)
 }
 
-// dot is the scalar product of a with as many values of b.
+// dot returns the inner product of a and a prefix of b.
 func dot(a, b []float64) (sum float64) {
 	for i, v := range a {
 		sum += v * b[i]

@@ -7,12 +7,12 @@ import (
 	"foreshadow/forecast"
 )
 
-// Bounds of the series that the rate model accepts.
+// Requirements for the rate model.
 const (
 	minWeeks     = 8
-	growingShare = 0.75 // of the weeks of the last half year must have grown
-	lostByWeek   = 0.02 // of their growth may have been lost in other weeks,
-	lostByDay    = 0.25 // or on other days
+	growingShare = 0.75 // minimum fraction of growing weeks in the last half year
+	lostByWeek   = 0.02 // maximum weekly losses, relative to gains
+	lostByDay    = 0.25 // maximum daily losses, relative to gains
 )
 
 // weeklyChanges returns the changes of up to pastWeeks whole weeks, the last week first.
@@ -41,22 +41,21 @@ func lostShare(changes []float64) float64 {
 	return lost / max(gained, tiny)
 }
 
-// launchWeeks are left out at the beginning of a history, because an initial load or a launch says nothing of the rate.
+// launchWeeks are skipped at the start of a history, because an initial load or a launch does not reflect the rate.
 const launchWeeks = 4
 
-// The widths of intervals were chosen so that a tenth of the outcomes lie beyond each of p10 and p90, over series of
-// several kinds together (docs/benchmarks.md).
+// The interval widths were chosen so that 10% of outcomes fall beyond each of p10 and p90, across several kinds of
+// series (docs/benchmarks.md).
 const (
 	lowerWidth = 1.2 // times the standard deviation of the process
 	upperWidth = 0.8
 	riseWidth  = 1.8  // times the yearly rise, after one year
-	smallRise  = 0.03 // is chance
-	usualRise  = 0.4  // at most, while the history is too short to show the yearly rise
+	smallRise  = 0.03 // a rise up to this is noise
+	usualRise  = 0.4  // cap while the history is too short to show the yearly rise
 )
 
-// byRate forecasts the growth of each week with a Gaussian process on the square root of the weekly growth, and
-// divides each week among its days as the last weeks were divided.
-// recent are the values since the last change of pace, without single drops.
+// byRate forecasts weekly growth with a Gaussian process on its square root, and distributes each week over its days as
+// in recent weeks. recent holds the values since the last change of pace, without isolated drops.
 func byRate(values, recent []float64, horizon int) curve {
 	weeks := weeklyChanges(recent)
 	if len(weeks) < pastWeeks {
@@ -71,7 +70,7 @@ func byRate(values, recent []float64, horizon int) curve {
 	for k := range median {
 		w := k / week
 		relative[k] = deviation[min(w, ahead-1)]
-		if w >= futureWeeks { // the last year that the process forecasts is repeated
+		if w >= futureWeeks { // repeat the last forecast year
 			w = futureWeeks - yearWeeks + (w-futureWeeks)%yearWeeks
 		}
 		root := max(mean[w], 0)
@@ -84,7 +83,7 @@ func byRate(values, recent []float64, horizon int) curve {
 		}
 	}
 	rise := yearlyRise(roots)
-	var loaded, purged float64 // per step, by the bulk loads and drops that the process does not see
+	var loaded, purged float64 // bulk loads and drops per step, which the process does not see
 	for i, w := range weeklyChanges(values)[:len(roots)] {
 		off := (w - square(roots[i])) / float64(week*len(roots))
 		loaded, purged = loaded+max(off, 0), purged+max(-off, 0)
@@ -104,7 +103,7 @@ func byRate(values, recent []float64, horizon int) curve {
 	}
 }
 
-// outlier is how many usual deviations a week may lie from the median of the nine weeks around it.
+// outlier is the number of typical deviations by which a week may differ from the median of the nine weeks around it.
 const outlier = 7
 
 // withoutOutliers returns the square roots of the weeks' growth, with bulk loads and outages clipped.
@@ -125,9 +124,9 @@ func withoutOutliers(weeks []float64) []float64 {
 	return roots
 }
 
-// yearlyRise is the root mean square of the logarithm of the factor by which each quarter's growth exceeded that of a
-// year before. A rate that has risen before tends to rise again by more than the process expects. Within the first
-// year the variation from week to week stands in: tables that machines fill are steadier than those that people fill.
+// yearlyRise returns the root mean square of the log year-over-year increases in quarterly growth. A rate that has
+// risen before tends to rise again by more than the process expects. In the first year, week-to-week variation is used
+// instead, because machine-filled tables are steadier than those that people fill.
 func yearlyRise(roots []float64) float64 {
 	const quarter = yearWeeks / 4
 	var sum, quarters float64
@@ -145,8 +144,8 @@ func yearlyRise(roots []float64) float64 {
 	return math.Sqrt(sum / quarters)
 }
 
-// weekdays returns the median share of a week's growth that has arrived by each of its days, over the last quarter,
-// and the usual deviation from these shares in units of the series.
+// weekdays returns the median cumulative share of a week's growth on each of its days over the last quarter, and the
+// typical deviation from these shares in the series' unit.
 func weekdays(values []float64) (shares [week]float64, deviation float64) {
 	var off []float64
 	for d := range shares {
@@ -164,9 +163,9 @@ func weekdays(values []float64) (shares [week]float64, deviation float64) {
 	return shares, forecast.Quantile(off, 0.75)
 }
 
-// pace returns the values since a lasting change of pace, because older growth says nothing about the future: at
-// least so many weeks in a row that each grew twice as fast as nearly all weeks before, or half as fast. A change that
-// also occurred a year earlier is a season. Without such a change it returns all values.
+// pace returns the values since the last lasting change of pace, or all values if there is none. A change is lasting if
+// at least the given number of consecutive weeks each grew twice or half as fast as nearly all earlier weeks. A change
+// that also occurred a year earlier is seasonal and is ignored.
 func pace(values []float64, lasting int) []float64 {
 	const faster = 2
 	weeks := weeklyChanges(values)

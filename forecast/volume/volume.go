@@ -1,7 +1,7 @@
-// Package volume forecasts amounts that accumulate, such as the rows and bytes of a table. It forecasts the growth from
-// the last value, by the shape of the history: an archive job's cycle, periodic batches, a regular rate with its trend
-// and yearly season, or irregular changes. It never uses the level of a regression line, which is wrong after every
-// shift.
+// Package volume forecasts amounts that accumulate, such as a table's rows and bytes. It forecasts growth from the last
+// value, with a model chosen by the shape of the history: an archive job's cycle, periodic batches, a regular rate with
+// trend and yearly season, or irregular changes. It never uses the level of a regression line, which is wrong after
+// every shift.
 package volume
 
 import (
@@ -22,18 +22,18 @@ const DefaultOrigins = 12
 
 // Options configures a forecast. The zero value is usable.
 type Options struct {
-	Level   float64 // of Lo and Hi in percent, above 0 and below 100; 0 is 95
+	Level   float64 // interval level in percent, between 0 and 100; 0 means 95
 	Origins int     // 0 is DefaultOrigins, negative is none
 }
 
-// Steps are taken to be days.
+// Steps are assumed to be days.
 const (
 	week      = 7
-	window    = 365 // the number of last values that most slopes use
-	lastWeeks = 3   // after which a new pace is expected to last
+	window    = 365 // number of recent values that most slopes use
+	lastWeeks = 3   // weeks after which a new pace is expected to last
 )
 
-// History is the number of last values that a forecast uses.
+// History is the number of most recent values that a forecast uses.
 const History = pastWeeks*week + 1
 
 // valueCap limits values so that sums of products do not overflow.
@@ -99,7 +99,7 @@ func quantiles(values []float64, horizon int, probabilities ...float64) [][]floa
 	return out
 }
 
-// byTrend forecasts a series without periodic jobs. Single drops do not count as negative growth.
+// byTrend forecasts a series without periodic jobs. Isolated drops do not count as negative growth.
 func byTrend(values []float64, horizon int) curve {
 	whole := withoutDrops(values)
 	recent := pace(whole, lastWeeks)
@@ -114,7 +114,7 @@ func byTrend(values []float64, horizon int) curve {
 		return change
 	}
 	slope := (lately[len(lately)-1] - lately[0]) / float64(len(lately)-1)
-	return func(p float64) []float64 { // the pace of the last two weeks may last or not
+	return func(p float64) []float64 { // the interval covers the pace of the last two weeks, which may last
 		out := change(p)
 		for k := range out {
 			if at := slope * float64(k+1); p > 0.75 && at > out[k] || p < 0.25 && at < out[k] {
@@ -131,7 +131,6 @@ func score(p float64) float64 {
 	return math.Log(p/(1-p)) / math.Log(9)
 }
 
-// lastSteps returns at most the last n values.
 func lastSteps(values []float64, n int) []float64 { return values[max(0, len(values)-n):] }
 
 // fill drops leading gaps, interpolates others and repeats the last value at the end. Negative amounts count as zero.
@@ -159,7 +158,7 @@ func fill(in []float64) (first int, out []float64) {
 	return first, out
 }
 
-// knots are the steps that are computed; those between are interpolated, so that a horizon of years stays cheap.
+// knots returns the steps that are computed exactly. The others are interpolated, to keep long horizons cheap.
 func knots(horizon int) []int {
 	var out []int
 	for k := 1; k < horizon; k = max(k+1, k*5/4) {

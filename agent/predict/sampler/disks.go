@@ -16,8 +16,8 @@ import (
 //go:embed sql/tablespaces.sql
 var tablespacesSQL string
 
-// readDisks measures the other disks of a primary on this host: those of tablespaces, each named by the folder of its
-// oldest one, and that of the write-ahead log. What the agent may not see is left out.
+// readDisks measures the additional disks of a local primary: the WAL disk, and tablespace disks, each named by the
+// directory of its oldest tablespace. Directories that the agent cannot access are skipped.
 func (s *Sampler) readDisks(ctx context.Context, b *batch) error {
 	if s.host.data == "" {
 		return nil
@@ -55,11 +55,11 @@ func (b *batch) addDisks(data string, tablespaces []string) error {
 	return nil
 }
 
-// addDisk measures the disk of a folder. The object is empty for that of the data.
+// addDisk measures the disk that holds a directory. The object is empty for the data disk.
 func (b *batch) addDisk(folder string, free, total series.Measure, object string) error {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(folder, &st); err != nil {
-		return fmt.Errorf("measure disk of %q: %w", folder, err)
+		return fmt.Errorf("measure the disk of %q: %w", folder, err)
 	}
 	b.add(free, object, float64(st.Bavail)*float64(st.Bsize))
 	b.add(total, object, float64(st.Blocks-st.Bfree+st.Bavail)*float64(st.Bsize))

@@ -20,16 +20,16 @@ import (
 // host reads the kernel's statistics of the agent's machine.
 type host struct {
 	proc, disk string
-	data       string  // the primary's data directory, if it is known and on this machine
-	located    bool    // it is known whether the primary runs here
+	data       string  // the primary's data directory, if known and local
+	located    bool    // locate has succeeded
 	remote     bool    // the primary runs elsewhere
-	busy, all  float64 // processor time at the last reading
+	busy, all  float64 // CPU time at the last reading
 	counters   map[series.Measure]float64
-	at         time.Time // of the counters
+	at         time.Time // time of counters
 }
 
-// readHost measures CPU, memory, traffic and disk: as host.* where the primary runs here, otherwise as agent.*.
-// Without /proc only the disk is measured.
+// readHost measures CPU, memory, I/O traffic and disk space: as host.* if the primary is local, otherwise as agent.*.
+// Without /proc, only disk space is measured.
 func (s *Sampler) readHost(_ context.Context, b *batch) error {
 	h := s.host
 	if !h.located {
@@ -45,7 +45,7 @@ func (s *Sampler) readHost(_ context.Context, b *batch) error {
 	return b.addDisk(disk, free, total, "")
 }
 
-// add appends a value of this host: the primary's or, if that runs elsewhere, the agent's.
+// add appends a host sample, under agent.* if the primary is remote.
 func (h *host) add(b *batch, m series.Measure, value float64) {
 	if h.remote {
 		m = m.OfAgent()
@@ -85,7 +85,7 @@ func (h *host) cpu(b *batch) error {
 	return nil
 }
 
-// memory measures that of the whole host, or of the agent's container where the primary runs elsewhere.
+// memory measures the whole host or, if the primary is remote, the agent's container.
 func (h *host) memory(b *batch) error {
 	u, err := machine.Host(h.proc)
 	if err != nil {
@@ -99,11 +99,11 @@ func (h *host) memory(b *batch) error {
 	return nil
 }
 
-// sector is the unit of /proc/diskstats, whatever the disk's own is.
+// sector is the unit of /proc/diskstats, regardless of the device's sector size.
 const sector = 512
 
-// traffic reads the counters in /proc/diskstats and /proc/net/dev. It skips partitions and what is built on other
-// devices, so that nothing counts twice.
+// traffic reads the counters in /proc/diskstats and /proc/net/dev. It skips partitions and stacked devices to avoid
+// double counting.
 func (h *host) traffic(b *batch) error {
 	disks, err := os.ReadFile(filepath.Join(h.proc, "diskstats"))
 	if err != nil {
@@ -142,8 +142,8 @@ func (h *host) traffic(b *batch) error {
 	return nil
 }
 
-// carries reports whether an interface's traffic counts: that of network cards, or, where there is none, as in a
-// container, of all but loopback. devices are the cards' links in /sys; bonds, bridges and VLANs have none.
+// carries reports whether an interface's traffic counts. Only physical interfaces count or, if there are none, as in a
+// container, all except loopback. devices lists the device links in /sys, which bonds, bridges and VLANs lack.
 func carries(name string, devices []string) bool {
 	if len(devices) == 0 {
 		return name != "lo"
@@ -151,7 +151,7 @@ func carries(name string, devices []string) bool {
 	return slices.ContainsFunc(devices, func(path string) bool { return filepath.Base(filepath.Dir(path)) == name })
 }
 
-// stacked matches devices that lie on others.
+// stacked matches virtual block devices.
 var stacked = regexp.MustCompile(`^(loop|ram|zram|dm-|md|sr)`)
 
 // number returns 0 for text that is not a number.

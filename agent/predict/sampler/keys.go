@@ -23,7 +23,7 @@ type key struct {
 	last, limit, first    *float64
 	indexed               bool
 	sequence              uint32
-	increment             int64 // of the sequence; negative if it counts down
+	increment             int64 // negative for a descending sequence
 }
 
 func (k *key) name() string {
@@ -33,21 +33,21 @@ func (k *key) name() string {
 	return k.schema + "." + k.table + "." + k.column
 }
 
-// lookUp is what was found in a table at a time: the largest key, where no sequence tells the last one, or the next key
-// of the sequence that a row already has. Each is nil where there is none.
+// lookUp is the result of querying a table: the largest key, if no sequence provides it, or the next sequence value
+// that a row already uses. Either may be nil.
 type lookUp struct {
 	last, taken *float64
 	at          time.Time
 }
 
-// Each look-up queries the primary, so they are rare and spread over rounds.
+// Lookups query the primary's tables, so they are infrequent and limited per round.
 const (
 	lookUpEvery = time.Hour
 	lookUps     = 50
 )
 
-// readKeys reads the last value of every key and the last that it can reach: the end of its type or sequence, or a
-// value that a row already has, as after a sequence was reset.
+// readKeys reads every key's last value and its ceiling: the maximum of its type or sequence, or a value that a row
+// already uses, as after a sequence reset.
 func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 	rows, err := s.conn.Query(ctx, keysSQL, s.o.MaxObjects)
 	if err != nil {
@@ -77,7 +77,7 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 			if found, err = s.lookUp(ctx, &k, b.at); err != nil {
 				failed = fmt.Errorf("look up key %s: %w", name, err)
 			}
-			s.found[name] = found // also after a failure, so that the others have their turn
+			s.found[name] = found // also after a failure, so that other keys get a turn
 		}
 		if k.last == nil {
 			k.last = found.last
@@ -97,8 +97,8 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 	return failed
 }
 
-// sequencesAtOnce is how many sequences a transaction reads. It holds a lock on each, and the lock table is shared with
-// the application.
+// sequencesAtOnce limits the sequences read per transaction. Each takes an entry in the lock table, which the
+// application also needs.
 const sequencesAtOnce = 100
 
 // readSequences sets the last values of the keys whose sequences the role may read. For others, the largest key is
@@ -138,9 +138,9 @@ func (s *Sampler) lookUp(ctx context.Context, k *key, at time.Time) (lookUp, err
 	return found, err
 }
 
-// lookAhead finds the next existing key that the sequence will give, by the key's index: another server may give those
-// between. The snapshot is older than the sequence value that the query reads, so keys assigned meanwhile are not
-// mistaken for existing ones.
+// lookAhead finds the next existing key that the sequence will produce. Values between its increments are ignored,
+// since another server may assign them. The query's snapshot is older than the sequence value that it reads, so newly
+// assigned keys are not mistaken for collisions.
 func (s *Sampler) lookAhead(ctx context.Context, k *key) (*float64, error) {
 	first, beyond := "min", ">"
 	if k.increment < 0 {

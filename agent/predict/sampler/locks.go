@@ -14,17 +14,16 @@ import (
 //go:embed sql/locks.sql
 var locksSQL string
 
-// locks remembers every table that was ever held, so that idle times are sampled too.
+// locks remembers every table that was ever locked, so that idle periods are sampled too.
 type locks struct {
 	seen map[string]bool
 	now  map[string]Held // guarded by Sampler.mu
 }
 
-// Held is for how many seconds transactions have held a table. Writers are those that write to it or hold a stronger
-// lock.
+// Held is how long, in seconds, transactions have held locks on a table. Writers write to it or hold a stronger lock.
 type Held struct{ Readers, Writers float64 }
 
-// Held returns the tables held at the last reading, by schema.name.
+// Held returns the tables that were locked at the last reading, by schema.name.
 func (s *Sampler) Held() map[string]Held {
 	s.mu.Lock()
 	defer s.mu.Unlock()

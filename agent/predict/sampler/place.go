@@ -16,14 +16,15 @@ import (
 //go:embed sql/place.sql
 var placeSQL string
 
-// locate finds out whether the primary runs on the agent's host, and on which disk its data lies. Figures of another
-// host are stored as the agent's own, so that a failover does not continue the series with figures of the wrong host.
+// locate determines whether the primary runs on the agent's host, and where its data is. If the primary is remote, host
+// metrics are stored as the agent's, so that after a failover the primary's series do not continue with the wrong
+// host's data.
 func (s *Sampler) locate(ctx context.Context) {
 	var server, client, dir string
 	var port int
 	if err := s.conn.QueryRow(ctx, placeSQL).Scan(&server, &client, &port, &dir); err != nil {
 		s.o.Log.Warn("could not determine whether the primary runs on this host", "error", err)
-		return // the next session retries
+		return // retried with the next connection
 	}
 	h := s.host
 	h.located = true
@@ -38,8 +39,8 @@ func (s *Sampler) locate(ctx context.Context) {
 	s.endSearch()
 }
 
-// holdsData reports whether a folder here is a server's data directory, as far as the agent may see. In a container of
-// its own the agent can have an empty one at the primary's path.
+// holdsData reports whether dir appears to be a local PostgreSQL data directory. An agent in a separate container can
+// have an empty directory at the primary's path.
 func holdsData(dir string) bool {
 	if _, err := os.Stat(dir); err != nil {
 		return false
@@ -48,11 +49,11 @@ func holdsData(dir string) bool {
 	return err == nil || errors.Is(err, fs.ErrPermission)
 }
 
-// searchFor is how long LogFree waits after the start for the primary to be located.
+// searchFor is how long after startup LogFree waits for the primary to be located.
 const searchFor = time.Minute
 
-// LogFree is the free space on the disk of the primary's log; known is false if that is on another host, or where the
-// agent may not look. The log can have a disk of its own, so that of the data says nothing.
+// LogFree returns the free space on the primary's WAL disk, which can differ from its data disk. known is false if the
+// primary is remote or the directory is inaccessible.
 func (s *Sampler) LogFree(ctx context.Context) (bytes int64, known bool) {
 	select {
 	case <-s.searched:
@@ -68,8 +69,8 @@ func (s *Sampler) LogFree(ctx context.Context) (bytes int64, known bool) {
 	return int64(st.Bavail) * st.Bsize, true
 }
 
-// here reports whether the server of a session is on this host: reached through a Unix socket, or directly at one of
-// our addresses. Behind a tunnel, a pooler or NAT the server sees a different client address.
+// here reports whether a session's server is on this host: reached through a Unix socket, or directly at a local
+// address. Behind a tunnel, a pooler or NAT, the server sees a different client address.
 func here(conn net.Conn, server, client string, port int) bool {
 	if server == "" {
 		return conn.RemoteAddr().Network() == "unix"

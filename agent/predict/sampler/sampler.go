@@ -1,7 +1,6 @@
-// Package sampler measures the primary and its host: statements, sessions, database counters, sizes, bloat, keys,
-// locks, CPU, memory, disk and network. The agent runs it beside capture and stores the samples for forecasts. It
-// only reads, under short timeouts, and slows down when a reading fails or takes long, so that it never harms the
-// primary.
+// Package sampler measures the primary and its host for forecasts: statements, sessions, database counters, sizes,
+// bloat, keys, locks, CPU, memory, disk and network. To protect the primary, it only reads, uses short timeouts, and
+// backs off when a reading fails or is slow.
 package sampler
 
 import (
@@ -18,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Store keeps samples.
+// Store stores samples.
 type Store interface {
 	AppendSamples(ctx context.Context, samples []forecast.Sample) error
 }
@@ -28,29 +27,29 @@ type Options struct {
 	DSN           string
 	Store         Store
 	Interval      time.Duration
-	TopStatements int    // statements, users and applications with their own series; the others are summed as "other"
-	MaxObjects    int    // tables, and keys, that are measured
+	TopStatements int    // statements, users and applications with separate series; the rest is "other"
+	MaxObjects    int    // maximum number of tables, and of keys
 	DiskPath      string // a path on the disk that holds the agent's data
-	Proc          string // where the kernel's figures are read
+	Proc          string // mount point of procfs
 	Clock         func() time.Time
 	Log           *slog.Logger
 }
 
-// A reading is cancelled after timeout. One that takes longer than slow runs less often.
+// A reading is canceled after timeout. One that takes longer than slow runs less often.
 const (
 	timeout    = 2 * time.Second
 	slow       = 500 * time.Millisecond
 	maxBackoff = 10 * time.Minute
-	perRound   = 6 // sizes and keys move slowly: they are read once in so many rounds
+	perRound   = 6 // rounds between readings of sizes and keys, which change slowly
 )
 
 // Sampler takes a round of readings at each interval.
 type Sampler struct {
 	o          Options
 	conn       *pgx.Conn
-	counted    *pgx.Conn // read the last counters; those of another server must not be compared with them
+	counted    *pgx.Conn // connection of the last counters, which are not comparable across servers
 	collectors []*collector
-	connectAt  time.Time // no attempt to connect before
+	connectAt  time.Time // earliest time to reconnect
 	connectErr int
 	statements *statements
 	database   *database
@@ -64,8 +63,8 @@ type Sampler struct {
 	usage      []forecast.RoleUsage
 	ranges     []forecast.PartitionRange
 	sampled    chan struct{} // closed after the first round of readings
-	data       string        // like that of host
-	searched   chan struct{} // closed once the primary is located, or was not for long
+	data       string        // copy of host.data
+	searched   chan struct{} // closed when the primary is located or searchFor has passed
 	endSearch  func()
 }
 
@@ -79,7 +78,7 @@ type collector struct {
 	fails int
 }
 
-// New makes a sampler. It connects when it runs.
+// New returns a Sampler, which connects when it runs.
 func New(o Options) (*Sampler, error) {
 	if o.Store == nil {
 		return nil, errors.New("sampler needs a store")
@@ -133,7 +132,7 @@ func New(o Options) (*Sampler, error) {
 	return s, nil
 }
 
-// Run samples until ctx ends. It logs failed readings and retries them.
+// Run samples until ctx is canceled. Failed readings are logged and retried.
 func (s *Sampler) Run(ctx context.Context) error {
 	defer s.disconnect()
 	defer time.AfterFunc(searchFor, s.endSearch).Stop()
@@ -179,8 +178,8 @@ func (s *Sampler) Sample(ctx context.Context) error {
 	return nil
 }
 
-// collect takes one reading and schedules the next: later after a failure, and so that readings take at most a
-// twentieth of the time.
+// collect takes one reading and schedules the next. It backs off after a failure, and limits a slow reading to 5% of
+// the time.
 func (s *Sampler) collect(ctx context.Context, c *collector, b *batch) {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
@@ -205,14 +204,14 @@ func (s *Sampler) collect(ctx context.Context, c *collector, b *batch) {
 		}
 		c.fails = 0
 	}
-	b.samples = append(b.samples, part.samples...) // each is right by itself, also of a reading that failed later
+	b.samples = append(b.samples, part.samples...) // samples from before a failure are still valid
 	if took > slow {
 		wait = max(wait, min(20*took, maxBackoff))
 	}
-	c.due = b.at.Add(wait - c.every/10) // a tick that comes a little early still counts
+	c.due = b.at.Add(wait - c.every/10) // tolerate a slightly early tick
 }
 
-// backoff doubles the interval with every failure in a row, up to ten minutes.
+// backoff doubles the interval with each consecutive failure, up to ten minutes.
 func backoff(every time.Duration, fails int) time.Duration {
 	return min(every<<min(fails, 10), max(maxBackoff, every))
 }
@@ -224,7 +223,7 @@ func (s *Sampler) References() []forecast.Reference {
 	return s.references
 }
 
-// Partitions returns each partition that holds rows with every partitioned table above it.
+// Partitions pairs each leaf partition with each of its ancestors.
 func (s *Sampler) Partitions() []forecast.Reference {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -238,5 +237,5 @@ func (s *Sampler) Ranges() []forecast.PartitionRange {
 	return s.ranges
 }
 
-// Sampled is closed when Run has ended its first round of readings, whether they succeeded or not.
+// Sampled is closed when Run has finished its first round of readings, successful or not.
 func (s *Sampler) Sampled() <-chan struct{} { return s.sampled }

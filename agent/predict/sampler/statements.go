@@ -31,12 +31,12 @@ SELECT quote_ident(n.nspname), string_to_array(extversion, '.')::int[] >= '{1,8}
        string_to_array(extversion, '.')::int[] >= '{1,9}'
   FROM pg_extension e JOIN pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = 'pg_stat_statements'`
 
-// counters are a statement's counts since its entry was made. The counts of a call include the statements within the
-// called function, of which only the calls are counted, separately.
+// counters are a statement's cumulative counts. A top-level call's counts include its nested statements, for which only
+// the calls are counted, in inner.
 type counters struct{ calls, timeMs, rows, blocks, wal, inner float64 }
 
-// minus is the growth since an earlier reading. A count that fell was reset, or its entry was replaced, so all of it
-// is new.
+// minus returns the increase since an earlier reading. A counter that decreased was reset or evicted, so its whole
+// value is new.
 func (c counters) minus(before counters) counters {
 	if c.calls < before.calls || c.timeMs < before.timeMs {
 		return c
@@ -50,14 +50,15 @@ func (c counters) plus(d counters) counters {
 		c.inner + d.inner}
 }
 
-// entry is the key of pg_stat_statements in one database. Top is false for statements within a function.
+// entry is the key of pg_stat_statements within one database. top is false for nested statements.
 type entry struct {
 	user  uint32
-	query int64 // 0 where the role may not know it
+	query int64 // 0 if hidden from the role
 	top   bool
 }
 
-// statements turns counters into rates. Every round reads all entries, so an entry that is missing before is new.
+// statements converts counters to rates. Every round reads all entries, so an entry absent from the previous round is
+// new.
 type statements struct {
 	top     int
 	log     *slog.Logger
@@ -65,17 +66,18 @@ type statements struct {
 	before  map[entry]counters
 	at      time.Time
 	score   map[int64]score
-	texts   map[int64]string // empty where the server does not tell it
-	textsAt time.Time        // texts are not read before
+	texts   map[int64]string // empty if the server withholds the text
+	textsAt time.Time        // earliest time to read texts again
 }
 
-// Texts in a larger file, which take about as long as slow, are not read. After a slow reading none are for textsRest.
+// A text file larger than maxTexts would make the reading slow, so it is not read. After a slow reading, texts are not
+// read for textsRest.
 const (
 	maxTexts  = 16 << 20
 	textsRest = 24 * time.Hour
 )
 
-// score is a statement's execution time and calls, halved every six minutes and every week.
+// score is a statement's execution time and calls, decayed with half-lives of six minutes and one week.
 type score struct{ recent, lasting float64 }
 
 func (s score) after(seconds, more float64) score {
@@ -164,7 +166,7 @@ func (st *statements) advance(now map[entry]counters, at time.Time) (map[int64]c
 	for e, c := range now {
 		grown := c.minus(before[e])
 		if e.query == 0 && c.calls < before[e].calls {
-			grown = counters{} // one of several entries was dropped
+			grown = counters{} // one of several hidden entries was evicted
 		}
 		if !e.top {
 			grown = counters{inner: grown.calls}
@@ -174,9 +176,9 @@ func (st *statements) advance(now map[entry]counters, at time.Time) (map[int64]c
 	return growth, since
 }
 
-// rank chooses the statements with their own series: one half are the busiest of the last weeks, so that a nightly job
-// is measured as idle during the day, the others those of the last minutes. Statement 0 stands for unknown ones and is
-// never chosen.
+// rank selects the statements that get separate series. Half are the busiest of recent weeks, so that a nightly job is
+// recorded as idle during the day, and the rest are the busiest of recent minutes. ID 0 represents hidden statements
+// and is never selected.
 func (st *statements) rank(growth map[int64]counters, seconds float64) map[int64]bool {
 	for id := range st.score {
 		if _, there := growth[id]; !there {
@@ -208,9 +210,9 @@ func (st *statements) rank(growth map[int64]counters, seconds float64) map[int64
 	return top
 }
 
-// learnTexts reads the texts of new top statements. For one text PostgreSQL copies all of them, and until that is done,
-// which no timeout interrupts, statements that it does not know yet wait. So many texts are never read, nor again soon
-// after it took long or failed.
+// learnTexts reads the texts of new top statements. To return one text, PostgreSQL copies all of them. No timeout
+// interrupts the copy, and it blocks statements that are new to pg_stat_statements. Large text files are therefore
+// never read, and a slow or failed reading is not repeated soon.
 func (st *statements) learnTexts(
 	ctx context.Context, conn *pgx.Conn, schema string, top map[int64]bool, at time.Time,
 ) (err error) {
@@ -256,7 +258,7 @@ func (st *statements) learnTexts(
 	return err
 }
 
-// sizeOfTexts is that of the file of pg_stat_statements, 0 where the role may not know it.
+// sizeOfTexts returns the size of the pg_stat_statements text file, or 0 if the role may not read it.
 func sizeOfTexts(ctx context.Context, conn *pgx.Conn) (size int64, err error) {
 	var may bool
 	err = conn.QueryRow(ctx, "SELECT has_function_privilege('pg_stat_file(text, boolean)', 'EXECUTE')").Scan(&may)

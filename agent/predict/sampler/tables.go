@@ -29,7 +29,7 @@ func (s *Sampler) readTables(ctx context.Context, b *batch) error {
 	var name string
 	var table, index, toast, live, dead, inserted, deleted *float64
 	_, err = pgx.ForEachRow(rows, []any{&name, &table, &index, &toast, &live, &dead, &inserted, &deleted}, func() error {
-		if table == nil || index == nil || toast == nil { // dropped meanwhile
+		if table == nil || index == nil || toast == nil { // dropped concurrently
 			return nil
 		}
 		b.add(series.VolumeHeapBytes, name, *table-*toast)
@@ -47,7 +47,7 @@ func (s *Sampler) readTables(ctx context.Context, b *batch) error {
 	return nil
 }
 
-// readReferences reads foreign keys, by which tables without a creation time are forecast, and partitions.
+// readReferences reads foreign keys, which are used to forecast tables without a creation time, and partitions.
 func (s *Sampler) readReferences(ctx context.Context, _ *batch) error {
 	references, err := s.pairs(ctx, referencesSQL)
 	if err != nil {

@@ -7,15 +7,14 @@ import (
 	"foreshadow/sql/lexer"
 )
 
-// masked replaces strings: an entry that PostgreSQL did not normalize may contain a password or a client's data.
+// masked replaces string literals, because an unnormalized entry may contain a password or client data.
 const masked = "'...'"
 
-// utilityWords begin the statements whose numbers pg_stat_statements may keep, and which can contain a client's data.
+// utilityWords start the statements in which pg_stat_statements may keep numeric constants, which can be client data.
 var utilityWords = []string{"call", "copy", "create", "declare", "execute", "explain", "set"}
 
-// plain removes comments from a statement, collapses white space and masks strings, and numbers that were not normalized.
-// Quoted names stay. A text cut off
-// in a comment or string ends there.
+// plain removes comments from a statement, collapses whitespace, and masks strings and unnormalized numbers. Quoted
+// identifiers are kept. A text that is truncated inside a comment or string ends there.
 func plain(text string) string {
 	var out strings.Builder
 	end, unnormalized := 0, false
