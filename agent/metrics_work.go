@@ -117,7 +117,7 @@ func (a *Agent) clusterMetrics() []metric {
 		ofAgent("foreshadow_cluster_open_requests", "Requests that wait for approvals or for their agent.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Open) })),
 		ofAgent("foreshadow_cluster_oldest_request_timestamp_seconds", "When the oldest request that is still open "+
-			"still waits.",
+			"was proposed.",
 			func(to give) { to.at(a.cluster.Figures().Oldest) }),
 		ofAgent("foreshadow_cluster_archived_requests", "Decided requests in the archive.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Archived) })),

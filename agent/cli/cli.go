@@ -19,8 +19,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-const about = `Foreshadow runs beside a PostgreSQL primary: it keeps every change, forecasts where the database is going,
-and builds real servers in the state that is expected. Clients connect to it as to any PostgreSQL.`
+const about = `Foreshadow runs beside a PostgreSQL primary. It records every change, forecasts growth and load,
+and builds real servers in the predicted state. Clients connect to it as to any PostgreSQL server.`
 
 type commands struct {
 	Setup        setupCommand        `cmd:"" help:"Set up an agent interactively, starting from a connection string."`

@@ -23,7 +23,7 @@ type User struct {
 
 // ReadUsers parses a users file, which has one login per line:
 //
-// \tlogin [verifier] [account=A] [person=P] [role=R] [certificate=NAME]
+//	login [verifier] [account=A] [person=P] [role=R] [certificate=NAME]
 //
 // # starts a comment, and values with spaces are double-quoted. Entries with an account are the initial members of a
 // new cluster; the others are this host's read-only logins. A person may have logins in only one account. The role is
