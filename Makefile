@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 GO ?= go
 BIN := bin/foreshadow
-# A dozen test binaries contain DuckDB, which gold links in less than half of ld's processor time.
+# A dozen test binaries contain DuckDB, which gold links in less than half of ld's CPU time.
 GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 
 .PHONY: help setup build install dist dist-check test long clients console matrix kubernetes storage monitoring soak queries \
@@ -11,13 +11,13 @@ GOLD := $(if $(shell command -v ld.gold),-ldflags=-extldflags=-fuse-ld=gold)
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-setup: ## install what building and testing need (a C++ compiler, PostgreSQL)
+setup: ## install the build and test dependencies (a C++ compiler, PostgreSQL)
 	@scripts/setup
 
 build: setup ## build bin/foreshadow
 	$(GO) build -o $(BIN) ./agent/cmd/foreshadow
 
-install: build ## install the program, its service and manual below PREFIX (default /usr/local); DESTDIR stages them
+install: build ## install the program, its service and manual under PREFIX (default /usr/local); DESTDIR stages them
 	@PREFIX="$(PREFIX)" DESTDIR="$(DESTDIR)" scripts/install $(BIN)
 
 dist: setup ## build the packages, image and chart of a release into dist/; POSTGRES="15 17" makes images of these majors, SIGN_KEY=FILE signs
@@ -26,7 +26,7 @@ dist: setup ## build the packages, image and chart of a release into dist/; POST
 dist-check: dist ## install, upgrade and remove the package in bare Debian roots, with a real primary beside it
 	@scripts/dist-check
 
-test: setup ## run the tests but for those of make long and make clients; RAPID_SEED=N takes other random cases
+test: setup ## run the tests, except those of make long and make clients; RAPID_SEED=N selects other random cases
 	@scripts/clients
 	RAPID_SEED=$(or $(RAPID_SEED),1) scripts/in-memory $(GO) test -short -vet=off $(GOLD) -timeout 25m -parallel 4 $(TESTFLAGS) ./...
 	@echo "not among them: faults in the middle of a switch to a successor, and the manual's drills, which make long runs"
@@ -34,58 +34,58 @@ test: setup ## run the tests but for those of make long and make clients; RAPID_
 	@echo "not among them: the tests on a Kubernetes API server, which make kubernetes runs"
 	@echo "not among them: the test on a real Patroni cluster, which make patroni runs"
 
-long: setup ## the tests that make test leaves out for their length; SWITCHES=50 also makes so many switches, 20 with a fault
+long: setup ## run the slow tests that make test skips; SWITCHES=50 also runs that many switchovers, 20 of them with a fault
 	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/orchestrator/successor ./agent/e2e -run 'TestBoundsLog|TestKill$$|TestLeaves|TestFollowsSettings|TestTakesOver|TestPartsFromPrimary|TestDocs'
 	$(GO) test -vet=off $(GOLD) -timeout 0 ./agent/shadow -run TestKilledWhileStoring
 	$(GO) test -vet=off $(GOLD) -timeout 0 -parallel 4 ./agent/orchestrator/successor/switchover -switches $(or $(SWITCHES),3)
 
-clients: setup ## every real client against a primary and against the agent beside it: what they show must be the same
+clients: setup ## compare each real client's output on a primary and through the agent
 	@scripts/clients --all
 	$(GO) test ./agent/e2e -run TestClients -count=1 -v -all-clients $(TESTFLAGS)
 
-monitoring: setup ## the alerts and the dashboard, with a real Prometheus that scrapes an agent
+monitoring: setup ## test the alerts and the dashboard with a real Prometheus that scrapes an agent
 	@scripts/monitoring
-console: build ## the web console in a real Chromium: by keyboard, light and dark, narrow and wide, with an accessibility checker
+console: build ## test the web console in Chromium: by keyboard, light and dark, narrow and wide, with an accessibility checker
 	@scripts/console/run
 
-matrix: setup ## the core of the suite on several majors of PostgreSQL; MAJORS="14 18" names them (default 14 to 18)
+matrix: setup ## run the core tests on several PostgreSQL major versions; MAJORS="14 18" selects them (default 14 to 18)
 	@scripts/majors $(MAJORS)
 
-kubernetes: setup ## the tests on a real Kubernetes API server, with Helm 3 and 4; builds them once, in about 20 minutes
+kubernetes: setup ## run the tests on a real Kubernetes API server, with Helm 3 and 4; builds them once, in about 20 minutes
 	@scripts/kubernetes/build
 	$(GO) test -vet=off -count=1 -timeout 30m -p 1 -v -run '^TestKubernetes' $(TESTFLAGS) $$(git grep -l 'func TestKubernetes' -- '*_test.go' | xargs -n1 dirname | sort -u | sed 's|^|./|')
 
-patroni: setup ## the advice for Patroni on a real cluster with etcd: switchovers and a failover under load
+patroni: setup ## test the Patroni instructions on a real cluster with etcd: switchovers and a failover under load
 	@scripts/patroni $(TESTFLAGS)
 
-storage: setup ## the tests of the object storage on a real server of its protocol, instead of one in memory
+storage: setup ## run the object storage tests on a real S3 server instead of an in-memory one
 	@scripts/storage/test
 
-soak: setup ## random programs against a real primary until DURATION is over (default 1h) or one fails; SEED replays
+soak: setup ## run random programs against a real primary for DURATION (default 1h) or until one fails; SEED replays
 	$(GO) test ./agent/shadow/ingest -run 'TestPrograms|TestUnnoticed|TestMigrationsTogether' -count=1 -timeout 0 -parallel 3 -soak $(or $(DURATION),1h) -soak-seed $(or $(SEED),0)
 
-queries: setup ## random queries on a primary and through the agent until DURATION is over (default 1h) or too many differ; SEED replays
+queries: setup ## run random queries on a primary and through the agent for DURATION (default 1h) or until too many differ; SEED replays
 	$(GO) test ./agent/e2e -run TestRandomQueries -count=1 -timeout 0 -v -queries $(or $(DURATION),1h) -queries-seed $(or $(SEED),0)
 
-regress: setup ## PostgreSQL's regression suite on a primary and through the agent; FILES="join window" limits it
+regress: setup ## run PostgreSQL's regression suite on a primary and through the agent; FILES="join window" limits it
 	@scripts/regress $(FILES)
 
 limits: setup ## nest and repeat every construct at sizes from 10 to 100,000, under limits on memory and CPU time; SEED replays
 	$(GO) test ./agent/e2e -run 'TestLimits$$' -count=1 -timeout 0 -v -limits 10,24,90,190,390,1000,3000,10000,100000 -limits-seed $(or $(SEED),0)
 
-schedules: ## random decisions while agents fail: N (default 100) on real ones, 100 times as many on simulated; SEED replays
+schedules: ## run random decisions while agents fail: N (default 100) on real agents, 100 times as many simulated; SEED replays
 	$(GO) test ./cluster -run Schedules -count=1 -timeout 0 -parallel 16 -schedules $(or $(N),100) -simulations $(or $(N),100)00 -schedule-seed $(or $(SEED),0)
 
-mutants: ## put faults into the rules of decisions, one after the other: the tests must notice each
+mutants: ## mutate the governance rules, one fault at a time; the tests must catch each
 	$(GO) test ./cluster/state -run TestMutants -count=1 -timeout 0 -mutants
 
-demo: build ## a throw-away primary under load, an agent, and the walk to a predictive instance; stays up at the end
+demo: build ## start a temporary primary under load and an agent, build a predictive instance, and keep running
 	@scripts/demo
 
-demo-check: build ## the same walk unattended, each step checked, with figures
+demo-check: build ## run the demo unattended, check each step and print measurements
 	@scripts/demo --check
 
-bench: setup ## the benchmarks, as ratios against a reference in the same run; BENCH=Capture limits them, RUNS=3 repeats each
+bench: setup ## run the benchmarks, as ratios against a reference in the same run; BENCH=Capture limits them, RUNS=3 repeats each
 	@scripts/bench
 
 lint: setup ## gofmt, go vet and the pinned golangci-lint
@@ -94,8 +94,8 @@ lint: setup ## gofmt, go vet and the pinned golangci-lint
 fmt: ## format the Go code
 	@git ls-files '*.go' | xargs gofmt -w
 
-golden: setup ## rewrite the golden files from what the code does now; read the diff before committing it
+golden: setup ## rewrite the golden files from the current output; read the diff before committing it
 	@scripts/golden
 
-ci: ## what the continuous integration runs: the tests, then lint
+ci: ## run the CI steps: the tests, then lint
 	@.ci/run

@@ -60,7 +60,7 @@ type Agent struct {
 	engine     *engine.Engine
 	wire       *pgwire.Server
 	registry   *prometheus.Registry
-	statements statements
+	statements statementMetrics
 	console    *console.Server
 
 	undelivered atomic.Int64 // notices that the webhook rejected
@@ -184,7 +184,7 @@ func (a *Agent) importHistory(ctx context.Context) error {
 	if a.options.History == "" {
 		return nil
 	}
-	d, err := a.databases.named(a.Database())
+	d, err := a.databases.lookup(a.Database())
 	n := 0
 	if err == nil {
 		n, err = d.predictor.ImportCSV(ctx, a.options.History)

@@ -19,11 +19,11 @@ import (
 //go:embed behind.sql
 var behindSQL string
 
-// past exposes the shadow's history to drills that restore an old state.
-type past struct{ *shadow.DB }
+// shadowHistory exposes the shadow's history to drills that restore an old state.
+type shadowHistory struct{ *shadow.DB }
 
 // Behind returns the transactions committed after an LSN.
-func (p past) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.Behind, err error) {
+func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.Behind, err error) {
 	log, err := p.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
 	if err != nil {
 		return b, err
@@ -62,7 +62,7 @@ func (p past) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.
 }
 
 // Counts returns the row count of each table at an LSN, by OID. It omits tables without a replica identity.
-func (p past) Counts(ctx context.Context, at history.LSN) (map[uint32]int64, error) {
+func (p shadowHistory) Counts(ctx context.Context, at history.LSN) (map[uint32]int64, error) {
 	out := map[uint32]int64{}
 	for _, r := range p.Readable() {
 		if r.Identity == change.IdentityNothing {

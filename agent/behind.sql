@@ -1,5 +1,5 @@
--- The transactions behind position $1, the oldest first, at most $2 of them; with each the number of all, and the last
--- commit of all and of those up to that position. Times are microseconds since 1970.
+-- At most $2 transactions after LSN $1, oldest first. Each row also has the total count, the last commit overall, and
+-- the last commit up to $1. Times are microseconds since 1970.
 WITH logged AS (
   SELECT lsn, xid, epoch_us(commit_time) AS committed, transaction_type || ' ' || relation AS change FROM (/*log*/)
     WHERE relation IS NOT NULL

@@ -37,7 +37,7 @@ func TestBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b, err := past{db}.Behind(t.Context(), 30, 1)
+	b, err := shadowHistory{db}.Behind(t.Context(), 30, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,10 +47,10 @@ func TestBehind(t *testing.T) {
 	if x := b.Transactions[0]; x.LSN != 40 || x.XID != 2 || !x.At.Equal(begun.Add(2*time.Minute)) || x.Changes != "1 insert public.items" {
 		t.Errorf("%+v", x)
 	}
-	if b, err = (past{db}).Behind(t.Context(), 50, 1); err != nil || b.Count != 0 {
+	if b, err = (shadowHistory{db}).Behind(t.Context(), 50, 1); err != nil || b.Count != 0 {
 		t.Errorf("nothing is missing: %+v %v", b, err)
 	}
-	if n, err := (past{db}).Counts(t.Context(), 30); err != nil || n[10] != 2 {
+	if n, err := (shadowHistory{db}).Counts(t.Context(), 30); err != nil || n[10] != 2 {
 		t.Errorf("%v rows: %v", n, err)
 	}
 }

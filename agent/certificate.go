@@ -19,7 +19,7 @@ import (
 	"foreshadow/pgwire/auth"
 )
 
-const ownCertificateLife = 10 * 365 * 24 * time.Hour
+const selfSignedValidity = 10 * 365 * 24 * time.Hour
 
 // certificate loads the configured server certificate, or a self-signed one kept in the data directory.
 func certificate(s config.Server) (*tls.Config, error) {
@@ -91,8 +91,8 @@ func (a *Agent) watchCertificates(ctx context.Context) error {
 	}
 }
 
-// certificateLeft returns the seconds until the first certificate expires, or 0 if one is expired or unreadable.
-func (a *Agent) certificateLeft() float64 {
+// certificateSecondsLeft returns the seconds until the first certificate expires, or 0 if one is expired or unreadable.
+func (a *Agent) certificateSecondsLeft() float64 {
 	left := math.Inf(1)
 	for _, file := range CertificateFiles(a.settings) {
 		end, err := raftnode.CertificateEnd(file)
@@ -114,7 +114,7 @@ func makeCertificate(certFile, keyFile, listen string) error {
 		return fmt.Errorf("listen address %q: %w", listen, err)
 	}
 	now := time.Now()
-	cert, key, err := auth.SelfSigned([]string{host, "localhost"}, now, now.Add(ownCertificateLife))
+	cert, key, err := auth.SelfSigned([]string{host, "localhost"}, now, now.Add(selfSignedValidity))
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,8 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// door adds this host's client certificate rules and auditing to the engine.
-type door struct {
+// authenticator adds this host's client certificate rules and auditing to the engine.
+type authenticator struct {
 	*engine.Engine
 	logins logins
 	audit  *audit.Trail
@@ -19,7 +19,7 @@ type door struct {
 
 // Certificate returns the name that the users file requires in the client's certificate, and whether the certificate
 // replaces the password. Members always need a password.
-func (d door) Certificate(user string) (name string, alone bool) {
+func (d authenticator) Certificate(user string) (name string, alone bool) {
 	u := d.logins.readers.line(user)
 	_, member := d.logins.Decider(user)
 	return u.Certificate, u.Verifier == "" && !member
@@ -27,7 +27,7 @@ func (d door) Certificate(user string) (name string, alone bool) {
 
 // Reserved reports whether user may take a reserved connection slot. Members may, so that they can always freeze the
 // cluster.
-func (d door) Reserved(user string) bool {
+func (d authenticator) Reserved(user string) bool {
 	_, member := d.logins.Decider(user)
 	return member
 }

@@ -8,19 +8,19 @@ import (
 	"foreshadow/sql/session"
 )
 
-// browsers gives console users the same authentication and sessions as wire protocol clients.
-type browsers struct {
+// consoleAuth gives console users the same authentication and sessions as wire protocol clients.
+type consoleAuth struct {
 	*pgwire.Server
-	door door
+	auth authenticator
 }
 
 // Connect opens a session for an authenticated login.
-func (b browsers) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
-	return b.door.Connect(ctx, s)
+func (b consoleAuth) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
+	return b.auth.Connect(ctx, s)
 }
 
 // openConsole opens the console. If its address is in use, the agent runs without it.
-func (a *Agent) openConsole(d door) error {
+func (a *Agent) openConsole(d authenticator) error {
 	addr := a.settings.Server.ConsoleListen
 	if addr == "" {
 		return nil
@@ -29,7 +29,7 @@ func (a *Agent) openConsole(d door) error {
 	if err != nil {
 		return err
 	}
-	c, err := console.New(console.Options{Addr: addr, TLS: tls, Door: browsers{a.wire, d}, Databases: a.databases.names,
+	c, err := console.New(console.Options{Addr: addr, TLS: tls, Door: consoleAuth{a.wire, d}, Databases: a.databases.names,
 		Log: a.log})
 	if err != nil {
 		a.log.Error("could not start the console", "setting", "server.console-listen", "error", err)

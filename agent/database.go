@@ -43,11 +43,11 @@ type database struct {
 	offsite   *offsite.Copy  // nil without object storage
 	lake      *iceberg.Table // nil unless configured
 
-	end   func()       // stops the workers and waits; nil while stopped
-	left  atomic.Bool  // dropped on the primary, or closed to the agent
-	freed bool         // its slot is gone; valid only while inactive
-	read  atomic.Int64 // last client read while inactive, in Unix nanoseconds
-	share atomic.Int64 // the shadow's memory limit in bytes; 0 means all
+	stop        func()       // stops the workers and waits; nil while stopped
+	inactive    atomic.Bool  // dropped on the primary, or closed to the agent
+	slotDropped bool         // its slot is gone; valid only while inactive
+	lastRead    atomic.Int64 // last client read while inactive, in Unix nanoseconds
+	share       atomic.Int64 // the shadow's memory limit in bytes; 0 means all
 }
 
 // firstFile names the first database, which uses the top of the data directory and the unsuffixed slot name.
@@ -75,7 +75,7 @@ func rememberFirst(s *config.Settings) error {
 	return nil
 }
 
-func folder(s *config.Settings, name string) string {
+func databaseDir(s *config.Settings, name string) string {
 	if name == first(s) {
 		return s.Server.DataDir
 	}
@@ -92,8 +92,8 @@ func databaseOf(dir string) string {
 	return name
 }
 
-// keptFolders returns the directories of all databases that have a stored history.
-func keptFolders(s *config.Settings) []string {
+// storedDirs returns the directories of all databases that have a stored history.
+func storedDirs(s *config.Settings) []string {
 	all := []string{s.Server.DataDir}
 	further, _ := os.ReadDir(filepath.Join(s.Server.DataDir, "databases")) // absent with a single database
 	for _, f := range further {
@@ -107,8 +107,8 @@ func keptFolders(s *config.Settings) []string {
 	})
 }
 
-func keptNames(s *config.Settings) (names []string) {
-	for _, dir := range keptFolders(s) {
+func storedNames(s *config.Settings) (names []string) {
+	for _, dir := range storedDirs(s) {
 		if dir == s.Server.DataDir {
 			names = append(names, first(s))
 		} else {
@@ -119,7 +119,7 @@ func keptNames(s *config.Settings) (names []string) {
 }
 
 // Kept reports whether the data directory holds the history of any database.
-func Kept(s *config.Settings) bool { return len(keptFolders(s)) > 0 }
+func Kept(s *config.Settings) bool { return len(storedDirs(s)) > 0 }
 
 var notInSlots = regexp.MustCompile(`[^a-z0-9_]`)
 
@@ -153,7 +153,7 @@ func CaptureOptions(s *config.Settings, name string) (capture.Options, error) {
 
 // open opens a database's stores and creates its workers.
 func (ds *databases) open(ctx context.Context, name string) (_ *database, err error) {
-	d, dir := &database{name: name}, folder(ds.settings, name)
+	d, dir := &database{name: name}, databaseDir(ds.settings, name)
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return nil, fmt.Errorf("create the directory of database %q: %w", name, err)
 	}
@@ -260,16 +260,16 @@ const inboxName = "import"
 
 // Inbox returns a database's import directory. It exists only if the agent follows the database.
 func Inbox(s *config.Settings, name string) string {
-	return filepath.Join(folder(s, cmp.Or(name, first(s))), inboxName)
+	return filepath.Join(databaseDir(s, cmp.Or(name, first(s))), inboxName)
 }
 
 // start runs the database's workers until d.end is called.
 func (d *database) start(ctx context.Context, parts *errgroup.Group) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
-	d.end = func() { cancel(); <-ended }
-	d.freed = false
-	d.left.Store(false)
+	d.stop = func() { cancel(); <-ended }
+	d.slotDropped = false
+	d.inactive.Store(false)
 	parts.Go(func() error {
 		defer close(ended)
 		own, within := errgroup.WithContext(ctx)

@@ -28,8 +28,8 @@ type databases struct {
 	settings *config.Settings
 	log      *slog.Logger
 	mirror   *mirror.Mirror
-	appeared func(ctx context.Context, name string) (*database, error) // opens a new database and registers it with the engine
-	slots    leftSlots
+	register func(ctx context.Context, name string) (*database, error) // opens a new database and registers it with the engine
+	slots    orphanSlots
 	copying  chan struct{}     // semaphore for table copy sessions
 	present  chan mirror.Found // the primary's databases, sent on change
 	finding  atomic.Bool       // the latest list is being processed
@@ -46,7 +46,7 @@ type databases struct {
 }
 
 func newDatabases(s *config.Settings, log *slog.Logger) *databases {
-	return &databases{settings: s, log: log, slots: leftSlots{s, log, unlisted(s)}, present: make(chan mirror.Found, 1),
+	return &databases{settings: s, log: log, slots: orphanSlots{s, log, unlisted(s)}, present: make(chan mirror.Found, 1),
 		notify: func(notice.Notice) {}, copying: make(chan struct{}, cmp.Or(s.Source.Copies, ingest.DefaultCopies()))}
 }
 
@@ -56,7 +56,7 @@ func (ds *databases) list() []*database {
 	return slices.Clone(ds.all)
 }
 
-func (ds *databases) named(name string) (*database, error) {
+func (ds *databases) lookup(name string) (*database, error) {
 	for _, d := range ds.list() {
 		if d.name == name {
 			return d, nil
@@ -81,7 +81,7 @@ func (ds *databases) openKnown(ctx context.Context) error {
 	}
 	names := s.Source.Names()
 	if s.Source.All() {
-		names = keptNames(s)
+		names = storedNames(s)
 	}
 	for _, name := range names {
 		_, err := ds.add(ctx, name)
@@ -117,7 +117,7 @@ func (ds *databases) close() (err error) {
 
 // wait blocks until an instance can be built from the database.
 func (ds *databases) wait(ctx context.Context, name string) error {
-	d, err := ds.named(name)
+	d, err := ds.lookup(name)
 	if err != nil {
 		return err
 	}
@@ -133,8 +133,8 @@ func (ds *databases) wait(ctx context.Context, name string) error {
 
 // reached waits until the shadow has all transactions that committed in the database by the given time.
 func (ds *databases) reached(ctx context.Context, name string, at time.Time) error {
-	d, err := ds.named(name)
-	for err == nil && !d.left.Load() && !d.ingest.Status().Reached.After(at) {
+	d, err := ds.lookup(name)
+	for err == nil && !d.inactive.Load() && !d.ingest.Status().Reached.After(at) {
 		select {
 		case <-time.After(time.Second):
 		case <-ctx.Done():
@@ -146,8 +146,8 @@ func (ds *databases) reached(ctx context.Context, name string, at time.Time) err
 
 // copied waits until no table of a database is being copied.
 func (ds *databases) copied(ctx context.Context, name string) error {
-	d, err := ds.named(name)
-	for err == nil && !d.left.Load() && d.ingest.Copied(ctx) != nil {
+	d, err := ds.lookup(name)
+	for err == nil && !d.inactive.Load() && d.ingest.Copied(ctx) != nil {
 		select {
 		case <-time.After(10 * time.Second):
 		case <-ctx.Done():
@@ -171,7 +171,7 @@ func (ds *databases) settled() bool {
 		default:
 		}
 		switch {
-		case d.left.Load():
+		case d.inactive.Load():
 		case d.ingest.Status().Failing():
 			failing++
 		default:
@@ -203,8 +203,8 @@ func (ds *databases) found(f mirror.Found) {
 	}
 }
 
-// lookAgain is the interval for retrying databases that failed to open and for checking orphaned slots.
-const lookAgain = 10 * time.Second
+// recheckInterval is the interval for retrying databases that failed to open and for checking orphaned slots.
+const recheckInterval = 10 * time.Second
 
 // run runs the workers of every accessible database, including those found later.
 func (ds *databases) run(ctx context.Context) error {
@@ -213,7 +213,7 @@ func (ds *databases) run(ctx context.Context) error {
 		d.start(within, parts)
 	}
 	parts.Go(func() error {
-		tick := time.NewTicker(lookAgain)
+		tick := time.NewTicker(recheckInterval)
 		defer tick.Stop()
 		var f *mirror.Found // nil before the first list, and with a single database
 		for {
@@ -238,10 +238,10 @@ func (ds *databases) run(ctx context.Context) error {
 // update starts the workers of new or reopened databases, and stops those of closed or dropped ones.
 func (ds *databases) update(ctx context.Context, parts *errgroup.Group, f *mirror.Found) {
 	for _, name := range f.Open {
-		if _, err := ds.named(name); err == nil {
+		if _, err := ds.lookup(name); err == nil {
 			continue
 		}
-		if d, err := ds.appeared(ctx, name); err != nil {
+		if d, err := ds.register(ctx, name); err != nil {
 			ds.log.Error("could not follow a database; retrying", "database", name, "error", err)
 		} else {
 			ds.log.Info("a database is followed", "database", name)
@@ -250,18 +250,18 @@ func (ds *databases) update(ctx context.Context, parts *errgroup.Group, f *mirro
 	}
 	for _, d := range ds.list() {
 		switch follows := f.Follows(d.name); {
-		case follows && d.end == nil:
+		case follows && d.stop == nil:
 			ds.log.Info("a database is open again and is followed", "database", d.name)
 			d.start(ctx, parts)
-		case !follows && d.end != nil:
-			d.end()
-			d.end = nil
-			d.left.Store(true)
+		case !follows && d.stop != nil:
+			d.stop()
+			d.stop = nil
+			d.inactive.Store(true)
 			ds.log.Warn("a database is no longer followed; its history remains readable", "database", d.name,
-				"reason", whyLeft(f, d.name))
+				"reason", inactiveReason(f, d.name))
 		}
-		if d.left.Load() && ctx.Err() == nil {
-			ds.slots.lookAfter(ctx, d, f)
+		if d.inactive.Load() && ctx.Err() == nil {
+			ds.slots.check(ctx, d, f)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func TestLeaveDatabase(t *testing.T) {
 		open := &mirror.Found{Open: []string{"shop", "billing", "stock"}}
 		closed := &mirror.Found{Open: []string{"shop", "stock"}, Closed: map[string]string{"billing": "it is a template"}}
 		f.update(f.ctx, f.parts, open)
-		billing, err := f.named("billing")
+		billing, err := f.lookup("billing")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func TestLeaveDatabase(t *testing.T) {
 			t.Errorf("with a closed database over the budget there are the slots %s", got)
 		}
 		pg.Exec(t, "billing", "SELECT pg_create_logical_replication_slot('foreshadow_billing', 'pgoutput')") // another agent
-		billing.freed = false
+		billing.slotDropped = false
 		f.update(f.ctx, f.parts, &mirror.Found{Open: []string{"shop", "stock"}})
 		if s := billing.ingest.Status(); !strings.Contains(s.Warning, "SELECT pg_drop_replication_slot('foreshadow_billing')") {
 			t.Errorf("of another agent's slot the status says %q", s.Warning)

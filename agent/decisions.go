@@ -21,8 +21,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// followEvery is how often decisions and instances are reconciled in the absence of events.
-const followEvery = 5 * time.Second
+// reconcileInterval is how often decisions and instances are reconciled in the absence of events.
+const reconcileInterval = 5 * time.Second
 
 // decisions reconciles this agent with the replicated governance state.
 type decisions struct {
@@ -45,7 +45,7 @@ func (d decisions) bootstrap(ctx context.Context, users []config.User) error {
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return nil
-		case !passing(err):
+		case !retryable(err):
 			return err
 		}
 		d.log.Warn("waiting for the other agents", "error", err)
@@ -73,8 +73,8 @@ func genesis(users []config.User, requireActivation bool) (state.Bootstrap, erro
 		RequireActivation: requireActivation}, config.CheckPeople(users)
 }
 
-// passing reports whether err is a failure to reach the other agents, which can be retried.
-func passing(err error) bool {
+// retryable reports whether err is a failure to reach the other agents, which can be retried.
+func retryable(err error) bool {
 	switch sqlerr.Code(err) {
 	case sqlerr.CannotConnectNow, sqlerr.TransactionUnknown, sqlerr.QueryCanceled:
 		return true
@@ -117,7 +117,7 @@ func (d decisions) firstPasswords(ctx context.Context, users []config.User) erro
 // follow applies approved model parameters, records expired instances and drops unknown ones.
 func (d decisions) follow(ctx context.Context) error {
 	events := d.cluster.Watch(ctx)
-	tick := time.NewTicker(followEvery)
+	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	gone := map[string]bool{}
 	for {

@@ -30,19 +30,19 @@ import (
 // Interfaces are declared by their callers. These assertions check them against their implementations.
 var (
 	_ pgwire.Handler             = (*engine.Engine)(nil)
-	_ pgwire.Certifier           = door{}
-	_ pgwire.Witness             = door{}
+	_ pgwire.Certifier           = authenticator{}
+	_ pgwire.Witness             = authenticator{}
 	_ engine.MirrorSession       = (*mirror.Session)(nil)
 	_ engine.Mirror              = mirrors{}
 	_ engine.Shadow              = shadows{}
 	_ engine.Predictor           = forecasts{}
 	_ engine.Comparer            = (*verify.Verifier)(nil)
-	_ engine.Governance          = deciders{}
+	_ engine.Governance          = auditedGovernance{}
 	_ engine.Logins              = logins{}
 	_ engine.Planner             = planner{}
 	_ engine.Instances           = instances{}
 	_ engine.Rehearser           = rehearser{}
-	_ engine.Evidence            = notary{}
+	_ engine.Evidence            = snapshotter{}
 	_ snapshots.Trail            = (*cluster.Node)(nil)
 	_ rehearse.Instances         = (*orchestrator.Orchestrator)(nil)
 	_ predict.Store              = (*shadow.DB)(nil)
@@ -194,7 +194,7 @@ func (f forecasts) Function(ctx context.Context, name string, args catalog.Args)
 	for _, c := range changes {
 		switch {
 		case c.What != "":
-			rows = append(rows, []any{c.Statement, c.PlanNow, c.PlanThen, c.CostNow, c.CostThen, moment(c.FlipsAt), c.What,
+			rows = append(rows, []any{c.Statement, c.PlanNow, c.PlanThen, c.CostNow, c.CostThen, timeOrNull(c.FlipsAt), c.What,
 				c.Share})
 		case c.Skipped != "" && !c.Utility:
 			rows = append(rows, []any{c.Statement, nil, nil, nil, nil, nil, "could not be planned: " + c.Skipped, c.Share})

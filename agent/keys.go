@@ -42,5 +42,5 @@ func (v views) keyLine(k state.Key) []any {
 	if m, ok := v.cluster.Member(k.Login); ok {
 		account = m.Account
 	}
-	return []any{known(account), k.Login, k.Person, k.Fingerprint(), k.Public, int64(k.Request), k.Dropped != 0}
+	return []any{nullIfZero(account), k.Login, k.Person, k.Fingerprint(), k.Public, int64(k.Request), k.Dropped != 0}
 }

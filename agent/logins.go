@@ -24,7 +24,7 @@ import (
 type logins struct {
 	*cluster.Node
 	readers *readers
-	holders *holders
+	holders *roleHolders
 }
 
 // Verifier returns the user's password verifier, or "" if the user does not exist.
@@ -41,9 +41,9 @@ func (l logins) Verifier(ctx context.Context, user string) (string, error) {
 	return verifier, err
 }
 
-// entered returns the governance name of a read-only login. It includes the agent ID, so it cannot collide with a
+// governanceName returns the governance name of a read-only login. It includes the agent ID, so it cannot collide with a
 // member or with a login on another host. An overlong name is truncated and ends in a hash.
-func (l logins) entered(user string) string {
+func (l logins) governanceName(user string) string {
 	const longest = 63 // maximum length of a role name
 	name := user + " of " + l.ID()
 	if len(name) <= longest {
@@ -57,7 +57,7 @@ func (l logins) entered(user string) string {
 // reader finds a read-only login by its plain name or its governance name.
 func (l logins) reader(name string) (config.User, bool) {
 	for user := range l.readers.list() {
-		if user == name || l.entered(user) == name {
+		if user == name || l.governanceName(user) == name {
 			return l.readers.find(user)
 		}
 	}
@@ -72,7 +72,7 @@ func (l logins) Login(_ context.Context, user string) (engine.Login, error) {
 		if !ok {
 			return engine.Login{}, sqlerr.New(sqlerr.InvalidAuthorization, "role \"%s\" does not exist", user)
 		}
-		return engine.Login{Name: l.entered(u.Login), User: u.Login, Role: u.Role}, nil
+		return engine.Login{Name: l.governanceName(u.Login), User: u.Login, Role: u.Role}, nil
 	}
 	role, err := l.holders.role(m)
 	return engine.Login{Name: m.Login, User: m.Login, Role: role, Account: m.Account}, err
@@ -94,7 +94,7 @@ func (l logins) SetVerifier(ctx context.Context, login engine.Login, verifier st
 		return sqlerr.New(sqlerr.ObjectNotInState, "login \"%s\" has no password", login.User).
 			WithHint("The users file configures this login for certificate authentication only.")
 	}
-	return l.readers.choose(map[string]string{login.User: verifier})
+	return l.readers.storePasswords(map[string]string{login.User: verifier})
 }
 
 // Propose registers a read-only login with the cluster if necessary, and submits its proposal.
@@ -107,16 +107,16 @@ func (l logins) Propose(ctx context.Context, p state.Propose) (state.Request, er
 	return l.Node.Propose(ctx, p)
 }
 
-const followLogins = 2 * time.Second
+const loginPollInterval = 2 * time.Second
 
 // follow reloads the users file when it changes, and ends the sessions of removed or changed logins.
 func (l logins) follow(ctx context.Context, end func(user string)) error {
-	tick := time.NewTicker(followLogins)
+	tick := time.NewTicker(loginPollInterval)
 	defer tick.Stop()
 	before := l.all()
 	for {
-		l.takeOver(ctx)
-		l.holders.look(l.Members())
+		l.migratePasswords(ctx)
+		l.holders.record(l.Members())
 		l.readers.reload()
 		now := l.all()
 		for user, was := range before {
@@ -145,13 +145,13 @@ func (l logins) all() map[string]config.User {
 	return all
 }
 
-// takeOver migrates, once, the passwords that this host's read-only logins chose under release 1, which replicated all
+// migratePasswords migrates, once, the passwords that this host's read-only logins chose under release 1, which replicated all
 // logins. Passwords set by an operator are skipped, because they may belong to another host.
-func (l logins) takeOver(ctx context.Context) {
-	if l.readers.kept() {
+func (l logins) migratePasswords(ctx context.Context) {
+	if l.readers.hasPasswordFile() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, followLogins)
+	ctx, cancel := context.WithTimeout(ctx, loginPollInterval)
 	defer cancel()
 	if _, err := l.SetUp(ctx); err != nil {
 		return // retried later
@@ -173,7 +173,7 @@ func (l logins) takeOver(ctx context.Context) {
 			delete(chosen, login)
 		}
 	}
-	if err := l.readers.choose(chosen); err != nil {
+	if err := l.readers.storePasswords(chosen); err != nil {
 		l.readers.log.Error("could not migrate the passwords of read-only logins; retrying", "error", err)
 	}
 }
@@ -184,13 +184,13 @@ func (a *Agent) openLogins() error {
 	if err != nil {
 		return err
 	}
-	holders, err := openHolders(a.dir("role-holders"), a.mirror.HasRole, a.log)
+	holders, err := openRoleHolders(a.dir("role-holders"), a.mirror.HasRole, a.log)
 	if err != nil {
 		return err
 	}
 	a.logins = logins{a.cluster, r, holders}
 	if _, err := os.Stat(a.dir(saltFile)); errors.Is(err, fs.ErrNotExist) {
-		return r.choose(nil)
+		return r.storePasswords(nil)
 	}
 	return nil
 }

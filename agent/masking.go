@@ -63,7 +63,7 @@ func (m masker) decisions(database string) (out []masking.Decision, err error) {
 // load reads a database's masking state. It fails if the primary is unreachable, because only the primary has the
 // labels, and an instance planned without them would expose labeled columns.
 func (m masker) load(ctx context.Context, database string) (s maskingState, err error) {
-	d, err := m.databases.named(database)
+	d, err := m.databases.lookup(database)
 	if err != nil {
 		return s, err
 	}

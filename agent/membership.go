@@ -44,13 +44,13 @@ func (p planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[str
 	default:
 		q.Kind = state.DropMember
 		plan = map[string]string{"drop": st.Member, state.ArgAccount: st.Account, state.ArgPerson: m.Person}
-		return plan, p.checkLeft(m, st.Account)
+		return plan, p.checkRemaining(m, st.Account)
 	}
 }
 
-// checkLeft refuses to drop the last member of an account who can approve. The remaining members have not chosen a
+// checkRemaining refuses to drop the last member of an account who can approve. The remaining members have not chosen a
 // password yet, and might never do so.
-func (p planner) checkLeft(leaving state.Member, account string) error {
+func (p planner) checkRemaining(leaving state.Member, account string) error {
 	if leaving.Account != account { // the state machine rejects this
 		return nil
 	}

@@ -78,7 +78,7 @@ func TestMembershipAndResolution(t *testing.T) {
 		return r
 	}
 	decide(unnamed)
-	if err := drop("bob"); err == nil || !strings.Contains(err.Error(), "nobody else of account platform_owner") {
+	if err := drop("bob"); err == nil || !strings.Contains(err.Error(), "no other member of account platform_owner") {
 		t.Errorf("the last one who can decide leaves: %v", err)
 	}
 	d := decisions{cluster: n}

@@ -15,8 +15,8 @@ import (
 const (
 	// idleMemory is the memory limit of a database that is neither followed nor read.
 	idleMemory = 32 << 20
-	// readLately is how long an inactive database keeps its full share after a client read.
-	readLately = 5 * time.Minute
+	// idleTimeout is how long an inactive database keeps its full share after a client read.
+	idleTimeout = 5 * time.Minute
 )
 
 // fitMemory adapts to the memory limit of a container or service. The default shadow.memory is capped at a third of the
@@ -41,7 +41,7 @@ func fitMemory(s *config.Settings, log *slog.Logger) error {
 	}
 	heap := max(all.Total-size, 0) / 2
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(max(heap, leastHeap))
+		debug.SetMemoryLimit(max(heap, minHeap))
 	}
 	log.Info("memory is limited", "bytes", all.Total, "shadow_memory", s.Shadow.Memory, "heap_bytes", heap)
 	if size > all.Total*2/3 {
@@ -52,11 +52,11 @@ func fitMemory(s *config.Settings, log *slog.Logger) error {
 
 func (a *Agent) fitMemory() error { return fitMemory(a.settings, a.log) }
 
-// leastHeap keeps the garbage collector from using all CPU time on an unattainable limit.
-const leastHeap = 128 << 20
+// minHeap keeps the garbage collector from using all CPU time on an unattainable limit.
+const minHeap = 128 << 20
 
 func (d *database) idle() bool {
-	return d.left.Load() && time.Since(time.Unix(0, d.read.Load())) > readLately
+	return d.inactive.Load() && time.Since(time.Unix(0, d.lastRead.Load())) > idleTimeout
 }
 
 // divideMemory sets the memory limit of the given databases. All databases that are not idle get an equal share of
@@ -93,11 +93,11 @@ func (d *database) setMemory(size int64) error {
 
 // wake restores an idle database's memory share when a client reads it.
 func (ds *databases) wake(d *database) {
-	if !d.left.Load() {
+	if !d.inactive.Load() {
 		return
 	}
 	was := d.idle()
-	d.read.Store(time.Now().UnixNano())
+	d.lastRead.Store(time.Now().UnixNano())
 	if was {
 		ds.divideMemory([]*database{d})
 	}

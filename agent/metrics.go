@@ -20,43 +20,43 @@ import (
 type metric struct {
 	name, help string
 	labels     []string // their values come from closed sets
-	agent      func(give)
-	database   func(*database, give)
+	agent      func(emitFunc)
+	database   func(*database, emitFunc)
 }
 
-func ofAgent(name, help string, read func(give), labels ...string) metric {
+func agentMetric(name, help string, read func(emitFunc), labels ...string) metric {
 	return metric{name: name, help: help, labels: labels, agent: read}
 }
 
-func ofDatabase(name, help string, read func(*database, give), labels ...string) metric {
+func databaseMetric(name, help string, read func(*database, emitFunc), labels ...string) metric {
 	return metric{name: name, help: help, labels: labels, database: read}
 }
 
-// give emits a value with its label values. Unknown values are not emitted.
-type give func(value float64, labels ...string)
+// emitFunc emits a value with its label values. Unknown values are not emitted.
+type emitFunc func(value float64, labels ...string)
 
 // at emits a timestamp unless it is zero.
-func (to give) at(t time.Time, labels ...string) {
+func (to emitFunc) at(t time.Time, labels ...string) {
 	if !t.IsZero() {
 		to(float64(t.UnixMilli())/1000, labels...)
 	}
 }
 
 // size emits a size setting in bytes unless it is unlimited.
-func (to give) size(text string) {
+func (to emitFunc) size(text string) {
 	if n, err := config.ParseSize(text); err == nil && n > 0 {
 		to(float64(n))
 	}
 }
 
 // state emits 1 for the current state and 0 for the others.
-func (to give) state(now string, all []string) {
+func (to emitFunc) state(now string, all []string) {
 	for _, s := range all {
-		to(truth(s == now), s)
+		to(boolValue(s == now), s)
 	}
 }
 
-func (to give) counts(found map[string]int, all []string) {
+func (to emitFunc) counts(found map[string]int, all []string) {
 	for _, s := range all {
 		to(float64(found[s]), s)
 	}
@@ -126,7 +126,7 @@ func (a *Agent) newRegistry() *prometheus.Registry {
 			func() float64 { return 1 }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "foreshadow_ready_bool",
 			Help: "1 once the initial copy is done and clients are served."},
-			func() float64 { ready, _ := a.health(); return truth(ready) }))
+			func() float64 { ready, _ := a.health(); return boolValue(ready) }))
 	return r
 }
 
@@ -149,7 +149,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 			continue
 		}
 		for _, d := range c.databases.list() {
-			if d.left.Load() && !strings.HasPrefix(m.name, "foreshadow_capture_retained_") { // its alerts would never resolve
+			if d.inactive.Load() && !strings.HasPrefix(m.name, "foreshadow_capture_retained_") { // its alerts would never resolve
 				continue
 			}
 			m.database(d, func(v float64, labels ...string) {
@@ -162,8 +162,8 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// figures is the view foreshadow.metrics.
-func (v views) figures(context.Context, engine.Login) (rows [][]any, err error) {
+// metricRows is the view foreshadow.metrics.
+func (v views) metricRows(context.Context, engine.Login) (rows [][]any, err error) {
 	families, err := v.registry.Gather()
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -187,7 +187,7 @@ func (v views) figures(context.Context, engine.Login) (rows [][]any, err error) 
 	return rows, err
 }
 
-func truth(b bool) float64 {
+func boolValue(b bool) float64 {
 	if b {
 		return 1
 	}

@@ -33,11 +33,11 @@ func scrape(t *testing.T) (all []scraped, problems []promlint.Problem) {
 	a.registry = a.newRegistry()
 	metrics := a.metrics()
 	for i, m := range metrics {
-		zero := func(to give) { to(0, m.labels...) }
+		zero := func(to emitFunc) { to(0, m.labels...) }
 		if m.agent != nil {
 			metrics[i].agent = zero
 		} else {
-			metrics[i].database = func(_ *database, to give) { zero(to) }
+			metrics[i].database = func(_ *database, to emitFunc) { zero(to) }
 		}
 	}
 	one := &databases{settings: &config.Settings{Source: config.Source{Databases: []string{"shop"}}},

@@ -25,31 +25,31 @@ var (
 // forecastMetrics cover forecasts, instances, policies, notices and successors.
 func (a *Agent) forecastMetrics() []metric {
 	return []metric{
-		ofDatabase("foreshadow_predict_last_run_timestamp_seconds", "When the current forecasts were computed.",
-			func(d *database, to give) { at, _ := d.predictor.Last(); to.at(at) }),
-		ofDatabase("foreshadow_predict_failing_bool", "1 while the forecasts cannot be refreshed.",
-			func(d *database, to give) { to(truth(d.predictor.Failed())) }),
-		ofDatabase("foreshadow_predict_limit_timestamp_seconds", "When the first limit of each kind is reached: the early "+
+		databaseMetric("foreshadow_predict_last_run_timestamp_seconds", "When the current forecasts were computed.",
+			func(d *database, to emitFunc) { at, _ := d.predictor.Last(); to.at(at) }),
+		databaseMetric("foreshadow_predict_failing_bool", "1 while the forecasts cannot be refreshed.",
+			func(d *database, to emitFunc) { to(boolValue(d.predictor.Failed())) }),
+		databaseMetric("foreshadow_predict_limit_timestamp_seconds", "When the first limit of each kind is reached: the early "+
 			"date (10th percentile) and the median. Absent if no limit is forecast.",
-			func(d *database, to give) { _, limits := d.predictor.Last(); firstLimits(limits, to) }, "kind", "date"),
-		ofAgent("foreshadow_orchestrator_instances", "Predictive instances by state.",
-			func(to give) { to.counts(a.instanceStates(), instanceStates) }, "state"),
-		ofAgent("foreshadow_orchestrator_ready_instances", "Predictive instances that accept connections.",
-			func(to give) { to(float64(a.instanceStates()[orchestrator.Ready])) }),
-		ofAgent("foreshadow_policy_policies", "Policies of this agent by state.",
-			func(to give) { to.counts(a.policyStates(), policyStates) }, "state"),
-		ofAgent("foreshadow_policy_unjudged_policies", "Policies that cannot be evaluated because of missing data or an error.",
-			func(to give) { s := a.policyStates(); to(float64(s[policy.NoData] + s[policy.Failed])) }),
-		ofAgent("foreshadow_policy_runs", "Runs of policies in the last 400 days, by outcome.", func(to give) {
+			func(d *database, to emitFunc) { _, limits := d.predictor.Last(); firstLimits(limits, to) }, "kind", "date"),
+		agentMetric("foreshadow_orchestrator_instances", "Predictive instances by state.",
+			func(to emitFunc) { to.counts(a.instanceStates(), instanceStates) }, "state"),
+		agentMetric("foreshadow_orchestrator_ready_instances", "Predictive instances that accept connections.",
+			func(to emitFunc) { to(float64(a.instanceStates()[orchestrator.Ready])) }),
+		agentMetric("foreshadow_policy_policies", "Policies of this agent by state.",
+			func(to emitFunc) { to.counts(a.policyStates(), policyStates) }, "state"),
+		agentMetric("foreshadow_policy_unjudged_policies", "Policies that cannot be evaluated because of missing data or an error.",
+			func(to emitFunc) { s := a.policyStates(); to(float64(s[policy.NoData] + s[policy.Failed])) }),
+		agentMetric("foreshadow_policy_runs", "Runs of policies in the last 400 days, by outcome.", func(to emitFunc) {
 			found := map[string]int{}
 			for _, r := range a.policies.Runs() {
 				found[r.Outcome]++
 			}
 			to.counts(found, runOutcomes)
 		}, "outcome"),
-		ofAgent("foreshadow_notice_dead_deliveries", "Notices that could not be delivered within a day.",
-			func(to give) { to(float64(a.notices.Dead())) }),
-		ofAgent("foreshadow_notice_waiting_deliveries", "Notices whose delivery is being retried.", func(to give) {
+		agentMetric("foreshadow_notice_dead_deliveries", "Notices that could not be delivered within a day.",
+			func(to emitFunc) { to(float64(a.notices.Dead())) }),
+		agentMetric("foreshadow_notice_waiting_deliveries", "Notices whose delivery is being retried.", func(to emitFunc) {
 			n := 0
 			for _, d := range a.notices.List() {
 				if d.State == notice.Waiting {
@@ -58,13 +58,13 @@ func (a *Agent) forecastMetrics() []metric {
 			}
 			to(float64(n))
 		}),
-		ofAgent("foreshadow_successor_ready_bool", "1 while a successor of the primary is ready to take over.",
-			func(to give) { to(truth(a.successors.ready())) }),
+		agentMetric("foreshadow_successor_ready_bool", "1 while a successor of the primary is ready to take over.",
+			func(to emitFunc) { to(boolValue(a.successors.ready())) }),
 	}
 }
 
 // firstLimits emits the earliest dates for each kind of limit. not_null limits need no alert and are skipped.
-func firstLimits(limits []forecast.Limit, to give) {
+func firstLimits(limits []forecast.Limit, to emitFunc) {
 	early, median := map[string]time.Time{}, map[string]time.Time{}
 	sooner := func(first map[string]time.Time, kind string, at time.Time) {
 		if before, ok := first[kind]; !at.IsZero() && (!ok || at.Before(before)) {
@@ -100,44 +100,44 @@ func (a *Agent) policyStates() map[string]int {
 }
 
 func (a *Agent) clusterMetrics() []metric {
-	figure := func(value func(cluster.Figures) float64) func(give) {
-		return func(to give) { to(value(a.cluster.Figures())) }
+	figure := func(value func(cluster.Figures) float64) func(emitFunc) {
+		return func(to emitFunc) { to(value(a.cluster.Figures())) }
 	}
 	return []metric{
-		ofAgent("foreshadow_cluster_leader_known_bool", "1 while the cluster has a known leader.",
-			func(to give) { to(truth(a.cluster.Leader() != "")) }),
-		ofAgent("foreshadow_cluster_leading_bool", "1 while this agent is the leader.",
-			figure(func(f cluster.Figures) float64 { return truth(f.Leading) })),
-		ofAgent("foreshadow_cluster_term", "Raft term, which increases with each election.",
+		agentMetric("foreshadow_cluster_leader_known_bool", "1 while the cluster has a known leader.",
+			func(to emitFunc) { to(boolValue(a.cluster.Leader() != "")) }),
+		agentMetric("foreshadow_cluster_leading_bool", "1 while this agent is the leader.",
+			figure(func(f cluster.Figures) float64 { return boolValue(f.Leading) })),
+		agentMetric("foreshadow_cluster_term", "Raft term, which increases with each election.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Term) })),
-		ofAgent("foreshadow_cluster_leader_silence_seconds", "Time since the last contact with the leader; 0 on the leader.",
+		agentMetric("foreshadow_cluster_leader_silence_seconds", "Time since the last contact with the leader; 0 on the leader.",
 			figure(func(f cluster.Figures) float64 { return f.Silence.Seconds() })),
-		ofAgent("foreshadow_cluster_voting_agents", "Agents that vote.",
+		agentMetric("foreshadow_cluster_voting_agents", "Agents that vote.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Agents) })),
-		ofAgent("foreshadow_cluster_open_requests", "Requests that wait for approvals or for their agent.",
+		agentMetric("foreshadow_cluster_open_requests", "Requests that wait for approvals or for their agent.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Open) })),
-		ofAgent("foreshadow_cluster_oldest_request_timestamp_seconds", "When the oldest request that is still open "+
+		agentMetric("foreshadow_cluster_oldest_request_timestamp_seconds", "When the oldest request that is still open "+
 			"was proposed.",
-			func(to give) { to.at(a.cluster.Figures().Oldest) }),
-		ofAgent("foreshadow_cluster_archived_requests", "Decided requests in the archive.",
+			func(to emitFunc) { to.at(a.cluster.Figures().Oldest) }),
+		agentMetric("foreshadow_cluster_archived_requests", "Decided requests in the archive.",
 			figure(func(f cluster.Figures) float64 { return float64(f.Archived) })),
-		ofAgent("foreshadow_cluster_archive_whole_bool", "1 while this agent has the whole archive.",
-			figure(func(f cluster.Figures) float64 { return truth(f.ArchiveWhole) })),
-		ofAgent("foreshadow_cluster_disk_full_bool", "1 while this agent cannot record decisions because its disk is full.",
-			figure(func(f cluster.Figures) float64 { return truth(f.DiskFull) })),
-		ofAgent("foreshadow_cluster_certificate_left_seconds", "Time until the first of the agent's certificates expires.",
-			func(to give) { to(a.certificateLeft()) }),
-		ofAgent("foreshadow_cluster_certificate_expiry_timestamp_seconds", "When each of the agent's certificates expires.",
-			a.certificateEnds, "certificate"),
-		ofAgent("foreshadow_cluster_webhook_failures_total", "Request changes that could not be delivered to the webhook.",
-			func(to give) { to(float64(a.undelivered.Load())) }),
-		ofAgent("foreshadow_audit_behind_entries", "Audit trail entries not yet sent to the receiver that is furthest "+
-			"behind.", func(to give) { to(float64(a.audit.Behind())) }),
+		agentMetric("foreshadow_cluster_archive_whole_bool", "1 while this agent has the whole archive.",
+			figure(func(f cluster.Figures) float64 { return boolValue(f.ArchiveWhole) })),
+		agentMetric("foreshadow_cluster_disk_full_bool", "1 while this agent cannot record decisions because its disk is full.",
+			figure(func(f cluster.Figures) float64 { return boolValue(f.DiskFull) })),
+		agentMetric("foreshadow_cluster_certificate_left_seconds", "Time until the first of the agent's certificates expires.",
+			func(to emitFunc) { to(a.certificateSecondsLeft()) }),
+		agentMetric("foreshadow_cluster_certificate_expiry_timestamp_seconds", "When each of the agent's certificates expires.",
+			a.certificateExpiry, "certificate"),
+		agentMetric("foreshadow_cluster_webhook_failures_total", "Request changes that could not be delivered to the webhook.",
+			func(to emitFunc) { to(float64(a.undelivered.Load())) }),
+		agentMetric("foreshadow_audit_behind_entries", "Audit trail entries not yet sent to the receiver that is furthest "+
+			"behind.", func(to emitFunc) { to(float64(a.audit.Behind())) }),
 	}
 }
 
-// certificateEnds emits the expiry times of the server, cluster and CA certificates.
-func (a *Agent) certificateEnds(to give) {
+// certificateExpiry emits the expiry times of the server, cluster and CA certificates.
+func (a *Agent) certificateExpiry(to emitFunc) {
 	for i, file := range CertificateFiles(a.settings) {
 		if end, err := raftnode.CertificateEnd(file); err == nil {
 			to.at(end, []string{"clients", "agents", "authority"}[i])
@@ -147,14 +147,14 @@ func (a *Agent) certificateEnds(to give) {
 
 func (a *Agent) clientMetrics() []metric {
 	return []metric{
-		ofAgent("foreshadow_pgwire_connections", "Clients connected.",
-			func(to give) { to(float64(a.wire.Connections())) }),
-		ofAgent("foreshadow_pgwire_max_connections", "Maximum number of client connections.", func(to give) { to(maxClients) }),
+		agentMetric("foreshadow_pgwire_connections", "Clients connected.",
+			func(to emitFunc) { to(float64(a.wire.Connections())) }),
+		agentMetric("foreshadow_pgwire_max_connections", "Maximum number of client connections.", func(to emitFunc) { to(maxClients) }),
 	}
 }
 
-// statements holds the metrics for client statements.
-type statements struct {
+// statementMetrics holds the metrics for client statements.
+type statementMetrics struct {
 	duration prometheus.Histogram
 	errors   *prometheus.CounterVec
 }
@@ -163,8 +163,8 @@ type statements struct {
 var errorClasses = map[string]bool{"08": true, "0A": true, "22": true, "25": true, "26": true, "28": true, "34": true,
 	"3D": true, "42": true, "53": true, "54": true, "55": true, "57": true, "58": true, "72": true, "XX": true, "other": true}
 
-func newStatements() statements {
-	s := statements{
+func newStatements() statementMetrics {
+	s := statementMetrics{
 		duration: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "foreshadow_pgwire_statement_duration_seconds",
 			Help:    "Duration of client statements, until the last row was sent.",
 			Buckets: []float64{.001, .005, .02, .1, .5, 2, 10, 60, 300}}),
@@ -177,7 +177,7 @@ func newStatements() statements {
 	return s
 }
 
-func (s statements) ran(took time.Duration, code string) {
+func (s statementMetrics) ran(took time.Duration, code string) {
 	s.duration.Observe(took.Seconds())
 	if code == sqlerr.Success {
 		return

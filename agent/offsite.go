@@ -77,18 +77,18 @@ func Restore(ctx context.Context, s *config.Settings, log *slog.Logger) error {
 	}
 	names := s.Source.Names()
 	if s.Source.All() {
-		if names, err = storedDatabases(ctx, store); err != nil && complete(s) {
+		if names, err = storedDatabases(ctx, store); err != nil && allRestored(s) {
 			log.Warn("could not list the databases in object storage", "error", err)
 			return nil
 		} else if err != nil {
 			return err
 		}
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return hasHistory(folder(s, name)) })
+	names = slices.DeleteFunc(names, func(name string) bool { return hasHistory(databaseDir(s, name)) })
 	if len(names) == 0 {
 		return nil
 	}
-	system := askSystem(ctx, s, log)
+	system := querySystemID(ctx, s, log)
 	all, ctx := errgroup.WithContext(ctx) // each restore may wait until the previous agent is known to be gone
 	for _, name := range names {
 		all.Go(func() error {
@@ -96,10 +96,10 @@ func Restore(ctx context.Context, s *config.Settings, log *slog.Logger) error {
 			if err != nil {
 				return err
 			}
-			if err := os.MkdirAll(folder(s, name), 0o711); err != nil { // PostgreSQL's OS user needs search permission
+			if err := os.MkdirAll(databaseDir(s, name), 0o711); err != nil { // PostgreSQL's OS user needs search permission
 				return fmt.Errorf("create the directory of database %q: %w", name, err)
 			}
-			if _, err := c.Restore(ctx, filepath.Join(folder(s, name), "shadow", "segments")); err != nil {
+			if _, err := c.Restore(ctx, filepath.Join(databaseDir(s, name), "shadow", "segments")); err != nil {
 				return fmt.Errorf("restore the history of database %q from the object storage: %w", name, err)
 			}
 			return nil
@@ -118,8 +118,8 @@ func hasHistory(dir string) bool {
 	return false
 }
 
-// complete reports whether every database directory has a history. An interrupted restore leaves one without.
-func complete(s *config.Settings) bool {
+// allRestored reports whether every database directory has a history. An interrupted restore leaves one without.
+func allRestored(s *config.Settings) bool {
 	further, err := filepath.Glob(filepath.Join(s.Server.DataDir, "databases", "=*"))
 	return err == nil && !slices.ContainsFunc(append(further, s.Server.DataDir), func(dir string) bool { return !hasHistory(dir) })
 }
@@ -140,8 +140,8 @@ func storedDatabases(ctx context.Context, store *objectstore.Store) (names []str
 	return names, nil
 }
 
-// askSystem returns the primary's system identifier, or "" if the primary is unreachable.
-func askSystem(ctx context.Context, s *config.Settings, log *slog.Logger) (id string) {
+// querySystemID returns the primary's system identifier, or "" if the primary is unreachable.
+func querySystemID(ctx context.Context, s *config.Settings, log *slog.Logger) (id string) {
 	c, err := connect(ctx, s, s.Source.Database(), conninfo.Settings{})
 	if err == nil {
 		err = errors.Join(c.QueryRow(ctx, "SELECT system_identifier::text FROM pg_control_system()").Scan(&id), c.Close(ctx))

@@ -28,11 +28,11 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// maxClients limits concurrent clients. Each can use a backend of the mirror, which also needs ownSessions for the
+// maxClients limits concurrent clients. Each can use a backend of the mirror, which also needs internalSessions for the
 // agent's internal queries.
 const (
-	maxClients  = 200
-	ownSessions = 20
+	maxClients       = 200
+	internalSessions = 20
 )
 
 // open opens the components in dependency order, starting with those that applications may be waiting for. Close
@@ -41,7 +41,7 @@ func (a *Agent) open(ctx context.Context) error {
 	successors := func() error { return a.openSuccessors(ctx) }
 	restore := func() error { return Restore(ctx, a.settings, a.log) }
 	databases := func() error { return a.openDatabases(ctx) }
-	for _, step := range []func() error{a.openFolder, a.openPassword, successors, a.openAdmin, restore, a.fitMemory,
+	for _, step := range []func() error{a.openDataDir, a.openPassword, successors, a.openAdmin, restore, a.fitMemory,
 		databases, a.openInstances, a.openNotices, a.openCluster, a.openAudit, a.openPolicies, a.openSnapshots,
 		a.openClients, a.openMetrics} {
 		if err := step(); err != nil {
@@ -72,8 +72,8 @@ func lock(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// openFolder creates and locks the data directory.
-func (a *Agent) openFolder() error {
+// openDataDir creates and locks the data directory.
+func (a *Agent) openDataDir() error {
 	dir := a.settings.Server.DataDir
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
@@ -113,7 +113,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	a.databases.notify = func(n notice.Notice) { a.notices.Send(n) } // opened later, before capture runs
 	a.closers = append(a.closers, a.databases.close)
 	o := mirror.Options{All: source.All(), Found: a.databases.found, Dir: a.dir("mirror"), SourceDSN: dsn,
-		CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser, MaxSessions: maxClients + ownSessions + console.MaxPages,
+		CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser, MaxSessions: maxClients + internalSessions + console.MaxPages,
 		Log: a.log}
 	if len(source.Databases) > 0 {
 		o.Databases = source.Names()
@@ -121,7 +121,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	if a.mirror, err = mirror.New(o); err != nil {
 		return err
 	}
-	a.databases.mirror, a.databases.appeared = a.mirror, a.addSource
+	a.databases.mirror, a.databases.register = a.mirror, a.addSource
 	return a.databases.openKnown(ctx)
 }
 
@@ -133,7 +133,7 @@ func (a *Agent) openInstances() (err error) {
 	}
 	cluster := sync.OnceValues(a.kubernetes)
 	a.instances, err = orchestrator.New(orchestrator.Options{
-		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: a.seeds, Schema: schema{a.mirror},
+		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: a.instanceSource, Schema: schema{a.mirror},
 		Masking: func(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
 			return a.masker.plan(ctx, database, o)
 		},
@@ -152,7 +152,7 @@ func (a *Agent) openInstances() (err error) {
 			return fmt.Errorf("instances.backend is kubernetes: %w", err)
 		}
 	}
-	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: a.rehearsed,
+	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: a.rehearsalSource,
 		Rebuild: a.instances.Rebuild, Log: a.log}
 	if command := s.Instances.RestoreCommand; command != "" {
 		o.Restore = func(ctx context.Context, instance string) (*local.Lease, error) {
@@ -166,20 +166,20 @@ func (a *Agent) openInstances() (err error) {
 	return err
 }
 
-// rehearsed returns the inputs for rehearsals on a database's instances.
-func (a *Agent) rehearsed(name string) (rehearse.Source, error) {
-	d, err := a.databases.named(name)
+// rehearsalSource returns the inputs for rehearsals on a database's instances.
+func (a *Agent) rehearsalSource(name string) (rehearse.Source, error) {
+	d, err := a.databases.lookup(name)
 	if err != nil {
 		return rehearse.Source{}, err
 	}
 	state, err := d.shadow.State(context.Background())
 	return rehearse.Source{Predictor: d.predictor, SystemID: a.databases.systemID(), Growth: d.predictor.LoadGrowth,
-		Written: d.shadow.Transactions, Past: past{d.shadow}, Raised: state.Identity.Shift, Usage: d.sampler.Usage}, err
+		Written: d.shadow.Transactions, Past: shadowHistory{d.shadow}, Raised: state.Identity.Shift, Usage: d.sampler.Usage}, err
 }
 
-// seeds returns the inputs for building a database's instances.
-func (a *Agent) seeds(name string) (orchestrator.Source, error) {
-	d, err := a.databases.named(name)
+// instanceSource returns the inputs for building a database's instances.
+func (a *Agent) instanceSource(name string) (orchestrator.Source, error) {
+	d, err := a.databases.lookup(name)
 	if err != nil {
 		return orchestrator.Source{}, err
 	}
@@ -239,13 +239,13 @@ func (a *Agent) openClients() error {
 	}
 	entered := instances{a.logins, a.mirror, a.instances, a.successors}
 	o := engine.Options{
-		Logins: a.logins, Governance: deciders{a.logins, a.audit}, Instances: entered,
+		Logins: a.logins, Governance: auditedGovernance{a.logins, a.audit}, Instances: entered,
 		Planner: planner{node: a.cluster, instances: a.instances, successors: a.successors, databases: a.databases, masker: a.masker,
 			settings: a.settings, evaluator: a.evaluator, logins: a.logins},
 		Rehearser: rehearser{a.rehearser.Runner, entered.role, entered.mayTest}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
 	}
 	o.Notices, o.SystemID = a.notices, a.databases.systemID
-	o.Evidence = notary{a.databases.snapshots, a.cluster}
+	o.Evidence = snapshotter{a.databases.snapshots, a.cluster}
 	for _, d := range a.databases.list() {
 		o.Sources = append(o.Sources, a.source(d))
 	}
@@ -261,7 +261,7 @@ func (a *Agent) openClients() error {
 	if err != nil {
 		return err
 	}
-	entry := door{a.engine, a.logins, a.audit}
+	entry := authenticator{a.engine, a.logins, a.audit}
 	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: tls, Handler: entry, Secret: secret,
 		MaxConnections: maxClients, Ran: a.statements.ran, Slow: a.settings.Log.Slow,
 		Log: a.log})

@@ -30,7 +30,7 @@ type planner struct {
 	settings   *config.Settings
 	evaluator  func(by, source string) (*condition.Evaluator, error)
 	later      bool // built later, when more disk space may be free
-	trial      bool // dry run; nothing is built
+	dryRun     bool // dry run; nothing is built
 }
 
 // Plan turns a governed statement into a proposal. It fails if the statement could not be executed.
@@ -42,7 +42,7 @@ func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	case ast.CreateInstance:
 		q.Kind, q.Target.Name = state.CreateInstance, st.Name
 		q.Base = p.node.Versions(q.Kind, q.Target) // must precede the reads for the plan
-		if succeeds(st.Params) {
+		if isSuccessor(st.Params) {
 			plan, err = p.successor(ctx, in, st)
 			break
 		}
@@ -146,7 +146,7 @@ func (p planner) build(ctx context.Context, r orchestrator.Request) (orchestrato
 	if quantile := p.node.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
 		r.Params["quantile"] = quantile
 	}
-	r.Trial = p.trial
+	r.Trial = p.dryRun
 	return p.instances.Plan(ctx, r)
 }
 

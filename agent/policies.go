@@ -68,7 +68,7 @@ func (a *Agent) runPolicies(ctx context.Context) error {
 // evaluator returns the condition evaluator for a database. Schema changes are assessed with the privileges of login
 // by.
 func (a *Agent) evaluator(by, source string) (*condition.Evaluator, error) {
-	d, err := a.databases.named(source)
+	d, err := a.databases.lookup(source)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (a *Agent) act(ctx context.Context, p state.Policy, d policy.Definition, at
 	if err != nil {
 		return out, err
 	}
-	if pastOf(st) != "" {
+	if asOfClause(st) != "" {
 		err = a.databases.reached(ctx, d.Source, at)
 	} else if d.Action == state.CreateInstance {
 		err = a.databases.copied(ctx, d.Source)
@@ -139,8 +139,8 @@ func (a *Agent) act(ctx context.Context, p state.Policy, d policy.Definition, at
 	return out, nil
 }
 
-// pastOf returns a statement's AS OF clause, or "".
-func pastOf(st ast.Statement) string {
+// asOfClause returns a statement's AS OF clause, or "".
+func asOfClause(st ast.Statement) string {
 	switch st := st.(type) {
 	case ast.CreateInstance:
 		return st.AsOf
@@ -247,8 +247,8 @@ func (p planner) definePolicy(
 func (p planner) planAction(
 	ctx context.Context, action engine.Intent, d policy.Definition, now time.Time,
 ) (map[string]string, error) {
-	relative := policy.Relative(pastOf(action.Statement))
-	action.Statement, p.trial = d.Fill(action.Statement, now), true
+	relative := policy.Relative(asOfClause(action.Statement))
+	action.Statement, p.dryRun = d.Fill(action.Statement, now), true
 	made, err := p.Plan(ctx, action)
 	if sqlerr.Code(err) == sqlerr.SnapshotTooOld && relative && action.AsOf.Time.Before(now) {
 		action.AsOf = history.AsOf{} // e.g. midnight on the first day; real runs use a later time
@@ -276,8 +276,8 @@ func (p planner) changePolicy(q *state.Propose, kind state.Kind, name string) ma
 	return plan
 }
 
-func policyLine(s policy.Status, may sight) []any {
-	if !may.knows {
+func policyLine(s policy.Status, may visibility) []any {
+	if !may.database {
 		s.Condition, s.Action, s.Value, s.Message = "", "", "", ""
 	}
 	if !may.member && s.State == policy.Failed {
@@ -286,34 +286,34 @@ func policyLine(s policy.Status, may sight) []any {
 	if !may.member && engine.HasScript(s.Action) {
 		s.Action = ""
 	}
-	return []any{s.Name, s.Source, s.Agent, s.State, known(s.Condition), known(s.Schedule), known(s.TimeZone), known(s.Action),
-		known(s.Value), moment(s.Early), moment(s.Median), int64(s.Holds), moment(s.CheckedAt), moment(s.NextAt), s.Runs,
-		moment(s.EndsAt), int64(s.Request), known(s.Message)}
+	return []any{s.Name, s.Source, s.Agent, s.State, nullIfZero(s.Condition), nullIfZero(s.Schedule), nullIfZero(s.TimeZone), nullIfZero(s.Action),
+		nullIfZero(s.Value), timeOrNull(s.Early), timeOrNull(s.Median), int64(s.Holds), timeOrNull(s.CheckedAt), timeOrNull(s.NextAt), s.Runs,
+		timeOrNull(s.EndsAt), int64(s.Request), nullIfZero(s.Message)}
 }
 
-func runLine(r policy.Run, may sight) []any {
-	if !may.knows || !may.member && engine.HasScript(r.Statement) {
+func runLine(r policy.Run, may visibility) []any {
+	if !may.database || !may.member && engine.HasScript(r.Statement) {
 		r.Statement = ""
 	}
 	if !may.member {
 		r.Detail = ""
 	}
-	return []any{r.ID, r.Policy, r.At, r.Cause, r.Outcome, known(int64(r.Request)), moment(r.EndedAt), known(r.Statement),
-		known(r.Detail)}
+	return []any{r.ID, r.Policy, r.At, r.Cause, r.Outcome, nullIfZero(int64(r.Request)), timeOrNull(r.EndedAt), nullIfZero(r.Statement),
+		nullIfZero(r.Detail)}
 }
 
 // noticeLine returns a row of foreshadow.notices. Policy notices that earlier versions stored without a database are
 // treated as belonging to an inaccessible one.
-func noticeLine(d notice.Delivery, may sight) []any {
+func noticeLine(d notice.Delivery, may visibility) []any {
 	if !may.member {
 		d.Error = ""
-		if !may.knows || d.Source == "" && d.Topic == "policy" {
+		if !may.database || d.Source == "" && d.Topic == "policy" {
 			d.Subject, d.Statement = "", ""
 		}
 		if engine.HasScript(d.Statement) {
 			d.Statement = ""
 		}
 	}
-	return []any{int64(d.ID), d.At, d.Topic, known(d.Object), known(d.Subject), known(d.Statement), d.Receiver, string(d.State),
-		int64(d.Tries), known(d.Error)}
+	return []any{int64(d.ID), d.At, d.Topic, nullIfZero(d.Object), nullIfZero(d.Subject), nullIfZero(d.Statement), d.Receiver, string(d.State),
+		int64(d.Tries), nullIfZero(d.Error)}
 }

@@ -22,9 +22,9 @@ import (
 // know them. A password that a reader has chosen is stored in the data directory and applies until the reader's
 // verifier in the users file changes.
 type readers struct {
-	file string // "" if the entries never change
-	own  string // file of chosen passwords
-	log  *slog.Logger
+	file         string // "" if the entries never change
+	passwordFile string // file of chosen passwords
+	log          *slog.Logger
 
 	mu     sync.Mutex
 	text   string // the users file as last read
@@ -36,7 +36,7 @@ type readers struct {
 type choice struct{ instead, verifier string }
 
 func openReaders(file, own string, users []config.User, log *slog.Logger) (*readers, error) {
-	r := &readers{file: file, own: own, log: log, lines: byLogin(users), chosen: map[string]choice{}}
+	r := &readers{file: file, passwordFile: own, log: log, lines: byLogin(users), chosen: map[string]choice{}}
 	f, err := os.Open(own)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil
@@ -120,8 +120,8 @@ func (r *readers) reload() {
 	r.lines = byLogin(users)
 }
 
-// choose stores passwords that readers have chosen.
-func (r *readers) choose(verifiers map[string]string) error {
+// storePasswords stores passwords that readers have chosen.
+func (r *readers) storePasswords(verifiers map[string]string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := maps.Clone(r.chosen)
@@ -134,15 +134,15 @@ func (r *readers) choose(verifiers map[string]string) error {
 			fmt.Fprintln(&text, login, next[login].instead, next[login].verifier)
 		}
 	}
-	if err := evidence.Write(r.own, []byte(text.String())); err != nil { // synced, or a power failure could restore old passwords
+	if err := evidence.Write(r.passwordFile, []byte(text.String())); err != nil { // synced, or a power failure could restore old passwords
 		return fmt.Errorf("store a password: %w", err)
 	}
 	r.chosen = next
 	return nil
 }
 
-// kept reports whether the file of chosen passwords exists.
-func (r *readers) kept() bool {
-	_, err := os.Stat(r.own)
+// hasPasswordFile reports whether the file of chosen passwords exists.
+func (r *readers) hasPasswordFile() bool {
+	_, err := os.Stat(r.passwordFile)
 	return err == nil
 }

@@ -40,7 +40,7 @@ func TestReaders(t *testing.T) {
 	if _, ok := r.find("bob"); ok {
 		t.Error("a member's line reads")
 	}
-	if err := r.choose(map[string]string{"ann": "SCRAM-SHA-256$own"}); err != nil {
+	if err := r.storePasswords(map[string]string{"ann": "SCRAM-SHA-256$own"}); err != nil {
 		t.Fatal(err)
 	}
 	want("SCRAM-SHA-256$own", true)

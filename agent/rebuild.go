@@ -32,7 +32,7 @@ func Rebuild(
 	if err := Restore(ctx, s, log); err != nil {
 		return err
 	}
-	dirs := keptFolders(s)
+	dirs := storedDirs(s)
 	if len(dirs) == 0 {
 		dirs = []string{s.Server.DataDir}
 	}

@@ -18,7 +18,7 @@ func (a *Agent) openAudit() (err error) {
 }
 
 // Refused records a failed authentication.
-func (d door) Refused(user, remote string) {
+func (d authenticator) Refused(user, remote string) {
 	if host, _, err := net.SplitHostPort(remote); err == nil {
 		remote = host
 	}
@@ -26,14 +26,14 @@ func (d door) Refused(user, remote string) {
 	d.audit.Add(time.Now(), audit.Refusal{Actor: login.Name, Action: audit.SignIn, Detail: "from " + remote})
 }
 
-// deciders implements engine.Governance and records refused decisions in the audit trail.
-type deciders struct {
+// auditedGovernance implements engine.Governance and records refused decisions in the audit trail.
+type auditedGovernance struct {
 	logins
 	audit *audit.Trail
 }
 
-func (d deciders) note(by, action string, request uint64, err error) error {
-	if err != nil && !passing(err) {
+func (d auditedGovernance) note(by, action string, request uint64, err error) error {
+	if err != nil && !retryable(err) {
 		d.audit.Add(time.Now(), audit.Refusal{Actor: by, Action: action, Request: request,
 			Detail: "SQLSTATE " + sqlerr.Code(err)}) // the message could contain user input
 	}
@@ -41,19 +41,19 @@ func (d deciders) note(by, action string, request uint64, err error) error {
 }
 
 // Propose submits a proposal.
-func (d deciders) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
+func (d auditedGovernance) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	r, err := d.logins.Propose(ctx, p)
 	return r, d.note(p.By, "PROPOSE", 0, err)
 }
 
 // Approve approves a request.
-func (d deciders) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
+func (d auditedGovernance) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
 	r, err := d.logins.Approve(ctx, by, id, hash)
 	return r, d.note(by, "APPROVE", id, err)
 }
 
 // ApproveSigned approves with a signature.
-func (d deciders) ApproveSigned(
+func (d auditedGovernance) ApproveSigned(
 	ctx context.Context, by string, id uint64, hash, signature string,
 ) (state.Request, error) {
 	r, err := d.logins.ApproveSigned(ctx, by, id, hash, signature)
@@ -61,34 +61,34 @@ func (d deciders) ApproveSigned(
 }
 
 // PausePolicy pauses a policy.
-func (d deciders) PausePolicy(ctx context.Context, by, name, reason string) error {
+func (d auditedGovernance) PausePolicy(ctx context.Context, by, name, reason string) error {
 	return d.note(by, "PAUSE POLICY", 0, d.logins.PausePolicy(ctx, by, name, reason))
 }
 
 // Reject rejects a request.
-func (d deciders) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
+func (d auditedGovernance) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
 	r, err := d.logins.Reject(ctx, by, id, reason)
 	return r, d.note(by, "REJECT", id, err)
 }
 
 // Revoke revokes an approval.
-func (d deciders) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
+func (d auditedGovernance) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.logins.Revoke(ctx, by, id)
 	return r, d.note(by, "REVOKE", id, err)
 }
 
 // Withdraw withdraws the caller's own request.
-func (d deciders) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
+func (d auditedGovernance) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.logins.Withdraw(ctx, by, id)
 	return r, d.note(by, "WITHDRAW", id, err)
 }
 
 // Freeze stops all decisions.
-func (d deciders) Freeze(ctx context.Context, by, reason string) error {
+func (d auditedGovernance) Freeze(ctx context.Context, by, reason string) error {
 	return d.note(by, "FREEZE", 0, d.logins.Freeze(ctx, by, reason))
 }
 
 // Deactivate forbids new instances.
-func (d deciders) Deactivate(ctx context.Context, by, source string) error {
+func (d auditedGovernance) Deactivate(ctx context.Context, by, source string) error {
 	return d.note(by, "DEACTIVATE", 0, d.logins.Deactivate(ctx, by, source))
 }

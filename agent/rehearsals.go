@@ -79,16 +79,16 @@ func (r rehearser) view(d *database, lines func(rehearse.Report) [][]any) engine
 	return func(_ context.Context, login engine.Login) (rows [][]any, err error) {
 		for _, p := range r.Reports() {
 			if p.Source == d.name {
-				rows = append(rows, lines(shownTo(login, p))...)
+				rows = append(rows, lines(redactReport(login, p))...)
 			}
 		}
 		return rows, nil
 	}
 }
 
-// shownTo removes text that can contain row values, such as migrations and PostgreSQL errors. Account members, who may
+// redactReport removes text that can contain row values, such as migrations and PostgreSQL errors. Account members, who may
 // read every row of an instance, see everything. So does the login that ran the test with its own role.
-func shownTo(login engine.Login, p rehearse.Report) rehearse.Report {
+func redactReport(login engine.Login, p rehearse.Report) rehearse.Report {
 	if login.Account != "" || p.Tester != (rehearse.Tester{}) && p.Tester == (rehearse.Tester{Login: login.Name, Role: login.Role}) {
 		return p
 	}
@@ -102,14 +102,14 @@ func shownTo(login engine.Login, p rehearse.Report) rehearse.Report {
 func rehearsalLine(p rehearse.Report) [][]any {
 	var peak, growth, lag any
 	if n := p.Needs; n != nil {
-		peak, growth, lag = n.DiskPeak, n.DiskGrowth, measured(n.ReplicaLag)
+		peak, growth, lag = n.DiskPeak, n.DiskGrowth, nullIfNegative(n.ReplicaLag)
 	}
 	var covered, matched, unplanned any
 	if f := p.Fidelity; f != nil {
-		covered, matched, unplanned = measured(f.Covered), measured(f.Matched), f.Unplanned
+		covered, matched, unplanned = nullIfNegative(f.Covered), nullIfNegative(f.Matched), f.Unplanned
 	}
-	return [][]any{{p.ID, p.Kind, p.Instance, p.Source, moment(p.Horizon), p.StartedAt, p.EndedAt, p.Verdict,
-		known(p.Reason), known(max(p.Headroom, 0)), moment(p.P10), moment(p.P50), moment(p.P90), peak, growth, lag,
+	return [][]any{{p.ID, p.Kind, p.Instance, p.Source, timeOrNull(p.Horizon), p.StartedAt, p.EndedAt, p.Verdict,
+		nullIfZero(p.Reason), nullIfZero(max(p.Headroom, 0)), timeOrNull(p.P10), timeOrNull(p.P50), timeOrNull(p.P90), peak, growth, lag,
 		covered, matched, unplanned}}
 }
 
@@ -125,17 +125,17 @@ func rehearsalStatements(p rehearse.Report) (rows [][]any) {
 		if s.Primary != nil {
 			primary, share = s.Primary.RowsPerCall, s.Primary.TimeShare
 		}
-		rows = append(rows, []any{p.ID, s.Phase, known(s.Text), s.Calls, s.Errors, s.Rows, measured(s.P50),
-			measured(s.P95), measured(s.P99), known(s.Plan), known(s.Note), perCall, primary, share})
+		rows = append(rows, []any{p.ID, s.Phase, nullIfZero(s.Text), s.Calls, s.Errors, s.Rows, nullIfNegative(s.P50),
+			nullIfNegative(s.P95), nullIfNegative(s.P99), nullIfZero(s.Plan), nullIfZero(s.Note), perCall, primary, share})
 	}
 	return rows
 }
 
 func rehearsalSteps(p rehearse.Report) (rows [][]any) {
 	for i, s := range p.Steps {
-		rows = append(rows, []any{p.ID, int64(i + 1), s.Phase, known(s.Text), known(s.Lock), measured(s.Duration),
-			measured(s.Waited), measured(s.Held), measured(s.Blocked), measured(s.LongestBlock), measured(s.Rewritten),
-			measured(s.WAL), known(s.Verdict), known(s.Detail)})
+		rows = append(rows, []any{p.ID, int64(i + 1), s.Phase, nullIfZero(s.Text), nullIfZero(s.Lock), nullIfNegative(s.Duration),
+			nullIfNegative(s.Waited), nullIfNegative(s.Held), nullIfNegative(s.Blocked), nullIfNegative(s.LongestBlock), nullIfNegative(s.Rewritten),
+			nullIfNegative(s.WAL), nullIfZero(s.Verdict), nullIfZero(s.Detail)})
 	}
 	return rows
 }

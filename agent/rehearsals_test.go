@@ -27,7 +27,7 @@ func TestRehearsalsShown(t *testing.T) {
 	t.Parallel()
 	p := rehearse.Report{Reason: "secret 1", Steps: []rehearse.Step{{Text: "secret 2", Detail: "secret 3"}}}
 	for account, want := range map[string]int{"": 0, "data_owner": 3} {
-		shown := shownTo(engine.Login{Account: account}, p)
+		shown := redactReport(engine.Login{Account: account}, p)
 		all := fmt.Sprint(rehearsalLine(shown), rehearsalSteps(shown))
 		if got := strings.Count(all, "secret"); got != want {
 			t.Errorf("account %q sees %d texts, want %d", account, got, want)
@@ -112,7 +112,7 @@ func TestRestoreFromHistory(t *testing.T) {
 	}
 	r := rehearser{}
 	if r.Runner, err = rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: o, Rebuild: o.Rebuild,
-		Source: func(string) (rehearse.Source, error) { return rehearse.Source{Past: past{db}}, nil }}); err != nil {
+		Source: func(string) (rehearse.Source, error) { return rehearse.Source{Past: shadowHistory{db}}, nil }}); err != nil {
 		t.Fatal(err)
 	}
 	drill := ast.RunDrill{Name: "original", Params: ast.Params{{Name: "kind", Value: "restore"},

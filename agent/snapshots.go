@@ -24,7 +24,7 @@ func (a *Agent) openSnapshots() (err error) {
 	a.databases.snapshots, err = snapshots.New(snapshots.Options{Dir: a.dir("evidence"), Exports: a.dir("exports"),
 		Agent: a.settings.Cluster.ID, Refusals: a.audit.List, Sparing: a.instances.SparingDisk, Log: a.log,
 		Source: func(name string) (snapshots.Source, error) {
-			d, err := a.databases.named(name)
+			d, err := a.databases.lookup(name)
 			if err != nil {
 				return snapshots.Source{}, err
 			}
@@ -46,8 +46,8 @@ func (a *Agent) openSnapshots() (err error) {
 	return err
 }
 
-// releaseEvery is how often the agent checks for pinned history that no snapshot needs.
-const releaseEvery = 10 * time.Minute
+// releaseInterval is how often the agent checks for pinned history that no snapshot needs.
+const releaseInterval = 10 * time.Minute
 
 // releaseSnapshots unpins history held for snapshots that governance does not know, because governance was
 // reinitialized or the request was resolved as failed.
@@ -68,7 +68,7 @@ func (a *Agent) releaseSnapshots(ctx context.Context) error {
 		return ids, err
 	}
 	for {
-		pause := releaseEvery
+		pause := releaseInterval
 		for _, d := range a.databases.list() {
 			n, err := snapshots.Release(ctx, d.shadow, held)
 			if n > 0 {
@@ -76,7 +76,7 @@ func (a *Agent) releaseSnapshots(ctx context.Context) error {
 					"snapshots", n)
 			}
 			if err != nil {
-				pause = followEvery
+				pause = reconcileInterval
 			}
 		}
 		select {
@@ -113,7 +113,7 @@ func (a *Agent) typeNames(ctx context.Context, database string, columns []histor
 }
 
 func (p planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.Intent, name string) (any, error) {
-	if in.AsOf == (history.AsOf{}) && !p.trial { // a zero AsOf would mean the ever-moving present
+	if in.AsOf == (history.AsOf{}) && !p.dryRun { // a zero AsOf would mean the ever-moving present
 		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history at position 0/0").WithHint("Use a later position.")
 	}
 	q.Kind, q.Target.Name = state.CreateSnapshot, name
@@ -149,15 +149,15 @@ func (e *executor) createSnapshot(ctx context.Context, r state.Request) (string,
 	return e.databases.snapshots.Create(ctx, r)
 }
 
-// notary verifies and exports snapshots for the SQL engine.
-type notary struct {
+// snapshotter verifies and exports snapshots for the SQL engine.
+type snapshotter struct {
 	*snapshots.Keeper
 	node *cluster.Node
 }
 
 // Prove runs VERIFY SNAPSHOT or EXPORT. Only account members may export. Other logins may verify a snapshot if they can
 // read all of its tables.
-func (n notary) Prove(
+func (n snapshotter) Prove(
 	ctx context.Context, login engine.Login, source string, readable []uint32, st ast.Statement,
 	each func(engine.Proof) error,
 ) error {
@@ -205,7 +205,7 @@ func (n notary) Prove(
 
 // readable finds a snapshot of the database and checks that all of its tables are readable. A nil list allows all
 // tables.
-func (n notary) readable(source, name string, readable []uint32) (state.Request, error) {
+func (n snapshotter) readable(source, name string, readable []uint32) (state.Request, error) {
 	r, err := snapshotNamed(n.node, name)
 	if err != nil {
 		return r, err
@@ -233,6 +233,6 @@ func snapshotLine(r state.Request) []any {
 		plan = evidence.Plan{}
 	}
 	committed, _ := time.Parse(time.RFC3339Nano, plan.Source.CommitTime) // zero if unknown
-	return []any{r.Target.Name, r.Target.Agent, r.Target.Source, int64(at), moment(committed), int64(len(plan.Tables)),
+	return []any{r.Target.Name, r.Target.Agent, r.Target.Source, int64(at), timeOrNull(committed), int64(len(plan.Tables)),
 		int64(r.ID), r.ChangedAt.Time(), strings.TrimPrefix(r.Message, "digest ")}
 }

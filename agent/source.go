@@ -29,8 +29,8 @@ func SourceDSN(s config.Source) (string, error) {
 	return s.DSN, nil
 }
 
-// passwordEvery is how often the password command runs. AWS tokens are valid for 15 minutes.
-const passwordEvery = 5 * time.Minute
+// passwordInterval is how often the password command runs. AWS tokens are valid for 15 minutes.
+const passwordInterval = 5 * time.Minute
 
 // runPasswordCommand returns the command's output. Errors can include its standard error.
 func runPasswordCommand(ctx context.Context, command string) (string, error) {
@@ -86,7 +86,7 @@ func (a *Agent) renewPasswords(ctx context.Context) error {
 	if a.settings.Source.PasswordCommand == "" {
 		return nil
 	}
-	for tick := time.NewTicker(passwordEvery); ; {
+	for tick := time.NewTicker(passwordInterval); ; {
 		select {
 		case <-ctx.Done():
 			tick.Stop()

@@ -11,9 +11,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// reading configures the session that reads planner statistics. It is separate from the sampler's session, whose
+// statisticsSession configures the session that reads planner statistics. It is separate from the sampler's session, whose
 // queries are shorter.
-var reading = conninfo.Settings{"application_name": "foreshadow statistics", "default_transaction_read_only": "on",
+var statisticsSession = conninfo.Settings{"application_name": "foreshadow statistics", "default_transaction_read_only": "on",
 	"statement_timeout": "30s", "lock_timeout": "100"}
 
 // statistics reads a database's planner statistics, or returns the last ones if the primary is unreachable. They are
@@ -37,7 +37,7 @@ func (ds *databases) statistics(ctx context.Context, name string) (planonly.Stat
 func readStatistics(ctx context.Context, s *config.Settings, name string) (out planonly.Statistics, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	conn, err := connect(ctx, s, name, reading)
+	conn, err := connect(ctx, s, name, statisticsSession)
 	if err != nil {
 		return out, err
 	}

@@ -137,7 +137,7 @@ func (a *Agent) rehearsedAt() (last time.Time) {
 // captureSlots returns the slots that capture reads, omitting closed and dropped databases.
 func (ds *databases) captureSlots() (all []switchover.Slot) {
 	for _, d := range ds.list() {
-		if !d.left.Load() {
+		if !d.inactive.Load() {
 			all = append(all, switchover.Slot{Database: d.name, Name: slot(ds.settings, d.name)})
 		}
 	}
@@ -148,7 +148,7 @@ func (ds *databases) captureSlots() (all []switchover.Slot) {
 func knownSlots(s *config.Settings) (all []switchover.Slot) {
 	names := s.Source.Names()
 	if s.Source.All() {
-		names = keptNames(s)
+		names = storedNames(s)
 	}
 	for _, name := range names {
 		all = append(all, switchover.Slot{Database: name, Name: slot(s, name)})
@@ -174,8 +174,8 @@ func (s *successors) items(name string) (out []switchover.Item) {
 	return out
 }
 
-// afterwards returns the name that the current primary will have as a standby after the switchover.
-func (s *successors) afterwards(name string) string {
+// standbyName returns the name that the current primary will have as a standby after the switchover.
+func (s *successors) standbyName(name string) string {
 	for _, i := range s.List() {
 		if i.State == successor.Primary { // a promoted successor keeps its name
 			return i.Name
@@ -188,7 +188,7 @@ func (s *successors) afterwards(name string) string {
 func (s *successors) run(ctx context.Context) error {
 	for !s.recovered(ctx) {
 		select {
-		case <-time.After(followEvery):
+		case <-time.After(reconcileInterval):
 		case <-ctx.Done():
 			return nil
 		}
@@ -210,10 +210,10 @@ func (s *successors) ready() bool {
 }
 
 func successorLine(s successor.Status) []any {
-	return []any{s.Name, s.State, s.Item, s.OK, known(s.Found), known(s.Needed), moment(s.CheckedAt)}
+	return []any{s.Name, s.State, s.Item, s.OK, nullIfZero(s.Found), nullIfZero(s.Needed), timeOrNull(s.CheckedAt)}
 }
 
-func succeeds(params ast.Params) bool {
+func isSuccessor(params ast.Params) bool {
 	return strings.EqualFold(values(params)["role"], "successor")
 }
 
@@ -226,7 +226,7 @@ func (p planner) successor(ctx context.Context, in engine.Intent, st ast.CreateI
 func (p planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver) (switchover.Plan, error) {
 	q.Kind, q.Target.Name = state.SwitchOver, st.Name
 	plan, err := p.successors.switcher.Plan(ctx, st.Name, values(st.Params))
-	if q.Args = map[string]string{state.ArgStandby: p.successors.afterwards(st.Name)}; plan.Manager != "" {
+	if q.Args = map[string]string{state.ArgStandby: p.successors.standbyName(st.Name)}; plan.Manager != "" {
 		q.Args = map[string]string{state.ArgManager: plan.Manager}
 	}
 	return plan, err

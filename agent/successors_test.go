@@ -51,7 +51,7 @@ func TestCaptureSlots(t *testing.T) {
 	s := &config.Settings{}
 	s.Source.DSN, s.Source.Slot = "dbname=shop", "foreshadow"
 	ds := &databases{settings: s, all: []*database{{name: "shop"}, {name: "dropped"}, {name: "billing"}}}
-	ds.all[1].left.Store(true)
+	ds.all[1].inactive.Store(true)
 	want := []switchover.Slot{{Database: "shop", Name: "foreshadow"}, {Database: "billing", Name: "foreshadow_billing"}}
 	if got := ds.captureSlots(); !slices.Equal(got, want) {
 		t.Errorf("%v", got)

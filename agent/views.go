@@ -49,8 +49,8 @@ func (v views) of(d *database) map[string]engine.View {
 		},
 		"requests": v.requests,
 		"approvals": lines(v.cluster.Approvals, func(p cluster.Approval) []any {
-			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, known(p.Key),
-				known(strings.TrimSuffix(p.Signed, "\n")), known(p.Signature)}
+			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, nullIfZero(p.Key),
+				nullIfZero(strings.TrimSuffix(p.Signed, "\n")), nullIfZero(p.Signature)}
 		}),
 		"snapshots": lines(v.cluster.Snapshots, snapshotLine),
 		"accounts": lines(v.cluster.Accounts, func(c cluster.AccountView) []any {
@@ -66,10 +66,10 @@ func (v views) of(d *database) map[string]engine.View {
 		"audit_log":       v.audit,
 		"cluster_members": v.clusterMembers,
 		"instances": private(v.instances.List, func(i orchestrator.Instance) string { return i.Source },
-			func(i orchestrator.Instance, s sight) []any { return instanceLine(d, i, s) }),
+			func(i orchestrator.Instance, s visibility) []any { return instanceLine(d, i, s) }),
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
 		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
-		"metrics":              v.figures,
+		"metrics":              v.metricRows,
 		"settings":             public(func() [][]any { return settingList(v.settings) }),
 		"rehearsals":           v.rehearser.view(d, rehearsalLine),
 		"rehearsal_statements": v.rehearser.view(d, rehearsalStatements),
@@ -114,14 +114,14 @@ func lines[T any](items func() []T, row func(T) []any) engine.View {
 	})
 }
 
-// sight describes how much of a row a login may see.
-type sight struct {
-	member bool // account member: may see row values and receivers' secrets
-	knows  bool // can connect to the row's database, or is a member: may see table names
+// visibility describes how much of a row a login may see.
+type visibility struct {
+	member   bool // account member: may see row values and receivers' secrets
+	database bool // can connect to the row's database, or is a member: may see table names
 }
 
 // private returns a view whose row function omits what the login may not see.
-func private[T any](items func() []T, source func(T) string, row func(T, sight) []any) engine.View {
+func private[T any](items func() []T, source func(T) string, row func(T, visibility) []any) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		known := map[string]bool{}
 		for _, item := range items() {
@@ -131,22 +131,22 @@ func private[T any](items func() []T, source func(T) string, row func(T, sight) 
 					return nil, err
 				}
 			}
-			rows = append(rows, row(item, sight{login.Account != "", known[about]}))
+			rows = append(rows, row(item, visibility{login.Account != "", known[about]}))
 		}
 		return rows, nil
 	}
 }
 
-// moment maps the zero time to NULL.
-func moment(t time.Time) any {
+// timeOrNull maps the zero time to NULL.
+func timeOrNull(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}
 	return t
 }
 
-// known maps a zero value to NULL.
-func known[T comparable](v T) any {
+// nullIfZero maps a zero value to NULL.
+func nullIfZero[T comparable](v T) any {
 	var none T
 	if v == none {
 		return nil
@@ -154,8 +154,8 @@ func known[T comparable](v T) any {
 	return v
 }
 
-// measured maps a negative number, which means unknown, to NULL.
-func measured[T int64 | float64](v T) any {
+// nullIfNegative maps a negative number, which means unknown, to NULL.
+func nullIfNegative[T int64 | float64](v T) any {
 	if v < 0 {
 		return nil
 	}
@@ -195,17 +195,17 @@ func (v views) captureLine(d *database, explained bool) []any {
 		message = strings.Join(slices.DeleteFunc(messages, func(m string) bool { return m == "" }), "; ")
 	}
 	lsn := func(position history.LSN) int64 { return int64(d.shadow.Forks().Primary(position)) }
-	return []any{d.name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), moment(at),
-		moment(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, known(message), moment(verified.At),
-		known(lsn(verified.LSN)), known(lsn(stored.Sealed)), moment(stored.At)}
+	return []any{d.name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), timeOrNull(at),
+		timeOrNull(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, nullIfZero(message), timeOrNull(verified.At),
+		nullIfZero(lsn(verified.LSN)), nullIfZero(lsn(stored.Sealed)), timeOrNull(stored.At)}
 }
 
 func (v views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	told, err := login.Told(ctx, v.cluster.Requests()...)
 	for _, r := range told {
-		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), known(r.Statement), r.Proposer,
-			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, known(r.Plan), known(v.cluster.Missing(r.ID)),
-			known(int64(r.Fence)), known(r.Message)})
+		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
+			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.cluster.Missing(r.ID)),
+			nullIfZero(int64(r.Fence)), nullIfZero(r.Message)})
 	}
 	return rows, err
 }
@@ -224,21 +224,21 @@ func (v views) audit(ctx context.Context, login engine.Login) (rows [][]any, err
 		}
 	}
 	for _, e := range entries {
-		rows = append(rows, auditLine(e, sight{member, member || shown[e.Request]}))
+		rows = append(rows, auditLine(e, visibility{member, member || shown[e.Request]}))
 	}
 	return rows, nil
 }
 
 // auditLine hides from non-members why a policy was paused, because the entry does not name the database. Authorized
 // logins find the reason in foreshadow.policies.
-func auditLine(e state.AuditEntry, may sight) []any {
+func auditLine(e state.AuditEntry, may visibility) []any {
 	switch {
-	case !may.knows:
+	case !may.database:
 		e.Detail = ""
 	case !may.member && e.Action == "PAUSE POLICY":
 		e.Detail, _, _ = strings.Cut(e.Detail, ": ")
 	}
-	return []any{int64(e.Seq), e.At.Time(), e.Actor, e.Action, known(int64(e.Request)), known(e.Detail), e.Prev, e.Hash}
+	return []any{int64(e.Seq), e.At.Time(), e.Actor, e.Action, nullIfZero(int64(e.Request)), nullIfZero(e.Detail), e.Prev, e.Hash}
 }
 
 func (v views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any, err error) {
@@ -254,16 +254,16 @@ func (v views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any
 }
 
 // instanceLine shows which tables an instance changes only in the instance's source database.
-func instanceLine(d *database, i orchestrator.Instance, s sight) []any {
+func instanceLine(d *database, i orchestrator.Instance, s visibility) []any {
 	if i.Source != d.name {
 		i.Volume = ""
 	}
-	if !s.knows {
+	if !s.database {
 		i.Message = ""
 	}
-	return []any{i.Name, i.State, i.Source, i.Fidelity, moment(i.Horizon), position(i.AsOfLSN), i.RequestID, i.SizeBytes,
-		i.MaxSize, moment(i.CreatedAt), moment(i.ExpiresAt), known(i.Message), known(i.Share), known(i.Volume),
-		known(i.Load), i.Backend}
+	return []any{i.Name, i.State, i.Source, i.Fidelity, timeOrNull(i.Horizon), lsnOrNull(i.AsOfLSN), i.RequestID, i.SizeBytes,
+		i.MaxSize, timeOrNull(i.CreatedAt), timeOrNull(i.ExpiresAt), nullIfZero(i.Message), nullIfZero(i.Share), nullIfZero(i.Volume),
+		nullIfZero(i.Load), i.Backend}
 }
 
 // copiesShown is how long a finished table copy remains listed.
@@ -282,15 +282,15 @@ func (v views) operations(d *database, member bool) (rows [][]any) {
 			continue
 		}
 		rows = append(rows, []any{o.Name, o.Object, o.Phase, o.Done, o.Total, o.Unit, percent(o), o.Started, o.Updated,
-			eta(o.ETA()), known(o.Message)})
+			eta(o.ETA()), nullIfZero(o.Message)})
 	}
 	own := v.ownInstances(d)
 	for _, o := range v.instances.Operations() {
 		if !member && !own[o.Object] {
 			o.Message = ""
 		}
-		rows = append(rows, []any{o.Operation, o.Object, o.Phase, o.Done, o.Total, o.Unit, measured(o.Percent()),
-			o.StartedAt, o.UpdatedAt, eta(o.ETA()), known(o.Message)})
+		rows = append(rows, []any{o.Operation, o.Object, o.Phase, o.Done, o.Total, o.Unit, nullIfNegative(o.Percent()),
+			o.StartedAt, o.UpdatedAt, eta(o.ETA()), nullIfZero(o.Message)})
 	}
 	return rows
 }
@@ -307,8 +307,8 @@ func (v views) instanceReports(d *database) (rows [][]any) {
 	own := v.ownInstances(d)
 	for _, r := range v.instances.Reports() {
 		if own[r.Name] {
-			rows = append(rows, []any{r.Name, known(r.Relation), measured(r.SourceRows), measured(r.ProjectedRows),
-				measured(r.ActualRows), measured(r.SizeBytes), r.CheckName, r.Result})
+			rows = append(rows, []any{r.Name, nullIfZero(r.Relation), nullIfNegative(r.SourceRows), nullIfNegative(r.ProjectedRows),
+				nullIfNegative(r.ActualRows), nullIfNegative(r.SizeBytes), r.CheckName, r.Result})
 		}
 	}
 	return rows
@@ -323,8 +323,8 @@ func (v views) instanceBacktests(d *database) (rows [][]any) {
 		rows = append(rows, []any{b.Name, b.Cut, b.Today, "verdict", nil, nil, nil, nil, nil, b.Verdict})
 		round := func(x float64) float64 { return math.Round(x*100) / 100 }
 		for _, l := range b.Lines {
-			rows = append(rows, []any{b.Name, b.Cut, b.Today, l.Measure, known(l.Object), known(l.Statement),
-				round(l.Today), round(l.Predicted), round(l.Plain), known(l.Excluded)})
+			rows = append(rows, []any{b.Name, b.Cut, b.Today, l.Measure, nullIfZero(l.Object), nullIfZero(l.Statement),
+				round(l.Today), round(l.Predicted), round(l.Plain), nullIfZero(l.Excluded)})
 		}
 	}
 	return rows
@@ -338,8 +338,8 @@ func (v views) ownInstances(d *database) map[string]bool {
 	return own
 }
 
-// position parses an LSN, and maps invalid text to NULL.
-func position(s string) any {
+// lsnOrNull parses an LSN, and maps invalid text to NULL.
+func lsnOrNull(s string) any {
 	lsn, err := history.ParseLSN(s)
 	if err != nil {
 		return nil

@@ -19,25 +19,25 @@ func TestForeignDatabase(t *testing.T) {
 	earlier := told
 	earlier.Source = ""
 	const test = "TEST RELEASE 'UPDATE staff SET salary = 1' AT HORIZON '1 day'"
-	own := func(row func(sight) []any) engine.View { // of a database to which the login can connect
+	own := func(row func(visibility) []any) engine.View { // of a database to which the login can connect
 		return func(_ context.Context, login engine.Login) ([][]any, error) {
-			return [][]any{row(sight{login.Account != "", true})}, nil
+			return [][]any{row(visibility{login.Account != "", true})}, nil
 		}
 	}
 	for name, view := range map[string]engine.View{
 		"policies": private(func() []policy.Status {
 			return []policy.Status{{Source: "hr", Condition: "salary", Action: "salary", Value: "salary", Message: "salary"}}
 		}, func(s policy.Status) string { return s.Source }, policyLine),
-		"migrations of policies":    own(func(s sight) []any { return policyLine(policy.Status{Action: test}, s) }),
-		"migrations of policy_runs": own(func(s sight) []any { return runLine(policy.Run{Statement: test}, s) }),
+		"migrations of policies":    own(func(s visibility) []any { return policyLine(policy.Status{Action: test}, s) }),
+		"migrations of policy_runs": own(func(s visibility) []any { return runLine(policy.Run{Statement: test}, s) }),
 		"policy_runs": private(func() []policy.Run { return []policy.Run{{Source: "hr", Statement: "salary"}} },
 			func(r policy.Run) string { return r.Source }, runLine),
 		"notices": private(func() []notice.Delivery { return []notice.Delivery{{Notice: told}, {Notice: earlier}} },
 			func(n notice.Delivery) string { return n.Source }, noticeLine),
 		"audit_log": private(func() []state.AuditEntry {
 			return []state.AuditEntry{{Action: "PAUSE POLICY", Detail: "policy p@a1 by account data_owner: salary"}}
-		}, func(state.AuditEntry) string { return "" }, func(e state.AuditEntry, s sight) []any {
-			return auditLine(e, sight{s.member, true})
+		}, func(state.AuditEntry) string { return "" }, func(e state.AuditEntry, s visibility) []any {
+			return auditLine(e, visibility{s.member, true})
 		}),
 	} {
 		for account, want := range map[string]bool{"": false, "data_owner": true} {

@@ -18,12 +18,12 @@ import (
 // webhook posts request changes to a configured URL, so that approvers need not poll. Only the leader posts. Failed
 // posts are retried in order. A post that is rejected, or still fails after an hour, is dropped.
 type webhook struct {
-	url      string
-	cluster  *cluster.Node
-	log      *slog.Logger
-	failed   *atomic.Int64
-	pauses   backoff.BackOff
-	patience time.Duration // retry limit per change
+	url        string
+	cluster    *cluster.Node
+	log        *slog.Logger
+	failed     *atomic.Int64
+	backoff    backoff.BackOff
+	retryLimit time.Duration // retry limit per change
 }
 
 func newWebhook(a *Agent) webhook {
@@ -77,7 +77,7 @@ func (w webhook) deliver(ctx context.Context, n requestNotice) error {
 			err = backoff.Permanent(err)
 		}
 		return struct{}{}, err
-	}, backoff.WithBackOff(w.pauses), backoff.WithMaxElapsedTime(w.patience),
+	}, backoff.WithBackOff(w.backoff), backoff.WithMaxElapsedTime(w.retryLimit),
 		backoff.WithNotify(func(err error, _ time.Duration) {
 			if !waited {
 				w.log.Warn("could not post to the webhook; retrying", "request", n.ID, "error", err)

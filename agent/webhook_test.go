@@ -33,8 +33,8 @@ func TestWebhook(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	w := webhook{url: server.URL + "/token", log: slog.New(slog.DiscardHandler), pauses: &backoff.ConstantBackOff{Interval: time.Millisecond},
-		patience: 20 * time.Second}
+	w := webhook{url: server.URL + "/token", log: slog.New(slog.DiscardHandler), backoff: &backoff.ConstantBackOff{Interval: time.Millisecond},
+		retryLimit: 20 * time.Second}
 	r := state.Request{ID: 7, Kind: state.CreateInstance, Phase: state.Pending, Proposer: "analyst",
 		Target:    state.Target{Agent: "a1", Name: "<!channel> @all `x"},
 		Statement: "CREATE ... 'secret'", Plan: `{"secret":1}`, Message: "secret",
@@ -53,7 +53,7 @@ func TestWebhook(t *testing.T) {
 		t.Errorf("what is refused was sent %d times: %v", len(bodies)-8, err)
 	}
 	server.Close()
-	w.patience = 10 * time.Millisecond
+	w.retryLimit = 10 * time.Millisecond
 	if err := w.deliver(t.Context(), newNotice(r, "")); err == nil || strings.Contains(err.Error(), "token") {
 		t.Errorf("a server that is gone: %v", err)
 	}
@@ -67,7 +67,7 @@ func TestCertificateFindings(t *testing.T) {
 	if err := makeCertificate(cert, key, "127.0.0.1:1"); err != nil {
 		t.Fatal(err)
 	}
-	end := time.Now().Add(ownCertificateLife)
+	end := time.Now().Add(selfSignedValidity)
 	for when, want := range map[time.Duration]string{
 		-31 * 24 * time.Hour: "", -29 * 24 * time.Hour: "ends on", 24 * time.Hour: "ended on",
 	} {

@@ -1,4 +1,4 @@
-# The steps of the demo: what each shows, and what must be true for it to count. Read by scripts/demo.
+# The steps of the demo and their checks. Sourced by scripts/demo.
 # shellcheck shell=bash disable=SC2154
 
 headline() { printf '\n\033[1m%s\033[0m\n' "$*"; }
@@ -6,14 +6,14 @@ explain() { printf '%s\n' "$*" | fold -s -w 118 | sed 's/^/  /'; }
 measure() { measured+=("$(printf '%-58s %s' "$1" "$2")"); }
 now_ms() { echo $(($(date +%s%N) / 1000000)); }
 
-# fail NAME DETAIL ends the walk.
+# fail NAME DETAIL aborts the demo.
 fail() { say ""; say "NOT AS PROMISED: $1"; [ -z "${2:-}" ] || say "  $2"; exit 1; }
-# check NAME CONDITION... tests a condition of [ ].
+# check NAME CONDITION... evaluates a test(1) condition.
 check() { local name=$1; shift; if [ "$@" ]; then printf '  \033[32mok\033[0m %s\n' "$name"; else fail "$name" "[ $* ]"; fi; }
 
 # as LOGIN DATABASE ARGS... runs the real psql through the agent.
 as() { local user=$1 db=$2; shift 2; PGPASSFILE="$dir/pgpass" "$bin/psql" -X "host=127.0.0.1 port=$port dbname=$db user=$user sslmode=require" -v ON_ERROR_STOP=1 "$@"; }
-# governed LOGIN SQL shows a governed statement's answer a line a column, its plan cut short: SHOW REQUEST n PLAN shows it whole.
+# governed LOGIN SQL prints a governed statement's result, one column per line, with its plan truncated.
 governed() {
   local user=$1 option=(); shift
   for sql in "$@"; do option+=(-c "$sql"); printf '\n  \033[36mshop=> %s\033[0m\n' "$sql"; done
@@ -22,7 +22,7 @@ governed() {
 }
 # value LOGIN DATABASE SQL prints one bare result.
 value() { as "$1" "$2" -At -c "$3"; }
-# show LOGIN DATABASE SQL prints the statement and psql's own output; a failure of the statement ends the walk.
+# show LOGIN DATABASE SQL prints the statement and psql's own output; a failure aborts the demo.
 show() {
   printf '\n  \033[36m%s=> %s\033[0m\n' "$2" "$3"
   as "$1" "$2" -P pager=off -c "$3" 2>&1 | sed 's/^/  /'
@@ -56,7 +56,7 @@ start_everything() {
   agent=$!
   until_true 180 "the primary starts and is filled" grep -q '^ran .*/foreshadow.sql' "$dir/out"
   primary=$(sed -n 's/^primary //p' "$dir/out")
-  on_primary "GRANT pg_read_all_stats TO analyst" >/dev/null # who may see the texts of statements
+  on_primary "GRANT pg_read_all_stats TO analyst" >/dev/null # to see statement texts
   explain "$(on_primary "SELECT 'the primary holds ' || string_agg(format('%s %s', n, t), ', ') FROM (SELECT 'orders' t, count(*) n FROM orders UNION ALL SELECT 'order_items', count(*) FROM order_items UNION ALL SELECT 'events', count(*) FROM events UNION ALL SELECT 'customers', count(*) FROM customers UNION ALL SELECT 'products', count(*) FROM products) x")"
   PGHOST=$(sed 's/.*host=\([^ ]*\).*/\1/' <<<"$primary") PGPORT=$(sed 's/.*port=\([^ ]*\).*/\1/' <<<"$primary") PGBENCH="$bin/pgbench" scripts/shop/load shop >"$dir/load.log" 2>&1 &
   load=$!
@@ -199,7 +199,7 @@ step_built() {
   measure "building next_quarter ($rows rows, indexed, constraints valid)" "$took s"
 }
 
-# approved SQL has alice propose something, and both accounts approve it; it ends when the agent has done it.
+# approved SQL proposes a statement as alice, approves it for both accounts, and waits for its execution.
 approved() {
   governed alice "$1"
   local request state; request=$(value alice shop "SELECT max(request_id) FROM foreshadow.requests")

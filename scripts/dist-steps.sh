@@ -1,10 +1,10 @@
-# What scripts/dist-check does in a root: a primary, an agent beside it as its service would run it, and questions to it.
+# The steps that scripts/dist-check runs in a root: start a primary, start an agent as its service would, and query it.
 # shellcheck shell=bash
 data=/var/lib/postgresql/shop
 
 PATH=$(echo /usr/lib/postgresql/*/bin):$PATH
 
-# as_postgres runs a command as PostgreSQL's account; query asks the agent.
+# as_postgres runs a command as PostgreSQL's OS user; query queries the agent.
 as_postgres() { su postgres -s /bin/bash -c "cd /; $(printf '%q ' "$@")"; }
 query() { PGPASSFILE=/root/pgpass psql "host=127.0.0.1 port=6543 dbname=shop user=analyst sslmode=require" -AtqX "$@"; }
 
@@ -20,20 +20,20 @@ primary() {
     -c "INSERT INTO orders SELECT i, i * 1.5 FROM generate_series(1, 1000) i" -c "CREATE ROLE analyst; GRANT pg_read_all_data TO analyst"
 }
 
-# prepared has foreshadow setup do what role and settings do by hand.
+# prepared runs foreshadow setup instead of the manual steps role and settings.
 prepared() {
   foreshadow setup --source "host=/run/postgresql dbname=shop" --reader analyst --yes >/root/setup.log
   grep :analyst: /root/setup.log >/root/pgpass
   chmod 600 /root/pgpass
 }
 
-# role prepares the primary with the scripts of a folder.
+# role prepares the primary with the scripts in a directory.
 role() {
   as_postgres psql -qd shop -v password="'of the agent'" -f - <"$1/role.sql"
   as_postgres psql -qd shop -f - <"$1/publication.sql"
 }
 
-# settings adapts an example, as a person does who has one agent and no certificate of his own.
+# settings adapts the example settings for a single agent with a self-signed certificate.
 settings() {
   sed -e '/^cluster:/,/^$/d' -e '/^tls-/d' "$1" >/etc/foreshadow/foreshadow.yaml
   echo 'of the agent' >/etc/foreshadow/primary-password
@@ -45,7 +45,7 @@ settings() {
   chmod 600 /etc/foreshadow/* /root/pgpass
 }
 
-# agent runs what the service says, under its account and without privileges.
+# agent runs the service's command as its unprivileged user.
 agent() {
   local unit=/etc/systemd/system/foreshadow.service start
   [ -e $unit ] || unit=/usr/lib/systemd/system/foreshadow.service
@@ -53,7 +53,7 @@ agent() {
   setpriv --reuid foreshadow --regid foreshadow --init-groups --no-new-privs --bounding-set=-all "${start[@]}" &>/root/agent.log &
 }
 
-# contained runs an image's command as its user, and in its environment alone.
+# contained runs an image's command as its user, with only the image's environment.
 contained() {
   local user=$1
   shift
@@ -73,7 +73,7 @@ answers() {
   return 1
 }
 
-# history asks for a change that was made while the agent ran, and for the state before it. remembered asks again later.
+# history queries a change made while the agent ran, and the state before it. remembered repeats that later.
 history() {
   answers "SELECT count(*) FROM orders" 1000
   as_postgres psql -Atqd shop -c "SELECT now()" >/root/then
@@ -87,7 +87,7 @@ remembered() {
   answers "SET foreshadow.as_of = '$(cat /root/then)'; SELECT count(*) FROM orders" 1000
 }
 
-# stop ends the agent as systemd would, and then the primary.
+# stop stops the agent as systemd would, and then the primary.
 stop() {
   kill $!
   wait $!

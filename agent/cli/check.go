@@ -84,7 +84,7 @@ func (c checkCommand) databases() (names []string, databases []capture.Options, 
 	if c.PasswordFile != "" {
 		s.Source.PasswordFile = c.PasswordFile
 	}
-	names = named(s.Source)
+	names = configuredDatabases(s.Source)
 	for _, name := range names {
 		o, err := agent.CaptureOptions(s, name)
 		if err != nil {

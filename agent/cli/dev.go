@@ -20,8 +20,8 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// devLook lets a policy fire within half a minute rather than three days.
-const devLook = 10 * time.Second
+// devPolicyInterval lets a policy fire within half a minute rather than three days.
+const devPolicyInterval = 10 * time.Second
 
 type devCommand struct {
 	Source   string     `help:"Primary to run beside. By default a temporary one is started." placeholder:"DSN"`
@@ -44,7 +44,7 @@ exit if the data directory is temporary.`
 // Run runs an agent until it is interrupted.
 func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	log := logger(c.Log, t.err)
-	dir, remove, err := c.folder()
+	dir, remove, err := c.directory()
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	if err != nil {
 		return err
 	}
-	a, err := agent.New(ctx, agent.Options{Settings: settings, Users: users.list, History: c.History, Look: devLook,
+	a, err := agent.New(ctx, agent.Options{Settings: settings, Users: users.list, History: c.History, Look: devPolicyInterval,
 		Version: version, Log: log})
 	if err != nil {
 		return err
@@ -126,8 +126,8 @@ func (c devCommand) serve(ctx context.Context, t terminal, a *agent.Agent, users
 // devAgent is the agent's data directory, relative to the dev directory.
 const devAgent = "agent"
 
-// folder returns the absolute dev directory, and a function that removes it if it is temporary.
-func (c devCommand) folder() (dir string, remove func(), err error) {
+// directory returns the absolute dev directory, and a function that removes it if it is temporary.
+func (c devCommand) directory() (dir string, remove func(), err error) {
 	if c.DataDir == "" {
 		dir, err = os.MkdirTemp("", "foreshadow-")
 		if err != nil {

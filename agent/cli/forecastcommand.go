@@ -46,13 +46,13 @@ func (f seriesFlags) options(t terminal) (ForecastOptions, error) {
 	return opt, nil
 }
 
-// smallHeap is the GC percentage for these commands. It costs a fifth more CPU time, and keeps the heap for a thousand
+// gcPercent is the GC percentage for these commands. It costs a fifth more CPU time, and keeps the heap for a thousand
 // series about as small as the program itself.
-const smallHeap = 25
+const gcPercent = 25
 
-// open opens the input and applies smallHeap, since the process does nothing but forecast.
+// open opens the input and applies gcPercent, since the process does nothing but forecast.
 func (f seriesFlags) open(t terminal) (io.ReadCloser, error) {
-	debug.SetGCPercent(smallHeap)
+	debug.SetGCPercent(gcPercent)
 	if f.Input == "-" {
 		return io.NopCloser(t.in), nil
 	}

@@ -32,7 +32,7 @@ func TestImportDDL(t *testing.T) {
 		code := Main(append([]string{"import", "ddl"}, args...), nil, &out, &out)
 		return code, out.String()
 	}
-	if code, out := run("--csv", history, "--data-dir", dir); code != 1 || !strings.Contains(out, "no agent has used the data folder") {
+	if code, out := run("--csv", history, "--data-dir", dir); code != 1 || !strings.Contains(out, "no agent has used the data directory") {
 		t.Errorf("without an agent: %d %s", code, out)
 	}
 	if err := os.Mkdir(filepath.Join(dir, "import"), 0o700); err != nil {
@@ -90,7 +90,7 @@ func TestImportPrometheus(t *testing.T) {
 		t.Errorf("failed imports left %v", left)
 	}
 	code, out := run("--user", "me", "--password-file", password)
-	if code != 0 || !strings.Contains(out, "1 values from") || !strings.Contains(out, "no history of db.rollbacks") || !strings.Contains(out, "db.commits") {
+	if code != 0 || !strings.Contains(out, "1 values since") || !strings.Contains(out, "no history of db.rollbacks") || !strings.Contains(out, "db.commits") {
 		t.Errorf("%d %s", code, out)
 	}
 	left, err := filepath.Glob(filepath.Join(dir, "import", "*.series.csv"))

@@ -65,7 +65,7 @@ func (c initCommand) Run(t terminal) error {
 	}
 	due := members
 	if !c.Renew {
-		if due, err = withoutFolder(dir, members); err != nil {
+		if due, err = withoutDir(dir, members); err != nil {
 			return err
 		}
 	}
@@ -118,8 +118,8 @@ func parseMembers(words []string) ([]member, error) {
 	return list, nil
 }
 
-// withoutFolder returns the agents that have no directory yet. It fails if there are none.
-func withoutFolder(dir string, members []member) ([]member, error) {
+// withoutDir returns the agents that have no directory yet. It fails if there are none.
+func withoutDir(dir string, members []member) ([]member, error) {
 	var missing []member
 	for _, m := range members {
 		_, err := os.Lstat(filepath.Join(dir, m.id))

@@ -29,8 +29,8 @@ type migrationFile struct {
 }
 
 var (
-	// wayBack matches down migrations.
-	wayBack = regexp.MustCompile(`(?i)(\.down\.sql$|(^|/)down\.sql$|(^|/)U[0-9][^/]*__[^/]*$)`)
+	// downMigration matches down migrations.
+	downMigration = regexp.MustCompile(`(?i)(\.down\.sql$|(^|/)down\.sql$|(^|/)U[0-9][^/]*__[^/]*$)`)
 	// leadingVersion matches a version prefix such as V1.2__, 0003_ or 20260102_.
 	leadingVersion = regexp.MustCompile(`^[VvBb]?([0-9]+(?:[._][0-9]+)*)`)
 	repeatable     = regexp.MustCompile(`^R__`)
@@ -91,7 +91,7 @@ func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFil
 	found := len(parts) > 0
 	parts = slices.DeleteFunc(parts, func(f migrationFile) bool { return has(f.path, f.id) })
 	for _, name := range programs {
-		if !has(name, "") && (after == "" || compareVersions(within(path, name), after) > 0) {
+		if !has(name, "") && (after == "" || compareVersions(relativePath(path, name), after) > 0) {
 			return nil, notSQL(name)
 		}
 	}
@@ -108,7 +108,7 @@ func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFil
 // non-SQL migrations.
 func listMigrations(path string) (files []migrationFile, programs []string, err error) {
 	err = filepath.WalkDir(path, func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || wayBack.MatchString(filepath.ToSlash(name)) {
+		if err != nil || d.IsDir() || downMigration.MatchString(filepath.ToSlash(name)) {
 			return err
 		}
 		if base := filepath.Base(name); name != path && !strings.EqualFold(filepath.Ext(name), ".sql") {
@@ -128,7 +128,7 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 		err = fmt.Errorf("read migrations: %w", err)
 	}
 	slices.SortFunc(files, func(a, b migrationFile) int {
-		return compareVersions(within(path, a.path), within(path, b.path))
+		return compareVersions(relativePath(path, a.path), relativePath(path, b.path))
 	})
 	return files, programs, err
 }
@@ -137,8 +137,8 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 // author:id (Liquibase).
 func following(path, after string, parts []migrationFile) ([]migrationFile, error) {
 	for i := len(parts) - 1; i >= 0 && after != ""; i-- {
-		name, dir := parts[i].path, within(path, filepath.Dir(parts[i].path))
-		if slices.Contains([]string{within(path, name), filepath.Base(name), parts[i].id, dir, dir + "/"}, after) {
+		name, dir := parts[i].path, relativePath(path, filepath.Dir(parts[i].path))
+		if slices.Contains([]string{relativePath(path, name), filepath.Base(name), parts[i].id, dir, dir + "/"}, after) {
 			return parts[i+1:], nil
 		}
 	}
@@ -148,8 +148,8 @@ func following(path, after string, parts []migrationFile) ([]migrationFile, erro
 	return parts, nil
 }
 
-// within returns name relative to folder.
-func within(folder, name string) string {
+// relativePath returns name relative to folder.
+func relativePath(folder, name string) string {
 	if rest, err := filepath.Rel(folder, name); err == nil {
 		return filepath.ToSlash(rest)
 	}

@@ -28,7 +28,7 @@ type flyway struct {
 
 // read returns the migrations with their placeholders replaced.
 func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, error) {
-	t.callbacks, t.settings = map[string]string{}, near(path, "flyway.conf", "flyway.toml")
+	t.callbacks, t.settings = map[string]string{}, toolSettings(path, "flyway.conf", "flyway.toml")
 	slices.SortStableFunc(files, func(a, b migrationFile) int { // regardless of directory
 		return compareVersions(filepath.Base(a.path), filepath.Base(b.path))
 	})
@@ -65,7 +65,7 @@ func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, erro
 
 // replace substitutes placeholders. As in Flyway, the environment takes precedence.
 func (t *flyway) replace(f migrationFile) (string, error) {
-	own := near(f.path, filepath.Base(f.path)+".conf")
+	own := toolSettings(f.path, filepath.Base(f.path)+".conf")
 	for _, settings := range []map[string]string{t.settings, own} {
 		if strings.EqualFold(settings["flyway.placeholderreplacement"]+settings["placeholderreplacement"], "false") {
 			return f.text, nil

@@ -13,7 +13,7 @@ var (
 	section = regexp.MustCompile(`(?im)^--\s*(?:\+(?:goose|migrate)\s+|migrate:)(up|down)\b`)
 	// substituted matches goose's directive for variable substitution.
 	substituted = regexp.MustCompile(`(?im)^--\s*\+goose\s+envsub(st)?\s+on\b`)
-	remark      = regexp.MustCompile(`(?m)^\s*--.*$`)
+	sqlComment  = regexp.MustCompile(`(?m)^\s*--.*$`)
 
 	formattedSQL = regexp.MustCompile(`(?i)^\s*--\s*liquibase\s+formatted\s+sql\b`)
 	changeset    = regexp.MustCompile(`(?im)^[ \t]*--[ \t]*changeset\b(.*)$`)
@@ -32,7 +32,7 @@ func (f migrationFile) parts() ([]migrationFile, error) {
 	if begins == nil {
 		return []migrationFile{f}, nil
 	}
-	if head := f.text[:begins[0][0]]; strings.TrimSpace(remark.ReplaceAllString(head, "")) != "" {
+	if head := f.text[:begins[0][0]]; strings.TrimSpace(sqlComment.ReplaceAllString(head, "")) != "" {
 		return nil, f.refuse(0, "a statement precedes the up section of the migration", "Move it into that section.")
 	}
 	if at := substituted.FindStringIndex(f.text); at != nil {
@@ -62,7 +62,7 @@ func (f migrationFile) changesets() ([]migrationFile, error) {
 	if at := ignoredLines.FindStringIndex(f.text); at != nil {
 		return nil, f.refuse(at[0], "Liquibase ignores some lines here", "Provide a file without these lines.")
 	}
-	values := near(f.path, "liquibase.properties")
+	values := toolSettings(f.path, "liquibase.properties")
 	for _, m := range property.FindAllStringSubmatch(f.text, -1) {
 		if _, ok := values["parameter."+m[1]]; !ok { // liquibase.properties takes precedence
 			values["parameter."+m[1]] = strings.Trim(m[2], `"`)

@@ -15,9 +15,9 @@ var (
 	settingPart = regexp.MustCompile(`^\s*\[([\w.]+)\]\s*$`)
 )
 
-// near reads a tool's settings from the named files in the working directory, in the migrations directory or up to two
+// toolSettings reads a tool's settings from the named files in the working directory, in the migrations directory or up to two
 // levels above it. Flyway's keys are case-insensitive and are lowercased.
-func near(path string, names ...string) map[string]string {
+func toolSettings(path string, names ...string) map[string]string {
 	out := map[string]string{}
 	for _, dir := range []string{filepath.Dir(filepath.Dir(path)), filepath.Dir(path), path, "."} {
 		for _, name := range names {

@@ -37,7 +37,7 @@ func TestMigrations(t *testing.T) {
 			}
 			var got []string
 			for _, f := range files {
-				got = append(got, within(dir, f.path))
+				got = append(got, relativePath(dir, f.path))
 			}
 			if !slices.Equal(got, want[from:]) {
 				t.Errorf("%s: %v, want %v", tool, got, want[from:])

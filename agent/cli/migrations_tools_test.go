@@ -28,12 +28,12 @@ func TestMigrationTools(t *testing.T) {
 			"--changeset ann:2\nDROP TABLE b;"}, "ann:1", "DROP TABLE b;"},
 		"a changelog": {texts{"1.sql": "DROP TABLE a", "2.sql": "DROP TABLE b", "3.sql": "DROP TABLE c",
 			"master.xml": `<databaseChangeLog><include file="db/2.sql"/><include file="1.sql"/></databaseChangeLog>`},
-			"", "db/2.sql, which is not in the folder"},
+			"", "db/2.sql, which is not in the directory"},
 		"its order": {texts{"x/1.sql": "DROP TABLE a", "x/2.sql": "DROP TABLE b", "3.sql": "DROP TABLE c",
 			"master.yml": "databaseChangeLog:\n  - include:\n      file: 3.sql\n  - includeAll:\n      path: x/\n"}, "3.sql",
 			"BEGIN; DROP TABLE a ; COMMIT ; BEGIN; DROP TABLE b ; COMMIT ;"},
 		"changes that are no SQL": {texts{"1.sql": "DROP TABLE a", "master.xml": "<databaseChangeLog><changeSet/>"},
-			"", "master.xml is no SQL"},
+			"", "master.xml is not an SQL file"},
 		"flyway": {texts{"V2__b.sql": "DROP TABLE ${who}_b", "old/V1__a.sql": "DROP TABLE a", "B1__all.sql": "x",
 			"notes.sql": "x", "R__views.sql": "DROP VIEW v", "afterMigrate__x.sql": "ANALYZE", "beforeClean.sql": "x",
 			"afterEachMigrate.sql": "DROP TABLE t", "flyway.toml": "[flyway.placeholders]\nWho = \"ann\"\n"}, "V1__a.sql",
@@ -44,9 +44,9 @@ func TestMigrationTools(t *testing.T) {
 		"dbmate": {texts{"1_a.sql": "-- why\n-- migrate:up\nDROP TABLE a;\n-- migrate:down\nx;\n" +
 			"-- migrate:up\nDROP TABLE b;"}, "", "DROP TABLE a; DROP TABLE b;"},
 		"before its section": {texts{"1_a.sql": "DROP TABLE a;\n-- +goose Up\nDROP TABLE b;"}, "", "1_a.sql:1: a statement"},
-		"a program between":  {texts{"1_a.sql": "DROP TABLE a", "2_b.go": "package x"}, "", "2_b.go is no SQL"},
+		"a program between":  {texts{"1_a.sql": "DROP TABLE a", "2_b.go": "package x"}, "", "2_b.go is not an SQL file"},
 		"a program before":   {texts{"1_a.go": "", "2_b.sql": "DROP TABLE a", "3_c.sql": "DROP TABLE c"}, "2_b.sql", "DROP TABLE c"},
-		"rails":              {texts{"20260101_add.rb": "class Add"}, "", "20260101_add.rb is no SQL"},
+		"rails":              {texts{"20260101_add.rb": "class Add"}, "", "20260101_add.rb is not an SQL file"},
 		"golang-migrate":     {texts{"1_a.up.sql": "DROP TABLE a", "schema.sql": "x"}, "", "DROP TABLE a"},
 	} {
 		dir := t.TempDir()

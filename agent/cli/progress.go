@@ -10,11 +10,11 @@ import (
 	"foreshadow/agent/shadow/ingest"
 )
 
-const progressEvery = 200 * time.Millisecond
+const progressInterval = 200 * time.Millisecond
 
 // showProgress prints the progress of the initial copy, and then a line "ready".
 func showProgress(ctx context.Context, a *agent.Agent, out io.Writer) {
-	tick := time.NewTicker(progressEvery)
+	tick := time.NewTicker(progressInterval)
 	defer tick.Stop()
 	shown := map[string]string{}
 	for {

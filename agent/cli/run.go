@@ -13,9 +13,9 @@ import (
 	"foreshadow/agent/config"
 )
 
-// smallerHeap is the agent's GC percentage unless GOGC is set. The agent shares its host with a primary, and a few
+// agentGCPercent is the agent's GC percentage unless GOGC is set. The agent shares its host with a primary, and a few
 // percent more CPU time saves a tenth of its memory.
-const smallerHeap = 50
+const agentGCPercent = 50
 
 type runCommand struct {
 	Config          string `help:"Settings file (YAML)." placeholder:"FILE"`
@@ -25,7 +25,7 @@ type runCommand struct {
 // Run runs the agent until SIGINT or SIGTERM.
 func (c *runCommand) Run(ctx context.Context, t terminal) error {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(smallerHeap)
+		debug.SetGCPercent(agentGCPercent)
 	}
 	log := logger(c.Log, t.err)
 	agent.RevivePrimary(ctx, &c.Settings, log)
@@ -66,8 +66,8 @@ func (c *runCommand) users() ([]config.User, error) {
 	return config.ReadUsers(f)
 }
 
-// named returns the databases in the settings. With "all", it returns only that of the connection string.
-func named(s config.Source) []string {
+// configuredDatabases returns the databases in the settings. With "all", it returns only that of the connection string.
+func configuredDatabases(s config.Source) []string {
 	if s.All() {
 		return []string{s.Database()}
 	}
@@ -80,7 +80,7 @@ func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logge
 	if agent.Kept(&c.Settings) {
 		return nil
 	}
-	names := named(c.Source)
+	names := configuredDatabases(c.Source)
 	var refused []string // one refused database must not block the others
 	for _, name := range names {
 		o, err := agent.CaptureOptions(&c.Settings, name)

@@ -50,9 +50,9 @@ var errPassword = errors.New("the connection string must not hold a password, si
 type setup struct {
 	setupCommand
 	terminal
-	ask     *asker
+	ask     *prompter
 	files   files
-	primary administered
+	primary adminSession
 	service service
 	account string // OS user of the agent
 	reader  string // a new read-only login
@@ -60,7 +60,7 @@ type setup struct {
 
 // Run performs the steps that remain between a connection string and a running agent.
 func (c setupCommand) Run(ctx context.Context, t terminal) error {
-	ask, err := newAsker(t, c.Yes || c.DryRun)
+	ask, err := newPrompter(t, c.Yes || c.DryRun)
 	if err != nil {
 		return err
 	}

@@ -102,12 +102,12 @@ func (f *files) set(pairs [][2]string) (err error) {
 // last.
 func (f *files) write(out io.Writer) error {
 	for _, c := range f.changes {
-		if err := f.makeFolder(filepath.Dir(c.name)); err != nil {
+		if err := f.makeDir(filepath.Dir(c.name)); err != nil {
 			return err
 		}
 		var err error
 		if c.text == "" {
-			err = f.makeFolder(c.name)
+			err = f.makeDir(c.name)
 		} else {
 			err = f.replace(c.name, c.text)
 		}
@@ -122,9 +122,9 @@ func (f *files) write(out io.Writer) error {
 	return nil
 }
 
-// makeFolder creates a directory owned by the agent, if it is missing. Mode 0711 prevents listing but lets PostgreSQL's
+// makeDir creates a directory owned by the agent, if it is missing. Mode 0711 prevents listing but lets PostgreSQL's
 // OS user reach data below it.
-func (f *files) makeFolder(dir string) error {
+func (f *files) makeDir(dir string) error {
 	if _, err := os.Stat(dir); err == nil {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 // planPrimary plans the administrative statements for the primary and returns the password of the agent's role.
 func (s *setup) planPrimary(ctx context.Context) (password string, err error) {
 	p := &s.primary
-	if p.own {
+	if p.isAgentRole {
 		return p.password, nil
 	}
 	present, err := os.ReadFile(cmp.Or(s.files.settings.Source.PasswordFile, s.files.beside(passwordName)))
@@ -87,7 +87,7 @@ func (s *setup) planFiles(ctx context.Context, password string) error {
 }
 
 func (s *setup) agentDSN() (string, error) {
-	if s.primary.own {
+	if s.primary.isAgentRole {
 		return s.primary.dsn, nil
 	}
 	return conninfo.As(s.primary.dsn, capture.Role)
@@ -179,11 +179,11 @@ func (s *setup) readingRole(ctx context.Context, login string) (string, error) {
 	if s.ReaderRole != "" {
 		return s.ReaderRole, nil
 	}
-	exists, err := s.primary.has(ctx, login)
+	exists, err := s.primary.hasRole(ctx, login)
 	if err != nil || exists {
 		return login, err
 	}
-	if s.primary.own {
+	if s.primary.isAgentRole {
 		return s.primary.conn.Config().User, nil
 	}
 	return capture.Role, nil

@@ -21,11 +21,11 @@ import (
 	"foreshadow/agent/shadow/capture"
 )
 
-// administered is setup's session on the primary.
-type administered struct {
+// adminSession is setup's session on the primary.
+type adminSession struct {
 	dsn, password string
 	conn          *pgx.Conn
-	own           bool // connected as the agent's role, so no steps are planned
+	isAgentRole   bool // connected as the agent's role, so no steps are planned
 	exists        bool // the agent's role exists
 	steps         []capture.Step
 }
@@ -38,7 +38,7 @@ func withUser(dsn string) string {
 	return dsn
 }
 
-func (p *administered) connect(ctx context.Context) error {
+func (p *adminSession) connect(ctx context.Context) error {
 	c, err := conninfo.Session(p.dsn, conninfo.Settings{"application_name": "foreshadow setup", "lock_timeout": "3s"})
 	if err != nil {
 		return err
@@ -56,14 +56,14 @@ func (p *administered) connect(ctx context.Context) error {
 	}
 	var standby bool
 	err = p.conn.QueryRow(ctx, "SELECT pg_is_in_recovery(), rolname = $1 OR NOT (rolsuper OR rolcreaterole), "+
-		"to_regrole($1) IS NOT NULL FROM pg_roles WHERE rolname = current_user", capture.Role).Scan(&standby, &p.own, &p.exists)
+		"to_regrole($1) IS NOT NULL FROM pg_roles WHERE rolname = current_user", capture.Role).Scan(&standby, &p.isAgentRole, &p.exists)
 	if err == nil && standby {
 		err = errors.New("this server is a standby; name the primary")
 	}
 	return err
 }
 
-func (p *administered) close() {
+func (p *adminSession) close() {
 	if p.conn != nil {
 		_ = p.conn.Close(context.Background())
 	}
@@ -94,14 +94,14 @@ func wantsPassword(err error) bool {
 	return errors.As(err, &refused) && refused.Code == "28P01"
 }
 
-func (p *administered) has(ctx context.Context, role string) (exists bool, err error) {
+func (p *adminSession) hasRole(ctx context.Context, role string) (exists bool, err error) {
 	err = p.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = $1)", role).Scan(&exists)
 	return exists, err
 }
 
 // prepare runs the steps. Most failures are only printed, because the check that follows determines whether the agent
 // can run.
-func (p *administered) prepare(ctx context.Context, out io.Writer) error {
+func (p *adminSession) prepare(ctx context.Context, out io.Writer) error {
 	restart := false
 	for _, step := range p.steps {
 		_, err := p.conn.PgConn().Exec(ctx, step.SQL).ReadAll()

@@ -54,7 +54,7 @@ func TestSetup(t *testing.T) {
 		var out bytes.Buffer
 		c.Source, c.Config, c.Owners = pg.DSN("postgres", "postgres"), file, true
 		s := setup{setupCommand: c, terminal: terminal{nil, &out, &out}, service: &service}
-		s.ask = &asker{in: bufio.NewReader(strings.NewReader(answers)), out: &out, silent: answers == "",
+		s.ask = &prompter{in: bufio.NewReader(strings.NewReader(answers)), out: &out, silent: answers == "",
 			secret: func() ([]byte, error) { return []byte("typed"), nil }}
 		err := s.run(t.Context())
 		t.Logf("%s%v", &out, err)

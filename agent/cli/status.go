@@ -41,7 +41,7 @@ const statusTimeout = 10 * time.Second
 
 // Run shows the status once or, with --watch, until ctx is canceled.
 func (c statusCommand) Run(ctx context.Context, t terminal) error {
-	settings, err := c.place()
+	settings, err := c.resolveAddress()
 	if err != nil {
 		return err
 	}
@@ -61,8 +61,8 @@ func (c statusCommand) Run(ctx context.Context, t terminal) error {
 	}
 }
 
-// place derives default connection parameters from the settings file and the environment.
-func (c *statusCommand) place() (s *config.Settings, err error) {
+// resolveAddress derives default connection parameters from the settings file and the environment.
+func (c *statusCommand) resolveAddress() (s *config.Settings, err error) {
 	host, port := "127.0.0.1", "6543"
 	if c.Config != "" {
 		file, err := openSettings(c.Config)
@@ -94,7 +94,7 @@ func (c statusCommand) show(ctx context.Context, t terminal, settings *config.Se
 	defer cancel()
 	r, err := c.ask(ctx, t)
 	if err != nil {
-		return c.unanswered(ctx, t, settings, err)
+		return c.reportUnreachable(ctx, t, settings, err)
 	}
 	if c.JSON {
 		if err := json.NewEncoder(t.out).Encode(r); err != nil {
@@ -135,8 +135,8 @@ func (c statusCommand) ask(ctx context.Context, t terminal) (*agentStatus, error
 	return r, r.read(ctx, conn)
 }
 
-// unanswered explains why no status is available, using local information about the agent.
-func (c statusCommand) unanswered(ctx context.Context, t terminal, settings *config.Settings, err error) int {
+// reportUnreachable explains why no status is available, using local information about the agent.
+func (c statusCommand) reportUnreachable(ctx context.Context, t terminal, settings *config.Settings, err error) int {
 	var pg *pgconn.PgError
 	if errors.As(err, &pg) { // the agent responded with an error
 		status(sqlerr.New(pg.Code, "%s", pg.Message).WithHint("%s", pg.Hint), t.err)

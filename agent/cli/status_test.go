@@ -24,7 +24,7 @@ func TestStatus(t *testing.T) {
 		coverage:  []limitCoverage{{"shop", 2}},
 	}
 	seconds := func(at time.Time) float64 { return float64(at.Unix()) }
-	r.measure(figures{
+	r.measure(metricSet{
 		{"foreshadow_build_info", `{"version": "1.0.0"}`, 1},
 		{"foreshadow_capture_reached_timestamp_seconds", `{"database": "shop"}`, seconds(now.Add(-2 * time.Second))},
 		{"foreshadow_capture_retained_limit_bytes", `{}`, 16 << 30},
@@ -62,21 +62,21 @@ func TestAllIsWell(t *testing.T) {
 	for _, c := range []struct {
 		want    string
 		status  agentStatus
-		metrics figures
+		metrics metricSet
 	}{
-		{"All is well.", agentStatus{}, figures{run, {lastLoss, "{}", ago(25 * time.Hour)}}},
-		{"! shop: the primary lost captured commits", agentStatus{}, figures{run, {lastLoss, "{}", ago(time.Hour)}}},
-		{"! shop: the history has a gap: the slot is gone", agentStatus{gaps: []gapStatus{{"shop", "the slot is gone"}}}, figures{run}},
-		{"! shop: the forecasts are not being renewed", agentStatus{}, figures{run, {"foreshadow_predict_failing_bool", "{}", 1}}},
-		{"! shop: the forecasts are not being renewed", agentStatus{}, figures{{lastRun, "{}", ago(3 * time.Hour)}}},
-		{"! shop: a limit of kind integer_key, not listed here", agentStatus{}, figures{run,
+		{"All is well.", agentStatus{}, metricSet{run, {lastLoss, "{}", ago(25 * time.Hour)}}},
+		{"! shop: the primary lost captured commits", agentStatus{}, metricSet{run, {lastLoss, "{}", ago(time.Hour)}}},
+		{"! shop: the history has a gap: the slot is gone", agentStatus{gaps: []gapStatus{{"shop", "the slot is gone"}}}, metricSet{run}},
+		{"! shop: the forecasts are not being renewed", agentStatus{}, metricSet{run, {"foreshadow_predict_failing_bool", "{}", 1}}},
+		{"! shop: the forecasts are not being renewed", agentStatus{}, metricSet{{lastRun, "{}", ago(3 * time.Hour)}}},
+		{"! shop: a limit of kind integer_key, not listed here", agentStatus{}, metricSet{run,
 			{"foreshadow_predict_limit_timestamp_seconds", `{"kind": "integer_key", "date": "early"}`, ago(-time.Hour)}}},
 		{"? shop: limits have not been forecast", agentStatus{}, nil},
-		{"? shop: too little history to date 3", agentStatus{coverage: []limitCoverage{{"shop", 3}}}, figures{run}},
-		{"? limits are omitted", agentStatus{Unchecked: []string{"limits are omitted"}}, figures{run}},
+		{"? shop: too little history to date 3", agentStatus{coverage: []limitCoverage{{"shop", 3}}}, metricSet{run}},
+		{"? limits are omitted", agentStatus{Unchecked: []string{"limits are omitted"}}, metricSet{run}},
 	} {
 		c.status.Databases = []databaseStatus{{Name: "shop", State: "streaming"}}
-		c.status.measure(append(c.metrics, figures{{"foreshadow_capture_state", "{}", 1}, {"foreshadow_cluster_leader_known_bool", "{}", 1},
+		c.status.measure(append(c.metrics, metricSet{{"foreshadow_capture_state", "{}", 1}, {"foreshadow_cluster_leader_known_bool", "{}", 1},
 			{"foreshadow_cluster_certificate_left_seconds", "{}", 1e9}}...), now)
 		var out strings.Builder
 		c.status.print(&out, false)
@@ -89,7 +89,7 @@ func TestAllIsWell(t *testing.T) {
 // TestPlain holds that texts of others do not steer the terminal.
 func TestPlain(t *testing.T) {
 	t.Parallel()
-	if got := plain("a\x1b[2J\n\u202eb  c", 8); got != "a [2J b…" {
+	if got := sanitize("a\x1b[2J\n\u202eb  c", 8); got != "a [2J b…" {
 		t.Errorf("%q", got)
 	}
 }

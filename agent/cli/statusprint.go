@@ -21,7 +21,7 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 	const bold, red, green = 1, 31, 32
 	fmt.Fprintf(out, "Foreshadow %s at %s, %s\n\n", r.Version, r.Agent, r.At.UTC().Format("2006-01-02 15:04:05 UTC"))
 	for _, what := range r.Attention {
-		fmt.Fprintln(out, paint(red, "! "+plain(what, 160)))
+		fmt.Fprintln(out, paint(red, "! "+sanitize(what, 160)))
 	}
 	switch {
 	case len(r.Attention) > 0:
@@ -31,7 +31,7 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 		fmt.Fprintln(out, paint(green, "All is well."))
 	}
 	for _, what := range r.Unchecked {
-		fmt.Fprintln(out, "? "+plain(what, 110))
+		fmt.Fprintln(out, "? "+sanitize(what, 110))
 	}
 	table := func(title string, lines [][]string) {
 		if len(lines) == 0 {
@@ -47,21 +47,21 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 	table("Databases", r.databaseLines())
 	for _, d := range r.Databases {
 		if d.Message != nil {
-			fmt.Fprintf(out, "  %s: %s\n", plain(d.Name, 40), plain(*d.Message, 300))
+			fmt.Fprintf(out, "  %s: %s\n", sanitize(d.Name, 40), sanitize(*d.Message, 300))
 		}
 	}
 	fmt.Fprintf(out, "  %s free on the agent's disk, %d clients connected\n", size(r.FreeBytes), r.Clients)
 	table("Limits that end first", r.limitLines())
 	table("Requests that wait", r.requestLines())
 	table("Predictive instances", lines(r.Instances, func(i instanceStatus) []string {
-		return []string{plain(i.Name, 40), i.State, size(i.Size), "until " + date(i.Ends)}
+		return []string{sanitize(i.Name, 40), i.State, size(i.Size), "until " + date(i.Ends)}
 	}))
 	table("Agents", lines(r.Agents, func(m memberStatus) []string {
 		standing := m.Standing
 		if m.Leader {
 			standing += ", leads"
 		}
-		return []string{plain(m.Name, 40), plain(m.Address, 40), standing}
+		return []string{sanitize(m.Name, 40), sanitize(m.Address, 40), standing}
 	}))
 	var ends []string
 	for _, name := range []string{"clients", "agents", "authority"} {
@@ -79,22 +79,22 @@ func lines[T any](all []T, line func(T) []string) (out [][]string) {
 	return out
 }
 
-// measured is the precision of the time at which the agent was last caught up.
-const measured = 5 * time.Second
+// lagPrecision is the precision of the time at which the agent was last caught up.
+const lagPrecision = 5 * time.Second
 
 func (r *agentStatus) databaseLines() [][]string {
 	return lines(r.Databases, func(d databaseStatus) []string {
 		late := "current"
 		if d.Reached == nil {
 			late = "not current yet"
-		} else if age := r.At.Sub(*d.Reached); age > measured {
+		} else if age := r.At.Sub(*d.Reached); age > lagPrecision {
 			late = age.Round(time.Second).String() + " behind"
 		}
 		kept := "log kept " + size(d.Retained)
 		if d.RetainedLimit > 0 {
 			kept += " of " + size(d.RetainedLimit)
 		}
-		line := []string{plain(d.Name, 40), d.State, late, kept, size(d.Size) + " here"}
+		line := []string{sanitize(d.Name, 40), d.State, late, kept, size(d.Size) + " here"}
 		if d.Copied < d.Copies {
 			line = append(line, fmt.Sprintf("%d of %d tables copied", d.Copied, d.Copies))
 		}
@@ -108,7 +108,7 @@ func (r *agentStatus) limitLines() [][]string {
 		if l.Early != nil && l.Early.After(r.At) {
 			days = fmt.Sprintf("in %d days", int(l.Early.Sub(r.At).Hours()/24))
 		}
-		return []string{days, l.Kind, plain(l.Object, 40), "early " + date(l.Early), "median " + date(l.Median)}
+		return []string{days, l.Kind, sanitize(l.Object, 40), "early " + date(l.Early), "median " + date(l.Median)}
 	})
 }
 
@@ -116,9 +116,9 @@ func (r *agentStatus) requestLines() [][]string {
 	all := lines(r.Requests, func(q requestStatus) []string {
 		missing := "waits for its agent"
 		if q.Missing != nil {
-			missing = "lacks " + plain(*q.Missing, 40)
+			missing = "lacks " + sanitize(*q.Missing, 40)
 		}
-		return []string{fmt.Sprint(q.ID), plain(q.Statement, 50), "since " + date(&q.Since), missing}
+		return []string{fmt.Sprint(q.ID), sanitize(q.Statement, 50), "since " + date(&q.Since), missing}
 	})
 	const most = 5
 	if more := len(all) - most; more > 0 {
@@ -127,8 +127,8 @@ func (r *agentStatus) requestLines() [][]string {
 	return all
 }
 
-// plain puts untrusted text on one line, removes control characters and truncates it to the given length.
-func plain(text string, most int) string {
+// sanitize puts untrusted text on one line, removes control characters and truncates it to the given length.
+func sanitize(text string, most int) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Cf, r) {
 			return ' '

@@ -89,11 +89,11 @@ type measurement struct {
 	Value  float64
 }
 
-// figures looks up metrics by label. A metric that lacks a requested label matches, because a single database has no
+// metricSet looks up metrics by label. A metric that lacks a requested label matches, because a single database has no
 // label.
-type figures []measurement
+type metricSet []measurement
 
-func (f figures) find(name string, labels ...string) (value float64, ok bool) {
+func (f metricSet) find(name string, labels ...string) (value float64, ok bool) {
 	for _, one := range f {
 		if one.Name != name {
 			continue
@@ -114,12 +114,12 @@ func (f figures) find(name string, labels ...string) (value float64, ok bool) {
 	return value, ok
 }
 
-func (f figures) bytes(name string, labels ...string) int64 {
+func (f metricSet) bytes(name string, labels ...string) int64 {
 	v, _ := f.find(name, labels...)
 	return int64(v)
 }
 
-func (f figures) time(name string, labels ...string) *time.Time {
+func (f metricSet) time(name string, labels ...string) *time.Time {
 	v, ok := f.find(name, labels...)
 	if !ok {
 		return nil
@@ -130,7 +130,7 @@ func (f figures) time(name string, labels ...string) *time.Time {
 
 // read queries the agent's views.
 func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
-	var all figures
+	var all metricSet
 	for _, question := range []struct {
 		into func(pgx.Rows) error
 		sql  string
@@ -170,7 +170,7 @@ func rows[T any](into *[]T) func(pgx.Rows) error {
 }
 
 // measure adds the values that come from metrics, and the attention list.
-func (r *agentStatus) measure(all figures, now time.Time) {
+func (r *agentStatus) measure(all metricSet, now time.Time) {
 	r.At = now
 	for _, one := range all {
 		if has := map[string]string{}; one.Name == "foreshadow_build_info" && json.Unmarshal([]byte(one.Labels), &has) == nil {
@@ -202,14 +202,14 @@ func (r *agentStatus) measure(all figures, now time.Time) {
 
 // The alerts in deploy/monitoring use the same thresholds.
 const (
-	soon     = 14 * 24 * time.Hour // warning period for limits and certificates
-	behind   = 5 * time.Minute     // maximum capture lag
-	recent   = 24 * time.Hour      // how long lost commits are reported
-	outdated = 2 * time.Hour       // maximum age of forecasts
+	warnBefore     = 14 * 24 * time.Hour // warning period for limits and certificates
+	maxLag         = 5 * time.Minute     // maximum capture lag
+	lossWindow     = 24 * time.Hour      // how long lost commits are reported
+	maxForecastAge = 2 * time.Hour       // maximum age of forecasts
 )
 
 // attention lists the problems that need an operator.
-func (r *agentStatus) attention(all figures) []string {
+func (r *agentStatus) attention(all metricSet) []string {
 	found := []string{}
 	say := func(is bool, format string, args ...any) {
 		if is {
@@ -222,16 +222,16 @@ func (r *agentStatus) attention(all figures) []string {
 		}
 		streams := d.State == "streaming"
 		say(!streams && d.State != "copying", "%s: no changes arrive, capture is %s", d.Name, d.State)
-		say(streams && d.Reached != nil && r.At.Sub(*d.Reached) > behind, "%s: the agent is behind the primary", d.Name)
+		say(streams && d.Reached != nil && r.At.Sub(*d.Reached) > maxLag, "%s: the agent is behind the primary", d.Name)
 		warned, _ := all.find("foreshadow_capture_retained_warning_bool", "database", d.Name)
 		say(warned > 0, "%s: the primary retains a lot of WAL for the agent", d.Name)
 		say(d.Differing > 0, "%s: %d rows differ from the primary", d.Name, d.Differing)
 		lost := all.time("foreshadow_capture_last_loss_timestamp_seconds", "database", d.Name)
-		say(lost != nil && r.At.Sub(*lost) < recent, "%s: the primary lost captured commits in a failover or restore", d.Name)
+		say(lost != nil && r.At.Sub(*lost) < lossWindow, "%s: the primary lost captured commits in a failover or restore", d.Name)
 		say(all.bytes("foreshadow_offsite_failing_bool", "database", d.Name) > 0,
 			"%s: the history cannot be copied to the object storage", d.Name)
 		run := all.time("foreshadow_predict_last_run_timestamp_seconds", "database", d.Name)
-		say(all.bytes("foreshadow_predict_failing_bool", "database", d.Name) > 0 || run != nil && r.At.Sub(*run) > outdated,
+		say(all.bytes("foreshadow_predict_failing_bool", "database", d.Name) > 0 || run != nil && r.At.Sub(*run) > maxForecastAge,
 			"%s: the forecasts are not being renewed", d.Name)
 		found = append(found, r.unlistedLimits(all, d.Name)...)
 	}
@@ -239,13 +239,13 @@ func (r *agentStatus) attention(all figures) []string {
 		say(true, "%s: the history has a gap: %s", g.Source, g.Reason)
 	}
 	for _, l := range r.Limits {
-		say(l.Early != nil && l.Early.Sub(r.At) < soon, "%s of %s may be reached on %s", l.Kind, l.Object, date(l.Early))
+		say(l.Early != nil && l.Early.Sub(r.At) < warnBefore, "%s of %s may be reached on %s", l.Kind, l.Object, date(l.Early))
 	}
 	say(r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
 	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided")
 	say(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
 	left, _ := all.find("foreshadow_cluster_certificate_left_seconds")
-	say(left < soon.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)
+	say(left < warnBefore.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)
 	say(all.bytes("foreshadow_notice_dead_deliveries") > 0, "notices could not be delivered to a receiver")
 	say(all.bytes("foreshadow_audit_behind_entries") > 0, "a receiver of the audit trail is behind")
 	say(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be evaluated")
@@ -254,11 +254,11 @@ func (r *agentStatus) attention(all figures) []string {
 
 // unlistedLimits warns of imminent limits that appear only in the metrics: those of other databases, and of tables that
 // the login may not read.
-func (r *agentStatus) unlistedLimits(all figures, database string) (found []string) {
+func (r *agentStatus) unlistedLimits(all metricSet, database string) (found []string) {
 	connected := slices.ContainsFunc(r.coverage, func(c limitCoverage) bool { return c.Database == database })
 	for _, kind := range forecast.LimitKinds {
 		early := all.time("foreshadow_predict_limit_timestamp_seconds", "database", database, "kind", kind, "date", "early")
-		if early == nil || early.Sub(r.At) >= soon {
+		if early == nil || early.Sub(r.At) >= warnBefore {
 			continue
 		}
 		listed := func(l limitStatus) bool { return l.Kind == kind && l.Early.Sub(*early) < time.Minute }
@@ -271,7 +271,7 @@ func (r *agentStatus) unlistedLimits(all figures, database string) (found []stri
 }
 
 // unchecked returns the server's notices, plus the checks that lacked data.
-func (r *agentStatus) unchecked(all figures) []string {
+func (r *agentStatus) unchecked(all metricSet) []string {
 	found := append([]string{}, r.Unchecked...)
 	for _, d := range r.Databases {
 		_, followed := all.find("foreshadow_capture_state", "database", d.Name)

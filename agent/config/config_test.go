@@ -80,7 +80,7 @@ func TestCheck(t *testing.T) {
 		"no primary":                         func(s *Settings) { s.Source.DSN = "" },
 		"holds a password":                   func(s *Settings) { s.Source.DSN = "postgres://u:secret@h/d" },
 		"holds a password ":                  func(s *Settings) { s.Source.DSN = "host=h password=secret" },
-		"go together":                        func(s *Settings) { s.Server.TLSCertFile = "x" },
+		"must be set together":               func(s *Settings) { s.Server.TLSCertFile = "x" },
 		"several agents":                     func(s *Settings) { s.Cluster.Peers = []string{"a=b:1"} },
 		"not a size":                         func(s *Settings) { s.Instances.MaxSize = "big" },
 		"source.wal-budget":                  func(s *Settings) { s.Source.WALBudget = "much" },

@@ -34,7 +34,7 @@ func ReadUsers(r io.Reader) ([]User, error) {
 	scanner := bufio.NewScanner(r)
 	for n := 1; scanner.Scan(); n++ {
 		line, _, _ := strings.Cut(scanner.Text(), "#")
-		fields := words(line)
+		fields := splitFields(line)
 		if len(fields) == 0 {
 			continue
 		}
@@ -51,8 +51,8 @@ func ReadUsers(r io.Reader) ([]User, error) {
 	return users, scanner.Err()
 }
 
-// words splits a line at spaces outside double quotes.
-func words(line string) []string {
+// splitFields splits a line at spaces outside double quotes.
+func splitFields(line string) []string {
 	quoted := false
 	return strings.FieldsFunc(line, func(r rune) bool {
 		if r == '"' {

@@ -27,10 +27,10 @@ func TestUsersFile(t *testing.T) {
 func TestUsersFileRefusals(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"alice secret":                           "line 1: want a login",
-		"alice":                                  "line 1: want a login",
-		"alice account=data_owner certificate=a": "line 1: want a login",
-		"\na SCRAM-SHA-256$x\na SCRAM-SHA-256$x": "line 3: login \"a\" stands twice",
+		"alice secret":                           "line 1: expected a login",
+		"alice":                                  "line 1: expected a login",
+		"alice account=data_owner certificate=a": "line 1: expected a login",
+		"\na SCRAM-SHA-256$x\na SCRAM-SHA-256$x": "line 3: login \"a\" appears twice",
 		"a SCRAM-SHA-256$x admin=yes":            "unknown attribute \"admin\"",
 	} {
 		_, err := ReadUsers(strings.NewReader(text))

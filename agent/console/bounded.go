@@ -7,12 +7,12 @@ import (
 
 // bounded limits a listener to n concurrent connections.
 func bounded(l net.Listener, n int) net.Listener {
-	return &boundedListener{Listener: l, places: make(chan struct{}, n), closed: make(chan struct{})}
+	return &boundedListener{Listener: l, slots: make(chan struct{}, n), closed: make(chan struct{})}
 }
 
 type boundedListener struct {
 	net.Listener
-	places chan struct{}
+	slots  chan struct{}
 	closed chan struct{}
 	once   sync.Once
 }
@@ -20,16 +20,16 @@ type boundedListener struct {
 // Accept waits for a free slot before accepting.
 func (l *boundedListener) Accept() (net.Conn, error) {
 	select {
-	case l.places <- struct{}{}:
+	case l.slots <- struct{}{}:
 	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 	c, err := l.Listener.Accept()
 	if err != nil {
-		<-l.places
+		<-l.slots
 		return nil, err
 	}
-	return &placedConn{Conn: c, leave: sync.OnceFunc(func() { <-l.places })}, nil
+	return &slotConn{Conn: c, release: sync.OnceFunc(func() { <-l.slots })}, nil
 }
 
 // Close also unblocks Accept.
@@ -38,13 +38,13 @@ func (l *boundedListener) Close() error {
 	return l.Listener.Close()
 }
 
-type placedConn struct {
+type slotConn struct {
 	net.Conn
-	leave func()
+	release func()
 }
 
 // Close releases the connection's slot.
-func (c *placedConn) Close() error {
-	defer c.leave()
+func (c *slotConn) Close() error {
+	defer c.release()
 	return c.Conn.Close()
 }

@@ -17,8 +17,8 @@ var (
 	byDay  = span{"400 days", "day", "90 days"}
 )
 
-// limited maps measures that have a limit to the kind of that limit.
-var limited = map[string]string{series.KeyLast.Name: "integer_key", series.DBConnections.Name: "connections",
+// limitKinds maps measures that have a limit to the kind of that limit.
+var limitKinds = map[string]string{series.KeyLast.Name: "integer_key", series.DBConnections.Name: "connections",
 	series.HostMemoryUsed.Name: "memory", series.HostCPU.Name: "cpu",
 	series.LimitXIDAge.Name: "transaction_ids", series.LimitMXIDAge.Name: "multixacts",
 	series.VolumeHeapBytes.Name: "table_size", series.VolumeToastBytes.Name: "toast_size"}
@@ -28,7 +28,7 @@ func seriesOf(kind, object string) string {
 	if kind == "sequence" {
 		kind = "integer_key"
 	}
-	for measure, k := range limited {
+	for measure, k := range limitKinds {
 		if k == kind && strings.HasPrefix(measure, "key.") || k == kind && strings.HasPrefix(measure, "volume.") {
 			return measure + ":" + object
 		}
@@ -97,7 +97,7 @@ func chartPage(v *view) (string, any, error) {
 			object = "server"
 		}
 	}
-	if kind := limited[measure]; kind != "" {
+	if kind := limitKinds[measure]; kind != "" {
 		c.Capacity = v.read("capacity", kind, object)
 	}
 	c.Ahead = c.ahead(s, v.field("ahead"))
@@ -107,7 +107,7 @@ func chartPage(v *view) (string, any, error) {
 	if c.Table != "" {
 		c.Limits, c.Changes = v.read("table_limits", c.Table), v.read("table_changes", c.Table)
 	}
-	d := drawn{unit: found.First()["unit"], capacity: float(c.Capacity.First()["max_value"]), now: v.now,
+	d := chartLines{unit: found.First()["unit"], capacity: float(c.Capacity.First()["max_value"]), now: v.now,
 		history: points(c.History.Rows, "value"), low: points(c.Forecast.Rows, "p10"),
 		median: points(c.Forecast.Rows, "p50"), high: points(c.Forecast.Rows, "p90"),
 		earlier: points(c.Earlier.Rows, "forecast")}

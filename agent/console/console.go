@@ -64,7 +64,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.listener = bounded(listener, maxClients)
 	s.http = &http.Server{Handler: s.handler(), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 20 * time.Second,
-		WriteTimeout: pageTime + 20*time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
+		WriteTimeout: pageTimeout + 20*time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog: slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug)}
 	if !s.loopback {
 		s.http.TLSConfig = o.TLS.Clone()

@@ -211,8 +211,8 @@ func TestGuard(t *testing.T) {
 		{"/db/shop/", nil, []string{"Host", "[::1]:6547"}, http.StatusOK},
 		{"/db/shop/risk", url.Values{"ddl": {"DROP TABLE a"}}, []string{"Sec-Fetch-Site", "cross-site"}, http.StatusForbidden},
 		{"/db/shop/risk", url.Values{"ddl": {"DROP TABLE a"}}, []string{"Origin", "http://localhost:8080"}, http.StatusForbidden},
-		{"/db/shop/risk", url.Values{"ddl": {strings.Repeat("x", maxScript+1)}}, nil, http.StatusBadRequest},
-		{"/db/shop/risk", url.Values{"ddl": {strings.Repeat("x", maxForm+1)}}, nil, http.StatusBadRequest},
+		{"/db/shop/risk", url.Values{"ddl": {strings.Repeat("x", maxScriptBytes+1)}}, nil, http.StatusBadRequest},
+		{"/db/shop/risk", url.Values{"ddl": {strings.Repeat("x", maxFormBytes+1)}}, nil, http.StatusBadRequest},
 		{"/sign-out", url.Values{}, []string{"Sec-Fetch-Site", "same-site"}, http.StatusForbidden},
 		{"/db/shop/", url.Values{}, nil, http.StatusMethodNotAllowed},
 		{"/db/shop/requests/1'", nil, nil, http.StatusNotFound},
@@ -226,7 +226,7 @@ func TestGuard(t *testing.T) {
 	}
 	for address, want := range map[string]string{"/db/a?b=c": "/db/a?b=c", "//evil.example": "/", "https://evil.example": "/",
 		`/\evil.example`: "/", "": "/", "/\t/evil.example": "/"} {
-		if got := own(address); got != want {
+		if got := localRedirect(address); got != want {
 			t.Errorf("%q leads to %q", address, got)
 		}
 	}
@@ -264,7 +264,7 @@ func TestVisits(t *testing.T) {
 
 func TestFilledIn(t *testing.T) {
 	t.Parallel()
-	got := filledIn("SELECT $1, $2 LIMIT $3", []any{`it's`, `a\b`, 50})
+	got := inlineParams("SELECT $1, $2 LIMIT $3", []any{`it's`, `a\b`, 50})
 	if want := `SELECT 'it''s', E'a\\b' LIMIT 50`; got != want {
 		t.Error(got)
 	}

@@ -34,16 +34,16 @@ func (s *Server) handler() http.Handler {
 				WithHint("Try again when the agent has found the primary's databases."))
 			return
 		}
-		http.Redirect(w, r, at(all[0], ""), http.StatusSeeOther)
+		http.Redirect(w, r, pageURL(all[0], ""), http.StatusSeeOther)
 	})
 	mux.HandleFunc("GET /database", func(w http.ResponseWriter, r *http.Request) { // the database selector
-		http.Redirect(w, r, at(r.FormValue("name"), ""), http.StatusSeeOther)
+		http.Redirect(w, r, pageURL(r.FormValue("name"), ""), http.StatusSeeOther)
 	})
 	for pattern, make := range pages {
 		mux.HandleFunc(pattern, s.show(make))
 	}
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, frame{}, sqlerr.New(sqlerr.UndefinedObject, "there is no page %s", cut(r.URL.Path, 100)))
+		s.fail(w, r, frame{}, sqlerr.New(sqlerr.UndefinedObject, "there is no page %s", truncate(r.URL.Path, 100)))
 	})
 	return s.guard(http.NewCrossOriginProtection().Handler(mux))
 }
@@ -65,12 +65,12 @@ func (s *Server) guard(next http.Handler) http.Handler {
 				http.StatusMisdirectedRequest)
 			return
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		next.ServeHTTP(w, r)
 	})
 }
 
-const maxForm = 1 << 20
+const maxFormBytes = 1 << 20
 
 // local reports whether a Host header names the loopback interface.
 func local(host string) bool {
@@ -92,8 +92,8 @@ func cached(next http.Handler) http.Handler {
 	})
 }
 
-// pageTime is the timeout for all queries of a page together.
-const pageTime = 30 * time.Second
+// pageTimeout is the timeout for all queries of a page together.
+const pageTimeout = 30 * time.Second
 
 // show renders a page for a signed-in user and redirects others to the sign-in form. Queries are canceled if the
 // browser disconnects.
@@ -105,11 +105,11 @@ func (s *Server) show(make page) http.HandlerFunc {
 		}
 		database := r.PathValue("database")
 		if !slices.Contains(s.o.Databases(), database) {
-			s.fail(w, r, frame{}, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", cut(database, 100)))
+			s.fail(w, r, frame{}, sqlerr.New(sqlerr.InvalidCatalogName, "database \"%s\" does not exist", truncate(database, 100)))
 			return
 		}
 		around := frame{User: who.user, Database: database, Databases: s.o.Databases()}
-		ctx, cancel := context.WithTimeout(r.Context(), pageTime)
+		ctx, cancel := context.WithTimeout(r.Context(), pageTimeout)
 		defer cancel()
 		select {
 		case s.pages <- struct{}{}:

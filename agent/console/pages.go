@@ -35,7 +35,7 @@ type view struct {
 
 // field returns a request parameter, truncated to a reasonable length for a name.
 func (v *view) field(name string) string {
-	return cut(strings.ToValidUTF8(v.request.FormValue(name), "�"), 500)
+	return truncate(strings.ToValidUTF8(v.request.FormValue(name), "�"), 500)
 }
 
 // perPage is the number of rows per list page. Queries fetch one more to detect a next page.
@@ -79,9 +79,9 @@ func (l list) Before() string {
 
 func (l list) part(from int) string {
 	if from == 0 {
-		return at(l.Database, l.Page, "find", l.Find)
+		return pageURL(l.Database, l.Page, "find", l.Find)
 	}
-	return at(l.Database, l.Page, "find", l.Find, "from", strconv.Itoa(from))
+	return pageURL(l.Database, l.Page, "find", l.Find, "from", strconv.Itoa(from))
 }
 
 // Empty reports whether the unfiltered list has no rows.
@@ -163,7 +163,7 @@ func instancePage(v *view) (string, any, error) {
 	}{v.database, found, v.read("operations", name), v.read("reports", name), v.read("rehearsals", name)}, nil
 }
 
-const maxScript = 30 << 10
+const maxScriptBytes = 30 << 10
 
 func riskPage(v *view) (string, any, error) {
 	data := struct {
@@ -174,8 +174,8 @@ func riskPage(v *view) (string, any, error) {
 	if v.request.Method != http.MethodPost {
 		return "risk", data, nil
 	}
-	if err := v.request.ParseForm(); err != nil || len(v.request.PostForm.Get("ddl")) > maxScript {
-		return "", nil, sqlerr.New(sqlerr.InvalidParameterValue, "a script can have at most %d kB here", maxScript>>10).
+	if err := v.request.ParseForm(); err != nil || len(v.request.PostForm.Get("ddl")) > maxScriptBytes {
+		return "", nil, sqlerr.New(sqlerr.InvalidParameterValue, "a script can have at most %d kB here", maxScriptBytes>>10).
 			WithHint("Use EXPLAIN RISK in psql for longer scripts.")
 	}
 	data.Script = strings.ReplaceAll(v.request.PostForm.Get("ddl"), "\r\n", "\n")

@@ -17,21 +17,21 @@ type point struct {
 	value float64
 }
 
-// drawn holds the data of a chart. capacity is NaN if there is none.
-type drawn struct {
+// chartLines holds the data of a chart. capacity is NaN if there is none.
+type chartLines struct {
 	unit                                string
 	capacity                            float64
 	now                                 time.Time
 	history, low, median, high, earlier []point
 }
 
-// frameOf is a chart's size in pixels and the number of ticks on its axes.
-type frameOf struct{ width, height, left, values, dates int }
+// chartSize is a chart's size in pixels and the number of ticks on its axes.
+type chartSize struct{ width, height, left, values, dates int }
 
 // Charts are drawn separately for wide and narrow windows, so that the text size is the same in both.
 var (
-	wide   = frameOf{960, 340, 64, 5, 7}
-	narrow = frameOf{360, 260, 50, 4, 3}
+	wide   = chartSize{960, 340, 64, 5, 7}
+	narrow = chartSize{360, 260, 50, 4, 3}
 )
 
 // Plot margins: for a limit's label above, the dates below and half a label at the side.
@@ -57,11 +57,11 @@ type mark struct {
 	Text string
 }
 
-// farAway is the largest multiple of the maximum value at which a capacity is still drawn.
-const farAway = 2.5
+// maxCapacityRatio is the largest multiple of the maximum value at which a capacity is still drawn.
+const maxCapacityRatio = 2.5
 
 // plot lays out the chart, or returns nil if there is nothing to draw.
-func (d drawn) plot(f frameOf) *plot {
+func (d chartLines) plot(f chartSize) *plot {
 	p := &plot{Width: f.width, Height: f.height, Left: f.left, Right: f.width - beside, Top: above, Bottom: f.height - below}
 	p.lo, p.hi = math.Inf(1), math.Inf(-1)
 	for _, line := range [][]point{d.history, d.low, d.high, d.earlier} {
@@ -81,7 +81,7 @@ func (d drawn) plot(f frameOf) *plot {
 	if !p.from.Before(p.to) {
 		return nil
 	}
-	near := d.capacity >= p.lo && d.capacity <= farAway*p.hi
+	near := d.capacity >= p.lo && d.capacity <= maxCapacityRatio*p.hi
 	if near {
 		p.hi = max(p.hi, d.capacity)
 	}
@@ -106,7 +106,7 @@ func (d drawn) plot(f frameOf) *plot {
 	return p
 }
 
-func (p *plot) lines(d drawn) {
+func (p *plot) lines(d chartLines) {
 	p.History, p.Median, p.Earlier = p.path(d.history), p.path(d.median), p.path(d.earlier)
 	if band := p.path(d.high); band != "" {
 		low := slices.Clone(d.low)

@@ -13,7 +13,7 @@ import (
 func TestPlots(t *testing.T) {
 	t.Parallel()
 	datadriven.RunTest(t, "testdata/plots", func(t *testing.T, in *datadriven.TestData) string {
-		d := drawn{capacity: math.NaN(), now: time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC)}
+		d := chartLines{capacity: math.NaN(), now: time.Date(2026, 12, 20, 12, 0, 0, 0, time.UTC)}
 		in.MaybeScanArgs(t, "unit", &d.unit)
 		for line := range strings.SplitSeq(in.Input, "\n") {
 			word := strings.Fields(line)

@@ -66,7 +66,7 @@ func (r *reader) read(name string, args ...any) answer {
 		panic(err) // names are constants of this package
 	}
 	sql := strings.TrimRight(string(text), "; \n")
-	a := answer{SQL: filledIn(sql, args) + ";"}
+	a := answer{SQL: inlineParams(sql, args) + ";"}
 	if a.Rows, err = r.run(sql, args); err != nil {
 		a.Error = sqlerr.From(err)
 		if f, ok := r.session.(session.Failer); ok {
@@ -155,8 +155,8 @@ func columns(message []byte, fields []result.Field) row {
 
 var parameter = regexp.MustCompile(`\$[0-9]+`)
 
-// filledIn inlines the parameter values into a query, for display.
-func filledIn(sql string, args []any) string {
+// inlineParams inlines the parameter values into a query, for display.
+func inlineParams(sql string, args []any) string {
 	return parameter.ReplaceAllStringFunc(sql, func(p string) string {
 		n, _ := strconv.Atoi(p[1:])
 		switch v := args[n-1].(type) {

@@ -17,7 +17,7 @@ var pageFiles embed.FS
 var templates = parsePages()
 
 func parsePages() map[string]*template.Template {
-	shared := template.Must(template.New("").Funcs(words).ParseFS(pageFiles, "pages/frame.html", "pages/parts.html"))
+	shared := template.Must(template.New("").Funcs(templateFuncs).ParseFS(pageFiles, "pages/frame.html", "pages/parts.html"))
 	all := map[string]*template.Template{}
 	for _, name := range []string{"limits", "tables", "series", "chart", "requests", "request", "instances", "instance",
 		"risk", "audit", "sign-in", "error"} {
@@ -57,8 +57,8 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, around frame, err 
 	s.render(w, r, statusOf(err), "error", around)
 }
 
-// at returns the URL of a database's page. params are name-value pairs.
-func at(database, page string, params ...string) string {
+// pageURL returns the URL of a database's page. params are name-value pairs.
+func pageURL(database, page string, params ...string) string {
 	values := url.Values{}
 	for i := 0; i+1 < len(params); i += 2 {
 		if params[i+1] != "" {

@@ -56,11 +56,11 @@ func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok 
 type signInForm struct{ User, Then, Error, Hint string }
 
 func (s *Server) signInForm(w http.ResponseWriter, r *http.Request) {
-	s.render(w, r, http.StatusOK, "sign-in", frame{Data: signInForm{Then: own(r.FormValue("then"))}})
+	s.render(w, r, http.StatusOK, "sign-in", frame{Data: signInForm{Then: localRedirect(r.FormValue("then"))}})
 }
 
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
-	user, password, then := r.PostFormValue("user"), r.PostFormValue("password"), own(r.PostFormValue("then"))
+	user, password, then := r.PostFormValue("user"), r.PostFormValue("password"), localRedirect(r.PostFormValue("then"))
 	var verifier string
 	var err error = sqlerr.New(sqlerr.InvalidPassword, "a login and its password are needed")
 	if user != "" && len(user) <= maxPassword && password != "" && len(password) <= maxPassword {
@@ -68,7 +68,7 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		e := sqlerr.From(err)
-		s.render(w, r, statusOf(err), "sign-in", frame{Data: signInForm{cut(user, 100), then, e.Message, e.Hint}})
+		s.render(w, r, statusOf(err), "sign-in", frame{Data: signInForm{truncate(user, 100), then, e.Message, e.Hint}})
 		return
 	}
 	if old, err := r.Cookie(s.cookieName(r)); err == nil {
@@ -86,8 +86,8 @@ func (s *Server) signOut(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, "/sign-in", http.StatusSeeOther)
 }
 
-// own returns address if it is a local path and "/" otherwise, to prevent open redirects.
-func own(address string) string {
+// localRedirect returns address if it is a local path and "/" otherwise, to prevent open redirects.
+func localRedirect(address string) string {
 	if !strings.HasPrefix(address, "/") || strings.HasPrefix(address, "//") || strings.ContainsAny(address, "\\\r\n\t") {
 		return "/"
 	}

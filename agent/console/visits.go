@@ -39,7 +39,7 @@ func (v *visits) begin(user, verifier string, now time.Time) (cookie string) {
 	count := 0
 	for key, other := range v.all {
 		switch {
-		case other.over(now):
+		case other.expired(now):
 			delete(v.all, key)
 		case other.user == user:
 			if count++; count == 1 || other.begun.Before(v.all[oldest].begun) {
@@ -55,7 +55,7 @@ func (v *visits) begin(user, verifier string, now time.Time) (cookie string) {
 	return cookie
 }
 
-func (v *visit) over(now time.Time) bool {
+func (v *visit) expired(now time.Time) bool {
 	return now.Sub(v.seen) > idleTime || now.Sub(v.begun) > visitTime
 }
 
@@ -68,7 +68,7 @@ func (v *visits) find(cookie string, now time.Time) (found visit, ok bool) {
 	if known == nil {
 		return visit{}, false
 	}
-	if known.over(now) {
+	if known.expired(now) {
 		delete(v.all, key)
 		return visit{}, false
 	}

@@ -78,7 +78,7 @@ func TestCIJob(t *testing.T) {
 	j.start(t, load)(0, "**pass**")
 
 	refused("RUN DRILL ON weekly", "Only members")
-	refused("GRANT TEST ON PREDICTIVE INSTANCE weekly TO nobody", "not a reading login")
+	refused("GRANT TEST ON PREDICTIVE INSTANCE weekly TO nobody", "not a read-only login")
 	out, _ := d.psql(t, "analyst", "shop", "-c", "RUN LOAD ON weekly FOR '1 second' WITH (only_statements = on, "+
 		"statements = $$20/s: UPDATE salaries SET amount = 0\n20/s: SELECT count(*) FROM orders$$)")
 	if got := d.value(t, "alice", "weekly", "SELECT amount FROM salaries"); got != "1000" || !strings.Contains(out, "rehearsal 2") {

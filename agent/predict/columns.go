@@ -18,11 +18,11 @@ const (
 	noNulls = "from then on the column can be NOT NULL"
 )
 
-// Columns are read hourly. Their usage is stored from storeShare of the capacity, and reported from tellShare.
+// Columns are read hourly. Their usage is stored from storeShare of the capacity, and reported from reportShare.
 const (
-	lookEvery  = time.Hour
-	storeShare = 0.25
-	tellShare  = 0.5
+	columnInterval = time.Hour
+	storeShare     = 0.25
+	reportShare    = 0.5
 )
 
 // columnUse is a column's usage of a capacity. Values rise toward bound, or fall toward it if falls is set.
@@ -43,8 +43,8 @@ const (
 	headerSize  = 4 // included in a type modifier
 )
 
-// ofKey is the usage kind of a key. Keys have separate limits, so only the history is used.
-const ofKey = "integer_key"
+// kindKey is the usage kind of a key. Keys have separate limits, so only the history is used.
+const kindKey = "integer_key"
 
 // capacities lists a column's limits: its type (unless it is a key), its check constraints, and the point at which no
 // NULLs remain.
@@ -55,7 +55,7 @@ func (s samples) capacities(object string, c *change.Column) []columnUse {
 		out = append(out, columnUse{forecast.ColumnUse{ColumnWish: wish}, object, kind, unit, bound, falls})
 	}
 	if _, key := s.recent(series.KeyLast.Of(object)); key {
-		add(ofKey, "ids", math.Inf(1), false)
+		add(kindKey, "ids", math.Inf(1), false)
 	} else {
 		switch {
 		case c.TypeOID == typeInt2:
@@ -86,8 +86,8 @@ func (s samples) capacities(object string, c *change.Column) []columnUse {
 
 // columnUses reads the usage of a table's columns, at most once an hour.
 func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation) ([]columnUse, error) {
-	m := r.remembered(rel)
-	if in.at.Sub(m.usesAt) < lookEvery {
+	m := r.cacheFor(rel)
+	if in.at.Sub(m.usesAt) < columnInterval {
 		return m.uses, nil
 	}
 	var found []columnUse
@@ -172,7 +172,7 @@ func (b *bounds) columns(ctx context.Context, t *table) error {
 		value, bound := u.value()
 		s := b.useHistory(u, value)
 		falling := len(s.Values) >= minDays && slices.ContainsFunc(s.Values, func(v float64) bool { return v < value })
-		if u.share() < tellShare || u.kind == "not_null" && !falling {
+		if u.share() < reportShare || u.kind == "not_null" && !falling {
 			continue
 		}
 		l := forecast.Limit{Kind: u.kind, Object: u.object, Unit: u.unit, Note: atBound}
@@ -210,7 +210,7 @@ func (s samples) useHistory(u *columnUse, value float64) forecast.Series {
 			sign = -1
 		}
 		before := int(s.at.Truncate(day).Sub(stored.Start.Truncate(day)) / day)
-		out.Values = times(stored.Values[:min(len(stored.Values), max(0, before))], sign)
+		out.Values = scale(stored.Values[:min(len(stored.Values), max(0, before))], sign)
 	}
 	return until(s.at, out, append(out.Values, value))
 }

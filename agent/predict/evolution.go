@@ -154,13 +154,13 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 			relation = t.relation
 		}
 		forced := forecast.SchemaChange{Relation: relation, What: what, Within: within,
-			Probability: chanceBy(l, in.at, in.at.Add(within)), P10: l.P10, P50: l.P50, P90: l.P90, Basis: l.Basis,
+			Probability: probabilityBy(l, in.at, in.at.Add(within)), P10: l.P10, P50: l.P50, P90: l.P90, Basis: l.Basis,
 			Because: fmt.Sprintf("%s of %s is reached", l.Kind, l.Object)} // omits values, which not every login may read
 		i := slices.IndexFunc(out, func(c forecast.SchemaChange) bool {
 			return c.Relation == relation && c.What == hazard.AnyChange
 		})
 		if i >= 0 {
-			out[i] = either(out[i], forced)
+			out[i] = combineChanges(out[i], forced)
 		}
 		out = append(out, forced)
 	}
@@ -175,8 +175,8 @@ var remedies = map[string]string{
 	"check_bound": "drop_constraint", "partition_range": "add_partition",
 }
 
-// either combines a forced change with the forecast of a table's next change of any kind.
-func either(any, forced forecast.SchemaChange) forecast.SchemaChange {
+// combineChanges combines a forced change with the forecast of a table's next change of any kind.
+func combineChanges(any, forced forecast.SchemaChange) forecast.SchemaChange {
 	sooner := func(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, compareDates) }
 	any.Probability = 1 - (1-any.Probability)*(1-forced.Probability)
 	any.P10, any.P50, any.P90 = sooner(any.P10, forced.P10), sooner(any.P50, forced.P50), sooner(any.P90, forced.P90)
@@ -184,9 +184,9 @@ func either(any, forced forecast.SchemaChange) forecast.SchemaChange {
 	return any
 }
 
-// chanceBy returns the probability that a limit is reached by a time, interpolated between its quantile dates. After
+// probabilityBy returns the probability that a limit is reached by a time, interpolated between its quantile dates. After
 // P90, the remaining probability halves with each interval of P90 - P50.
-func chanceBy(l forecast.Limit, now, by time.Time) float64 {
+func probabilityBy(l forecast.Limit, now, by time.Time) float64 {
 	from, p := now, 0.0
 	for _, q := range []struct {
 		at time.Time

@@ -224,7 +224,7 @@ func TestChanceBy(t *testing.T) {
 		by, out float64
 	}{{l, 0, 0}, {l, 5, 0.05}, {l, 10, 0.1}, {l, 15, 0.3}, {l, 30, 0.9}, {l, 40, 0.95}, {open, 40, 0.5},
 		{forecast.Limit{}, 40, 0}, {reached, 1, 1}} {
-		if got := chanceBy(c.l, noon, at(c.by)); math.Abs(got-c.out) > 1e-9 {
+		if got := probabilityBy(c.l, noon, at(c.by)); math.Abs(got-c.out) > 1e-9 {
 			t.Error(fmt.Sprint(c.by, " days: ", got, ", want ", c.out))
 		}
 	}

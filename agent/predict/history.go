@@ -18,8 +18,8 @@ const (
 	columnCheck = 6 * time.Hour // how long a choice of created-at column is cached
 )
 
-// remembered caches per-table data between runs.
-type remembered struct {
+// tableCache caches per-table data between runs.
+type tableCache struct {
 	version  int32
 	created  string // the created-at column, or ""
 	chosenAt time.Time
@@ -27,10 +27,10 @@ type remembered struct {
 	usesAt   time.Time
 }
 
-func (r *reader) remembered(rel change.Relation) *remembered {
+func (r *reader) cacheFor(rel change.Relation) *tableCache {
 	m := r.tables[rel.OID]
 	if m == nil || m.version != rel.Version {
-		m = &remembered{version: rel.Version}
+		m = &tableCache{version: rel.Version}
 		r.tables[rel.OID] = m
 	}
 	return m
@@ -40,7 +40,7 @@ func (r *reader) remembered(rel change.Relation) *remembered {
 // history may be short, because it is part of its table's.
 func (r *reader) createdCounts(ctx context.Context, rel change.Relation, partition bool,
 	now time.Time) (time.Time, []float64, error) {
-	m := r.remembered(rel)
+	m := r.cacheFor(rel)
 	if now.Sub(m.chosenAt) > columnCheck {
 		columns, err := r.o.Store.TimeColumns(ctx, rel.OID)
 		if err != nil {

@@ -128,7 +128,7 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 // busy forecasts when the peak hours of a series will reach a maximum. near is an optional load forecast, which is more
 // precise within its horizon.
 func (b *bounds) busy(ask limits.Ask, id string, now float64, near *forecast.Result) (forecast.Limit, error) {
-	s := b.weekly(id, slices.Max, second, 4)
+	s := b.weekly(id, slices.Max, secondHighest, 4)
 	l, err := b.reach(ask, s, count(s.Values), now)
 	if err != nil {
 		return l, err
@@ -142,8 +142,8 @@ func (b *bounds) busy(ask limits.Ask, id string, now float64, near *forecast.Res
 	return l, nil
 }
 
-// second returns the second highest of a week's daily peaks, which neither weekends nor a single outlier affect.
-func second(peaks []float64) float64 { return slices.Sorted(slices.Values(peaks))[len(peaks)-2] }
+// secondHighest returns the second highest of a week's daily peaks, which neither weekends nor a single outlier affect.
+func secondHighest(peaks []float64) float64 { return slices.Sorted(slices.Values(peaks))[len(peaks)-2] }
 
 func resultOf(results []forecast.Result, id string) *forecast.Result {
 	i := slices.IndexFunc(results, func(r forecast.Result) bool { return r.Series.ID == id })
@@ -190,13 +190,13 @@ var counters = []wraparound{
 	{"multixacts", "multixacts", series.LimitMXIDAge.Name, series.LimitMXIDFreeze.Name},
 }
 
-// maxAge is the age at which PostgreSQL stops assigning IDs, and usualFreeze is the default age of forced freezing. An
+// maxAge is the age at which PostgreSQL stops assigning IDs, and defaultFreezeAge is the default age of forced freezing. An
 // age is healthy below healthyShare times the freeze age, but never above the default vacuum_failsafe_age.
 const (
-	maxAge       = 1<<31 - 1 - 3_000_000
-	usualFreeze  = 200_000_000
-	healthyShare = 1.25
-	failsafeAge  = 1_600_000_000
+	maxAge           = 1<<31 - 1 - 3_000_000
+	defaultFreezeAge = 200_000_000
+	healthyShare     = 1.25
+	failsafeAge      = 1_600_000_000
 )
 
 func (b *bounds) wraparounds() error {
@@ -214,7 +214,7 @@ func (b *bounds) wraparound(w wraparound) {
 	}
 	freeze, known := b.last(w.freeze)
 	if !known {
-		freeze = usualFreeze
+		freeze = defaultFreezeAge
 	}
 	s := b.series[w.age]
 	slow, usual, fast := paces(s.Values)

@@ -32,7 +32,7 @@ type inputs struct {
 type reader struct {
 	o             *Options
 	mu            sync.Mutex             // serializes runs
-	tables        map[uint32]*remembered // by OID
+	tables        map[uint32]*tableCache // by OID
 	lastStatement time.Time              // time of the last DDL statement read
 }
 
@@ -125,7 +125,7 @@ func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relatio
 		t.history = cumulate(t.history, start, counts, t.rows, survival, in.at)
 		if survival < 1 {
 			lately := counts[max(0, len(counts)-90):]
-			t.doubt = survival * (1 - survival) * mean(lately)
+			t.deletionError = survival * (1 - survival) * mean(lately)
 			t.history.Text = fmt.Sprintf("rows of a table by creation date; %.0f %% of all inserted rows were deleted",
 				100*(1-survival))
 		}

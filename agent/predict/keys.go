@@ -56,7 +56,7 @@ func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Lim
 		used = b.keyHistory(t, object, last)
 	}
 	stored := b.series[id]
-	stored.Values = times(stored.Values, toward)
+	stored.Values = scale(stored.Values, toward)
 	for i := range stored.Values {
 		stored.Values[i] -= toward * last
 	}
@@ -68,9 +68,9 @@ func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Lim
 	return l, err
 }
 
-// farMore is the ratio of key values to rows above which the sequence must have been moved, take large steps, or have
+// maxKeysPerRow is the ratio of key values to rows above which the sequence must have been moved, take large steps, or have
 // most of its rows deleted.
-const farMore = 10
+const maxKeysPerRow = 10
 
 // keysPerRow returns the average number of key values consumed per existing row.
 func (s samples) keysPerRow(t *table, object string, last float64) float64 {
@@ -81,20 +81,20 @@ func (s samples) keysPerRow(t *table, object string, last float64) float64 {
 }
 
 // keyHistory derives a key's history from its table's row counts and keysPerRow, as offsets (at most 0) from the
-// current value. If keysPerRow exceeds farMore, it uses the largest key by creation date instead, if that is known.
+// current value. If keysPerRow exceeds maxKeysPerRow, it uses the largest key by creation date instead, if that is known.
 func (s samples) keyHistory(t *table, object string, last float64) forecast.Series {
 	perRow, out := s.keysPerRow(t, object, last), t.past()
-	if perRow > farMore {
+	if perRow > maxKeysPerRow {
 		perRow = 1
 		for i := range t.columns {
 			u := &t.columns[i]
-			if u.kind == ofKey && u.object == object && len(u.Daily) > minDays && u.Max <= last { // an ascending key
+			if u.kind == kindKey && u.object == object && len(u.Daily) > minDays && u.Max <= last { // an ascending key
 				out = s.useHistory(u, last)
 			}
 		}
 	}
 	out.ID, out.Unit = series.KeyLast.Of(object), "ids"
-	out.Values = times(out.Values, perRow)
+	out.Values = scale(out.Values, perRow)
 	now := lastKnown(out.Values)
 	for i, v := range out.Values {
 		out.Values[i] = min(0, v-now)

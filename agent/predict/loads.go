@@ -51,7 +51,7 @@ func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result
 			if err := ctx.Err(); err != nil {
 				return nil, err
 			}
-			total := totals[wholes[measure]]
+			total := totals[totalOf[measure]]
 			if total != nil && total.To.Sub(l.series[id].End()) > goneAfter {
 				continue
 			}

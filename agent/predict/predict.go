@@ -119,7 +119,7 @@ func New(o Options) (*Runner, error) {
 	}
 	params, err := readParams(nil)
 	r := &Runner{o: o, params: params}
-	r.reader = reader{o: &r.o, tables: map[uint32]*remembered{}}
+	r.reader = reader{o: &r.o, tables: map[uint32]*tableCache{}}
 	return r, err
 }
 

@@ -7,8 +7,8 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// wholes maps each kind of part to the series that sums all parts, including "other".
-var wholes = map[series.Measure]series.Measure{
+// totalOf maps each kind of part to the series that sums all parts, including "other".
+var totalOf = map[series.Measure]series.Measure{
 	series.LoadCalls: series.LoadTotalCalls, series.LoadTimeMS: series.LoadTotalTimeMS,
 	series.ActivityUser: series.ActivityTotal, series.ActivityApplication: series.ActivityTotal,
 }
@@ -23,12 +23,12 @@ func reconcile(results []forecast.Result) {
 		r := &results[i]
 		byID[r.Series.ID] = r
 		measure, object, _ := series.Parse(r.Series.ID)
-		if _, part := wholes[measure]; part && object != "" {
+		if _, part := totalOf[measure]; part && object != "" {
 			parts[measure] = append(parts[measure], r)
 		}
 	}
 	for measure, of := range parts {
-		whole := byID[wholes[measure].Name]
+		whole := byID[totalOf[measure].Name]
 		if whole == nil {
 			continue
 		}

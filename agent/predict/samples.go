@@ -214,8 +214,8 @@ func mean(values []float64) float64 {
 	return sum / float64(max(len(values), 1))
 }
 
-// times returns a scaled copy of values.
-func times(values []float64, factor float64) []float64 {
+// scale returns a scaled copy of values.
+func scale(values []float64, factor float64) []float64 {
 	out := make([]float64, len(values))
 	for i, v := range values {
 		out[i] = v * factor

@@ -16,7 +16,7 @@ type table struct {
 	rows               float64
 	heap, index, toast amount
 	history            forecast.Series
-	doubt              float64 // rows per day by which deletions may distort the derived growth
+	deletionError      float64 // rows per day by which deletions may distort the derived growth
 	insertOnly         bool    // no row is known to have been deleted
 	columns            []columnUse
 	parent             *table // table to follow if there is no history
@@ -34,7 +34,7 @@ func (t *table) past() forecast.Series {
 		return t.history
 	}
 	s := t.parent.history
-	s.Values = times(s.Values, t.rows/t.parent.rows)
+	s.Values = scale(s.Values, t.rows/t.parent.rows)
 	return s
 }
 

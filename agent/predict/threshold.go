@@ -69,7 +69,7 @@ func (in *inputs) ofKind(t forecast.Threshold, found []forecast.Limit) forecast.
 			p.Limits = append(p.Limits, l)
 		case !in.young(l):
 			p.Limits = append(p.Limits, l)
-		case t.Object == "" && l.Max > 0 && l.Current < tellShare*l.Max:
+		case t.Object == "" && l.Max > 0 && l.Current < reportShare*l.Max:
 			small = append(small, l.Object)
 		default:
 			p.Unknown = append(p.Unknown, l.Object)
@@ -131,7 +131,7 @@ func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast
 		ask.Object = s.ID
 		l, err = in.reachByHour(b, ask, s, resultOf(results, s.ID))
 	} else {
-		l, err = b.reachByDay(ask, s, together(t.Series, results))
+		l, err = b.reachByDay(ask, s, sumForecasts(t.Series, results))
 	}
 	if err != nil {
 		return p, fmt.Errorf("forecast when %s reaches %g: %w", s.ID, ask.Max, err)
@@ -210,8 +210,8 @@ func (b *bounds) reachByDay(ask limits.Ask, s forecast.Series, stored *forecast.
 	return far, nil
 }
 
-// together sums the stored forecasts of several series, or returns nil if one is missing.
-func together(ids []string, results []forecast.Result) *forecast.Fan {
+// sumForecasts sums the stored forecasts of several series, or returns nil if one is missing.
+func sumForecasts(ids []string, results []forecast.Result) *forecast.Fan {
 	var sum *forecast.Fan
 	for _, id := range ids {
 		r := resultOf(results, id)

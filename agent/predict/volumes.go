@@ -81,7 +81,7 @@ func (t *table) extendHistory() {
 	own, parent := t.history.Values, t.parent.history.Values
 	if n := len(parent) - len(own); t.hasHistory() && n > 0 && own[0] < t.rows && parent[n] > 0 {
 		t.history.Start = t.history.Start.Add(-time.Duration(n) * day)
-		t.history.Values = append(times(parent[:n], own[0]/parent[n]), own...)
+		t.history.Values = append(scale(parent[:n], own[0]/parent[n]), own...)
 	}
 }
 
@@ -154,7 +154,7 @@ func (v *volumes) forecast(ctx context.Context, days int) ([]forecast.Fan, error
 // widen adds the uncertainty about deleted rows. It is zero if all rows stay or none does, and highest in between.
 func (t *table) widen(fan *forecast.Fan) {
 	for k, q := range fan.Quantiles {
-		if half := t.doubt * float64(k+1); half > 0 {
+		if half := t.deletionError * float64(k+1); half > 0 {
 			fan.Quantiles[k].P10, fan.Quantiles[k].P90 = max(0, min(q.P10, q.P50-half)), max(q.P90, q.P50+half)
 		}
 	}

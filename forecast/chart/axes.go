@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// farthest caps the values drawn, so that sums cannot overflow.
-const farthest = 1e300
+// maxMagnitude caps the values drawn, so that sums cannot overflow.
+const maxMagnitude = 1e300
 
 // Scale returns an axis for values from lo to hi, with round ends and a round step that gives about the requested
 // number of ticks. The axis starts at zero if that wastes little space.
@@ -15,7 +15,7 @@ func Scale(lo, hi float64, marks int) (from, to, step float64) {
 	if !finite(lo) || !finite(hi) {
 		lo, hi = 0, 1
 	}
-	lo, hi = min(max(lo, -farthest), farthest), max(min(hi, farthest), -farthest)
+	lo, hi = min(max(lo, -maxMagnitude), maxMagnitude), max(min(hi, maxMagnitude), -maxMagnitude)
 	if lo > 0 && lo < 0.4*hi {
 		lo = 0
 	}

@@ -12,26 +12,26 @@ import (
 
 // Patterns that reveal a file's number and date formats, and patterns that are ambiguous.
 var (
-	spaces     = strings.NewReplacer(" ", "", "\u00a0", "", "\u202f", "", "\u2009", "", "'", "", "’", "", "−", "-")
-	grouped    = regexp.MustCompile(`^[-+−]?\d{1,3}([ \x{a0}\x{202f}\x{2009}'’]\d{3})+([.,]\d+)?$`)
-	withComma  = regexp.MustCompile(`^[-+]?(\d{1,3}(\.\d{3})+,\d+|\d{1,3}(\.\d{3}){2,}|(\d*,(\d{1,2}|\d{4,})|\d{4,},\d{3}|0,\d+)([eE][-+]?\d+)?)$`)
-	withPoint  = regexp.MustCompile(`^[-+]?(\d{1,3}(,\d{3})+\.\d+|\d{1,3}(,\d{3}){2,}|(\d*\.(\d{1,2}|\d{4,})|\d{4,}\.\d{3}|0\.\d+)([eE][-+]?\d+)?)$`)
-	twoWays    = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}[.,]\d{3}$`)
-	slashed    = regexp.MustCompile(`^(\d{1,2})[/-](\d{1,2})[/-](\d{4}|\d{2})\b`)
-	named      = regexp.MustCompile(`:\d\d(\.\d+)? ?([AP]M )?[A-Z][A-Za-z/_]{2,}$`)
-	compact    = regexp.MustCompile(`^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$`)
-	datelike   = regexp.MustCompile(`^((19|20)\d\d([-/.]\d\d?\b|[- ]?[WQ]\d|[01]\d[0-3]\d$)|\d\d?[-/.]\d\d?[-/.]\d\d)`)
-	commaSigns = strings.NewReplacer(".", "", ",", ".")
-	pointSigns = strings.NewReplacer(",", "")
+	spaces          = strings.NewReplacer(" ", "", "\u00a0", "", "\u202f", "", "\u2009", "", "'", "", "’", "", "−", "-")
+	grouped         = regexp.MustCompile(`^[-+−]?\d{1,3}([ \x{a0}\x{202f}\x{2009}'’]\d{3})+([.,]\d+)?$`)
+	withComma       = regexp.MustCompile(`^[-+]?(\d{1,3}(\.\d{3})+,\d+|\d{1,3}(\.\d{3}){2,}|(\d*,(\d{1,2}|\d{4,})|\d{4,},\d{3}|0,\d+)([eE][-+]?\d+)?)$`)
+	withPoint       = regexp.MustCompile(`^[-+]?(\d{1,3}(,\d{3})+\.\d+|\d{1,3}(,\d{3}){2,}|(\d*\.(\d{1,2}|\d{4,})|\d{4,}\.\d{3}|0\.\d+)([eE][-+]?\d+)?)$`)
+	ambiguousNumber = regexp.MustCompile(`^[-+]?[1-9]\d{0,2}[.,]\d{3}$`)
+	slashed         = regexp.MustCompile(`^(\d{1,2})[/-](\d{1,2})[/-](\d{4}|\d{2})\b`)
+	named           = regexp.MustCompile(`:\d\d(\.\d+)? ?([AP]M )?[A-Z][A-Za-z/_]{2,}$`)
+	compact         = regexp.MustCompile(`^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$`)
+	datelike        = regexp.MustCompile(`^((19|20)\d\d([-/.]\d\d?\b|[- ]?[WQ]\d|[01]\d[0-3]\d$)|\d\d?[-/.]\d\d?[-/.]\d\d)`)
+	commaSigns      = strings.NewReplacer(".", "", ",", ".")
+	pointSigns      = strings.NewReplacer(",", "")
 )
 
 // learn detects the file's number and date formats. In a comma-separated file, an ambiguous point is taken as a decimal
 // point.
 func (t *Table) learn(f Format, sample []byte, separator rune, above int) {
-	t.comma, t.sure = f.Decimal == "comma", f.Decimal == "comma" || f.Decimal == "point"
+	t.comma, t.decimalKnown = f.Decimal == "comma", f.Decimal == "comma" || f.Decimal == "point"
 	t.month, t.ordered = f.Dates == "mdy", f.Dates == "mdy" || f.Dates == "dmy"
 	r := reader(bytes.NewReader(sample), separator)
-	for i := 0; !t.sure || !t.ordered; {
+	for i := 0; !t.decimalKnown || !t.ordered; {
 		row, err := r.Read()
 		if err != nil {
 			return
@@ -49,16 +49,16 @@ func (t *Table) learn(f Format, sample []byte, separator rune, above int) {
 }
 
 func (t *Table) learnFrom(cell string, separator rune) {
-	if !t.sure && strings.ContainsAny(cell, ".,") {
+	if !t.decimalKnown && strings.ContainsAny(cell, ".,") {
 		plain := cell
 		if grouped.MatchString(cell) {
 			plain = spaces.Replace(cell)
 		}
 		switch {
 		case withComma.MatchString(plain):
-			t.comma, t.sure = true, true
-		case withPoint.MatchString(plain), separator == ',' && twoWays.MatchString(plain) && strings.Contains(plain, "."):
-			t.sure = true
+			t.comma, t.decimalKnown = true, true
+		case withPoint.MatchString(plain), separator == ',' && ambiguousNumber.MatchString(plain) && strings.Contains(plain, "."):
+			t.decimalKnown = true
 		}
 	}
 	if t.ordered || len(cell) < 6 || !strings.ContainsAny(cell[1:3], "/-") {
@@ -86,7 +86,7 @@ func (t *Table) Number(cell string) (float64, error) {
 	case "", "na", "nan", "null", "n/a", "-":
 		return math.NaN(), nil
 	}
-	if v, err := strconv.ParseFloat(cell, 64); err == nil && !t.comma && (t.sure || !strings.Contains(cell, ".")) &&
+	if v, err := strconv.ParseFloat(cell, 64); err == nil && !t.comma && (t.decimalKnown || !strings.Contains(cell, ".")) &&
 		!math.IsInf(v, 0) {
 		return v, nil
 	}
@@ -94,7 +94,7 @@ func (t *Table) Number(cell string) (float64, error) {
 	if grouped.MatchString(cell) || strings.HasPrefix(cell, "−") {
 		text = spaces.Replace(cell)
 	}
-	if !t.sure && twoWays.MatchString(text) && text == cell {
+	if !t.decimalKnown && ambiguousNumber.MatchString(text) && text == cell {
 		return 0, fmt.Errorf("%q can be read in two ways; use --decimal point or --decimal comma to specify the sign "+
 			"before the decimals", cell)
 	}

@@ -160,7 +160,7 @@ func TestNamedZones(t *testing.T) {
 	}
 	for _, zone := range []string{" EST", " CEST", " America/New_York"} {
 		if _, err := read("time,value\n2026-01-31 15:04:05" + zone + ",1\n"); err == nil ||
-			!strings.Contains(err.Error(), "distance from UTC") {
+			!strings.Contains(err.Error(), "offset from UTC") {
 			t.Errorf("%q: %v", zone, err)
 		}
 	}
@@ -221,9 +221,9 @@ func TestReadInTwoWays(t *testing.T) {
 		f    Format
 		want float64
 	}{
-		"id;time;value\na;2026-03-01;1.234\n":   {`line 2, column 3: "1.234" can be read in two ways; say with --decimal`, Format{Decimal: "comma"}, 1234},
-		"id;time;value\na;2026-03-01;1,234\n":   {`line 2, column 3: "1,234" can be read in two ways; say with --decimal`, Format{Decimal: "comma"}, 1.234},
-		"id,time,value\na,01/02/2026,3\n":       {`line 2, column 2: "01/02/2026" can be read in two ways; say with --dates`, Format{Dates: "mdy"}, 3},
+		"id;time;value\na;2026-03-01;1.234\n":   {`line 2, column 3: "1.234" can be read in two ways; use --decimal`, Format{Decimal: "comma"}, 1234},
+		"id;time;value\na;2026-03-01;1,234\n":   {`line 2, column 3: "1,234" can be read in two ways; use --decimal`, Format{Decimal: "comma"}, 1.234},
+		"id,time,value\na,01/02/2026,3\n":       {`line 2, column 2: "01/02/2026" can be read in two ways; use --dates`, Format{Dates: "mdy"}, 3},
 		"id,time,value\nGr\xf6\xdfe,2026-1-1,3": {`line 2: "Gr\xf6\xdfe" is not UTF-8; name the file's encoding with --encoding`, Format{Encoding: "windows-1252"}, 3},
 	} {
 		if _, err := read(text); err == nil || !strings.Contains(err.Error(), c.told) {

@@ -110,7 +110,7 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 		return errors.New("the file holds a header and no values")
 	}
 	for _, id := range order {
-		s, err := regular(id, byID[id])
+		s, err := resample(id, byID[id])
 		if err != nil {
 			return err
 		}
@@ -123,9 +123,9 @@ func eachLong(t *Table, c columns, byHeader bool, take func(forecast.Series) err
 
 const maxSpan = 200 * 365 * 24 * time.Hour
 
-// regular resamples values to their most frequent spacing. Several values in one step are averaged, and empty steps are
+// resample resamples values to their most frequent spacing. Several values in one step are averaged, and empty steps are
 // NaN.
-func regular(id string, rows []measured) (forecast.Series, error) {
+func resample(id string, rows []measured) (forecast.Series, error) {
 	slices.SortStableFunc(rows, func(a, b measured) int { return a.at.Compare(b.at) })
 	step := usualStep(rows)
 	start := rows[0].at

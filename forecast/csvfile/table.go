@@ -26,16 +26,16 @@ type Format struct {
 // Table reads a CSV file in any common dialect. It detects the separator and the number and date formats, and skips
 // titles above the header.
 type Table struct {
-	Header  []string
-	csv     *csv.Reader
-	unread  []string // peeked row that Read returns next
-	comma   bool     // the decimal sign is a comma
-	sure    bool     // the decimal sign is known
-	month   bool     // 01/02/2026 starts with the month
-	ordered bool     // the date order is known
-	layout  string   // layout of the last time parsed
-	counted bool     // a numeric time has been seen
-	days    bool     // numeric times are spreadsheet days
+	Header       []string
+	csv          *csv.Reader
+	unread       []string // peeked row that Read returns next
+	comma        bool     // the decimal sign is a comma
+	decimalKnown bool     // the decimal sign is known
+	month        bool     // 01/02/2026 starts with the month
+	ordered      bool     // the date order is known
+	layout       string   // layout of the last time parsed
+	counted      bool     // a numeric time has been seen
+	days         bool     // numeric times are spreadsheet days
 }
 
 // sampleSize is the number of bytes examined to detect the format.

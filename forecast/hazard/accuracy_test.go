@@ -111,7 +111,7 @@ func score(os []outcome) (auc, skill, base, mean float64) {
 
 // fitPrior learns the coefficients of other projects until a day of the calendar.
 func fitPrior(ps []project, until time.Time) *Model {
-	m := &Model{spread: shipped.spread}
+	m := &Model{spread: defaultModel.spread}
 	for i := range m.scale {
 		m.scale[i] = 1
 	}

@@ -44,7 +44,7 @@ func exposure(days, halfLife float64) float64 {
 }
 
 // decayed returns the exponentially decayed count of changes before a day.
-func (l *life) decayed(at, halfLife float64) float64 {
+func (l *tableHistory) decayed(at, halfLife float64) float64 {
 	sum := 0.0
 	for _, c := range l.changes[:l.before(at)] {
 		sum += math.Exp2((c - at) / halfLife)
@@ -53,7 +53,7 @@ func (l *life) decayed(at, halfLife float64) float64 {
 }
 
 // featuresAt computes a table's features from the data known on a day.
-func (l *life) featuresAt(at float64, a activity) [features]float64 {
+func (l *tableHistory) featuresAt(at float64, a activity) [features]float64 {
 	age := at - l.born
 	n := l.before(at)
 	since := age

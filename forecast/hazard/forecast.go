@@ -17,8 +17,8 @@ const Name = "logistic hazard"
 // AnyChange marks a table's next change of any kind.
 const AnyChange = "any change"
 
-// least is the minimum probability at which a kind of change is listed.
-const least = 0.05
+// minProbability is the minimum probability at which a kind of change is listed.
+const minProbability = 0.05
 
 // Table is an existing table. It existed at Since, which is zero if unknown.
 type Table struct {
@@ -47,14 +47,14 @@ func Forecast(events []forecast.SchemaEvent, o Options) []forecast.SchemaChange 
 		return nil
 	}
 	at := h.day(o.At)
-	basis := forecast.Basis{Model: Name, From: h.epoch, To: o.At, Backtest: shipped.backtest(h, at)}
+	basis := forecast.Basis{Model: Name, From: h.epoch, To: o.At, Backtest: defaultModel.backtest(h, at)}
 	shares := h.shares()
 	exists := map[string]bool{}
 	for _, t := range o.Tables {
 		exists[t.Name] = true
 	}
 	var out []forecast.SchemaChange
-	chances := shipped.chances(h, at)
+	chances := defaultModel.chances(h, at)
 	names := slices.SortedFunc(maps.Keys(chances), func(a, b string) int {
 		return cmp.Or(cmp.Compare(chances[b], chances[a]), cmp.Compare(a, b))
 	})
@@ -68,7 +68,7 @@ func Forecast(events []forecast.SchemaEvent, o Options) []forecast.SchemaChange 
 		out = append(out, any)
 		for _, k := range l.likeliest(shares) {
 			kind := l.next(k.name, 1-math.Pow(1-chances[name], k.share), o)
-			if kind.Probability < least {
+			if kind.Probability < minProbability {
 				break
 			}
 			kind.Because, kind.Basis = fmt.Sprintf("%.0f %% of its changes are expected to be of this kind",
@@ -80,7 +80,7 @@ func Forecast(events []forecast.SchemaEvent, o Options) []forecast.SchemaChange 
 }
 
 // next returns the forecast of a change whose probability within the window is p.
-func (l *life) next(what string, p float64, o Options) forecast.SchemaChange {
+func (l *tableHistory) next(what string, p float64, o Options) forecast.SchemaChange {
 	date := func(q float64) time.Time {
 		d := daysUntil(p, q)
 		if !(d*24 < o.Horizon.Hours()) {
@@ -94,7 +94,7 @@ func (l *life) next(what string, p float64, o Options) forecast.SchemaChange {
 }
 
 // because summarizes the table's history.
-func (l *life) because(at float64) string {
+func (l *tableHistory) because(at float64) string {
 	n := l.before(at)
 	if n == 0 {
 		return fmt.Sprintf("no change in the %.0f days that it is watched", at-max(l.born, 0))
@@ -132,7 +132,7 @@ func (h *history) shares() map[string]float64 {
 }
 
 // likeliest returns the table's shares, smoothed by the schema's, in descending order.
-func (l *life) likeliest(schema map[string]float64) []share {
+func (l *tableHistory) likeliest(schema map[string]float64) []share {
 	const prior = 5 // events
 	total := float64(prior)
 	for _, n := range l.kinds {

@@ -19,7 +19,7 @@ type Model struct {
 }
 
 // standard returns a table's features on the model's scale, after a 1 for the intercept.
-func (m *Model) standard(l *life, at float64, a activity) [size]float64 {
+func (m *Model) standard(l *tableHistory, at float64, a activity) [size]float64 {
 	out := [size]float64{1}
 	for i, v := range l.featuresAt(at, a) {
 		out[i+1] = (v - m.mean[i]) / m.scale[i]
@@ -85,9 +85,9 @@ func daysUntil(p, q float64) float64 {
 	return window * math.Pow(math.Log1p(-q)/math.Log1p(-p), 1/shape)
 }
 
-func (h *history) life(name string) *life {
+func (h *history) life(name string) *tableHistory {
 	i, ok := slices.BinarySearchFunc(h.tables, name,
-		func(l life, name string) int { return strings.Compare(l.name, name) })
+		func(l tableHistory, name string) int { return strings.Compare(l.name, name) })
 	if !ok {
 		return nil
 	}

@@ -19,11 +19,11 @@ const (
 // history is a schema's history, with times in days since epoch.
 type history struct {
 	epoch  time.Time
-	tables []life // sorted by name
+	tables []tableHistory // sorted by name
 }
 
-// life is the history of one table. Changes on the same day, such as of one migration, count as one.
-type life struct {
+// tableHistory is the history of one table. Changes on the same day, such as of one migration, count as one.
+type tableHistory struct {
 	name    string
 	born    float64
 	gone    float64 // +Inf while the table exists
@@ -41,9 +41,9 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 		since = events[0].At
 	}
 	h := &history{epoch: since.Truncate(day)}
-	byName := map[string]*life{}
+	byName := map[string]*tableHistory{}
 	for _, t := range tables {
-		l := &life{name: t.Name, born: -math.Expm1(shipped.mean[0]), gone: math.Inf(1)} // the mean age in the training data
+		l := &tableHistory{name: t.Name, born: -math.Expm1(defaultModel.mean[0]), gone: math.Inf(1)} // the mean age in the training data
 		if !t.Since.IsZero() {
 			l.born = h.day(t.Since)
 		}
@@ -56,7 +56,7 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 		at := h.day(e.At)
 		l := byName[e.Relation]
 		if l == nil {
-			l = &life{name: e.Relation, born: at, gone: math.Inf(1)}
+			l = &tableHistory{name: e.Relation, born: at, gone: math.Inf(1)}
 			byName[e.Relation] = l
 		}
 		l.gone = math.Inf(1)
@@ -82,7 +82,7 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 	for _, l := range byName {
 		h.tables = append(h.tables, *l)
 	}
-	slices.SortFunc(h.tables, func(a, b life) int {
+	slices.SortFunc(h.tables, func(a, b tableHistory) int {
 		if a.name < b.name {
 			return -1
 		}
@@ -94,16 +94,16 @@ func newHistory(events []forecast.SchemaEvent, since time.Time, tables []Table) 
 func (h *history) day(at time.Time) float64 { return at.Sub(h.epoch).Hours() / 24 }
 
 // alive reports whether the table existed at a day, as far as was known then.
-func (l *life) alive(at float64) bool { return l.born < at && at <= l.gone }
+func (l *tableHistory) alive(at float64) bool { return l.born < at && at <= l.gone }
 
 // before counts the changes before a day.
-func (l *life) before(at float64) int {
+func (l *tableHistory) before(at float64) int {
 	i, _ := slices.BinarySearch(l.changes, at)
 	return i
 }
 
 // changed reports whether a change followed within a number of days.
-func (l *life) changed(at, within float64) bool {
+func (l *tableHistory) changed(at, within float64) bool {
 	i := l.before(at)
 	return i < len(l.changes) && l.changes[i] < at+within
 }

@@ -1,9 +1,9 @@
 package hazard
 
-// shipped was trained on the migrations of five open-source applications over 14 to 20 years, at origins 45 days apart.
+// defaultModel was trained on the migrations of five open-source applications over 14 to 20 years, at origins 45 days apart.
 // Its spread was chosen by forecasting each application from the others, at origins before 2022. TestPrintPrior prints
 // the numbers.
-var shipped = Model{
+var defaultModel = Model{
 	mean: [features]float64{7.32260149, 0.99484802, 6.82937401, 0.02689182, 0.07509319, 0.25191236, -7.36393279,
 		-0.32211124, 0.01719305, -6.91741249},
 	scale: [features]float64{1.08854223, 0.66517277, 1.33571597, 0.10961592, 0.19211354, 0.35979961, 0.99064122,

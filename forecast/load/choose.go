@@ -16,9 +16,9 @@ const (
 
 // How the pool is combined. The power was chosen on the training parts of the M4, Azure and NAB series.
 const (
-	fewestSeasons = 4    // short seasons needed to mix the pool; until then, the seasonal naive is used
-	power         = 2    // weights fall with this power of the error
-	smallest      = 0.01 // added to errors, so that an error-free model does not dominate
+	minSeasons = 4    // short seasons needed to mix the pool; until then, the seasonal naive is used
+	power      = 2    // weights fall with this power of the error
+	errorFloor = 0.01 // added to errors, so that an error-free model does not dominate
 )
 
 // run is one forecast in progress, with the paths of every model at the earlier origins and at the end.
@@ -112,7 +112,7 @@ func (r *run) choose() {
 		r.model = afterShift
 	case n < 24 && m == 1:
 		r.take("naive")
-	case n < 24 || n < fewestSeasons*m:
+	case n < 24 || n < minSeasons*m:
 		r.take("seasonal-naive")
 	default:
 		r.mix()
@@ -145,7 +145,7 @@ func (r *run) medians() []float64 {
 func (r *run) weights() []float64 {
 	weights := make([]float64, len(pool))
 	for i := range pool {
-		weights[i] = 1 / math.Pow(smallest+r.relative(i), power)
+		weights[i] = 1 / math.Pow(errorFloor+r.relative(i), power)
 	}
 	floats.Scale(1/floats.Sum(weights), weights)
 	return weights

@@ -11,10 +11,10 @@ import (
 // Parameters of the two models that compare whole days (cycles). They were chosen on origins inside the training parts
 // of the M4, Azure and NAB series, and the results are not sensitive to them.
 const (
-	alikeDays  = 4   // number of similar days averaged
-	fewestDays = 5   // minimum for the regression
-	mostDays   = 60  // maximum considered, to limit the cost
-	daysRidge  = 0.3 // see ols.NewDual
+	alikeDays = 4   // number of similar days averaged
+	minDays   = 5   // minimum for the regression
+	maxDays   = 60  // maximum considered, to limit the cost
+	daysRidge = 0.3 // see ols.NewDual
 )
 
 // similarDays averages what followed the past days most similar to the last one, each shifted halfway to the last day's
@@ -28,9 +28,9 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 		end       int
 		move, off float64
 	}
-	days := make([]day, 0, mostDays)
+	days := make([]day, 0, maxDays)
 	today := p.onScale[origin-m : origin]
-	for end := origin - m; end >= m && len(days) < mostDays; end -= m {
+	for end := origin - m; end >= m && len(days) < maxDays; end -= m {
 		past := p.onScale[end-m : end]
 		d := day{end: end, move: (mean(today) - mean(past)) / 2}
 		for i, v := range past {
@@ -56,7 +56,7 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 // row per day and one regressor per step of the day.
 func nextDay(p *prepared, origin, horizon int) []float64 {
 	for _, season := range slices.Backward(p.seasons) {
-		if days := min((origin-season)/p.cycle-1, mostDays); season > 1 && days >= fewestDays {
+		if days := min((origin-season)/p.cycle-1, maxDays); season > 1 && days >= minDays {
 			return p.dayByDay(origin, horizon, season, days)
 		}
 	}
@@ -70,7 +70,7 @@ func (p *prepared) dayByDay(origin, horizon, season, days int) []float64 {
 	distances := make([]float64, (days+1)*m, (days+2)*m+horizon)
 	for i := range distances {
 		t := origin - len(distances) + i
-		distances[i] = v[t] - usual(v, t, season)
+		distances[i] = v[t] - profileAt(v, t, season)
 	}
 	rows := make([][]float64, days)
 	for i := range rows {
@@ -84,7 +84,7 @@ func (p *prepared) dayByDay(origin, horizon, season, days int) []float64 {
 			for row, w := range weights {
 				next += w * distances[(row+1)*m+i]
 			}
-			profile := usual(v, len(v), season)
+			profile := profileAt(v, len(v), season)
 			v = append(v, p.scale.clip(profile+next))
 			distances = append(distances, v[len(v)-1]-profile)
 		}

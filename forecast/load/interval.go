@@ -80,8 +80,8 @@ func (e extent) after(steps int) (least, most float64) {
 // Variability is modeled per seasonal phase if its 90th percentile over phases is at least restless times its 10th.
 // Each phase is shrunk toward the overall mean with a weight of steadySeasons.
 const (
-	restless      = 5
-	steadySeasons = 6
+	variabilityRatio = 5
+	steadySeasons    = 6
 )
 
 // findVariability measures the relative season-to-season change at each phase, if the phases differ enough. A quiet
@@ -103,7 +103,7 @@ func (p *prepared) findVariability() {
 		places[i] = (sum + steadySeasons*usual) / (counts[i] + steadySeasons)
 	}
 	spare := slices.Clone(places)
-	if !(usual > 0) || forecast.Nth(spare, m-1-m/10) < restless*forecast.Nth(spare, m/10) {
+	if !(usual > 0) || forecast.Nth(spare, m-1-m/10) < variabilityRatio*forecast.Nth(spare, m/10) {
 		return
 	}
 	for i := range places {
@@ -202,15 +202,15 @@ func (r *run) usualErrors(all []residual, without int) (usual []float64, mean fl
 	return usual, mean
 }
 
-// rare sets the fraction of changes that count as shocks: (1 - level) to this power.
-const rare = 1.5
+// shockPower sets the fraction of changes that count as shocks: (1 - level) to this power.
+const shockPower = 1.5
 
 // rough estimates half widths without a backtest, from seasonal differences relative to the local variability. It
 // widens them if the shocks are larger than a normal distribution would produce.
 func (r *run) rough() []float64 {
 	m := r.p.seasons[0]
 	level := r.level / 100
-	shock := 1 - math.Pow(1-level, rare)
+	shock := 1 - math.Pow(1-level, shockPower)
 	asNormal := forecast.NormalQuantile((1+level)/2) / forecast.NormalQuantile((1+shock)/2)
 	out := make([]float64, r.tested)
 	moves := make([]float64, 0, len(r.p.onScale))

@@ -109,9 +109,9 @@ func (m *lagSpec) at(p *prepared, origin int) (regressors, bool) {
 	return regressors{}, false
 }
 
-// usual returns the profile at step t: the mean of v at the same phase of the previous seasons. With three or more
+// profileAt returns the profile at step t: the mean of v at the same phase of the previous seasons. With three or more
 // seasons it drops the highest and the lowest, so that an outage has no effect.
-func usual(v []float64, t, season int) float64 {
+func profileAt(v []float64, t, season int) float64 {
 	var sum, n float64
 	lo, hi := math.Inf(1), math.Inf(-1)
 	for i := t - season; i >= 0 && n < profileSeasons; i -= season {
@@ -140,7 +140,7 @@ func (m *lagSpec) problem(p *prepared, y []float64, g regressors, end int) *prob
 	profile := make([]float64, len(y))
 	if g.season > 0 {
 		for t := g.season; t < end; t++ {
-			profile[t] = usual(y, t, g.season)
+			profile[t] = profileAt(y, t, g.season)
 		}
 	}
 	if m.deviation {
@@ -221,13 +221,13 @@ func (m *lagSpec) path(p *prepared, f *fitted, origin, horizon int) []float64 {
 	copy(v, y[origin-keep:origin])
 	if f.season > 0 {
 		for k := max(f.season, keep-f.first(m.deviation)); k < keep; k++ {
-			profile[k] = usual(v, k, f.season)
+			profile[k] = profileAt(v, k, f.season)
 		}
 	}
 	for k := keep; k < len(v); k++ {
 		next := f.fit.Intercept
 		if f.season > 0 {
-			profile[k] = usual(v, k, f.season)
+			profile[k] = profileAt(v, k, f.season)
 		}
 		for j, lag := range f.lags {
 			x := v[k-lag]

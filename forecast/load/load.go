@@ -73,7 +73,7 @@ func Forecast(s forecast.Series, horizon int, opt Options) (forecast.Result, err
 
 // put adds the removed trend back at a number of steps ahead.
 func (t *trend) put(step int, mean, lo, hi float64, nonNegative bool) (float64, float64, float64) {
-	gain, doubt := t.slope*float64(step), 2*t.doubt*float64(step)
+	gain, doubt := t.slope*float64(step), 2*t.slopeError*float64(step)
 	mean, lo, hi = mean+gain, lo+gain-doubt, hi+gain+doubt
 	if nonNegative {
 		return max(mean, 0), max(lo, 0), max(hi, 0)

@@ -16,8 +16,8 @@ import (
 // expected, so a 5% false positive rate is accepted. Other periods are the best of many candidates and need more. The
 // values were chosen on the training parts of the M4, Azure and NAB series.
 const (
-	likely = 1.645
-	surely = 5
+	calendarThreshold = 1.645
+	otherThreshold    = 5
 )
 
 // findSeasons detects the season lengths of values. It tests a day, then a week after removing the daily season, and
@@ -25,21 +25,21 @@ const (
 // assumed is a day or week for which the history is too short to decide, or 0.
 func findSeasons(values []float64, calendar []int) (found []int, assumed int) {
 	take := func(m int, errors float64) {
-		if p := newPeriod(values, m); p.likeness() > errors {
+		if p := newPeriod(values, m); p.significance() > errors {
 			m = p.shortest(values, errors)
-			values = without(values, m)
+			values = removeSeason(values, m)
 			found = append(found, m)
 		}
 	}
 	for i, m := range calendar {
 		shorter := len(found) == i
-		take(m, likely)
+		take(m, calendarThreshold)
 		if shorter && len(found) == i && undecided(values, m) {
 			assumed = m
 		}
 	}
 	if len(found) == 0 {
-		take(peak(values), surely)
+		take(peak(values), otherThreshold)
 	}
 	return found, assumed
 }
@@ -48,7 +48,7 @@ func findSeasons(values []float64, calendar []int) (found []int, assumed int) {
 // periods, or under two and a half if those suggest it.
 func undecided(values []float64, m int) bool {
 	n := len(values)
-	return m <= n && (n < 2*m || 2*n < 5*m && newPeriod(values, m).likeness() > likely/2)
+	return m <= n && (n < 2*m || 2*n < 5*m && newPeriod(values, m).significance() > calendarThreshold/2)
 }
 
 // period is a series prepared to test a season of a number of steps; empty for less than two periods.
@@ -86,9 +86,9 @@ func (p period) standardError() float64 {
 	return math.Sqrt(variance)
 }
 
-// likeness returns the mean autocorrelation at multiples of the period, in standard errors. It returns 0 unless the
+// significance returns the mean autocorrelation at multiples of the period, in standard errors. It returns 0 unless the
 // autocorrelation at one period is positive.
-func (p period) likeness() float64 {
+func (p period) significance() float64 {
 	if next, _ := p.at(p.steps); !(next > 0) {
 		return 0
 	}
@@ -125,8 +125,8 @@ func (p period) shortest(values []float64, errors float64) int {
 		if m%d != 0 {
 			continue
 		}
-		if sooner, _ := p.at(d); sooner > enough && newPeriod(values, d).likeness() > errors &&
-			newPeriod(without(values, d), m).likeness() <= errors {
+		if sooner, _ := p.at(d); sooner > enough && newPeriod(values, d).significance() > errors &&
+			newPeriod(removeSeason(values, d), m).significance() <= errors {
 			return d
 		}
 	}
@@ -223,8 +223,8 @@ func covariance(x, y []float64, k int) (mean float64, pairs int) {
 	return sum / float64(max(pairs, 1)), pairs
 }
 
-// without removes a season of m steps by subtracting the median at each phase.
-func without(values []float64, m int) []float64 {
+// removeSeason removes a season of m steps by subtracting the median at each phase.
+func removeSeason(values []float64, m int) []float64 {
 	x, out := detrended(values, m), slices.Clone(values)
 	same := make([]float64, 0, len(x)/m+1)
 	for phase := range m {

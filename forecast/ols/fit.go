@@ -19,8 +19,8 @@ type Fit struct {
 	Slopes    []float64
 }
 
-// centred returns the moments about the weighted means, with ridge times the sum of weights added to the diagonal.
-func (g *Gram) centred(ridge float64) (sxx *mat.SymDense, sxy, xbar []float64, ybar float64) {
+// centered returns the moments about the weighted means, with ridge times the sum of weights added to the diagonal.
+func (g *Gram) centered(ridge float64) (sxx *mat.SymDense, sxy, xbar []float64, ybar float64) {
 	p, w := g.p, g.weight()
 	data := make([]float64, p*p)
 	sxy, xbar = make([]float64, p), make([]float64, p)
@@ -44,7 +44,7 @@ func (g *Gram) Solve(ridge float64) (Fit, error) {
 	if g.p == 0 || !(g.weight() > 0) {
 		return Fit{}, ErrSingular
 	}
-	sxx, slopes, xbar, ybar := g.centred(ridge)
+	sxx, slopes, xbar, ybar := g.centered(ridge)
 	if !solve(sxx.RawSymmetric().Data, slopes) {
 		return Fit{}, ErrSingular
 	}

@@ -16,7 +16,7 @@ func (g *Gram) Regress(ridge float64) (Fit, error) {
 		return Fit{}, ErrSingular
 	}
 	p := g.p
-	sxx, sxy, xbar, ybar := g.centred(ridge)
+	sxx, sxy, xbar, ybar := g.centered(ridge)
 	var chol mat.Cholesky
 	if !chol.Factorize(sxx) || chol.Cond() > 1e14 {
 		return Fit{}, ErrSingular

@@ -63,11 +63,11 @@ func (a *alteration) saferValue(c *pg.AlterTableCmd, value *pg.Node) bool {
 		}
 	}
 	table, column := written(a.rv), ident(def.Colname)
-	a.step.say("ALTER TABLE "+table+" ADD COLUMN "+column+" "+typeText(def)+";",
+	a.step.suggest("ALTER TABLE "+table+" ADD COLUMN "+column+" "+typeText(def)+";",
 		"ALTER TABLE "+table+" ALTER COLUMN "+column+" SET DEFAULT "+expression(value)+";",
 		"UPDATE "+table+" SET "+column+" = DEFAULT WHERE "+column+" IS NULL;"+a.inBatches())
 	if notNull {
-		a.step.say(notNullSteps(table, def.Colname)...)
+		a.step.suggest(notNullSteps(table, def.Colname)...)
 	}
 	return true
 }
@@ -103,7 +103,7 @@ func (a *alteration) saferUnique(c *pg.AlterTableCmd) {
 	if len(keys) != 1 || deferred {
 		return
 	}
-	a.step.say(a.with(&pg.Node{Node: &pg.Node_AlterTableCmd{AlterTableCmd: bare}})...)
+	a.step.suggest(a.with(&pg.Node{Node: &pg.Node_AlterTableCmd{AlterTableCmd: bare}})...)
 	keys[0].Keys = []*pg.Node{pg.MakeStrNode(def.Colname)}
 	a.saferKey(keys[0], nil)
 }

@@ -78,12 +78,12 @@ func (a *alteration) apply() {
 			}
 		}
 	}
-	a.together(eased, heavy)
+	a.completeSafer(eased, heavy)
 }
 
-// together completes the safer alternative by running the other subcommands first, in a separate statement. If one of
+// completeSafer completes the safer alternative by running the other subcommands first, in a separate statement. If one of
 // those is expensive, no alternative is offered.
-func (a *alteration) together(eased []bool, heavy bool) {
+func (a *alteration) completeSafer(eased []bool, heavy bool) {
 	var rest []*pg.Node
 	drops := false
 	for i, c := range a.cmds {
@@ -257,7 +257,7 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 func (a *alteration) setNotNull(c *pg.AlterTableCmd) change {
 	a.existing(c)
 	if !a.r.neverNull(c.Name) {
-		a.step.say(notNullSteps(written(a.rv), c.Name)...)
+		a.step.suggest(notNullSteps(written(a.rv), c.Name)...)
 	}
 	return scansForNull(c.Name)
 }

@@ -28,10 +28,10 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	}
 	if to.OID != col.Type {
 		a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "of another type"})
-		a.endsEarlier(col, to)
+		a.noteSequenceType(col, to)
 	}
 	a.step.locks(AccessExclusive, a.references(a.r, col.Number)...) // their foreign keys are re-created
-	looksUp := rewrite || a.resorts(col, to)
+	looksUp := rewrite || a.rebuildsIndex(col, to)
 	// Without either, PostgreSQL does not revalidate the foreign keys.
 	a.step.on(Effect{Lock: AccessExclusive, Scan: looksUp, Check: looksUp}, a.referring(a.r, col.Number)...)
 	if rewrite && to.Kind == "d" {
@@ -49,7 +49,7 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 				continue
 			}
 			a.step.locks(AccessExclusive, a.relation(i.OID))
-			if !rewrite && (i.Expressions || def.CollClause != nil || a.resorts(tc, to)) {
+			if !rewrite && (i.Expressions || def.CollClause != nil || a.rebuildsIndex(tc, to)) {
 				e.merge(Effect{Builds: 1, Method: i.method()})
 			}
 		}
@@ -58,8 +58,8 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	}}
 }
 
-// endsEarlier notes that a serial column's sequence keeps its narrower type, unlike an identity column's.
-func (a *alteration) endsEarlier(col Column, to Type) {
+// noteSequenceType notes that a serial column's sequence keeps its narrower type, unlike an identity column's.
+func (a *alteration) noteSequenceType(col Column, to Type) {
 	for _, s := range a.r.Sequences {
 		if s.Column == col.Number && !s.Identity && to.Name == "int8" {
 			a.step.note("its sequence keeps its type, and thus its maximum: ALTER SEQUENCE " + identOf(s.Name) + " AS bigint")
@@ -147,9 +147,9 @@ func widens(typ string, from, to int32) bool {
 	return false
 }
 
-// resorts reports whether a type change without a rewrite still rebuilds a column's indexes, because the operator
+// rebuildsIndex reports whether a type change without a rewrite still rebuilds a column's indexes, because the operator
 // family changes. Expression indexes are always rebuilt.
-func (c *Catalog) resorts(col Column, to Type) bool {
+func (c *Catalog) rebuildsIndex(col Column, to Type) bool {
 	text := []string{"text", "varchar"}
 	return col.Type != to.OID && !(slices.Contains(text, c.typ(col.Type).Name) && slices.Contains(text, to.Name))
 }
@@ -185,10 +185,10 @@ func (k *classifier) alterDomain(n *pg.AlterDomainStmt) {
 		}
 	}
 	if adds {
-		k.step.say(k.st.changed(func(n *pg.Node) {
+		k.step.suggest(k.st.changed(func(n *pg.Node) {
 			c := n.GetAlterDomainStmt().Def.GetConstraint()
 			c.SkipValidation, c.InitiallyValid = true, false
 		})...)
-		k.step.say("-- and in a quiet hour, since writes wait while every row is read: ALTER DOMAIN ... VALIDATE CONSTRAINT")
+		k.step.suggest("-- and in a quiet hour, since writes wait while every row is read: ALTER DOMAIN ... VALIDATE CONSTRAINT")
 	}
 }

@@ -28,9 +28,9 @@ var severity = map[Verdict]int{Safe: 0, Careful: 1, Dangerous: 2, Fails: 3}
 // Verdict thresholds in seconds: two for how long clients are blocked, and one for how long a change waits for older
 // transactions.
 const (
-	hardlyNoticed = 1
-	tooLong       = 10
-	longWait      = 60
+	maxSafeStall   = 1
+	dangerousStall = 10
+	longWait       = 60
 )
 
 // Finding is the effect of a step on one relation at the horizon.
@@ -83,8 +83,8 @@ func Assess(steps []Step, c *Catalog, o *Outlook, day int) []Assessment {
 		at[i] = s.assess(i, c, day, median)
 	}
 	for i := range at {
-		at[i].ChangesOn, at[i].Becomes = s.turning(i, c, at[i].Verdict, day, days, median)
-		at[i].EarlyOn, _ = s.turning(i, c, at[i].Verdict, day, days, high)
+		at[i].ChangesOn, at[i].Becomes = s.nextVerdict(i, c, at[i].Verdict, day, days, median)
+		at[i].EarlyOn, _ = s.nextVerdict(i, c, at[i].Verdict, day, days, high)
 	}
 	return at
 }
@@ -109,9 +109,9 @@ const (
 // stride is the number of days between sampled verdicts. A verdict that lasts for less time can be missed.
 const stride = 28
 
-// turning finds the first day with a different verdict. It scans in strides before bisecting, because load can fall and
+// nextVerdict finds the first day with a different verdict. It scans in strides before bisecting, because load can fall and
 // the verdict is not monotonic.
-func (o *scriptCosts) turning(i int, c *Catalog, now Verdict, day, days, point int) (time.Time, Verdict) {
+func (o *scriptCosts) nextVerdict(i int, c *Catalog, now Verdict, day, days, point int) (time.Time, Verdict) {
 	verdict := func(d int) Verdict { return o.assess(i, c, d, point).Verdict }
 	if v := verdict(day); v != now && day < days { // the 90th percentile already differs
 		return o.Now.AddDate(0, 0, day), v
@@ -169,7 +169,7 @@ func (o *scriptCosts) assess(i int, c *Catalog, day, point int) Assessment {
 	h := o.at(day)[i]
 	a.Disk, a.WAL = h.own[point].disk, h.own[point].wal
 	a.ReplicaLag = a.WAL / o.Rates.Replay
-	for _, e := range o.steps[i].felt() {
+	for _, e := range o.steps[i].clientEffects() {
 		f := o.finding(c, e, o.steps[i].GivesUp, day, point, h)
 		a.Findings = append(a.Findings, f)
 		a.worse(f.Verdict, f.Because)
@@ -269,7 +269,7 @@ func (o *Outlook) costs(s Step, day int) (sum [3]cost) {
 
 // wait is the longest expected wait for the step's locks.
 func (o *Outlook) wait(s Step) (longest float64) {
-	for _, e := range s.felt() {
+	for _, e := range s.clientEffects() {
 		longest = max(longest, o.waitFor(e, s.GivesUp).Mean)
 	}
 	return longest
@@ -344,11 +344,11 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 	switch {
 	case !f.Known && f.Work() != "metadata" && f.Work() != "new files":
 		return Careful, "the size of " + f.Relation.Name + " is not known"
-	case stall <= hardlyNoticed && !givesUp:
+	case stall <= maxSafeStall && !givesUp:
 		return Safe, ""
 	case known(o.FreeConnections) && f.Queued > o.FreeConnections:
 		return Dangerous, blocked + crowd + fmt.Sprintf(", and %.0f connections are free", o.FreeConnections)
-	case stall > tooLong && !unused:
+	case stall > dangerousStall && !unused:
 		return Dangerous, blocked + crowd
 	case givesUp:
 		return Careful, fmt.Sprintf("by experience, transactions hold %s for longer than lock_timeout, %s: it gives up then, "+

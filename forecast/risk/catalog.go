@@ -158,17 +158,17 @@ func (s *Script) Catalog(ctx context.Context,
 	if err := s.assessable(); err != nil {
 		return nil, err
 	}
-	return s.facts(ctx, query, s.searchPath())
+	return s.readCatalog(ctx, query, s.searchPath())
 }
 
-// facts reads the catalog entries for everything that the script names, searching the schemas in path first. Relations
+// readCatalog reads the catalog entries for everything that the script names, searching the schemas in path first. Relations
 // that appear only inside procedural code are left out of Named, because the words may not refer to them.
-func (s *Script) facts(ctx context.Context, query querier, path []string) (*Catalog, error) {
+func (s *Script) readCatalog(ctx context.Context, query querier, path []string) (*Catalog, error) {
 	relations, types, functions := s.Names()
-	names := slices.Concat(relations, s.spoken())
+	names := slices.Concat(relations, s.namesInCode())
 	for _, name := range names[:len(names):len(names)] {
 		for _, schema := range path {
-			names = append(names, within(schema, name))
+			names = append(names, qualify(schema, name))
 		}
 	}
 	rows, err := query(ctx, CatalogSQL, array(names), array(types), array(functions))
@@ -181,7 +181,7 @@ func (s *Script) facts(ctx context.Context, query querier, path []string) (*Cata
 	}
 	for _, name := range relations {
 		for _, schema := range slices.Backward(path) {
-			if oid := c.Named[within(schema, name)]; oid != 0 {
+			if oid := c.Named[qualify(schema, name)]; oid != 0 {
 				c.Named[name] = oid
 			}
 		}
@@ -243,8 +243,8 @@ func (r *Relation) system() bool {
 	return r != nil && (strings.HasPrefix(r.Name, "pg_catalog.") || strings.HasPrefix(r.Name, "information_schema."))
 }
 
-// within qualifies a to_regclass name with a schema, unless it has one.
-func within(schema, name string) string {
+// qualify qualifies a to_regclass name with a schema, unless it has one.
+func qualify(schema, name string) string {
 	if strings.Contains(name, `"."`) {
 		return name
 	}

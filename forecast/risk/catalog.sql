@@ -1,6 +1,6 @@
--- What the catalog says of the relations, types and functions that a script names ($1, $2, $3), and of the relations
--- that hang together with them: the tables of indexes, parents and partitions, both ends of foreign keys, the views
--- that read them, and the tables that use a domain or are made of a composite type.
+-- Catalog entries for the relations, types and functions that a script names ($1, $2, $3), and for related relations:
+-- the tables of indexes, parents and partitions, both ends of foreign keys, dependent views, and tables that use a
+-- domain or a composite type.
 WITH RECURSIVE named AS (
   SELECT k AS name, pg_catalog.to_regclass(k)::oid AS oid FROM pg_catalog.unnest($1::text[]) k),
 types AS (

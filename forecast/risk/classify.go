@@ -25,7 +25,7 @@ func (s *Script) Classify(c *Catalog) ([]Step, error) {
 	var steps []Step
 	for i, at := range s.places() {
 		st := s.statements[i]
-		if companion(st.node) {
+		if isAuxiliary(st.node) {
 			continue
 		}
 		step := Step{Text: st.text, Group: at.group, GivesUp: at.givesUp}

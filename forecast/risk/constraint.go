@@ -92,8 +92,8 @@ func (a *alteration) replacing(con *pg.Constraint, name string) []string {
 func (a *alteration) saferConstraint(con *pg.Constraint, words ...string) {
 	unproved, name := proto.Clone(con).(*pg.Constraint), a.nameOf(con, words...)
 	unproved.SkipValidation, unproved.InitiallyValid = true, false
-	a.step.say(a.replacing(unproved, name)...)
-	a.step.say("ALTER TABLE " + written(a.rv) + " VALIDATE CONSTRAINT " + ident(name) + ";")
+	a.step.suggest(a.replacing(unproved, name)...)
+	a.step.suggest("ALTER TABLE " + written(a.rv) + " VALIDATE CONSTRAINT " + ident(name) + ";")
 }
 
 // addForeignKey checks every row and blocks writes to both tables.
@@ -139,9 +139,9 @@ func (a *alteration) useIndex(con *pg.Constraint) change {
 	if len(nullable) > 0 {
 		a.step.note("its columns may hold NULL according to the catalog, so every row is checked")
 		for _, c := range nullable {
-			a.step.say(notNullSteps(written(a.rv), c)...)
+			a.step.suggest(notNullSteps(written(a.rv), c)...)
 		}
-		a.step.say(a.replacing(proto.Clone(con).(*pg.Constraint), con.Conname)...)
+		a.step.suggest(a.replacing(proto.Clone(con).(*pg.Constraint), con.Conname)...)
 	}
 	return each(Effect{Scan: len(nullable) > 0}, false)
 }
@@ -184,14 +184,14 @@ func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
 	if _, taken := a.r.index(name); taken { // taken by the key being replaced
 		index = withSuffix(name, "_new")
 	}
-	a.step.say(deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: &pg.IndexStmt{Idxname: index, Relation: a.rv,
+	a.step.suggest(deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: &pg.IndexStmt{Idxname: index, Relation: a.rv,
 		AccessMethod: "btree", IndexParams: elements(columns), IndexIncludingParams: elements(parts(con.Including)),
 		NullsNotDistinct: con.NullsNotDistinct, Options: con.Options, TableSpace: con.Indexspace, Unique: true,
 		Concurrent: true}}})...)
 	for _, c := range nullable {
-		a.step.say(notNullSteps(written(a.rv), c)...)
+		a.step.suggest(notNullSteps(written(a.rv), c)...)
 	}
-	a.step.say(a.replacing(&pg.Constraint{Contype: con.Contype, Indexname: index, Deferrable: con.Deferrable,
+	a.step.suggest(a.replacing(&pg.Constraint{Contype: con.Contype, Indexname: index, Deferrable: con.Deferrable,
 		Initdeferred: con.Initdeferred}, name)...)
 }
 

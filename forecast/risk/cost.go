@@ -35,8 +35,8 @@ var DefaultRates = Rates{Scan: 300e6, Lookup: 1e6, Rewrite: 60e6, Index: 8e6, Ch
 // instant is the duration of a catalog change in seconds.
 const instant = 0.01
 
-// handful is the row count up to which any index build is negligible.
-const handful = 2000
+// negligibleRows is the row count up to which any index build is negligible.
+const negligibleRows = 2000
 
 // cost is an effect's duration in seconds, and its bytes on disk and in the WAL. seconds excludes an index build with
 // the access method untimed.
@@ -56,7 +56,7 @@ func (r Rates) costOf(e Effect, t Table, rows, factor float64) cost {
 		oneIndex = index / float64(n)
 	}
 	c := cost{seconds: instant + r.seconds(e.work(t, rows, factor))}
-	if rows > handful {
+	if rows > negligibleRows {
 		c.untimed = e.untimed()
 	}
 	switch {

@@ -66,7 +66,7 @@ func (k *classifier) saferPartition(n *pg.CreateStmt, above *Relation, parent *p
 	if slices.ContainsFunc(above.Sequences, func(s Sequence) bool { return s.Identity }) { // a partition uses its parent's identity
 		table[0] = strings.Replace(table[0], "INCLUDING ALL", "INCLUDING ALL EXCLUDING IDENTITY", 1)
 	}
-	k.step.say(table[0], attached[0])
+	k.step.suggest(table[0], attached[0])
 }
 
 // createView locks the view that it replaces.

@@ -44,7 +44,7 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 	}
 	own, _ := first(r.Table.Indexes, func(i Index) bool { return i.OID == r.OID })
 	if own.Identity {
-		k.step.say("ALTER TABLE " + r.Table.ident() + " REPLICA IDENTITY FULL; -- or another index, before this one goes")
+		k.step.suggest("ALTER TABLE " + r.Table.ident() + " REPLICA IDENTITY FULL; -- or another index, before this one goes")
 	}
 	if n.Concurrent {
 		k.step.Command, k.step.Waits = "DROP INDEX CONCURRENTLY", true
@@ -52,7 +52,7 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 		if own.Identity {
 			k.step.note("the index is the replica identity of " + r.Table.Name +
 				", which the agent publishes: UPDATE and DELETE fail while this waits")
-			k.step.say(k.st.changed(func(*pg.Node) {})...)
+			k.step.suggest(k.st.changed(func(*pg.Node) {})...)
 		}
 		return
 	}
@@ -68,7 +68,7 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 		return slices.ContainsFunc(o.Constraints, func(f Constraint) bool { return f.Type == "f" && f.Index == r.OID })
 	})
 	if r.Kind == "i" && !needed { // CONCURRENTLY allows only one index and no CASCADE
-		k.step.say(k.st.changed(func(n *pg.Node) {
+		k.step.suggest(k.st.changed(func(n *pg.Node) {
 			s := n.GetDropStmt()
 			s.Concurrent, s.Behavior, s.Objects = true, pg.DropBehavior_DROP_RESTRICT, []*pg.Node{o}
 		})...)
@@ -87,12 +87,12 @@ func (k *classifier) dropRelation(n *pg.DropStmt, r *Relation) {
 		k.step.locks(AccessExclusive, slices.Concat(k.withIndexes(t), k.sequences(t), k.references(t, 0))...)
 	}
 	k.step.locks(AccessExclusive, k.ancestors(r)...)
-	k.step.locks(AccessExclusive, k.takenAlong(n.Behavior, r, r)...)
+	k.step.locks(AccessExclusive, k.cascadedTables(n.Behavior, r, r)...)
 }
 
-// takenAlong returns the tables, except those in but, whose foreign keys reference r and which CASCADE therefore
+// cascadedTables returns the tables, except those in but, whose foreign keys reference r and which CASCADE therefore
 // affects.
-func (k *classifier) takenAlong(b pg.DropBehavior, r *Relation, but ...*Relation) (out []*Relation) {
+func (k *classifier) cascadedTables(b pg.DropBehavior, r *Relation, but ...*Relation) (out []*Relation) {
 	for _, o := range k.referring(r, 0) {
 		if !slices.Contains(but, o) && k.step.cascades(b, "a foreign key of "+o.Name+" refers to "+r.Name) {
 			out = append(out, o)

@@ -19,8 +19,8 @@ var foreseen = map[string]Effect{
 	"add_partition":   {Lock: AccessExclusive},
 }
 
-// entry is the approximate size of an index entry, used to estimate a table's number of indexes.
-const entry = 30
+// indexEntryBytes is the approximate size of an index entry, used to estimate a table's number of indexes.
+const indexEntryBytes = 30
 
 // Foreseen assesses a kind of change on a table at a future day, from the outlook alone; ok is false for a kind
 // without a usual statement.
@@ -31,7 +31,7 @@ func Foreseen(kind, relation string, o *Outlook, day int) (a Assessment, ok bool
 	}
 	t := o.Tables[relation]
 	e.Relation = &Relation{OID: 1, Name: relation, Kind: "r",
-		Indexes: make([]Index, int(t.Index/max(t.Rows*entry, 1)+0.5))}
+		Indexes: make([]Index, int(t.Index/max(t.Rows*indexEntryBytes, 1)+0.5))}
 	return Assess([]Step{{Command: kind, Effects: []Effect{e}}}, &Catalog{Relations: []*Relation{e.Relation}}, o,
 		day)[0], true
 }

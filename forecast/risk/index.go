@@ -36,7 +36,7 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 	if r.Kind != "p" || !n.Relation.Inh { // inheritance children get no index
 		k.step.on(build, r)
 		if r.Kind != "p" {
-			k.step.say(k.st.changed(func(n *pg.Node) { n.GetIndexStmt().Concurrent = true })...)
+			k.step.suggest(k.st.changed(func(n *pg.Node) { n.GetIndexStmt().Concurrent = true })...)
 		}
 		return
 	}
@@ -121,8 +121,8 @@ func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 		}
 		return
 	}
-	k.step.say("DROP INDEX CONCURRENTLY " + identOf(old.Name) + ";")
-	k.step.say(k.st.changed(func(n *pg.Node) { n.GetIndexStmt().Concurrent = true })...)
+	k.step.suggest("DROP INDEX CONCURRENTLY " + identOf(old.Name) + ";")
+	k.step.suggest(k.st.changed(func(n *pg.Node) { n.GetIndexStmt().Concurrent = true })...)
 }
 
 // perPartition suggests the safer alternative for a partitioned table: an index on ONLY each partitioned table, a
@@ -133,7 +133,7 @@ func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 	names := map[*Relation]string{} // qualified index names
 	for _, t := range k.below(r, wanted) {
 		if len(k.step.Safer) > 8 { // four partitions
-			k.step.say("-- and so on for every partition")
+			k.step.suggest("-- and so on for every partition")
 			return
 		}
 		attached := func(i Index) bool { return i.Parent != 0 && i.Parent == begun.OID }
@@ -149,14 +149,14 @@ func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 		if own, has := t.match(wanted); has && t != r {
 			names[t] = identOf(own.Name)
 		} else if t != r || begun.OID == 0 {
-			k.step.say(k.st.changed(func(n *pg.Node) {
+			k.step.suggest(k.st.changed(func(n *pg.Node) {
 				s := n.GetIndexStmt()
 				s.Idxname, s.Concurrent, s.Relation.Inh = index, t.Kind != "p", t.Kind != "p"
 				s.Relation.Schemaname, s.Relation.Relname = schema, table
 			})...)
 		}
 		if t != r {
-			k.step.say("ALTER INDEX " + names[k.relation(t.Parents[0])] + " ATTACH PARTITION " + names[t] + ";")
+			k.step.suggest("ALTER INDEX " + names[k.relation(t.Parents[0])] + " ATTACH PARTITION " + names[t] + ";")
 		}
 	}
 }
@@ -214,7 +214,7 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 		k.step.locks(AccessExclusive, r)
 	}
 	k.step.note("reads wait too: planning a query looks at every index of its table")
-	k.step.say(k.st.changed(func(n *pg.Node) {
+	k.step.suggest(k.st.changed(func(n *pg.Node) {
 		s := n.GetReindexStmt()
 		s.Params = append(s.Params, &pg.Node{Node: &pg.Node_DefElem{DefElem: &pg.DefElem{Defname: "concurrently"}}})
 	})...)

@@ -13,12 +13,12 @@ type Measured struct {
 }
 
 const (
-	// shortest is the duration in seconds below which a measurement is mostly noise.
-	shortest = 0.1
-	// farthest caps the ratio between a measurement and its expected value.
-	farthest = 4
-	// remembered caps the weight of earlier measurements, so that rates follow a host that has changed.
-	remembered = 4
+	// minSeconds is the duration in seconds below which a measurement is mostly noise.
+	minSeconds = 0.1
+	// maxRatio caps the ratio between a measurement and its expected value.
+	maxRatio = 4
+	// maxMeasurements caps the weight of earlier measurements, so that rates follow a host that has changed.
+	maxMeasurements = 4
 )
 
 // Learn corrects the rates with the measurements made since calibration, oldest first. Each rate becomes roughly the
@@ -30,16 +30,16 @@ func (r Rates) Learn(all []Measured) Rates {
 	var seen [kinds]float64 // number of measurements behind each rate
 	for _, m := range all {
 		expected, took := r.seconds(m.Work), m.Seconds-instant
-		if m.Seconds < shortest || m.At.Before(since) || !(expected > 0) || math.IsInf(expected, 0) {
+		if m.Seconds < minSeconds || m.At.Before(since) || !(expected > 0) || math.IsInf(expected, 0) {
 			continue
 		}
-		off := min(max(expected/took, 1/float64(farthest)), farthest)
+		off := min(max(expected/took, 1/float64(maxRatio)), maxRatio)
 		for i, p := range r.pairs(m.Work) {
 			share := p.seconds() / expected
 			if share == 0 {
 				continue
 			}
-			*p.rate *= math.Pow(off, share/(min(seen[i], remembered-1)+2))
+			*p.rate *= math.Pow(off, share/(min(seen[i], maxMeasurements-1)+2))
 			seen[i] += share
 			r.corrected[i] = m.At
 		}

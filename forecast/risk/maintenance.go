@@ -20,7 +20,7 @@ func (k *classifier) refresh(n *pg.RefreshMatViewStmt) {
 	k.step.on(Effect{Lock: AccessExclusive, Rewrite: !n.SkipData, Fresh: n.SkipData}, r)
 	k.step.locks(AccessExclusive, k.indexes(r)...)
 	if slices.ContainsFunc(r.Indexes, func(i Index) bool { return i.Unique && i.Whole && !i.Expressions }) {
-		k.step.say(k.st.changed(func(n *pg.Node) { n.GetRefreshMatViewStmt().Concurrent = true })...)
+		k.step.suggest(k.st.changed(func(n *pg.Node) { n.GetRefreshMatViewStmt().Concurrent = true })...)
 	}
 }
 

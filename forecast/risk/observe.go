@@ -108,10 +108,10 @@ func (s *snapshot) committed() *snapshot {
 	return next
 }
 
-// seen returns a statement's observed effects on existing relations. A new file means a rewrite. An index with a new
+// observedEffects returns a statement's observed effects on existing relations. A new file means a rewrite. An index with a new
 // OID but an old file was reused, not built. The copied rows of a large table are treated as a sample, unless they are
 // known to include all changed rows.
-func seen(was, now *snapshot, c *Catalog) map[uint32]Effect {
+func observedEffects(was, now *snapshot, c *Catalog) map[uint32]Effect {
 	files := map[uint32]bool{}
 	for _, r := range was.relations {
 		files[r.File] = true

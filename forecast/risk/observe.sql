@@ -1,6 +1,5 @@
--- With true of all relations, otherwise of those that this session holds: what shows afterwards that a statement has
--- touched a relation: its name, its columns, its file, the rows read from it and changed, and the locks that this
--- session holds.
+-- The properties that show whether a statement touched a relation: its name, columns, file, rows read and changed, and
+-- this session's locks. Covers all relations if $1 is true, otherwise those that this session has locked.
 SELECT pg_catalog.json_build_object(
   'relations', (SELECT coalesce(pg_catalog.json_agg(pg_catalog.json_build_object('oid', c.oid::int8,
     'name', n.nspname || '.' || c.relname, 'kind', c.relkind,

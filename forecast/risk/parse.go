@@ -25,7 +25,7 @@ type statement struct {
 	text   string
 	offset int
 	node   *pg.Node
-	newer  newer
+	newer  pg18Syntax
 	end    int    // byte offset of its end
 	data   string // the rows that follow COPY ... FROM STDIN
 }
@@ -37,7 +37,7 @@ func Parse(sql string) (*Script, error) {
 	if err != nil {
 		if plain, rows, ok := forPsql(sql); ok {
 			if s, err = parse(plain); err == nil {
-				err = s.take(sql, rows)
+				err = s.attachCopyData(sql, rows)
 			}
 		}
 	}
@@ -53,7 +53,7 @@ func Parse(sql string) (*Script, error) {
 // assessable rejects scripts that contain no explicit change. Such scripts can still be run, because a SELECT may call
 // a function that modifies data.
 func (s *Script) assessable() error {
-	if slices.ContainsFunc(s.statements, func(st *statement) bool { return !companion(st.node) }) {
+	if slices.ContainsFunc(s.statements, func(st *statement) bool { return !isAuxiliary(st.node) }) {
 		return nil
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "there is no schema change to assess").
@@ -72,7 +72,7 @@ func parse(sql string) (*Script, error) {
 			continue
 		}
 		at := from + strings.Index(sql[from:], text)
-		if err := nothing(sql, from, at); err != nil {
+		if err := checkNoStatement(sql, from, at); err != nil {
 			return nil, err
 		}
 		from = at + len(text)
@@ -87,7 +87,7 @@ func parse(sql string) (*Script, error) {
 			s.statements = append(s.statements, st)
 		}
 	}
-	return s, nothing(sql, from, len(sql))
+	return s, checkNoStatement(sql, from, len(sql))
 }
 
 // comments returns the length of a statement's leading comments, which would otherwise represent it in a report.
@@ -105,9 +105,9 @@ func comments(text string) int {
 	return 0
 }
 
-// nothing checks that there is no statement between two offsets. The splitter skips statements without a keyword, such
+// checkNoStatement checks that there is no statement between two offsets. The splitter skips statements without a keyword, such
 // as one whose first word is misspelled.
-func nothing(sql string, from, to int) error {
+func checkNoStatement(sql string, from, to int) error {
 	between := sql[from:to]
 	if strings.Trim(between, "; \t\r\n") == "" {
 		return nil
@@ -119,11 +119,11 @@ func nothing(sql string, from, to int) error {
 }
 
 // read parses one statement with the PostgreSQL 17 grammar, falling back to the additions of 18.
-func read(text string) (*pg.Node, newer, error) {
+func read(text string) (*pg.Node, pg18Syntax, error) {
 	tree, err := pgquery.Parse(text)
-	var n newer
+	var n pg18Syntax
 	if err != nil {
-		plain, found, ok := older(text)
+		plain, found, ok := downgradeSyntax(text)
 		if !ok {
 			return nil, n, err
 		}
@@ -139,8 +139,8 @@ func read(text string) (*pg.Node, newer, error) {
 	return tree.Stmts[0].Stmt, n, nil
 }
 
-// companion reports whether a statement is auxiliary, such as BEGIN, SET or SELECT, rather than a change.
-func companion(n *pg.Node) bool {
+// isAuxiliary reports whether a statement is auxiliary, such as BEGIN, SET or SELECT, rather than a change.
+func isAuxiliary(n *pg.Node) bool {
 	switch n.Node.(type) {
 	case *pg.Node_TransactionStmt, *pg.Node_VariableSetStmt, *pg.Node_VariableShowStmt, *pg.Node_SelectStmt,
 		*pg.Node_ExplainStmt:
@@ -216,8 +216,8 @@ func (s *Script) Names() (relations, types, functions []string) {
 	return relations, types, functions
 }
 
-// spoken returns words in DO blocks and function bodies that may be names of relations.
-func (s *Script) spoken() (out []string) {
+// namesInCode returns words in DO blocks and function bodies that may be names of relations.
+func (s *Script) namesInCode() (out []string) {
 	for _, st := range s.statements {
 		n := st.node
 		if n.GetDoStmt() == nil && n.GetCreateFunctionStmt() == nil {

@@ -14,7 +14,7 @@ func TestSpoken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if names := script.spoken(); !slices.Contains(names, `"t"`) {
+		if names := script.namesInCode(); !slices.Contains(names, `"t"`) {
 			t.Errorf("%s: %q", constant, names)
 		}
 	}

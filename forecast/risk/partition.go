@@ -49,12 +49,12 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	}
 	if check := boundCheck(a.r, p.Bound); check != "" && !a.proves(child, a.r, p.Bound) {
 		name := ident(withSuffix(p.Name.Relname, "_bound"))
-		a.step.say("ALTER TABLE "+table+" ADD CONSTRAINT "+name+" CHECK ("+check+") NOT VALID;",
+		a.step.suggest("ALTER TABLE "+table+" ADD CONSTRAINT "+name+" CHECK ("+check+") NOT VALID;",
 			"ALTER TABLE "+table+" VALIDATE CONSTRAINT "+name+";")
-		a.step.say(a.with(a.cmds...)...)
-		a.step.say("ALTER TABLE " + table + " DROP CONSTRAINT " + name + ";")
+		a.step.suggest(a.with(a.cmds...)...)
+		a.step.suggest("ALTER TABLE " + table + " DROP CONSTRAINT " + name + ";")
 	} else if len(missing)+len(foreign) > 0 {
-		a.step.say(a.with(a.cmds...)...)
+		a.step.suggest(a.with(a.cmds...)...)
 	}
 	return onParent
 }
@@ -79,7 +79,7 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 	}
 	con := a.r.keyOf(i)
 	if con == nil {
-		a.step.say("CREATE " + unique + "INDEX CONCURRENTLY ON " + table + " USING " + i.using() + ";")
+		a.step.suggest("CREATE " + unique + "INDEX CONCURRENTLY ON " + table + " USING " + i.using() + ";")
 		return
 	}
 	words := "pkey"
@@ -87,13 +87,13 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 		words = strings.Join(a.r.names(con.Columns), "_") + "_key"
 	}
 	name := ident(rv.Relname + "_" + words)
-	a.step.say("CREATE UNIQUE INDEX CONCURRENTLY " + name + " ON " + table + " USING " + i.using() + ";")
+	a.step.suggest("CREATE UNIQUE INDEX CONCURRENTLY " + name + " ON " + table + " USING " + i.using() + ";")
 	for _, column := range a.r.names(i.Columns) {
 		if con.Type == "p" && !child.neverNull(column) {
-			a.step.say(notNullSteps(table, column)...)
+			a.step.suggest(notNullSteps(table, column)...)
 		}
 	}
-	a.step.say("ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + con.key() + " USING INDEX " + name + con.Deferral + ";")
+	a.step.suggest("ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + con.key() + " USING INDEX " + name + con.Deferral + ";")
 }
 
 // missingIndexes returns the parent's indexes that child has no match for.
@@ -124,7 +124,7 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 	tree, err := pgquery.Parse(alter + " ADD CONSTRAINT " + ident(name) + " " + f.Foreign + " NOT VALID")
 	other := a.relation(f.References)
 	if err != nil || other == nil || other.Name == hidden {
-		a.step.say("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
+		a.step.suggest("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
 		return
 	}
 	walk(tree.Stmts[0].Stmt, func(m any) {
@@ -132,8 +132,8 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 			con.Pktable.Schemaname, con.Pktable.Relname, _ = strings.Cut(other.Name, ".")
 		}
 	})
-	a.step.say(deparsed(tree.Stmts[0].Stmt)...)
-	a.step.say(alter + " VALIDATE CONSTRAINT " + ident(name) + ";")
+	a.step.suggest(deparsed(tree.Stmts[0].Stmt)...)
+	a.step.suggest(alter + " VALIDATE CONSTRAINT " + ident(name) + ";")
 }
 
 // proves reports whether a table's valid CHECK constraints imply a partition bound.
@@ -209,7 +209,7 @@ func (a *alteration) detach(c *pg.AlterTableCmd) change {
 		lock, a.step.Waits = ShareUpdateExclusive, true
 		a.step.note("it waits for every transaction that may use the partition, and is left to FINALIZE if it is interrupted")
 	} else if a.r.Default == 0 {
-		a.step.say(a.st.changed(func(n *pg.Node) {
+		a.step.suggest(a.st.changed(func(n *pg.Node) {
 			n.GetAlterTableStmt().Cmds[0].GetAlterTableCmd().Def.GetPartitionCmd().Concurrent = true
 		})...)
 	}

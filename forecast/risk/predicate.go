@@ -140,12 +140,12 @@ func sameConstant(a, b string, zone *time.Location) bool {
 		y, err := strconv.ParseFloat(b, 64)
 		return err == nil && x == y
 	}
-	x, y := moment(a, zone), moment(b, zone)
+	x, y := parseTime(a, zone), parseTime(b, zone)
 	return !x.IsZero() && x.Equal(y)
 }
 
-// moment parses a constant as a time, or returns zero.
-func moment(s string, zone *time.Location) time.Time {
+// parseTime parses a constant as a time, or returns zero.
+func parseTime(s string, zone *time.Location) time.Time {
 	for _, l := range layouts {
 		if t, err := time.ParseInLocation(l, s, zone); err == nil {
 			return t

@@ -12,9 +12,9 @@ var (
 	metaCommand   = regexp.MustCompile(`^\s*\\([a-z!?]+)`)
 )
 
-// unseen lists the psql meta-commands that include other SQL or redirect later statements. A script that uses them
+// unsupportedMetaCommands lists the psql meta-commands that include other SQL or redirect later statements. A script that uses them
 // cannot be analyzed.
-var unseen = map[string]bool{"i": true, "ir": true, "include": true, "include_relative": true, "c": true,
+var unsupportedMetaCommands = map[string]bool{"i": true, "ir": true, "include": true, "include_relative": true, "c": true,
 	"connect": true, "gexec": true, "copy": true,
 	"if": true, "elif": true, "else": true, "endif": true}
 
@@ -70,8 +70,8 @@ func forPsql(sql string) (plain string, rows []rowsOf, ok bool) {
 	return out.String(), rows, ok
 }
 
-// take attaches the data to each COPY, and rejects a script that only psql can run.
-func (s *Script) take(sql string, rows []rowsOf) error {
+// attachCopyData attaches the data to each COPY, and rejects a script that only psql can run.
+func (s *Script) attachCopyData(sql string, rows []rowsOf) error {
 	s.psql = true
 	for _, r := range rows {
 		for _, st := range s.statements {
@@ -81,7 +81,7 @@ func (s *Script) take(sql string, rows []rowsOf) error {
 		}
 	}
 	for line := range strings.Lines(sql) {
-		if m := metaCommand.FindStringSubmatch(line); m != nil && unseen[m[1]] {
+		if m := metaCommand.FindStringSubmatch(line); m != nil && unsupportedMetaCommands[m[1]] {
 			return sqlerr.New(sqlerr.FeatureNotSupported, "what psql's command \\%s does cannot be read here", m[1]).
 				WithHint("Replace it with the SQL that it would run.")
 		}

@@ -38,23 +38,23 @@ const (
 
 // rehearsal is the trial run of a script on a copy.
 type rehearsal struct {
-	rules   *classifier
-	db      Scratch
-	all     *Catalog // all preexisting relations that the script touches, in their original state
-	start   *snapshot
-	now     *snapshot
-	names   string // cache key of the current catalog
-	inBlock bool
-	stopped string // why the trial run stopped
-	doubt   string // first untried statement; later ones may lack its objects
-	steps   []Step
+	rules        *classifier
+	db           Scratch
+	all          *Catalog // all preexisting relations that the script touches, in their original state
+	start        *snapshot
+	now          *snapshot
+	names        string // cache key of the current catalog
+	inBlock      bool
+	stopped      string // why the trial run stopped
+	firstUntried string // first untried statement; later ones may lack its objects
+	steps        []Step
 }
 
 // Rehearse runs a script on a copy of its database and returns each statement's effects. It combines the rules of
 // Classify, applied to the catalog as it is before each statement, with observations of the copy. c is the catalog for
 // the script's Names before it runs; afterward it contains the relations of all steps.
 func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, error) {
-	trial, cancel := context.WithTimeout(ctx, s.patience())
+	trial, cancel := context.WithTimeout(ctx, s.timeout())
 	defer cancel()
 	r := &rehearsal{rules: &classifier{Catalog: c, made: map[string]bool{}}, db: db, all: c}
 	for name := range c.Named { // a name that the script drops or renames is not a user error
@@ -74,7 +74,7 @@ func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, 
 		if err != nil && ctx.Err() == nil && trial.Err() != nil {
 			err = nil
 			r.stopped = fmt.Sprintf("the copy on which the script is tried was not done with it after %.0f s",
-				s.patience().Seconds())
+				s.timeout().Seconds())
 		}
 		if err == nil && r.stopped != "" && len(r.steps) == told && st.node.GetTransactionStmt() == nil {
 			err = r.statement(ctx, st, at)
@@ -87,7 +87,7 @@ func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, 
 	return r.steps, nil
 }
 
-func (s *Script) patience() time.Duration {
+func (s *Script) timeout() time.Duration {
 	return rehearsalTime + time.Duration(len(s.statements))*perStatement
 }
 
@@ -103,8 +103,8 @@ func (r *rehearsal) perform(ctx context.Context, st *statement, at place) error 
 	return err
 }
 
-// worded formats an error with the first line of its detail.
-func worded(e *sqlerr.Error) string {
+// errorText formats an error with the first line of its detail.
+func errorText(e *sqlerr.Error) string {
 	detail, _, more := strings.Cut(e.Detail, "\n")
 	if detail == "" {
 		return e.Message
@@ -134,9 +134,9 @@ func (r *rehearsal) statement(ctx context.Context, st *statement, at place) erro
 		r.steps = append(r.steps, step)
 		return err
 	}
-	r.rules.lost = r.rules.lost || step.Fails != "" || r.doubt != ""
+	r.rules.lost = r.rules.lost || step.Fails != "" || r.firstUntried != ""
 	heavy := func(e Effect) bool { return e.Stops() || e.Work() != "metadata" || e.Each != Work{} }
-	if !companion(st.node) || step.Fails != "" || len(step.Breaks) > 0 || slices.ContainsFunc(step.Effects, heavy) {
+	if !isAuxiliary(st.node) || step.Fails != "" || len(step.Breaks) > 0 || slices.ContainsFunc(step.Effects, heavy) {
 		step.order()
 		r.steps = append(r.steps, step)
 	}
@@ -152,7 +152,7 @@ func (r *rehearsal) catalog(ctx context.Context, st *statement) error {
 	if r.names == names && changesRows(st.node) {
 		return nil
 	}
-	c, err := one.facts(ctx, r.db.Query, nil)
+	c, err := one.readCatalog(ctx, r.db.Query, nil)
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func changesRows(n *pg.Node) bool {
 // try runs a statement and adds its observed effects. A statement that cannot run in a transaction block runs outside
 // one.
 func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step) error {
-	if why := elsewhere(st.node); why != "" {
+	if why := skipReason(st.node); why != "" {
 		if drops(st.node) {
 			step.Untried = why
 		}
@@ -207,10 +207,10 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 		step.Fails = ""
 		r.add(step, was)
 		step.Untried = cmp.Or(unread(st.node, step), r.partly(st.node, step))
-	case notOurs(st.node, e) || r.absent(st.node, e) || r.doubt != "" && missing(e):
-		step.Untried, step.Fails = worded(e), ""
-		if r.doubt == "" {
-			r.doubt = st.text
+	case causedByCopy(st.node, e) || r.absent(st.node, e) || r.firstUntried != "" && missing(e):
+		step.Untried, step.Fails = errorText(e), ""
+		if r.firstUntried == "" {
+			r.firstUntried = st.text
 		}
 	default:
 		step.Code = e.Code
@@ -218,7 +218,7 @@ func (r *rehearsal) try(ctx context.Context, st *statement, at place, step *Step
 			published(st.node, step)
 		}
 		if step.Fails == "" {
-			step.Fails = worded(e)
+			step.Fails = errorText(e)
 		}
 	}
 	return nil
@@ -330,7 +330,7 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 	if commits {
 		step.note("the code commits internally, so its locks can only be inferred from the rows and files that it changed")
 	}
-	effects := seen(was, r.now, r.all)
+	effects := observedEffects(was, r.now, r.all)
 	if from, each := r.copying(r.rules.st.node, was); from != 0 {
 		e := effects[from]
 		e.Each = each
@@ -358,7 +358,7 @@ func (r *rehearsal) add(step *Step, was *snapshot) {
 			step.Breaks = append(step.Breaks, b)
 		}
 	}
-	step.Breaks = append(step.Breaks, r.demanded(was, of)...)
+	step.Breaks = append(step.Breaks, r.newlyRequired(was, of)...)
 }
 
 // afterCommits infers the lock that the work required. Code that commits releases its locks before they can be

@@ -35,7 +35,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 		}
 		k.step.Reshaped = r
 		k.step.breaks(Break{Relation: r, Column: n.Subname, How: "renamed to " + n.Newname, Certain: true})
-		k.step.say("-- expand and contract: ALTER TABLE " + table + " ADD COLUMN " + is +
+		k.step.suggest("-- expand and contract: ALTER TABLE " + table + " ADD COLUMN " + is +
 			" of the same type; a trigger keeps both alike; fill it in batches; move the clients; ALTER TABLE " +
 			table + " DROP COLUMN " + ident(n.Subname))
 	case pg.ObjectType_OBJECT_TABLE, pg.ObjectType_OBJECT_VIEW, pg.ObjectType_OBJECT_MATVIEW,
@@ -72,7 +72,7 @@ func (k *classifier) oldName(n *pg.RenameStmt, r *Relation) {
 	for _, g := range r.Grants {
 		steps = append(steps, "GRANT "+g.What+" ON "+old+" TO "+g.Whom+";")
 	}
-	k.step.say(strings.Join(steps, " ") + " COMMIT; -- the old name keeps working until clients have moved")
+	k.step.suggest(strings.Join(steps, " ") + " COMMIT; -- the old name keeps working until clients have moved")
 }
 
 // setSchema moves the table with its indexes and sequences. It breaks statements that name the old schema.

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// demanded returns the columns that a statement makes mandatory for INSERT. Clients cannot know about those that the
+// newlyRequired returns the columns that a statement makes mandatory for INSERT. Clients cannot know about those that the
 // script adds.
-func (r *rehearsal) demanded(was *snapshot, of func(shape) *Relation) (out []Break) {
+func (r *rehearsal) newlyRequired(was *snapshot, of func(shape) *Relation) (out []Break) {
 	for _, oid := range slices.Sorted(maps.Keys(was.relations)) {
 		s := r.now.relations[oid]
 		for _, number := range s.Required {

@@ -180,9 +180,9 @@ type Step struct {
 	Last     *Relation // relation in which Safer moves a column to the end
 }
 
-// felt returns the effects on relations that clients name. An exclusive lock on an index blocks planning, and therefore
+// clientEffects returns the effects on relations that clients name. An exclusive lock on an index blocks planning, and therefore
 // reads of its table, regardless of the table's own lock.
-func (s *Step) felt() []Effect {
+func (s *Step) clientEffects() []Effect {
 	var out []Effect
 	for _, e := range s.Effects {
 		if e.Relation.Table == nil {
@@ -229,8 +229,8 @@ func (s *Step) note(text string) { s.Notes = append(s.Notes, text) }
 
 func (s *Step) breaks(b Break) { s.Breaks = append(s.Breaks, b) }
 
-// say adds statements to the safer alternative.
-func (s *Step) say(sql ...string) { s.Safer = append(s.Safer, sql...) }
+// suggest adds statements to the safer alternative.
+func (s *Step) suggest(sql ...string) { s.Safer = append(s.Safer, sql...) }
 
 // cascades records that a dropped object has a dependent, and reports whether CASCADE drops that too. Otherwise the
 // statement fails.

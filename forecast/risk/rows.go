@@ -20,9 +20,9 @@ const WholeTable = 100_000
 // A table with at most few rows is always copied if it fits. wholeBytes limits one table, and allBytes all tables of a
 // script.
 const (
-	few        = 5000
-	wholeBytes = 32 << 20
-	allBytes   = 2 * wholeBytes
+	smallTableRows = 5000
+	wholeBytes     = 32 << 20
+	allBytes       = 2 * wholeBytes
 )
 
 // filling holds the state of copying rows for a script.
@@ -97,11 +97,11 @@ func (f *filling) choose(ctx context.Context, t *filled) error {
 	if t.Unread != "" || len(t.names) == 0 {
 		return nil
 	}
-	least := few
-	if _, err := f.add(ctx, t, "", few+1); err != nil || len(t.lines) <= few && !t.full {
+	least := smallTableRows
+	if _, err := f.add(ctx, t, "", smallTableRows+1); err != nil || len(t.lines) <= smallTableRows && !t.full {
 		return err
 	}
-	if f.whole > few && !t.full {
+	if f.whole > smallTableRows && !t.full {
 		f.drop(t, 0)
 		if _, err := f.add(ctx, t, "", f.whole+1); err != nil || len(t.lines) <= f.whole && !t.full {
 			return err
@@ -110,19 +110,19 @@ func (f *filling) choose(ctx context.Context, t *filled) error {
 	}
 	t.part = true
 	f.drop(t, sample)
-	for _, where := range f.questions(t.Relation) {
+	for _, where := range f.failureConditions(t.Relation) {
 		if _, err := f.add(ctx, t, where, sample); err != nil {
 			return err
 		}
 	}
 	unread := t.Unread
 	changed, exact := f.changed(t.Relation)
-	for i, where := range slices.Concat(changed, f.met(t.Relation)) {
-		n, err := f.add(ctx, t, where, most)
+	for i, where := range slices.Concat(changed, f.matchingConstants(t.Relation)) {
+		n, err := f.add(ctx, t, where, maxConstants)
 		if err != nil {
 			return err
 		}
-		exact = exact && (i >= len(changed) || n < most && t.Unread == unread && !t.full)
+		exact = exact && (i >= len(changed) || n < maxConstants && t.Unread == unread && !t.full)
 		t.Unread = unread // a condition may fail because it needs the script's new objects
 	}
 	if exact {

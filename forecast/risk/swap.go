@@ -22,7 +22,7 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 		a.step.Last = a.r
 	}
 	if len(a.r.Children) > 0 && a.r.Kind != "p" { // the parent's triggers do not fire for inheritance children
-		a.step.say("-- add " + wide + " beside " + old + ", with a trigger on " + table + " and on each table that inherits " +
+		a.step.suggest("-- add " + wide + " beside " + old + ", with a trigger on " + table + " and on each table that inherits " +
 			"from it to fill it; update all rows in batches; then, in one transaction, drop " + old + " and rename " + wide)
 		return
 	}
@@ -33,25 +33,25 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 	// Triggers fire in name order, and this one must run last.
 	trigger := ident("zz_" + next)
 	function := written(&pg.RangeVar{Schemaname: a.rv.Schemaname, Relname: a.rv.Relname + "_" + next})
-	a.step.say("ALTER TABLE "+table+" ADD COLUMN "+wide+" "+typeText(def)+";",
-		"CREATE FUNCTION "+function+"() RETURNS trigger LANGUAGE plpgsql"+asHere+" AS "+
+	a.step.suggest("ALTER TABLE "+table+" ADD COLUMN "+wide+" "+typeText(def)+";",
+		"CREATE FUNCTION "+function+"() RETURNS trigger LANGUAGE plpgsql"+fromCurrentSettings+" AS "+
 			literal("BEGIN NEW."+wide+" := "+expression(ofNew(value))+"; RETURN NEW; END")+";",
 		"CREATE TRIGGER "+trigger+" BEFORE INSERT OR UPDATE ON "+table+" FOR EACH ROW EXECUTE FUNCTION "+function+"();",
 		"ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+trigger+"; -- also for rows that a subscription brings",
 		"UPDATE "+table+" SET "+wide+" = "+expression(value)+" WHERE "+wide+" IS NULL;"+a.inBatches())
 	beside, swap, ok := a.successor(col, next)
 	if !ok {
-		a.step.say("-- give " + wide + " all that " + old + " has: default, sequence, NOT NULL, keys, indexes, foreign keys, " +
+		a.step.suggest("-- give " + wide + " all that " + old + " has: default, sequence, NOT NULL, keys, indexes, foreign keys, " +
 			"privileges; then, in one transaction, drop the trigger and " + old + ", and rename " + wide + " to " + old)
 		return
 	}
-	a.step.say(beside...)
-	a.step.say("BEGIN; DROP TRIGGER " + trigger + " ON " + table + "; DROP FUNCTION " + function + "(); " +
+	a.step.suggest(beside...)
+	a.step.suggest("BEGIN; DROP TRIGGER " + trigger + " ON " + table + "; DROP FUNCTION " + function + "(); " +
 		strings.Join(swap, " ") + " COMMIT;")
 }
 
-// asHere makes a function convert values with the creating session's settings, regardless of the caller.
-const asHere = " SET search_path FROM CURRENT SET timezone FROM CURRENT SET datestyle FROM CURRENT" +
+// fromCurrentSettings makes a function convert values with the creating session's settings, regardless of the caller.
+const fromCurrentSettings = " SET search_path FROM CURRENT SET timezone FROM CURRENT SET datestyle FROM CURRENT" +
 	" SET intervalstyle FROM CURRENT"
 
 // successor returns statements that move a column's default, constraints, sequence and indexes to a new column. beside

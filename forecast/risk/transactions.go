@@ -133,7 +133,7 @@ func (r *rehearsal) enter(ctx context.Context, st *statement, at place) error {
 				return err
 			}
 		}
-		r.steps = append(r.steps, Step{Text: st.text, Command: "SAVEPOINT", Group: at.group, Fails: worded(e), Code: e.Code})
+		r.steps = append(r.steps, Step{Text: st.text, Command: "SAVEPOINT", Group: at.group, Fails: errorText(e), Code: e.Code})
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (r *rehearsal) end(ctx context.Context, how string) error {
 	}
 	if e, refused := errors.AsType[*sqlerr.Error](err); refused && len(r.steps) > 0 {
 		if last := &r.steps[len(r.steps)-1]; last.Fails == "" {
-			last.Fails, last.Code = "at COMMIT: "+worded(e), e.Code
+			last.Fails, last.Code = "at COMMIT: "+errorText(e), e.Code
 		}
 	} else if err != nil {
 		return err

@@ -8,9 +8,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// elsewhere returns why a statement is not run on a copy: it affects the whole server, or objects that the copy omits.
+// skipReason returns why a statement is not run on a copy: it affects the whole server, or objects that the copy omits.
 // None of these statements blocks clients.
-func elsewhere(n *pg.Node) string {
+func skipReason(n *pg.Node) string {
 	switch n.Node.(type) {
 	case *pg.Node_CreatePublicationStmt, *pg.Node_AlterPublicationStmt, *pg.Node_CreateSubscriptionStmt,
 		*pg.Node_AlterSubscriptionStmt, *pg.Node_DropSubscriptionStmt,
@@ -35,9 +35,9 @@ func drops(n *pg.Node) bool {
 	return n.GetDropRoleStmt() != nil || n.GetDropdbStmt() != nil || n.GetDropTableSpaceStmt() != nil
 }
 
-// notOurs reports whether an error is caused by the copy rather than the statement: the role is not a superuser, the
+// causedByCopy reports whether an error is caused by the copy rather than the statement: the role is not a superuser, the
 // host lacks an extension, or a resource limit was reached.
-func notOurs(n *pg.Node, e *sqlerr.Error) bool {
+func causedByCopy(n *pg.Node, e *sqlerr.Error) bool {
 	switch {
 	case e.Code == sqlerr.InsufficientPrivilege:
 		return true
@@ -65,7 +65,7 @@ func published(n *pg.Node, step *Step) {
 		if rv != nil {
 			step.note("the agent publishes " + written(rv) + ", so its rows cannot be changed while it has no replica identity")
 			step.Remedy = true
-			step.say("ALTER TABLE "+written(rv)+" REPLICA IDENTITY FULL; -- before the key is dropped",
+			step.suggest("ALTER TABLE "+written(rv)+" REPLICA IDENTITY FULL; -- before the key is dropped",
 				"ALTER TABLE "+written(rv)+" REPLICA IDENTITY DEFAULT; -- once there is a new one")
 		}
 	}

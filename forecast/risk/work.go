@@ -72,7 +72,7 @@ func (s *Script) Works(c *Catalog, tables map[string]Table) []Work {
 	out, resized := make([]Work, len(s.statements)), map[*Relation]bool{}
 	for i, st := range s.statements {
 		step := Step{Text: st.text}
-		if companion(st.node) || k.classify(st, &step) != nil {
+		if isAuxiliary(st.node) || k.classify(st, &step) != nil {
 			continue
 		}
 		known := step.Fails == "" && !step.Waits

@@ -22,7 +22,7 @@ func (k *classifier) truncate(n *pg.TruncateStmt) {
 		if r == nil {
 			continue
 		}
-		for _, o := range k.takenAlong(n.Behavior, r, k.mentioned(k.st.node)...) {
+		for _, o := range k.cascadedTables(n.Behavior, r, k.mentioned(k.st.node)...) {
 			k.empty(k.tree(o, false)...)
 		}
 		tables := k.tree(r, !t.GetRangeVar().Inh)

@@ -21,7 +21,7 @@ func drops(values []float64) []int {
 // interval returns the mean distance between the given steps if they are regular enough to come from a scheduled job
 // and the next one is not overdue, and 0 otherwise. jitter is the largest deviation from the mean.
 func interval(at []int, steps int) (period, jitter float64) {
-	if len(at) < habit {
+	if len(at) < minRepeats {
 		return 0, 0
 	}
 	period = float64(at[len(at)-1]-at[0]) / float64(len(at)-1)
@@ -57,7 +57,7 @@ func byCycle(values []float64, period float64, horizon int) curve {
 		for k := range out {
 			periods := math.Ceil(float64(k+1) / period)
 			then := values[max(0, last+k+1-int(math.Round(periods*period)))]
-			out[k] = then - values[last] + left*periods + score(p)*lowerWidth*deviation*math.Sqrt(periods)
+			out[k] = then - values[last] + left*periods + logisticQuantile(p)*lowerWidth*deviation*math.Sqrt(periods)
 		}
 		return out
 	}
@@ -72,8 +72,8 @@ type batches struct {
 
 // A load within batchSteps of another continues it. Recent batches may differ in size by at most the factor alike.
 const (
-	batchSteps = 4
-	alike      = 4
+	batchSteps    = 4
+	maxBatchRatio = 4
 )
 
 // findBatches finds the steps whose growth exceeds meanSteps times the mean change, and reports whether they are of
@@ -103,14 +103,14 @@ func findBatches(values []float64, meanSteps float64) (batches, bool) {
 		}
 		b.rest[i+1] -= loaded
 	}
-	for len(b.at) > habit+1 && b.at[0] < len(values)-window {
+	for len(b.at) > minRepeats+1 && b.at[0] < len(values)-window {
 		b.at, b.sizes = b.at[1:], b.sizes[1:]
 	}
-	if len(b.at) < habit {
+	if len(b.at) < minRepeats {
 		return b, false
 	}
-	recent := lastSteps(b.sizes, habit)
-	return b, slices.Max(recent) <= alike*slices.Min(recent)
+	recent := lastSteps(b.sizes, minRepeats)
+	return b, slices.Max(recent) <= maxBatchRatio*slices.Min(recent)
 }
 
 // byBatches forecasts a series with monthly, quarterly or other periodic loads as their schedule plus the growth of the
@@ -119,7 +119,7 @@ func byBatches(values []float64, horizon int) curve {
 	for _, meanSteps := range []float64{8, 3} {
 		b, similar := findBatches(values, meanSteps)
 		period, jitter := interval(b.at, len(values))
-		if similar && period > 1.5*week && (len(b.at) > habit || jitter <= 2) {
+		if similar && period > 1.5*week && (len(b.at) > minRepeats || jitter <= 2) {
 			return b.schedule(period, jitter, horizon)
 		}
 	}
@@ -129,13 +129,13 @@ func byBatches(values []float64, horizon int) curve {
 // schedule repeats the last batches. Upper quantiles expect each batch early and large, lower ones late and small.
 func (b batches) schedule(period, jitter float64, horizon int) curve {
 	rest, n := byTrend(b.rest, horizon), len(b.sizes)
-	size, slope := forecast.Median(b.sizes[n-habit:]), 0.0
+	size, slope := forecast.Median(b.sizes[n-minRepeats:]), 0.0
 	if slices.IsSorted(b.sizes) {
 		size, slope = b.sizes[n-1], forecast.Median(differences(b.sizes, 1))
 	}
 	deviation := meanAbs(differences(b.sizes, 1))
 	return func(p float64) []float64 {
-		out, z := rest(p), score(p)
+		out, z := rest(p), logisticQuantile(p)
 		since := float64(len(b.rest)-1-b.at[n-1]) + max(-1, min(z, 1))*math.Ceil(jitter)
 		for k := range out {
 			count := max(0, math.Floor((since+float64(k+1)+0.5)/period))
@@ -151,7 +151,7 @@ func (b batches) schedule(period, jitter float64, horizon int) curve {
 func batchPace(values []float64) float64 {
 	values = lastSteps(values, window)
 	b, similar := findBatches(values, 8)
-	if !similar || len(b.at) <= habit || slices.Max(b.sizes) > alike*slices.Min(b.sizes) ||
+	if !similar || len(b.at) <= minRepeats || slices.Max(b.sizes) > maxBatchRatio*slices.Min(b.sizes) ||
 		meanAbs(differences(b.rest, 1)) > 0.1*meanAbs(differences(values, 1)) {
 		return 0
 	}

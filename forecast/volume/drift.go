@@ -21,18 +21,18 @@ func byDrift(values, recent []float64, horizon int) curve {
 		median[i] = cmp.Or(perStep*float64(k), forecast.Median([]float64{paths[0][i], paths[1][i], paths[2][i], fading}))
 	}
 	return func(p float64) []float64 {
-		out, z, width := slices.Clone(median), score(p), 0.0
+		out, z, width := slices.Clone(median), logisticQuantile(p), 0.0
 		for i := 0; i < len(at) && z != 0; i++ {
-			least := math.Abs(z*median[i]) * max(drifting(at[i]), 1-float64(len(values))/surePoints)
+			least := math.Abs(z*median[i]) * max(drifting(at[i]), 1-float64(len(values))/minKnownPoints)
 			width = max(width, least, seenWidth(values, at[i], median[i], p)) // never narrows with the horizon
 			out[i] += math.Copysign(width, z)
 		}
-		return between(at, out, horizon)
+		return interpolate(at, out, horizon)
 	}
 }
 
-// surePoints is the number of values from which the growth rate is considered known.
-const surePoints = 30
+// minKnownPoints is the number of values from which the growth rate is considered known.
+const minKnownPoints = 30
 
 // drifting returns the minimum relative uncertainty of the growth over k steps, since rates change over time.
 func drifting(k int) float64 { return 0.15 * math.Sqrt(float64(k)/window) }
@@ -44,7 +44,7 @@ const unknownShare = 0.1
 // half of the history, they are extrapolated linearly. Few of them are independent, so the distance has a floor
 // proportional to their mean absolute deviation.
 func seenWidth(values []float64, k int, expected, p float64) float64 {
-	lag, z := reach(values, k), score(p)
+	lag, z := reach(values, k), logisticQuantile(p)
 	if lag == 0 {
 		return math.Abs(z) * unknownShare * values[0] * math.Sqrt(float64(k))
 	}
@@ -63,10 +63,10 @@ const drop = 0.1
 // returned.
 func withoutDrops(values []float64) []float64 {
 	at := drops(values)
-	if n := len(at); n >= habit && len(values)-at[n-1] > max(outgrown*(at[n-1]-at[0])/(n-1), 30) {
+	if n := len(at); n >= minRepeats && len(values)-at[n-1] > max(stoppedAfter*(at[n-1]-at[0])/(n-1), 30) {
 		return values[at[n-1]:] // the purge job has stopped
 	}
-	if len(at) == 0 || len(at) >= habit*max(1, len(values)/window) || len(at)*oftenDays > len(values) {
+	if len(at) == 0 || len(at) >= minRepeats*max(1, len(values)/window) || len(at)*oftenDays > len(values) {
 		return values
 	}
 	out := slices.Clone(values)
@@ -82,9 +82,9 @@ func withoutDrops(values []float64) []float64 {
 // Drops are frequent if there are habit or more per year, or more than one per oftenDays. They have stopped after
 // outgrown times their usual interval.
 const (
-	habit     = 3
-	oftenDays = 90
-	outgrown  = 3
+	minRepeats   = 3
+	oftenDays    = 90
+	stoppedAfter = 3
 )
 
 // fewTimes is the number of weeks in which a change must occur to escape clipping.

@@ -89,7 +89,7 @@ func byRate(values, recent []float64, horizon int) curve {
 		loaded, purged = loaded+max(off, 0), purged+max(-off, 0)
 	}
 	return func(p float64) []float64 {
-		out, z := make([]float64, horizon), score(p)
+		out, z := make([]float64, horizon), logisticQuantile(p)
 		for k, m := range median {
 			width, accidents := lowerWidth*relative[k], purged
 			if z > 0 {

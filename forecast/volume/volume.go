@@ -125,8 +125,8 @@ func byTrend(values []float64, horizon int) curve {
 	}
 }
 
-// score is the quantile of a logistic distribution with p90 at 1. Real errors have heavier tails than normal ones.
-func score(p float64) float64 {
+// logisticQuantile is the quantile of a logistic distribution with p90 at 1. Real errors have heavier tails than normal ones.
+func logisticQuantile(p float64) float64 {
 	p = min(max(p, tiny), 1-tiny)
 	return math.Log(p/(1-p)) / math.Log(9)
 }
@@ -167,8 +167,8 @@ func knots(horizon int) []int {
 	return append(out, horizon)
 }
 
-// between interpolates values at knots for steps 1 to horizon.
-func between(at []int, values []float64, horizon int) []float64 {
+// interpolate interpolates values at knots for steps 1 to horizon.
+func interpolate(at []int, values []float64, horizon int) []float64 {
 	out := make([]float64, horizon)
 	for i, k := range at {
 		out[k-1] = values[i]

@@ -1,4 +1,4 @@
-// Package console_test looks at the web console with a real Chromium: by keyboard, in both colour schemes, wide and
+// Package console_test tests the web console in a real Chromium: by keyboard, in both color schemes, wide and
 // narrow, and with an accessibility checker. `make console` starts an agent and runs it.
 package console_test
 
@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// looks are the pages with their names.
+// looks lists the pages to test, with their names.
 var looks = []struct{ name, path string }{
 	{"limits", "/db/shop/"}, {"tables", "/db/shop/tables"}, {"load", "/db/shop/series"},
 	{"table", "/db/shop/chart?series=volume.rows:public.orders"},
@@ -36,7 +36,7 @@ type browser struct {
 	out, checker string // where pictures go; the text of axe-core
 }
 
-// do ends the test at the first step that fails.
+// do fails the test if a step fails.
 func (b browser) do(steps ...chromedp.Action[chromedp.Void]) {
 	b.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, 2*time.Minute)
@@ -46,7 +46,7 @@ func (b browser) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// get is do for a step with a value.
+// get is like do for a step that returns a value.
 func get[T any](b browser, step chromedp.Action[T]) T {
 	b.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, 2*time.Minute)
@@ -67,7 +67,7 @@ func TestConsole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The continuous integration runs as root, where Chromium has no sandbox.
+	// CI runs as root, and Chromium's sandbox does not work for root.
 	all, stop := chromedp.NewExecAllocator(t.Context(), append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox)...)
 	defer stop()
 	ctx, leave := chromedp.NewContext(all)
@@ -79,7 +79,7 @@ func TestConsole(t *testing.T) {
 
 	b.do(chromedp.Navigate(base+"/"), chromedp.WaitVisible(chromedp.CSS("#password")))
 	b.look("sign-in")
-	// Past the link to the content and the product's name to the form, as somebody without a mouse.
+	// Tab past the skip link and the product name to the form, as a keyboard user would.
 	b.do(chromedp.KeyEvent(kb.Tab+kb.Tab+kb.Tab+"analyst"+kb.Tab+os.Getenv("CONSOLE_PASSWORD")+kb.Enter),
 		chromedp.WaitVisible(chromedp.CSS("nav")))
 	b.walk()
@@ -92,7 +92,7 @@ func TestConsole(t *testing.T) {
 	b.look("risk-assessed")
 }
 
-// look keeps pictures of a page in both schemes, wide and narrow. The checker reads one of each.
+// look saves screenshots of a page in both color schemes and widths, and checks one of each.
 func (b browser) look(name string) {
 	b.Helper()
 	b.do(chromedp.Evaluate[chromedp.Void](b.checker))
@@ -117,7 +117,7 @@ func (b browser) look(name string) {
 	}
 }
 
-// check holds a page to the rules of WCAG 2.2 AA that a program can check.
+// check tests a page against the WCAG 2.2 AA rules that can be automated.
 func (b browser) check(view string) {
 	b.Helper()
 	for _, found := range get(b, chromedp.Evaluate[[]string](`axe.run({runOnly:
@@ -128,7 +128,7 @@ func (b browser) check(view string) {
 	}
 }
 
-// walk goes through a page by the Tab key: the focus is always seen, and comes to the end.
+// walk tabs through a page and checks that the focus is always visible and reaches the end.
 func (b browser) walk() {
 	b.Helper()
 	type place struct {

@@ -1,6 +1,6 @@
 //go:build tools
 
-// Package kubernetes names the programs that build makes: a real API server to test against.
+// Package kubernetes pins the programs that the build script compiles: a real API server to test against.
 package kubernetes
 
 import (

@@ -1,4 +1,4 @@
--- Keys and indexes, after the rows: building them once is several times faster than keeping them up row by row.
+-- Keys and indexes, after the rows: building them once is several times faster than maintaining them row by row.
 SET ROLE shop_owner;
 CREATE UNIQUE INDEX customers_email_key ON customers (lower(email));
 ALTER TABLE products ADD CONSTRAINT products_sku_key UNIQUE (sku);

@@ -1,7 +1,7 @@
 -- 480 days of history up to now, about a million rows, the same ones each time for the same anchor:
 --   SET shop.anchor = '2026-11-01 12:00+00' before this file fixes the time at which the history ends.
--- Every hour has a weight (growth, day of the week, hour of the day, a little noise); each table's rows are dealt out to
--- the hours by it, in time order. Orders begin 60 days after the first customers.
+-- Every hour has a weight (growth, day of the week, hour of the day, a little noise); each table's rows are distributed over
+-- the hours by weight, in time order. Orders begin 60 days after the first customers.
 SET ROLE shop_owner;
 SET synchronous_commit = off;
 SET max_parallel_workers_per_gather = 0;
@@ -27,7 +27,7 @@ SELECT at,
        sum(CASE WHEN day >= 60 THEN rhythm * growth END) OVER t / sum(CASE WHEN day >= 60 THEN rhythm * growth END) OVER () AS orders
   FROM w WINDOW t AS (ORDER BY at);
 
--- For each hour the numbers dealt out up to its end and in it.
+-- The cumulative and hourly row counts for each hour.
 CREATE TEMP TABLE dealt AS
 SELECT at, c_to, c_to - coalesce(lag(c_to) OVER o, 0) AS c, p_to, p_to - coalesce(lag(p_to) OVER o, 0) AS p,
        o_to - coalesce(lag(o_to) OVER o, 0) AS o, e_to - coalesce(lag(e_to) OVER o, 0) AS e
@@ -54,7 +54,7 @@ SELECT n, 'SKU-' || lpad(n::text, 6, '0'),
   FROM (SELECT row_number() OVER (ORDER BY d.at, i) AS n, d.at + interval '1 hour' * ((i - 1 + random()) / d.p) AS at
           FROM dealt d CROSS JOIN LATERAL generate_series(1, d.p) i) r;
 
--- Orders with their number of lines, none for one in a hundred; faithful customers order more often.
+-- Orders with their number of lines, none for one in a hundred; loyal customers order more often.
 CREATE TEMP TABLE new_orders AS
 SELECT row_number() OVER (ORDER BY d.at, i) AS id, 1 + floor(d.c_to * power(random(), 1.4))::bigint AS customer_id,
        d.at + interval '1 hour' * ((i - 1 + random()) / d.o) AS at, d.p_to,

@@ -1,5 +1,5 @@
 -- The demo's shop: tables and roles. Run as a superuser in an empty database, then data.sql, constraints.sql and foreshadow.sql.
--- events.id is an integer whose sequence starts far up: the shop took its numbering over from the system before it, where all
+-- events.id is an integer whose sequence starts high: the shop inherited its numbering from an earlier system, in which all
 -- sites shared one sequence. data.sql writes 450,000 events; about 300,000 numbers are left, which at some 1,450 events a day is
 -- enough for little more than half a year.
 CREATE ROLE shop_owner NOLOGIN;

@@ -62,7 +62,7 @@ func Open(o Options) (*Trail, error) {
 		}
 		s := &sender{to: to, logs: []source{decisions{o.Decisions, o.Agent}, refusals{r, o.Agent}},
 			file: filepath.Join(o.Dir, kind.name+".json"), log: o.Log.With("receiver", kind.name),
-			look: time.Second, pauses: post.Pauses()}
+			pollInterval: time.Second, pauses: post.Pauses()}
 		if err := s.read(); err != nil {
 			return nil, err
 		}

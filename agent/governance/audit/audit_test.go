@@ -64,7 +64,7 @@ func start(t *testing.T, o Options) (*Trail, func()) {
 		t.Fatal(err)
 	}
 	for _, s := range trail.senders {
-		s.look, s.pauses = time.Millisecond, &backoff.ConstantBackOff{Interval: time.Millisecond}
+		s.pollInterval, s.pauses = time.Millisecond, &backoff.ConstantBackOff{Interval: time.Millisecond}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})

@@ -22,17 +22,17 @@ func newFile(path string) (receiver, error) {
 	return file(path), nil
 }
 
-// pipePatience is the write timeout for a full pipe.
-const pipePatience = 10 * time.Second
+// pipeTimeout is the write timeout for a full pipe.
+const pipeTimeout = 10 * time.Second
 
 func (f file) take(_ context.Context, records []record) (int, error) {
 	to, err := os.OpenFile(string(f), os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o640)
 	if err != nil {
 		return 0, err
 	}
-	_ = to.SetWriteDeadline(time.Now().Add(pipePatience)) // regular files do not support deadlines
+	_ = to.SetWriteDeadline(time.Now().Add(pipeTimeout)) // regular files do not support deadlines
 	var text []byte
-	if cutShort(to) {
+	if unterminated(to) {
 		text = append(text, '\n')
 	}
 	for _, r := range records {
@@ -51,8 +51,8 @@ func (f file) take(_ context.Context, records []record) (int, error) {
 	return len(records), nil
 }
 
-// cutShort reports whether the last line is unterminated, as after a full disk or a crash.
-func cutShort(f *os.File) bool {
+// unterminated reports whether the last line is unterminated, as after a full disk or a crash.
+func unterminated(f *os.File) bool {
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return false

@@ -35,8 +35,8 @@ const SignIn = "SIGN IN"
 // Any client can cause unlimited refusals. For each actor and hour, only the first keptInFull are recorded, and then
 // the 16th, 32nd, 64th and so on.
 const (
-	keptInFull = 8
-	mostKept   = 50_000 // in total; the oldest are dropped
+	keptInFull  = 8
+	maxRefusals = 50_000 // in total; the oldest are dropped
 )
 
 // Refusals is this agent's log of refusals. It is not replicated, so that flooding one agent cannot fill every agent's
@@ -104,8 +104,8 @@ func (r *Refusals) Add(at time.Time, x Refusal) {
 
 // write syncs a refusal to disk before it is forwarded, so that its number is never reused.
 func (r *Refusals) write(x Refusal) error {
-	if r.torn || len(r.all) >= 2*mostKept {
-		r.all = slices.Clone(r.all[max(0, len(r.all)-mostKept):])
+	if r.torn || len(r.all) >= 2*maxRefusals {
+		r.all = slices.Clone(r.all[max(0, len(r.all)-maxRefusals):])
 		var text []byte
 		for _, x := range append(r.all[:len(r.all):len(r.all)], x) {
 			text = append(append(text, post.Line(x)...), '\n')

@@ -22,8 +22,8 @@ type receiver interface {
 	take(ctx context.Context, records []record) (int, error)
 }
 
-// mostAtOnce is the number of records sent between saved offsets.
-const mostAtOnce = 100
+// batchSize is the number of records sent between saved offsets.
+const batchSize = 100
 
 // sender keeps one receiver up to date.
 type sender struct {
@@ -32,8 +32,8 @@ type sender struct {
 	file string // stores the offsets
 	log  *slog.Logger
 
-	look   time.Duration // poll interval
-	pauses backoff.BackOff
+	pollInterval time.Duration // poll interval
+	pauses       backoff.BackOff
 
 	mu   sync.Mutex
 	sent map[string]uint64 // last delivered entry of each log, by offset key
@@ -66,7 +66,7 @@ func (s *sender) run(ctx context.Context) {
 			continue
 		}
 		select {
-		case <-time.After(s.look):
+		case <-time.After(s.pollInterval):
 		case <-ctx.Done():
 		}
 	}
@@ -76,18 +76,18 @@ func (s *sender) run(ctx context.Context) {
 // the other.
 func (s *sender) round(ctx context.Context) (more bool, err error) {
 	for _, l := range s.logs {
-		if err := s.claim(l); err != nil {
+		if err := s.migrateOffset(l); err != nil {
 			return false, err
 		}
-		records, unread := l.after(s.at(l))
+		records, unread := l.after(s.offset(l))
 		err = errors.Join(err, unread)
-		if records = records[:min(len(records), mostAtOnce)]; len(records) == 0 {
+		if records = records[:min(len(records), batchSize)]; len(records) == 0 {
 			continue
 		}
 		more = true
 		n, failed := s.to.take(ctx, records)
 		if n > 0 {
-			failed = errors.Join(failed, s.arrived(l, records[n-1].seq))
+			failed = errors.Join(failed, s.saveOffset(l, records[n-1].seq))
 		}
 		if failed != nil {
 			return more, errors.Join(err, failed)
@@ -96,14 +96,14 @@ func (s *sender) round(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-func (s *sender) at(l source) uint64 {
+func (s *sender) offset(l source) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sent[l.place()]
 }
 
-// claim migrates an offset that an earlier version saved without a cluster ID to the current cluster.
-func (s *sender) claim(l source) error {
+// migrateOffset migrates an offset that an earlier version saved without a cluster ID to the current cluster.
+func (s *sender) migrateOffset(l source) error {
 	s.mu.Lock()
 	n, old := s.sent[l.name()]
 	if old = old && l.place() != l.name() && l.last() > 0; old {
@@ -113,11 +113,11 @@ func (s *sender) claim(l source) error {
 	if !old {
 		return nil
 	}
-	return s.arrived(l, n)
+	return s.saveOffset(l, n)
 }
 
-// arrived saves the receiver's offset.
-func (s *sender) arrived(l source, seq uint64) error {
+// saveOffset saves the receiver's offset.
+func (s *sender) saveOffset(l source, seq uint64) error {
 	s.mu.Lock()
 	s.sent[l.place()] = seq
 	now := maps.Clone(s.sent)
@@ -134,8 +134,8 @@ func (s *sender) arrived(l source, seq uint64) error {
 
 func (s *sender) behind() (n uint64) {
 	for _, l := range s.logs {
-		if last := l.last(); last > s.at(l) { // the decisions may still be loading after a start
-			n += last - s.at(l)
+		if last := l.last(); last > s.offset(l) { // the decisions may still be loading after a start
+			n += last - s.offset(l)
 		}
 	}
 	return n

@@ -21,12 +21,12 @@ const (
 	severityNotice  = 5
 )
 
-// syslogPatience is the timeout for one batch.
-const syslogPatience = 10 * time.Second
+// syslogTimeout is the timeout for one batch.
+const syslogTimeout = 10 * time.Second
 
-// mostDoubts is the number of batches that time out before a server that used to close connections is assumed to leave
+// maxCloseTimeouts is the number of batches that time out before a server that used to close connections is assumed to leave
 // them open.
-const mostDoubts = 30
+const maxCloseTimeouts = 30
 
 // syslog sends RFC 5424 messages with length prefixes (RFC 6587) to a server, or messages in the traditional format to
 // a local socket.
@@ -34,7 +34,7 @@ type syslog struct {
 	network, address string
 	tls              *tls.Config // nil for plain TCP
 	host             string
-	doubts           *atomic.Int32 // timeouts left before an open connection counts as success
+	timeoutsLeft     *atomic.Int32 // timeouts left before an open connection counts as success
 }
 
 func newSyslog(to string) (receiver, error) {
@@ -42,7 +42,7 @@ func newSyslog(to string) (receiver, error) {
 	if err != nil || host == "" {
 		host = "-"
 	}
-	s := syslog{network: "unixgram", address: to, host: host, doubts: &atomic.Int32{}}
+	s := syslog{network: "unixgram", address: to, host: host, timeoutsLeft: &atomic.Int32{}}
 	if strings.HasPrefix(to, "/") {
 		return s, nil
 	}
@@ -60,7 +60,7 @@ func newSyslog(to string) (receiver, error) {
 // take opens a new connection for each batch. Data written to a reused connection would be lost if the connection
 // turned out to be broken.
 func (s syslog) take(ctx context.Context, records []record) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, syslogPatience)
+	ctx, cancel := context.WithTimeout(ctx, syslogTimeout)
 	defer cancel()
 	conn, err := (&net.Dialer{}).DialContext(ctx, s.network, s.address)
 	if err != nil {
@@ -102,12 +102,12 @@ func (s syslog) finish(ctx context.Context, conn net.Conn) error {
 		return err
 	}
 	_, err := io.Copy(io.Discard, conn)
-	if errors.Is(err, os.ErrDeadlineExceeded) && errors.Is(ctx.Err(), context.DeadlineExceeded) && s.doubts.Add(-1) < 0 {
-		s.doubts.Store(0)
+	if errors.Is(err, os.ErrDeadlineExceeded) && errors.Is(ctx.Err(), context.DeadlineExceeded) && s.timeoutsLeft.Add(-1) < 0 {
+		s.timeoutsLeft.Store(0)
 		return nil
 	}
 	if err == nil {
-		s.doubts.Store(mostDoubts)
+		s.timeoutsLeft.Store(maxCloseTimeouts)
 	}
 	return err
 }

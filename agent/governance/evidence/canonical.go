@@ -52,13 +52,13 @@ func appendTree(b []byte, v any) []byte {
 	return fmt.Append(b, v) // a json.Number or a bool
 }
 
-// short maps the characters that have a two-character escape.
-var short = map[byte]byte{'"': '"', '\\': '\\', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't'}
+// shortEscapes maps the characters that have a two-character escape.
+var shortEscapes = map[byte]byte{'"': '"', '\\': '\\', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't'}
 
 func appendText(b []byte, s string) []byte {
 	b = append(b, '"')
 	for i := range len(s) {
-		switch c, ok := short[s[i]]; {
+		switch c, ok := shortEscapes[s[i]]; {
 		case ok:
 			b = append(b, '\\', c)
 		case s[i] < 0x20:

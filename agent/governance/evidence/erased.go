@@ -57,8 +57,8 @@ func (e *export) readErased() error {
 	return nil
 }
 
-// excused reports whether a file may differ from the manifest because rows were erased from it.
-func (e *export) excused(file string) bool {
+// wasErased reports whether a file may differ from the manifest because rows were erased from it.
+func (e *export) wasErased(file string) bool {
 	base := path.Base(file)
 	return (base == RowsFile || base == SaltsFile) && slices.Contains(e.erased.Folders, path.Dir(file))
 }

@@ -150,8 +150,8 @@ type Gap struct {
 	Reason string `json:"reason"`
 }
 
-// held is the part of a Table that a snapshot's digest covers.
-type held struct {
+// tableDigest is the part of a Table that a snapshot's digest covers.
+type tableDigest struct {
 	Schema string `json:"schema"`
 	Name   string `json:"name"`
 	Rows   int64  `json:"rows"`
@@ -161,9 +161,9 @@ type held struct {
 // Receipt returns the digest of all rows, which the audit log records when a snapshot is created. An export must match
 // it.
 func Receipt(tables []Table) (string, error) {
-	all := make([]held, len(tables))
+	all := make([]tableDigest, len(tables))
 	for i, t := range tables {
-		all[i] = held{t.Schema, t.Name, t.Rows, t.Hash}
+		all[i] = tableDigest{t.Schema, t.Name, t.Rows, t.Hash}
 	}
 	b, err := Canonical(all)
 	return "digest " + hashOf(b), err

@@ -24,8 +24,8 @@ func Ruled(log []state.AuditEntry, policy, request uint64) (first, last uint64) 
 	return first, last
 }
 
-// lets reports whether an entry records a policy's approval of a request.
-func lets(policy uint64, r *state.Request, e *state.AuditEntry) bool {
+// isPolicyApproval reports whether an entry records a policy's approval of a request.
+func isPolicyApproval(policy uint64, r *state.Request, e *state.AuditEntry) bool {
 	return e.Request == r.ID && isRun(policy, e) && strings.HasSuffix(e.Detail, " hash "+r.Hash)
 }
 
@@ -50,13 +50,13 @@ func checkPolicy(p, r *state.Request, log []state.AuditEntry) error {
 			return invalid(fmt.Sprintf("entry %d of the audit log", seq), "it is missing")
 		}
 		if log[i].Request == r.ID && seq < last {
-			allowed = lets(p.ID, r, &log[i])
+			allowed = isPolicyApproval(p.ID, r, &log[i])
 		}
 	}
 	if !allowed {
 		return invalid(item, "its policy did not approve it")
 	}
-	if why := resting(p, log[from:from+int(last-first)+1]); why != "" {
+	if why := inactiveReason(p, log[from:from+int(last-first)+1]); why != "" {
 		return invalid(item, "its policy could not approve it: %s", why)
 	}
 	return nil
@@ -68,9 +68,9 @@ const (
 	frozen = "governance was frozen"
 )
 
-// resting returns why a policy was inactive at the end of log, or "" if it was active. log must start at the policy's
+// inactiveReason returns why a policy was inactive at the end of log, or "" if it was active. log must start at the policy's
 // activation.
-func resting(p *state.Request, log []state.AuditEntry) string {
+func inactiveReason(p *state.Request, log []state.AuditEntry) string {
 	name := "policy " + p.Target.String()
 	effects, rests, runs := effectsOn(p, name), map[string]bool{paused: log[0].Detail != name+" is in force"}, 0
 	for i := range log[1:] {
@@ -86,7 +86,7 @@ func resting(p *state.Request, log []state.AuditEntry) string {
 			rests[paused], rests[frozen] = true, true
 		case e.Action == "EXECUTE" && e.Actor == "cluster":
 			if effect, ok := effects[e.Detail]; ok {
-				rests[effect.why] = effect.rests
+				rests[effect.why] = effect.inactive
 			}
 		}
 	}
@@ -104,8 +104,8 @@ func resting(p *state.Request, log []state.AuditEntry) string {
 
 // effect is the result of a decision on a policy: it sets or clears one reason for being inactive.
 type effect struct {
-	why   string
-	rests bool
+	why      string
+	inactive bool
 }
 
 // effectsOn maps the audit details of decisions to their effects on a policy. A policy's approval is valid only while

@@ -123,7 +123,7 @@ func (e *export) checkFiles() error {
 			return nil
 		case !known || !entry.Type().IsRegular():
 			return invalid(short, "the manifest does not name it")
-		case f != nil && !e.excused(short) && !f.is(name):
+		case f != nil && !e.wasErased(short) && !f.matches(name):
 			return invalid(short, "it is not as it was exported")
 		}
 		delete(listed, short)
@@ -138,8 +138,8 @@ func (e *export) checkFiles() error {
 	return nil
 }
 
-// is reports whether a file has the recorded size and hash.
-func (f *File) is(name string) bool {
+// matches reports whether a file has the recorded size and hash.
+func (f *File) matches(name string) bool {
 	now, err := Describe(name, f.Path)
 	return err == nil && now == *f
 }
@@ -291,7 +291,7 @@ func checkRequest(r *state.Request, log []state.AuditEntry, cluster string) erro
 			return invalid(item, "the audit log has no approval by %s", a.Login)
 		}
 	}
-	if r.Policy != 0 && !slices.ContainsFunc(log, func(e state.AuditEntry) bool { return lets(r.Policy, r, &e) }) {
+	if r.Policy != 0 && !slices.ContainsFunc(log, func(e state.AuditEntry) bool { return isPolicyApproval(r.Policy, r, &e) }) {
 		return invalid(item, "the audit log has no approval by the policy of request %d", r.Policy)
 	}
 	return nil

@@ -16,23 +16,23 @@ import (
 	"foreshadow/agent/governance/notice/post"
 )
 
-const commandPatience = time.Minute
+const commandTimeout = time.Minute
 
 // command runs a user's command with the notice as JSON on standard input, and its main fields in environment variables
 // for shell scripts. Text for people is sanitized for terminals; the statement is passed unchanged.
 type command struct {
-	text     string
-	patience time.Duration
+	text    string
+	timeout time.Duration
 }
 
-func newCommand(o Options) (receiver, error) { return command{o.Command, commandPatience}, nil }
+func newCommand(o Options) (receiver, error) { return command{o.Command, commandTimeout}, nil }
 
 func (c command) take(ctx context.Context, m *message) error {
 	cmd := exec.Command("/bin/sh", "-c", c.text)
 	cmd.Env = append(os.Environ(), "NOTICE_ID="+m.Key, "NOTICE_AGENT="+m.Agent, "NOTICE_TOPIC="+m.Topic,
 		"NOTICE_OBJECT="+m.Object, "NOTICE_SUBJECT="+post.Visible(m.Subject), "NOTICE_WHY="+post.Visible(m.Text),
 		"NOTICE_STATEMENT="+m.Statement, "NOTICE_AT="+m.At.UTC().Format(time.RFC3339))
-	return run(ctx, cmd, append(post.Line(m), '\n'), c.patience)
+	return run(ctx, cmd, append(post.Line(m), '\n'), c.timeout)
 }
 
 // failure is a failed command. Its output may contain secrets, so it appears only in the log.

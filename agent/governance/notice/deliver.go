@@ -100,7 +100,7 @@ func (s *Sender) round(ctx context.Context, o outlet) (arrived, left int, failed
 	return arrived, len(waiting) - arrived, failed
 }
 
-func (s *Sender) waiting(receiver string) (list []*kept) {
+func (s *Sender) waiting(receiver string) (list []*storedNotice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, k := range s.store.all {
@@ -113,10 +113,10 @@ func (s *Sender) waiting(receiver string) (list []*kept) {
 
 // begin counts an attempt and returns the message, or nil while the notice is rate-limited. The notice no longer
 // changes afterward.
-func (s *Sender) begin(k *kept, receiver string) (m *message, tries int) {
+func (s *Sender) begin(k *storedNotice, receiver string) (m *message, tries int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.store.held(k, time.Now()) {
+	if s.store.rateLimited(k, time.Now()) {
 		return nil, 0
 	}
 	d := k.to(receiver)
@@ -125,18 +125,18 @@ func (s *Sender) begin(k *kept, receiver string) (m *message, tries int) {
 }
 
 // tried records the result of an attempt.
-func (s *Sender) tried(k *kept, receiver string, err error) {
+func (s *Sender) tried(k *storedNotice, receiver string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d := k.to(receiver)
 	switch {
 	case err == nil:
 		d.State, d.Error = Sent, ""
-	case time.Since(d.Since) >= s.patience:
+	case time.Since(d.Since) >= s.retryLimit:
 		d.State, d.Error = Dead, err.Error()
 		s.log.Error("a notice could not be delivered", "notice", k.ID, "receiver", receiver, "tries", d.Tries, "error", err)
 	default:
 		d.Error = err.Error()
 	}
-	s.written(k, s.store.write(k))
+	s.logWriteError(k, s.store.write(k))
 }

@@ -48,7 +48,7 @@ func newMail(o Options) (receiver, error) {
 
 func (s sendmail) take(ctx context.Context, m *message) error {
 	if s.server != "" {
-		if conn, err := (&net.Dialer{Timeout: commandPatience}).DialContext(ctx, "tcp", s.server); err == nil {
+		if conn, err := (&net.Dialer{Timeout: commandTimeout}).DialContext(ctx, "tcp", s.server); err == nil {
 			defer conn.Close()
 			refused, err := submit(ctx, conn, s.to, s.write(m))
 			if err == nil && refused != nil {
@@ -66,7 +66,7 @@ func (s sendmail) take(ctx context.Context, m *message) error {
 	if program == "" {
 		return errors.New("this host has no sendmail program")
 	}
-	return run(ctx, exec.Command(program, "-t", "-i"), s.write(m), commandPatience)
+	return run(ctx, exec.Command(program, "-t", "-i"), s.write(m), commandTimeout)
 }
 
 // write formats a mail with LF line endings. The mail system converts them to CRLF.

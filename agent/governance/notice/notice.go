@@ -89,14 +89,14 @@ func (m *message) chat() string {
 	return text
 }
 
-// Limits in bytes. longestName ensures that a notice without its long texts fits in a NOTIFY payload even if every byte
+// Limits in bytes. maxNameBytes ensures that a notice without its long texts fits in a NOTIFY payload even if every byte
 // is escaped as six.
 const (
-	longestName  = 500
-	longestText  = 4 << 10
-	longestSQL   = 32 << 10
-	longestHeard = 8000 - 1
-	longestChat  = 4000 // some chat services reject longer messages
+	maxNameBytes   = 500
+	maxTextBytes   = 4 << 10
+	maxSQLBytes    = 32 << 10
+	maxNotifyBytes = 8000 - 1
+	maxChatBytes   = 4000 // some chat services reject longer messages
 )
 
 // fit drops long texts until length is within the limit. A truncated statement could mean something else, so the
@@ -115,26 +115,26 @@ func (m *message) fit(longest int, length func() int) {
 // forChats returns the message with Chat set.
 func (m message) forChats() *message {
 	short := m
-	short.fit(longestChat, func() int { return len(short.chat()) })
+	short.fit(maxChatBytes, func() int { return len(short.chat()) })
 	m.Chat = short.chat()
 	return &m
 }
 
-// heard returns the payload for LISTEN clients.
-func (m message) heard() string {
-	m.fit(longestHeard, func() int { return len(post.Line(m)) })
+// notifyPayload returns the payload for LISTEN clients.
+func (m message) notifyPayload() string {
+	m.fit(maxNotifyBytes, func() int { return len(post.Line(m)) })
 	return string(post.Line(m))
 }
 
 // clean truncates and sanitizes the texts so that every receiver accepts them.
 func (n *Notice) clean() {
-	for text, longest := range map[*string]int{&n.Topic: longestName / 10, &n.Object: longestName, &n.Subject: longestName,
-		&n.Text: longestText} {
+	for text, longest := range map[*string]int{&n.Topic: maxNameBytes / 10, &n.Object: maxNameBytes, &n.Subject: maxNameBytes,
+		&n.Text: maxTextBytes} {
 		if *text = plain(*text); len(*text) > longest {
 			*text = strings.ToValidUTF8((*text)[:longest-3], "") + "…"
 		}
 	}
-	if n.Statement = plain(n.Statement); len(n.Statement) > longestSQL {
+	if n.Statement = plain(n.Statement); len(n.Statement) > maxSQLBytes {
 		n.Statement = ""
 	}
 	if n.At.IsZero() {

@@ -124,7 +124,7 @@ func TestDelivery(t *testing.T) {
 	s.Send(Notice{Topic: "policy", Subject: "e", At: time.Now()})
 	eventually(t, "a later one arrives", func() bool { return strings.HasSuffix(states(s, "webhook"), "e sent") })
 	stop()
-	s.patience = 0
+	s.retryLimit = 0
 	s.round(t.Context(), s.outlets[0])
 	if d := s.List()[1]; d.State != Dead || d.Tries < 2 || !strings.Contains(d.Error, "500") || s.Dead() != 1 {
 		t.Errorf("after a day: %+v", d)
@@ -195,7 +195,7 @@ func TestStanding(t *testing.T) {
 	t.Parallel()
 	s, _ := start(t, Options{Dir: t.TempDir(), Command: "true"})
 	want := ""
-	for i := range 2 * mostAnHour {
+	for i := range 2 * maxPerHour {
 		s.Send(Notice{Topic: "policy", Object: "hourly", Subject: "look", Statement: fmt.Sprint("run ", i), Stands: true})
 		want += "look sent, "
 	}
@@ -220,7 +220,7 @@ func TestFlapping(t *testing.T) {
 	stop()
 	s.mu.Lock()
 	for _, k := range s.store.all {
-		k.At = k.At.Add(-quiet)
+		k.At = k.At.Add(-duplicateWindow)
 		_ = s.store.write(k)
 	}
 	s.mu.Unlock()
@@ -245,7 +245,7 @@ func TestHeard(t *testing.T) {
 		text := <-heard
 		if err := json.Unmarshal([]byte(text), &m); err != nil || len(text) >= 8000 || m.Subject == "" ||
 			m.Statement != long && m.Statement != fmt.Sprint("SELECT statement FROM foreshadow.notices WHERE notice = ", m.ID) &&
-				(m.Statement != "" || len(long) < longestSQL) || strings.ContainsAny(text, "\x1b\n\u202e") {
+				(m.Statement != "" || len(long) < maxSQLBytes) || strings.ContainsAny(text, "\x1b\n\u202e") {
 			t.Errorf("%d bytes, %v: %.200q", len(text), err, text)
 		}
 	}
@@ -257,7 +257,7 @@ func TestKept(t *testing.T) {
 	o := Options{Dir: t.TempDir()}
 	s, stop := start(t, o)
 	now := time.Now()
-	s.Send(Notice{Subject: "old", At: now.Add(-longestKept)})
+	s.Send(Notice{Subject: "old", At: now.Add(-maxAge)})
 	s.Send(Notice{Subject: "owed", At: now})
 	s.store.all[1].Deliveries[0].State = Waiting
 	_ = s.store.write(s.store.all[1])

@@ -19,22 +19,22 @@ import (
 const (
 	day = 24 * time.Hour
 
-	// quiet is how long duplicates of a notice are counted instead of sent.
-	quiet = time.Hour
+	// duplicateWindow is how long duplicates of a notice are counted instead of sent.
+	duplicateWindow = time.Hour
 
-	// mostAnHour limits the notices sent per object in that period. Of any further ones, only the last is sent, later.
-	mostAnHour = 10
+	// maxPerHour limits the notices sent per object in that period. Of any further ones, only the last is sent, later.
+	maxPerHour = 10
 
-	// revived is the maximum age of a dead notice that is retried at startup, when the settings may have changed.
-	revived = 7 * day
+	// maxReviveAge is the maximum age of a dead notice that is retried at startup, when the settings may have changed.
+	maxReviveAge = 7 * day
 )
 
 // Sender stores notices and delivers them.
 type Sender struct {
-	agent    string
-	log      *slog.Logger
-	outlets  []outlet
-	patience time.Duration // retry limit per delivery
+	agent      string
+	log        *slog.Logger
+	outlets    []outlet
+	retryLimit time.Duration // retry limit per delivery
 
 	mu       sync.Mutex // guards the fields below
 	store    *store
@@ -43,7 +43,7 @@ type Sender struct {
 
 // New loads the stored notices. Call Run to deliver them.
 func New(o Options) (*Sender, error) {
-	s := &Sender{agent: o.Agent, log: o.Log, patience: day}
+	s := &Sender{agent: o.Agent, log: o.Log, retryLimit: day}
 	for _, kind := range []struct {
 		name, to string
 		open     func(Options) (receiver, error)
@@ -62,14 +62,14 @@ func New(o Options) (*Sender, error) {
 		return nil, err
 	}
 	s.revive(time.Now())
-	if err := s.greet(o); err != nil {
+	if err := s.sendTest(o); err != nil {
 		s.log.Warn("could not record the notice receivers", "error", err)
 	}
 	return s, nil
 }
 
-// greet sends a test notice when the receivers have changed.
-func (s *Sender) greet(o Options) error {
+// sendTest sends a test notice when the receivers have changed.
+func (s *Sender) sendTest(o Options) error {
 	file := filepath.Join(o.Dir, "receivers")
 	now := fmt.Sprintf("%x", sha256.Sum256(post.Line([]string{o.Webhook, o.SecretFile, o.Command, o.Mail})))
 	if before, _ := os.ReadFile(file); len(s.outlets) == 0 || string(before) == now {
@@ -89,7 +89,7 @@ func (s *Sender) revive(now time.Time) {
 			switch {
 			case d.State == Waiting && !set:
 				d.State, d.Error = Dead, "the setting notices."+d.Receiver+" is empty"
-			case d.State == Dead && set && now.Sub(k.At) < revived:
+			case d.State == Dead && set && now.Sub(k.At) < maxReviveAge:
 				d.State = Waiting
 			}
 		}
@@ -102,23 +102,23 @@ func (s *Sender) Send(n Notice) {
 	n.clean()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	k := &kept{message: message{Key: rand.Text(), Agent: s.agent, Times: 1, Notice: n}, Stands: n.Stands}
+	k := &storedNotice{message: message{Key: rand.Text(), Agent: s.agent, Times: 1, Notice: n}, Stands: n.Stands}
 	last := s.store.last(n.Topic, n.Object)
 	again := last != nil && last.Subject == n.Subject && last.Statement == n.Statement
 	switch {
 	case last == nil:
-	case again && n.At.Sub(last.At).Abs() < quiet:
+	case again && n.At.Sub(last.At).Abs() < duplicateWindow:
 		if last.Again++; last.Again&(last.Again-1) == 0 { // save only at powers of two
-			s.written(last, s.store.write(last))
+			s.logWriteError(last, s.store.write(last))
 		}
 		return
 	case again:
 		k.Times += last.Again
-	case !last.tried() && s.store.held(last, n.At): // replace an unsent notice that is now outdated
+	case !last.tried() && s.store.rateLimited(last, n.At): // replace an unsent notice that is now outdated
 		last.Source, last.Subject, last.Text, last.Statement, last.At = n.Source, n.Subject, n.Text, n.Statement, n.At
 		last.Times, last.Again = last.Times+last.Again+1, 0
-		s.written(last, s.store.write(last))
-		s.publish(last.heard())
+		s.logWriteError(last, s.store.write(last))
+		s.publish(last.notifyPayload())
 		return
 	}
 	for _, o := range s.outlets {
@@ -127,8 +127,8 @@ func (s *Sender) Send(n Notice) {
 	if len(s.outlets) == 0 {
 		k.Deliveries = []delivery{{Receiver: "listen", State: Sent, Since: n.At}}
 	}
-	s.written(k, s.store.add(k))
-	s.publish(k.heard())
+	s.logWriteError(k, s.store.add(k))
+	s.publish(k.notifyPayload())
 	for _, o := range s.outlets {
 		select {
 		case o.wake <- struct{}{}:
@@ -137,8 +137,8 @@ func (s *Sender) Send(n Notice) {
 	}
 }
 
-// written logs a failure to store a notice. The notice is still sent, possibly again after a restart.
-func (s *Sender) written(k *kept, err error) {
+// logWriteError logs a failure to store a notice. The notice is still sent, possibly again after a restart.
+func (s *Sender) logWriteError(k *storedNotice, err error) {
 	if err != nil {
 		s.log.Error("could not store a notice", "notice", k.ID, "subject", k.Subject, "error", err)
 	}

@@ -17,7 +17,7 @@ import (
 // greeting, which net/smtp does not expose. A rejected recipient does not prevent delivery to the others.
 func submit(ctx context.Context, conn net.Conn, to []*mail.Address, text []byte) (refused, err error) {
 	stop := conn.SetDeadline
-	if err := stop(time.Now().Add(commandPatience)); err != nil {
+	if err := stop(time.Now().Add(commandTimeout)); err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = stop(time.Unix(1, 0)) })()

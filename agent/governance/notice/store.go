@@ -16,12 +16,12 @@ import (
 
 // Retention limits. The newest notice is always kept, to preserve the ID sequence.
 const (
-	mostKept    = 1000
-	longestKept = 90 * 24 * time.Hour
+	maxStored = 1000
+	maxAge    = 90 * 24 * time.Hour
 )
 
-// kept is a notice with its deliveries. Each is stored in a separate file.
-type kept struct {
+// storedNotice is a notice with its deliveries. Each is stored in a separate file.
+type storedNotice struct {
 	message
 	Again      int        `json:"again"` // duplicates since it was sent
 	Stands     bool       `json:"stands,omitempty"`
@@ -36,7 +36,7 @@ type delivery struct {
 	Since    time.Time `json:"since"`
 }
 
-func (k *kept) to(receiver string) *delivery {
+func (k *storedNotice) to(receiver string) *delivery {
 	for i := range k.Deliveries {
 		if k.Deliveries[i].Receiver == receiver {
 			return &k.Deliveries[i]
@@ -45,11 +45,11 @@ func (k *kept) to(receiver string) *delivery {
 	return nil
 }
 
-func (k *kept) waits() bool {
+func (k *storedNotice) waits() bool {
 	return slices.ContainsFunc(k.Deliveries, func(d delivery) bool { return d.State == Waiting })
 }
 
-func (k *kept) tried() bool {
+func (k *storedNotice) tried() bool {
 	return slices.ContainsFunc(k.Deliveries, func(d delivery) bool { return d.Tries > 0 })
 }
 
@@ -57,12 +57,12 @@ func (k *kept) tried() bool {
 type store struct {
 	dir  string
 	most int
-	all  []*kept
+	all  []*storedNotice
 }
 
 // openStore loads the notices. An unreadable one is skipped, so that the agent can start.
 func openStore(dir string, log *slog.Logger) (*store, error) {
-	s := &store{dir: dir, most: mostKept}
+	s := &store{dir: dir, most: maxStored}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open the notices directory: %w", err)
 	}
@@ -71,7 +71,7 @@ func openStore(dir string, log *slog.Logger) (*store, error) {
 		return nil, fmt.Errorf("open the notices directory: %w", err)
 	}
 	for _, file := range files { // in ID order
-		k := &kept{}
+		k := &storedNotice{}
 		text, err := os.ReadFile(file)
 		if err == nil {
 			err = json.Unmarshal(text, k)
@@ -85,9 +85,11 @@ func openStore(dir string, log *slog.Logger) (*store, error) {
 	return s, nil
 }
 
-func (s *store) file(k *kept) string { return filepath.Join(s.dir, fmt.Sprintf("%012d.json", k.ID)) }
+func (s *store) file(k *storedNotice) string {
+	return filepath.Join(s.dir, fmt.Sprintf("%012d.json", k.ID))
+}
 
-func (s *store) write(k *kept) error {
+func (s *store) write(k *storedNotice) error {
 	text, err := json.Marshal(k)
 	if err != nil {
 		return err
@@ -97,7 +99,7 @@ func (s *store) write(k *kept) error {
 
 // add assigns an ID and stores the notice. The notice is kept in memory even if the write fails, because it may be
 // reporting the disk problem.
-func (s *store) add(k *kept) error {
+func (s *store) add(k *storedNotice) error {
 	k.ID = 1
 	if n := len(s.all); n > 0 {
 		k.ID = s.all[n-1].ID + 1
@@ -115,16 +117,16 @@ func (s *store) drop(now time.Time) error {
 		}
 		s.all = slices.Delete(s.all, i, i+1)
 	}
-	for len(s.all) > 1 && now.Sub(s.all[0].At) > longestKept {
+	for len(s.all) > 1 && now.Sub(s.all[0].At) > maxAge {
 		drop(0)
 	}
 	for len(s.all) > s.most {
-		drop(max(0, slices.IndexFunc(s.all[:s.most], func(k *kept) bool { return !k.waits() })))
+		drop(max(0, slices.IndexFunc(s.all[:s.most], func(k *storedNotice) bool { return !k.waits() })))
 	}
 	return failed
 }
 
-func (s *store) last(topic, object string) *kept {
+func (s *store) last(topic, object string) *storedNotice {
 	for _, k := range slices.Backward(s.all) {
 		if k.Topic == topic && k.Object == object {
 			return k
@@ -133,15 +135,15 @@ func (s *store) last(topic, object string) *kept {
 	return nil
 }
 
-// held reports whether a notice must wait because its object has reached the hourly limit. Notices marked Stands are
+// rateLimited reports whether a notice must wait because its object has reached the hourly limit. Notices marked Stands are
 // exempt.
-func (s *store) held(k *kept, now time.Time) bool {
+func (s *store) rateLimited(k *storedNotice, now time.Time) bool {
 	before := 0
 	for _, other := range s.all {
 		if !other.Stands && other.ID < k.ID && other.Topic == k.Topic && other.Object == k.Object &&
-			now.Sub(other.At).Abs() < quiet {
+			now.Sub(other.At).Abs() < duplicateWindow {
 			before++
 		}
 	}
-	return before >= mostAnHour && !k.Stands
+	return before >= maxPerHour && !k.Stands
 }

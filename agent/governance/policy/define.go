@@ -14,12 +14,12 @@ import (
 
 const (
 	day          = 24 * time.Hour
-	longest      = 90 * day // maximum lifetime of a policy
-	usualRuns    = 10       // default run limit for a condition
-	usualPause   = 7 * day
+	maxLifetime  = 90 * day // maximum lifetime of a policy
+	defaultRuns  = 10       // default run limit for a condition
+	defaultPause = 7 * day
 	testLifetime = day              // lifetime of a TEST RELEASE instance
-	mostHeld     = 100              // snapshots per schedule; every agent stores their plans
-	shortestLife = 10 * time.Minute // minimum lifetime of a scheduled instance
+	maxSnapshots = 100              // snapshots per schedule; every agent stores their plans
+	minTTL       = 10 * time.Minute // minimum lifetime of a scheduled instance
 )
 
 // Intent is a CREATE PREDICTIVE POLICY statement with its clauses evaluated. For ALTER, Merge produces the statement.
@@ -70,7 +70,7 @@ func (d *Definition) onCondition(in Intent, l limits) error {
 	c, err := condition.Parse(*in.Statement.When, in.Within)
 	d.When, d.Runs, d.PauseSeconds = &c, l.runs, int64(l.pause/time.Second)
 	if d.Runs == 0 {
-		d.Runs = usualRuns
+		d.Runs = defaultRuns
 	}
 	return err
 }
@@ -90,7 +90,7 @@ func (d *Definition) onSchedule(in Intent, l limits) error {
 	if err != nil {
 		return err
 	}
-	shortGap, longGap := longest, time.Duration(0)
+	shortGap, longGap := maxLifetime, time.Duration(0)
 	for at := s.Next(in.Now); at.Before(d.Ends); d.Runs++ {
 		if d.Runs < 3 {
 			d.Next = append(d.Next, at)
@@ -100,17 +100,17 @@ func (d *Definition) onSchedule(in Intent, l limits) error {
 	}
 	if d.Runs == 0 {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "schedule \"%s\" does not come before the policy ends", d.Every).
-			WithDetail("The first run would be on %s, and the policy ends on %s.", moment(s.Next(in.Now)), moment(d.Ends)).
+			WithDetail("The first run would be on %s, and the policy ends on %s.", formatTime(s.Next(in.Now)), formatTime(d.Ends)).
 			WithHint("Choose another schedule, or a later end: at most 90 days ahead.")
 	}
 	if l.runs != 0 {
 		d.Runs = l.runs
 	}
-	if d.Action == state.CreateSnapshot && d.Runs > mostHeld {
-		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would take %d snapshots, more than %d", d.Runs, mostHeld).
+	if d.Action == state.CreateSnapshot && d.Runs > maxSnapshots {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would take %d snapshots, more than %d", d.Runs, maxSnapshots).
 			WithHint("Choose a less frequent schedule or fewer runs: each snapshot retains its history until DROP SNAPSHOT.")
 	}
-	return d.makeRoom(in, shortGap, longGap)
+	return d.fitTTL(in, shortGap, longGap)
 }
 
 func (d *Definition) schedule() (cron.Schedule, error) {
@@ -121,19 +121,19 @@ func (d *Definition) schedule() (cron.Schedule, error) {
 	return cron.Parse(d.Every, zone)
 }
 
-// makeRoom ensures that each scheduled instance expires before the next run reuses its name. shortGap and longGap are
+// fitTTL ensures that each scheduled instance expires before the next run reuses its name. shortGap and longGap are
 // the shortest and longest intervals between runs.
-func (d *Definition) makeRoom(in Intent, shortGap, longGap time.Duration) error {
+func (d *Definition) fitTTL(in Intent, shortGap, longGap time.Duration) error {
 	st, builds := in.Statement.Action.(ast.CreateInstance)
 	ttl := time.Duration(d.TTLSeconds) * time.Second
 	if isSuccessor(st) {
-		ttl = longest
+		ttl = maxLifetime
 	}
 	if !builds || d.Runs == 1 || ttl < shortGap {
 		return nil
 	}
 	said := isSuccessor(st) || d.With["ttl"] != "" || param(st.Params, "ttl") != ""
-	if said || shortGap-spare(shortGap) < shortestLife {
+	if said || shortGap-expiryMargin(shortGap) < minTTL {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "predictive instance \"%s\" would still exist at the next run",
 			st.Name).WithHint("Choose a less frequent schedule or a shorter ttl.")
 	}
@@ -141,8 +141,8 @@ func (d *Definition) makeRoom(in Intent, shortGap, longGap time.Duration) error 
 	return nil
 }
 
-// spare returns the margin between an instance's expiry and the next run.
-func spare(between time.Duration) time.Duration { return min(between/10, 5*time.Minute) }
+// expiryMargin returns the margin between an instance's expiry and the next run.
+func expiryMargin(between time.Duration) time.Duration { return min(between/10, 5*time.Minute) }
 
 // starting returns the definition for a run that starts now, possibly late, with the TTL shortened to end before the
 // next run.
@@ -150,7 +150,7 @@ func (p plan) starting(now time.Time) Definition {
 	d := p.def
 	if d.Every != "" && d.Runs > 1 {
 		left := p.schedule.Next(now).Sub(now)
-		d.TTLSeconds = min(d.TTLSeconds, int64(max(left-spare(left), shortestLife)/time.Second))
+		d.TTLSeconds = min(d.TTLSeconds, int64(max(left-expiryMargin(left), minTTL)/time.Second))
 	}
 	return d
 }

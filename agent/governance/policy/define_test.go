@@ -200,7 +200,7 @@ func TestMerge(t *testing.T) {
 	}{
 		{"SET (ttl = '3 days')", func(d Definition) bool {
 			return d.TTLSeconds == 3*86400 && d.Runs == 3 && d.MaxSize == 5<<30 && d.PauseSeconds == 86400 &&
-				d.When.Within == 30*day && d.Ends.Equal(sunday.Add(longest))
+				d.When.Within == 30*day && d.Ends.Equal(sunday.Add(maxLifetime))
 		}},
 		{"EVERY '@weekly' TIME ZONE 'Asia/Tokyo'", func(d Definition) bool {
 			return d.When == nil && d.Every == "@weekly" && d.PauseSeconds == 0 && d.Runs == 3

@@ -20,7 +20,7 @@ func (r *Runner) follow(ctx context.Context) {
 			return
 		}
 		if run.Request == 0 {
-			r.takeUp(ctx, run)
+			r.resume(ctx, run)
 		} else {
 			r.check(ctx, run)
 		}
@@ -39,12 +39,12 @@ func (r *Runner) unfinished() (out []Run) {
 	return out
 }
 
-// takeUp resumes a run that was interrupted before its request ID was recorded. If the cluster has the request, the run
+// resume resumes a run that was interrupted before its request ID was recorded. If the cluster has the request, the run
 // adopts it; otherwise nothing happened, and the run restarts. A statement that creates no request may have run
 // partially, so it is not repeated.
-func (r *Runner) takeUp(ctx context.Context, run Run) {
+func (r *Runner) resume(ctx context.Context, run Run) {
 	all := r.policies()
-	i := slices.IndexFunc(all, func(k known) bool { return k.Request.ID == run.Made })
+	i := slices.IndexFunc(all, func(k activePolicy) bool { return k.Request.ID == run.Made })
 	switch {
 	case notifies(run.Statement): // safe to repeat; package notice suppresses duplicates
 	case run.Kind == "":
@@ -55,7 +55,7 @@ func (r *Runner) takeUp(ctx context.Context, run Run) {
 		if err != nil {
 			return // retried when the cluster is reachable
 		}
-		if q := r.made(requests, run); q != 0 {
+		if q := r.findRequest(requests, run); q != 0 {
 			r.change(run.ID, func(run *Run) { run.Request = q })
 			return
 		}
@@ -63,7 +63,7 @@ func (r *Runner) takeUp(ctx context.Context, run Run) {
 	switch {
 	case i < 0 || all[i].Paused:
 		r.end(run.ID, Failed, "the policy was paused, altered or dropped before the run had begun")
-	case run.Tries >= mostTries:
+	case run.Tries >= maxTries:
 		r.end(run.ID, Failed, fmt.Sprintf("no request could be made, %d times", run.Tries))
 	case r.frozen(run.Kind) != "": // restarted after the freeze
 	default:
@@ -75,9 +75,9 @@ func (r *Runner) takeUp(ctx context.Context, run Run) {
 	}
 }
 
-// made finds the request that a run created. It has the same statement, was proposed after the run began by the
+// findRequest finds the request that a run created. It has the same statement, was proposed after the run began by the
 // policy's proposer or an approver, and belongs to no other run.
-func (r *Runner) made(requests []state.Request, run Run) uint64 {
+func (r *Runner) findRequest(requests []state.Request, run Run) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	taken, by := map[uint64]bool{}, []string{run.Proposer}
@@ -133,7 +133,7 @@ func (r *Runner) check(ctx context.Context, run Run) {
 // manual approval.
 func (r *Runner) approve(ctx context.Context, run Run, q state.Request) {
 	_, err := r.o.Approve(ctx, q.ID, q.Hash, run.Made)
-	if unreached(err) || ctx.Err() != nil {
+	if outcomeUnknown(err) || ctx.Err() != nil {
 		return // retried later
 	}
 	run = r.change(run.ID, func(run *Run) { run.Asked = true })
@@ -149,6 +149,6 @@ func (r *Runner) approve(ctx context.Context, run Run, q state.Request) {
 // ask marks a run as waiting for manual approval and sends a notice.
 func (r *Runner) ask(run Run, why string) {
 	r.change(run.ID, func(run *Run) { run.Outcome, run.Detail = Requested, why })
-	r.tell(run.Policy, fmt.Sprintf("asks for the approval of request %d", run.Request), why,
+	r.sendNotice(run.Policy, fmt.Sprintf("asks for the approval of request %d", run.Request), why,
 		fmt.Sprintf("SHOW REQUEST %d", run.Request))
 }

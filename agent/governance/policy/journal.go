@@ -20,8 +20,8 @@ import (
 
 // Retention of runs: the maximum age, and the maximum number per policy.
 const (
-	kept     = 400 * day
-	mostKept = 10_000
+	maxRunAge = 400 * day
+	maxRuns   = 10_000
 )
 
 const (
@@ -57,10 +57,10 @@ type progress struct {
 	plan    *plan
 	checked time.Time // last evaluation since startup or resumption
 	finding condition.Finding
-	trouble error
+	evalErr error
 	since   time.Time // when trouble began
 
-	unwritten error // why the next run could not be stored
+	writeErr error // why the next run could not be stored
 }
 
 // progressOf returns a policy's state. After ALTER, a schedule starts from the time of the change, a changed condition
@@ -126,9 +126,9 @@ func (r *Runner) load() error {
 	return nil
 }
 
-// follows archives the runs if the cluster ID has changed, because reinitialized governance reuses request IDs. Runs
+// adoptCluster archives the runs if the cluster ID has changed, because reinitialized governance reuses request IDs. Runs
 // from versions that stored no cluster ID are assumed to belong to the current cluster.
-func (r *Runner) follows(cluster string) {
+func (r *Runner) adoptCluster(cluster string) {
 	file := filepath.Join(r.o.Dir, clusterFile)
 	before, err := os.ReadFile(file)
 	if string(before) == cluster || err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -181,7 +181,7 @@ func (r *Runner) forget(now time.Time) {
 		many[run.Policy]++
 	}
 	r.runs = slices.DeleteFunc(r.runs, func(run Run) bool {
-		gone := !run.EndedAt.IsZero() && (many[run.Policy] > mostKept || now.Sub(run.EndedAt) > kept)
+		gone := !run.EndedAt.IsZero() && (many[run.Policy] > maxRuns || now.Sub(run.EndedAt) > maxRunAge)
 		if gone {
 			many[run.Policy]--
 			_ = os.Remove(r.path(run.ID)) // otherwise removed at the next start

@@ -30,7 +30,7 @@ var parameters = parameter.List[limits]{
 }
 
 func readLimits(params ast.Params, now time.Time) (limits, error) {
-	l := limits{now: now, ends: now.Add(longest), pause: usualPause, given: map[string]string{}}
+	l := limits{now: now, ends: now.Add(maxLifetime), pause: defaultPause, given: map[string]string{}}
 	for _, p := range params {
 		l.given[p.Name] = p.Value
 	}
@@ -55,10 +55,10 @@ func readEnd(l *limits, v string) error {
 	case l.ends.IsZero():
 		return parameter.Invalid("ends", v, "Give an interval such as '90 days', or a day such as '2027-03-01'.")
 	case !l.ends.After(l.now):
-		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would have ended on %s", moment(l.ends)).
+		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would have ended on %s", formatTime(l.ends)).
 			WithHint("Give a later end, such as ends = '90 days'.")
-	case l.ends.After(l.now.Add(longest)):
-		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would end more than 90 days ahead, on %s", moment(l.ends)).
+	case l.ends.After(l.now.Add(maxLifetime)):
+		return sqlerr.New(sqlerr.InvalidParameterValue, "the policy would end more than 90 days ahead, on %s", formatTime(l.ends)).
 			WithHint("Both accounts must review a policy at least every 90 days. ALTER PREDICTIVE POLICY renews it.")
 	}
 	return nil
@@ -117,7 +117,7 @@ func (d *Definition) limitAction(in Intent, l limits) error {
 	if successor {
 		d.Asks = "both accounts decide on each successor"
 	}
-	for _, name := range ofInstances {
+	for _, name := range instanceLimits {
 		if l.given[name] != "" {
 			return sqlerr.New(sqlerr.InvalidParameterValue, "parameter %q limits instances, and this policy builds none that "+
 				"have limits", name).WithHint("Omit it.")
@@ -132,8 +132,8 @@ func isSuccessor(st ast.Statement) bool {
 	return ok && strings.EqualFold(param(create.Params, "role"), "successor")
 }
 
-// ofInstances lists the limits that apply only to instances.
-var ofInstances = []string{"instances", "max_size", "ttl"}
+// instanceLimits lists the limits that apply only to instances.
+var instanceLimits = []string{"instances", "max_size", "ttl"}
 
 // limitInstances sets the instance limits from the statement, the policy's parameters or the agent's defaults, in that
 // order.

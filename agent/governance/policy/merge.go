@@ -37,7 +37,7 @@ func Merge(d Definition, st ast.AlterPolicy) (ast.CreatePolicy, error) {
 		delete(limits, "pause")
 	}
 	if kind, _ := kindOf(out.Action); kind != state.CreateInstance || isSuccessor(out.Action) {
-		maps.DeleteFunc(limits, func(name, _ string) bool { return slices.Contains(ofInstances, name) })
+		maps.DeleteFunc(limits, func(name, _ string) bool { return slices.Contains(instanceLimits, name) })
 	}
 	for _, p := range st.Params {
 		limits[p.Name] = p.Value

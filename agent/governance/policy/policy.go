@@ -53,9 +53,9 @@ type Outcome struct {
 
 // Runner runs policies and records their runs. It is safe for concurrent use.
 type Runner struct {
-	o      Options
-	pace   time.Duration // poll interval
-	acting sync.WaitGroup
+	o            Options
+	pollInterval time.Duration // poll interval
+	acting       sync.WaitGroup
 
 	mu       sync.Mutex
 	current  bool                 // caught up with the cluster since startup
@@ -80,7 +80,7 @@ func New(o Options) (*Runner, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	r := &Runner{o: o, pace: 5 * time.Second, busy: map[int64]bool{}, progress: map[string]*progress{}}
+	r := &Runner{o: o, pollInterval: 5 * time.Second, busy: map[int64]bool{}, progress: map[string]*progress{}}
 	return r, r.load()
 }
 
@@ -91,7 +91,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	r.every(ctx, func() bool { return !r.catchUp(ctx) })
 	r.acting.Go(func() { // evaluation can be slow and must not delay schedules
 		r.every(ctx, func() bool {
-			r.each(ctx, r.look)
+			r.each(ctx, r.evaluate)
 			return true
 		})
 	})
@@ -109,14 +109,14 @@ func (r *Runner) catchUp(ctx context.Context) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.current = err == nil; r.current {
-		r.follows(r.o.Cluster())
+		r.adoptCluster(r.o.Cluster())
 	}
 	return r.current
 }
 
 // every calls f immediately and then periodically, until f returns false or ctx is canceled.
 func (r *Runner) every(ctx context.Context, f func() (more bool)) {
-	tick := time.NewTicker(r.pace)
+	tick := time.NewTicker(r.pollInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil && f() {
 		select {
@@ -126,8 +126,8 @@ func (r *Runner) every(ctx context.Context, f func() (more bool)) {
 	}
 }
 
-// known is one of this agent's policies with its parsed plan and runtime state.
-type known struct {
+// activePolicy is one of this agent's policies with its parsed plan and runtime state.
+type activePolicy struct {
 	state.Policy
 	plan
 	*progress
@@ -148,7 +148,7 @@ func readPlan(text string) (p plan) {
 }
 
 // policies returns this agent's policies, ordered by name.
-func (r *Runner) policies() (out []known) {
+func (r *Runner) policies() (out []activePolicy) {
 	all := r.o.Policies()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -157,13 +157,13 @@ func (r *Runner) policies() (out []known) {
 			continue
 		}
 		q := r.progressOf(p.Request)
-		out = append(out, known{p, *q.plan, q})
+		out = append(out, activePolicy{p, *q.plan, q})
 	}
 	return out
 }
 
 // each calls f for every policy that is in force.
-func (r *Runner) each(ctx context.Context, f func(context.Context, known, time.Time)) {
+func (r *Runner) each(ctx context.Context, f func(context.Context, activePolicy, time.Time)) {
 	for _, k := range r.policies() {
 		if now := time.Now(); ctx.Err() == nil && r.inForce(k, now) {
 			f(ctx, k, now)
@@ -172,7 +172,7 @@ func (r *Runner) each(ctx context.Context, f func(context.Context, known, time.T
 }
 
 // inForce reports whether a policy may run. It sends a notice when the policy ends.
-func (r *Runner) inForce(k known, now time.Time) bool {
+func (r *Runner) inForce(k activePolicy, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, last := range []*time.Time{&k.Seen, &k.Counted} {
@@ -193,36 +193,36 @@ func (r *Runner) inForce(k known, now time.Time) bool {
 	if k.Paused {
 		return false
 	}
-	r.foretell(k, now)
-	why := r.over(k, now)
+	r.remind(k, now)
+	why := r.endReason(k, now)
 	if why != "" && !k.Ended && r.open(k.def.Name) == nil {
 		k.Ended = true
 		r.save()
-		r.tell(k.def.Name, "has ended", why, k.renew())
+		r.sendNotice(k.def.Name, "has ended", why, k.renew())
 	}
 	return why == ""
 }
 
-// aheadOfEnd is how long before a policy ends a reminder is sent.
-const aheadOfEnd = 7 * day
+// reminderPeriod is how long before a policy ends a reminder is sent.
+const reminderPeriod = 7 * day
 
-// foretell sends a reminder that a policy ends soon, since renewal needs both accounts. A policy that was approved
+// remind sends a reminder that a policy ends soon, since renewal needs both accounts. A policy that was approved
 // within the reminder period gets none.
-func (r *Runner) foretell(k known, now time.Time) {
-	from := k.def.Ends.Add(-aheadOfEnd)
+func (r *Runner) remind(k activePolicy, now time.Time) {
+	from := k.def.Ends.Add(-reminderPeriod)
 	if k.Foretold || now.Before(from) || !now.Before(k.def.Ends) || !k.Request.ChangedAt.Time().Before(from) {
 		return
 	}
 	k.Foretold = true
 	r.save()
-	r.tell(k.def.Name, "ends on "+moment(k.def.Ends), "Both accounts can renew it before then.", k.renew())
+	r.sendNotice(k.def.Name, "ends on "+formatTime(k.def.Ends), "Both accounts can renew it before then.", k.renew())
 }
 
-// over returns why a policy has ended, or "".
-func (r *Runner) over(k known, now time.Time) string {
+// endReason returns why a policy has ended, or "".
+func (r *Runner) endReason(k activePolicy, now time.Time) string {
 	switch {
 	case !now.Before(k.def.Ends):
-		return "it was approved until " + moment(k.def.Ends)
+		return "it was approved until " + formatTime(k.def.Ends)
 	case r.used(k) >= k.def.Runs:
 		return fmt.Sprintf("all of its %d runs are used up", k.def.Runs)
 	}

@@ -162,7 +162,7 @@ func (s *site) run() (r *Runner, stop func()) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	r.pace = s.pace
+	r.pollInterval = s.pace
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
@@ -392,13 +392,13 @@ func TestOften(t *testing.T) {
 		defer stop()
 		time.Sleep(day + time.Hour)
 		r.mu.Lock()
-		for i := range 2 * mostKept {
+		for i := range 2 * maxRuns {
 			r.runs = append(r.runs, Run{ID: int64(i + 2), Policy: "often", EndedAt: time.Now(), Outcome: Done})
 		}
 		r.forget(time.Now())
 		r.mu.Unlock()
 		s.is(r, Ended, "1 runs are used up")
-		if n := len(r.Runs()); n != mostKept+1 {
+		if n := len(r.Runs()); n != maxRuns+1 {
 			t.Errorf("%d runs are kept", n)
 		}
 	})
@@ -524,7 +524,7 @@ func TestStopped(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(day)
-		s.is(r, Failed, "cannot be written down")
+		s.is(r, Failed, "could not be stored")
 		s.seen("acted", &s.acted)
 		if err := os.Rename(away, s.dir); err != nil {
 			t.Fatal(err)

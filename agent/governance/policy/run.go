@@ -52,9 +52,9 @@ type Run struct {
 	Times    int        `json:"times,omitempty"` // number of skipped runs
 }
 
-// mostTries limits a run's attempts to create its request. A run retries only if the agent was stopped or disconnected
+// maxTries limits a run's attempts to create its request. A run retries only if the agent was stopped or disconnected
 // and the cluster has no such request.
-const mostTries = 3
+const maxTries = 3
 
 // Runs returns the runs of the last 400 days, oldest first.
 func (r *Runner) Runs() []Run {
@@ -73,8 +73,8 @@ func (r *Runner) open(policy string) *Run {
 	return nil
 }
 
-// beside returns why a run must be skipped, or "". Policies with the same statement and due time share one run.
-func (r *Runner) beside(run Run) string {
+// skipReason returns why a run must be skipped, or "". Policies with the same statement and due time share one run.
+func (r *Runner) skipReason(run Run) string {
 	if before := r.open(run.Policy); before != nil {
 		return fmt.Sprintf("run %d had not ended", before.ID)
 	}
@@ -89,7 +89,7 @@ func (r *Runner) beside(run Run) string {
 
 // used counts the runs since the policy was approved, except skipped ones and those that failed to create their
 // request.
-func (r *Runner) used(k known) (n int) {
+func (r *Runner) used(k activePolicy) (n int) {
 	for _, run := range r.runs {
 		idle := run.Kind != "" && run.Outcome == Failed && run.Request == 0
 		if run.Made == k.Request.ID && run.Outcome != Skipped && !idle {
@@ -102,13 +102,13 @@ func (r *Runner) used(k known) (n int) {
 // frozen returns why no request of this kind can be created, or "".
 func (r *Runner) frozen(kind state.Kind) string {
 	if reason, frozen := r.o.Frozen(); frozen && kind != "" {
-		return "governance is frozen" + also(reason)
+		return "governance is frozen" + withColon(reason)
 	}
 	return ""
 }
 
 // begin stores a new run and reports whether it should execute.
-func (r *Runner) begin(k known, cause string, due, now time.Time) (Run, bool) {
+func (r *Runner) begin(k activePolicy, cause string, due, now time.Time) (Run, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	run := Run{ID: 1, Policy: k.def.Name, Source: k.def.Source, At: now.UTC(), Due: due.UTC(), Cause: cause, Outcome: Running,
@@ -116,14 +116,14 @@ func (r *Runner) begin(k known, cause string, due, now time.Time) (Run, bool) {
 	if n := len(r.runs); n > 0 {
 		run.ID = r.runs[n-1].ID + 1
 	}
-	if why := r.beside(run); why != "" {
+	if why := r.skipReason(run); why != "" {
 		run = r.skipped(run, why)
 	}
 	err := write(r.path(run.ID), run)
-	if err != nil && k.unwritten == nil {
+	if err != nil && k.writeErr == nil {
 		r.o.Log.Error("a policy cannot run because its run could not be stored", "policy", run.Policy, "error", err)
 	}
-	if k.unwritten = err; err != nil {
+	if k.writeErr = err; err != nil {
 		return run, false
 	}
 	if n := len(r.runs); n > 0 && r.runs[n-1].ID == run.ID {
@@ -170,7 +170,7 @@ func (r *Runner) change(id int64, alter func(*Run)) Run {
 }
 
 // act runs a policy's statement in the background.
-func (r *Runner) act(ctx context.Context, k known, run Run) {
+func (r *Runner) act(ctx context.Context, k activePolicy, run Run) {
 	r.acting.Go(func() {
 		defer func() {
 			r.mu.Lock()
@@ -195,7 +195,7 @@ func (r *Runner) act(ctx context.Context, k known, run Run) {
 			r.check(ctx, r.change(run.ID, func(run *Run) { run.Request = out.Request }))
 		case err == nil:
 			r.end(run.ID, Done, out.Text)
-		case ctx.Err() != nil || run.Kind != "" && unreached(err): // follow determines the outcome
+		case ctx.Err() != nil || run.Kind != "" && outcomeUnknown(err): // follow determines the outcome
 		default:
 			r.end(run.ID, Failed, sqlerr.From(err).Message)
 		}
@@ -216,7 +216,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	if p.Failing = outcome == Failed; p.Failing && run.Cause == ByCondition {
 		p.Holding = condition.Holding{}
 	}
-	if m := rehearsed.FindStringSubmatch(detail); m != nil {
+	if m := verdictPattern.FindStringSubmatch(detail); m != nil {
 		p.Verdict = m[1]
 	}
 	r.save()
@@ -225,20 +225,20 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	}
 	switch {
 	case p.Failing && !before.Failing:
-		r.tell(run.Policy, "could not do its work", detail, run.show())
+		r.sendNotice(run.Policy, "could not do its work", detail, run.show())
 	case p.Failing || notifies(run.Statement):
 	case p.Verdict != "" && p.Verdict != cmp.Or(before.Verdict, "pass"):
-		r.tell(run.Policy, "has another result: "+p.Verdict, detail, "SELECT * FROM foreshadow.rehearsals")
+		r.sendNotice(run.Policy, "has another result: "+p.Verdict, detail, "SELECT * FROM foreshadow.rehearsals")
 	case before.Failing || run.Cause == ByCondition:
-		r.tell(run.Policy, "has done its work", detail, run.show())
+		r.sendNotice(run.Policy, "has done its work", detail, run.show())
 	}
 }
 
-// rehearsed extracts the verdict from a rehearsal's or request's message.
-var rehearsed = regexp.MustCompile(`\brehearsal \d+: (pass|fail|unknown)\b`)
+// verdictPattern extracts the verdict from a rehearsal's or request's message.
+var verdictPattern = regexp.MustCompile(`\brehearsal \d+: (pass|fail|unknown)\b`)
 
-// unreached reports whether err leaves it unknown if a request was created.
-func unreached(err error) bool {
+// outcomeUnknown reports whether err leaves it unknown if a request was created.
+func outcomeUnknown(err error) bool {
 	code := sqlerr.Code(err)
 	return code == sqlerr.CannotConnectNow || code == sqlerr.TransactionUnknown || code == sqlerr.QueryCanceled
 }

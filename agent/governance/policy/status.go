@@ -44,7 +44,7 @@ func (r *Runner) Status() []Status {
 	return out
 }
 
-func (r *Runner) status(k known, now time.Time) Status {
+func (r *Runner) status(k activePolicy, now time.Time) Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	d := k.def
@@ -63,9 +63,9 @@ func (r *Runner) status(k known, now time.Time) Status {
 }
 
 // next returns the next scheduled run or evaluation.
-func (r *Runner) next(k known, now time.Time) time.Time {
+func (r *Runner) next(k activePolicy, now time.Time) time.Time {
 	if k.def.When != nil {
-		if t := k.nextLook(r.o.Look); t.After(now) {
+		if t := k.nextEvaluation(r.o.Look); t.After(now) {
 			return t
 		}
 		return now
@@ -74,7 +74,7 @@ func (r *Runner) next(k known, now time.Time) time.Time {
 }
 
 // state returns a policy's state and why it is not acting. Reasons that block all runs take precedence.
-func (r *Runner) state(k known, now time.Time) (state, why string) {
+func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 	if k.err != nil {
 		return Failed, "this agent cannot read it: " + k.err.Error()
 	}
@@ -82,7 +82,7 @@ func (r *Runner) state(k known, now time.Time) (state, why string) {
 		return Waiting, "waiting to catch up with the decisions of the other agents"
 	}
 	if k.Paused {
-		return Paused, "paused by " + k.PausedBy + also(k.Reason)
+		return Paused, "paused by " + k.PausedBy + withColon(k.Reason)
 	}
 	if run := r.open(k.def.Name); run != nil {
 		if run.Outcome == Requested {
@@ -93,7 +93,7 @@ func (r *Runner) state(k known, now time.Time) (state, why string) {
 		}
 		return Fired, fmt.Sprintf("run %d is at work", run.ID)
 	}
-	if why := r.over(k, now); why != "" {
+	if why := r.endReason(k, now); why != "" {
 		return Ended, why
 	}
 	if r.due(k, now) {
@@ -102,22 +102,22 @@ func (r *Runner) state(k known, now time.Time) (state, why string) {
 		}
 	}
 	switch last := r.last(k); {
-	case errors.Is(k.trouble, condition.ErrNoData), errors.Is(k.trouble, condition.ErrStale):
-		return NoData, reason(k.trouble)
-	case k.trouble != nil:
-		return Failed, reason(k.trouble)
-	case k.unwritten != nil:
-		return Failed, "its run could not be stored: " + k.unwritten.Error()
+	case errors.Is(k.evalErr, condition.ErrNoData), errors.Is(k.evalErr, condition.ErrStale):
+		return NoData, reason(k.evalErr)
+	case k.evalErr != nil:
+		return Failed, reason(k.evalErr)
+	case k.writeErr != nil:
+		return Failed, "its run could not be stored: " + k.writeErr.Error()
 	case k.Failing && last != nil:
-		return Failed, fmt.Sprintf("run %d failed%s", last.ID, also(last.Detail))
+		return Failed, fmt.Sprintf("run %d failed%s", last.ID, withColon(last.Detail))
 	case k.def.When == nil:
-		return Watching, "it waits for its schedule" + also(k.asks())
+		return Watching, "it waits for its schedule" + withColon(k.asks())
 	}
 	return r.watching(k, now)
 }
 
 // watching returns the state of a condition that can be evaluated.
-func (r *Runner) watching(k known, now time.Time) (state, why string) {
+func (r *Runner) watching(k activePolicy, now time.Time) (state, why string) {
 	state, within := Watching, k.def.When.Within
 	if k.Warned {
 		state = Warned
@@ -126,13 +126,13 @@ func (r *Runner) watching(k known, now time.Time) (state, why string) {
 	case k.checked.IsZero():
 		why = "its condition has not been evaluated yet"
 	case !k.Fires.IsZero() && now.Before(r.pausedUntil(k)):
-		return Waiting, "it acts when the pause after its last run is over, on " + moment(r.pausedUntil(k))
+		return Waiting, "it acts when the pause after its last run is over, on " + formatTime(r.pausedUntil(k))
 	case k.Holding.Fired:
 		return Fired, "it has acted, and acts again only after the date was well beyond " + span(within)
 	case k.Holding.Runs > 0:
 		next := k.Counted.Add(r.spacing(k.def))
 		why = fmt.Sprintf("its condition has held %d times in a row, and must %d times; the next that counts is from %s",
-			k.Holding.Runs, condition.RunsToHold, moment(next))
+			k.Holding.Runs, condition.RunsToHold, formatTime(next))
 	case k.finding.Median.IsZero():
 		why = "the date is not in sight"
 	case ahead > within:
@@ -140,11 +140,11 @@ func (r *Runner) watching(k known, now time.Time) (state, why string) {
 	default:
 		why = "the date has only just come within " + span(within)
 	}
-	return state, why + also(k.asks())
+	return state, why + withColon(k.asks())
 }
 
 // asks returns why the next run will need manual approval, or "".
-func (k known) asks() string {
+func (k activePolicy) asks() string {
 	if k.def.Action == "" {
 		return ""
 	}
@@ -152,7 +152,7 @@ func (k known) asks() string {
 }
 
 // last returns a policy's latest run that was not skipped.
-func (r *Runner) last(k known) *Run {
+func (r *Runner) last(k activePolicy) *Run {
 	for i := len(r.runs) - 1; i >= 0; i-- {
 		if run := &r.runs[i]; run.Policy == k.def.Name && run.Outcome != Skipped {
 			return run

@@ -9,19 +9,19 @@ import (
 )
 
 const (
-	patience = time.Minute     // timeout of one evaluation
-	punctual = 2 * time.Minute // a later scheduled run counts as missed
+	evalTimeout = time.Minute     // timeout of one evaluation
+	maxDelay    = 2 * time.Minute // a later scheduled run counts as missed
 )
 
-// look evaluates a policy's condition if an evaluation is due.
-func (r *Runner) look(ctx context.Context, k known, now time.Time) {
+// evaluate evaluates a policy's condition if an evaluation is due.
+func (r *Runner) evaluate(ctx context.Context, k activePolicy, now time.Time) {
 	r.mu.Lock()
-	next := k.nextLook(r.o.Look)
+	next := k.nextEvaluation(r.o.Look)
 	r.mu.Unlock()
 	if k.def.When == nil || now.Before(next) {
 		return
 	}
-	limited, cancel := context.WithTimeout(ctx, patience)
+	limited, cancel := context.WithTimeout(ctx, evalTimeout)
 	defer cancel()
 	f, err := r.o.Evaluate(limited, k.Policy, k.def)
 	if ctx.Err() != nil {
@@ -34,28 +34,28 @@ func (r *Runner) look(ctx context.Context, k known, now time.Time) {
 		r.alarm(k, err, now)
 		return
 	}
-	r.judge(k, f, now)
+	r.applyFinding(k, f, now)
 }
 
-// nextLook returns the time of the next evaluation. It is sooner after an error, because forecasts may not be ready yet
+// nextEvaluation returns the time of the next evaluation. It is sooner after an error, because forecasts may not be ready yet
 // after startup.
-func (p *progress) nextLook(usual time.Duration) time.Time {
-	if p.trouble != nil {
+func (p *progress) nextEvaluation(usual time.Duration) time.Time {
+	if p.evalErr != nil {
 		usual = min(usual, time.Minute)
 	}
 	return p.checked.Add(usual)
 }
 
 // alarm sends one notice if evaluation keeps failing.
-func (r *Runner) alarm(k known, err error, now time.Time) {
-	if k.trouble == nil {
+func (r *Runner) alarm(k activePolicy, err error, now time.Time) {
+	if k.evalErr == nil {
 		k.since = now
 	}
-	k.trouble = err
+	k.evalErr = err
 	if !k.Alarmed && now.Sub(k.since) >= r.o.Look {
 		k.Alarmed = true
 		r.save()
-		r.tell(k.def.Name, "cannot act", reason(err), k.show())
+		r.sendNotice(k.def.Name, "cannot act", reason(err), k.show())
 	}
 }
 
@@ -63,10 +63,10 @@ func (r *Runner) alarm(k known, err error, now time.Time) {
 // Options.Hold. A single day's outlier thus triggers nothing, while a short horizon still fires in time.
 func (r *Runner) spacing(d Definition) time.Duration { return min(r.o.Hold, d.When.Within/30) }
 
-// judge applies a finding. Any evaluation can raise a warning, but only counted ones can trigger a run.
-func (r *Runner) judge(k known, f condition.Finding, now time.Time) {
+// applyFinding applies a finding. Any evaluation can raise a warning, but only counted ones can trigger a run.
+func (r *Runner) applyFinding(k activePolicy, f condition.Finding, now time.Time) {
 	before := k.record
-	k.trouble, k.Alarmed, k.finding = nil, false, f
+	k.evalErr, k.Alarmed, k.finding = nil, false, f
 	early := condition.Holding{Fired: k.Warned} // the warning applies the same hysteresis to the early date
 	early.Next(*k.def.When, condition.Finding{At: f.At, Median: f.Early})
 	k.Warned = early.Fired || early.Runs > 0
@@ -83,18 +83,18 @@ func (r *Runner) judge(k known, f condition.Finding, now time.Time) {
 		r.save()
 	}
 	if before.Alarmed {
-		r.tell(k.def.Name, "can act again", found(f), k.show())
+		r.sendNotice(k.def.Name, "can act again", describe(f), k.show())
 	}
 	switch {
 	case k.Warned && !before.Warned:
-		r.tell(k.def.Name, "warns: "+k.def.When.String(), found(f), k.def.Do)
+		r.sendNotice(k.def.Name, "warns: "+k.def.When.String(), describe(f), k.def.Do)
 	case before.Warned && !k.Warned:
-		r.tell(k.def.Name, "warns no longer", found(f), k.show())
+		r.sendNotice(k.def.Name, "warns no longer", describe(f), k.show())
 	}
 }
 
 // start starts a policy's run if one is due.
-func (r *Runner) start(ctx context.Context, k known, now time.Time) {
+func (r *Runner) start(ctx context.Context, k activePolicy, now time.Time) {
 	cause, due := "", time.Time{}
 	if k.def.When == nil {
 		cause, due = r.scheduled(k, now)
@@ -102,7 +102,7 @@ func (r *Runner) start(ctx context.Context, k known, now time.Time) {
 		cause = ByCondition
 	}
 	r.mu.Lock()
-	why, again, waits := found(k.finding), k.Failing, cause == "" || r.obstacle(k) != ""
+	why, again, waits := describe(k.finding), k.Failing, cause == "" || r.obstacle(k) != ""
 	r.mu.Unlock()
 	if waits {
 		return
@@ -112,13 +112,13 @@ func (r *Runner) start(ctx context.Context, k known, now time.Time) {
 		return
 	}
 	if cause == ByCondition && !again && !notifies(k.def.Do) {
-		r.tell(k.def.Name, "acts: "+k.def.When.String(), why, run.show())
+		r.sendNotice(k.def.Name, "acts: "+k.def.When.String(), why, run.show())
 	}
 	r.act(ctx, k, run)
 }
 
 // obstacle returns why a due run cannot start yet, or "".
-func (r *Runner) obstacle(k known) string {
+func (r *Runner) obstacle(k activePolicy) string {
 	if why := r.frozen(k.def.Action); why != "" {
 		return why
 	}
@@ -133,7 +133,7 @@ func (r *Runner) obstacle(k known) string {
 }
 
 // due reports whether the schedule, or a fired condition past its cooldown, calls for a run.
-func (r *Runner) due(k known, now time.Time) bool {
+func (r *Runner) due(k activePolicy, now time.Time) bool {
 	if k.def.When == nil {
 		return !k.schedule.Next(k.Seen).After(now)
 	}
@@ -142,16 +142,16 @@ func (r *Runner) due(k known, now time.Time) bool {
 
 // wanted reports whether a condition has fired and still holds after the cooldown. Findings from before a restart or a
 // pause do not count.
-func (r *Runner) wanted(k known, now time.Time) bool {
+func (r *Runner) wanted(k activePolicy, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	holds := k.Holding.Runs > 0 && !k.checked.IsZero() && k.trouble == nil && k.def.When.Holds(k.finding)
+	holds := k.Holding.Runs > 0 && !k.checked.IsZero() && k.evalErr == nil && k.def.When.Holds(k.finding)
 	return r.due(k, now) && holds && r.open(k.def.Name) == nil
 }
 
 // pausedUntil returns the end of the cooldown after the last run. A run that failed without creating a request has no
 // cooldown.
-func (r *Runner) pausedUntil(k known) (t time.Time) {
+func (r *Runner) pausedUntil(k activePolicy) (t time.Time) {
 	for _, run := range r.runs {
 		if run.Policy == k.def.Name && run.Made >= k.First && run.Cause == ByCondition &&
 			(run.Outcome != Failed || run.Request != 0) {
@@ -163,7 +163,7 @@ func (r *Runner) pausedUntil(k known) (t time.Time) {
 
 // scheduled returns the cause and due time of the scheduled run to start now. Several missed times result in one run,
 // for the latest.
-func (r *Runner) scheduled(k known, now time.Time) (cause string, due time.Time) {
+func (r *Runner) scheduled(k activePolicy, now time.Time) (cause string, due time.Time) {
 	r.mu.Lock()
 	seen := k.Seen
 	r.mu.Unlock()
@@ -173,7 +173,7 @@ func (r *Runner) scheduled(k known, now time.Time) (cause string, due time.Time)
 	switch {
 	case due.IsZero():
 		return "", due
-	case now.Sub(due) > punctual:
+	case now.Sub(due) > maxDelay:
 		return Missed, due
 	}
 	return BySchedule, due

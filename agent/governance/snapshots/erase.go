@@ -21,8 +21,8 @@ func scratch(temp string) (*duckdb.DB, error) {
 		"autoinstall_known_extensions": "false", "autoload_known_extensions": "false"})
 }
 
-// within runs do on a scratch DuckDB.
-func within(ctx context.Context, do func(c *duckdb.Conn) error) error {
+// withScratch runs do on a scratch DuckDB.
+func withScratch(ctx context.Context, do func(c *duckdb.Conn) error) error {
 	temp, err := os.MkdirTemp("", "foreshadow-")
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func numbered(file string) string {
 // Remaining counts the rows in a table's directory after an erasure, and verifies that each row's hash is among the
 // exported hashes.
 func Remaining(ctx context.Context, folder string) (left int64, err error) {
-	err = within(ctx, func(c *duckdb.Conn) error {
+	err = withScratch(ctx, func(c *duckdb.Conn) error {
 		rows, salts := numbered(filepath.Join(folder, evidence.RowsFile)), numbered(filepath.Join(folder, evidence.SaltsFile))
 		columns, err := c.Rows("SELECT column_name FROM (DESCRIBE FROM " + rows + ")")
 		if err != nil {
@@ -112,7 +112,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 		return 0, err
 	}
 	old := folder + ".old"
-	if err := errors.Join(durable(next), os.Rename(folder, old)); err != nil {
+	if err := errors.Join(syncTree(next), os.Rename(folder, old)); err != nil {
 		return 0, err
 	}
 	if err := os.Rename(next, folder); err != nil {
@@ -123,7 +123,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 
 // remove copies a table's files to another directory without the matching rows.
 func remove(ctx context.Context, from, to string, column int, value string) (n int64, err error) {
-	err = within(ctx, func(c *duckdb.Conn) error {
+	err = withScratch(ctx, func(c *duckdb.Conn) error {
 		rows, salts := numbered(filepath.Join(from, evidence.RowsFile)), numbered(filepath.Join(from, evidence.SaltsFile))
 		columns, err := c.Rows("SELECT column_name FROM (DESCRIBE FROM " + rows + ")")
 		if err != nil {

@@ -28,8 +28,8 @@ type Trail interface {
 	Attest(ctx context.Context, c state.Attest, log []state.AuditEntry) ([]state.AuditEntry, error)
 }
 
-// unfinished is the name prefix of directories in which exports are being written.
-const unfinished = ".unfinished-"
+// unfinishedPrefix is the name prefix of directories in which exports are being written.
+const unfinishedPrefix = ".unfinished-"
 
 // Snapshot exports the snapshot created by r to a new directory. It calls each for every table written, and finally for
 // the directory.
@@ -50,7 +50,7 @@ func (k *Keeper) snapshot(
 	if err != nil {
 		return err
 	}
-	held, err := k.made(r, plan)
+	held, err := k.checkedRecord(r, plan)
 	if err != nil {
 		return err
 	}
@@ -93,9 +93,9 @@ func (k *Keeper) snapshot(
 	})
 }
 
-// continued is the number of earlier exports for which a snapshot export proves that the audit log extends their
+// maxProvenExports is the number of earlier exports for which a snapshot export proves that the audit log extends their
 // checkpoints.
-const continued = 100
+const maxProvenExports = 100
 
 // provenEntries selects the audit entries of a snapshot's request and of recent exports. An export's entry is the last
 // one of its checkpoint, so its proof shows whether the log extends that checkpoint. If a policy approved the snapshot,
@@ -113,7 +113,7 @@ func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uin
 		if exported(e) {
 			exports++
 		}
-		if about(e) || exported(e) && exports <= continued {
+		if about(e) || exported(e) && exports <= maxProvenExports {
 			seqs = append(seqs, e.Seq)
 		}
 	}
@@ -165,12 +165,12 @@ func (k *Keeper) export(folder string, write, seal, done func(dir string) error)
 	if err := os.MkdirAll(k.o.Exports, 0o700); err != nil {
 		return fmt.Errorf("create the exports directory: %w", err)
 	}
-	dir, err := os.MkdirTemp(k.o.Exports, unfinished)
+	dir, err := os.MkdirTemp(k.o.Exports, unfinishedPrefix)
 	if err != nil {
 		return fmt.Errorf("create the directory of an export: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }() // no effect after the rename
-	for _, step := range []func(string) error{write, seal, durable} {
+	for _, step := range []func(string) error{write, seal, syncTree} {
 		if err := step(dir); err != nil {
 			return err
 		}
@@ -186,8 +186,8 @@ func (k *Keeper) export(folder string, write, seal, done func(dir string) error)
 
 func control(r rune) bool { return r < ' ' || r == 0x7f }
 
-// durable syncs all files and directories under dir.
-func durable(dir string) error {
+// syncTree syncs all files and directories under dir.
+func syncTree(dir string) error {
 	return filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -206,8 +206,8 @@ func (k *Keeper) PublicKey() (string, error) {
 }
 
 func (k *Keeper) key() (*evidence.Key, error) {
-	k.making.Lock()
-	defer k.making.Unlock()
+	k.keyMu.Lock()
+	defer k.keyMu.Unlock()
 	return evidence.OpenKey(filepath.Join(k.o.Dir, "key"), "foreshadow/"+k.o.Agent)
 }
 
@@ -284,16 +284,16 @@ type writer struct {
 	versions map[string]string
 }
 
-// sorting returns the writer's spill directory.
-func sorting(dir string) string { return dir + ".sorting" }
+// spillDir returns the writer's spill directory.
+func spillDir(dir string) string { return dir + ".sorting" }
 
 func (w *writer) close() {
 	w.db.Close()
-	_ = os.RemoveAll(sorting(w.dir)) // otherwise removed at the next start
+	_ = os.RemoveAll(spillDir(w.dir)) // otherwise removed at the next start
 }
 
 func newWriter(dir string) (*writer, error) {
-	db, err := scratch(sorting(dir))
+	db, err := scratch(spillDir(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -320,7 +320,7 @@ func (w *writer) table(
 	}
 	ctx, done := s.Shadow.Reading(ctx)
 	defer done()
-	sql, n, err := outward(ctx, s.Shadow, p, at, of.Labeled)
+	sql, n, err := exportQuery(ctx, s.Shadow, p, at, of.Labeled)
 	if err != nil {
 		return err
 	}

@@ -20,16 +20,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// pins is the name prefix of the shadow's pins for snapshots. The request ID follows.
-const pins = "snapshot:"
+// pinPrefix is the name prefix of the shadow's pins for snapshots. The request ID follows.
+const pinPrefix = "snapshot:"
 
-func pin(request uint64) string { return fmt.Sprint(pins, request) }
+func pin(request uint64) string { return fmt.Sprint(pinPrefix, request) }
 
 // Release removes a database's pins for snapshots that governance does not know, as after reinitialization. held
 // returns the IDs of the known snapshots, including those being created.
 func Release(ctx context.Context, db *shadow.DB, held func() (requests []uint64, err error)) (released int, err error) {
 	all, err := db.Pins(ctx) // before calling held, so that no new pin appears unknown
-	all = slices.DeleteFunc(all, func(p shadow.Pin) bool { return !strings.HasPrefix(p.Name, pins) })
+	all = slices.DeleteFunc(all, func(p shadow.Pin) bool { return !strings.HasPrefix(p.Name, pinPrefix) })
 	if err != nil || len(all) == 0 {
 		return 0, err
 	}
@@ -52,7 +52,7 @@ func Release(ctx context.Context, db *shadow.DB, held func() (requests []uint64,
 
 // Create executes an approved CREATE SNAPSHOT and returns the receipt for the audit log. It is idempotent.
 func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
-	if done, err := k.recall(r.ID); err == nil && done.Request == r.Hash { // completed before a crash
+	if done, err := k.readRecord(r.ID); err == nil && done.Request == r.Hash { // completed before a crash
 		return evidence.Receipt(done.Tables)
 	}
 	plan, at, err := PlanOf(r)
@@ -195,7 +195,7 @@ func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) er
 	if err != nil {
 		return err
 	}
-	made, err := k.made(r, plan)
+	made, err := k.checkedRecord(r, plan)
 	if err != nil {
 		return err
 	}
@@ -218,9 +218,9 @@ func (k *Keeper) Verify(ctx context.Context, r state.Request, each func(Line) er
 	})
 }
 
-// made loads a snapshot's record and checks it against the audit log.
-func (k *Keeper) made(r state.Request, plan evidence.Plan) (record, error) {
-	made, err := k.recall(r.ID)
+// checkedRecord loads a snapshot's record and checks it against the audit log.
+func (k *Keeper) checkedRecord(r state.Request, plan evidence.Plan) (record, error) {
+	made, err := k.readRecord(r.ID)
 	if err != nil || len(made.Tables) != len(plan.Tables) {
 		return made, sqlerr.New(sqlerr.ObjectNotInState, "the agent's record of snapshot \"%s\" is lost",
 			r.Target.Name).WithHint("Restore %s from a backup, or drop the snapshot and create it again.", k.o.Dir)
@@ -233,8 +233,8 @@ func (k *Keeper) made(r state.Request, plan evidence.Plan) (record, error) {
 	return made, nil
 }
 
-// end maps io.EOF to nil.
-func end(err error) error {
+// ignoreEOF maps io.EOF to nil.
+func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
 	}

@@ -17,10 +17,10 @@ import (
 	"foreshadow/sql/types"
 )
 
-// outward returns a SELECT of a table's rows at an LSN, in types that Parquet can store, and the number of columns.
+// exportQuery returns a SELECT of a table's rows at an LSN, in types that Parquet can store, and the number of columns.
 // Intervals would lose information, so they are cast to text. Text that the primary's catalog has changed since the
 // snapshot was created, such as enum labels, is mapped back.
-func outward(
+func exportQuery(
 	ctx context.Context, db *shadow.DB, p evidence.Planned, at history.LSN, labeled int64,
 ) (sql string, n int, err error) {
 	sql, err = db.Source(ctx, history.Ref{OID: p.OID, AsOf: history.AsOf{LSN: at}, Historic: true, Only: p.Only})
@@ -129,7 +129,7 @@ func hashAsOf(
 	if err != nil {
 		return 0, "", err
 	}
-	sql, n, err := outward(reading, db, p, at, of.Labeled)
+	sql, n, err := exportQuery(reading, db, p, at, of.Labeled)
 	if err != nil {
 		return 0, "", err
 	}
@@ -156,7 +156,7 @@ func writeHashes(ctx context.Context, rows result.Rows, to io.Writer) (n int64, 
 	for {
 		b, err := rows.Next(ctx)
 		if err != nil {
-			return n, hex.EncodeToString(h.Sum(nil)), end(err)
+			return n, hex.EncodeToString(h.Sum(nil)), ignoreEOF(err)
 		}
 		for i := range b.Len {
 			if _, err := both.Write(append(b.Columns[0].Bytes[i][:64:64], '\n')); err != nil {
@@ -177,7 +177,7 @@ func readAll(ctx context.Context, db *shadow.DB, sql string) (out [][]any, err e
 	for {
 		b, err := rows.Next(ctx)
 		if err != nil {
-			return out, end(err)
+			return out, ignoreEOF(err)
 		}
 		for i := range b.Len {
 			row := make([]any, len(b.Columns))

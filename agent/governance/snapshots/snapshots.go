@@ -57,15 +57,15 @@ type Options struct {
 
 // Keeper creates, verifies and exports snapshots.
 type Keeper struct {
-	o      Options
-	making sync.Mutex // serializes key creation
+	o     Options
+	keyMu sync.Mutex // serializes key creation
 }
 
 // New returns a Keeper, after removing the remains of interrupted exports.
 func New(o Options) (*Keeper, error) {
 	left, err := os.ReadDir(o.Exports)
 	for _, dir := range left {
-		if err == nil && strings.HasPrefix(dir.Name(), unfinished) {
+		if err == nil && strings.HasPrefix(dir.Name(), unfinishedPrefix) {
 			err = os.RemoveAll(filepath.Join(o.Exports, dir.Name()))
 		}
 	}
@@ -227,7 +227,7 @@ func (k *Keeper) file(request uint64) string {
 	return filepath.Join(k.o.Dir, fmt.Sprintf("snapshot-%d.json", request))
 }
 
-func (k *Keeper) recall(request uint64) (r record, err error) {
+func (k *Keeper) readRecord(request uint64) (r record, err error) {
 	b, err := os.ReadFile(k.file(request))
 	if err == nil {
 		err = json.Unmarshal(b, &r)

@@ -119,7 +119,7 @@ func stored(t *testing.T) *shadow.DB {
 func newKeeper(t *testing.T, db *shadow.DB, logged io.Writer) *Keeper {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "id=7", "hash=7", "a[b][", "exports") // DuckDB and patterns read more in such names
-	if err := os.MkdirAll(filepath.Join(dir, unfinished+"1"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, unfinishedPrefix+"1"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	k, err := New(Options{Dir: t.TempDir(), Exports: dir, Agent: "a1",

@@ -122,14 +122,14 @@ type client struct {
 	endpoint string
 }
 
-// again is a retryable error. If large is set, only a smaller query can succeed.
-type again struct {
+// retryableError is a retryable error. If large is set, only a smaller query can succeed.
+type retryableError struct {
 	error
 	large bool
 }
 
 // Unwrap returns the server's error.
-func (a again) Unwrap() error { return a.error }
+func (a retryableError) Unwrap() error { return a.error }
 
 // read queries one source in chunks. It retries with smaller chunks, and backs off if the server is busy or
 // unreachable.
@@ -145,8 +145,8 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 		if end.After(to) {
 			end = to
 		}
-		found, err := c.ask(ctx, query, at.Add(s.Step), end, s.Step)
-		var a again
+		found, err := c.query(ctx, query, at.Add(s.Step), end, s.Step)
+		var a retryableError
 		if errors.As(err, &a) && (a.large && chunk > s.Step || !a.large && failed < tries-1) {
 			chunk = max((chunk / 2).Truncate(s.Step), s.Step)
 			if a.large {
@@ -223,8 +223,8 @@ type answer struct {
 	} `json:"data"`
 }
 
-// ask runs a range query.
-func (c *client) ask(ctx context.Context, query string, from, to time.Time, step time.Duration) ([]timeSeries, error) {
+// query runs a range query.
+func (c *client) query(ctx context.Context, query string, from, to time.Time, step time.Duration) ([]timeSeries, error) {
 	values := url.Values{"query": {query}, "start": {from.Format(time.RFC3339)}, "end": {to.Format(time.RFC3339)},
 		"step": {strconv.Itoa(int(step.Seconds()))}}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.endpoint+"?"+values.Encode(), nil)
@@ -240,22 +240,22 @@ func (c *client) ask(ctx context.Context, query string, from, to time.Time, step
 		if errors.As(err, &u) { // url.Error would include the whole query
 			err = u.Err
 		}
-		return nil, again{error: sqlerr.New(sqlerr.ConnectionFailure, "could not connect to Prometheus: %s", err)}
+		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "could not connect to Prometheus: %s", err)}
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	if err != nil {
-		return nil, again{error: sqlerr.New(sqlerr.ConnectionFailure, "connection to Prometheus was lost: %s", err)}
+		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "connection to Prometheus was lost: %s", err)}
 	}
 	if len(body) > maxAnswer {
-		return nil, again{sqlerr.New(sqlerr.ProtocolViolation, "response of Prometheus exceeds %d MB", maxAnswer>>20),
+		return nil, retryableError{sqlerr.New(sqlerr.ProtocolViolation, "response of Prometheus exceeds %d MB", maxAnswer>>20),
 			true}
 	}
-	return understand(response.StatusCode, body)
+	return parseResponse(response.StatusCode, body)
 }
 
-// understand parses a response. An execution error means that the query would load more samples than the server allows.
-func understand(status int, body []byte) ([]timeSeries, error) {
+// parseResponse parses a response. An execution error means that the query would load more samples than the server allows.
+func parseResponse(status int, body []byte) ([]timeSeries, error) {
 	var a answer
 	err := json.Unmarshal(body, &a)
 	// Prometheus 2.48 to 2.53 lists hints about the query among the warnings.
@@ -265,19 +265,19 @@ func understand(status int, body []byte) ([]timeSeries, error) {
 		return nil, sqlerr.New(sqlerr.InvalidAuthorization, "Prometheus rejected the credentials (HTTP %d)", status).
 			WithHint("Use --token-file, or --user and --password-file.")
 	case status == http.StatusTooManyRequests || status >= 500:
-		return nil, again{error: sqlerr.New(sqlerr.ConnectionFailure, "Prometheus is not available (HTTP %d): %s",
-			status, said(a, body))}
+		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "Prometheus is not available (HTTP %d): %s",
+			status, errorText(a, body))}
 	case err == nil && a.Status == "error":
 		return nil, refused(a)
 	case err != nil || a.Status != "success":
 		return nil, sqlerr.New(sqlerr.ProtocolViolation, "unexpected response from Prometheus (HTTP %d): %s", status,
-			said(answer{}, body)).
+			errorText(answer{}, body)).
 			WithHint("Give the address of its web page, without /api.")
 	case a.Data.ResultType != "matrix":
 		return nil, sqlerr.New(sqlerr.ProtocolViolation, "Prometheus returned a %s instead of a matrix",
 			a.Data.ResultType)
 	case len(a.Warnings) > 0:
-		return nil, again{error: sqlerr.New(sqlerr.ConnectionFailure, "response of Prometheus is incomplete: %s",
+		return nil, retryableError{error: sqlerr.New(sqlerr.ConnectionFailure, "response of Prometheus is incomplete: %s",
 			strings.Join(a.Warnings, "; ")).
 			WithHint("Nothing was imported. Retry when all stores are available, or import fewer days.")}
 	}
@@ -288,13 +288,13 @@ func understand(status int, body []byte) ([]timeSeries, error) {
 func refused(a answer) error {
 	err := sqlerr.New(sqlerr.InvalidParameterValue, "Prometheus rejected the query (%s): %s", a.ErrorType, a.Error)
 	if a.ErrorType == "execution" {
-		return again{err, true}
+		return retryableError{err, true}
 	}
 	return err
 }
 
-// said returns a response's error message, or its truncated body.
-func said(a answer, body []byte) string {
+// errorText returns a response's error message, or its truncated body.
+func errorText(a answer, body []byte) string {
 	if a.Error != "" {
 		return a.Error
 	}

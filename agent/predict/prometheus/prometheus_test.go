@@ -283,7 +283,7 @@ func TestSeveralServers(t *testing.T) {
 
 func TestHintsAreNoWarnings(t *testing.T) {
 	t.Parallel()
-	found, err := understand(200, []byte(`{"status":"success","warnings":["PromQL info: metric might not be a counter"],`+
+	found, err := parseResponse(200, []byte(`{"status":"success","warnings":["PromQL info: metric might not be a counter"],`+
 		`"data":{"resultType":"matrix","result":[{"values":[[1,"5"]]}]}}`))
 	if err != nil || len(found) != 1 {
 		t.Errorf("%v, %v", found, err)

@@ -144,15 +144,15 @@ func Read(dir string) (risk.Rates, error) {
 	r, err := calibrated(dir)
 	all, unread := rehearsed(dir)
 	r = r.Learn(all)
-	r.Renew = folder(dir)
+	r.Renew = dataDir(dir)
 	return r, errors.Join(err, unread)
 }
 
-// folder is a data directory whose rates can change while the agent runs.
-type folder string
+// dataDir is a data directory whose rates can change while the agent runs.
+type dataDir string
 
 // Rates rereads the rates. It ignores errors, which the agent logged at startup.
-func (f folder) Rates() risk.Rates {
+func (f dataDir) Rates() risk.Rates {
 	r, _ := Read(string(f))
 	return r
 }

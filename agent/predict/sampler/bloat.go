@@ -17,8 +17,8 @@ var bloatSQL string
 
 // Heaps below bloatFloor are skipped, because their estimates would be noise.
 const (
-	bloatEvery = time.Hour
-	bloatFloor = 10 << 20
+	bloatInterval = time.Hour
+	bloatFloor    = 10 << 20
 )
 
 // The layout of a heap page and its rows (PostgreSQL manual, Database Page Layout).

@@ -127,7 +127,7 @@ func (h *host) traffic(b *batch) error {
 	devices, _ := filepath.Glob(filepath.Join(filepath.Dir(h.proc), "sys/class/net/*/device"))
 	for line := range strings.Lines(string(network)) {
 		name, figures, ok := strings.Cut(line, ":")
-		if f := strings.Fields(figures); ok && len(f) >= 9 && carries(strings.TrimSpace(name), devices) {
+		if f := strings.Fields(figures); ok && len(f) >= 9 && countsTraffic(strings.TrimSpace(name), devices) {
 			now[series.HostNetworkIn] += number(f[0])
 			now[series.HostNetworkOut] += number(f[8])
 		}
@@ -142,9 +142,9 @@ func (h *host) traffic(b *batch) error {
 	return nil
 }
 
-// carries reports whether an interface's traffic counts. Only physical interfaces count or, if there are none, as in a
+// countsTraffic reports whether an interface's traffic counts. Only physical interfaces count or, if there are none, as in a
 // container, all except loopback. devices lists the device links in /sys, which bonds, bridges and VLANs lack.
-func carries(name string, devices []string) bool {
+func countsTraffic(name string, devices []string) bool {
 	if len(devices) == 0 {
 		return name != "lo"
 	}

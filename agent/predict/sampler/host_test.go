@@ -64,7 +64,7 @@ func TestHostFigures(t *testing.T) {
 			t.Errorf("%s = %v, want %v", id, got, want)
 		}
 	}
-	if !carries("eth0", nil) || carries("lo", nil) {
+	if !countsTraffic("eth0", nil) || countsTraffic("lo", nil) {
 		t.Error("without a network card all interfaces but loopback count")
 	}
 	if _, there := values(b.samples)["host.network_out"]; there {
@@ -112,7 +112,7 @@ func TestHere(t *testing.T) {
 		want           bool
 	}{{"127.0.0.1", "127.0.0.1", port, true}, {"127.0.0.1", "127.0.0.1", port + 1, false},
 		{"10.9.8.7", "127.0.0.1", port, false}, {"127.0.0.1", "10.9.8.7", port, false}, {"", "", 0, false}} {
-		if got := here(conn, c.server, c.client, c.port); got != c.want {
+		if got := isLocal(conn, c.server, c.client, c.port); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}

@@ -42,8 +42,8 @@ type lookUp struct {
 
 // Lookups query the primary's tables, so they are infrequent and limited per round.
 const (
-	lookUpEvery = time.Hour
-	lookUps     = 50
+	lookupInterval = time.Hour
+	maxLookups     = 50
 )
 
 // readKeys reads every key's last value and its ceiling: the maximum of its type or sequence, or a value that a row
@@ -67,11 +67,11 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 		return fmt.Errorf("read sequences: %w", err)
 	}
 	var failed error
-	left, start := lookUps, time.Now()
+	left, start := maxLookups, time.Now()
 	for _, k := range keys {
 		name := k.name()
 		found := s.found[name]
-		if k.indexed && (k.last == nil || k.sequence != 0) && b.at.Sub(found.at) >= lookUpEvery &&
+		if k.indexed && (k.last == nil || k.sequence != 0) && b.at.Sub(found.at) >= lookupInterval &&
 			failed == nil && left > 0 && time.Since(start) < slow {
 			left--
 			if found, err = s.lookUp(ctx, &k, b.at); err != nil {
@@ -97,14 +97,14 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 	return failed
 }
 
-// sequencesAtOnce limits the sequences read per transaction. Each takes an entry in the lock table, which the
+// sequenceBatchSize limits the sequences read per transaction. Each takes an entry in the lock table, which the
 // application also needs.
-const sequencesAtOnce = 100
+const sequenceBatchSize = 100
 
 // readSequences sets the last values of the keys whose sequences the role may read. For others, the largest key is
 // looked up in the index.
 func (s *Sampler) readSequences(ctx context.Context, keys []key) error {
-	for part := range slices.Chunk(keys, sequencesAtOnce) {
+	for part := range slices.Chunk(keys, sequenceBatchSize) {
 		oids, last := make([]uint32, len(part)), map[uint32]*float64{}
 		for i, k := range part {
 			oids[i] = k.sequence
@@ -131,7 +131,7 @@ func (s *Sampler) lookUp(ctx context.Context, k *key, at time.Time) (lookUp, err
 	found := lookUp{at: at}
 	var err error
 	if k.last == nil {
-		found.last, err = s.ask(ctx, k, "SELECT max(%s)::float8 FROM %s")
+		found.last, err = s.queryKey(ctx, k, "SELECT max(%s)::float8 FROM %s")
 	} else {
 		found.taken, err = s.lookAhead(ctx, k)
 	}
@@ -147,12 +147,12 @@ func (s *Sampler) lookAhead(ctx context.Context, k *key) (*float64, error) {
 		first, beyond = "max", "<"
 	}
 	const last = "(SELECT pg_sequence_last_value(%[3]d))"
-	return s.ask(ctx, k, fmt.Sprint("SELECT ", first, "(%[1]s)::float8 FROM %[2]s WHERE %[1]s ", beyond, " ", last,
+	return s.queryKey(ctx, k, fmt.Sprint("SELECT ", first, "(%[1]s)::float8 FROM %[2]s WHERE %[1]s ", beyond, " ", last,
 		" AND (%[1]s::numeric - ", last, ") %% ", k.increment, " = 0"))
 }
 
-// ask queries a key's column. It returns nil for a table that is locked, dropped or not readable.
-func (s *Sampler) ask(ctx context.Context, k *key, query string) (result *float64, err error) {
+// queryKey queries a key's column. It returns nil for a table that is locked, dropped or not readable.
+func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *float64, err error) {
 	args := []any{pgx.Identifier{k.column}.Sanitize(), pgx.Identifier{k.schema, k.table}.Sanitize(), k.sequence}
 	if k.sequence == 0 || k.last == nil {
 		args = args[:2]

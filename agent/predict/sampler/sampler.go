@@ -64,7 +64,7 @@ type Sampler struct {
 	ranges     []forecast.PartitionRange
 	sampled    chan struct{} // closed after the first round of readings
 	data       string        // copy of host.data
-	searched   chan struct{} // closed when the primary is located or searchFor has passed
+	searched   chan struct{} // closed when the primary is located or locateTimeout has passed
 	endSearch  func()
 }
 
@@ -123,7 +123,7 @@ func New(o Options) (*Sampler, error) {
 		{name: "statements", every: o.Interval, read: s.readStatements},
 		{name: "locks", every: o.Interval, read: s.readLocks},
 		{name: "tables", every: perRound * o.Interval, read: s.readTables},
-		{name: "bloat", every: max(bloatEvery, o.Interval), read: s.readBloat},
+		{name: "bloat", every: max(bloatInterval, o.Interval), read: s.readBloat},
 		{name: "keys", every: perRound * o.Interval, read: s.readKeys},
 		{name: "bounds", every: perRound * o.Interval, read: s.readBounds},
 		{name: "references", every: perRound * o.Interval, read: s.readReferences},
@@ -135,7 +135,7 @@ func New(o Options) (*Sampler, error) {
 // Run samples until ctx is canceled. Failed readings are logged and retried.
 func (s *Sampler) Run(ctx context.Context) error {
 	defer s.disconnect()
-	defer time.AfterFunc(searchFor, s.endSearch).Stop()
+	defer time.AfterFunc(locateTimeout, s.endSearch).Stop()
 	tick := time.NewTicker(s.o.Interval)
 	defer tick.Stop()
 	for {

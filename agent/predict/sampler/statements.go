@@ -71,10 +71,10 @@ type statements struct {
 }
 
 // A text file larger than maxTexts would make the reading slow, so it is not read. After a slow reading, texts are not
-// read for textsRest.
+// read for textsBackoff.
 const (
-	maxTexts  = 16 << 20
-	textsRest = 24 * time.Hour
+	maxTexts     = 16 << 20
+	textsBackoff = 24 * time.Hour
 )
 
 // score is a statement's execution time and calls, decayed with half-lives of six minutes and one week.
@@ -228,7 +228,7 @@ func (st *statements) learnTexts(
 	start := time.Now()
 	defer func() {
 		if err != nil || time.Since(start) > slow {
-			st.textsAt = at.Add(textsRest)
+			st.textsAt = at.Add(textsBackoff)
 		}
 	}()
 	size, err := sizeOfTexts(ctx, conn)
@@ -245,7 +245,7 @@ func (st *statements) learnTexts(
 	var id int64
 	var text string
 	_, err = pgx.ForEachRow(rows, []any{&id, &text}, func() error {
-		if st.texts[id] = plain(text); strings.Contains(text, conninfo.Own) {
+		if st.texts[id] = sanitize(text); strings.Contains(text, conninfo.Own) {
 			st.texts[id] = series.OwnStatement
 		}
 		return nil

@@ -191,7 +191,7 @@ func TestTextsWithoutCommentsAndLiterals(t *testing.T) {
 		"COPY t FROM '/etc/passwd' (DELIMITER ',')":                   "COPY t FROM '...' (DELIMITER '...')",
 		"(SELECT 'é') UNION SELECT straße FROM größe":                 "(SELECT '...') UNION SELECT straße FROM größe",
 	} {
-		if got := plain(in); got != want {
+		if got := sanitize(in); got != want {
 			t.Errorf("plain(%q) = %q, want %q", in, got, want)
 		}
 	}

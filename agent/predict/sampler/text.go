@@ -13,9 +13,9 @@ const masked = "'...'"
 // utilityWords start the statements in which pg_stat_statements may keep numeric constants, which can be client data.
 var utilityWords = []string{"call", "copy", "create", "declare", "execute", "explain", "set"}
 
-// plain removes comments from a statement, collapses whitespace, and masks strings and unnormalized numbers. Quoted
+// sanitize removes comments from a statement, collapses whitespace, and masks strings and unnormalized numbers. Quoted
 // identifiers are kept. A text that is truncated inside a comment or string ends there.
-func plain(text string) string {
+func sanitize(text string) string {
 	var out strings.Builder
 	end, unnormalized := 0, false
 	for t := range lexer.Tokens(text) {

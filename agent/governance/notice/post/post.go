@@ -15,7 +15,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 )
 
-const patience = 10 * time.Second
+const timeout = 10 * time.Second
 
 // ErrRefused means that a retry of the same body would fail too. ErrBusy means that the server is rate-limiting.
 var (
@@ -33,7 +33,7 @@ func Check(to string) error {
 
 // JSON posts a body without following redirects. Errors omit the URL.
 func JSON(ctx context.Context, to string, body []byte, header http.Header) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, to, bytes.NewReader(body))
 	if err != nil {

@@ -106,8 +106,8 @@ func (c Condition) CheckShare() error {
 	return nil
 }
 
-// ofWhole reports whether a load series covers the whole host or database, and so will eventually have values.
-func (c Condition) ofWhole() bool { return !strings.Contains(c.Measure, ":") }
+// isGlobal reports whether a load series covers the whole host or database, and so will eventually have values.
+func (c Condition) isGlobal() bool { return !strings.Contains(c.Measure, ":") }
 
 // sizes are the units of PostgreSQL's pg_size_bytes.
 var sizes = map[string]float64{"": 1, "b": 1, "bytes": 1, "kb": 1 << 10, "mb": 1 << 20, "gb": 1 << 30, "tb": 1 << 40,

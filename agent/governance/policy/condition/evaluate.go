@@ -79,7 +79,7 @@ func (e *Evaluator) Evaluate(ctx context.Context, c Condition, now time.Time) (F
 	if err != nil {
 		return Finding{}, c.explain(err)
 	}
-	if err := e.fresh(p, now); err != nil {
+	if err := e.checkFresh(p, now); err != nil {
 		return Finding{}, err
 	}
 	p.At = now
@@ -90,7 +90,7 @@ func (e *Evaluator) Evaluate(ctx context.Context, c Condition, now time.Time) (F
 	return f, err
 }
 
-func (e *Evaluator) fresh(p forecast.Prospect, now time.Time) error {
+func (e *Evaluator) checkFresh(p forecast.Prospect, now time.Time) error {
 	if now.Sub(p.At) > staleRuns*e.o.Interval {
 		return fmt.Errorf("%w: the last run began at %s", ErrStale, p.At.UTC().Format(time.DateTime+" MST"))
 	}
@@ -113,15 +113,15 @@ func (c Condition) explain(err error) error {
 		return sqlerr.New(sqlerr.UndefinedTable, "table %q has no forecast", c.Object).
 			WithHint("Use the schema-qualified name, as in foreshadow.volume_forecast.")
 	}
-	if c.Kind == kindLoad && sqlerr.Code(err) == sqlerr.UndefinedObject && c.ofWhole() {
+	if c.Kind == kindLoad && sqlerr.Code(err) == sqlerr.UndefinedObject && c.isGlobal() {
 		return fmt.Errorf("%w: %s has not been measured yet, which takes a few minutes after an agent first starts; "+
 			"host series also need an agent on that host", ErrNoData, c.Measure)
 	}
-	return noneYet(err)
+	return wrapNoData(err)
 }
 
-// noneYet wraps ErrNoData around the error for forecasts that do not exist yet.
-func noneYet(err error) error {
+// wrapNoData wraps ErrNoData around the error for forecasts that do not exist yet.
+func wrapNoData(err error) error {
 	if sqlerr.Code(err) == sqlerr.ObjectNotInState {
 		return fmt.Errorf("%w: %w", ErrNoData, err)
 	}
@@ -133,45 +133,45 @@ func (c Condition) judge(t forecast.Threshold, p forecast.Prospect) (Finding, er
 	f := Finding{At: p.At}
 	if len(p.Limits) == 0 {
 		f.Value = "less than half of the capacity is used"
-		return f, c.certain(t, p)
+		return f, c.checkCoverage(t, p)
 	}
-	median := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return earlier(a.P50, b.P50) })
-	early := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return earlier(a.P10, b.P10) })
+	median := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return compareDates(a.P50, b.P50) })
+	early := slices.MinFunc(p.Limits, func(a, b forecast.Limit) int { return compareDates(a.P10, b.P10) })
 	f.Early, f.Median = early.P10, median.P50
 	if c.Holds(f) {
-		f.Object, f.Value = median.Object, words(median)
+		f.Object, f.Value = median.Object, describeLimit(median)
 		return f, nil
 	}
-	f.Object, f.Value = early.Object, words(early)
-	return f, c.certain(t, p)
+	f.Object, f.Value = early.Object, describeLimit(early)
+	return f, c.checkCoverage(t, p)
 }
 
 // Holds reports whether the median date is within the condition's horizon.
 func (c Condition) Holds(f Finding) bool { return !f.Median.IsZero() && f.Median.Sub(f.At) <= c.Within }
 
-// earlier compares dates. The zero time means never and sorts last.
-func earlier(a, b time.Time) int {
+// compareDates compares dates. The zero time means never and sorts last.
+func compareDates(a, b time.Time) int {
 	if a.IsZero() || b.IsZero() {
 		return b.Compare(a)
 	}
 	return a.Compare(b)
 }
 
-// certain fails if the data is insufficient to conclude that the condition is false.
-func (c Condition) certain(t forecast.Threshold, p forecast.Prospect) error {
+// checkCoverage fails if the data is insufficient to conclude that the condition is false.
+func (c Condition) checkCoverage(t forecast.Threshold, p forecast.Prospect) error {
 	switch {
 	case len(p.Unknown) > 0:
 		return fmt.Errorf("%w: a forecast needs 14 days of history of %s", ErrNoData, strings.Join(p.Unknown, ", "))
 	case len(p.Limits) == 0 && !slices.Contains(forecast.ColumnLimits, t.Kind):
 		return fmt.Errorf("%w: no limit of kind %s was found", ErrNoData, t.Kind)
 	case p.At.Add(c.Within).After(p.Until):
-		return beyond(p)
+		return errBeyondHorizon(p)
 	}
 	return nil
 }
 
-// beyond returns the error for a horizon longer than the forecasts.
-func beyond(p forecast.Prospect) error {
+// errBeyondHorizon returns the error for a horizon longer than the forecasts.
+func errBeyondHorizon(p forecast.Prospect) error {
 	return fmt.Errorf("%w: forecasts end on %s; ALTER PREDICTIVE MODEL can set a longer limit_horizon", ErrNoData,
 		p.Until.Format(time.DateOnly))
 }

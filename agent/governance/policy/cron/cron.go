@@ -14,8 +14,8 @@ type Schedule struct {
 	zone   *time.Location
 }
 
-// longest is the maximum gap in days between two runs: February 29 across a century year that is not a leap year.
-const longest = 8*366 + 1
+// maxGapDays is the maximum gap in days between two runs: February 29 across a century year that is not a leap year.
+const maxGapDays = 8*366 + 1
 
 // Next returns the first scheduled time after the given one, or zero if there is none, as for February 30.
 //
@@ -23,7 +23,7 @@ const longest = 8*366 + 1
 // forward. A repeated time occurs only at its first instance.
 func (s Schedule) Next(after time.Time) time.Time {
 	wall := naive(after.In(s.zone)).Truncate(time.Minute)
-	for end := wall.AddDate(0, 0, longest); ; {
+	for end := wall.AddDate(0, 0, maxGapDays); ; {
 		wall = s.match(wall.Add(time.Minute), end)
 		if wall.IsZero() {
 			return wall

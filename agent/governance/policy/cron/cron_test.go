@@ -66,7 +66,7 @@ func TestRefused(t *testing.T) {
 		"": "five fields", "* * * *": "five fields", "0 0 0 * * *": "five fields", "@reboot": "five fields",
 		"60 * * * *": "in the minute", "* 24 * * *": "in the hour", "* * 0 * *": "day of the month",
 		"* * * 13 *": "in the month", "* * * * 8": "day of the week", "* * * * mo": "\"mo\" is not valid",
-		"*/90 * * * *": "no step", "*/0 * * * *": "no step", "*/ * * * *": "no step", "50-10 * * * *": "backwards",
+		"*/90 * * * *": "not a valid step", "*/0 * * * *": "not a valid step", "*/ * * * *": "not a valid step", "50-10 * * * *": "backwards",
 		"1, * * * *": "not valid", "+1 * * * *": "not valid", "1-2-3 * * * *": "not valid", "? * * * *": "not valid",
 		"0 0 30 2 *": "never comes", "0 0 31 4,6,9,11 *": "never comes",
 	} {

@@ -1,4 +1,4 @@
--- Sessions of clients in this database, by user and application; the agent's own are left out.
+-- Client sessions in this database, by user and application, except the agent's.
 SELECT coalesce(usename, '')::text, coalesce(nullif(application_name, ''), 'unnamed'),
   count(*) FILTER (WHERE state = 'active')::float8
   FROM pg_stat_activity

@@ -1,6 +1,6 @@
--- What says how large a table should be: its rows and pages as VACUUM or ANALYZE last counted them, and the length,
--- alignment, share of NULLs and mean stored width of its columns, in their order. Only catalogs are read, by index.
--- pg_stats shows what the role may read: a table with a column unknown to it is left out.
+-- Inputs for a table's expected size: its rows and pages at the last VACUUM or ANALYZE, and each column's length,
+-- alignment, NULL fraction and mean stored width. Only catalogs are read, by index. pg_stats hides columns that the
+-- role may not read, so tables with such columns are omitted.
 WITH t AS (
   SELECT c.oid, n.nspname, c.relname, c.relpages::float8 AS pages, c.reltuples::float8 AS tuples,
     c.relnatts::int AS natts, c.reloptions

@@ -1,4 +1,4 @@
--- Of connections only those of clients count: parallel workers and senders of the log have slots of their own.
+-- Only client connections are counted. Parallel workers and WAL senders have separate slots.
 SELECT d.xact_commit::float8, d.xact_rollback::float8, d.tup_returned::float8, d.tup_fetched::float8,
        d.tup_inserted::float8, d.tup_updated::float8, d.tup_deleted::float8,
        d.blks_read::float8, d.blks_hit::float8, d.temp_bytes::float8, d.deadlocks::float8,

@@ -1,6 +1,6 @@
--- Integer keys: columns fed by a sequence, and single-column primary keys of an integer type, with the last value that
--- their type and sequence allow, which is the least one for a sequence that counts down. Sequences are only named here:
--- reading one locks it until the end of the transaction.
+-- Integer keys (columns fed by a sequence, and single-column integer primary keys), with the last value that their type
+-- and sequence allow; for a descending sequence that is the minimum. Sequences are not read here, because reading one
+-- locks it until the end of the transaction.
 WITH fed AS (
   SELECT d.refobjid AS tab, d.refobjsubid AS att, d.objid AS seq
     FROM pg_depend d JOIN pg_class s ON s.oid = d.objid AND s.relkind = 'S'

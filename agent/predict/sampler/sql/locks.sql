@@ -1,7 +1,7 @@
--- How long the transactions that hold each table have run: any of them, and those that write or hold more than that.
--- The agent gives way by itself, and so does autovacuum, unless it is to prevent wraparound. A prepared transaction
--- has no process and ends only when somebody ends it. The row without a name is for all snapshots of the database,
--- which whatever is done CONCURRENTLY waits for.
+-- The age of the transactions that lock each table: all of them, and those with a write lock or stronger. The agent and
+-- autovacuum (except against wraparound) cancel themselves when they block others. A prepared transaction has no
+-- process and must be ended explicitly. The unnamed row covers all of the database's snapshots, which CONCURRENTLY
+-- commands wait for.
 WITH held AS (
   SELECT l.relation, l.mode, extract(epoch FROM clock_timestamp() - coalesce(a.xact_start, p.prepared))::float8 AS age
     FROM pg_locks l

@@ -1,5 +1,5 @@
--- Sizes need a lock on the table, its indexes and its TOAST table. Where ACCESS EXCLUSIVE is held or waited for on one
--- of them, the table is left out of this round.
+-- Reading sizes locks the table, its indexes and its TOAST table. A table is skipped in this round if ACCESS EXCLUSIVE
+-- is held or awaited on any of them.
 WITH locked AS (
   SELECT coalesce(i.indrelid, l.relation) AS oid
     FROM pg_locks l LEFT JOIN pg_index i ON i.indexrelid = l.relation

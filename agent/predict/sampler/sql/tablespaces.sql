@@ -1,2 +1,2 @@
--- The folders of tablespaces outside of the data directory, the oldest first.
+-- The directories of tablespaces outside the data directory, oldest first.
 SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%' ORDER BY oid

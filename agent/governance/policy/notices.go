@@ -12,18 +12,18 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// tell sends a notice about a policy.
-func (r *Runner) tell(name, what, why, statement string) {
+// sendNotice sends a notice about a policy.
+func (r *Runner) sendNotice(name, what, why, statement string) {
 	r.o.Tell(notice.Notice{Topic: "policy", Object: name, Subject: fmt.Sprintf("policy %s %s", name, what), Text: why,
 		Statement: statement, At: time.Now()})
 }
 
 // notify runs a NOTIFY policy. Every run sends a notice, regardless of earlier ones.
-func (r *Runner) notify(k known, run Run, text string) {
+func (r *Runner) notify(k activePolicy, run Run, text string) {
 	why, what := "its schedule, "+k.def.Every, "is due"
 	if k.def.When != nil {
 		r.mu.Lock()
-		why, what = found(k.finding), "came true: "+k.def.When.String()
+		why, what = describe(k.finding), "came true: "+k.def.When.String()
 		r.mu.Unlock()
 	}
 	if text != "" {
@@ -39,14 +39,14 @@ func notifies(do string) bool {
 	return err == nil && st == nil
 }
 
-// found describes a finding.
-func found(f condition.Finding) string {
+// describe describes a finding.
+func describe(f condition.Finding) string {
 	when := "It is not in sight."
 	if !f.Median.IsZero() {
-		when = "It is expected on " + moment(f.Median) + "."
+		when = "It is expected on " + formatTime(f.Median) + "."
 	}
 	if !f.Early.IsZero() {
-		when += " There is a 10% chance that it comes before " + moment(f.Early) + "."
+		when += " There is a 10% chance that it comes before " + formatTime(f.Early) + "."
 	}
 	return strings.TrimSpace(strings.TrimSpace(f.Object+" "+f.Value) + ". " + when)
 }
@@ -56,15 +56,15 @@ func reason(err error) string {
 	return strings.TrimSpace(e.Message + ". " + e.Hint)
 }
 
-func moment(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
 
 // show returns a query for the policy.
-func (k known) show() string {
+func (k activePolicy) show() string {
 	return "SELECT * FROM foreshadow.policies WHERE name = " + literal(k.def.Name)
 }
 
 // renew returns the statement that extends a policy to the maximum lifetime.
-func (k known) renew() string {
+func (k activePolicy) renew() string {
 	return "ALTER PREDICTIVE POLICY " + identifier(k.def.Name) + " SET (ends = '90 days')"
 }
 
@@ -83,8 +83,8 @@ func identifier(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
-// also prefixes nonempty text with ": ".
-func also(text string) string {
+// withColon prefixes nonempty text with ": ".
+func withColon(text string) string {
 	if text == "" {
 		return ""
 	}

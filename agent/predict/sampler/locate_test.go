@@ -54,7 +54,7 @@ func TestLogFreeWaits(t *testing.T) {
 		go func() { ended <- s.Run(ctx) }()
 		began := time.Now()
 		for range 2 {
-			if _, known := s.LogFree(ctx); known || time.Since(began) != searchFor {
+			if _, known := s.LogFree(ctx); known || time.Since(began) != locateTimeout {
 				t.Errorf("known: %t, after %s", known, time.Since(began))
 			}
 		}

@@ -28,7 +28,7 @@ func (s *Sampler) locate(ctx context.Context) {
 	}
 	h := s.host
 	h.located = true
-	h.remote = !here(s.conn.PgConn().Conn(), server, client, port)
+	h.remote = !isLocal(s.conn.PgConn().Conn(), server, client, port)
 	h.data = ""
 	if !h.remote && holdsData(dir) {
 		h.data = dir
@@ -49,8 +49,8 @@ func holdsData(dir string) bool {
 	return err == nil || errors.Is(err, fs.ErrPermission)
 }
 
-// searchFor is how long after startup LogFree waits for the primary to be located.
-const searchFor = time.Minute
+// locateTimeout is how long after startup LogFree waits for the primary to be located.
+const locateTimeout = time.Minute
 
 // LogFree returns the free space on the primary's WAL disk, which can differ from its data disk. known is false if the
 // primary is remote or the directory is inaccessible.
@@ -69,9 +69,9 @@ func (s *Sampler) LogFree(ctx context.Context) (bytes int64, known bool) {
 	return int64(st.Bavail) * st.Bsize, true
 }
 
-// here reports whether a session's server is on this host: reached through a Unix socket, or directly at a local
+// isLocal reports whether a session's server is on this host: reached through a Unix socket, or directly at a local
 // address. Behind a tunnel, a pooler or NAT, the server sees a different client address.
-func here(conn net.Conn, server, client string, port int) bool {
+func isLocal(conn net.Conn, server, client string, port int) bool {
 	if server == "" {
 		return conn.RemoteAddr().Network() == "unix"
 	}

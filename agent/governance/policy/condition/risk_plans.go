@@ -13,26 +13,26 @@ import (
 // fails is the verdict for a change that the server would reject.
 const fails = "fails"
 
-var errNotAsked = errors.New("this agent cannot evaluate such conditions")
+var errUnsupported = errors.New("this agent cannot evaluate such conditions")
 
 // risk finds when a schema change reaches the condition's verdict or a worse one. An assessment reports only the next
 // change of verdict, so the change is reassessed at each intermediate one.
 func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Finding, error) {
 	f, from := Finding{At: now}, now
 	if e.o.Assess == nil {
-		return f, errNotAsked
+		return f, errUnsupported
 	}
 	p, err := e.o.Forecasts.Reach(ctx, forecast.Threshold{Kind: "disk"}) // only to check the age of the last run
 	if err == nil {
-		err = e.fresh(p, now)
+		err = e.checkFresh(p, now)
 	}
 	if err != nil {
-		return f, noneYet(err)
+		return f, wrapNoData(err)
 	}
 	for range verdicts {
 		found, err := e.o.Assess(ctx, c.Object, from.Sub(now))
 		if err != nil {
-			return f, noneYet(err)
+			return f, wrapNoData(err)
 		}
 		var next time.Time
 		for _, v := range found {
@@ -42,12 +42,12 @@ func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Findi
 			case c.met(v.Verdict):
 				f.Early, f.Median, f.Value = from, from, v.Verdict+": "+v.Because
 				return f, nil
-			case c.met(v.Becomes) && earlier(v.ChangesOn, f.Median) < 0:
+			case c.met(v.Becomes) && compareDates(v.ChangesOn, f.Median) < 0:
 				f.Early, f.Median, f.Value = v.ChangesOn, v.ChangesOn, "now "+v.Verdict+", then "+v.Becomes
-				if earlier(v.ChangesEarly, f.Early) < 0 {
+				if compareDates(v.ChangesEarly, f.Early) < 0 {
 					f.Early = v.ChangesEarly
 				}
-			case earlier(v.ChangesOn, next) < 0:
+			case compareDates(v.ChangesOn, next) < 0:
 				next = v.ChangesOn
 			}
 		}
@@ -60,7 +60,7 @@ func (e *Evaluator) risk(ctx context.Context, c Condition, now time.Time) (Findi
 		f.Value = "not " + c.Value + " as far as forecasts reach"
 	}
 	if f.Median.IsZero() && now.Add(c.Within).After(p.Until) {
-		return f, beyond(p)
+		return f, errBeyondHorizon(p)
 	}
 	return f, nil
 }
@@ -79,11 +79,11 @@ func (e *Evaluator) planChanges(ctx context.Context, c Condition, now time.Time)
 		return f, err
 	}
 	if e.o.Flips == nil {
-		return f, errNotAsked
+		return f, errUnsupported
 	}
 	at, until, err := e.o.Flips(ctx, c.Object)
 	if err != nil {
-		return f, noneYet(err)
+		return f, wrapNoData(err)
 	}
 	f.Value = fmt.Sprintf("%d statements get another plan by %s", len(at), until.Format(time.DateOnly))
 	if len(at) > allowed {

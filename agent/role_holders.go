@@ -17,9 +17,9 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// holders records in a file which members have, or once had, a role on the primary. Members without a role can read all
+// roleHolders records in a file which members have, or once had, a role on the primary. Members without a role can read all
 // rows of an instance, so a member must not gain that access by dropping or renaming their role.
-type holders struct {
+type roleHolders struct {
 	file    string
 	hasRole func(string) (bool, error)
 	log     *slog.Logger
@@ -28,8 +28,8 @@ type holders struct {
 	logins map[string]bool
 }
 
-func openHolders(file string, hasRole func(string) (bool, error), log *slog.Logger) (*holders, error) {
-	r := &holders{file: file, hasRole: hasRole, log: log, logins: map[string]bool{}}
+func openRoleHolders(file string, hasRole func(string) (bool, error), log *slog.Logger) (*roleHolders, error) {
+	r := &roleHolders{file: file, hasRole: hasRole, log: log, logins: map[string]bool{}}
 	text, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read which members have had a role: %w", err)
@@ -44,7 +44,7 @@ func openHolders(file string, hasRole func(string) (bool, error), log *slog.Logg
 func roleOf(m state.Member) string { return cmp.Or(m.Role, m.Login) }
 
 // role returns the role that a member reads as. The role may no longer exist.
-func (r *holders) role(m state.Member) (string, error) {
+func (r *roleHolders) role(m state.Member) (string, error) {
 	has, err := r.hasRole(roleOf(m))
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,8 +54,8 @@ func (r *holders) role(m state.Member) (string, error) {
 	return catalog.Approver, nil
 }
 
-// look records the members who currently have a role.
-func (r *holders) look(members []state.Member) {
+// record records the members who currently have a role.
+func (r *roleHolders) record(members []state.Member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := maps.Clone(r.logins)

@@ -13,11 +13,11 @@ import (
 // sample is the number of rows fetched from a large table for each condition.
 const sample = 100
 
-// questions returns WHERE clauses that select the rows of a large table on which the script could fail. The trial run
+// failureConditions returns WHERE clauses that select the rows of a large table on which the script could fail. The trial run
 // then determines whether it does. Columns that the script creates are filled on the copy.
-func (f *filling) questions(r *Relation) (out []string) {
+func (f *filling) failureConditions(r *Relation) (out []string) {
 	for _, c := range f.altering(r) {
-		out = append(out, f.asked(r, c)...)
+		out = append(out, f.subcommandConditions(r, c)...)
 	}
 	for _, st := range f.script.statements {
 		if n := st.node.GetIndexStmt(); n.GetUnique() && f.concerns(r, n.Relation) {
@@ -25,7 +25,7 @@ func (f *filling) questions(r *Relation) (out []string) {
 			for _, p := range n.IndexParams {
 				columns = append(columns, p.GetIndexElem().Name)
 			}
-			out = append(out, twice(r, columns)...)
+			out = append(out, duplicates(r, columns)...)
 		}
 	}
 	return out
@@ -49,8 +49,8 @@ func (f *filling) altering(r *Relation) (out []*pg.AlterTableCmd) {
 	return out
 }
 
-// asked returns the conditions for one ALTER TABLE subcommand.
-func (f *filling) asked(r *Relation, c *pg.AlterTableCmd) []string {
+// subcommandConditions returns the conditions for one ALTER TABLE subcommand.
+func (f *filling) subcommandConditions(r *Relation, c *pg.AlterTableCmd) []string {
 	switch c.Subtype {
 	case pg.AlterTableType_AT_SetNotNull:
 		return null(r, []string{c.Name})
@@ -72,9 +72,9 @@ func (f *filling) asked(r *Relation, c *pg.AlterTableCmd) []string {
 		case pg.ConstrType_CONSTR_NOTNULL:
 			return null(r, keys)
 		case pg.ConstrType_CONSTR_PRIMARY:
-			return append(null(r, keys), twice(r, keys)...)
+			return append(null(r, keys), duplicates(r, keys)...)
 		case pg.ConstrType_CONSTR_UNIQUE:
-			return twice(r, keys)
+			return duplicates(r, keys)
 		case pg.ConstrType_CONSTR_CHECK:
 			return []string{" WHERE NOT (" + expression(con.RawExpr) + ")"}
 		case pg.ConstrType_CONSTR_FOREIGN:
@@ -162,8 +162,8 @@ func null(r *Relation, columns []string) []string {
 	return []string{" WHERE " + perColumn(columns, "%s IS NULL", " OR ")}
 }
 
-// twice returns a condition for duplicate values.
-func twice(r *Relation, columns []string) []string {
+// duplicates returns a condition for duplicate values.
+func duplicates(r *Relation, columns []string) []string {
 	if !r.has(columns) {
 		return nil
 	}

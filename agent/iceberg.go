@@ -24,7 +24,7 @@ func lake(s *config.Settings, d *database, dir string, system func() string, log
 		return nil, fmt.Errorf("storage.iceberg-interval must be above 0")
 	}
 	store, err := objectstore.New(objectstore.Options{Endpoint: o.Endpoint, Region: o.Region,
-		URL:             strings.TrimRight(o.Iceberg, "/") + "/" + plainName(d.name) + "/change_log",
+		URL:             strings.TrimRight(o.Iceberg, "/") + "/" + escapeName(d.name) + "/change_log",
 		CredentialsFile: o.CredentialsFile, CAFile: o.CAFile, InstanceRole: o.InstanceRole})
 	if err != nil {
 		return nil, fmt.Errorf("settings of the Iceberg table: %w", err)
@@ -39,9 +39,9 @@ func lake(s *config.Settings, d *database, dir string, system func() string, log
 		}}), nil
 }
 
-// plainName escapes a database name for use in a path that all Iceberg readers accept. Bytes other than letters,
+// escapeName escapes a database name for use in a path that all Iceberg readers accept. Bytes other than letters,
 // digits, _ and - become =XX.
-func plainName(name string) string {
+func escapeName(name string) string {
 	var b strings.Builder
 	for _, c := range []byte(name) {
 		if c == '_' || c == '-' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' {

@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// newer flags PostgreSQL 18 syntax, which the version 17 parser does not accept.
-type newer struct {
+// pg18Syntax flags PostgreSQL 18 syntax, which the version 17 parser does not accept.
+type pg18Syntax struct {
 	virtual    bool // GENERATED ... VIRTUAL
 	unenforced bool // NOT ENFORCED
 	notNull    bool // ADD [CONSTRAINT c] NOT NULL column, parsed as a CHECK
@@ -18,7 +18,7 @@ type newer struct {
 	other      bool // syntax that does not affect the assessment
 }
 
-func (n newer) any() bool { return n != newer{} }
+func (n pg18Syntax) any() bool { return n != pg18Syntax{} }
 
 // translation rewrites a statement token by token.
 type translation struct {
@@ -27,13 +27,13 @@ type translation struct {
 	at    [][2]int // byte ranges of the tokens
 	out   strings.Builder
 	from  int // text before this offset has been written
-	newer newer
+	newer pg18Syntax
 }
 
-// older rewrites PostgreSQL 18 syntax for the version 17 parser. VIRTUAL becomes STORED, a table-level NOT NULL
+// downgradeSyntax rewrites PostgreSQL 18 syntax for the version 17 parser. VIRTUAL becomes STORED, a table-level NOT NULL
 // constraint becomes a CHECK, NOT ENFORCED becomes NOT VALID where possible, and other new syntax is removed. ok is
 // false if there is none.
-func older(text string) (plain string, n newer, ok bool) {
+func downgradeSyntax(text string) (plain string, n pg18Syntax, ok bool) {
 	scan, err := pgquery.Scan(text)
 	if err != nil {
 		return "", n, false

@@ -17,10 +17,10 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// words are the template functions. They format the text values that queries return.
-var words = template.FuncMap{
-	"at": at, "cut": func(n int, v string) string { return cut(v, n) }, "number": number, "size": size, "measured": measured,
-	"count": count, "day": day, "moment": moment, "days": days, "soon": soon, "share": share, "bar": bar, "spoken": spoken,
+// templateFuncs are the template functions. They format the text values that queries return.
+var templateFuncs = template.FuncMap{
+	"at": pageURL, "cut": func(n int, v string) string { return truncate(v, n) }, "number": number, "size": size, "measured": measured,
+	"count": count, "day": day, "moment": moment, "days": days, "soon": urgencyClass, "share": share, "bar": bar, "spoken": humanize,
 	"seconds": seconds, "pretty": pretty, "quote": literal, "state": stateClass,
 	"stamp": stamp, "used": used, "limitname": limitName, "limitkind": limitKind,
 	"path": url.PathEscape, "ident": ident, "inunit": inUnit, "series": seriesOf, "measures": func() []measure { return measures },
@@ -58,8 +58,8 @@ func ident(v string) string {
 
 var plain = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
 
-// cut truncates v to n characters.
-func cut(v string, n int) string {
+// truncate truncates v to n characters.
+func truncate(v string, n int) string {
 	if len(v) <= n || utf8.RuneCountInString(v) <= n {
 		return v
 	}
@@ -145,8 +145,8 @@ func days(now time.Time, v string) string {
 	return count(strconv.Itoa(max(0, int(t.Sub(now).Hours()/24))))
 }
 
-// soon returns the CSS class for a date's urgency.
-func soon(now time.Time, v string) string {
+// urgencyClass returns the CSS class for a date's urgency.
+func urgencyClass(now time.Time, v string) string {
 	t, ok := parseTime(v)
 	switch left := t.Sub(now); {
 	case !ok:
@@ -188,28 +188,28 @@ func used(unit, current, greatest string) string {
 	return text + " of " + inUnit(unit, greatest)
 }
 
-// whole lists the limit objects that are not tables. Their limits are named by kind.
-var whole = map[string]bool{"host": true, "server": true}
+// nonTableObjects lists the limit objects that are not tables. Their limits are named by kind.
+var nonTableObjects = map[string]bool{"host": true, "server": true}
 
 func limitName(kind, object string) string {
-	if whole[object] {
-		return spoken(kind)
+	if nonTableObjects[object] {
+		return humanize(kind)
 	}
-	return cut(object, 140)
+	return truncate(object, 140)
 }
 
 func limitKind(kind, object string) string {
-	if whole[object] {
+	if nonTableObjects[object] {
 		return "of the " + object
 	}
-	return spoken(kind)
+	return humanize(kind)
 }
 
 // bar converts a percentage to a bar length from 0 to 100.
 func bar(percent string) int { return share(percent, "100") }
 
-// spoken turns a name such as integer_key into words.
-func spoken(v string) string {
+// humanize turns a name such as integer_key into words.
+func humanize(v string) string {
 	if v == "cpu" {
 		return "Processors"
 	}

@@ -10,8 +10,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// most is the maximum number of a script's constants that are looked up in the keys of a large table.
-const most = 2000
+// maxConstants is the maximum number of a script's constants that are looked up in the keys of a large table.
+const maxConstants = 2000
 
 // constants returns the values that a script writes or compares with, as SQL literals.
 func (s *Script) constants() (out []string) {
@@ -64,10 +64,10 @@ func (f *filling) changed(r *Relation) (out []string, all bool) {
 	return out, all
 }
 
-// met returns conditions for the rows of a large table whose keys or foreign keys match the script's constants.
-func (f *filling) met(r *Relation) (out []string) {
+// matchingConstants returns conditions for the rows of a large table whose keys or foreign keys match the script's constants.
+func (f *filling) matchingConstants(r *Relation) (out []string) {
 	values := f.script.constants()
-	if len(values) == 0 || len(values) > most {
+	if len(values) == 0 || len(values) > maxConstants {
 		return nil
 	}
 	var keys []int16
@@ -105,15 +105,15 @@ func (r *rehearsal) partly(n *pg.Node, step *Step) string {
 	for _, e := range step.Effects {
 		inserts := n.GetInsertStmt() != nil &&
 			len(n.GetInsertStmt().GetSelectStmt().GetSelectStmt().GetValuesLists()) == 0 && e.Lock == RowExclusive
-		if e.Relation.Copied > 0 && (inserts || e.Work() != "metadata") && !r.asked(n, e.Relation) {
+		if e.Relation.Copied > 0 && (inserts || e.Work() != "metadata") && !r.searchedWholeTable(n, e.Relation) {
 			return fmt.Sprintf("of %s only %d rows were copied", e.Relation.Name, e.Relation.Copied)
 		}
 	}
 	return ""
 }
 
-// asked reports whether the whole table was searched for rows that could make a statement fail.
-func (r *rehearsal) asked(n *pg.Node, rel *Relation) bool {
+// searchedWholeTable reports whether the whole table was searched for rows that could make a statement fail.
+func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
 	plain := func(columns []string) bool { return len(columns) == 0 || rel.has(columns) }
 	switch s := n.Node.(type) {
 	case *pg.Node_IndexStmt:

@@ -8,8 +8,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// words describes a limit and its current value.
-func words(l forecast.Limit) string {
+// describeLimit describes a limit and its current value.
+func describeLimit(l forecast.Limit) string {
 	text := "limit " + amount(l.Max, l.Unit)
 	if !math.IsNaN(l.Current) {
 		text = "now " + amount(l.Current, l.Unit) + ", " + text
@@ -30,19 +30,19 @@ func amount(v float64, unit string) string {
 		for v >= 1024 && i < len(units)-1 {
 			v, i = v/1024, i+1
 		}
-		return figure(v) + " " + units[i] + rest
+		return formatNumber(v) + " " + units[i] + rest
 	case unit == "share":
-		return figure(100*v) + " %"
+		return formatNumber(100*v) + " %"
 	case strings.HasPrefix(unit, "1/"):
-		return figure(v) + unit[1:]
+		return formatNumber(v) + unit[1:]
 	case unit == "":
-		return figure(v)
+		return formatNumber(v)
 	}
-	return figure(v) + " " + unit
+	return formatNumber(v) + " " + unit
 }
 
-// figure rounds to three significant digits, but keeps all digits before the decimal point.
-func figure(v float64) string {
+// formatNumber rounds to three significant digits, but keeps all digits before the decimal point.
+func formatNumber(v float64) string {
 	if math.Abs(v) >= 100 {
 		return fmt.Sprintf("%.0f", v)
 	}

@@ -16,8 +16,8 @@ func TestHolders(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "role-holders")
 	roles, failed := map[string]bool{}, errors.New("the mirror is not ready")
-	open := func() *holders {
-		r, err := openHolders(file, func(role string) (bool, error) { return roles[role], failed }, slog.New(slog.DiscardHandler))
+	open := func() *roleHolders {
+		r, err := openRoleHolders(file, func(role string) (bool, error) { return roles[role], failed }, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +35,7 @@ func TestHolders(t *testing.T) {
 	failed = nil
 	want(ann, catalog.Approver)
 	roles["clerk"] = true
-	r.look([]state.Member{ann, bob})
+	r.record([]state.Member{ann, bob})
 	want(bob, "clerk")
 	delete(roles, "clerk") // dropped, or renamed by himself
 	want(bob, "clerk")

@@ -56,7 +56,7 @@ func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecas
 		l := in.loads
 		l.p.Level = level
 		var total *forecast.Result
-		if whole, part := wholes[measure]; part && object != "" {
+		if whole, part := totalOf[measure]; part && object != "" {
 			if r, err := l.forecast(whole.Name, steps); err == nil {
 				total = &r
 			}

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/term"
 )
 
-// asker prompts on a terminal. If silent is set, it takes the defaults without prompting.
-type asker struct {
+// prompter prompts on a terminal. If silent is set, it takes the defaults without prompting.
+type prompter struct {
 	in     *bufio.Reader
 	out    io.Writer
 	silent bool
@@ -23,9 +23,9 @@ type asker struct {
 
 var errNoTerminal = errors.New("standard input is not a terminal: use --yes to accept the defaults, or --dry-run to show them")
 
-// newAsker fails if standard input is not a terminal, unless silent is set.
-func newAsker(t terminal, silent bool) (*asker, error) {
-	a := &asker{in: bufio.NewReader(t.in), out: t.err, silent: silent, reset: func() {}}
+// newPrompter fails if standard input is not a terminal, unless silent is set.
+func newPrompter(t terminal, silent bool) (*prompter, error) {
+	a := &prompter{in: bufio.NewReader(t.in), out: t.err, silent: silent, reset: func() {}}
 	file, ok := t.in.(*os.File)
 	if silent {
 		return a, nil
@@ -41,7 +41,7 @@ func newAsker(t terminal, silent bool) (*asker, error) {
 }
 
 // line prompts for text. An empty answer selects the default or, without one, repeats the prompt.
-func (a *asker) line(ctx context.Context, question, usual string) (string, error) {
+func (a *prompter) line(ctx context.Context, question, usual string) (string, error) {
 	for {
 		if usual != "" {
 			question = strings.TrimSuffix(question, " ["+usual+"]") + " [" + usual + "]"
@@ -66,7 +66,7 @@ func (a *asker) line(ctx context.Context, question, usual string) (string, error
 }
 
 // confirm returns errCancelled unless the user answers yes.
-func (a *asker) confirm(ctx context.Context, question string) error {
+func (a *prompter) confirm(ctx context.Context, question string) error {
 	answer, err := a.line(ctx, question, "yes")
 	if err == nil && !strings.HasPrefix("yes", strings.ToLower(answer)) {
 		return errCancelled
@@ -75,7 +75,7 @@ func (a *asker) confirm(ctx context.Context, question string) error {
 }
 
 // password prompts without echo. The answer may be empty.
-func (a *asker) password(ctx context.Context, question string) (string, error) {
+func (a *prompter) password(ctx context.Context, question string) (string, error) {
 	if a.silent {
 		return "", nil
 	}
@@ -87,7 +87,7 @@ func (a *asker) password(ctx context.Context, question string) (string, error) {
 }
 
 // answer waits for input or for ctx to be canceled.
-func (a *asker) answer(ctx context.Context, question string, read func() (string, error)) (string, error) {
+func (a *prompter) answer(ctx context.Context, question string, read func() (string, error)) (string, error) {
 	fmt.Fprint(a.out, question)
 	type result struct {
 		text string

@@ -16,10 +16,10 @@ import (
 	"foreshadow/agent/shadow/ingest"
 )
 
-// leftSlots cleans up the replication slots of databases that are no longer captured, since they retain WAL until
+// orphanSlots cleans up the replication slots of databases that are no longer captured, since they retain WAL until
 // dropped. It drops a slot only if the slot fed this shadow and has not advanced since, because another agent may have
 // reused the name.
-type leftSlots struct {
+type orphanSlots struct {
 	settings *config.Settings
 	log      *slog.Logger
 	unlisted []string // databases removed from the settings whose slots are unchecked
@@ -30,18 +30,18 @@ func unlisted(s *config.Settings) []string {
 	if s.Source.All() {
 		return nil
 	}
-	return slices.DeleteFunc(keptNames(s), func(name string) bool { return slices.Contains(s.Source.Names(), name) })
+	return slices.DeleteFunc(storedNames(s), func(name string) bool { return slices.Contains(s.Source.Names(), name) })
 }
 
-func whyLeft(f *mirror.Found, name string) string {
+func inactiveReason(f *mirror.Found, name string) string {
 	if why := f.Closed[name]; why != "" {
 		return why
 	}
 	return "the primary has no database of this name"
 }
 
-// over returns a source for a database's slot that connects through another, accessible database.
-func (l *leftSlots) over(f *mirror.Found, name string) (*capture.Source, error) {
+// sourceFor returns a source for a database's slot that connects through another, accessible database.
+func (l *orphanSlots) sourceFor(f *mirror.Found, name string) (*capture.Source, error) {
 	o, err := CaptureOptions(l.settings, name)
 	if err != nil {
 		return nil, err
@@ -54,9 +54,9 @@ func (l *leftSlots) over(f *mirror.Found, name string) (*capture.Source, error) 
 	return capture.New(o)
 }
 
-// lookAfter drops the slot of a database that no longer exists under its name (a slot survives only a rename). It drops
+// check drops the slot of a database that no longer exists under its name (a slot survives only a rename). It drops
 // the slot of a closed database once the retained WAL exceeds source.wal-budget.
-func (l *leftSlots) lookAfter(ctx context.Context, d *database, f *mirror.Found) {
+func (l *orphanSlots) check(ctx context.Context, d *database, f *mirror.Found) {
 	gone, then := !f.Has(d.name), "capture resumes once the agent may connect"
 	if gone {
 		then = "its history can be read"
@@ -64,7 +64,7 @@ func (l *leftSlots) lookAfter(ctx context.Context, d *database, f *mirror.Found)
 	var retained int64
 	var warning string
 	budget, _ := config.ParseSize(l.settings.Source.WALBudget) // validated by openCapture
-	if !d.freed {
+	if !d.slotDropped {
 		slot, remains, err := l.free(ctx, d.name, d.shadow, f, func(s capture.SlotState) bool {
 			return gone || budget > 0 && s.Retained > budget
 		})
@@ -72,19 +72,19 @@ func (l *leftSlots) lookAfter(ctx context.Context, d *database, f *mirror.Found)
 			l.log.Warn("could not check the replication slot of a database that is not followed; retrying",
 				"database", d.name, "error", err)
 		}
-		if d.freed, retained = err == nil && !slot.Exists, slot.Retained; gone || retained > budget/2 {
+		if d.slotDropped, retained = err == nil && !slot.Exists, slot.Retained; gone || retained > budget/2 {
 			warning = remains
 		}
 	}
-	d.ingest.Left("not captured: "+whyLeft(f, d.name)+"; "+then, warning, retained)
+	d.ingest.Left("not captured: "+inactiveReason(f, d.name)+"; "+then, warning, retained)
 }
 
 // free drops a database's slot if it belongs to this shadow and due returns true. It returns the resulting slot state,
 // and a warning if the slot still retains WAL.
-func (l *leftSlots) free(
+func (l *orphanSlots) free(
 	ctx context.Context, name string, db *shadow.DB, f *mirror.Found, due func(capture.SlotState) bool,
 ) (slot capture.SlotState, warning string, err error) {
-	via, err := l.over(f, name)
+	via, err := l.sourceFor(f, name)
 	if err != nil {
 		return slot, "", err
 	}
@@ -110,7 +110,7 @@ func (l *leftSlots) free(
 }
 
 // freeUnlisted drops the slots of unlisted databases. Failures are retried on the next call.
-func (l *leftSlots) freeUnlisted(ctx context.Context, f *mirror.Found) {
+func (l *orphanSlots) freeUnlisted(ctx context.Context, f *mirror.Found) {
 	l.unlisted = slices.DeleteFunc(l.unlisted, func(name string) bool {
 		err := l.freeUnlistedSlot(ctx, f, name)
 		if err != nil && ctx.Err() == nil {
@@ -121,8 +121,8 @@ func (l *leftSlots) freeUnlisted(ctx context.Context, f *mirror.Found) {
 	})
 }
 
-func (l *leftSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, name string) (err error) {
-	via, err := l.over(f, name)
+func (l *orphanSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, name string) (err error) {
+	via, err := l.sourceFor(f, name)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (l *leftSlots) freeUnlistedSlot(ctx context.Context, f *mirror.Found, name 
 	if !slot.Exists { // avoid the cost of opening the shadow
 		return nil
 	}
-	options, err := shadowOptions(l.settings, folder(l.settings, name), l.log)
+	options, err := shadowOptions(l.settings, databaseDir(l.settings, name), l.log)
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,8 @@ import (
 
 // trend is a linear trend with its uncertainty, per step.
 type trend struct {
-	slope, doubt float64
-	from         int // index at which the trend starts
+	slope, slopeError float64
+	from              int // index at which the trend starts
 }
 
 // A trend exists if the medians of stretches equal parts change by similar amounts, and the values are close to the
@@ -19,10 +19,10 @@ type trend struct {
 const (
 	stretches = 8
 	// Each change between parts must be within this factor of the median change.
-	unlike     = 2.5
-	closeness  = 5 // minimum ratio of the total rise to the typical residual
-	leastShare = 5 // a trend must cover at least 1/leastShare of the history
-	levelDays  = 3 // minimum age of a new level; also two seasons and ten values
+	maxChangeRatio = 2.5
+	closeness      = 5 // minimum ratio of the total rise to the typical residual
+	leastShare     = 5 // a trend must cover at least 1/leastShare of the history
+	levelDays      = 3 // minimum age of a new level; also two seasons and ten values
 )
 
 // present returns the values since the last permanent level shift, with any linear trend removed. A series that has
@@ -59,7 +59,7 @@ func findLine(values []float64, unit, least int) *trend {
 			continue
 		}
 		line.from += len(values) - n
-		if returns(values, line) {
+		if retraces(values, line) {
 			return nil
 		}
 		return line
@@ -67,9 +67,9 @@ func findLine(values []float64, unit, least int) *trend {
 	return nil
 }
 
-// returns reports whether the trend merely retraces earlier values without a jump at its start, which indicates a slow
+// retraces reports whether the trend merely retraces earlier values without a jump at its start, which indicates a slow
 // oscillation.
-func returns(values []float64, line *trend) bool {
+func retraces(values []float64, line *trend) bool {
 	before := measured(values[:line.from])
 	rise := math.Abs(line.slope) * float64(len(values)-line.from)
 	for i := max(1, line.from-(len(values)-line.from)/stretches-stretches); i <= line.from; i++ {
@@ -100,7 +100,7 @@ func lineOf(values []float64) *trend {
 	}
 	usual := forecast.Median(changes)
 	for _, c := range changes {
-		if !(c/usual >= 1/unlike && c/usual <= unlike) {
+		if !(c/usual >= 1/maxChangeRatio && c/usual <= maxChangeRatio) {
 			return nil
 		}
 	}
@@ -127,7 +127,7 @@ func lineOf(values []float64) *trend {
 		}
 	}
 	_, spread := moments(changes)
-	line.doubt = spread / float64(width) / math.Sqrt(stretches-1)
+	line.slopeError = spread / float64(width) / math.Sqrt(stretches-1)
 	return &line
 }
 

@@ -32,8 +32,8 @@ func (b *bounds) afterLastPartition(object string) string {
 // addedInTime is the note for a table whose partitions are being added on their usual schedule.
 const addedInTime = limits.NoneInSight + ": partitions are added in time"
 
-// extensions is how many times partitions must have been added to assume that this will continue.
-const extensions = 3
+// minExtensions is how many times partitions must have been added to assume that this will continue.
+const minExtensions = 3
 
 // extended reports whether a table's partitions are being added on their usual schedule. ends is the history of the
 // last partition's upper bound, left is the current headroom, and reached returns the key's value at a time.
@@ -48,7 +48,7 @@ func extended(ends forecast.Series, left float64, reached func(time.Time) float6
 		}
 	}
 	least := forecast.Quantile(usual, 0.1) // ignores an occasional late addition
-	return len(usual) >= extensions && least >= 0 && left > 0.9*least
+	return len(usual) >= minExtensions && least >= 0 && left > 0.9*least
 }
 
 // timePartition finds when a table partitioned by time runs out of partitions. New rows carry the current time, so the
@@ -127,12 +127,12 @@ func (b *bounds) sizes() error {
 				continue
 			}
 			s := b.amountOf(t, k.Measure)
-			s.Values = times(s.Values, 1/k.per)
+			s.Values = scale(s.Values, 1/k.per)
 			l, err := b.reach(limits.Ask{Kind: k.kind, Object: t.relation, Unit: k.unit, Max: k.max}, s, len(s.Values), now)
 			if err != nil {
 				return err
 			}
-			if l.Note == tooLittle && now < tellShare*k.max {
+			if l.Note == tooLittle && now < reportShare*k.max {
 				l.Note = limits.NoneInSight
 			}
 			b.found = append(b.found, l)
