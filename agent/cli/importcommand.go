@@ -40,7 +40,8 @@ func (f inboxFlags) inbox(database string) (string, error) {
 	}
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
-		return "", sqlerr.New(sqlerr.ObjectNotInState, "no agent has used the data directory %s yet", f.DataDir).WithHint("Start the agent once, then specify its data directory with --data-dir or its settings with --config.")
+		return "", sqlerr.New(sqlerr.ObjectNotInState, "no agent has used the data directory %s yet", f.DataDir).
+			WithHint("Start the agent once, then specify its data directory with --data-dir or its settings with --config.")
 	}
 	return dir, err
 }

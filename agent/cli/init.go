@@ -53,7 +53,7 @@ func (m member) addr() string { return net.JoinHostPort(m.host, m.port) }
 // Run writes the missing files and prints each agent's settings.
 func (c initCommand) Run(t terminal) error {
 	if !raftnode.ValidName(c.Cluster) {
-		return fmt.Errorf("cluster name %q must contain only letters, digits, dots, dashes and underscores", c.Cluster)
+		return fmt.Errorf("cluster name %q may contain only letters, digits, dots, dashes and underscores", c.Cluster)
 	}
 	members, err := parseMembers(c.Agents)
 	if err != nil {
@@ -103,7 +103,7 @@ func parseMembers(words []string) ([]member, error) {
 			return nil, fmt.Errorf("%q is not of the form id=host or id=host:port", w)
 		}
 		if !raftnode.ValidName(m.id) {
-			return nil, fmt.Errorf("agent id %q must contain only letters, digits, dots, dashes and underscores", m.id)
+			return nil, fmt.Errorf("agent id %q may contain only letters, digits, dots, dashes and underscores", m.id)
 		}
 		for _, other := range list {
 			if other.id == m.id {

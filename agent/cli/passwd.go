@@ -32,7 +32,8 @@ type passwdCommand struct {
 func (passwdCommand) Help() string {
 	return `The file holds SCRAM-SHA-256 verifiers, never passwords. Logins without an account are read-only logins of this host;
 a running agent picks up changes to them. Account members are read from the file only at the first start;
-later, both accounts approve ALTER ACCOUNT. Omitted flags keep their values in the file, and an empty value clears one. Users change their own passwords with \password in psql.
+later, both accounts approve ALTER ACCOUNT. Omitted flags keep their values in the file, and an empty value clears one.
+Users change their own passwords with \password in psql.
 On a terminal the password is asked for twice; otherwise one line is read from standard input.`
 }
 

@@ -32,7 +32,8 @@ type verifyCommand struct {
 
 // Help returns the text for --help.
 func (verifyCommand) Help() string {
-	return `Asks a running agent to compare the shadow with the primary by checksums, at a consistent point and without pausing either, and prints a line for each table.
+	return `Asks a running agent to compare the shadow with the primary by checksums, at a consistent point and without
+pausing either, and prints a line for each table.
 The exit status is 0 when every table is equal, 1 when one differs, and 2 when none differs but some, or all, could not be verified.`
 }
 
