@@ -148,7 +148,6 @@ func following(path, after string, parts []migrationFile) ([]migrationFile, erro
 	return parts, nil
 }
 
-// relativePath returns name relative to folder.
 func relativePath(folder, name string) string {
 	if rest, err := filepath.Rel(folder, name); err == nil {
 		return filepath.ToSlash(rest)

@@ -20,6 +20,6 @@ func SharedData(t testing.TB, parts ...string) string {
 			return file
 		}
 	}
-	t.Skipf("SKIPPED: no shared/data/%s beside a folder above; accuracy is not measured here", filepath.Join(parts...))
+	t.Skipf("SKIPPED: no shared/data/%s in any parent directory; accuracy is not measured here", filepath.Join(parts...))
 	return ""
 }

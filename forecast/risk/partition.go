@@ -65,7 +65,7 @@ func newPartition(c *Catalog, step *Step, parent *Relation, bound *pg.PartitionB
 	if d := c.relation(parent.Default); d != nil && !bound.GetIsDefault() {
 		step.on(Effect{Lock: AccessExclusive, Scan: true}, c.tree(d, false)...)
 		step.note("the default partition " + d.Name +
-			" is scanned too, unless a valid CHECK of its own rules the new bound out")
+			" is scanned too, unless it has a valid CHECK that excludes the new bound")
 	}
 	step.locks(ShareRowExclusive, c.references(parent, 0)...)
 	step.locks(ShareUpdateExclusive, c.indexes(parent)...)

@@ -46,7 +46,7 @@ func ReadSigners(file string) (Signers, error) {
 		k, err := signature.ParseKey(strings.Join(words[1:], " "))
 		switch {
 		case strings.ContainsAny(name, "*?!,\""):
-			return nil, &Unjudged{fmt.Sprintf("signer %q stands for several; give each a line of its own", name)}
+			return nil, &Unjudged{fmt.Sprintf("signer %q is a pattern; list each signer on a separate line", name)}
 		case err != nil:
 			return nil, &Unjudged{fmt.Sprintf("the key of signer %q cannot be used: %v", name, err)}
 		}

@@ -58,7 +58,7 @@ func Verify(dir string, w Wanted) (*Manifest, error) {
 		e.dir = real
 	}
 	if info, err := os.Stat(e.dir); err != nil || !info.IsDir() {
-		return nil, &Unjudged{dir + " is no folder that can be read"}
+		return nil, &Unjudged{dir + " is not a readable directory"}
 	}
 	for _, check := range []func() error{
 		e.readManifest, e.readErased, e.checkFiles, e.checkProofs, e.checkContents, e.checkErased,

@@ -106,7 +106,7 @@ func (r *Runner) check(ctx context.Context, run Run) {
 			return
 		}
 		if q, err = r.o.Request(run.Request); sqlerr.Code(err) == sqlerr.UndefinedObject {
-			r.end(run.ID, Failed, fmt.Sprintf("request %d is not known any more", run.Request))
+			r.end(run.ID, Failed, fmt.Sprintf("request %d is no longer known", run.Request))
 			return
 		}
 	}

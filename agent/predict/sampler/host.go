@@ -58,18 +58,18 @@ func (h *host) add(b *batch, m series.Measure, value float64) {
 func (h *host) cpu(b *batch) error {
 	text, err := os.ReadFile(filepath.Join(h.proc, "stat"))
 	if err != nil {
-		return fmt.Errorf("read processor time: %w", err)
+		return fmt.Errorf("read CPU time: %w", err)
 	}
 	line, _, _ := strings.Cut(string(text), "\n")
 	fields := strings.Fields(line)
 	if len(fields) < 6 || fields[0] != "cpu" {
-		return errors.New("read processor time: the first line of stat is not for all processors")
+		return errors.New("read CPU time: the first line of stat is not the total of all CPUs")
 	}
 	var all, idle float64
 	for i, f := range fields[1:min(len(fields), 9)] {
 		v, err := strconv.ParseFloat(f, 64)
 		if err != nil {
-			return fmt.Errorf("read processor time: %w", err)
+			return fmt.Errorf("read CPU time: %w", err)
 		}
 		all += v
 		if i == 3 || i == 4 {
