@@ -2,7 +2,7 @@ package agent
 
 import (
 	"context"
-	_ "embed" // the question to the change log
+	_ "embed" // for behind.sql
 	"errors"
 	"fmt"
 	"io"
@@ -19,11 +19,11 @@ import (
 //go:embed behind.sql
 var behindSQL string
 
-// past is what the shadow knows of a primary, for drills that restore an old state.
-type past struct{ *shadow.DB }
+// shadowHistory exposes the shadow's history to drills that restore an old state.
+type shadowHistory struct{ *shadow.DB }
 
-// Behind finds what was committed after a position.
-func (p past) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.Behind, err error) {
+// Behind returns the transactions committed after an LSN.
+func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.Behind, err error) {
 	log, err := p.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
 	if err != nil {
 		return b, err
@@ -61,8 +61,8 @@ func (p past) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.
 	}
 }
 
-// Counts are the rows that each table had at a position, by OID, without tables whose changes are not all in the log.
-func (p past) Counts(ctx context.Context, at history.LSN) (map[uint32]int64, error) {
+// Counts returns the row count of each table at an LSN, by OID. It omits tables without a replica identity.
+func (p shadowHistory) Counts(ctx context.Context, at history.LSN) (map[uint32]int64, error) {
 	out := map[uint32]int64{}
 	for _, r := range p.Readable() {
 		if r.Identity == change.IdentityNothing {

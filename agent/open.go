@@ -28,20 +28,20 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// maxClients is how many clients may be connected at a time. Each can have a backend of the mirror, which also answers
-// questions of the agent's own.
+// maxClients limits concurrent clients. Each can use a backend of the mirror, which also needs internalSessions for the
+// agent's internal queries.
 const (
-	maxClients  = 200
-	ownSessions = 20
+	maxClients       = 200
+	internalSessions = 20
 )
 
-// open opens every part, each after what it needs, but first what applications may wait for. What is open is closed by
-// Close, also after an error.
+// open opens the components in dependency order, starting with those that applications may be waiting for. Close
+// releases whatever was opened, even after an error.
 func (a *Agent) open(ctx context.Context) error {
 	successors := func() error { return a.openSuccessors(ctx) }
 	restore := func() error { return Restore(ctx, a.settings, a.log) }
 	databases := func() error { return a.openDatabases(ctx) }
-	for _, step := range []func() error{a.openFolder, a.openPassword, successors, a.openAdmin, restore, a.fitMemory,
+	for _, step := range []func() error{a.openDataDir, a.openPassword, successors, a.openAdmin, restore, a.fitMemory,
 		databases, a.openInstances, a.openNotices, a.openCluster, a.openAudit, a.openPolicies, a.openSnapshots,
 		a.openClients, a.openMetrics} {
 		if err := step(); err != nil {
@@ -51,32 +51,32 @@ func (a *Agent) open(ctx context.Context) error {
 	return nil
 }
 
-// dir is a folder below the data folder.
+// dir returns a path in the data directory.
 func (a *Agent) dir(name string) string { return filepath.Join(a.settings.Server.DataDir, name) }
 
-// Used says whether an agent has had the data folder.
+// Used reports whether an agent has ever used the data directory.
 func Used(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "lock"))
 	return err == nil
 }
 
-// lock holds a data folder until the file is closed.
+// lock locks a data directory until the returned file is closed.
 func lock(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock data folder: %w", err)
+		return nil, fmt.Errorf("lock data directory: %w", err)
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock data folder %s: another agent is using it", dir), f.Close())
+		return nil, errors.Join(fmt.Errorf("lock data directory %s: another agent is using it", dir), f.Close())
 	}
 	return f, nil
 }
 
-// openFolder keeps a second agent out of the data folder.
-func (a *Agent) openFolder() error {
+// openDataDir creates and locks the data directory.
+func (a *Agent) openDataDir() error {
 	dir := a.settings.Server.DataDir
 	if err := os.MkdirAll(dir, 0o711); err != nil {
-		return fmt.Errorf("make data folder: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	locked, err := lock(dir)
 	if err == nil {
@@ -85,8 +85,8 @@ func (a *Agent) openFolder() error {
 	return err
 }
 
-// openAdmin answers for the agent's health before anything else is opened: a history that is fetched or a database file
-// that is rebuilt can take long.
+// openAdmin starts the health endpoints early, because restoring the history or rebuilding a database file can take a
+// long time.
 func (a *Agent) openAdmin() error {
 	a.statements = newStatements()
 	a.registry = a.newRegistry()
@@ -102,7 +102,6 @@ func (a *Agent) openAdmin() error {
 	return nil
 }
 
-// openDatabases opens the mirror and the databases that are known.
 func (a *Agent) openDatabases(ctx context.Context) error {
 	server, source := a.settings.Server, a.settings.Source
 	dsn, err := SourceDSN(source)
@@ -114,7 +113,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	a.databases.notify = func(n notice.Notice) { a.notices.Send(n) } // opened later, before capture runs
 	a.closers = append(a.closers, a.databases.close)
 	o := mirror.Options{All: source.All(), Found: a.databases.found, Dir: a.dir("mirror"), SourceDSN: dsn,
-		CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser, MaxSessions: maxClients + ownSessions + console.MaxPages,
+		CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser, MaxSessions: maxClients + internalSessions + console.MaxPages,
 		Log: a.log}
 	if len(source.Databases) > 0 {
 		o.Databases = source.Names()
@@ -122,7 +121,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 	if a.mirror, err = mirror.New(o); err != nil {
 		return err
 	}
-	a.databases.mirror, a.databases.appeared = a.mirror, a.addSource
+	a.databases.mirror, a.databases.register = a.mirror, a.addSource
 	return a.databases.openKnown(ctx)
 }
 
@@ -134,7 +133,7 @@ func (a *Agent) openInstances() (err error) {
 	}
 	cluster := sync.OnceValues(a.kubernetes)
 	a.instances, err = orchestrator.New(orchestrator.Options{
-		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: a.seeds, Schema: schema{a.mirror},
+		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: a.instanceSource, Schema: schema{a.mirror},
 		Masking: func(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
 			return a.masker.plan(ctx, database, o)
 		},
@@ -153,7 +152,7 @@ func (a *Agent) openInstances() (err error) {
 			return fmt.Errorf("instances.backend is kubernetes: %w", err)
 		}
 	}
-	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: a.rehearsed,
+	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: a.rehearsalSource,
 		Rebuild: a.instances.Rebuild, Log: a.log}
 	if command := s.Instances.RestoreCommand; command != "" {
 		o.Restore = func(ctx context.Context, instance string) (*local.Lease, error) {
@@ -167,20 +166,20 @@ func (a *Agent) openInstances() (err error) {
 	return err
 }
 
-// rehearsed is what rehearsals on instances of a database are made from.
-func (a *Agent) rehearsed(name string) (rehearse.Source, error) {
-	d, err := a.databases.named(name)
+// rehearsalSource returns the inputs for rehearsals on a database's instances.
+func (a *Agent) rehearsalSource(name string) (rehearse.Source, error) {
+	d, err := a.databases.lookup(name)
 	if err != nil {
 		return rehearse.Source{}, err
 	}
 	state, err := d.shadow.State(context.Background())
 	return rehearse.Source{Predictor: d.predictor, SystemID: a.databases.systemID(), Growth: d.predictor.LoadGrowth,
-		Written: d.shadow.Transactions, Past: past{d.shadow}, Raised: state.Identity.Shift, Usage: d.sampler.Usage}, err
+		Written: d.shadow.Transactions, Past: shadowHistory{d.shadow}, Raised: state.Identity.Shift, Usage: d.sampler.Usage}, err
 }
 
-// seeds is what instances of a database are made from.
-func (a *Agent) seeds(name string) (orchestrator.Source, error) {
-	d, err := a.databases.named(name)
+// instanceSource returns the inputs for building a database's instances.
+func (a *Agent) instanceSource(name string) (orchestrator.Source, error) {
+	d, err := a.databases.lookup(name)
 	if err != nil {
 		return orchestrator.Source{}, err
 	}
@@ -209,7 +208,7 @@ func (a *Agent) openCluster() (err error) {
 	return nil
 }
 
-// source is a database as clients see it.
+// source returns the engine's view of a database.
 func (a *Agent) source(d *database) engine.Source {
 	s := EngineSource(d.name, a.mirror, d.shadow, d.ingest)
 	s.Shadow = shadows{d.shadow, d.ingest, func() { a.databases.wake(d) }}
@@ -220,10 +219,10 @@ func (a *Agent) source(d *database) engine.Source {
 	return s
 }
 
-// addSource opens a database that the primary was found to have, and lets clients in.
+// addSource opens a newly discovered database and makes it available to clients.
 func (a *Agent) addSource(ctx context.Context, name string) (*database, error) {
 	if a.instances.Exists(name) {
-		return nil, errors.New("a predictive instance has its name")
+		return nil, errors.New("a predictive instance has the same name")
 	}
 	d, err := a.databases.add(ctx, name)
 	if err != nil {
@@ -240,13 +239,13 @@ func (a *Agent) openClients() error {
 	}
 	entered := instances{a.logins, a.mirror, a.instances, a.successors}
 	o := engine.Options{
-		Logins: a.logins, Governance: deciders{a.logins, a.audit}, Instances: entered,
+		Logins: a.logins, Governance: auditedGovernance{a.logins, a.audit}, Instances: entered,
 		Planner: planner{node: a.cluster, instances: a.instances, successors: a.successors, databases: a.databases, masker: a.masker,
 			settings: a.settings, evaluator: a.evaluator, logins: a.logins},
 		Rehearser: rehearser{a.rehearser.Runner, entered.role, entered.mayTest}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
 	}
 	o.Notices, o.SystemID = a.notices, a.databases.systemID
-	o.Evidence = notary{a.databases.snapshots, a.cluster}
+	o.Evidence = snapshotter{a.databases.snapshots, a.cluster}
 	for _, d := range a.databases.list() {
 		o.Sources = append(o.Sources, a.source(d))
 	}
@@ -262,7 +261,7 @@ func (a *Agent) openClients() error {
 	if err != nil {
 		return err
 	}
-	entry := door{a.engine, a.logins, a.audit}
+	entry := authenticator{a.engine, a.logins, a.audit}
 	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: tls, Handler: entry, Secret: secret,
 		MaxConnections: maxClients, Ran: a.statements.ran, Slow: a.settings.Log.Slow,
 		Log: a.log})
@@ -273,7 +272,7 @@ func (a *Agent) openClients() error {
 	return a.openConsole(entry)
 }
 
-// ignoreClosed passes over a listener that Run has closed already.
+// ignoreClosed ignores the error from a listener that Run has already closed.
 func ignoreClosed(err error) error {
 	if errors.Is(err, net.ErrClosed) {
 		return nil

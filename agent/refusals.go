@@ -10,7 +10,6 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// openAudit opens what is noted beside the decisions, and where both are sent.
 func (a *Agent) openAudit() (err error) {
 	s := a.settings.Audit
 	a.audit, err = audit.Open(audit.Options{Dir: a.dir("audit"), Agent: a.settings.Cluster.ID, Decisions: a.cluster,
@@ -18,78 +17,78 @@ func (a *Agent) openAudit() (err error) {
 	return err
 }
 
-// Refused notes a client that could not prove who it is.
-func (d door) Refused(user, remote string) {
+// Refused records a failed authentication.
+func (d authenticator) Refused(user, remote string) {
 	if host, _, err := net.SplitHostPort(remote); err == nil {
 		remote = host
 	}
-	login, _ := d.logins.Login(context.Background(), user) // an unknown one has no name
+	login, _ := d.logins.Login(context.Background(), user) // unknown logins get no name
 	d.audit.Add(time.Now(), audit.Refusal{Actor: login.Name, Action: audit.SignIn, Detail: "from " + remote})
 }
 
-// deciders are the logins as governance meets them, whose refused decisions are noted.
-type deciders struct {
+// auditedGovernance implements engine.Governance and records refused decisions in the audit trail.
+type auditedGovernance struct {
 	logins
 	audit *audit.Trail
 }
 
-func (d deciders) note(by, action string, request uint64, err error) error {
-	if err != nil && !passing(err) {
+func (d auditedGovernance) note(by, action string, request uint64, err error) error {
+	if err != nil && !retryable(err) {
 		d.audit.Add(time.Now(), audit.Refusal{Actor: by, Action: action, Request: request,
-			Detail: "SQLSTATE " + sqlerr.Code(err)}) // the words can repeat what the user has written
+			Detail: "SQLSTATE " + sqlerr.Code(err)}) // the message could contain user input
 	}
 	return err
 }
 
-// Propose is as that of logins.
-func (d deciders) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
+// Propose submits a proposal.
+func (d auditedGovernance) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	r, err := d.logins.Propose(ctx, p)
 	return r, d.note(p.By, "PROPOSE", 0, err)
 }
 
-// Approve is as that of cluster.Node, and so are all below.
-func (d deciders) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
+// Approve approves a request.
+func (d auditedGovernance) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
 	r, err := d.logins.Approve(ctx, by, id, hash)
 	return r, d.note(by, "APPROVE", id, err)
 }
 
 // ApproveSigned approves with a signature.
-func (d deciders) ApproveSigned(
+func (d auditedGovernance) ApproveSigned(
 	ctx context.Context, by string, id uint64, hash, signature string,
 ) (state.Request, error) {
 	r, err := d.logins.ApproveSigned(ctx, by, id, hash, signature)
 	return r, d.note(by, "APPROVE", id, err)
 }
 
-// PausePolicy stops a policy.
-func (d deciders) PausePolicy(ctx context.Context, by, name, reason string) error {
+// PausePolicy pauses a policy.
+func (d auditedGovernance) PausePolicy(ctx context.Context, by, name, reason string) error {
 	return d.note(by, "PAUSE POLICY", 0, d.logins.PausePolicy(ctx, by, name, reason))
 }
 
-// Reject ends a request.
-func (d deciders) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
+// Reject rejects a request.
+func (d auditedGovernance) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
 	r, err := d.logins.Reject(ctx, by, id, reason)
 	return r, d.note(by, "REJECT", id, err)
 }
 
-// Revoke takes an approval back.
-func (d deciders) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
+// Revoke revokes an approval.
+func (d auditedGovernance) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.logins.Revoke(ctx, by, id)
 	return r, d.note(by, "REVOKE", id, err)
 }
 
-// Withdraw ends the caller's own request.
-func (d deciders) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
+// Withdraw withdraws the caller's own request.
+func (d auditedGovernance) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
 	r, err := d.logins.Withdraw(ctx, by, id)
 	return r, d.note(by, "WITHDRAW", id, err)
 }
 
 // Freeze stops all decisions.
-func (d deciders) Freeze(ctx context.Context, by, reason string) error {
+func (d auditedGovernance) Freeze(ctx context.Context, by, reason string) error {
 	return d.note(by, "FREEZE", 0, d.logins.Freeze(ctx, by, reason))
 }
 
 // Deactivate forbids new instances.
-func (d deciders) Deactivate(ctx context.Context, by, source string) error {
+func (d auditedGovernance) Deactivate(ctx context.Context, by, source string) error {
 	return d.note(by, "DEACTIVATE", 0, d.logins.Deactivate(ctx, by, source))
 }

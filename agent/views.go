@@ -22,7 +22,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// views are the relations of schema foreshadow that the agent computes.
+// views computes the agent's relations in schema foreshadow.
 type views struct {
 	settings   *config.Settings
 	databases  *databases
@@ -37,7 +37,7 @@ type views struct {
 	registry   *prometheus.Registry
 }
 
-// of gives those of a database, each with its columns in the order of the schema's definition.
+// of returns a database's views. Columns are in the order of the schema definition.
 func (v views) of(d *database) map[string]engine.View {
 	return map[string]engine.View{
 		"capture_status": lines(v.databases.list, func(one *database) []any { return v.captureLine(one, one == d) }),
@@ -49,8 +49,8 @@ func (v views) of(d *database) map[string]engine.View {
 		},
 		"requests": v.requests,
 		"approvals": lines(v.cluster.Approvals, func(p cluster.Approval) []any {
-			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, known(p.Key),
-				known(strings.TrimSuffix(p.Signed, "\n")), known(p.Signature)}
+			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, nullIfZero(p.Key),
+				nullIfZero(strings.TrimSuffix(p.Signed, "\n")), nullIfZero(p.Signature)}
 		}),
 		"snapshots": lines(v.cluster.Snapshots, snapshotLine),
 		"accounts": lines(v.cluster.Accounts, func(c cluster.AccountView) []any {
@@ -66,10 +66,10 @@ func (v views) of(d *database) map[string]engine.View {
 		"audit_log":       v.audit,
 		"cluster_members": v.clusterMembers,
 		"instances": private(v.instances.List, func(i orchestrator.Instance) string { return i.Source },
-			func(i orchestrator.Instance, s sight) []any { return instanceLine(d, i, s) }),
+			func(i orchestrator.Instance, s visibility) []any { return instanceLine(d, i, s) }),
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
 		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
-		"metrics":              v.figures,
+		"metrics":              v.metricRows,
 		"settings":             public(func() [][]any { return settingList(v.settings) }),
 		"rehearsals":           v.rehearser.view(d, rehearsalLine),
 		"rehearsal_statements": v.rehearser.view(d, rehearsalStatements),
@@ -85,7 +85,7 @@ func (v views) of(d *database) map[string]engine.View {
 	}
 }
 
-// omissions explains why a relation lacks rows, where the shadow does not know the reason.
+// omissions explains missing rows for reasons that the shadow does not know.
 func (d *database) omissions(relation string, login engine.Login) []*sqlerr.Error {
 	switch {
 	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
@@ -97,12 +97,12 @@ func (d *database) omissions(relation string, login engine.Login) []*sqlerr.Erro
 	return nil
 }
 
-// public is a view that everybody may see.
+// public returns a view that every login may see.
 func public(rows func() [][]any) engine.View {
 	return func(context.Context, engine.Login) ([][]any, error) { return rows(), nil }
 }
 
-// lines is a public view with a row for each item, but for those without one.
+// lines returns a public view with one row per item. Nil rows are skipped.
 func lines[T any](items func() []T, row func(T) []any) engine.View {
 	return public(func() (rows [][]any) {
 		for _, item := range items() {
@@ -114,14 +114,14 @@ func lines[T any](items func() []T, row func(T) []any) engine.View {
 	})
 }
 
-// sight is how much of a row a login sees.
-type sight struct {
-	member bool // of the two accounts: also what can hold values of rows, or a receiver's secrets
-	knows  bool // the row's database, to which it can connect: also what names tables. Members know all
+// visibility describes how much of a row a login may see.
+type visibility struct {
+	member   bool // account member: may see row values and receivers' secrets
+	database bool // can connect to the row's database, or is a member: may see table names
 }
 
-// private is a view of which not everybody sees all: row leaves out the rest.
-func private[T any](items func() []T, source func(T) string, row func(T, sight) []any) engine.View {
+// private returns a view whose row function omits what the login may not see.
+func private[T any](items func() []T, source func(T) string, row func(T, visibility) []any) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		known := map[string]bool{}
 		for _, item := range items() {
@@ -131,22 +131,22 @@ func private[T any](items func() []T, source func(T) string, row func(T, sight) 
 					return nil, err
 				}
 			}
-			rows = append(rows, row(item, sight{login.Account != "", known[about]}))
+			rows = append(rows, row(item, visibility{login.Account != "", known[about]}))
 		}
 		return rows, nil
 	}
 }
 
-// moment is NULL for a time that is not set.
-func moment(t time.Time) any {
+// timeOrNull maps the zero time to NULL.
+func timeOrNull(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}
 	return t
 }
 
-// known is NULL for an empty text and for zero.
-func known[T comparable](v T) any {
+// nullIfZero maps a zero value to NULL.
+func nullIfZero[T comparable](v T) any {
 	var none T
 	if v == none {
 		return nil
@@ -154,16 +154,16 @@ func known[T comparable](v T) any {
 	return v
 }
 
-// measured is NULL for a number below zero, which says nothing.
-func measured[T int64 | float64](v T) any {
+// nullIfNegative maps a negative number, which means unknown, to NULL.
+func nullIfNegative[T int64 | float64](v T) any {
 	if v < 0 {
 		return nil
 	}
 	return v
 }
 
-// captureLine tells what is the matter with which table only if explained, to readers of that database: the tables of
-// others may be none of their business.
+// captureLine returns a row of foreshadow.capture_status. Messages that name tables are included only if explained is
+// set, which it is for the session's own database.
 func (v views) captureLine(d *database, explained bool) []any {
 	s, verified := d.ingest.Status(), d.verifier.Status()
 	sealed, at := d.shadow.Sealed()
@@ -176,41 +176,41 @@ func (v views) captureLine(d *database, explained bool) []any {
 			messages = append(messages, "the history cannot be copied to the object storage: "+stored.Problem.Error())
 		}
 		if err := d.shadow.Unsealed(); err != nil {
-			messages = append(messages, "the primary keeps its log, as changes cannot be written to the segments: "+err.Error())
+			messages = append(messages, "the primary retains WAL because changes cannot be written to the segments: "+err.Error())
 		}
 		if err := d.shadow.Checkpointed(); err != nil {
-			messages = append(messages, "the segments of the history grow, as no checkpoint can take their place: "+err.Error())
+			messages = append(messages, "the history's segments keep growing because no checkpoint can be written: "+err.Error())
 		}
 		if d.lake != nil && d.lake.Problem() != nil {
 			messages = append(messages, "changes cannot be appended to the Iceberg table: "+d.lake.Problem().Error())
 		}
 		if names := d.shadow.Octal(); len(names) > 0 {
 			messages = append(messages,
-				"text that is no UTF-8 is shown with its bytes in octal digits, in "+strings.Join(names, ", "))
+				"invalid UTF-8 is shown as octal escapes in "+strings.Join(names, ", "))
 		}
 		if names := d.shadow.LostValues(); len(names) > 0 {
-			messages = append(messages, "large values cannot be read, as files of shadow/segments are missing or damaged: "+
+			messages = append(messages, "large values cannot be read because files in shadow/segments are missing or damaged: "+
 				strings.Join(names, ", "))
 		}
 		message = strings.Join(slices.DeleteFunc(messages, func(m string) bool { return m == "" }), "; ")
 	}
 	lsn := func(position history.LSN) int64 { return int64(d.shadow.Forks().Primary(position)) }
-	return []any{d.name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), moment(at),
-		moment(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, known(message), moment(verified.At),
-		known(lsn(verified.LSN)), known(lsn(stored.Sealed)), moment(stored.At)}
+	return []any{d.name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), timeOrNull(at),
+		timeOrNull(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, nullIfZero(message), timeOrNull(verified.At),
+		nullIfZero(lsn(verified.LSN)), nullIfZero(lsn(stored.Sealed)), timeOrNull(stored.At)}
 }
 
 func (v views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	told, err := login.Told(ctx, v.cluster.Requests()...)
 	for _, r := range told {
-		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), known(r.Statement), r.Proposer,
-			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, known(r.Plan), known(v.cluster.Missing(r.ID)),
-			known(int64(r.Fence)), known(r.Message)})
+		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
+			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.cluster.Missing(r.ID)),
+			nullIfZero(int64(r.Fence)), nullIfZero(r.Message)})
 	}
 	return rows, err
 }
 
-// audit leaves out the details where requests leaves out the messages, which are the same.
+// audit hides the details of requests whose messages the requests view hides, since the text is the same.
 func (v views) audit(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	member, entries := login.Account != "", v.cluster.Audit()
 	shown := map[uint64]bool{0: true}
@@ -224,21 +224,21 @@ func (v views) audit(ctx context.Context, login engine.Login) (rows [][]any, err
 		}
 	}
 	for _, e := range entries {
-		rows = append(rows, auditLine(e, sight{member, member || shown[e.Request]}))
+		rows = append(rows, auditLine(e, visibility{member, member || shown[e.Request]}))
 	}
 	return rows, nil
 }
 
-// auditLine leaves out why a policy was paused: policies tells it to those who may know of its database, which the entry
-// does not name.
-func auditLine(e state.AuditEntry, may sight) []any {
+// auditLine hides from non-members why a policy was paused, because the entry does not name the database. Authorized
+// logins find the reason in foreshadow.policies.
+func auditLine(e state.AuditEntry, may visibility) []any {
 	switch {
-	case !may.knows:
+	case !may.database:
 		e.Detail = ""
 	case !may.member && e.Action == "PAUSE POLICY":
 		e.Detail, _, _ = strings.Cut(e.Detail, ": ")
 	}
-	return []any{int64(e.Seq), e.At.Time(), e.Actor, e.Action, known(int64(e.Request)), known(e.Detail), e.Prev, e.Hash}
+	return []any{int64(e.Seq), e.At.Time(), e.Actor, e.Action, nullIfZero(int64(e.Request)), nullIfZero(e.Detail), e.Prev, e.Hash}
 }
 
 func (v views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any, err error) {
@@ -253,23 +253,23 @@ func (v views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any
 	return rows, err
 }
 
-// instanceLine tells only of a database's own instances which tables they change.
-func instanceLine(d *database, i orchestrator.Instance, s sight) []any {
+// instanceLine shows which tables an instance changes only in the instance's source database.
+func instanceLine(d *database, i orchestrator.Instance, s visibility) []any {
 	if i.Source != d.name {
 		i.Volume = ""
 	}
-	if !s.knows {
+	if !s.database {
 		i.Message = ""
 	}
-	return []any{i.Name, i.State, i.Source, i.Fidelity, moment(i.Horizon), position(i.AsOfLSN), i.RequestID, i.SizeBytes,
-		i.MaxSize, moment(i.CreatedAt), moment(i.ExpiresAt), known(i.Message), known(i.Share), known(i.Volume),
-		known(i.Load), i.Backend}
+	return []any{i.Name, i.State, i.Source, i.Fidelity, timeOrNull(i.Horizon), lsnOrNull(i.AsOfLSN), i.RequestID, i.SizeBytes,
+		i.MaxSize, timeOrNull(i.CreatedAt), timeOrNull(i.ExpiresAt), nullIfZero(i.Message), nullIfZero(i.Share), nullIfZero(i.Volume),
+		nullIfZero(i.Load), i.Backend}
 }
 
-// copiesShown is how long the copy of a table is shown after its end.
+// copiesShown is how long a finished table copy remains listed.
 const copiesShown = 24 * time.Hour
 
-// operations tells only of a database's own instances why they failed, but for members.
+// operations shows non-members the failure messages of the current database's instances only.
 func (v views) operations(d *database, member bool) (rows [][]any) {
 	eta := func(left time.Duration, ok bool) any {
 		if !ok {
@@ -282,15 +282,15 @@ func (v views) operations(d *database, member bool) (rows [][]any) {
 			continue
 		}
 		rows = append(rows, []any{o.Name, o.Object, o.Phase, o.Done, o.Total, o.Unit, percent(o), o.Started, o.Updated,
-			eta(o.ETA()), known(o.Message)})
+			eta(o.ETA()), nullIfZero(o.Message)})
 	}
 	own := v.ownInstances(d)
 	for _, o := range v.instances.Operations() {
 		if !member && !own[o.Object] {
 			o.Message = ""
 		}
-		rows = append(rows, []any{o.Operation, o.Object, o.Phase, o.Done, o.Total, o.Unit, measured(o.Percent()),
-			o.StartedAt, o.UpdatedAt, eta(o.ETA()), known(o.Message)})
+		rows = append(rows, []any{o.Operation, o.Object, o.Phase, o.Done, o.Total, o.Unit, nullIfNegative(o.Percent()),
+			o.StartedAt, o.UpdatedAt, eta(o.ETA()), nullIfZero(o.Message)})
 	}
 	return rows
 }
@@ -302,19 +302,19 @@ func percent(o ingest.Operation) any {
 	return min(100, 100*float64(o.Done)/float64(o.Total))
 }
 
-// instanceReports are those of a database's own instances, since they name its tables.
+// instanceReports covers only the current database's instances, since reports name tables.
 func (v views) instanceReports(d *database) (rows [][]any) {
 	own := v.ownInstances(d)
 	for _, r := range v.instances.Reports() {
 		if own[r.Name] {
-			rows = append(rows, []any{r.Name, known(r.Relation), measured(r.SourceRows), measured(r.ProjectedRows),
-				measured(r.ActualRows), measured(r.SizeBytes), r.CheckName, r.Result})
+			rows = append(rows, []any{r.Name, nullIfZero(r.Relation), nullIfNegative(r.SourceRows), nullIfNegative(r.ProjectedRows),
+				nullIfNegative(r.ActualRows), nullIfNegative(r.SizeBytes), r.CheckName, r.Result})
 		}
 	}
 	return rows
 }
 
-// instanceBacktests lists the results of a database's own backtests: the verdict, then the table.
+// instanceBacktests lists the current database's backtests: first the verdict, then the measurements.
 func (v views) instanceBacktests(d *database) (rows [][]any) {
 	for _, b := range v.instances.Backtests() {
 		if b.Source != d.name {
@@ -323,8 +323,8 @@ func (v views) instanceBacktests(d *database) (rows [][]any) {
 		rows = append(rows, []any{b.Name, b.Cut, b.Today, "verdict", nil, nil, nil, nil, nil, b.Verdict})
 		round := func(x float64) float64 { return math.Round(x*100) / 100 }
 		for _, l := range b.Lines {
-			rows = append(rows, []any{b.Name, b.Cut, b.Today, l.Measure, known(l.Object), known(l.Statement),
-				round(l.Today), round(l.Predicted), round(l.Plain), known(l.Excluded)})
+			rows = append(rows, []any{b.Name, b.Cut, b.Today, l.Measure, nullIfZero(l.Object), nullIfZero(l.Statement),
+				round(l.Today), round(l.Predicted), round(l.Plain), nullIfZero(l.Excluded)})
 		}
 	}
 	return rows
@@ -338,8 +338,8 @@ func (v views) ownInstances(d *database) map[string]bool {
 	return own
 }
 
-// position is NULL for a text that is no position.
-func position(s string) any {
+// lsnOrNull parses an LSN, and maps invalid text to NULL.
+func lsnOrNull(s string) any {
 	lsn, err := history.ParseLSN(s)
 	if err != nil {
 		return nil

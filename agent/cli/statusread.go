@@ -12,13 +12,13 @@ import (
 	"foreshadow/forecast"
 )
 
-// agentStatus is what foreshadow status tells of an agent, in the form of its JSON. Times that are not known are null.
+// agentStatus is the output of foreshadow status in its JSON form. Unknown times are null.
 type agentStatus struct {
 	Agent        string               `json:"agent"`
 	Version      string               `json:"version"`
 	At           time.Time            `json:"at"`
 	Attention    []string             `json:"attention"`
-	Unchecked    []string             `json:"unchecked"` // what this answer says nothing about, and why
+	Unchecked    []string             `json:"unchecked"` // what could not be checked, and why
 	Databases    []databaseStatus     `json:"databases"`
 	FreeBytes    int64                `json:"free_bytes"`
 	Clients      int64                `json:"clients"`
@@ -28,7 +28,7 @@ type agentStatus struct {
 	Agents       []memberStatus       `json:"agents"`
 	Certificates map[string]time.Time `json:"certificates"`
 
-	gaps     []gapStatus     // of the last day, in the database of the connection
+	gaps     []gapStatus     // within the last day, in the connected database
 	coverage []limitCoverage // one row
 }
 
@@ -45,8 +45,8 @@ type databaseStatus struct {
 	Message  *string `json:"message"`
 	Retained int64   `json:"retained_bytes"`
 
-	RetainedLimit int64      `json:"retained_limit_bytes" db:"-"` // 0 is without bound
-	Reached       *time.Time `json:"reached" db:"-"`              // everything that was committed by then is there
+	RetainedLimit int64      `json:"retained_limit_bytes" db:"-"` // 0 means unlimited
+	Reached       *time.Time `json:"reached" db:"-"`              // all commits up to this time are captured
 	Size          int64      `json:"size_bytes" db:"-"`
 	Copied        int64      `json:"tables_copied" db:"-"` // since the agent started
 	Copies        int64      `json:"tables_to_copy" db:"-"`
@@ -89,10 +89,11 @@ type measurement struct {
 	Value  float64
 }
 
-// figures finds metrics by their labels. One without a label that is asked for is that of the only database.
-type figures []measurement
+// metricSet looks up metrics by label. A metric that lacks a requested label matches, because a single database has no
+// label.
+type metricSet []measurement
 
-func (f figures) find(name string, labels ...string) (value float64, ok bool) {
+func (f metricSet) find(name string, labels ...string) (value float64, ok bool) {
 	for _, one := range f {
 		if one.Name != name {
 			continue
@@ -113,12 +114,12 @@ func (f figures) find(name string, labels ...string) (value float64, ok bool) {
 	return value, ok
 }
 
-func (f figures) bytes(name string, labels ...string) int64 {
+func (f metricSet) bytes(name string, labels ...string) int64 {
 	v, _ := f.find(name, labels...)
 	return int64(v)
 }
 
-func (f figures) time(name string, labels ...string) *time.Time {
+func (f metricSet) time(name string, labels ...string) *time.Time {
 	v, ok := f.find(name, labels...)
 	if !ok {
 		return nil
@@ -127,9 +128,9 @@ func (f figures) time(name string, labels ...string) *time.Time {
 	return &at
 }
 
-// read asks for all of it by the agent's own relations.
+// read queries the agent's views.
 func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
-	var all figures
+	var all metricSet
 	for _, question := range []struct {
 		into func(pgx.Rows) error
 		sql  string
@@ -160,7 +161,7 @@ func (r *agentStatus) read(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// rows reads an answer whose columns are the fields of T.
+// rows scans a result whose columns are the fields of T.
 func rows[T any](into *[]T) func(pgx.Rows) error {
 	return func(answer pgx.Rows) (err error) {
 		*into, err = pgx.CollectRows(answer, pgx.RowToStructByPos[T])
@@ -168,8 +169,8 @@ func rows[T any](into *[]T) func(pgx.Rows) error {
 	}
 }
 
-// measure adds what only the metrics tell, and what needs attention.
-func (r *agentStatus) measure(all figures, now time.Time) {
+// measure adds the values that come from metrics, and the attention list.
+func (r *agentStatus) measure(all metricSet, now time.Time) {
 	r.At = now
 	for _, one := range all {
 		if has := map[string]string{}; one.Name == "foreshadow_build_info" && json.Unmarshal([]byte(one.Labels), &has) == nil {
@@ -184,7 +185,7 @@ func (r *agentStatus) measure(all figures, now time.Time) {
 		d.Copies = all.bytes("foreshadow_capture_copies", "database", d.Name)
 		d.Differing = all.bytes("foreshadow_verify_differing_rows", "database", d.Name)
 		d.RetainedLimit = all.bytes("foreshadow_capture_retained_limit_bytes")
-		free, known := all.find("foreshadow_shadow_free_bytes", "database", d.Name) // not of one that is no longer followed
+		free, known := all.find("foreshadow_shadow_free_bytes", "database", d.Name) // absent for an inactive database
 		if known && (r.FreeBytes == 0 || int64(free) < r.FreeBytes) {
 			r.FreeBytes = int64(free)
 		}
@@ -199,16 +200,16 @@ func (r *agentStatus) measure(all figures, now time.Time) {
 	r.Attention, r.Unchecked = r.attention(all), r.unchecked(all)
 }
 
-// The alerts of deploy/monitoring have the same bounds.
+// The alerts in deploy/monitoring use the same thresholds.
 const (
-	soon     = 14 * 24 * time.Hour // how long before its end a limit or a certificate needs attention
-	behind   = 5 * time.Minute     // how late changes may arrive
-	recent   = 24 * time.Hour      // how long lost commits need attention
-	outdated = 2 * time.Hour       // the age at which forecasts need attention
+	warnBefore     = 14 * 24 * time.Hour // warning period for limits and certificates
+	maxLag         = 5 * time.Minute     // maximum capture lag
+	lossWindow     = 24 * time.Hour      // how long lost commits are reported
+	maxForecastAge = 2 * time.Hour       // maximum age of forecasts
 )
 
-// attention lists what an operator should look at.
-func (r *agentStatus) attention(all figures) []string {
+// attention lists the problems that need an operator.
+func (r *agentStatus) attention(all metricSet) []string {
 	found := []string{}
 	say := func(is bool, format string, args ...any) {
 		if is {
@@ -221,16 +222,16 @@ func (r *agentStatus) attention(all figures) []string {
 		}
 		streams := d.State == "streaming"
 		say(!streams && d.State != "copying", "%s: no changes arrive, capture is %s", d.Name, d.State)
-		say(streams && d.Reached != nil && r.At.Sub(*d.Reached) > behind, "%s: the agent is behind the primary", d.Name)
+		say(streams && d.Reached != nil && r.At.Sub(*d.Reached) > maxLag, "%s: the agent is behind the primary", d.Name)
 		warned, _ := all.find("foreshadow_capture_retained_warning_bool", "database", d.Name)
-		say(warned > 0, "%s: the primary keeps much log for the agent", d.Name)
+		say(warned > 0, "%s: the primary retains a lot of WAL for the agent", d.Name)
 		say(d.Differing > 0, "%s: %d rows differ from the primary", d.Name, d.Differing)
 		lost := all.time("foreshadow_capture_last_loss_timestamp_seconds", "database", d.Name)
-		say(lost != nil && r.At.Sub(*lost) < recent, "%s: the primary lost captured commits in a failover or restore", d.Name)
+		say(lost != nil && r.At.Sub(*lost) < lossWindow, "%s: the primary lost captured commits in a failover or restore", d.Name)
 		say(all.bytes("foreshadow_offsite_failing_bool", "database", d.Name) > 0,
 			"%s: the history cannot be copied to the object storage", d.Name)
 		run := all.time("foreshadow_predict_last_run_timestamp_seconds", "database", d.Name)
-		say(all.bytes("foreshadow_predict_failing_bool", "database", d.Name) > 0 || run != nil && r.At.Sub(*run) > outdated,
+		say(all.bytes("foreshadow_predict_failing_bool", "database", d.Name) > 0 || run != nil && r.At.Sub(*run) > maxForecastAge,
 			"%s: the forecasts are not being renewed", d.Name)
 		found = append(found, r.unlistedLimits(all, d.Name)...)
 	}
@@ -238,26 +239,26 @@ func (r *agentStatus) attention(all figures) []string {
 		say(true, "%s: the history has a gap: %s", g.Source, g.Reason)
 	}
 	for _, l := range r.Limits {
-		say(l.Early != nil && l.Early.Sub(r.At) < soon, "%s of %s may be reached on %s", l.Kind, l.Object, date(l.Early))
+		say(l.Early != nil && l.Early.Sub(r.At) < warnBefore, "%s of %s may be reached on %s", l.Kind, l.Object, date(l.Early))
 	}
 	say(r.FreeBytes < 2*all.bytes("foreshadow_shadow_free_limit_bytes"), "the agent's disk is nearly full")
 	say(all.bytes("foreshadow_cluster_leader_known_bool") == 0, "the agents have no leader, so nothing can be decided")
 	say(all.bytes("foreshadow_cluster_disk_full_bool") > 0, "the disk is full, so nothing can be decided")
 	left, _ := all.find("foreshadow_cluster_certificate_left_seconds")
-	say(left < soon.Seconds(), "a certificate ends in %.0f days, or cannot be read", left/86400)
-	say(all.bytes("foreshadow_notice_dead_deliveries") > 0, "a receiver does not take notices")
+	say(left < warnBefore.Seconds(), "a certificate expires in %.0f days, or cannot be read", left/86400)
+	say(all.bytes("foreshadow_notice_dead_deliveries") > 0, "notices could not be delivered to a receiver")
 	say(all.bytes("foreshadow_audit_behind_entries") > 0, "a receiver of the audit trail is behind")
-	say(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be judged")
+	say(all.bytes("foreshadow_policy_unjudged_policies") > 0, "a policy cannot be evaluated")
 	return found
 }
 
-// unlistedLimits warns of near limits that only the metrics show: those of other databases, and of tables that the login
-// may not read.
-func (r *agentStatus) unlistedLimits(all figures, database string) (found []string) {
+// unlistedLimits warns of imminent limits that appear only in the metrics: those of other databases, and of tables that
+// the login may not read.
+func (r *agentStatus) unlistedLimits(all metricSet, database string) (found []string) {
 	connected := slices.ContainsFunc(r.coverage, func(c limitCoverage) bool { return c.Database == database })
 	for _, kind := range forecast.LimitKinds {
 		early := all.time("foreshadow_predict_limit_timestamp_seconds", "database", database, "kind", kind, "date", "early")
-		if early == nil || early.Sub(r.At) >= soon {
+		if early == nil || early.Sub(r.At) >= warnBefore {
 			continue
 		}
 		listed := func(l limitStatus) bool { return l.Kind == kind && l.Early.Sub(*early) < time.Minute }
@@ -269,8 +270,8 @@ func (r *agentStatus) unlistedLimits(all figures, database string) (found []stri
 	return found
 }
 
-// unchecked adds what could not be checked for lack of data to the notices that came with the answers.
-func (r *agentStatus) unchecked(all figures) []string {
+// unchecked returns the server's notices, plus the checks that lacked data.
+func (r *agentStatus) unchecked(all metricSet) []string {
 	found := append([]string{}, r.Unchecked...)
 	for _, d := range r.Databases {
 		_, followed := all.find("foreshadow_capture_state", "database", d.Name)

@@ -5,46 +5,46 @@ import (
 	"sync"
 )
 
-// bounded lets at most n connections of a listener be open at a time.
+// bounded limits a listener to n concurrent connections.
 func bounded(l net.Listener, n int) net.Listener {
-	return &boundedListener{Listener: l, places: make(chan struct{}, n), closed: make(chan struct{})}
+	return &boundedListener{Listener: l, slots: make(chan struct{}, n), closed: make(chan struct{})}
 }
 
 type boundedListener struct {
 	net.Listener
-	places chan struct{}
+	slots  chan struct{}
 	closed chan struct{}
 	once   sync.Once
 }
 
-// Accept waits for a place first.
+// Accept waits for a free slot before accepting.
 func (l *boundedListener) Accept() (net.Conn, error) {
 	select {
-	case l.places <- struct{}{}:
+	case l.slots <- struct{}{}:
 	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 	c, err := l.Listener.Accept()
 	if err != nil {
-		<-l.places
+		<-l.slots
 		return nil, err
 	}
-	return &placedConn{Conn: c, leave: sync.OnceFunc(func() { <-l.places })}, nil
+	return &slotConn{Conn: c, release: sync.OnceFunc(func() { <-l.slots })}, nil
 }
 
-// Close ends waiting, too.
+// Close also unblocks Accept.
 func (l *boundedListener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Listener.Close()
 }
 
-type placedConn struct {
+type slotConn struct {
 	net.Conn
-	leave func()
+	release func()
 }
 
-// Close gives the place to the next connection.
-func (c *placedConn) Close() error {
-	defer c.leave()
+// Close releases the connection's slot.
+func (c *slotConn) Close() error {
+	defer c.release()
 	return c.Conn.Close()
 }

@@ -7,15 +7,15 @@ import (
 	"foreshadow/forecast/series"
 )
 
-// wholes maps each kind of part to the series that sums all parts, including "other".
-var wholes = map[series.Measure]series.Measure{
+// totalOf maps each kind of part to the series that sums all parts, including "other".
+var totalOf = map[series.Measure]series.Measure{
 	series.LoadCalls: series.LoadTotalCalls, series.LoadTimeMS: series.LoadTotalTimeMS,
 	series.ActivityUser: series.ActivityTotal, series.ActivityApplication: series.ActivityTotal,
 }
 
-// reconcile adjusts parts so that they add up to the total at each step. The total stays, because it is smoother and
-// has the longest history. The difference is distributed by the parts' variances: weighted least squares with
-// independent errors and a certain total (Wickramasuriya et al., 2019).
+// reconcile adjusts the parts so that they add up to the total at each step. The total is unchanged, because it is
+// smoother and has the longest history. The difference is distributed in proportion to the parts' variances: weighted
+// least squares with independent errors and an exact total (Wickramasuriya et al., 2019).
 func reconcile(results []forecast.Result) {
 	byID := map[string]*forecast.Result{}
 	parts := map[series.Measure][]*forecast.Result{}
@@ -23,12 +23,12 @@ func reconcile(results []forecast.Result) {
 		r := &results[i]
 		byID[r.Series.ID] = r
 		measure, object, _ := series.Parse(r.Series.ID)
-		if _, part := wholes[measure]; part && object != "" {
+		if _, part := totalOf[measure]; part && object != "" {
 			parts[measure] = append(parts[measure], r)
 		}
 	}
 	for measure, of := range parts {
-		whole := byID[wholes[measure].Name]
+		whole := byID[totalOf[measure].Name]
 		if whole == nil {
 			continue
 		}
@@ -44,7 +44,6 @@ func reconcile(results []forecast.Result) {
 	}
 }
 
-// pointAt returns a result's point at a time, or nil.
 func pointAt(r *forecast.Result, at time.Time) *forecast.Point {
 	if len(r.Points) == 0 || r.Series.Step <= 0 {
 		return nil
@@ -58,7 +57,7 @@ func pointAt(r *forecast.Result, at time.Time) *forecast.Point {
 
 // share shifts points with their intervals until they add up to sum. None falls below zero.
 func share(points []*forecast.Point, sum float64) {
-	for range points { // each round but the last brings a point to zero
+	for range points { // every round except the last clamps a point to zero
 		var missing, variance, left float64
 		missing = sum
 		for _, p := range points {

@@ -8,16 +8,17 @@ import (
 	"foreshadow/forecast/ols"
 )
 
-// Two models compare whole days, of a cycle each. These numbers were chosen on origins inside the training parts of the
-// M4, Azure and NAB series, where others do about as well.
+// Parameters of the two models that compare whole days (cycles). They were chosen on origins inside the training parts
+// of the M4, Azure and NAB series, and the results are not sensitive to them.
 const (
-	alikeDays  = 4   // are averaged
-	fewestDays = 5   // to regress on
-	mostDays   = 60  // are looked at, so that a long history stays affordable
-	daysRidge  = 0.3 // see ols.NewDual
+	alikeDays = 4   // number of similar days averaged
+	minDays   = 5   // minimum for the regression
+	maxDays   = 60  // maximum considered, to limit the cost
+	daysRidge = 0.3 // see ols.NewDual
 )
 
-// similarDays is the mean of what followed the past days most like the last one, each moved half-way to its level.
+// similarDays averages what followed the past days most similar to the last one, each shifted halfway to the last day's
+// level.
 func similarDays(p *prepared, origin, horizon int) []float64 {
 	m, long := p.cycle, p.seasons[len(p.seasons)-1]
 	if long == 1 || origin < max((alikeDays+1)*m, long) {
@@ -27,9 +28,9 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 		end       int
 		move, off float64
 	}
-	days := make([]day, 0, mostDays)
+	days := make([]day, 0, maxDays)
 	today := p.onScale[origin-m : origin]
-	for end := origin - m; end >= m && len(days) < mostDays; end -= m {
+	for end := origin - m; end >= m && len(days) < maxDays; end -= m {
 		past := p.onScale[end-m : end]
 		d := day{end: end, move: (mean(today) - mean(past)) / 2}
 		for i, v := range past {
@@ -42,7 +43,7 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 	for _, d := range days[:alikeDays] {
 		for k := range out {
 			t := d.end + k
-			if t >= origin { // not known yet: as it was a season before
+			if t >= origin { // not observed yet, so use the previous season
 				t -= (t-origin)/long*long + long
 			}
 			out[k] += (p.onScale[t] + d.move) / alikeDays
@@ -51,11 +52,11 @@ func similarDays(p *prepared, origin, horizon int) []float64 {
 	return out
 }
 
-// nextDay adds to the profile what a day's distances from it say of the next day's: a ridge regression with a row for
-// each day and a regressor for each of its steps.
+// nextDay predicts the next day's deviations from the profile from the current day's. It is a ridge regression with one
+// row per day and one regressor per step of the day.
 func nextDay(p *prepared, origin, horizon int) []float64 {
 	for _, season := range slices.Backward(p.seasons) {
-		if days := min((origin-season)/p.cycle-1, mostDays); season > 1 && days >= fewestDays {
+		if days := min((origin-season)/p.cycle-1, maxDays); season > 1 && days >= minDays {
 			return p.dayByDay(origin, horizon, season, days)
 		}
 	}
@@ -69,7 +70,7 @@ func (p *prepared) dayByDay(origin, horizon, season, days int) []float64 {
 	distances := make([]float64, (days+1)*m, (days+2)*m+horizon)
 	for i := range distances {
 		t := origin - len(distances) + i
-		distances[i] = v[t] - usual(v, t, season)
+		distances[i] = v[t] - profileAt(v, t, season)
 	}
 	rows := make([][]float64, days)
 	for i := range rows {
@@ -83,7 +84,7 @@ func (p *prepared) dayByDay(origin, horizon, season, days int) []float64 {
 			for row, w := range weights {
 				next += w * distances[(row+1)*m+i]
 			}
-			profile := usual(v, len(v), season)
+			profile := profileAt(v, len(v), season)
 			v = append(v, p.scale.clip(profile+next))
 			distances = append(distances, v[len(v)-1]-profile)
 		}

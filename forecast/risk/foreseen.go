@@ -1,7 +1,7 @@
 package risk
 
-// foreseen has the effect of the usual statement for each kind of change that package hazard forecasts: a type change
-// with a rewrite, a validated constraint, an index built without CONCURRENTLY.
+// foreseen maps each kind of change that package hazard forecasts to the effect of its usual statement, such as a type
+// change with a rewrite, a validated constraint or an index built without CONCURRENTLY.
 var foreseen = map[string]Effect{
 	"add_column":      {Lock: AccessExclusive},
 	"drop_column":     {Lock: AccessExclusive},
@@ -19,8 +19,8 @@ var foreseen = map[string]Effect{
 	"add_partition":   {Lock: AccessExclusive},
 }
 
-// entry is about the size of an index entry. It gives the number of a table's indexes from their bytes.
-const entry = 30
+// indexEntryBytes is the approximate size of an index entry, used to estimate a table's number of indexes.
+const indexEntryBytes = 30
 
 // Foreseen assesses a kind of change on a table at a future day, from the outlook alone; ok is false for a kind
 // without a usual statement.
@@ -31,7 +31,7 @@ func Foreseen(kind, relation string, o *Outlook, day int) (a Assessment, ok bool
 	}
 	t := o.Tables[relation]
 	e.Relation = &Relation{OID: 1, Name: relation, Kind: "r",
-		Indexes: make([]Index, int(t.Index/max(t.Rows*entry, 1)+0.5))}
+		Indexes: make([]Index, int(t.Index/max(t.Rows*indexEntryBytes, 1)+0.5))}
 	return Assess([]Step{{Command: kind, Effects: []Effect{e}}}, &Catalog{Relations: []*Relation{e.Relation}}, o,
 		day)[0], true
 }

@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// attach scans the new partition, unless a CHECK proves what the bound says, and the default partition for rows that
-// belong elsewhere.
+// attach scans the new partition, unless a CHECK constraint implies the bound, and scans the default partition for rows
+// that belong to the new one.
 func (a *alteration) attach(p *pg.PartitionCmd) change {
 	onParent := catalogOnly(ShareUpdateExclusive, false)
 	if a.r.Kind == "I" {
@@ -22,7 +22,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 		return onParent
 	}
 	parents := a.references(a.r, 0)
-	for _, o := range a.references(child, 0) { // its own foreign keys become parts of the parent's
+	for _, o := range a.references(child, 0) { // matching foreign keys are attached to the parent's
 		if slices.Contains(parents, o) {
 			a.step.locks(AccessExclusive, o)
 		}
@@ -38,7 +38,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	for _, f := range foreign {
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.partitions(a.relation(f.References))...)
 	}
-	if child.Kind == "p" && len(missing)+len(foreign) > 0 { // which takes neither CONCURRENTLY nor NOT VALID
+	if child.Kind == "p" && len(missing)+len(foreign) > 0 { // partitioned tables allow neither CONCURRENTLY nor NOT VALID
 		return onParent
 	}
 	for _, i := range missing {
@@ -49,29 +49,29 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	}
 	if check := boundCheck(a.r, p.Bound); check != "" && !a.proves(child, a.r, p.Bound) {
 		name := ident(withSuffix(p.Name.Relname, "_bound"))
-		a.step.say("ALTER TABLE "+table+" ADD CONSTRAINT "+name+" CHECK ("+check+") NOT VALID;",
+		a.step.suggest("ALTER TABLE "+table+" ADD CONSTRAINT "+name+" CHECK ("+check+") NOT VALID;",
 			"ALTER TABLE "+table+" VALIDATE CONSTRAINT "+name+";")
-		a.step.say(a.with(a.cmds...)...)
-		a.step.say("ALTER TABLE " + table + " DROP CONSTRAINT " + name + ";")
+		a.step.suggest(a.with(a.cmds...)...)
+		a.step.suggest("ALTER TABLE " + table + " DROP CONSTRAINT " + name + ";")
 	} else if len(missing)+len(foreign) > 0 {
-		a.step.say(a.with(a.cmds...)...)
+		a.step.suggest(a.with(a.cmds...)...)
 	}
 	return onParent
 }
 
-// newPartition is what a new partition does to the other tables: it gets the parent's foreign keys and indexes, and
-// the default partition must hold none of its rows.
+// newPartition records a new partition's effects on other tables. It inherits the parent's foreign keys and indexes,
+// and the default partition is scanned for its rows.
 func newPartition(c *Catalog, step *Step, parent *Relation, bound *pg.PartitionBoundSpec) {
 	if d := c.relation(parent.Default); d != nil && !bound.GetIsDefault() {
 		step.on(Effect{Lock: AccessExclusive, Scan: true}, c.tree(d, false)...)
 		step.note("the default partition " + d.Name +
-			" is scanned too, unless a valid CHECK of its own rules the new bound out")
+			" is scanned too, unless it has a valid CHECK that excludes the new bound")
 	}
 	step.locks(ShareRowExclusive, c.references(parent, 0)...)
 	step.locks(ShareUpdateExclusive, c.indexes(parent)...)
 }
 
-// saferIndex builds a match for an index of the partitioned table beside reads and writes.
+// saferIndex suggests building a match for a parent's index concurrently.
 func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 	table, unique := written(rv), ""
 	if i.Unique {
@@ -79,7 +79,7 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 	}
 	con := a.r.keyOf(i)
 	if con == nil {
-		a.step.say("CREATE " + unique + "INDEX CONCURRENTLY ON " + table + " USING " + i.using() + ";")
+		a.step.suggest("CREATE " + unique + "INDEX CONCURRENTLY ON " + table + " USING " + i.using() + ";")
 		return
 	}
 	words := "pkey"
@@ -87,16 +87,16 @@ func (a *alteration) saferIndex(i Index, child *Relation, rv *pg.RangeVar) {
 		words = strings.Join(a.r.names(con.Columns), "_") + "_key"
 	}
 	name := ident(rv.Relname + "_" + words)
-	a.step.say("CREATE UNIQUE INDEX CONCURRENTLY " + name + " ON " + table + " USING " + i.using() + ";")
+	a.step.suggest("CREATE UNIQUE INDEX CONCURRENTLY " + name + " ON " + table + " USING " + i.using() + ";")
 	for _, column := range a.r.names(i.Columns) {
 		if con.Type == "p" && !child.neverNull(column) {
-			a.step.say(notNullSteps(table, column)...)
+			a.step.suggest(notNullSteps(table, column)...)
 		}
 	}
-	a.step.say("ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + con.key() + " USING INDEX " + name + con.Deferral + ";")
+	a.step.suggest("ALTER TABLE " + table + " ADD CONSTRAINT " + name + " " + con.key() + " USING INDEX " + name + con.Deferral + ";")
 }
 
-// missingIndexes are the indexes of a partitioned table that a table has no match for.
+// missingIndexes returns the parent's indexes that child has no match for.
 func missingIndexes(parent, child *Relation) []Index {
 	return slices.DeleteFunc(slices.Clone(parent.Indexes), func(p Index) bool {
 		return slices.ContainsFunc(child.Indexes, func(c Index) bool {
@@ -106,7 +106,7 @@ func missingIndexes(parent, child *Relation) []Index {
 	})
 }
 
-// missingForeign are the foreign keys of a partitioned table that a table has no match for.
+// missingForeign returns the parent's foreign keys that child has no match for.
 func missingForeign(parent, child *Relation) []Constraint {
 	return slices.DeleteFunc(slices.Clone(parent.Constraints), func(p Constraint) bool {
 		return p.Foreign == "" || !p.Valid || slices.ContainsFunc(child.Constraints,
@@ -114,7 +114,7 @@ func missingForeign(parent, child *Relation) []Constraint {
 	})
 }
 
-// saferForeign gives a table a foreign key of the partitioned table and checks it beside reads and writes.
+// saferForeign suggests adding a parent's foreign key as NOT VALID and then validating it.
 func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar) {
 	name := f.Name
 	if _, taken := child.constraint(name); taken {
@@ -124,19 +124,19 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 	tree, err := pgquery.Parse(alter + " ADD CONSTRAINT " + ident(name) + " " + f.Foreign + " NOT VALID")
 	other := a.relation(f.References)
 	if err != nil || other == nil || other.Name == hidden {
-		a.step.say("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
+		a.step.suggest("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
 		return
 	}
 	walk(tree.Stmts[0].Stmt, func(m any) {
-		if con, ok := m.(*pg.Constraint); ok { // the definition leaves out schemas of the search path
+		if con, ok := m.(*pg.Constraint); ok { // the definition omits schemas that are in the search path
 			con.Pktable.Schemaname, con.Pktable.Relname, _ = strings.Cut(other.Name, ".")
 		}
 	})
-	a.step.say(deparsed(tree.Stmts[0].Stmt)...)
-	a.step.say(alter + " VALIDATE CONSTRAINT " + ident(name) + ";")
+	a.step.suggest(deparsed(tree.Stmts[0].Stmt)...)
+	a.step.suggest(alter + " VALIDATE CONSTRAINT " + ident(name) + ";")
 }
 
-// proves says whether a table's valid CHECKs hold all that a bound asks for.
+// proves reports whether a table's valid CHECK constraints imply a partition bound.
 func (c *Catalog) proves(t, parent *Relation, bound *pg.PartitionBoundSpec) bool {
 	wanted, have, zone := boundOf(parent, bound), t.checked(), zoneOf(c.TimeZone)
 	return wanted != nil && !slices.ContainsFunc(wanted, func(w predicate) bool {
@@ -145,7 +145,7 @@ func (c *Catalog) proves(t, parent *Relation, bound *pg.PartitionBoundSpec) bool
 	})
 }
 
-// boundOf is what a bound asks of rows, for one column by range or list; nil for what is not understood.
+// boundOf converts a single-column range or list bound to predicates. It returns nil for other bounds.
 func boundOf(parent *Relation, b *pg.PartitionBoundSpec) []predicate {
 	names := parent.names(parent.Key)
 	if b == nil || b.IsDefault || len(parent.Key) != 1 || len(names) != 1 {
@@ -171,13 +171,13 @@ func boundOf(parent *Relation, b *pg.PartitionBoundSpec) []predicate {
 	return nil
 }
 
-// open says that a side of a range has no end.
+// open reports whether a range bound is MINVALUE or MAXVALUE.
 func open(datums []*pg.Node) bool {
 	word := last(datums[0].GetColumnRef().GetFields())
 	return word == "minvalue" || word == "maxvalue"
 }
 
-// boundCheck words a bound as the expression of a CHECK; empty for what is not understood.
+// boundCheck returns a bound as a CHECK expression, or "" if it is unsupported.
 func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
 	var out []string
 	for _, p := range boundOf(parent, b) {
@@ -197,7 +197,7 @@ func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
 	return strings.Join(out, " AND ")
 }
 
-// detach takes the whole table's lock unless it is done concurrently.
+// detach locks the whole table exclusively, unless it runs concurrently.
 func (a *alteration) detach(c *pg.AlterTableCmd) change {
 	p := c.Def.GetPartitionCmd()
 	child := a.named(p.Name)
@@ -209,7 +209,7 @@ func (a *alteration) detach(c *pg.AlterTableCmd) change {
 		lock, a.step.Waits = ShareUpdateExclusive, true
 		a.step.note("it waits for every transaction that may use the partition, and is left to FINALIZE if it is interrupted")
 	} else if a.r.Default == 0 {
-		a.step.say(a.st.changed(func(n *pg.Node) {
+		a.step.suggest(a.st.changed(func(n *pg.Node) {
 			n.GetAlterTableStmt().Cmds[0].GetAlterTableCmd().Def.GetPartitionCmd().Concurrent = true
 		})...)
 	}

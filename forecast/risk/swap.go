@@ -10,7 +10,7 @@ import (
 	"foreshadow/sql/pgquery"
 )
 
-// saferType fills a second column beside the clients, which then takes the place of the first.
+// saferType suggests backfilling a second column and then swapping it with the first.
 func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 	if a.touched(c) {
 		a.apart = true
@@ -21,41 +21,42 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 	if a.r.Columns[len(a.r.Columns)-1].Number != col.Number {
 		a.step.Last = a.r
 	}
-	if len(a.r.Children) > 0 && a.r.Kind != "p" { // whose rows no trigger of this table sees
-		a.step.say("-- add " + wide + " beside " + old + ", with a trigger on " + table + " and on each table that inherits " +
+	if len(a.r.Children) > 0 && a.r.Kind != "p" { // the parent's triggers do not fire for inheritance children
+		a.step.suggest("-- add " + wide + " beside " + old + ", with a trigger on " + table + " and on each table that inherits " +
 			"from it to fill it; update all rows in batches; then, in one transaction, drop " + old + " and rename " + wide)
 		return
 	}
 	value := def.RawDefault
-	if value == nil { // assigned and not cast, so that a value that does not fit is refused and not cut off
+	if value == nil { // assignment rejects a value that a cast would truncate
 		value = columnRef(col.Name)
 	}
-	// triggers fire in the order of their names, and this one has to see what the others have set
+	// Triggers fire in name order, and this one must run last.
 	trigger := ident("zz_" + next)
 	function := written(&pg.RangeVar{Schemaname: a.rv.Schemaname, Relname: a.rv.Relname + "_" + next})
-	a.step.say("ALTER TABLE "+table+" ADD COLUMN "+wide+" "+typeText(def)+";",
-		"CREATE FUNCTION "+function+"() RETURNS trigger LANGUAGE plpgsql"+asHere+" AS "+
+	a.step.suggest("ALTER TABLE "+table+" ADD COLUMN "+wide+" "+typeText(def)+";",
+		"CREATE FUNCTION "+function+"() RETURNS trigger LANGUAGE plpgsql"+fromCurrentSettings+" AS "+
 			literal("BEGIN NEW."+wide+" := "+expression(ofNew(value))+"; RETURN NEW; END")+";",
 		"CREATE TRIGGER "+trigger+" BEFORE INSERT OR UPDATE ON "+table+" FOR EACH ROW EXECUTE FUNCTION "+function+"();",
 		"ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+trigger+"; -- also for rows that a subscription brings",
 		"UPDATE "+table+" SET "+wide+" = "+expression(value)+" WHERE "+wide+" IS NULL;"+a.inBatches())
 	beside, swap, ok := a.successor(col, next)
 	if !ok {
-		a.step.say("-- give " + wide + " all that " + old + " has: default, sequence, NOT NULL, keys, indexes, foreign keys, " +
+		a.step.suggest("-- give " + wide + " all that " + old + " has: default, sequence, NOT NULL, keys, indexes, foreign keys, " +
 			"privileges; then, in one transaction, drop the trigger and " + old + ", and rename " + wide + " to " + old)
 		return
 	}
-	a.step.say(beside...)
-	a.step.say("BEGIN; DROP TRIGGER " + trigger + " ON " + table + "; DROP FUNCTION " + function + "(); " +
+	a.step.suggest(beside...)
+	a.step.suggest("BEGIN; DROP TRIGGER " + trigger + " ON " + table + "; DROP FUNCTION " + function + "(); " +
 		strings.Join(swap, " ") + " COMMIT;")
 }
 
-// asHere has a function convert values as the session that makes it does, whoever calls it.
-const asHere = " SET search_path FROM CURRENT SET timezone FROM CURRENT SET datestyle FROM CURRENT" +
+// fromCurrentSettings makes a function convert values with the creating session's settings, regardless of the caller.
+const fromCurrentSettings = " SET search_path FROM CURRENT SET timezone FROM CURRENT SET datestyle FROM CURRENT" +
 	" SET intervalstyle FROM CURRENT"
 
-// successor lets a new column take over what stands on another: beside are statements that disturb no client, swap are
-// those of the moment in which it takes the other's place. ok is false where that takes more.
+// successor returns statements that move a column's default, constraints, sequence and indexes to a new column. beside
+// runs without blocking clients, and swap runs in the final transaction. ok is false if the column has other
+// dependents.
 func (a *alteration) successor(col Column, next string) (beside, swap []string, ok bool) {
 	table, old, wide := written(a.rv), ident(col.Name), ident(next)
 	related := len(a.r.Parents)+len(a.r.Children) > 0
@@ -97,7 +98,7 @@ func (a *alteration) successor(col Column, next string) (beside, swap []string, 
 	return beside, swap, true
 }
 
-// touched says whether other subcommands are about the same column.
+// touched reports whether other subcommands affect the same column.
 func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
 	for _, n := range a.cmds {
 		if n.GetAlterTableCmd() == c {
@@ -115,7 +116,7 @@ func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
 	return found
 }
 
-// over is the same index with another column in the place of one, built beside reads and writes.
+// over returns a statement that builds the same index concurrently with one column replaced.
 func (i Index) over(column, next, name string) []string {
 	tree, err := pgquery.Parse(i.Definition)
 	if err != nil {
@@ -146,7 +147,7 @@ func columnRef(names ...string) *pg.Node {
 	return &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: ref}}
 }
 
-// ofNew is an expression about the row that a trigger looks at.
+// ofNew rewrites an expression's columns to refer to a trigger's NEW row.
 func ofNew(expr *pg.Node) *pg.Node {
 	expr = proto.Clone(expr).(*pg.Node)
 	walk(expr, func(m any) {

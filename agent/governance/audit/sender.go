@@ -17,26 +17,26 @@ import (
 	"foreshadow/agent/governance/evidence"
 )
 
-// receiver takes records in their order and says how many have arrived. What has not, comes again.
+// receiver delivers records in order and returns how many were delivered. The rest are sent again.
 type receiver interface {
 	take(ctx context.Context, records []record) (int, error)
 }
 
-// mostAtOnce is after how many records it is written down how far a receiver is.
-const mostAtOnce = 100
+// batchSize is the number of records sent between saved offsets.
+const batchSize = 100
 
 // sender keeps one receiver up to date.
 type sender struct {
 	to   receiver
 	logs []source
-	file string // that has sent
+	file string // stores the offsets
 	log  *slog.Logger
 
-	look   time.Duration // how often it is seen whether there is something new
-	pauses backoff.BackOff
+	pollInterval time.Duration // poll interval
+	pauses       backoff.BackOff
 
 	mu   sync.Mutex
-	sent map[string]uint64 // the number of the last entry of each log that has arrived, by its place
+	sent map[string]uint64 // last delivered entry of each log, by offset key
 }
 
 func (s *sender) read() error {
@@ -49,45 +49,45 @@ func (s *sender) read() error {
 		err = json.Unmarshal(text, &s.sent)
 	}
 	if err != nil {
-		return fmt.Errorf("read how much of the audit trail was sent: %w", err)
+		return fmt.Errorf("read the audit trail offsets: %w", err)
 	}
 	return nil
 }
 
-// run sends what there is, and waits for more. After an error it tries again, with longer and longer pauses.
+// run polls for entries and sends them, retrying with exponential backoff.
 func (s *sender) run(ctx context.Context) {
 	failed := func(err error, pause time.Duration) {
-		s.log.Warn("the audit trail could not be sent on", "behind", s.behind(), "again_in", pause, "error", err)
+		s.log.Warn("could not forward the audit trail", "behind", s.behind(), "again_in", pause, "error", err)
 	}
 	for ctx.Err() == nil {
-		more, _ := backoff.Retry(ctx, func() (bool, error) { return s.round(ctx) }, // its only error is the end of ctx
+		more, _ := backoff.Retry(ctx, func() (bool, error) { return s.round(ctx) }, // fails only when ctx is canceled
 			backoff.WithBackOff(s.pauses), backoff.WithMaxElapsedTime(0), backoff.WithNotify(failed))
 		if more {
 			continue
 		}
 		select {
-		case <-time.After(s.look):
+		case <-time.After(s.pollInterval):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// round sends some entries of each log and says whether there were any. A log that cannot be read does not keep the
-// other one back.
+// round sends one batch from each log and reports whether there was anything to send. An unreadable log does not block
+// the other.
 func (s *sender) round(ctx context.Context) (more bool, err error) {
 	for _, l := range s.logs {
-		if err := s.claim(l); err != nil {
+		if err := s.migrateOffset(l); err != nil {
 			return false, err
 		}
-		records, unread := l.after(s.at(l))
+		records, unread := l.after(s.offset(l))
 		err = errors.Join(err, unread)
-		if records = records[:min(len(records), mostAtOnce)]; len(records) == 0 {
+		if records = records[:min(len(records), batchSize)]; len(records) == 0 {
 			continue
 		}
 		more = true
 		n, failed := s.to.take(ctx, records)
 		if n > 0 {
-			failed = errors.Join(failed, s.arrived(l, records[n-1].seq))
+			failed = errors.Join(failed, s.saveOffset(l, records[n-1].seq))
 		}
 		if failed != nil {
 			return more, errors.Join(err, failed)
@@ -96,14 +96,14 @@ func (s *sender) round(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-func (s *sender) at(l source) uint64 {
+func (s *sender) offset(l source) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sent[l.place()]
 }
 
-// claim takes what earlier versions have written down, without saying of which cluster, for what the log has now.
-func (s *sender) claim(l source) error {
+// migrateOffset migrates an offset that an earlier version saved without a cluster ID to the current cluster.
+func (s *sender) migrateOffset(l source) error {
 	s.mu.Lock()
 	n, old := s.sent[l.name()]
 	if old = old && l.place() != l.name() && l.last() > 0; old {
@@ -113,11 +113,11 @@ func (s *sender) claim(l source) error {
 	if !old {
 		return nil
 	}
-	return s.arrived(l, n)
+	return s.saveOffset(l, n)
 }
 
-// arrived writes down how far the receiver is.
-func (s *sender) arrived(l source, seq uint64) error {
+// saveOffset saves the receiver's offset.
+func (s *sender) saveOffset(l source, seq uint64) error {
 	s.mu.Lock()
 	s.sent[l.place()] = seq
 	now := maps.Clone(s.sent)
@@ -127,15 +127,15 @@ func (s *sender) arrived(l source, seq uint64) error {
 		err = evidence.Write(s.file, text)
 	}
 	if err != nil {
-		return fmt.Errorf("write how much of the audit trail was sent: %w", err)
+		return fmt.Errorf("write the audit trail offsets: %w", err)
 	}
 	return nil
 }
 
 func (s *sender) behind() (n uint64) {
 	for _, l := range s.logs {
-		if last := l.last(); last > s.at(l) { // after a start, decisions are still being read
-			n += last - s.at(l)
+		if last := l.last(); last > s.offset(l) { // the decisions may still be loading after a start
+			n += last - s.offset(l)
 		}
 	}
 	return n

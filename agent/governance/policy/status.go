@@ -9,25 +9,25 @@ import (
 	"foreshadow/agent/governance/policy/condition"
 )
 
-// States of a policy. Failed is one too: its last run failed, or its condition cannot be judged.
+// States of a policy. Failed is also a state: the last run failed, or the condition cannot be evaluated.
 const (
 	Watching = "watching"
-	Warned   = "warned"  // the early date lies within the time of the condition
-	Fired    = "fired"   // it has acted, and the date has not moved away since
-	Waiting  = "waiting" // for the end of its pause, a freeze or an instance, or for the approval of what it asked for
+	Warned   = "warned"  // the early date is within the horizon
+	Fired    = "fired"   // has acted, and the date has not receded since
+	Waiting  = "waiting" // for a cooldown, a freeze, an instance or an approval
 	Paused   = "paused"
 	NoData   = "no data"
 	Ended    = "ended"
 )
 
-// Status is a row of foreshadow.policies. Message always says why the policy does not act now.
+// Status is a row of foreshadow.policies. Message explains why the policy is not acting now.
 type Status struct {
 	Name, Source, Agent, State       string
 	Condition                        string // "" for a schedule
 	Schedule, TimeZone               string // "" for a condition
 	Action                           string
 	Value                            string
-	Early, Median, CheckedAt, NextAt time.Time // zero if it is not known, or not in sight
+	Early, Median, CheckedAt, NextAt time.Time // zero if unknown or not forecast
 	Holds                            int
 	Runs                             int64
 	EndsAt                           time.Time
@@ -35,7 +35,7 @@ type Status struct {
 	Message                          string
 }
 
-// Status gives the policies of this agent by name.
+// Status returns this agent's policies, ordered by name.
 func (r *Runner) Status() []Status {
 	var out []Status
 	for _, k := range r.policies() {
@@ -44,7 +44,7 @@ func (r *Runner) Status() []Status {
 	return out
 }
 
-func (r *Runner) status(k known, now time.Time) Status {
+func (r *Runner) status(k activePolicy, now time.Time) Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	d := k.def
@@ -62,10 +62,10 @@ func (r *Runner) status(k known, now time.Time) Status {
 	return s
 }
 
-// next is when the schedule comes, or the condition is looked at again.
-func (r *Runner) next(k known, now time.Time) time.Time {
+// next returns the next scheduled run or evaluation.
+func (r *Runner) next(k activePolicy, now time.Time) time.Time {
 	if k.def.When != nil {
-		if t := k.nextLook(r.o.Look); t.After(now) {
+		if t := k.nextEvaluation(r.o.Look); t.After(now) {
 			return t
 		}
 		return now
@@ -73,27 +73,27 @@ func (r *Runner) next(k known, now time.Time) time.Time {
 	return k.schedule.Next(now)
 }
 
-// state says how a policy is and why it does not act: first what keeps it from acting at all.
-func (r *Runner) state(k known, now time.Time) (state, why string) {
+// state returns a policy's state and why it is not acting. Reasons that block all runs take precedence.
+func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 	if k.err != nil {
 		return Failed, "this agent cannot read it: " + k.err.Error()
 	}
 	if !r.current {
-		return Waiting, "it goes on when the other agents say what was decided while this one was away"
+		return Waiting, "waiting to catch up with the decisions of the other agents"
 	}
 	if k.Paused {
-		return Paused, "paused by " + k.PausedBy + also(k.Reason)
+		return Paused, "paused by " + k.PausedBy + withColon(k.Reason)
 	}
 	if run := r.open(k.def.Name); run != nil {
 		if run.Outcome == Requested {
 			return Waiting, fmt.Sprintf("request %d waits for both accounts: %s", run.Request, run.Detail)
 		}
 		if run.Request == 0 && !r.busy[run.ID] {
-			return Waiting, fmt.Sprintf("run %d goes on when the other agents say what became of it", run.ID)
+			return Waiting, fmt.Sprintf("run %d resumes when the other agents are reachable", run.ID)
 		}
 		return Fired, fmt.Sprintf("run %d is at work", run.ID)
 	}
-	if why := r.over(k, now); why != "" {
+	if why := r.endReason(k, now); why != "" {
 		return Ended, why
 	}
 	if r.due(k, now) {
@@ -102,37 +102,37 @@ func (r *Runner) state(k known, now time.Time) (state, why string) {
 		}
 	}
 	switch last := r.last(k); {
-	case errors.Is(k.trouble, condition.ErrNoData), errors.Is(k.trouble, condition.ErrStale):
-		return NoData, reason(k.trouble)
-	case k.trouble != nil:
-		return Failed, reason(k.trouble)
-	case k.unwritten != nil:
-		return Failed, "its run cannot be written down: " + k.unwritten.Error()
+	case errors.Is(k.evalErr, condition.ErrNoData), errors.Is(k.evalErr, condition.ErrStale):
+		return NoData, reason(k.evalErr)
+	case k.evalErr != nil:
+		return Failed, reason(k.evalErr)
+	case k.writeErr != nil:
+		return Failed, "its run could not be stored: " + k.writeErr.Error()
 	case k.Failing && last != nil:
-		return Failed, fmt.Sprintf("run %d failed%s", last.ID, also(last.Detail))
+		return Failed, fmt.Sprintf("run %d failed%s", last.ID, withColon(last.Detail))
 	case k.def.When == nil:
-		return Watching, "it waits for its schedule" + also(k.asks())
+		return Watching, "it waits for its schedule" + withColon(k.asks())
 	}
 	return r.watching(k, now)
 }
 
-// watching says how far a condition is that can be judged.
-func (r *Runner) watching(k known, now time.Time) (state, why string) {
+// watching returns the state of a condition that can be evaluated.
+func (r *Runner) watching(k activePolicy, now time.Time) (state, why string) {
 	state, within := Watching, k.def.When.Within
 	if k.Warned {
 		state = Warned
 	}
 	switch ahead := k.finding.Median.Sub(k.finding.At); {
 	case k.checked.IsZero():
-		why = "its condition has not been judged yet"
+		why = "its condition has not been evaluated yet"
 	case !k.Fires.IsZero() && now.Before(r.pausedUntil(k)):
-		return Waiting, "it acts when the pause after its last run is over, on " + moment(r.pausedUntil(k))
+		return Waiting, "it acts when the pause after its last run is over, on " + formatTime(r.pausedUntil(k))
 	case k.Holding.Fired:
 		return Fired, "it has acted, and acts again only after the date was well beyond " + span(within)
 	case k.Holding.Runs > 0:
 		next := k.Counted.Add(r.spacing(k.def))
 		why = fmt.Sprintf("its condition has held %d times in a row, and must %d times; the next that counts is from %s",
-			k.Holding.Runs, condition.RunsToHold, moment(next))
+			k.Holding.Runs, condition.RunsToHold, formatTime(next))
 	case k.finding.Median.IsZero():
 		why = "the date is not in sight"
 	case ahead > within:
@@ -140,19 +140,19 @@ func (r *Runner) watching(k known, now time.Time) (state, why string) {
 	default:
 		why = "the date has only just come within " + span(within)
 	}
-	return state, why + also(k.asks())
+	return state, why + withColon(k.asks())
 }
 
-// asks says why the next run will wait for people; "" if it need not, as one that makes no request.
-func (k known) asks() string {
+// asks returns why the next run will need manual approval, or "".
+func (k activePolicy) asks() string {
 	if k.def.Action == "" {
 		return ""
 	}
 	return cmp.Or(k.Waits, k.def.Asks)
 }
 
-// last is the last run of a policy that was not skipped.
-func (r *Runner) last(k known) *Run {
+// last returns a policy's latest run that was not skipped.
+func (r *Runner) last(k activePolicy) *Run {
 	for i := len(r.runs) - 1; i >= 0; i-- {
 		if run := &r.runs[i]; run.Policy == k.def.Name && run.Outcome != Skipped {
 			return run

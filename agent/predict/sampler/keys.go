@@ -23,7 +23,7 @@ type key struct {
 	last, limit, first    *float64
 	indexed               bool
 	sequence              uint32
-	increment             int64 // of the sequence; negative if it counts down
+	increment             int64 // negative for a descending sequence
 }
 
 func (k *key) name() string {
@@ -33,21 +33,21 @@ func (k *key) name() string {
 	return k.schema + "." + k.table + "." + k.column
 }
 
-// lookUp is what was found in a table at a time: the largest key, where no sequence tells the last one, or the next key
-// of the sequence that a row already has. Each is nil where there is none.
+// lookUp is the result of querying a table: the largest key, if no sequence provides it, or the next sequence value
+// that a row already uses. Either may be nil.
 type lookUp struct {
 	last, taken *float64
 	at          time.Time
 }
 
-// Each look-up queries the primary, so they are rare and spread over rounds.
+// Lookups query the primary's tables, so they are infrequent and limited per round.
 const (
-	lookUpEvery = time.Hour
-	lookUps     = 50
+	lookupInterval = time.Hour
+	maxLookups     = 50
 )
 
-// readKeys reads the last value of every key and the last that it can reach: the end of its type or sequence, or a
-// value that a row already has, as after a sequence was reset.
+// readKeys reads every key's last value and its ceiling: the maximum of its type or sequence, or a value that a row
+// already uses, as after a sequence reset.
 func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 	rows, err := s.conn.Query(ctx, keysSQL, s.o.MaxObjects)
 	if err != nil {
@@ -67,17 +67,17 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 		return fmt.Errorf("read sequences: %w", err)
 	}
 	var failed error
-	left, start := lookUps, time.Now()
+	left, start := maxLookups, time.Now()
 	for _, k := range keys {
 		name := k.name()
 		found := s.found[name]
-		if k.indexed && (k.last == nil || k.sequence != 0) && b.at.Sub(found.at) >= lookUpEvery &&
+		if k.indexed && (k.last == nil || k.sequence != 0) && b.at.Sub(found.at) >= lookupInterval &&
 			failed == nil && left > 0 && time.Since(start) < slow {
 			left--
 			if found, err = s.lookUp(ctx, &k, b.at); err != nil {
 				failed = fmt.Errorf("look up key %s: %w", name, err)
 			}
-			s.found[name] = found // also after a failure, so that the others have their turn
+			s.found[name] = found // also after a failure, so that other keys get a turn
 		}
 		if k.last == nil {
 			k.last = found.last
@@ -97,14 +97,14 @@ func (s *Sampler) readKeys(ctx context.Context, b *batch) error {
 	return failed
 }
 
-// sequencesAtOnce is how many sequences a transaction reads. It holds a lock on each, and the lock table is shared with
-// the application.
-const sequencesAtOnce = 100
+// sequenceBatchSize limits the sequences read per transaction. Each takes an entry in the lock table, which the
+// application also needs.
+const sequenceBatchSize = 100
 
 // readSequences sets the last values of the keys whose sequences the role may read. For others, the largest key is
 // looked up in the index.
 func (s *Sampler) readSequences(ctx context.Context, keys []key) error {
-	for part := range slices.Chunk(keys, sequencesAtOnce) {
+	for part := range slices.Chunk(keys, sequenceBatchSize) {
 		oids, last := make([]uint32, len(part)), map[uint32]*float64{}
 		for i, k := range part {
 			oids[i] = k.sequence
@@ -131,28 +131,28 @@ func (s *Sampler) lookUp(ctx context.Context, k *key, at time.Time) (lookUp, err
 	found := lookUp{at: at}
 	var err error
 	if k.last == nil {
-		found.last, err = s.ask(ctx, k, "SELECT max(%s)::float8 FROM %s")
+		found.last, err = s.queryKey(ctx, k, "SELECT max(%s)::float8 FROM %s")
 	} else {
 		found.taken, err = s.lookAhead(ctx, k)
 	}
 	return found, err
 }
 
-// lookAhead finds the next existing key that the sequence will give, by the key's index: another server may give those
-// between. The snapshot is older than the sequence value that the query reads, so keys assigned meanwhile are not
-// mistaken for existing ones.
+// lookAhead finds the next existing key that the sequence will produce. Values between its increments are ignored,
+// since another server may assign them. The query's snapshot is older than the sequence value that it reads, so newly
+// assigned keys are not mistaken for collisions.
 func (s *Sampler) lookAhead(ctx context.Context, k *key) (*float64, error) {
 	first, beyond := "min", ">"
 	if k.increment < 0 {
 		first, beyond = "max", "<"
 	}
 	const last = "(SELECT pg_sequence_last_value(%[3]d))"
-	return s.ask(ctx, k, fmt.Sprint("SELECT ", first, "(%[1]s)::float8 FROM %[2]s WHERE %[1]s ", beyond, " ", last,
+	return s.queryKey(ctx, k, fmt.Sprint("SELECT ", first, "(%[1]s)::float8 FROM %[2]s WHERE %[1]s ", beyond, " ", last,
 		" AND (%[1]s::numeric - ", last, ") %% ", k.increment, " = 0"))
 }
 
-// ask queries a key's column. It returns nil for a table that is locked, dropped or not readable.
-func (s *Sampler) ask(ctx context.Context, k *key, query string) (result *float64, err error) {
+// queryKey queries a key's column. It returns nil for a table that is locked, dropped or not readable.
+func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *float64, err error) {
 	args := []any{pgx.Identifier{k.column}.Sanitize(), pgx.Identifier{k.schema, k.table}.Sanitize(), k.sequence}
 	if k.sequence == 0 || k.last == nil {
 		args = args[:2]

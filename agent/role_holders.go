@@ -17,19 +17,19 @@ import (
 	"foreshadow/sql/catalog"
 )
 
-// holders are the members who have, or have had, a role on the primary. Members who are nobody there read all rows of an
-// instance, so nobody may become one of them by losing his role, as by giving it another name. A file keeps the list.
-type holders struct {
+// roleHolders records in a file which members have, or once had, a role on the primary. Members without a role can read all
+// rows of an instance, so a member must not gain that access by dropping or renaming their role.
+type roleHolders struct {
 	file    string
-	hasRole func(string) (bool, error) // asks the mirror
+	hasRole func(string) (bool, error)
 	log     *slog.Logger
 
 	mu     sync.Mutex
 	logins map[string]bool
 }
 
-func openHolders(file string, hasRole func(string) (bool, error), log *slog.Logger) (*holders, error) {
-	r := &holders{file: file, hasRole: hasRole, log: log, logins: map[string]bool{}}
+func openRoleHolders(file string, hasRole func(string) (bool, error), log *slog.Logger) (*roleHolders, error) {
+	r := &roleHolders{file: file, hasRole: hasRole, log: log, logins: map[string]bool{}}
 	text, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read which members have had a role: %w", err)
@@ -40,11 +40,11 @@ func openHolders(file string, hasRole func(string) (bool, error), log *slog.Logg
 	return r, nil
 }
 
-// roleOf is the name of a member's role on the primary, if he has one.
+// roleOf returns the name that a member's role on the primary would have.
 func roleOf(m state.Member) string { return cmp.Or(m.Role, m.Login) }
 
-// role is that as which a member reads. It may not exist any more.
-func (r *holders) role(m state.Member) (string, error) {
+// role returns the role that a member reads as. The role may no longer exist.
+func (r *roleHolders) role(m state.Member) (string, error) {
 	has, err := r.hasRole(roleOf(m))
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,8 +54,8 @@ func (r *holders) role(m state.Member) (string, error) {
 	return catalog.Approver, nil
 }
 
-// look adds those who have a role now.
-func (r *holders) look(members []state.Member) {
+// record records the members who currently have a role.
+func (r *roleHolders) record(members []state.Member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := maps.Clone(r.logins)
@@ -69,7 +69,7 @@ func (r *holders) look(members []state.Member) {
 	}
 	text := strings.Join(slices.Sorted(maps.Keys(next)), "\n") + "\n"
 	if err := durable.WriteFile(r.file, []byte(text), 0o600); err != nil {
-		r.log.Error("cannot keep which members have a role on the primary", "error", err)
+		r.log.Error("could not record which members have a role on the primary", "error", err)
 	}
 	r.logins = next
 }
