@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -121,23 +122,15 @@ func TestRandomCrashes(t *testing.T) {
 		c.crash(id)
 		mu.Unlock()
 		crashes++
-		pause(ctx, time.Duration(chaos.IntN(700))*time.Millisecond)
+		pace.Sleep(ctx, time.Duration(chaos.IntN(700))*time.Millisecond)
 		mu.Lock()
 		c.start(id)
 		mu.Unlock()
-		pause(ctx, time.Duration(300+chaos.IntN(700))*time.Millisecond)
+		pace.Sleep(ctx, time.Duration(300+chaos.IntN(700))*time.Millisecond)
 	}
 	wg.Wait()
 	checkDecisions(t, c, clients)
 	t.Logf("%d crashes, %d requests", crashes, len(c.nodes["agent-1"].Requests()))
-}
-
-// pause waits, unless ctx ends before.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // checkDecisions waits until the agents agree that nothing is left to do, and compares what they hold with what the

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
 )
@@ -136,15 +137,8 @@ func (w *worker) execute(ctx context.Context, r state.Request, hold state.Hold) 
 
 // every calls do periodically until ctx ends.
 func every(ctx context.Context, pause time.Duration, do func()) {
-	t := time.NewTicker(pause)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			do()
-		}
+	for range pace.Ticks(ctx, pause) {
+		do()
 	}
 }
 

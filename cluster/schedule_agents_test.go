@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/raftnode"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
@@ -58,7 +59,7 @@ func startTroubled(t *testing.T) *troubled {
 // until waits for what must come true, also on a machine that many others use.
 func (c *troubled) until(ok func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(5 * time.Minute); !ok(); pause(c.t.Context(), 10*time.Millisecond) {
+	for deadline := time.Now().Add(5 * time.Minute); !ok(); pace.Sleep(c.t.Context(), 10*time.Millisecond) {
 		if time.Now().After(deadline) {
 			c.t.Fatal("the agents did not come together in five minutes")
 		}
@@ -168,7 +169,7 @@ func (c *troubled) strike(f fault) {
 	case slow:
 		fsm := c.node(f.agent, false).fsm
 		fsm.mu.Lock()
-		pause(c.t.Context(), 300*time.Millisecond)
+		pace.Sleep(c.t.Context(), 300*time.Millisecond)
 		fsm.mu.Unlock()
 	}
 }

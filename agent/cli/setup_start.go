@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 )
 
 // check looks at the primary with the agent's settings, and under its account, so that it also finds files that the
@@ -120,7 +121,7 @@ func (s *setup) wait(ctx context.Context) error {
 		return nil // it is turned off
 	}
 	said := ""
-	for tick := time.NewTicker(time.Second); ; {
+	for range pace.Every(ctx, time.Second) {
 		ready, why := readiness(ctx, "http://"+net.JoinHostPort(reachable(host), port)+"/readyz")
 		if ready {
 			return nil
@@ -132,12 +133,8 @@ func (s *setup) wait(ctx context.Context) error {
 			fmt.Fprintf(s.err, "The agent runs; waiting until it is ready: %s (Ctrl-C leaves it running)\n", why)
 			said = why
 		}
-		select {
-		case <-ctx.Done():
-			return errors.New("not waited for; the agent goes on, and is ready when /readyz says so")
-		case <-tick.C:
-		}
 	}
+	return errors.New("not waited for; the agent goes on, and is ready when /readyz says so")
 }
 
 // readiness asks the agent; why is empty if it does not answer yet.

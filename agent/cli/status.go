@@ -20,6 +20,7 @@ import (
 	"golang.org/x/term"
 
 	"foreshadow/agent/config"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -53,9 +54,7 @@ func (c statusCommand) Run(ctx context.Context, t terminal) error {
 			}
 			return failure{code}
 		}
-		select {
-		case <-time.After(c.Watch):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, c.Watch) {
 			return nil
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/ledger"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -59,9 +60,7 @@ func (c testCommand) awaitInstance(ctx context.Context, t terminal, deadline tim
 		if first {
 			fmt.Fprintf(t.err, "foreshadow: waiting for predictive instance %q\n", c.Instance)
 		}
-		select {
-		case <-time.After(2 * time.Second):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, 2*time.Second) {
 			return 0, ctx.Err()
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/postgres/yield"
+	"foreshadow/cluster/pace"
 )
 
 // maxLockWait limits how long the application waits for a dump's locks. It is below the usual lock_timeout of
@@ -60,10 +61,8 @@ func withLockRetry(ctx context.Context, o Options, read func(dumping context.Con
 			return err
 		}
 		o.Log.Debug("the application waited for a lock of pg_dump; trying again", "allowed_wait", lockWait.String())
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, pause.NextBackOff()) {
 			return ctx.Err()
-		case <-time.After(pause.NextBackOff()):
 		}
 	}
 }

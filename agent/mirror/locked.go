@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/pace"
 )
 
 // pg_dump waits for a lock on every table that it dumps. A table that stays locked would delay the whole copy, and
@@ -33,10 +34,8 @@ func readLocked(ctx context.Context, conn *pgx.Conn) ([]lockedTable, error) {
 	if err != nil || len(first) == 0 {
 		return nil, err
 	}
-	select {
-	case <-ctx.Done():
+	if !pace.Sleep(ctx, lockGrace) {
 		return nil, ctx.Err()
-	case <-time.After(lockGrace):
 	}
 	now, err := queryLocked(ctx, conn)
 	return slices.DeleteFunc(now, func(t lockedTable) bool { return !containsTable(first, t.Name) }), err

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"foreshadow/cluster/pace"
 )
 
 // readLockFile returns the PID (0 if none) and the status in postmaster.pid: starting, ready, standby or stopping.
@@ -117,14 +119,10 @@ func waitGone(ctx context.Context, pid int) bool {
 }
 
 func poll(ctx context.Context, done func() bool) bool {
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-tick.C:
+	for range pace.Every(ctx, 5*time.Millisecond) {
+		if done() {
+			return true
 		}
 	}
-	return true
+	return false
 }

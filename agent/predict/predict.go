@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/predict/sampler"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
 	"foreshadow/forecast"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/history"
@@ -153,17 +154,17 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 	var both sync.WaitGroup
 	both.Go(func() { // a long run must not delay expectations
-		every(ctx, 15*time.Second, func() {
+		for range pace.Every(ctx, 15*time.Second) {
 			if err := r.Expect(ctx); err != nil && ctx.Err() == nil {
 				r.o.Log.Warn("could not store expected changes", "error", err)
 			}
-		})
+		}
 	})
 	due := time.Time{}
-	every(ctx, min(r.o.Interval, 15*time.Second), func() {
+	for range pace.Every(ctx, min(r.o.Interval, 15*time.Second)) {
 		taken, now := r.importInbox(ctx), r.o.Clock()
 		if now.Before(due) && !taken {
-			return
+			continue
 		}
 		due = now.Add(r.o.Interval)
 		_, err := r.Refresh(ctx)
@@ -174,23 +175,9 @@ func (r *Runner) Run(ctx context.Context) error {
 			r.o.Log.Warn("could not renew forecasts", "error", err)
 			due = now.Add(min(r.o.Interval, time.Minute))
 		}
-	})
+	}
 	both.Wait()
 	return nil
-}
-
-// every calls f at once and at each tick until ctx ends.
-func every(ctx context.Context, d time.Duration, f func()) {
-	tick := time.NewTicker(d)
-	defer tick.Stop()
-	for {
-		f()
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
 }
 
 // Refresh forecasts everything now, stores the run and returns it.

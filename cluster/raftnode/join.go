@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"foreshadow/cluster/pace"
 )
 
 // maintainVoter makes this node a voter, and does so again if it is dropped and re-added. A node with an empty log
@@ -24,7 +26,7 @@ func (n *Node) maintainVoter(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		n.becomeVoter(ctx)
-		sleep(ctx, n.opts.Heartbeat)
+		pace.Sleep(ctx, n.opts.Heartbeat)
 	}
 }
 
@@ -33,7 +35,7 @@ func (n *Node) maintainVoter(ctx context.Context) {
 func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 	group := n.configuredPeers()
 	alone := len(group) == 1 && n.opts.TLS != nil
-	if alone && !sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
+	if alone && !pace.Sleep(ctx, 4*n.opts.Heartbeat) { // an existing cluster that added this agent calls it meanwhile
 		return false
 	}
 	said := ""
@@ -71,7 +73,7 @@ func (n *Node) bootstrapIfNew(ctx context.Context) bool {
 			said = now
 			n.opts.Log.Info("a new cluster begins when all its agents have met", "missing", now)
 		}
-		if !sleep(ctx, n.opts.Heartbeat/4) {
+		if !pace.Sleep(ctx, n.opts.Heartbeat/4) {
 			return false
 		}
 	}
@@ -116,7 +118,7 @@ func (n *Node) bootstrap(ctx context.Context) bool {
 // voteAfter allows voting in terms after term, waiting for disk space to record that.
 func (n *Node) voteAfter(ctx context.Context, term uint64) error {
 	err := n.store.abstain(term)
-	for errors.Is(err, ErrFull) && sleep(ctx, spaceRetryDelay) {
+	for errors.Is(err, ErrFull) && pace.Sleep(ctx, spaceRetryDelay) {
 		err = n.store.abstain(term)
 	}
 	return err
@@ -125,12 +127,12 @@ func (n *Node) voteAfter(ctx context.Context, term uint64) error {
 // catchUp waits until this node has applied all committed entries, and then allows voting in later terms only. It first
 // waits out any election in which the node may have voted before it lost its disk.
 func (n *Node) catchUp(ctx context.Context) {
-	if !sleep(ctx, 2*n.opts.Heartbeat) {
+	if !pace.Sleep(ctx, 2*n.opts.Heartbeat) {
 		return
 	}
 	commit := n.retryWithLeader(ctx, askCommit, func(s nodeStatus) bool { return s.Commit > 0 }).Commit
 	for n.raft.AppliedIndex() < commit || commit == 0 {
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !pace.Sleep(ctx, 20*time.Millisecond) {
 			return
 		}
 	}
@@ -152,7 +154,7 @@ func (n *Node) becomeVoter(ctx context.Context) {
 // retryWithLeader repeats an RPC to the current leader until enough accepts the reply or ctx ends.
 func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(nodeStatus) bool) nodeStatus {
 	said := ""
-	for pause := n.opts.Heartbeat / 8; ; pause = min(2*pause, 5*time.Second) {
+	for range pace.Backoff(ctx, n.opts.Heartbeat/8, 5*time.Second) {
 		heard, silent := n.survey(ctx)
 		leader := ""
 		for _, s := range heard {
@@ -183,18 +185,6 @@ func (n *Node) retryWithLeader(ctx context.Context, ask string, enough func(node
 			said = problem
 			n.opts.Log.Warn("this agent waits to take part in decisions", "problem", problem)
 		}
-		if !sleep(ctx, pause) {
-			return nodeStatus{}
-		}
 	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return nodeStatus{}
 }

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"foreshadow/cluster/pace"
 )
 
 // Handler serves another agent's Call. from is the agent ID in the peer's certificate.
@@ -137,10 +139,7 @@ func (n *network) serve() {
 		}
 		if err != nil {
 			n.log.Warn("could not accept a connection from another agent; retrying", "error", err)
-			select {
-			case <-time.After(100 * time.Millisecond):
-			case <-n.ctx.Done():
-			}
+			pace.Sleep(n.ctx, 100*time.Millisecond)
 			continue
 		}
 		select {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/parse"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
@@ -213,14 +214,7 @@ func (b *backend) bounded(ctx context.Context, limit int64, do func(context.Cont
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
-		tick := time.NewTicker(200 * time.Millisecond)
-		defer tick.Stop()
-		for {
-			select {
-			case <-running.Done():
-				return
-			case <-tick.C:
-			}
+		for range pace.Ticks(running, 200*time.Millisecond) {
 			if exceeded() {
 				end(tooLarge)
 			}

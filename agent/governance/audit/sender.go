@@ -15,6 +15,8 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/pace"
 )
 
 // receiver takes records in their order and says how many have arrived. What has not, comes again.
@@ -56,18 +58,17 @@ func (s *sender) read() error {
 
 // run sends what there is, and waits for more. After an error it tries again, with longer and longer pauses.
 func (s *sender) run(ctx context.Context) {
-	failed := func(err error, pause time.Duration) {
-		s.log.Warn("the audit trail could not be sent on", "behind", s.behind(), "again_in", pause, "error", err)
-	}
 	for ctx.Err() == nil {
-		more, _ := backoff.Retry(ctx, func() (bool, error) { return s.round(ctx) }, // its only error is the end of ctx
-			backoff.WithBackOff(s.pauses), backoff.WithMaxElapsedTime(0), backoff.WithNotify(failed))
-		if more {
-			continue
-		}
-		select {
-		case <-time.After(s.look):
-		case <-ctx.Done():
+		more := false
+		post.Retry(ctx, s.pauses, nil, func() (delivered, done bool) {
+			var err error
+			if more, err = s.round(ctx); err != nil && ctx.Err() == nil {
+				s.log.Warn("the audit trail could not be sent on", "behind", s.behind(), "error", err)
+			}
+			return false, err == nil
+		})
+		if !more {
+			pace.Sleep(ctx, s.look)
 		}
 	}
 }

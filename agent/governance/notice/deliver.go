@@ -40,9 +40,8 @@ func (s *Sender) Run(ctx context.Context) error {
 // serve brings one receiver what waits for it, with longer and longer pauses while nothing arrives. A new notice is tried
 // at once.
 func (s *Sender) serve(ctx context.Context, o outlet) {
-	var again <-chan time.Time
 	failing := false
-	for ctx.Err() == nil {
+	attempt := func() (delivered, done bool) {
 		arrived, left, err := s.round(ctx, o)
 		switch {
 		case err != nil && !failing:
@@ -51,16 +50,11 @@ func (s *Sender) serve(ctx context.Context, o outlet) {
 			s.log.Info("notices are delivered again", "receiver", o.name, "waiting", left)
 		}
 		failing = err != nil
-		if arrived > 0 || left == 0 {
-			o.pauses.Reset()
-			again = nil
-		}
-		if left > 0 && again == nil {
-			again = time.After(o.pauses.NextBackOff())
-		}
+		return arrived > 0, left == 0
+	}
+	for ctx.Err() == nil {
+		post.Retry(ctx, o.pauses, o.wake, attempt)
 		select {
-		case <-again:
-			again = nil
 		case <-o.wake:
 		case <-ctx.Done():
 		}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/cluster/pace"
 )
 
 // Options configures a Cluster. Client, Agent and Major are required.
@@ -203,15 +204,12 @@ func (c *Cluster) Remove(ctx context.Context, instance string) error {
 
 // poll calls done until it returns true or a permanent error. The delay between calls doubles up to one second.
 func poll(ctx context.Context, done func() (bool, error)) error {
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		ok, err := done()
-		if ok || err != nil && !api.Away(err) {
-			return errors.Join(err, ctx.Err())
-		}
-		select {
-		case <-ctx.Done():
-			return errors.Join(err, ctx.Err())
-		case <-time.After(pause):
+	var err error
+	for range pace.Backoff(ctx, 50*time.Millisecond, time.Second) {
+		var ok bool
+		if ok, err = done(); ok || err != nil && !api.Away(err) {
+			break
 		}
 	}
+	return errors.Join(err, ctx.Err())
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace"
 )
 
 // canary continuously inserts numbered rows and records which ones the server acknowledged.
@@ -58,7 +60,7 @@ func (c *canary) run(ctx context.Context) {
 	for number := int64(1); ctx.Err() == nil; number++ {
 		for conn == nil {
 			var err error
-			if conn, err = c.open(ctx); err != nil && !pause(ctx, reconnectDelay) {
+			if conn, err = c.open(ctx); err != nil && !pace.Sleep(ctx, reconnectDelay) {
 				return
 			}
 		}
@@ -70,7 +72,7 @@ func (c *canary) run(ctx context.Context) {
 			continue
 		}
 		c.acknowledge(number, connected)
-		pause(ctx, canaryPause)
+		pace.Sleep(ctx, canaryPause)
 	}
 }
 
@@ -167,14 +169,4 @@ func ranges(numbers []int64) string {
 		i = j + 1
 	}
 	return strings.Join(out, ", ")
-}
-
-// pause sleeps for t and returns false if ctx ends first.
-func pause(ctx context.Context, t time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(t):
-		return true
-	}
 }

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/sql/sqlerr"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
 )
 
 const (
@@ -52,7 +53,7 @@ func (d *drill) crash(ctx context.Context) error {
 	case <-load.done:
 	case <-ctx.Done():
 	}
-	if !pause(ctx, loadBeforeCrash) {
+	if !pace.Sleep(ctx, loadBeforeCrash) {
 		return ctx.Err()
 	}
 	normal, ok := c.p95(time.Now().Add(-loadBeforeCrash), time.Now())
@@ -190,7 +191,7 @@ func (d *drill) warm(ctx context.Context, c *canary, back outage, normal time.Du
 	d.step("warm up")
 	for from := back.wrote; from.Before(back.wrote.Add(warmUpTimeout)); from = from.Add(200 * time.Millisecond) {
 		to := from.Add(time.Second)
-		if wait := time.Until(to); wait > 0 && !pause(ctx, wait) {
+		if wait := time.Until(to); wait > 0 && !pace.Sleep(ctx, wait) {
 			return ctx.Err()
 		}
 		if p95, ok := c.p95(from, to); ok && p95 <= 2*normal {

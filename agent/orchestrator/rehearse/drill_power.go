@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/local"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -33,7 +34,7 @@ func cutPower(ctx context.Context, server *local.Lease) (*powerCut, error) {
 		if err == nil || ctx.Err() != nil {
 			return p, errors.Join(err, ctx.Err())
 		}
-		if !pause(ctx, 50*time.Millisecond) {
+		if !pace.Sleep(ctx, 50*time.Millisecond) {
 			return nil, ctx.Err()
 		}
 	}

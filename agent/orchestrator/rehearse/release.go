@@ -9,13 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/agent/orchestrator/workload"
-	"foreshadow/forecast/risk"
-	"foreshadow/sql/sqlerr"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/cluster/pace"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/sqlerr"
 )
 
 // ReleaseRequest asks for a test of a migration.
@@ -226,10 +227,7 @@ func (t *release) during(ctx context.Context) error {
 	before := t.runs[len(t.runs)-1].report
 	err := t.migrate(ctx, float64(before.Server.WAL)/before.Duration.Seconds())
 	if err == nil {
-		select {
-		case <-time.After(drainTime):
-		case <-ctx.Done():
-		}
+		pace.Sleep(ctx, drainTime)
 	}
 	stop()
 	out := <-ended

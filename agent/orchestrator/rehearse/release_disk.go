@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/local"
+	"foreshadow/cluster/pace"
 	"foreshadow/forecast/risk"
 )
 
@@ -37,7 +38,7 @@ func (w *diskWatch) start(ctx context.Context, dataDir string) (stop func() erro
 // run spends at most a tenth of the time measuring, regardless of the number of files.
 func (w *diskWatch) run(ctx context.Context) error {
 	const often = 50 * time.Millisecond
-	for rest := often; pause(ctx, rest); {
+	for rest := often; pace.Sleep(ctx, rest); {
 		began := time.Now()
 		if err := w.measure(); err != nil {
 			return err

@@ -11,9 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/forecast/risk"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace"
+	"foreshadow/forecast/risk"
 )
 
 //go:embed sql/release_locks.sql
@@ -90,15 +91,8 @@ func (w *lockWatch) start(ctx context.Context) (stop func()) {
 }
 
 func (w *lockWatch) run(ctx context.Context) {
-	tick := time.NewTicker(lockPollInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			w.poll(context.WithoutCancel(ctx))
-		}
+	for range pace.Ticks(ctx, lockPollInterval) {
+		w.poll(context.WithoutCancel(ctx))
 	}
 }
 

@@ -9,12 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/postgres/restore"
-	"foreshadow/forecast/risk"
-	"foreshadow/sql/sqlerr"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/pace"
+	"foreshadow/forecast/risk"
+	"foreshadow/sql/sqlerr"
 )
 
 //go:embed sql/release_files.sql
@@ -73,9 +74,7 @@ func (m *migration) run(ctx context.Context) (refused *pgconn.PgError, err error
 		if err := m.abandon(ctx); err != nil {
 			return nil, err
 		}
-		select {
-		case <-time.After(m.pause):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, m.pause) {
 			return nil, ctx.Err()
 		}
 		tries, i, refused = tries+1, first-1, nil

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"foreshadow/cluster/pace"
 )
 
 // BenchmarkPrimaryCost measures what a successor on the same host costs the primary: the throughput of pgbench's standard
@@ -37,7 +39,7 @@ func BenchmarkPrimaryCost(b *testing.B) {
 			if err := <-built; err != nil {
 				b.Fatal(err)
 			}
-			_ = sleep(b.Context(), 2*time.Second) // the first checks are over
+			pace.Sleep(b.Context(), 2*time.Second) // the first checks are over
 			streaming = append(streaming, bench(b, s, "-n", "-c", "4", "-j", "2", "-T", "8")/alone)
 			if err := k.Drop(b.Context(), "next"); err != nil {
 				b.Fatal(err)
@@ -94,7 +96,7 @@ func BenchmarkWarmCache(b *testing.B) {
 				b.Fatal(err)
 			}
 			for !strings.Contains(next.control.LogTail(20), "successfully prewarmed") {
-				_ = sleep(b.Context(), 50*time.Millisecond)
+				pace.Sleep(b.Context(), 50*time.Millisecond)
 			}
 			before := s.pages(b, k) // with those that were loaded
 			cmd := next.control.Command(b.Context(), "pgbench", "-n", "-S", "-c", "4", "-t", "1000", "-h", k.socketDir("next"), "-p",
@@ -112,7 +114,7 @@ func BenchmarkWarmCache(b *testing.B) {
 // pages are those that a successor's sessions have found in shared_buffers, and those that they have read.
 func (s *site) pages(b *testing.B, k *Keeper) (n [2]float64) {
 	b.Helper()
-	_ = sleep(b.Context(), time.Second) // sessions tell the statistics at their end
+	pace.Sleep(b.Context(), time.Second) // sessions tell the statistics at their end
 	if _, err := fmt.Sscan(s.ask(b, k, `SELECT (heap_blks_hit + idx_blks_hit) || ' ' || (heap_blks_read + idx_blks_read)
 		FROM pg_statio_user_tables WHERE relname = 'pgbench_accounts'`), &n[0], &n[1]); err != nil {
 		b.Fatal(err)

@@ -8,11 +8,12 @@ import (
 	"os"
 	"time"
 
-	"foreshadow/sql/history"
-	"foreshadow/sql/sqlerr"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
 )
 
 // Create builds an approved plan and returns when the standby has caught up with the primary. It is idempotent by hash:
@@ -304,8 +305,8 @@ func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step
 			first = cmp.Or(first, at)
 			step("catch up", int64(at-first), int64(goal.end-first), "bytes")
 		}
-		if err := sleep(ctx, k.buildPollInterval); err != nil {
-			return err
+		if !pace.Sleep(ctx, k.buildPollInterval) {
+			return context.Cause(ctx)
 		}
 	}
 }

@@ -8,10 +8,11 @@ import (
 	"os"
 	"time"
 
-	"foreshadow/agent/postgres"
-	"foreshadow/sql/sqlerr"
-
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/sqlerr"
 )
 
 // Drop cancels any build, stops the successor and removes its files and slot. It refuses to drop a successor that has
@@ -153,17 +154,8 @@ func (k *Keeper) dropSlot(ctx context.Context, slot string) error {
 			WHERE slot_name = $1 AND active`, slot); err != nil {
 			return fmt.Errorf("drop slot %q: %w", slot, err)
 		}
-		if err := sleep(ctx, 50*time.Millisecond); err != nil {
-			return err
+		if !pace.Sleep(ctx, 50*time.Millisecond) {
+			return context.Cause(ctx)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace"
 )
 
 //go:embed watch.sql
@@ -268,7 +270,7 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 // cannot block it. The next check notices that the slot is gone.
 func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 	var conn *pgx.Conn
-	for sleep(ctx, k.opts.CheckEvery) == nil && !k.stopping() {
+	for pace.Sleep(ctx, k.opts.CheckEvery) && !k.stopping() {
 		for _, s := range k.all() {
 			k.mu.Lock()
 			building, primary, c := s.cancel != nil, s.record.State == Primary, s.record.Config

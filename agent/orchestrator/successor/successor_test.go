@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace"
 )
 
 // site is a primary with a role for the agent, and a keeper beside it.
@@ -83,7 +84,7 @@ func (s *site) checkpoint(t testing.TB) (stop func()) {
 		defer close(ended)
 		for ctx.Err() == nil {
 			_, _ = conn.Exec(ctx, "CHECKPOINT")
-			_ = sleep(ctx, 50*time.Millisecond)
+			pace.Sleep(ctx, 50*time.Millisecond)
 		}
 	}()
 	return func() { cancel(); <-ended }
@@ -108,7 +109,7 @@ func until(t *testing.T, k *Keeper, what string, met func([]Status) bool) {
 			}
 			t.Fatalf("no %s", what)
 		}
-		_ = sleep(t.Context(), 50*time.Millisecond)
+		pace.Sleep(t.Context(), 50*time.Millisecond)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"foreshadow/cluster/pace"
 )
 
 // Server holds the server resources that a run used.
@@ -187,7 +189,7 @@ func (w *watcher) stop() []Lock {
 func (l *load) end(sessions []*session) {
 	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
-	for wait := time.Millisecond; ctx.Err() == nil; wait = min(2*wait, 50*time.Millisecond) {
+	for range pace.Backoff(ctx, time.Millisecond, 50*time.Millisecond) {
 		var left int
 		err := l.watch.QueryRow(ctx, endSQL, l.name).Scan(&left)
 		if err != nil {
@@ -196,7 +198,6 @@ func (l *load) end(sessions []*session) {
 		if err != nil || left == 0 {
 			break
 		}
-		time.Sleep(wait)
 	}
 	for _, s := range sessions {
 		if s != nil {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace"
 )
 
 // ErrWaitedFor means that a read was canceled or not started because it blocked another session. It can be retried.
@@ -96,10 +98,7 @@ func (g *Guard) start(ctx context.Context) (stop func()) {
 				r.end(err)
 			}
 			if errors.As(err, new(connectError)) { // do not hammer a primary that is out of connections
-				select {
-				case <-ctx.Done():
-				case <-time.After(retryPause):
-				}
+				pace.Sleep(ctx, retryPause)
 			}
 		}
 	}()
@@ -119,14 +118,8 @@ func (r connectError) Unwrap() error { return r.error }
 
 // watch polls for blocked sessions. Reads that end before the first check need no connection.
 func (g *Guard) watch(ctx context.Context) error {
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
-	for known := false; ; known = true {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
+	known := false
+	for range pace.Ticks(ctx, checkInterval) {
 		err := g.ensureSession(ctx, known)
 		if err == nil {
 			err = g.endBlockers(ctx, g.conn)
@@ -134,7 +127,9 @@ func (g *Guard) watch(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("check for blocked sessions: %w", err)
 		}
+		known = true
 	}
+	return ctx.Err()
 }
 
 // ensureSession connects if necessary. Unless known is set, it pings the old session, which may have been closed.

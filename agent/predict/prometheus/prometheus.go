@@ -19,6 +19,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
 )
@@ -154,10 +155,8 @@ func (c *client) read(ctx context.Context, s *source, use func([]forecast.Sample
 				continue
 			}
 			failed++
-			select {
-			case <-ctx.Done():
+			if !pace.Sleep(ctx, wait.NextBackOff()) {
 				return n, ctx.Err()
-			case <-time.After(wait.NextBackOff()):
 			}
 			continue
 		}

@@ -12,10 +12,11 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/forecast"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
+	"foreshadow/forecast"
 )
 
 // Store keeps samples.
@@ -137,9 +138,7 @@ func New(o Options) (*Sampler, error) {
 func (s *Sampler) Run(ctx context.Context) error {
 	defer s.disconnect()
 	defer time.AfterFunc(searchFor, s.endSearch).Stop()
-	tick := time.NewTicker(s.o.Interval)
-	defer tick.Stop()
-	for {
+	for range pace.Every(ctx, s.o.Interval) {
 		if err := s.Sample(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("could not store samples", "error", err)
 		}
@@ -148,12 +147,8 @@ func (s *Sampler) Run(ctx context.Context) error {
 		default:
 			close(s.sampled)
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
 	}
+	return nil
 }
 
 // Sample takes and stores every reading that is due. It must not be called concurrently.

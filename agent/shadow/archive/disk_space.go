@@ -6,6 +6,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"foreshadow/cluster/pace"
 )
 
 // Free returns the free bytes on a directory's disk.
@@ -43,12 +45,7 @@ func within(ctx context.Context, room func() error, f func(context.Context) erro
 	ctx, end := context.WithCancelCause(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(diskPollInterval):
-			}
+		for pace.Sleep(ctx, diskPollInterval) {
 			if err := room(); err != nil {
 				end(err)
 				return

@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/yield"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -108,7 +109,7 @@ func (r *TableReader) keepAwake(every time.Duration) (rest func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var pinging sync.WaitGroup
 	pinging.Go(func() {
-		for sleep(ctx, every) == nil {
+		for pace.Sleep(ctx, every) {
 			if r.busy.TryLock() {
 				_ = r.leader.Ping(ctx) // the next read reports a lost session
 				r.busy.Unlock()

@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/yield"
+	"foreshadow/cluster/pace"
 )
 
 // sessions opens connections to the primary. It keeps ordinary ones for reuse, because opening one costs the primary
@@ -172,8 +173,8 @@ func (s *sessions) retry(ctx context.Context, kind string, f func(context.Contex
 		if err := s.guarded(ctx, kind, FirstWait<<min(failures, 4), f); !errors.Is(err, yield.ErrWaitedFor) {
 			return err
 		}
-		if err := sleep(ctx, 200*time.Millisecond); err != nil {
-			return err
+		if !pace.Sleep(ctx, 200*time.Millisecond) {
+			return ctx.Err()
 		}
 	}
 }
@@ -203,13 +204,4 @@ func causeOf(ctx context.Context, err error) error {
 		return context.Cause(ctx)
 	}
 	return err
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -236,12 +237,10 @@ const maxSilence = 30 * time.Second
 
 // reportProgress sends due status updates. It ends the stream if that fails or if the primary no longer replies.
 func (st *stream) reportProgress(ctx context.Context, end context.CancelCauseFunc) {
-	tick := time.NewTicker(statusEvery / 4)
-	defer tick.Stop()
 	began := time.Now()
 	phase, bytes, since := uint64(0), int64(0), began
 	silence := maxSilence << st.s.silent.Load()
-	for {
+	for range pace.Every(ctx, statusEvery/4) {
 		err := st.report(false)
 		if now, got := st.phase.Load(), messagesOf(st.c).bytes.Load(); now != phase || now%2 == 1 || got != bytes {
 			phase, bytes, since = now, got, time.Now()
@@ -257,11 +256,6 @@ func (st *stream) reportProgress(ctx context.Context, end context.CancelCauseFun
 			end(err)
 			_ = st.c.Conn().SetDeadline(time.Now()) // interrupts Receive
 			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
 		}
 	}
 }

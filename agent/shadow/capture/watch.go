@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -53,8 +54,8 @@ func (s *Source) Watch(ctx context.Context, every time.Duration, unchanged func(
 				}
 				last, seen, same = now.hash, now, fingerprint{}
 			}
-			if err := sleep(ctx, max(every, watchShare*took)); err != nil {
-				return err
+			if !pace.Sleep(ctx, max(every, watchShare*took)) {
+				return ctx.Err()
 			}
 		}
 	})

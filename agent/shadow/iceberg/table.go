@@ -21,6 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -90,10 +91,8 @@ func (t *Table) Run(ctx context.Context) {
 			t.Log.Warn("could not append changes to the Iceberg table; retrying", "place", t.Store.String(),
 				"error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, t.Interval) {
 			return
-		case <-time.After(t.Interval):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -68,7 +69,7 @@ func (g *Ingest) Copied(ctx context.Context) error {
 // catalog, or an empty one if capture is not running or the primary does not respond.
 func (g *Ingest) awaitCopies(ctx context.Context) (capture.Catalog, error) {
 	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
-	for pause := time.Duration(0); sleep(ctx, pause) == nil; {
+	for pause := time.Duration(0); pace.Sleep(ctx, pause); {
 		state, late := g.Status().State, time.Now().After(end)
 		if state == stopped || state == "retrying" {
 			break

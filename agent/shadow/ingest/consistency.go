@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -30,8 +31,8 @@ func (g *Ingest) Even(ctx context.Context, tables []uint32, from history.LSN) (a
 			flushed = true
 			g.flush(ctx)
 		}
-		if err := sleep(ctx, readDelay); err != nil {
-			return false, err
+		if !pace.Sleep(ctx, readDelay) {
+			return false, ctx.Err()
 		}
 	}
 	return true, nil

@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -107,7 +108,7 @@ func (g *Ingest) copyAll(ctx context.Context, todo []*capture.Table,
 			}
 			break
 		}
-		_ = sleep(ctx, capture.FirstWait<<futile)
+		pace.Sleep(ctx, capture.FirstWait<<futile)
 	}
 	return left, err
 }
@@ -253,7 +254,7 @@ func (c *copier) openTable(ctx context.Context, t *capture.Table) error {
 			return nil
 		}
 		c.update(func() { c.todo = append(c.todo, t) })
-		_ = sleep(ctx, 100*time.Millisecond)
+		pace.Sleep(ctx, 100*time.Millisecond)
 		return nil
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -182,7 +183,7 @@ func (g *Ingest) createSlot(ctx context.Context) (*capture.SlotSnapshot, error) 
 	within, created := context.WithCancel(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() {
-		for sleep(within, time.Second) == nil {
+		for pace.Sleep(within, time.Second) {
 			if what, err := g.o.Source.SlotWaits(within); err == nil && what != "" {
 				g.progress.update(func(s *Status) { s.Message = "the new replication slot waits for " + what })
 			}

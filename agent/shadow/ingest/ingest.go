@@ -22,6 +22,7 @@ import (
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -179,7 +180,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 			}
 		})
 		g.o.Log.Warn("capture failed; retrying", "error", err)
-		if sleep(ctx, wait.NextBackOff()) != nil {
+		if !pace.Sleep(ctx, wait.NextBackOff()) {
 			return nil
 		}
 	}
@@ -394,13 +395,4 @@ func (g *Ingest) matchTables(ctx context.Context, cat *capture.Catalog, st shado
 		}
 	}
 	return nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -199,7 +200,7 @@ func (l *limits) warnSyncStandby(slot capture.SlotState) {
 // watchStandbys warns of former primaries that retain WAL for the slot. It waits before the first query, because a
 // session begins right after a promotion, when synchronized copies of the slot have not advanced yet.
 func (l *limits) watchStandbys(ctx context.Context) {
-	for sleep(ctx, standbyInterval) == nil {
+	for pace.Sleep(ctx, standbyInterval) {
 		slot, err := l.o.Source.SlotState(ctx)
 		if err != nil {
 			continue
@@ -231,12 +232,15 @@ func (l *limits) pause(ctx context.Context) {
 	l.progress.update(func(s *Status) { s.State, s.Message = "paused", text })
 	l.o.Log.Error("initial copy exceeded the WAL budget; capture pauses, then copies every table again",
 		"budget_bytes", l.o.Budget, "pause", pause)
-	_ = sleep(ctx, pause)
+	pace.Sleep(ctx, pause)
 }
 
 // dropSlot retries until the session that used the slot has disconnected.
 func (l *limits) dropSlot(ctx context.Context) {
-	for pause := 100 * time.Millisecond; ctx.Err() == nil; pause = min(2*pause, 10*time.Second) {
+	if ctx.Err() != nil {
+		return
+	}
+	for range pace.Backoff(ctx, 100*time.Millisecond, 10*time.Second) {
 		slot, err := l.o.Source.SlotState(ctx)
 		if err == nil && slot.Exists {
 			err = l.o.Source.DropSlot(ctx)
@@ -246,7 +250,6 @@ func (l *limits) dropSlot(ctx context.Context) {
 			return
 		}
 		l.o.Log.Warn("replication slot could not be dropped; retrying", "error", err)
-		_ = sleep(ctx, pause)
 	}
 }
 
@@ -281,14 +284,14 @@ func (l *limits) waitForDisk(ctx context.Context) error {
 			s.State, s.Message = "paused", fmt.Sprintf("the disk of the data directory has %d MB left, less than the "+
 				"required %d MB; capture continues when there is space", free>>20, l.o.MinFree>>20)
 		})
-		if err := sleep(ctx, diskInterval); err != nil {
-			return err
+		if !pace.Sleep(ctx, diskInterval) {
+			return ctx.Err()
 		}
 	}
 }
 
 func (l *limits) watchDisk(ctx context.Context, end context.CancelCauseFunc) {
-	for sleep(ctx, diskInterval) == nil {
+	for pace.Sleep(ctx, diskInterval) {
 		if full, _, err := l.diskFull(false); err == nil && full {
 			end(errDiskFull)
 			return

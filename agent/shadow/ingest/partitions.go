@@ -7,6 +7,7 @@ import (
 
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -103,7 +104,7 @@ func (g *Ingest) Whole(ctx context.Context, tables []uint32) (waited bool, err e
 				"partitions or child tables were changed on the primary and are not captured yet").
 				WithHint("Try again; foreshadow.capture_status shows how far capture is.")
 		}
-		if sleep(ctx, partitionPoll) != nil {
+		if !pace.Sleep(ctx, partitionPoll) {
 			return waited, ctx.Err()
 		}
 	}
@@ -184,7 +185,7 @@ func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
 		case current: // a copy would have begun
 			return false
 		}
-		if sleep(ctx, partitionPoll) != nil {
+		if !pace.Sleep(ctx, partitionPoll) {
 			return false
 		}
 	}

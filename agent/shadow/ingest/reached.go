@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -13,8 +14,8 @@ const reachWait = 5 * time.Second
 // Reached waits until all commits up to a time are stored, and fails if capture does not get there soon. Otherwise a
 // repeated query could return different rows. Future times are rejected elsewhere.
 func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
-	began, pause, flushed := time.Now(), 20*time.Millisecond, false
-	for ; ; pause = min(2*pause, 250*time.Millisecond) {
+	began, flushed := time.Now(), false
+	for range pace.Backoff(ctx, 20*time.Millisecond, 250*time.Millisecond) {
 		s, stored := g.Status(), g.o.Store.Stored()
 		switch waited := time.Since(began); {
 		case s.State == stopped || at.After(began.Add(reachWait)): // a stopped database no longer changes
@@ -35,10 +36,8 @@ func (g *Ingest) Reached(ctx context.Context, at time.Time) error {
 			g.flush(ctx)
 		}
 		g.limits.measureSoon()
-		if err := sleep(ctx, pause); err != nil {
-			return err
-		}
 	}
+	return ctx.Err()
 }
 
 // flush makes the primary send the end of its WAL, which it may otherwise hold back for seconds.
@@ -52,8 +51,8 @@ func (g *Ingest) flush(ctx context.Context) {
 func (g *Ingest) CatchUp(ctx context.Context) error {
 	current, end := g.awaitPoll(), time.Now().Add(partitionWait)
 	for !current() && g.Status().State != stopped && time.Now().Before(end) {
-		if err := sleep(ctx, partitionPoll); err != nil {
-			return err
+		if !pace.Sleep(ctx, partitionPoll) {
+			return ctx.Err()
 		}
 	}
 	return nil

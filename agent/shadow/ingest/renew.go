@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -92,7 +93,7 @@ func (u *unstreamed) run(ctx context.Context) error {
 		if err := u.renewChanged(ctx); err != nil && ctx.Err() == nil {
 			u.o.Log.Warn("tables whose changes are not in the stream could not be read again; retrying", "error", err)
 		}
-		if sleep(ctx, u.o.Renew-time.Since(began)) != nil {
+		if !pace.Sleep(ctx, u.o.Renew-time.Since(began)) {
 			return ctx.Err()
 		}
 	}
@@ -152,7 +153,7 @@ func (u *unstreamed) inTurn(ctx context.Context, oids []uint32, read func(uint32
 		if u.pauseUntil.After(end) {
 			break
 		}
-		if sleep(ctx, time.Until(u.pauseUntil)) != nil {
+		if !pace.Sleep(ctx, time.Until(u.pauseUntil)) {
 			return ctx.Err()
 		}
 		began, before := time.Now(), u.waited.Load()
@@ -251,7 +252,7 @@ func (u *unstreamed) hold(ctx context.Context, lsn history.LSN) error {
 
 func (u *unstreamed) waitForStream(ctx context.Context, lsn history.LSN) error {
 	for u.progress.now().Received < lsn {
-		if sleep(ctx, 5*time.Millisecond) != nil {
+		if !pace.Sleep(ctx, 5*time.Millisecond) {
 			return ctx.Err()
 		}
 	}

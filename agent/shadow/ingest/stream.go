@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -141,7 +142,7 @@ func (g *Ingest) stream(ctx context.Context) error {
 		err := g.o.Source.Watch(ctx, g.o.Watch, unchanged,
 			func(c capture.Catalog) error { return g.catalogChanged(ctx, c) })
 		if capture.Disconnected(err) {
-			_ = sleep(ctx, shutdownDrain) // ctx ends with the stream
+			pace.Sleep(ctx, shutdownDrain) // ctx ends with the stream
 		}
 		return err
 	})
@@ -173,7 +174,7 @@ func (g *Ingest) confirm(ctx context.Context) error {
 		if pause = min(2*pause, quietConfirmInterval); lsn != last {
 			last, pause = lsn, confirmInterval
 		}
-		if sleep(ctx, pause) != nil {
+		if !pace.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
 	}
@@ -233,7 +234,7 @@ func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
 		if read() {
 			pause = readDelay
 		}
-		if sleep(ctx, pause) != nil {
+		if !pace.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
 		if read() || time.Since(began) >= batchDelay || backlog && q.waiting() == before {
@@ -376,8 +377,8 @@ func (g *Ingest) restart(ctx context.Context) error {
 			break
 		}
 		g.o.Store.SealSoon()
-		if err := sleep(ctx, confirmInterval); err != nil {
-			return err
+		if !pace.Sleep(ctx, confirmInterval) {
+			return ctx.Err()
 		}
 	}
 	return errRestart

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -110,10 +111,8 @@ func (c *Copy) Run(ctx context.Context, a *archive.Archive) {
 			c.Log.Warn("could not copy the history to object storage; retrying", "place", c.Store.String(),
 				"error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, c.Interval) {
 			return
-		case <-time.After(c.Interval):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/cluster/pace"
 )
 
 // Restore fetches the stored history into an empty archive directory, and reports whether there was any. It waits until
@@ -83,10 +84,8 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 			return nil, err
 		}
 		c.Log.Info("waiting before the history is restored", "place", c.Store.String(), "reason", err)
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, min(b.left, c.Interval)+time.Millisecond) {
 			return nil, ctx.Err()
-		case <-time.After(min(b.left, c.Interval) + time.Millisecond):
 		}
 	}
 }

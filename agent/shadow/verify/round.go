@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -179,19 +180,15 @@ var errBehind = errors.New("capture did not reach the primary's position in time
 // reading the tables was too slow.
 func (v *Verifier) waitForStream(ctx context.Context, lsn history.LSN) error {
 	began := time.Now()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for v.o.Reached() < lsn {
-		select {
-		case <-ctx.Done():
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(began) >= v.o.Hold/2 {
-				return errBehind
-			}
-			return ctx.Err()
-		case <-tick.C:
+	for range pace.Every(ctx, 10*time.Millisecond) {
+		if v.o.Reached() >= lsn {
+			return nil
 		}
 	}
-	return nil
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(began) >= v.o.Hold/2 {
+		return errBehind
+	}
+	return ctx.Err()
 }
 
 // compareTable compares a table's current piece with the shadow's rows.

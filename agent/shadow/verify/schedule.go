@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 )
 
@@ -66,16 +67,12 @@ func (v *Verifier) Run(ctx context.Context) error {
 		return nil
 	case <-v.o.Ready:
 	}
-	for wait := v.o.Delay; ; wait = v.o.Interval {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(wait):
-		}
+	for wait := v.o.Delay; pace.Sleep(ctx, wait); wait = v.o.Interval {
 		if err := v.verify(ctx, nil, true, func(history.Comparison) error { return nil }); err != nil && ctx.Err() == nil {
 			v.o.Log.Warn("shadow could not be compared with the primary", "error", err, "again_in", v.o.Interval)
 		}
 	}
+	return nil
 }
 
 func (v *Verifier) recordRun(all []history.Comparison, took time.Duration) {

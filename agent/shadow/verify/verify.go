@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -126,10 +127,8 @@ func (v *Verifier) verify(ctx context.Context, oids []uint32, unhurried bool, ea
 		if jobs = append(jobs[n:], again...); len(jobs) == 0 || rest == 0 {
 			continue
 		}
-		select {
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, rest) {
 			return ctx.Err()
-		case <-time.After(rest):
 		}
 	}
 	if oids == nil {

@@ -1,5 +1,5 @@
 // Package post sends JSON to URLs that the operator has named, which may be chats: changes of requests, the audit trail
-// and notices all go through it. It tries once, and Pauses says when its callers should try again.
+// and notices all go through it. JSON makes one attempt, and Retry repeats the attempts of any delivery.
 package post
 
 import (

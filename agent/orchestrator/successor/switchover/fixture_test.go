@@ -10,11 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // standby is a successor without a keeper.
@@ -162,7 +163,7 @@ func (p *pair) write(from int64) *writer {
 					_ = conn.Close(context.Background())
 					conn = nil
 				}
-				_ = sleep(ctx, 2*time.Millisecond)
+				pace.Sleep(ctx, 2*time.Millisecond)
 				continue
 			}
 			w.acknowledged = append(w.acknowledged, n)
@@ -205,7 +206,7 @@ func (p *pair) oneOf() {
 	}
 	p.until("clients write again", func() bool {
 		before := p.primary.Value(p.t, "postgres", "SELECT pg_current_wal_lsn()::text")
-		_ = sleep(p.t.Context(), 20*time.Millisecond)
+		pace.Sleep(p.t.Context(), 20*time.Millisecond)
 		return before != p.primary.Value(p.t, "postgres", "SELECT pg_current_wal_lsn()::text")
 	})
 	p.until("the other server follows", func() bool {
@@ -216,7 +217,7 @@ func (p *pair) oneOf() {
 
 func (p *pair) until(what string, is func() bool) {
 	p.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !is(); _ = sleep(p.t.Context(), 20*time.Millisecond) {
+	for end := time.Now().Add(2 * time.Minute); !is(); pace.Sleep(p.t.Context(), 20*time.Millisecond) {
 		if time.Now().After(end) {
 			p.t.Fatalf("timed out waiting until %s", what)
 		}

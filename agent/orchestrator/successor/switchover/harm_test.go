@@ -10,9 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/cluster/state"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/pace"
+	"foreshadow/cluster/state"
 )
 
 // set changes a setting of a server, from its next start on.
@@ -185,7 +186,7 @@ func TestRestartsAlways(t *testing.T) {
 			defer close(ended)
 			for ctx.Err() == nil {
 				_ = old.Start(context.WithoutCancel(ctx)) // fails where another start comes first
-				_ = sleep(ctx, 5*time.Millisecond)
+				pace.Sleep(ctx, 5*time.Millisecond)
 			}
 		}()
 		receipt, err := p.switcher.Execute(t.Context(), r)

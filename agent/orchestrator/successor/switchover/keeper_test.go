@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 )
 
@@ -50,7 +51,7 @@ func TestKeeper(t *testing.T) {
 	if err == nil {
 		building, built := context.WithCancel(ctx)
 		go func() {
-			for sleep(building, 200*time.Millisecond) == nil {
+			for pace.Sleep(building, 200*time.Millisecond) {
 				p.run("CHECKPOINT") // a backup begins with one, which is spread over minutes otherwise
 			}
 		}()

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -202,7 +203,7 @@ func (s *Switcher) executePatroni(ctx context.Context, p Plan) (string, error) {
 		if err == nil && m.Name == p.Name && m.State == "running" {
 			return fmt.Sprintf("Patroni made %s the primary", p.Name), nil
 		}
-		if sleep(ctx, 100*time.Millisecond) == nil {
+		if pace.Sleep(ctx, 100*time.Millisecond) {
 			continue
 		}
 		if m.Name == p.Name || m.State != "running" {

@@ -11,9 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"foreshadow/agent/postgres/conninfo"
-
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 )
 
 // forward promotes the successor and redirects the clients. Each step can be repeated after a crash.
@@ -69,8 +70,8 @@ func (w *attempt) promote(ctx context.Context) (*pgx.Conn, error) {
 		if err == nil {
 			return conn, nil
 		}
-		if e := sleep(ctx, 50*time.Millisecond); e != nil {
-			return nil, errors.Join(e, err)
+		if !pace.Sleep(ctx, 50*time.Millisecond) {
+			return nil, errors.Join(context.Cause(ctx), err)
 		}
 	}
 }
@@ -91,8 +92,8 @@ func (w *attempt) promoteOnce(ctx context.Context) (*pgx.Conn, error) {
 		if err == nil && !asked {
 			_, err = c.Command(ctx, "pg_ctl", "promote", "--no-wait", "--silent", "--pgdata="+c.Dir()).Output()
 		}
-		if err == nil {
-			err = sleep(ctx, pollEvery)
+		if err == nil && !pace.Sleep(ctx, pollEvery) {
+			err = context.Cause(ctx)
 		}
 		if err != nil {
 			_ = conn.Close(context.WithoutCancel(ctx))
@@ -140,8 +141,8 @@ func (w *attempt) allowWrites(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	for now := before; now == before; {
-		if err := sleep(ctx, pollEvery); err != nil {
-			return err
+		if !pace.Sleep(ctx, pollEvery) {
+			return context.Cause(ctx)
 		}
 		if err := conn.QueryRow(ctx, loaded).Scan(&now); err != nil {
 			return err
@@ -174,7 +175,7 @@ func (w *attempt) redirectClients(ctx context.Context) (err error) {
 		if err == nil {
 			return nil
 		}
-		_ = sleep(ctx, 200*time.Millisecond)
+		pace.Sleep(ctx, 200*time.Millisecond)
 	}
 	return fmt.Errorf("clients were not redirected to %s, because the command in successor.clients failed: %w", formatAddress(host, port), err)
 }
@@ -200,8 +201,8 @@ func (w *attempt) follow(ctx context.Context, conn *pgx.Conn) error {
 	}
 	for streams := false; err == nil && !streams; {
 		err = conn.QueryRow(ctx, "SELECT active FROM pg_replication_slots WHERE slot_name = $1", followerSlot).Scan(&streams)
-		if err == nil && !streams {
-			err = sleep(ctx, 20*time.Millisecond)
+		if err == nil && !streams && !pace.Sleep(ctx, 20*time.Millisecond) {
+			err = context.Cause(ctx)
 		}
 	}
 	if err != nil {

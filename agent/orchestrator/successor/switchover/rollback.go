@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -168,7 +169,7 @@ func (w *attempt) restartOld(ctx context.Context) error {
 		if last != nil {
 			w.s.o.Log.Error("the old primary does not start; trying again", "error", last)
 		}
-		_ = sleep(ctx, 200*time.Millisecond)
+		pace.Sleep(ctx, 200*time.Millisecond)
 	}
 }
 

@@ -10,9 +10,10 @@ import (
 	"syscall"
 	"time"
 
-	"foreshadow/agent/postgres/conninfo"
-
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 )
 
 // run runs a user-configured command in a shell. When ctx ends, it kills the command's process group.
@@ -60,7 +61,7 @@ func (w *attempt) releaseClients(ctx context.Context) error {
 		if answer := (*pgconn.PgError)(nil); err == nil || errors.As(err, &answer) { // a PgError means that it was not paused
 			return nil
 		}
-		if sleep(ctx, time.Second) != nil {
+		if !pace.Sleep(ctx, time.Second) {
 			break
 		}
 	}

@@ -9,11 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // begin is the first step that recovery would have to undo.
@@ -84,8 +85,8 @@ func (w *attempt) stopOld(ctx context.Context) error {
 		return fmt.Errorf("stop the primary with %s: %w", command, err)
 	}
 	for w.old.Running() {
-		if err := sleep(ctx, pollEvery); err != nil {
-			return err
+		if !pace.Sleep(ctx, pollEvery) {
+			return context.Cause(ctx)
 		}
 	}
 	return nil
@@ -148,8 +149,8 @@ func (w *attempt) replayed(ctx context.Context) error {
 		if !received && time.Since(began) > receiveTimeout {
 			return fmt.Errorf("the successor did not receive the end of the primary's WAL, at %s", w.j.Last.Checkpoint)
 		}
-		if err := sleep(ctx, pollEvery); err != nil {
-			return err
+		if !pace.Sleep(ctx, pollEvery) {
+			return context.Cause(ctx)
 		}
 	}
 }

@@ -9,11 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 const stepTimeout = 10 * time.Second
@@ -189,8 +190,8 @@ func (w *attempt) ready(ctx context.Context, conn *pgx.Conn) error {
 			return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is not ready: %s: %s", w.j.Plan.Name, items[i].Name,
 				items[i].Found).WithDetail("Needed: %s.", items[i].Needed)
 		}
-		if err := sleep(ctx, 250*time.Millisecond); err != nil {
-			return err
+		if !pace.Sleep(ctx, 250*time.Millisecond) {
+			return context.Cause(ctx)
 		}
 	}
 }
@@ -239,15 +240,6 @@ func (w *attempt) replace(ctx context.Context, conn *pgx.Conn) error {
 func (s *Switcher) enter(step string) {
 	s.o.Log.Info("switching over", "step", step)
 	s.at(step)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
 }
 
 func oneLine(text string) string {
