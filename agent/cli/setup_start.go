@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/pace"
 )
 
 // check checks the primary with the agent's settings and as the agent's OS user, which also detects unreadable files.
@@ -118,7 +119,7 @@ func (s *setup) wait(ctx context.Context) error {
 		return nil // the admin listener is disabled
 	}
 	said := ""
-	for tick := time.NewTicker(time.Second); ; {
+	for range pace.Every(ctx, time.Second) {
 		ready, why := readiness(ctx, "http://"+net.JoinHostPort(reachable(host), port)+"/readyz")
 		if ready {
 			return nil
@@ -130,12 +131,8 @@ func (s *setup) wait(ctx context.Context) error {
 			fmt.Fprintf(s.err, "The agent runs; waiting until it is ready: %s (Ctrl-C leaves it running)\n", why)
 			said = why
 		}
-		select {
-		case <-ctx.Done():
-			return errors.New("stopped waiting; the agent is still running, and /readyz reports when it is ready")
-		case <-tick.C:
-		}
 	}
+	return errors.New("not waited for; the agent goes on, and is ready when /readyz says so")
 }
 
 // readiness queries /readyz. why is empty if the agent does not respond.

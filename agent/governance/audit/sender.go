@@ -15,6 +15,8 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"foreshadow/agent/governance/evidence"
+	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/pace"
 )
 
 // receiver delivers records in order and returns how many were delivered. The rest are sent again.
@@ -56,18 +58,17 @@ func (s *sender) read() error {
 
 // run polls for entries and sends them, retrying with exponential backoff.
 func (s *sender) run(ctx context.Context) {
-	failed := func(err error, pause time.Duration) {
-		s.log.Warn("could not forward the audit trail", "behind", s.behind(), "again_in", pause, "error", err)
-	}
 	for ctx.Err() == nil {
-		more, _ := backoff.Retry(ctx, func() (bool, error) { return s.round(ctx) }, // fails only when ctx is canceled
-			backoff.WithBackOff(s.pauses), backoff.WithMaxElapsedTime(0), backoff.WithNotify(failed))
-		if more {
-			continue
-		}
-		select {
-		case <-time.After(s.pollInterval):
-		case <-ctx.Done():
+		more := false
+		post.Retry(ctx, s.pauses, nil, func() (delivered, done bool) {
+			var err error
+			if more, err = s.round(ctx); err != nil && ctx.Err() == nil {
+				s.log.Warn("could not forward the audit trail", "behind", s.behind(), "error", err)
+			}
+			return false, err == nil
+		})
+		if !more {
+			pace.Sleep(ctx, s.pollInterval)
 		}
 	}
 }
