@@ -114,7 +114,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		"certificates": a.watchCertificates, "password": a.renewPasswords, "webhook": newWebhook(a).run, "audit": a.audit.Run,
 		"notices": a.notices.Run, "successors": a.successors.run, "policies": a.runPolicies,
 		"snapshots": a.releaseSnapshots,
-		"logins":    func(ctx context.Context) error { return a.logins.follow(ctx, a.wire.End) },
+		"logins":    func(ctx context.Context) error { return a.logins.follow(ctx, a.wire.TerminateUser) },
 		"follow":    d.follow, "ready": a.announce, "history": a.importHistory,
 		"members": func(ctx context.Context) error { return d.bootstrap(ctx, a.options.Users) },
 	})

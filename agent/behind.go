@@ -23,7 +23,7 @@ var behindSQL string
 type shadowHistory struct{ *shadow.DB }
 
 // Behind returns the transactions committed after an LSN.
-func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.Behind, err error) {
+func (p shadowHistory) Behind(ctx context.Context, at history.LSN, most int) (b rehearse.LostTransactions, err error) {
 	log, err := p.Source(ctx, history.Ref{Name: "change_log", Unread: []string{"forecast_run", "surprise"}})
 	if err != nil {
 		return b, err

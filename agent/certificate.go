@@ -65,7 +65,7 @@ func CertificateFiles(s *config.Settings) (files []string) {
 // CheckCertificates describes each certificate that is unreadable, has expired or expires soon.
 func CheckCertificates(now time.Time, files []string) (findings []string) {
 	for _, file := range files {
-		end, err := raftnode.CertificateEnd(file)
+		end, err := raftnode.CertificateExpiry(file)
 		switch {
 		case err != nil:
 			findings = append(findings, err.Error())
@@ -91,7 +91,7 @@ func (a *Agent) watchCertificates(ctx context.Context) error {
 func (a *Agent) certificateSecondsLeft() float64 {
 	left := math.Inf(1)
 	for _, file := range CertificateFiles(a.settings) {
-		end, err := raftnode.CertificateEnd(file)
+		end, err := raftnode.CertificateExpiry(file)
 		if err != nil {
 			return 0
 		}

@@ -54,15 +54,15 @@ type database struct {
 // firstFile names the first database, which uses the top of the data directory and the unsuffixed slot name.
 const firstFile = "database"
 
-// First returns the first database recorded in a data directory, or "".
-func First(dir string) string {
+// FirstDatabase returns the first database recorded in a data directory, or "".
+func FirstDatabase(dir string) string {
 	name, _ := os.ReadFile(filepath.Join(dir, firstFile))
 	return string(name)
 }
 
 // first returns the database that the connection string named when the agent began to follow several.
 func first(s *config.Settings) string {
-	if name := First(s.Server.DataDir); name != "" && len(s.Source.Databases) > 0 {
+	if name := FirstDatabase(s.Server.DataDir); name != "" && len(s.Source.Databases) > 0 {
 		return name
 	}
 	return s.Source.Database()
@@ -119,8 +119,8 @@ func storedNames(s *config.Settings) (names []string) {
 	return names
 }
 
-// Kept reports whether the data directory holds the history of any database.
-func Kept(s *config.Settings) bool { return len(storedDirs(s)) > 0 }
+// HasHistory reports whether the data directory holds the history of any database.
+func HasHistory(s *config.Settings) bool { return len(storedDirs(s)) > 0 }
 
 var notInSlots = regexp.MustCompile(`[^a-z0-9_]`)
 
@@ -208,7 +208,7 @@ func (ds *databases) openCapture(d *database, o capture.Options) error {
 		return err
 	}
 	d.ingest, err = ingest.New(ingest.Options{Name: d.name, Source: source, Store: d.shadow, Budget: budget, MinFree: free,
-		LogFree: func(ctx context.Context) (int64, bool) { return d.sampler.LogFree(ctx) },
+		LogFree: func(ctx context.Context) (int64, bool) { return d.sampler.WALFree(ctx) },
 		Copies:  cap(ds.copying), Copying: ds.copying, Renew: s.Source.Renew, Changed: ds.mirror.Changed,
 		Gap:      func(g shadow.Gap) { ds.notify(gapNotice(g)) },
 		Handover: func(ctx context.Context, slot string) (capture.Handover, bool) { return ds.handover(ctx, slot) }, Log: ds.log})

@@ -85,7 +85,7 @@ func retryable(err error) bool {
 
 // enroll makes one attempt to register the members, whose passwords are replicated from then on. It is idempotent.
 func (d decisions) enroll(ctx context.Context, users []config.User) error {
-	if done, err := d.cluster.SetUp(ctx); err != nil || done {
+	if done, err := d.cluster.Bootstrapped(ctx); err != nil || done {
 		return errors.Join(err, d.firstPasswords(ctx, users))
 	}
 	g, err := genesis(users, d.requireActivation)
@@ -160,7 +160,7 @@ func (d decisions) dropUnknown(ctx context.Context) {
 	if _, frozen := d.cluster.Frozen(); frozen || len(unknown(d.cluster, built)) == 0 {
 		return
 	}
-	if known, err := d.cluster.SetUp(ctx); err != nil || !known { // the local state may lag until SetUp succeeds
+	if known, err := d.cluster.Bootstrapped(ctx); err != nil || !known { // the local state may lag until SetUp succeeds
 		return
 	}
 	for _, name := range unknown(d.cluster, built) {

@@ -31,7 +31,7 @@ import (
 var (
 	_ pgwire.Handler             = (*engine.Engine)(nil)
 	_ pgwire.Certifier           = authenticator{}
-	_ pgwire.Witness             = authenticator{}
+	_ pgwire.AuthFailureObserver = authenticator{}
 	_ engine.MirrorSession       = (*mirror.Session)(nil)
 	_ engine.Mirror              = mirrors{}
 	_ engine.Shadow              = shadows{}
@@ -121,12 +121,12 @@ func (s shadows) Moment(ctx context.Context, at history.AsOf) (history.AsOf, err
 	return s.DB.Moment(ctx, at)
 }
 
-// Whole waits until partitions and child tables are copied.
-func (s shadows) Whole(ctx context.Context, tables []uint32) (waited bool, err error) {
+// WaitForPartitions waits until partitions and child tables are copied.
+func (s shadows) WaitForPartitions(ctx context.Context, tables []uint32) (waited bool, err error) {
 	if s.ingest == nil {
 		return false, nil
 	}
-	return s.ingest.Whole(ctx, tables)
+	return s.ingest.WaitForPartitions(ctx, tables)
 }
 
 // Received returns the LSN that capture has reached.
@@ -137,17 +137,17 @@ func (s shadows) Received() history.LSN {
 	return s.ingest.Received()
 }
 
-// Even waits until the stream has passed the LSNs of new table copies.
-func (s shadows) Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
+// WaitConsistent waits until the stream has passed the LSNs of new table copies.
+func (s shadows) WaitConsistent(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
 	if s.ingest == nil {
 		return false, nil
 	}
-	return s.ingest.Even(ctx, tables, from)
+	return s.ingest.WaitConsistent(ctx, tables, from)
 }
 
-// Arrived waits until a new table is copied.
-func (s shadows) Arrived(ctx context.Context, oid uint32) bool {
-	return s.ingest != nil && s.ingest.Arrived(ctx, oid)
+// WaitForTable waits until a new table is copied.
+func (s shadows) WaitForTable(ctx context.Context, oid uint32) bool {
+	return s.ingest != nil && s.ingest.WaitForTable(ctx, oid)
 }
 
 // CatchUp waits until the shadow has the primary's current catalog.
@@ -236,7 +236,7 @@ func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
 	if lsn == 0 {
 		return s.DB.LSNAt(ctx, at) // returns the error
 	}
-	return lsn, s.Knows(history.AsOf{LSN: lsn, Time: at})
+	return lsn, s.CheckKnown(history.AsOf{LSN: lsn, Time: at})
 }
 
 // Relations returns the relations that store rows.

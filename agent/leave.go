@@ -13,9 +13,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Leave drops the agent's replication slots, which would otherwise retain WAL forever. The agent must be stopped. Leave
+// DropSlots drops the agent's replication slots, which would otherwise retain WAL forever. The agent must be stopped. Leave
 // fails if a successor exists, because its data is in the agent's data directory.
-func (a *Agent) Leave(ctx context.Context) error {
+func (a *Agent) DropSlots(ctx context.Context) error {
 	if left := a.successors.List(); len(left) > 0 {
 		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q still exists", left[0].Name)
 	}

@@ -85,7 +85,7 @@ func (l logins) SetVerifier(ctx context.Context, login engine.Login, verifier st
 		return sqlerr.New(sqlerr.InvalidParameterValue, "the password must come as a SCRAM-SHA-256 verifier").
 			WithHint("psql's \\password sends it in this form.")
 	}
-	if auth.Opens(verifier, "") {
+	if auth.Matches(verifier, "") {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "empty string is not a valid password")
 	}
 	if login.Account != "" {
@@ -148,7 +148,7 @@ func (l logins) migratePasswords(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginPollInterval)
 	defer cancel()
-	if _, err := l.SetUp(ctx); err != nil {
+	if _, err := l.Bootstrapped(ctx); err != nil {
 		return // retried later
 	}
 	_, log, err := l.All(ctx)

@@ -100,31 +100,31 @@ func (a *Agent) policyStates() map[string]int {
 }
 
 func (a *Agent) clusterMetrics() []metric {
-	figure := func(value func(cluster.Figures) float64) func(emitFunc) {
-		return func(to emitFunc) { to(value(a.cluster.Figures())) }
+	figure := func(value func(cluster.Metrics) float64) func(emitFunc) {
+		return func(to emitFunc) { to(value(a.cluster.Metrics())) }
 	}
 	return []metric{
 		agentMetric("foreshadow_cluster_leader_known_bool", "1 while the cluster has a known leader.",
 			func(to emitFunc) { to(boolValue(a.cluster.Leader() != "")) }),
 		agentMetric("foreshadow_cluster_leading_bool", "1 while this agent is the leader.",
-			figure(func(f cluster.Figures) float64 { return boolValue(f.Leading) })),
+			figure(func(f cluster.Metrics) float64 { return boolValue(f.Leading) })),
 		agentMetric("foreshadow_cluster_term", "Raft term, which increases with each election.",
-			figure(func(f cluster.Figures) float64 { return float64(f.Term) })),
+			figure(func(f cluster.Metrics) float64 { return float64(f.Term) })),
 		agentMetric("foreshadow_cluster_leader_silence_seconds", "Time since the last contact with the leader; 0 on the leader.",
-			figure(func(f cluster.Figures) float64 { return f.Silence.Seconds() })),
+			figure(func(f cluster.Metrics) float64 { return f.Silence.Seconds() })),
 		agentMetric("foreshadow_cluster_voting_agents", "Agents that vote.",
-			figure(func(f cluster.Figures) float64 { return float64(f.Agents) })),
+			figure(func(f cluster.Metrics) float64 { return float64(f.Agents) })),
 		agentMetric("foreshadow_cluster_open_requests", "Requests that wait for approvals or for their agent.",
-			figure(func(f cluster.Figures) float64 { return float64(f.Open) })),
+			figure(func(f cluster.Metrics) float64 { return float64(f.Open) })),
 		agentMetric("foreshadow_cluster_oldest_request_timestamp_seconds", "When the oldest request that is still open "+
 			"was proposed.",
-			func(to emitFunc) { to.at(a.cluster.Figures().Oldest) }),
+			func(to emitFunc) { to.at(a.cluster.Metrics().Oldest) }),
 		agentMetric("foreshadow_cluster_archived_requests", "Decided requests in the archive.",
-			figure(func(f cluster.Figures) float64 { return float64(f.Archived) })),
+			figure(func(f cluster.Metrics) float64 { return float64(f.Archived) })),
 		agentMetric("foreshadow_cluster_archive_whole_bool", "1 while this agent has the whole archive.",
-			figure(func(f cluster.Figures) float64 { return boolValue(f.ArchiveWhole) })),
+			figure(func(f cluster.Metrics) float64 { return boolValue(f.ArchiveWhole) })),
 		agentMetric("foreshadow_cluster_disk_full_bool", "1 while this agent cannot record decisions because its disk is full.",
-			figure(func(f cluster.Figures) float64 { return boolValue(f.DiskFull) })),
+			figure(func(f cluster.Metrics) float64 { return boolValue(f.DiskFull) })),
 		agentMetric("foreshadow_cluster_certificate_left_seconds", "Time until the first of the agent's certificates expires.",
 			func(to emitFunc) { to(a.certificateSecondsLeft()) }),
 		agentMetric("foreshadow_cluster_certificate_expiry_timestamp_seconds", "When each of the agent's certificates expires.",
@@ -139,7 +139,7 @@ func (a *Agent) clusterMetrics() []metric {
 // certificateExpiry emits the expiry times of the server, cluster and CA certificates.
 func (a *Agent) certificateExpiry(to emitFunc) {
 	for i, file := range CertificateFiles(a.settings) {
-		if end, err := raftnode.CertificateEnd(file); err == nil {
+		if end, err := raftnode.CertificateExpiry(file); err == nil {
 			to.at(end, []string{"clients", "agents", "authority"}[i])
 		}
 	}

@@ -54,8 +54,8 @@ func (a *Agent) open(ctx context.Context) error {
 // dir returns a path in the data directory.
 func (a *Agent) dir(name string) string { return filepath.Join(a.settings.Server.DataDir, name) }
 
-// Used reports whether an agent has ever used the data directory.
-func Used(dir string) bool {
+// DataDirUsed reports whether an agent has ever used the data directory.
+func DataDirUsed(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "lock"))
 	return err == nil
 }

@@ -76,7 +76,7 @@ func (l *orphanSlots) check(ctx context.Context, d *database, f *mirror.Found) {
 			warning = remains
 		}
 	}
-	d.ingest.Left("not captured: "+inactiveReason(f, d.name)+"; "+then, warning, retained)
+	d.ingest.NoteUncaptured("not captured: "+inactiveReason(f, d.name)+"; "+then, warning, retained)
 }
 
 // free drops a database's slot if it belongs to this shadow and due returns true. It returns the resulting slot state,
@@ -89,7 +89,7 @@ func (l *orphanSlots) free(
 		return slot, "", err
 	}
 	defer via.Close(context.WithoutCancel(ctx))
-	slot, own, err := ingest.LeftSlot(ctx, db, via)
+	slot, own, err := ingest.OrphanSlot(ctx, db, via)
 	if err != nil || !slot.Exists {
 		return slot, "", err
 	}

@@ -42,7 +42,7 @@ func (a *Agent) openPolicies() (err error) {
 		},
 		Act: a.act, Approve: a.cluster.ApproveByPolicy, Request: a.cluster.Request,
 		Requests: func(ctx context.Context) ([]state.Request, error) {
-			_, err := a.cluster.SetUp(ctx) // catches up with earlier decisions
+			_, err := a.cluster.Bootstrapped(ctx) // catches up with earlier decisions
 			return a.cluster.Recent(), err
 		},
 		Instances: a.cluster.Instances, Frozen: a.cluster.Frozen, Cluster: a.cluster.ClusterID, Log: a.log,
@@ -161,7 +161,7 @@ func (a *Agent) actor(ctx context.Context, r state.Request) (string, error) {
 
 // approver returns an approver of the request who is still a member of the same account.
 func (a *Agent) approver(_ context.Context, r state.Request) (string, error) {
-	for _, p := range r.Standing() {
+	for _, p := range r.ActiveApprovals() {
 		if m, ok := a.cluster.Member(p.Login); ok && m.Account == p.Account && m.Person == p.Person {
 			return p.Login, nil
 		}

@@ -23,13 +23,13 @@ import (
 
 func (a *Agent) openSnapshots() (err error) {
 	a.databases.snapshots, err = snapshots.New(snapshots.Options{Dir: a.dir("evidence"), Exports: a.dir("exports"),
-		Agent: a.settings.Cluster.ID, Refusals: a.audit.List, Sparing: a.instances.SparingDisk, Log: a.log,
+		Agent: a.settings.Cluster.ID, Refusals: a.audit.List, Sparing: a.instances.WithDiskGuard, Log: a.log,
 		Source: func(name string) (snapshots.Source, error) {
 			d, err := a.databases.lookup(name)
 			if err != nil {
 				return snapshots.Source{}, err
 			}
-			return snapshots.Source{Shadow: d.shadow, Reached: d.ingest.Reached, Complete: d.ingest.Complete,
+			return snapshots.Source{Shadow: d.shadow, Reached: d.ingest.Reached, Complete: d.ingest.WaitForAllTables,
 				LeftOut: func() string { return d.ingest.Status().LeftOut },
 				Schema: func(context.Context) (string, error) {
 					s, err := a.mirror.SchemaDump(name)
@@ -54,7 +54,7 @@ const releaseInterval = 10 * time.Minute
 // reinitialized or the request was resolved as failed.
 func (a *Agent) releaseSnapshots(ctx context.Context) error {
 	held := func() (ids []uint64, err error) {
-		known, err := a.cluster.SetUp(ctx)
+		known, err := a.cluster.Bootstrapped(ctx)
 		if err == nil && !known {
 			err = sqlerr.New(sqlerr.CannotConnectNow, "the cluster has not been set up yet")
 		}
@@ -126,7 +126,7 @@ func (p planner) planDrop(q *state.Propose, name string) (any, error) {
 	q.Base = p.node.Versions(q.Kind, q.Target)
 	r, err := snapshotNamed(p.node, name)
 	q.Target.Source = r.Target.Source
-	return snapshots.Dropping{Drop: name, Database: r.Target.Source, Request: r.ID}, err
+	return snapshots.DropPlan{Drop: name, Database: r.Target.Source, Request: r.ID}, err
 }
 
 // snapshotNamed returns the request that created a snapshot on this agent.

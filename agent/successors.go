@@ -40,7 +40,7 @@ func successorsDir(s *config.Settings) string {
 // RevivePrimary restarts a promoted successor after a host reboot or crash. Applications are waiting for it, so call it
 // before New and before anything else that can be slow or fail.
 func RevivePrimary(ctx context.Context, s *config.Settings, log *slog.Logger) {
-	if !Used(s.Server.DataDir) {
+	if !DataDirUsed(s.Server.DataDir) {
 		return
 	}
 	locked, err := lock(s.Server.DataDir)

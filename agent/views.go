@@ -127,7 +127,7 @@ func private[T any](items func() []T, source func(T) string, row func(T, visibil
 		for _, item := range items() {
 			about := source(item)
 			if _, asked := known[about]; !asked {
-				if known[about], err = login.Knows(ctx, about); err != nil {
+				if known[about], err = login.MaySeeDatabase(ctx, about); err != nil {
 					return nil, err
 				}
 			}
@@ -175,10 +175,10 @@ func (v views) captureLine(d *database, explained bool) []any {
 		if stored.Problem != nil {
 			messages = append(messages, "the history cannot be copied to the object storage: "+stored.Problem.Error())
 		}
-		if err := d.shadow.Unsealed(); err != nil {
+		if err := d.shadow.SealError(); err != nil {
 			messages = append(messages, "the primary retains WAL because changes cannot be written to the segments: "+err.Error())
 		}
-		if err := d.shadow.Checkpointed(); err != nil {
+		if err := d.shadow.CheckpointError(); err != nil {
 			messages = append(messages, "the history's segments keep growing because no checkpoint can be written: "+err.Error())
 		}
 		if d.lake != nil && d.lake.Problem() != nil {
@@ -201,7 +201,7 @@ func (v views) captureLine(d *database, explained bool) []any {
 }
 
 func (v views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {
-	told, err := login.Told(ctx, v.cluster.Requests()...)
+	told, err := login.Redact(ctx, v.cluster.Requests()...)
 	for _, r := range told {
 		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
 			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.cluster.Missing(r.ID)),
@@ -215,7 +215,7 @@ func (v views) audit(ctx context.Context, login engine.Login) (rows [][]any, err
 	member, entries := login.Account != "", v.cluster.Audit()
 	shown := map[uint64]bool{0: true}
 	if !member {
-		told, err := login.Told(ctx, v.cluster.Requests()...)
+		told, err := login.Redact(ctx, v.cluster.Requests()...)
 		if err != nil {
 			return nil, err
 		}

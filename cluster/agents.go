@@ -105,7 +105,7 @@ func (l *link) voters() (n int) {
 func (l *link) maintainMembership(ctx context.Context) {
 	said := ""
 	every(ctx, 250*time.Millisecond, func() {
-		if !l.raft.Leading() {
+		if !l.raft.IsLeader() {
 			return
 		}
 		problem := ""

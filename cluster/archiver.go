@@ -31,7 +31,7 @@ func (k *archiver) run(ctx context.Context) {
 	next := time.Now().Add(snapshotEvery)
 	defer k.snapshot()
 	every(ctx, 250*time.Millisecond, func() {
-		if k.link.raft.Leading() && time.Now().After(k.write) {
+		if k.link.raft.IsLeader() && time.Now().After(k.write) {
 			if err := k.shrink(ctx); err != nil && ctx.Err() == nil {
 				k.write = time.Now().Add(archiveRetryDelay)
 				k.link.log.Debug("could not archive old decisions", "error", err)
@@ -67,7 +67,7 @@ func (k *archiver) snapshot() {
 // shrink submits the archiving commands that are due, one page at a time.
 func (k *archiver) shrink(ctx context.Context) error {
 	for ctx.Err() == nil {
-		c := readState(k.link.fsm, (*state.State).Upkeep)
+		c := readState(k.link.fsm, (*state.State).NextMaintenance)
 		if c == nil {
 			return nil
 		}

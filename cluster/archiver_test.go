@@ -52,7 +52,7 @@ func TestArchive(t *testing.T) {
 		r, err := back.VerifyAudit(wait(t))
 		return err == nil && r.OK && len(r.Agree) == 2
 	})
-	if r, err := back.Request(1); err != nil || r.Phase != state.Executed || len(r.Standing()) != 2 {
+	if r, err := back.Request(1); err != nil || r.Phase != state.Executed || len(r.ActiveApprovals()) != 2 {
 		t.Errorf("request 1: %+v %v", r, err)
 	}
 	if got := back.Requests(); len(got) != 3 || got[1].Phase != state.Pending || len(back.Recent()) != 1 {
@@ -88,7 +88,7 @@ func TestSnapshotOfNews(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil })
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil })
 	k := archiver{link: n.link, pages: n.fsm.pages}
 	for _, want := range []int{1, 1, 2} {
 		if want == 2 {
@@ -120,7 +120,7 @@ func TestReaderFillsNoDisk(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil })
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil })
 	long, refused := strings.Repeat("x", 250_000), 0
 	for range 40 {
 		q := createRequest("analyst", "nq", "")

@@ -39,7 +39,7 @@ func TestLeaderDiesBetweenApprovals(t *testing.T) {
 	approve(t, c.nodes[rest[1]], "alice", r.ID)
 	c.crash(old)
 	got, err := c.nodes[rest[0]].Show(wait(t), r.ID)
-	if err != nil || len(got.Standing()) != 1 {
+	if err != nil || len(got.ActiveApprovals()) != 1 {
 		t.Fatalf("after the crash: %+v %v", got, err)
 	}
 	_, err = c.nodes[rest[1]].Approve(wait(t), "alice", r.ID, r.Hash)

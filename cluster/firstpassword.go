@@ -36,8 +36,8 @@ func secondHalf(r *state.Request) string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(h.Sum(nil))[:halfSize])
 }
 
-// SetUp reports whether the cluster has been bootstrapped, according to the leader.
-func (n *Node) SetUp(ctx context.Context) (bool, error) {
+// Bootstrapped reports whether the cluster has been bootstrapped, according to the leader.
+func (n *Node) Bootstrapped(ctx context.Context) (bool, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return false, err
 	}

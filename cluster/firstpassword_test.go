@@ -25,7 +25,7 @@ func TestFirstPassword(t *testing.T) {
 			half[by] = approve(t, n, by, r.ID).Half
 		}
 		verifier, err := n.Verifier(wait(t), "carol")
-		if err != nil || !auth.Opens(verifier, half["alice"]+half["bob"]) || len(half["alice"]+half["bob"]) != 25 {
+		if err != nil || !auth.Matches(verifier, half["alice"]+half["bob"]) || len(half["alice"]+half["bob"]) != 25 {
 			t.Fatalf("%d: halves %q open %q: %v", i, half, verifier, err)
 		}
 		again, err := n.Show(wait(t), r.ID)
@@ -51,7 +51,7 @@ func TestFirstPassword(t *testing.T) {
 		}
 		half[by] = r.Half
 	}
-	if verifier, err := n.Verifier(wait(t), "carol"); err != nil || !auth.Opens(verifier, half["alice"]+half["bob"]) {
+	if verifier, err := n.Verifier(wait(t), "carol"); err != nil || !auth.Matches(verifier, half["alice"]+half["bob"]) {
 		t.Errorf("after signed approvals, halves %q open %q: %v", half, verifier, err)
 	}
 }

@@ -161,7 +161,7 @@ func (l *link) behind(ctx context.Context, q rpcRequest) error {
 	switch {
 	case q.Ask == askRead:
 		return l.noAnswer(ctx, false)
-	case l.raft.Full():
+	case l.raft.DiskFull():
 		return sqlerr.New(sqlerr.TransactionUnknown, "the decision was made, but this agent cannot apply it: its disk is full").
 			WithHint("Free space in its data-dir, and do not repeat the statement.")
 	}
@@ -187,12 +187,12 @@ func (l *link) askOnce(ctx context.Context, q rpcRequest) (rpcReply, error) {
 	var a rpcReply
 	leader := l.raft.Leader()
 	switch {
-	case l.raft.Leading() || leader == l.id:
+	case l.raft.IsLeader() || leader == l.id:
 		a = l.handleRPC(ctx, l.id, q)
 	case leader == "":
 		return a, raftnode.ErrNotLeader
 	default:
-		ctx, cancel := l.raft.Under(ctx, leader)
+		ctx, cancel := l.raft.WhileLeader(ctx, leader)
 		defer cancel()
 		var err error
 		if a, err = l.ask(ctx, leader, q); err != nil && !errors.Is(err, raftnode.ErrUnknown) {
@@ -292,12 +292,12 @@ func (l *link) handleRPC(ctx context.Context, from string, q rpcRequest) rpcRepl
 	m, in := l.member(from)
 	switch {
 	case in || from == l.id || q.Ask == askIndex:
-	case !l.raft.Leading(): // an agent that has just lost its disk knows no members
+	case !l.raft.IsLeader(): // an agent that has just lost its disk knows no members
 		return rpcReply{Problem: problemNotLeader}
 	default:
 		return rpcReply{Problem: problemBad, Text: fmt.Sprintf("agent %q is not in the cluster", from)}
 	}
-	if q.Relay && !l.raft.Leading() {
+	if q.Relay && !l.raft.IsLeader() {
 		return l.relay(ctx, q)
 	}
 	switch q.Ask {
@@ -346,7 +346,7 @@ func problemOf(err error) string {
 // commit timestamps a command and commits it, if this agent is the leader. After a long idle period it first advances
 // the replicated clock in steps of at most state.MaxJump.
 func (l *link) commit(ctx context.Context, e state.Envelope) (state.Result, uint64, error) {
-	if !l.raft.Leading() {
+	if !l.raft.IsLeader() {
 		return state.Result{}, 0, raftnode.ErrNotLeader
 	}
 	now, err := l.stamp(ctx)
@@ -381,7 +381,7 @@ func (l *link) write(ctx context.Context, e state.Envelope) (state.Result, uint6
 func (l *link) commitTicks(ctx context.Context) {
 	due := func(now state.Millis) bool { return readState(l.fsm, func(s *state.State) bool { return s.Due(now) }) }
 	every(ctx, 250*time.Millisecond, func() {
-		if !l.raft.Leading() || !due(l.now()) {
+		if !l.raft.IsLeader() || !due(l.now()) {
 			return
 		}
 		if now, err := l.stamp(ctx); err != nil || !due(now) { // confirm with the other agents' clocks

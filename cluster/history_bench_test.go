@@ -75,7 +75,7 @@ func requestOf(r *replica, id uint64) (q state.Request, refusal *state.Refusal) 
 
 // keep does what the leader and Raft do now and then.
 func (h *history) keep() {
-	for c := readState(h.fsm, (*state.State).Upkeep); c != nil; c = readState(h.fsm, (*state.State).Upkeep) {
+	for c := readState(h.fsm, (*state.State).NextMaintenance); c != nil; c = readState(h.fsm, (*state.State).NextMaintenance) {
 		h.write(c)
 	}
 }

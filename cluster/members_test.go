@@ -277,7 +277,7 @@ func TestOneAgentOfRelease1(t *testing.T) {
 	delete(c.version, "agent-3")
 	c.start("agent-3")
 	eventually(t, func() bool { _, err := n.Propose(wait(t), p); return err == nil })
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil })
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil })
 	c.crash("agent-3") // nobody has to be asked any more
 	propose(t, n, p)
 }
@@ -318,7 +318,7 @@ func TestTimeIsSetRight(t *testing.T) {
 	q.TTL = state.Millis(time.Hour.Milliseconds())
 	r := propose(t, n, q)
 	// A write under way would be first seen after the jump, and the hour would count from there.
-	eventually(t, func() bool { return readState(n.link.fsm, (*state.State).Upkeep) == nil })
+	eventually(t, func() bool { return readState(n.link.fsm, (*state.State).NextMaintenance) == nil })
 	n.link.now() // as it is looked at all the time
 	c.clock.Store(int64(61 * time.Minute))
 	phase(t, n, r.ID, state.Expired)

@@ -6,8 +6,8 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Figures holds the cluster metrics of one agent.
-type Figures struct {
+// Metrics holds the cluster metrics of one agent.
+type Metrics struct {
 	Open         int       // requests waiting for approval or execution
 	Oldest       time.Time // proposal time of the oldest open request, or zero
 	Archived     uint64    // decided requests in the archive
@@ -20,8 +20,8 @@ type Figures struct {
 	Agents  int           // number of voters
 }
 
-// Figures returns the current metrics.
-func (n *Node) Figures() (f Figures) {
+// Metrics returns the current metrics.
+func (n *Node) Metrics() (f Metrics) {
 	var old state.Mark
 	var oldest state.Millis
 	n.fsm.read(func(s *state.State) {
@@ -32,8 +32,8 @@ func (n *Node) Figures() (f Figures) {
 		f.Oldest = oldest.Time()
 	}
 	missing, _ := n.fsm.pages.Gap(old)
-	f.Archived, f.ArchiveWhole, f.DiskFull = old.Requests, missing == 0, n.link.raft.Full()
-	f.Leading, f.Term, f.Silence = n.link.raft.Standing()
+	f.Archived, f.ArchiveWhole, f.DiskFull = old.Requests, missing == 0, n.link.raft.DiskFull()
+	f.Leading, f.Term, f.Silence = n.link.raft.Status()
 	f.Agents = n.link.voters()
 	return f
 }

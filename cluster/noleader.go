@@ -16,7 +16,7 @@ func (l *link) noLeaderError() error {
 	case l.raft.Expired():
 		return fail("Renew the certificate or its CA certificate. A restart is not needed.",
 			"this agent's cluster certificate has expired")
-	case l.raft.Full():
+	case l.raft.DiskFull():
 		return fail("Free space in that agent's data-dir. Queries are not affected.", "the disk of this agent is full")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -89,7 +89,7 @@ func TestPolicyWaitsForUpgrade(t *testing.T) {
 	if _, err := n.Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return readState(n.fsm, (*state.State).Upkeep) == nil }) // a command of version 2
+	eventually(t, func() bool { return readState(n.fsm, (*state.State).NextMaintenance) == nil }) // a command of version 2
 	for _, p := range []state.Propose{
 		policyRequest(state.CreatePolicy, 1, time.Now()),
 		{By: "alice", Kind: state.SwitchOver, Target: state.Target{Name: "next"}},

@@ -82,7 +82,7 @@ func (w *worker) claimAndExecute(ctx context.Context, r state.Request) {
 	if err != nil || (r.Phase != state.Executing && r.Phase != state.Indeterminate) {
 		return
 	}
-	if refusal := readState(n.fsm, func(s *state.State) *state.Refusal { return s.Proven(&r) }); refusal != nil {
+	if refusal := readState(n.fsm, func(s *state.State) *state.Refusal { return s.VerifyApprovals(&r) }); refusal != nil {
 		log.Error("refusing to execute a claimed request whose approvals cannot be verified", "error", refusal)
 		return
 	}

@@ -159,7 +159,7 @@ func (c *troubled) strike(f fault) {
 		c.revive()
 	case transfer:
 		for i := range 3 {
-			if n := c.node(i, false); n.link.raft.Leading() {
+			if n := c.node(i, false); n.link.raft.IsLeader() {
 				_ = n.link.raft.Drop(wait(c.t), n.id) // a leader that is to drop itself only hands over
 				return
 			}

@@ -149,7 +149,7 @@ func due(r state.Request, m move) (do, by string) {
 
 // standingOf gives who has approved a request, by account.
 func standingOf(r state.Request) (by [2]string) {
-	for _, a := range r.Standing() {
+	for _, a := range r.ActiveApprovals() {
 		by[slices.Index(genesis.Accounts[:], a.Account)] = a.Login
 	}
 	return by

@@ -105,7 +105,7 @@ func checkPromises(t *testing.T, s *state.State) {
 		if r.Policy != 0 { // the one that two people approved before
 			r = requests[r.Policy]
 		}
-		if a := r.Standing(); r.Fence != 0 && (len(a) != 2 || a[0].Account == a[1].Account || a[0].Person == a[1].Person ||
+		if a := r.ActiveApprovals(); r.Fence != 0 && (len(a) != 2 || a[0].Account == a[1].Account || a[0].Person == a[1].Person ||
 			a[0].Hash != r.Hash || a[1].Hash != r.Hash || max(a[0].Index, a[1].Index) > r.Fence) {
 			t.Errorf("request %d was claimed at %d with the approvals %+v", id, r.Fence, a)
 		}

@@ -58,7 +58,7 @@ func (l *link) stamp(ctx context.Context) (state.Millis, error) {
 		switch {
 		case most:
 			return max(median, l.pace.extrapolate(before)), nil
-		case ctx.Err() != nil || !l.raft.Leading():
+		case ctx.Err() != nil || !l.raft.IsLeader():
 			return 0, raftnode.ErrNotLeader
 		}
 	}

@@ -20,9 +20,9 @@ type TimeColumn struct {
 	First, Last               time.Time
 }
 
-// ColumnWish requests a column's extreme values. With Length, it requests the extreme text lengths instead; with
+// ColumnRequest requests a column's extreme values. With Length, it requests the extreme text lengths instead; with
 // OnlyNulls, only the NULL count.
-type ColumnWish struct {
+type ColumnRequest struct {
 	Name              string
 	Length, OnlyNulls bool
 }
@@ -31,7 +31,7 @@ type ColumnWish struct {
 // for none. Daily is the running maximum at the end of each day (UTC) from Start, by the rows' creation time. It is
 // empty without a created-at column.
 type ColumnUse struct {
-	ColumnWish
+	ColumnRequest
 	Nulls    int64
 	Min, Max float64
 	Start    time.Time

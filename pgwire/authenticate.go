@@ -16,8 +16,8 @@ import (
 // maxDelay is the time added to StartupTimeout for throttling delays.
 const maxDelay = 10 * time.Second
 
-// Witness may be implemented by a Handler. Refused is called for each failed authentication.
-type Witness interface {
+// AuthFailureObserver may be implemented by a Handler. Refused is called for each failed authentication.
+type AuthFailureObserver interface {
 	Refused(user, remote string)
 }
 

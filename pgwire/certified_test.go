@@ -123,11 +123,11 @@ func TestEnd(t *testing.T) {
 	t.Parallel()
 	s, engine := serve(t, nil)
 	c := pgxConn(t, dsn(s, "sslmode=require"))
-	s.End("bob")
+	s.TerminateUser("bob")
 	if _, err := c.Exec(context.Background(), "rows 1"); err != nil {
 		t.Fatal(err)
 	}
-	s.End("alice")
+	s.TerminateUser("alice")
 	if _, err := c.Exec(context.Background(), "rows 1"); err == nil || !strings.Contains(err.Error(), sqlerr.AdminShutdown) {
 		t.Errorf("after the end: %v", err)
 	}
@@ -159,7 +159,7 @@ func TestEndAmidSignIn(t *testing.T) {
 	var s *pgwire.Server
 	ready := make(chan struct{})
 	s, _ = serve(t, func(o *pgwire.Options) {
-		o.Handler = changing{o.Handler, func(user string) { <-ready; s.End(user) }}
+		o.Handler = changing{o.Handler, func(user string) { <-ready; s.TerminateUser(user) }}
 	})
 	close(ready)
 	if out, err := psql(t, dsn(s, "sslmode=require"), "-c", "rows 1"); err == nil || !strings.Contains(out, "its login has changed") {

@@ -7,8 +7,8 @@ var (
 	errTerminated = sqlerr.New(sqlerr.AdminShutdown, "terminating connection due to administrator command")
 )
 
-// End terminates the connections of a user whose login was changed or dropped, even during a statement.
-func (s *Server) End(user string) {
+// TerminateUser terminates the connections of a user whose login was changed or dropped, even during a statement.
+func (s *Server) TerminateUser(user string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.keys {

@@ -32,7 +32,7 @@ func (c *conn) establish(ctx context.Context) error {
 	if err := c.admit(m); err != nil {
 		return err
 	}
-	c.server.register(c) // before authentication, so that End misses no connection
+	c.server.register(c) // before authentication, so that TerminateUser misses no connection
 	if err := c.authenticate(early); err != nil {
 		return err
 	}

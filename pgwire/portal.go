@@ -124,7 +124,7 @@ func (c *client) run(ctx context.Context, p *portal, limit int64) (suspended boo
 	}
 	if limit > 0 && sent == limit {
 		p.suspended = true
-		result.Rest(p.rows)
+		result.Pause(p.rows)
 		return true, nil
 	}
 	c.complete(p, sent)

@@ -9,7 +9,7 @@ import (
 )
 
 // SignIn checks a password received outside the protocol, such as from a web form, with the same verifiers, throttling
-// and reporting of failures. It returns the verifier, like ByPassword.
+// and reporting of failures. It returns the verifier, like PasswordVerifier.
 func (s *Server) SignIn(ctx context.Context, user, password, remote string) (verifier string, err error) {
 	log := s.o.Log.With("user", user, "remote", remote)
 	source := "form " + auth.Source(remote) // separate key: a proxy shares its address with local clients
@@ -24,10 +24,10 @@ func (s *Server) SignIn(ctx context.Context, user, password, remote string) (ver
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-	if verifier, err = s.ByPassword(ctx, user); err != nil {
+	if verifier, err = s.PasswordVerifier(ctx, user); err != nil {
 		return "", err
 	}
-	if !s.auth.Opens(user, verifier, password) {
+	if !s.auth.Matches(user, verifier, password) {
 		s.throttle.Failed(source, user, time.Now())
 		log.Warn("password authentication failed", "known", verifier != "")
 		s.refused(user, remote)
@@ -37,8 +37,8 @@ func (s *Server) SignIn(ctx context.Context, user, password, remote string) (ver
 	return verifier, nil
 }
 
-// ByPassword returns the verifier of a login that needs only a password, and "" for any other login.
-func (s *Server) ByPassword(ctx context.Context, user string) (verifier string, err error) {
+// PasswordVerifier returns the verifier of a login that needs only a password, and "" for any other login.
+func (s *Server) PasswordVerifier(ctx context.Context, user string) (verifier string, err error) {
 	if verifier, err = s.o.Handler.Verifier(ctx, user); err != nil {
 		s.o.Log.Error("cannot look up a login", "error", err)
 		return "", sqlerr.New(sqlerr.CannotConnectNow, "logins cannot be checked at the moment")
@@ -55,7 +55,7 @@ var errTooManyFailed = sqlerr.New(sqlerr.InvalidAuthorization, "too many failed 
 	WithHint("Try again in some minutes.")
 
 func (s *Server) refused(user, remote string) {
-	if w, ok := s.o.Handler.(Witness); ok {
+	if w, ok := s.o.Handler.(AuthFailureObserver); ok {
 		w.Refused(user, remote)
 	}
 }

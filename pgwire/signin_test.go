@@ -25,7 +25,7 @@ func TestSignIn(t *testing.T) {
 	var refused []string
 	s, _ := serve(t, func(o *pgwire.Options) { o.Handler = witness{o.Handler, &refused} })
 	by, err := s.SignIn(t.Context(), "alice", password, "192.0.2.1:1")
-	if now, _ := s.ByPassword(t.Context(), "alice"); err != nil || by == "" || by != now {
+	if now, _ := s.PasswordVerifier(t.Context(), "alice"); err != nil || by == "" || by != now {
 		t.Errorf("the password gives %q, %v", by, err)
 	}
 	for _, user := range []string{"alice", "mallory", "alice", "alice"} {

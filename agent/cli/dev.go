@@ -90,7 +90,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 	if c.DataDir == "" {
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 		defer cancel()
-		if left := a.Leave(leaving); left != nil {
+		if left := a.DropSlots(leaving); left != nil {
 			remove = func() {}
 			fmt.Fprintf(t.err, "kept %s, as the primary may still need it: %v\nTo continue, run: foreshadow dev --source ... --data-dir %s\n",
 				dir, left, dir)
@@ -175,7 +175,7 @@ func ownSlot(dir, usual string) (string, error) {
 		return strings.TrimSpace(string(name)), nil
 	case !errors.Is(err, os.ErrNotExist):
 		return "", err
-	case agent.Used(filepath.Join(dir, devAgent)):
+	case agent.DataDirUsed(filepath.Join(dir, devAgent)):
 		return usual, nil
 	}
 	return usual + "_dev_" + strings.ToLower(rand.Text()[:8]), nil

@@ -33,7 +33,7 @@ func (f inboxFlags) inbox(database string) (string, error) {
 	dir := agent.Inbox(s, database)
 	if _, err := os.Stat(dir); err != nil {
 		dir = agent.Inbox(s, "")
-		if first := agent.First(s.Server.DataDir); first != "" && database != "" && database != first {
+		if first := agent.FirstDatabase(s.Server.DataDir); first != "" && database != "" && database != first {
 			return "", sqlerr.New(sqlerr.UndefinedObject, "the agent does not follow a database %q", database).
 				WithHint("Name another one with --database; the first is %q.", first)
 		}
@@ -48,7 +48,7 @@ func (f inboxFlags) inbox(database string) (string, error) {
 
 // agentDir returns the agent's data directory. For foreshadow dev, that is a subdirectory of dir.
 func agentDir(dir string) string {
-	if below := filepath.Join(dir, devAgent); agent.Used(below) && !agent.Used(dir) {
+	if below := filepath.Join(dir, devAgent); agent.DataDirUsed(below) && !agent.DataDirUsed(dir) {
 		return below
 	}
 	return dir

@@ -77,7 +77,7 @@ func configuredDatabases(s config.Source) []string {
 // firstStart rejects a primary that cannot be captured, before any data is stored. It does nothing on later starts,
 // which must not depend on the primary. An unreachable primary causes only a warning.
 func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logger) error {
-	if agent.Kept(&c.Settings) {
+	if agent.HasHistory(&c.Settings) {
 		return nil
 	}
 	names := configuredDatabases(c.Source)

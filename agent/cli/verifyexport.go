@@ -28,7 +28,7 @@ The exit status is 0 if the export is valid, 1 if it is not, and 2 if that canno
 // Run prints the result on one line.
 func (c verifyExportCommand) Run(ctx context.Context, t terminal) error {
 	m, err := c.judge(ctx)
-	var unjudged *evidence.Unjudged
+	var unjudged *evidence.Inconclusive
 	switch {
 	case errors.As(err, &unjudged):
 		fmt.Fprintln(t.out, "cannot judge:", err)
@@ -42,7 +42,7 @@ func (c verifyExportCommand) Run(ctx context.Context, t terminal) error {
 }
 
 func (c verifyExportCommand) judge(ctx context.Context) (m *evidence.Manifest, err error) {
-	w := evidence.Wanted{After: c.After}
+	w := evidence.Requirements{After: c.After}
 	if c.Key != "" {
 		if w.Keys, err = evidence.ReadKeys(c.Key); err != nil {
 			return nil, err

@@ -16,12 +16,12 @@ import (
 	"foreshadow/sql/session"
 )
 
-// Door authenticates logins and opens sessions, as for wire protocol clients.
-type Door interface {
+// Authenticator authenticates logins and opens sessions, as for wire protocol clients.
+type Authenticator interface {
 	// SignIn checks a password. Failures are delayed and audited. On success it returns the same value as ByPassword.
 	SignIn(ctx context.Context, user, password, remote string) (verifier string, err error)
-	// ByPassword returns a string that changes with the login's password, or "" if a password alone is not sufficient.
-	ByPassword(ctx context.Context, user string) (verifier string, err error)
+	// PasswordVerifier returns a string that changes with the login's password, or "" if a password alone is not sufficient.
+	PasswordVerifier(ctx context.Context, user string) (verifier string, err error)
 	Connect(ctx context.Context, s session.Startup) (session.Session, error)
 }
 
@@ -30,7 +30,7 @@ type Door interface {
 type Options struct {
 	Addr      string
 	TLS       *tls.Config
-	Door      Door
+	Door      Authenticator
 	Databases func() []string
 	Log       *slog.Logger
 }

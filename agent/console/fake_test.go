@@ -48,7 +48,7 @@ func (f *fake) SignIn(_ context.Context, user, password, _ string) (string, erro
 	return "of " + password, nil
 }
 
-func (f *fake) ByPassword(_ context.Context, user string) (string, error) {
+func (f *fake) PasswordVerifier(_ context.Context, user string) (string, error) {
 	if p := f.passwords[user]; p != "" {
 		return "of " + p, nil
 	}

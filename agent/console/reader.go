@@ -29,7 +29,7 @@ type reader struct {
 var settings = map[string]string{"application_name": "foreshadow console", "TimeZone": "UTC", "DateStyle": "ISO",
 	"IntervalStyle": "postgres", "default_transaction_read_only": "on", "statement_timeout": "20s"}
 
-func open(ctx context.Context, door Door, user, database, remote string, tls bool) (*reader, error) {
+func open(ctx context.Context, door Authenticator, user, database, remote string, tls bool) (*reader, error) {
 	s, err := door.Connect(ctx, session.Startup{User: user, Database: database, Params: settings, Remote: remote, TLS: tls})
 	if err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ func (s *Server) visitor(w http.ResponseWriter, r *http.Request) (who visit, ok 
 		who, ok = s.visits.find(cookie.Value, time.Now())
 	}
 	if ok {
-		verifier, err := s.o.Door.ByPassword(r.Context(), who.user)
+		verifier, err := s.o.Door.PasswordVerifier(r.Context(), who.user)
 		if err != nil {
 			s.fail(w, r, frame{}, err)
 			return who, false

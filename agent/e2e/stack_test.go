@@ -174,9 +174,9 @@ func (r realShadow) Query(ctx context.Context, q history.Query) (result.Rows, er
 	return r.Shadow.Query(ctx, q)
 }
 
-func (r realShadow) Together(ctx context.Context, do func(func(history.Query) (result.Rows, error)) error) error {
+func (r realShadow) InSnapshot(ctx context.Context, do func(func(history.Query) (result.Rows, error)) error) error {
 	r.loans.Add(1)
-	return r.Shadow.Together(ctx, do)
+	return r.Shadow.InSnapshot(ctx, do)
 }
 
 func connect(t *testing.T, e *engine.Engine, user string) session.Session {

@@ -322,7 +322,7 @@ func catalogHash(o Options) string {
 // removeGeneration removes a generation of an earlier run, and stops its server if that is still running.
 func removeGeneration(ctx context.Context, o Options, dir string) {
 	if s, err := postgres.Open(serverOptions(o, dir, false)); err == nil {
-		if err := s.EndStray(ctx); err != nil {
+		if err := s.StopOrphan(ctx); err != nil {
 			o.Log.Warn("could not stop the catalog server of an earlier run", "error", err)
 		}
 	}

@@ -132,8 +132,8 @@ func (s *Session) Execute(
 	return r.start()
 }
 
-// Later registers a statement without preparing it. Check prepares it in the round trip of its first execution.
-func (s *Session) Later(sql string, oids []uint32) (name string) {
+// PrepareLazily registers a statement without preparing it. Check prepares it in the round trip of its first execution.
+func (s *Session) PrepareLazily(sql string, oids []uint32) (name string) {
 	s.wire.mu.Lock()
 	defer s.wire.mu.Unlock()
 	st := &statement{sql: sql, name: s.nextName("s"), oids: oids, epoch: -1, later: true}

@@ -66,7 +66,7 @@ func (h hostBackend) create(ctx context.Context, c *InstanceConfig, _ func(strin
 // createLocal creates a server on this host. Except for plan-only instances, it is configured for bulk loading.
 func createLocal(ctx context.Context, c *InstanceConfig, to local.Options) (server, error) {
 	if to.Light = c.DataSeed.Fidelity == fidelityPlan; !to.Light {
-		to.Settings = inside.Loading(to.Settings, c.InstanceSize.Memory)
+		to.Settings = inside.BulkLoadSettings(to.Settings, c.InstanceSize.Memory)
 	}
 	s, err := local.Create(ctx, to)
 	if err != nil { // a nil *Server must not become a non-nil interface
@@ -113,7 +113,7 @@ func (k *kubernetesBackend) client(c *InstanceConfig) (*kubernetes.Cluster, erro
 	if c.Kubernetes == nil {
 		return all, nil
 	}
-	return all.In(c.Kubernetes.Namespace), nil
+	return all.InNamespace(c.Kubernetes.Namespace), nil
 }
 
 // place adds the instance's placement to a plan. The volume is 25% larger than max_size, because writes continue until

@@ -161,7 +161,7 @@ func requireLocal(i *instance) error {
 }
 
 // Copy copies a ready instance to a separate server, which Release removes. Run Copy and all work on the copy under
-// SparingDisk. The same applies to Restore and Rebuild.
+// WithDiskGuard. The same applies to Restore and Rebuild.
 func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, error) {
 	original, i, err := o.useLocal(ctx, name)
 	if err != nil {

@@ -96,8 +96,8 @@ func (o *Options) requireDiskSpace(least int64) error {
 		WithHint("Free disk space or drop another instance.")
 }
 
-// SparingDisk runs do and cancels its context when disk space runs low.
-func (o *Orchestrator) SparingDisk(ctx context.Context, do func(context.Context) error) error {
+// WithDiskGuard runs do and cancels its context when disk space runs low.
+func (o *Orchestrator) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
 	return withWatchdog(ctx, func() error { return o.opts.requireDiskSpace(0) }, do)
 }
 

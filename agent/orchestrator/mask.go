@@ -175,7 +175,7 @@ func (b *build) maskDump(dump []byte) []byte {
 	}
 	for i, e := range entries {
 		closed, ok := e.Closed()
-		if ok && b.config.DataSeed.Fidelity != fidelityPlan && !b.masker.Secures(e.SQL, b.code) {
+		if ok && b.config.DataSeed.Fidelity != fidelityPlan && !b.masker.PreservesPolicy(e.SQL, b.code) {
 			e = closed
 			b.deniedPolicies = append(b.deniedPolicies, e.Title())
 		}
@@ -192,7 +192,7 @@ func (b *build) maskProperties(d restore.Database) restore.Database {
 		return d
 	}
 	setting := func(name, value string) string {
-		if slices.ContainsFunc(b.policies, func(p string) bool { return masking.GoesBy(p, b.code, name) }) {
+		if slices.ContainsFunc(b.policies, func(p string) bool { return masking.ReadsSetting(p, b.code, name) }) {
 			return value
 		}
 		return m.Setting(name, value)

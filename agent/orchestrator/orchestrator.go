@@ -155,7 +155,7 @@ func (o *Options) schemaDir(name string) string { return o.dataDir(name) + ".sch
 // socketDir returns an instance's socket directory. It is stable across restarts and short enough for a socket path.
 func (o *Options) socketDir(name string) string {
 	dir := filepath.Join(o.Dir, "run", name)
-	if len(dir) <= local.LongestSocketDir {
+	if len(dir) <= local.MaxSocketDirLength {
 		return dir
 	}
 	return filepath.Join("/tmp", fmt.Sprintf("fspi-%x", sha256.Sum256([]byte(o.dataDir(name))))[:24])

@@ -41,7 +41,7 @@ func TestSparesDisk(t *testing.T) {
 	session := enter(t, o, "original", "postgres")
 	query(t, session, "BEGIN READ WRITE; DELETE FROM children")
 	full.Store(true)
-	err = o.SparingDisk(within(t), func(ctx context.Context) error {
+	err = o.WithDiskGuard(within(t), func(ctx context.Context) error {
 		_, err := o.Restore(ctx, "original", "sleep 60")
 		return err
 	})

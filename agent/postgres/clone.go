@@ -24,15 +24,15 @@ func (s *Server) Clone(dir string) error {
 func everything(string) bool { return true }
 
 // CloneFiles copies the data directory of a running server, except for its WAL. Call it between pg_backup_start and
-// pg_backup_stop, then complete the copy with CloneLog.
+// pg_backup_stop, then complete the copy with CloneWAL.
 func (s *Server) CloneFiles(dir string) error {
 	return s.copyFiles(dir, func(path string) bool {
 		return path != "postmaster.pid" && path != "postmaster.opts" && !strings.HasPrefix(path, "pg_wal/")
 	})
 }
 
-// CloneLog adds the WAL and the backup label from pg_backup_stop to a copy.
-func (s *Server) CloneLog(dir, label string) error {
+// CloneWAL adds the WAL and the backup label from pg_backup_stop to a copy.
+func (s *Server) CloneWAL(dir, label string) error {
 	if err := os.WriteFile(filepath.Join(dir, "backup_label"), []byte(label), 0o600); err != nil {
 		return err
 	}

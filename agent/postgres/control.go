@@ -169,7 +169,7 @@ func (c *Control) Command(ctx context.Context, tool string, args ...string) *exe
 }
 
 // Run runs a tool, which is killed with its children when ctx ends, and also when the agent dies. An error includes the
-// end of its output. The working directory is dir, so that EndInside finds leftover processes after a crash.
+// end of its output. The working directory is dir, so that KillProcessesIn finds leftover processes after a crash.
 func (c *Control) Run(ctx context.Context, dir, tool string, env []string, args ...string) error {
 	cmd := command(context.Background(), c.BinDir(), c.account, tool, args)
 	cmd.Dir, cmd.Env = dir, append(cmd.Env, env...)

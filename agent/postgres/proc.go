@@ -42,8 +42,8 @@ func readLock(dir string) (pid int, started time.Time, status string) {
 	return pid, started, status
 }
 
-// EndStray stops a server that an earlier run left running in the data directory.
-func (s *Server) EndStray(ctx context.Context) error {
+// StopOrphan stops a server that an earlier run left running in the data directory.
+func (s *Server) StopOrphan(ctx context.Context) error {
 	pid, _ := readLockFile(s.opts.Dir)
 	if pid == 0 {
 		return nil

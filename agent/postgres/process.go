@@ -34,7 +34,7 @@ func (s *Server) Start(ctx context.Context) error {
 	if s.proc != nil && s.proc.running() {
 		return errors.New("server is already running")
 	}
-	if err := s.EndStray(ctx); err != nil {
+	if err := s.StopOrphan(ctx); err != nil {
 		return err
 	}
 	restrictPermissions(s.opts.Dir)

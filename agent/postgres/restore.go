@@ -59,8 +59,8 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 	return Open(o)
 }
 
-// EndInside kills leftover processes, such as a restore command, whose working directory is dir.
-func EndInside(dir string) {
+// KillProcessesIn kills leftover processes, such as a restore command, whose working directory is dir.
+func KillProcessesIn(dir string) {
 	links, _ := filepath.Glob("/proc/[0-9]*/cwd")
 	for _, link := range links {
 		if cwd, err := os.Readlink(link); err != nil || cwd != dir {

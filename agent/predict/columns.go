@@ -51,8 +51,8 @@ const kindKey = "integer_key"
 func (s samples) capacities(object string, c *change.Column) []columnUse {
 	var out []columnUse
 	add := func(kind, unit string, bound float64, falls bool) {
-		wish := forecast.ColumnWish{Name: c.Name, Length: kind == "text_length", OnlyNulls: kind == "not_null"}
-		out = append(out, columnUse{forecast.ColumnUse{ColumnWish: wish}, object, kind, unit, bound, falls})
+		wish := forecast.ColumnRequest{Name: c.Name, Length: kind == "text_length", OnlyNulls: kind == "not_null"}
+		out = append(out, columnUse{forecast.ColumnUse{ColumnRequest: wish}, object, kind, unit, bound, falls})
 	}
 	if _, key := s.recent(series.KeyLast.Of(object)); key {
 		add(kindKey, "ids", math.Inf(1), false)
@@ -91,10 +91,10 @@ func (r *reader) columnUses(ctx context.Context, in samples, rel change.Relation
 		return m.uses, nil
 	}
 	var found []columnUse
-	var wishes []forecast.ColumnWish
+	var wishes []forecast.ColumnRequest
 	for i := range rel.Columns {
 		for _, u := range in.capacities(rel.Schema+"."+rel.Name+"."+rel.Columns[i].Name, &rel.Columns[i]) {
-			found, wishes = append(found, u), append(wishes, u.ColumnWish)
+			found, wishes = append(found, u), append(wishes, u.ColumnRequest)
 		}
 	}
 	uses, err := r.o.Store.ColumnUses(ctx, rel.OID, wishes, m.created)
@@ -177,7 +177,7 @@ func (b *bounds) columns(ctx context.Context, t *table) error {
 		}
 		l := forecast.Limit{Kind: u.kind, Object: u.object, Unit: u.unit, Note: atBound}
 		if value < bound {
-			ask := limits.Ask{Kind: u.kind, Object: u.object, Unit: u.unit, Max: bound + lift(s.Values)}
+			ask := limits.Resource{Kind: u.kind, Object: u.object, Unit: u.unit, Max: bound + lift(s.Values)}
 			var err error
 			if l, err = b.reach(ask, s, len(s.Values), value); err != nil {
 				return err

@@ -126,7 +126,7 @@ func (s *cutStore) RowCount(ctx context.Context, oid uint32) (int64, error) {
 	return int64(rows), err
 }
 
-func (*cutStore) ColumnUses(context.Context, uint32, []forecast.ColumnWish, string) ([]forecast.ColumnUse, error) {
+func (*cutStore) ColumnUses(context.Context, uint32, []forecast.ColumnRequest, string) ([]forecast.ColumnUse, error) {
 	return nil, nil
 }
 

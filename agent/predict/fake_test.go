@@ -108,7 +108,7 @@ func (f *fake) DailyCounts(_ context.Context, oid uint32, _ string) (time.Time, 
 
 func (f *fake) RowCount(_ context.Context, oid uint32) (int64, error) { return f.of(oid).rows, nil }
 
-func (f *fake) ColumnUses(_ context.Context, oid uint32, wishes []forecast.ColumnWish,
+func (f *fake) ColumnUses(_ context.Context, oid uint32, wishes []forecast.ColumnRequest,
 	_ string) ([]forecast.ColumnUse, error) {
 	var out []forecast.ColumnUse
 	for _, w := range wishes {
@@ -116,7 +116,7 @@ func (f *fake) ColumnUses(_ context.Context, oid uint32, wishes []forecast.Colum
 		if !ok {
 			u.Min, u.Max = math.NaN(), math.NaN()
 		}
-		u.ColumnWish = w
+		u.ColumnRequest = w
 		out = append(out, u)
 	}
 	return out, nil

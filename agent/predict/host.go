@@ -18,7 +18,7 @@ func (b *bounds) disk() error {
 	if !ok || !known {
 		return nil
 	}
-	ask := limits.Ask{Kind: "disk", Object: "host", Unit: "bytes", Max: total}
+	ask := limits.Resource{Kind: "disk", Object: "host", Unit: "bytes", Max: total}
 	l, err := b.space(ask, series.HostDiskFree.Name, series.HostDiskTotal.Name, free)
 	if err == nil && l.Note == tooLittle && !slices.ContainsFunc(b.ids(), ofTablespace) {
 		s := b.filled(total - free)
@@ -31,7 +31,7 @@ func (b *bounds) disk() error {
 // ofTablespace reports whether id is the free space series of a tablespace's disk.
 func ofTablespace(id string) bool {
 	measure, object, _ := series.Parse(id)
-	return measure == series.HostDiskFree && object != "" && object != series.LogDisk
+	return measure == series.HostDiskFree && object != "" && object != series.WALDisk
 }
 
 // filled estimates the history of disk usage from the current usage, assuming that only tables grew.
@@ -55,7 +55,7 @@ func (b *bounds) filled(used float64) forecast.Series {
 }
 
 // space forecasts when a disk will be full, from the series of its free space and of its size, which may have grown.
-func (b *bounds) space(ask limits.Ask, id, size string, free float64) (forecast.Limit, error) {
+func (b *bounds) space(ask limits.Resource, id, size string, free float64) (forecast.Limit, error) {
 	s := b.weekly(id, mean, func(week []float64) float64 { return week[len(week)-1] }, 1)
 	for i := range s.Values {
 		total := valueBefore(b.series[size], s.Start.Add(time.Duration(i+1)*day))
@@ -84,7 +84,7 @@ func (b *bounds) otherDisks() error {
 		if !ok || !known {
 			continue
 		}
-		l, err := b.space(limits.Ask{Kind: "disk", Object: object, Unit: "bytes", Max: total}, id, size, free)
+		l, err := b.space(limits.Resource{Kind: "disk", Object: object, Unit: "bytes", Max: total}, id, size, free)
 		if err != nil {
 			return err
 		}
@@ -96,13 +96,13 @@ func (b *bounds) otherDisks() error {
 // busiest forecasts when peak hours will exhaust connections, CPU and memory.
 func (b *bounds) busiest(loads []forecast.Result) error {
 	for _, g := range []struct {
-		limits.Ask
+		limits.Resource
 		series, most string // most names the series of the maximum
 	}{
-		{limits.Ask{Kind: "connections", Object: "server", Unit: "connections"}, series.DBConnections.Name,
+		{limits.Resource{Kind: "connections", Object: "server", Unit: "connections"}, series.DBConnections.Name,
 			series.DBMaxConnections.Name},
-		{limits.Ask{Kind: "cpu", Object: "host", Unit: "share", Max: 1}, series.HostCPU.Name, ""},
-		{limits.Ask{Kind: "memory", Object: "host", Unit: "bytes"}, series.HostMemoryUsed.Name,
+		{limits.Resource{Kind: "cpu", Object: "host", Unit: "share", Max: 1}, series.HostCPU.Name, ""},
+		{limits.Resource{Kind: "memory", Object: "host", Unit: "bytes"}, series.HostMemoryUsed.Name,
 			series.HostMemoryTotal.Name},
 	} {
 		now, ok := b.recent(g.series)
@@ -116,7 +116,7 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 		if g.Kind == "connections" {
 			near = resultOf(loads, g.series)
 		}
-		l, err := b.busy(g.Ask, g.series, now, near)
+		l, err := b.busy(g.Resource, g.series, now, near)
 		if err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 
 // busy forecasts when the peak hours of a series will reach a maximum. near is an optional load forecast, which is more
 // precise within its horizon.
-func (b *bounds) busy(ask limits.Ask, id string, now float64, near *forecast.Result) (forecast.Limit, error) {
+func (b *bounds) busy(ask limits.Resource, id string, now float64, near *forecast.Result) (forecast.Limit, error) {
 	s := b.weekly(id, slices.Max, secondHighest, 4)
 	l, err := b.reach(ask, s, count(s.Values), now)
 	if err != nil {

@@ -47,7 +47,7 @@ func (b *bounds) ownKey(object string) error {
 // sample, the key's history is derived from the table's.
 func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Limit, error) {
 	id := series.KeyLast.Of(object)
-	ask := limits.Ask{Kind: "sequence", Object: object, Unit: "ids"}
+	ask := limits.Resource{Kind: "sequence", Object: object, Unit: "ids"}
 	used := forecast.Series{ID: id, Start: b.at, Step: day, Values: []float64{0}}
 	if t := b.volumes.tableOf(object); t != nil {
 		if b.volumes.named(t.relation) != nil { // the key of a partitioned table is listed as a sequence

@@ -105,7 +105,7 @@ func compareDates(a, b time.Time) int {
 
 // reach forecasts when a series will reach a maximum. With fewer than minDays known values, it reports only the current
 // value.
-func (b *bounds) reach(ask limits.Ask, s forecast.Series, known int, now float64) (forecast.Limit, error) {
+func (b *bounds) reach(ask limits.Resource, s forecast.Series, known int, now float64) (forecast.Limit, error) {
 	known, s.Values = known-b.back, s.Values[:max(len(s.Values)-b.back, 0)]
 	if known < minDays {
 		return forecast.Limit{Kind: ask.Kind, Object: ask.Object, Unit: ask.Unit, Current: now, Max: ask.Max,

@@ -128,7 +128,7 @@ func (b *bounds) sizes() error {
 			}
 			s := b.amountOf(t, k.Measure)
 			s.Values = scale(s.Values, 1/k.per)
-			l, err := b.reach(limits.Ask{Kind: k.kind, Object: t.relation, Unit: k.unit, Max: k.max}, s, len(s.Values), now)
+			l, err := b.reach(limits.Resource{Kind: k.kind, Object: t.relation, Unit: k.unit, Max: k.max}, s, len(s.Values), now)
 			if err != nil {
 				return err
 			}

@@ -32,7 +32,7 @@ type Store interface {
 	TimeColumns(ctx context.Context, oid uint32) ([]forecast.TimeColumn, error)
 	DailyCounts(ctx context.Context, oid uint32, column string) (time.Time, []float64, error)
 	RowCount(ctx context.Context, oid uint32) (int64, error)
-	ColumnUses(ctx context.Context, oid uint32, w []forecast.ColumnWish, created string) ([]forecast.ColumnUse, error)
+	ColumnUses(ctx context.Context, oid uint32, w []forecast.ColumnRequest, created string) ([]forecast.ColumnUse, error)
 	ChangeCounts(ctx context.Context, since time.Time, bucket time.Duration) ([]forecast.ChangeBucket, error)
 	SaveRun(ctx context.Context, run forecast.Run) (int64, error)
 	Thin(ctx context.Context, now time.Time) error // removes samples that are no longer needed

@@ -117,7 +117,7 @@ func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast
 	if err != nil {
 		return p, err
 	}
-	ask := limits.Ask{Object: s.Object, Unit: s.Unit, Max: t.Max}
+	ask := limits.Resource{Object: s.Object, Unit: s.Unit, Max: t.Max}
 	if t.Of != "" {
 		whole, known := in.last(t.Of)
 		if !known {
@@ -164,7 +164,7 @@ func (in *inputs) sum(ids []string) (sum forecast.Series, err error) {
 }
 
 // reachByHour handles loads. It uses the hourly forecast within its horizon, and the growth of peak hours beyond it.
-func (in *inputs) reachByHour(b *bounds, ask limits.Ask, s forecast.Series, hours *forecast.Result) (forecast.Limit,
+func (in *inputs) reachByHour(b *bounds, ask limits.Resource, s forecast.Series, hours *forecast.Result) (forecast.Limit,
 	error) {
 	unknown := forecast.Limit{Object: ask.Object, Unit: ask.Unit, Max: ask.Max, Note: tooLittle}
 	now, known := in.recent(s.ID)
@@ -183,7 +183,7 @@ func (in *inputs) reachByHour(b *bounds, ask limits.Ask, s forecast.Series, hour
 
 // reachByDay handles amounts. It uses the stored forecast, which may be nil, within its horizon, and the model beyond
 // it.
-func (b *bounds) reachByDay(ask limits.Ask, s forecast.Series, stored *forecast.Fan) (forecast.Limit, error) {
+func (b *bounds) reachByDay(ask limits.Resource, s forecast.Series, stored *forecast.Fan) (forecast.Limit, error) {
 	last := lastKnown(s.Values)
 	far, err := b.reach(ask, s, count(s.Values), last)
 	if err != nil {

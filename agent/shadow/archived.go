@@ -35,14 +35,14 @@ func (d *DB) SealSoon() { d.archive.SealSoon() }
 // Seal writes all stored changes to the archive.
 func (d *DB) Seal() error { return d.archive.Seal() }
 
-// Unsealed returns the error of the last seal, if any.
-func (d *DB) Unsealed() error { return d.archive.Unsealed() }
+// SealError returns the error of the last seal, if any.
+func (d *DB) SealError() error { return d.archive.SealError() }
 
 // Checkpoint writes a consistent snapshot of the whole shadow to the archive.
 func (d *DB) Checkpoint(ctx context.Context) error { return d.archive.Checkpoint(ctx) }
 
-// Checkpointed returns the error of the last archive checkpoint, if any.
-func (d *DB) Checkpointed() error { return d.archive.Problem() }
+// CheckpointError returns the error of the last archive checkpoint, if any.
+func (d *DB) CheckpointError() error { return d.archive.CheckpointError() }
 
 // archived implements archive.Source.
 type archived struct{ d *state }

@@ -63,7 +63,7 @@ func TestAsOf(t *testing.T) {
 	// RENAME COLUMN b TO bb
 	insert(shape("old", renamed), 50, "5", "5")
 	//
-	d.Looked(table.Mark{LSN: 54, Time: stamp(54)})
+	d.CatalogPolled(table.Mark{LSN: 54, Time: stamp(54)})
 	// RENAME TO new
 	if err := d.Reshape(t.Context(), shape("new", renamed), &table.Filter{LSN: 57, Xmin: 57, Xmax: 57},
 		table.Mark{LSN: 57, Time: stamp(57)}); err != nil {

@@ -29,7 +29,7 @@ func TestMomentsAsNumbers(t *testing.T) {
 		counts[2] != 1 {
 		t.Errorf("daily counts from %v: %v, %v", start, counts, err)
 	}
-	u, err := d.ColumnUses(t.Context(), 7, []forecast.ColumnWish{{Name: "update_count"}}, "createat")
+	u, err := d.ColumnUses(t.Context(), 7, []forecast.ColumnRequest{{Name: "update_count"}}, "createat")
 	if err != nil || len(u) != 1 || len(u[0].Daily) != 3 || u[0].Daily[2] != 3 {
 		t.Errorf("column uses: %+v, %v", u, err)
 	}

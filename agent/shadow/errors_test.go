@@ -78,7 +78,7 @@ func TestFarDates(t *testing.T) {
 	if c, err := d.TimeColumns(t.Context(), 7); err != nil || len(c) != 1 || c[0].Future != 2 {
 		t.Errorf("time columns: %+v, %v", c, err)
 	}
-	if u, err := d.ColumnUses(t.Context(), 7, []forecast.ColumnWish{{Name: "day"}}, "day"); err != nil || len(u) != 1 {
+	if u, err := d.ColumnUses(t.Context(), 7, []forecast.ColumnRequest{{Name: "day"}}, "day"); err != nil || len(u) != 1 {
 		t.Errorf("column uses: %+v, %v", u, err)
 	}
 }

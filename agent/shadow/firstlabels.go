@@ -17,7 +17,7 @@ func (d labels) NoteLabels(_ context.Context, now change.Labels) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var known change.Labels
-	first := firstLabels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{}, Written: map[uint32]uint32{}}
+	first := firstLabels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.ContainerType{}, Written: map[uint32]uint32{}}
 	for key, to := range map[string]any{"labels": &known.Texts, "composites": &known.Made, "first": &first} {
 		if _, err := d.readMeta(key, to); err != nil {
 			return err

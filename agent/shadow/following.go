@@ -42,8 +42,8 @@ type State struct {
 	Tables                map[uint32]TableState
 }
 
-// Shown returns the LSN of the last transaction visible to readers.
-func (d stream) Shown() history.LSN {
+// VisibleLSN returns the LSN of the last transaction visible to readers.
+func (d stream) VisibleLSN() history.LSN {
 	d.mu.Read()
 	defer d.mu.Unlock()
 	return d.stored.Last()
@@ -266,13 +266,13 @@ func (d stream) SetLogged(_ context.Context, oid uint32, logged bool) error {
 	})
 }
 
-// Recognize detects relations that reuse the OID of an earlier table, which happens after OID wraparound or after the
+// DetectReusedOIDs detects relations that reuse the OID of an earlier table, which happens after OID wraparound or after the
 // primary was restored to an earlier state. Readers of the new relation must not see the earlier table's data, so the
 // relation starts a new history. A table that returns under one of its former names continues its history.
 //
 // copied lists the tables captured from WAL. back is true if the primary was restored, so that a different name is not
-// a rename. If an OID was reused, Recognize waits for any large transaction to end.
-func (d stream) Recognize(ctx context.Context, copied, others []*change.Relation, back bool) error {
+// a rename. If an OID was reused, DetectReusedOIDs waits for any large transaction to end.
+func (d stream) DetectReusedOIDs(ctx context.Context, copied, others []*change.Relation, back bool) error {
 	all := slices.Concat(copied, others)
 	var found []int
 	d.mu.Read()
@@ -297,7 +297,7 @@ func (d stream) Recognize(ctx context.Context, copied, others []*change.Relation
 			}
 		}
 		clear(d.known)
-		if err := d.transact(func() error { t.Succeed(i < len(copied)); return nil }); err != nil {
+		if err := d.transact(func() error { t.ReuseOID(i < len(copied)); return nil }); err != nil {
 			return err
 		}
 		d.log.Warn("a table reuses the OID of an earlier table and starts a new history", "table",
@@ -315,7 +315,7 @@ func (d *state) reusesOID(rel *change.Relation, copied, back bool) bool {
 	case t.Dropped == 0:
 		return back
 	}
-	return copied || !t.Succeeded()
+	return copied || !t.OIDReused()
 }
 
 // Note sets the note that foreshadow.tables shows for a table.

@@ -131,7 +131,7 @@ func TestWrongClocks(t *testing.T) {
 	if at := d.confirmed(); at.Before(day(4)) || at.After(day(5)) {
 		t.Errorf("the last commit was on day 4, and it counts as %s", at)
 	}
-	d.Looked(table.Mark{LSN: 71, Time: day(6)})
+	d.CatalogPolled(table.Mark{LSN: 71, Time: day(6)})
 	if at := d.confirmed(); !at.Equal(day(6)) {
 		t.Errorf("the catalog was seen on day 6, and it counts as %s", at)
 	}
@@ -194,7 +194,7 @@ func TestLostExpires(t *testing.T) {
 	load(t, d, &numbers, 1)
 	put(t, d, 10, change.Change{Op: change.Update, Relation: items(), After: row("1", "c", "3")})
 	put(t, d, 50) // a transaction without changes counts, and no segment has it
-	d.Looked(table.Mark{LSN: 50, Time: stamp(50)})
+	d.CatalogPolled(table.Mark{LSN: 50, Time: stamp(50)})
 	published("")
 	put(t, d, 60, change.Change{Op: change.Insert, Relation: &numbers, After: row("60", "0")})
 	check := func(when string, readable bool, rows, changes string) {

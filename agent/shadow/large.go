@@ -28,7 +28,7 @@ func (d *state) externalize(w *archive.ValueWriter, rel *change.Relation, row []
 	err error) {
 	for i := range row {
 		v := &row[i]
-		if v.State != change.InFile && (len(v.Text) < table.LeastApart || v.State != change.Set && v.State != change.Binary) {
+		if v.State != change.InFile && (len(v.Text) < table.MinExternalSize || v.State != change.Set && v.State != change.Binary) {
 			continue
 		}
 		bytea := rel != nil && rel.Columns[i].TypeOID == types.Bytea
@@ -245,7 +245,7 @@ func (f *form) resolveReferences(values *archive.Values, row []change.Value) ([]
 // externalBytes returns the total size of a row's out-of-line values.
 func (f *form) externalBytes(row []change.Value) (bytes int64) {
 	for i := range row {
-		if len(row[i].Text) < table.LeastApart {
+		if len(row[i].Text) < table.MinExternalSize {
 			continue
 		}
 		if r, ok := table.ReferenceText(row[i].Text, f.bytea(i)); ok {

@@ -38,13 +38,13 @@ type Load struct {
 	Lapsed   bool            `json:"-"` // the table was not continuously published since the copy began
 	Member   string          // its publication membership
 	Gen      table.Generation
-	Stood    Stood // the stream's position when the copy began
+	Stood    StreamPosition // the stream's position when the copy began
 	d        loads
 	own      *Part
 }
 
-// Stood is a stream position: the last commit, and the LSN up to which no other commit follows.
-type Stood struct{ Commit, End history.LSN }
+// StreamPosition is a stream position: the last commit, and the LSN up to which no other commit follows.
+type StreamPosition struct{ Commit, End history.LSN }
 
 // Load starts copying a table as of an LSN, and discards any copy in progress. filter identifies the transactions that
 // the copy includes; nil means exactly the commits up to lsn.
@@ -63,7 +63,7 @@ func (d loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at
 	}
 	t := d.tableOf(rel.OID)
 	l := &Load{Relation: *rel, LSN: lsn, At: at, Filter: filter, Gen: t.NextGen(rel),
-		Stood: Stood{d.pos.Commit, d.pos.End}, Member: d.members[rel.OID], d: d}
+		Stood: StreamPosition{d.pos.Commit, d.pos.End}, Member: d.members[rel.OID], d: d}
 	if l.unseen(t) {
 		return nil, ErrUnseen
 	}
@@ -84,8 +84,8 @@ func (d loads) Load(_ context.Context, rel *change.Relation, lsn history.LSN, at
 	return l, nil
 }
 
-// Begun lists the tables that have an interrupted copy.
-func (d loads) Begun() (oids []uint32, err error) {
+// InterruptedCopies lists the tables that have an interrupted copy.
+func (d loads) InterruptedCopies() (oids []uint32, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	rows, err := d.w.Rows("SELECT oid FROM copies")
@@ -107,7 +107,7 @@ func (d loads) Unfinished(oid uint32) (*Load, error) {
 	if err := json.Unmarshal([]byte(state), l); err != nil {
 		return nil, fmt.Errorf("read the state of a copy: %w", err)
 	}
-	if l.Stood != (Stood{d.pos.Commit, d.pos.End}) {
+	if l.Stood != (StreamPosition{d.pos.Commit, d.pos.End}) {
 		return nil, nil
 	}
 	l.Lapsed = !stayedPublished(l.Member, d.members[oid])
@@ -452,5 +452,5 @@ func (l *Load) export() (*archive.File, error) {
 	}
 	defer c.Close()
 	return l.d.archive.Export(c, fmt.Sprintf("copy-%d-%s.parquet", l.Relation.OID, rand.Text()[:12]),
-		"SELECT "+l.Gen.Outward("lo")+" FROM "+l.base())
+		"SELECT "+l.Gen.ExportColumns("lo")+" FROM "+l.base())
 }

@@ -149,10 +149,10 @@ func (d *state) noteRead(oid uint32) {
 	}
 }
 
-// Asked returns when a statement last resolved a table.
-func (d *state) Asked() time.Time { return time.Unix(0, d.lastAsked.Load()) }
+// LastRead returns when a statement last resolved a table.
+func (d *state) LastRead() time.Time { return time.Unix(0, d.lastAsked.Load()) }
 
-func (d *state) idle() bool { return time.Since(d.Asked()) > 5*time.Second }
+func (d *state) idle() bool { return time.Since(d.LastRead()) > 5*time.Second }
 
 // mergeFor merges a table's pending changes in one transaction with those of all recently read tables. A statement
 // resolves its tables one by one, yet sees them at one point in time and waits for no other table. While a large

@@ -17,13 +17,13 @@ import (
 type offloaded struct {
 	OID   uint32
 	UpTo  history.LSN
-	Files []table.Away
+	Files []table.OffloadedFile
 }
 
 // offloadShare delays offloading by 1/offloadShare of the local retention period, which avoids many small files.
 const offloadShare = 10
 
-func offloadedFile(a *table.Away) archive.File {
+func offloadedFile(a *table.OffloadedFile) archive.File {
 	return archive.File{Name: a.File, Rows: a.Rows, Bytes: a.Bytes, SHA256: a.SHA256}
 }
 
@@ -43,16 +43,16 @@ func (a archived) Away() (files []archive.File, err error) {
 	return files, nil
 }
 
-// MoveAway offloads row versions that ended before the local retention period to object storage, and then deletes them
+// Offload offloads row versions that ended before the local retention period to object storage, and then deletes them
 // locally. If the upload fails, nothing changes.
-func (d retention) MoveAway(ctx context.Context, now time.Time) error {
+func (d retention) Offload(ctx context.Context, now time.Time) error {
 	local := d.options.Local
 	if d.options.Offsite == nil || local <= 0 {
 		return nil
 	}
 	d.moving.Lock() // concurrent runs would export duplicate versions
 	defer d.moving.Unlock()
-	return d.archive.WithRoom(ctx, d.options.MinFree/2, func(ctx context.Context) error { // half the reserve, because offloading frees space
+	return d.archive.WithDiskReserve(ctx, d.options.MinFree/2, func(ctx context.Context) error { // half the reserve, because offloading frees space
 		return d.offload(ctx, local, d.cutoffs(now))
 	})
 }
@@ -102,7 +102,7 @@ func (d retention) offloadTable(ctx context.Context, oid uint32, upTo history.LS
 		return err
 	}
 	defer c.Close()
-	var files []table.Away
+	var files []table.OffloadedFile
 	defer func() {
 		for i := range files {
 			f := offloadedFile(&files[i])
@@ -129,7 +129,7 @@ func (d retention) offloadTable(ctx context.Context, oid uint32, upTo history.LS
 // errChanged means that a table's history must be exported again.
 var errChanged = errors.New("the table changed during the export")
 
-func offloadedFiles(all []table.Away) (files []archive.File) {
+func offloadedFiles(all []table.OffloadedFile) (files []archive.File) {
 	for i := range all {
 		files = append(files, offloadedFile(&all[i]))
 	}
@@ -166,28 +166,28 @@ func (d retention) prepareOffload(oid uint32, upTo history.LSN) (c *duckdb.Conn,
 
 // exportHistory exports a generation's history. A large one is split, so that statements fetch only the files they need.
 func (d retention) exportHistory(ctx context.Context, c *duckdb.Conn, t *table.Table, g *table.Generation,
-	upTo history.LSN) ([]table.Away, error) {
+	upTo history.LSN) ([]table.OffloadedFile, error) {
 	defer c.Within(ctx)()
 	name := fmt.Sprintf("past-%d_%d-%d", t.OID, g.N, uint64(upTo))
-	whole, err := d.exportFile(c, name, g, t.Leaving(g, 0, upTo))
+	whole, err := d.exportFile(c, name, g, t.OffloadSQL(g, 0, upTo))
 	if err != nil || whole == nil {
 		return nil, err
 	}
 	if whole.Bytes <= d.options.Piece {
-		return []table.Away{*whole}, nil
+		return []table.OffloadedFile{*whole}, nil
 	}
 	f := offloadedFile(whole)
 	d.archive.Discard(&f)
 	pieces := whole.Bytes/d.options.Piece + 1
 	ends, err := c.Rows(fmt.Sprintf("SELECT max(hi) FROM (SELECT hi, ntile(%d) OVER (ORDER BY hi) AS piece FROM (%s)) "+
-		"GROUP BY piece ORDER BY 1", pieces, t.Leaving(g, 0, upTo)))
+		"GROUP BY piece ORDER BY 1", pieces, t.OffloadSQL(g, 0, upTo)))
 	if err != nil {
 		return nil, err
 	}
-	var files []table.Away
+	var files []table.OffloadedFile
 	after := history.LSN(0)
 	for i, end := range ends {
-		a, err := d.exportFile(c, fmt.Sprintf("%s.%d", name, i+1), g, t.Leaving(g, after, lsn(end[0])))
+		a, err := d.exportFile(c, fmt.Sprintf("%s.%d", name, i+1), g, t.OffloadSQL(g, after, lsn(end[0])))
 		if err != nil {
 			return files, err
 		}
@@ -200,7 +200,7 @@ func (d retention) exportHistory(ctx context.Context, c *duckdb.Conn, t *table.T
 }
 
 // exportFile writes row versions to a file. It returns nil if there are none.
-func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, sql string) (*table.Away, error) {
+func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, sql string) (*table.OffloadedFile, error) {
 	rows, err := c.Rows("SELECT count(*), min(lo), max(hi) FROM (" + sql + ")")
 	if err != nil || rows[0][0].(int64) == 0 {
 		return nil, err
@@ -209,14 +209,14 @@ func (d retention) exportFile(c *duckdb.Conn, name string, g *table.Generation, 
 	if err != nil {
 		return nil, err
 	}
-	return &table.Away{N: g.N, First: lsn(rows[0][1]), Last: lsn(rows[0][2]), File: f.Name, Rows: f.Rows, Bytes: f.Bytes,
+	return &table.OffloadedFile{N: g.N, First: lsn(rows[0][1]), Last: lsn(rows[0][2]), File: f.Name, Rows: f.Rows, Bytes: f.Bytes,
 		SHA256: f.SHA256}, nil
 }
 
 // deleteOffloaded deletes the local history that has been offloaded to files.
-func (d *state) deleteOffloaded(t *table.Table, files []table.Away, upTo history.LSN) error {
+func (d *state) deleteOffloaded(t *table.Table, files []table.OffloadedFile, upTo history.LSN) error {
 	return d.transactMerged(func() error {
-		if err := t.Writer(d.w).Leave(files, upTo); err != nil {
+		if err := t.Writer(d.w).DeleteOffloaded(files, upTo); err != nil {
 			return err
 		}
 		return d.addEvent(event{Left: &offloaded{OID: t.OID, UpTo: upTo, Files: files}})

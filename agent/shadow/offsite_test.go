@@ -323,7 +323,7 @@ func TestPastMovedAtOnce(t *testing.T) {
 	}
 	moved := make(chan error)
 	for _, now := range []history.LSN{105, 155} {
-		go func() { moved <- d.MoveAway(t.Context(), stamp(now)) }()
+		go func() { moved <- d.Offload(t.Context(), stamp(now)) }()
 	}
 	if err := errors.Join(<-moved, <-moved); err != nil {
 		t.Fatal(err)
@@ -360,7 +360,7 @@ func TestPastInStorage(t *testing.T) {
 		return ask(t, d, source(t, d, history.Ref{OID: 9, AsOf: history.AsOf{LSN: 3}})+" ORDER BY ALL")
 	}
 	wantVersions, wantRows := versions(d), rows(d)
-	if err := errors.Join(d.options.Offsite.Update(t.Context(), d.archive), d.MoveAway(t.Context(), stamp(105))); err != nil {
+	if err := errors.Join(d.options.Offsite.Update(t.Context(), d.archive), d.Offload(t.Context(), stamp(105))); err != nil {
 		t.Fatal(err)
 	}
 	check := func(when string, d *DB) {
@@ -477,13 +477,13 @@ func TestSamePast(t *testing.T) {
 		}
 		if random.IntN(3) == 0 {
 			if err := errors.Join(parted.options.Offsite.Update(t.Context(), parted.archive),
-				parted.MoveAway(t.Context(), stamp(at))); err != nil {
+				parted.Offload(t.Context(), stamp(at))); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	if err := errors.Join(parted.options.Offsite.Update(t.Context(), parted.archive),
-		parted.MoveAway(t.Context(), stamp(last+50))); err != nil {
+		parted.Offload(t.Context(), stamp(last+50))); err != nil {
 		t.Fatal(err)
 	}
 	answer := func(d *DB, ref history.Ref) string {

@@ -42,8 +42,8 @@ func (d reader) readingOf(sql string) (done func()) {
 	return func() { fetched(); values() }
 }
 
-// Together runs queries in one snapshot. Each query's rows must be closed before the next query starts.
-func (d reader) Together(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error {
+// InSnapshot runs queries in one snapshot. Each query's rows must be closed before the next query starts.
+func (d reader) InSnapshot(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error {
 	c, err := d.connect()
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (d reader) queryOf(
 ) (result.Rows, error) {
 	ctx, done := d.Reading(ctx)
 	defer done()
-	return history.Fresh(func() (result.Rows, error) {
+	return history.RetryStale(func() (result.Rows, error) {
 		sql, err := d.Source(ctx, history.Ref{OID: oid, AsOf: history.AsOf{LSN: asOf}})
 		if err != nil {
 			return nil, err

@@ -46,7 +46,7 @@ func TestStaleSource(t *testing.T) {
 			ctx, done := d.Reading(t.Context())
 			defer done()
 			tries := 0
-			got, err := history.Fresh(func() (any, error) {
+			got, err := history.RetryStale(func() (any, error) {
 				sql, err := d.Source(ctx, history.Ref{OID: 10})
 				if tries++; tries == 1 {
 					c.meanwhile(t, d)

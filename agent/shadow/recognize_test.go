@@ -36,7 +36,7 @@ func TestNumberGivenAgain(t *testing.T) {
 			put(t, d, 20, change.Change{Op: change.Update, Relation: salaries, After: row("1", "secret", "2")})
 			recognize := func(rel *change.Relation) {
 				t.Helper()
-				if err := d.Recognize(t.Context(), []*change.Relation{rel}, nil, back); err != nil {
+				if err := d.DetectReusedOIDs(t.Context(), []*change.Relation{rel}, nil, back); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -119,7 +119,7 @@ func TestNumberOfNoCopy(t *testing.T) {
 		}
 	}
 	for range 2 { // the second time tells nothing new
-		if err := d.Recognize(t.Context(), nil, news, false); err != nil {
+		if err := d.DetectReusedOIDs(t.Context(), nil, news, false); err != nil {
 			t.Fatal(err)
 		}
 		refused(history.Ref{OID: 10, AsOf: history.AsOf{LSN: 22}})
@@ -139,7 +139,7 @@ func TestNumberOfNoCopy(t *testing.T) {
 	}
 	shows(t, d, history.Ref{OID: 10}, "7|public|7")
 
-	if err := errors.Join(d.Recognize(t.Context(), news, nil, false), d.Drop(t.Context(), 10, table.Mark{LSN: 40, Time: stamp(40)})); err != nil {
+	if err := errors.Join(d.DetectReusedOIDs(t.Context(), news, nil, false), d.Drop(t.Context(), 10, table.Mark{LSN: 40, Time: stamp(40)})); err != nil {
 		t.Fatal(err)
 	}
 	for _, oid := range []uint32{10, 99} {
@@ -164,7 +164,7 @@ func TestLeftByEarlierTable(t *testing.T) {
 	load(t, d, salaries, 10, row("1", "secret", "1"))
 	load(t, d, &numbers, 10)
 	if err := errors.Join(d.Drop(t.Context(), 10, table.Mark{LSN: 25, Time: stamp(25)}),
-		d.Recognize(t.Context(), []*change.Relation{news}, nil, false)); err != nil {
+		d.DetectReusedOIDs(t.Context(), []*change.Relation{news}, nil, false)); err != nil {
 		t.Fatal(err)
 	}
 	put(t, d, 60, change.Change{Op: change.Insert, Relation: &numbers, After: row("1", "1")})

@@ -29,8 +29,8 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 	if err != nil {
 		return err
 	}
-	composites, had := maps.Clone(now.Made), map[uint32]change.Made{}
-	maps.DeleteFunc(composites, func(_ uint32, m change.Made) bool { return m.Kind != 'c' })
+	composites, had := maps.Clone(now.Made), map[uint32]change.ContainerType{}
+	maps.DeleteFunc(composites, func(_ uint32, m change.ContainerType) bool { return m.Kind != 'c' })
 	made, alike, err := remember(d, "composites", &had, composites)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (d labels) Relabel(_ context.Context, now change.Labels) error {
 		return err
 	}
 	first.complete(change.Labels{Texts: was, Made: had, Written: writers}, now)
-	maps.DeleteFunc(had, func(typ uint32, m change.Made) bool {
+	maps.DeleteFunc(had, func(typ uint32, m change.ContainerType) bool {
 		return now.Made[typ].Kind == 0 || slices.Equal(m.Atts, now.Made[typ].Atts)
 	})
 	e := &table.Relabeling{Texts: renames(was, now.Texts), Made: now.Made, Was: had}

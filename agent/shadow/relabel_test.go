@@ -33,7 +33,7 @@ func TestRelabel(t *testing.T) {
 	}
 	relabel("calm", "hapy")
 	load(t, d, moods(1), 10, row("1", "calm"), row("2", "hapy"))
-	d.Looked(table.Mark{LSN: 15, Time: stamp(15).Add(visibleWithin)})
+	d.CatalogPolled(table.Mark{LSN: 15, Time: stamp(15).Add(visibleWithin)})
 	relabel("calm", "happy")
 	shows(t, d, history.Ref{OID: 1}, "1|calm", "2|happy")
 	load(t, d, moods(2), 20, row("1", "happy"), row("2", "calm"))
@@ -62,7 +62,7 @@ func TestRelabelUnseen(t *testing.T) {
 				{Name: "m", TypeOID: c.typ, TypMod: -1, AttNum: 2}}}, 10, row("1", c.text))
 	}
 	labels := change.Labels{Texts: map[uint32]map[uint32]string{mood: {1: "calm", 2: "happy"}},
-		Made: map[uint32]change.Made{moods: {Kind: 'a', Of: []uint32{mood}}}}
+		Made: map[uint32]change.ContainerType{moods: {Kind: 'a', Of: []uint32{mood}}}}
 	if err := d.Relabel(t.Context(), labels); err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +148,7 @@ func TestRelabelAfterCopy(t *testing.T) {
 		return l
 	}
 	atts := func(numbers ...int16) change.Labels {
-		return change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{
+		return change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.ContainerType{
 			pair: {Kind: 'c', Of: slices.Repeat([]uint32{types.Int4}, len(numbers)), Atts: numbers}}}
 	}
 	for name, c := range map[string]struct {

@@ -157,7 +157,7 @@ func TestSetLogged(t *testing.T) {
 	events := items()
 	load(t, d, events, 10, row("1", "a", "1"))
 	put(t, d, 20, change.Change{Op: change.Update, Relation: events, After: row("1", "a", "2")})
-	d.Looked(table.Mark{LSN: 22, Time: stamp(22)})
+	d.CatalogPolled(table.Mark{LSN: 22, Time: stamp(22)})
 	refused := func(code string, at history.LSN) {
 		t.Helper()
 		if _, err := d.Source(t.Context(), history.Ref{OID: events.OID, AsOf: history.AsOf{LSN: at}}); sqlerr.Code(err) != code {
@@ -177,7 +177,7 @@ func TestSetLogged(t *testing.T) {
 	}
 	for range 2 {
 		if err := errors.Join(d.SetLogged(t.Context(), events.OID, false),
-			d.Recognize(t.Context(), nil, []*change.Relation{renamed}, false)); err != nil {
+			d.DetectReusedOIDs(t.Context(), nil, []*change.Relation{renamed}, false)); err != nil {
 			t.Fatal(err)
 		}
 	}

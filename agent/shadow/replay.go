@@ -306,7 +306,7 @@ func (d loads) replayLoad(e *loaded) error {
 		return l.adopt(t, &e.File)
 	}
 	if err := d.w.ExecAll(append(e.Gen.Create(e.OID, table.Keys(&l.Relation)),
-		fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", l.base(), e.Gen.Inward("lo"),
+		fmt.Sprintf("INSERT INTO %s BY NAME SELECT %s FROM %s", l.base(), e.Gen.ImportColumns("lo"),
 			d.archive.Parquet(e.File)))...); err != nil {
 		return err
 	}

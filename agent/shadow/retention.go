@@ -370,7 +370,7 @@ func (d retention) expireLoop(ctx context.Context) {
 		if err := d.Expire(ctx, d.confirmed()); err != nil && ctx.Err() == nil {
 			d.log.Warn("could not remove expired history; retrying", "error", err)
 		}
-		if err := d.MoveAway(ctx, time.Now()); err != nil && ctx.Err() == nil {
+		if err := d.Offload(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			d.log.Warn("could not move older history to object storage; keeping it locally and retrying", "error", err)
 		}
 	}

@@ -18,7 +18,7 @@ func TestNoRoom(t *testing.T) {
 	}
 	defer d.Close()
 	load(t, d, &numbers, 1)
-	for at := history.LSN(10); d.Checkpointed() == nil; at += 10 {
+	for at := history.LSN(10); d.CheckpointError() == nil; at += 10 {
 		if err := d.Append(t.Context(), []change.Tx{numberedTx(at)}); err != nil {
 			t.Fatal(err)
 		}
@@ -45,9 +45,9 @@ func TestUnsealed(t *testing.T) {
 		if err := os.Rename(c.from, c.to); err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(time.Minute); (d.Unsealed() != nil) != c.fails; {
+		for deadline := time.Now().Add(time.Minute); (d.SealError() != nil) != c.fails; {
 			if time.Now().After(deadline) {
-				t.Fatalf("with the segments in %s: %v", c.to, d.Unsealed())
+				t.Fatalf("with the segments in %s: %v", c.to, d.SealError())
 			}
 			at += 10
 			if err := d.Append(t.Context(), []change.Tx{numberedTx(at)}); err != nil {

@@ -127,7 +127,7 @@ func sealer(dir, step string) error {
 				return err
 			}
 			end = copied.Status().Sealed
-			if err := d.MoveAway(ctx, stamp(at)); err != nil {
+			if err := d.Offload(ctx, stamp(at)); err != nil {
 				return err
 			}
 		}

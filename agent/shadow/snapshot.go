@@ -49,8 +49,8 @@ func (d reader) ReadableAt(at history.LSN) []change.Relation {
 	return d.committed().RelationsAt(at)
 }
 
-// Knows returns an error if the rows of one of those tables are unknown at a point in time, whose LSN must be resolved.
-func (d reader) Knows(a history.AsOf) error {
+// CheckKnown returns an error if the rows of one of those tables are unknown at a point in time, whose LSN must be resolved.
+func (d reader) CheckKnown(a history.AsOf) error {
 	d.lockFor(true)
 	defer d.mu.Unlock()
 	return d.committed().Knows(d.history(), a)

@@ -91,7 +91,7 @@ func (d reader) fetched(ctx context.Context, past bool, write func(table.Log) (s
 		d.lockFor(past)
 		defer d.mu.Unlock() // a panic must not leave the lock held
 		log := d.history()
-		log.Fetch = func(a *table.Away) string {
+		log.Fetch = func(a *table.OffloadedFile) string {
 			f := offloadedFile(a)
 			if !slices.Contains(files, f) {
 				files = append(files, f)

@@ -211,7 +211,7 @@ func (d labels) invalidateAmbiguous(e *table.Relabeling, labels rewrites, doubtf
 		}
 		if err == nil && lost {
 			err = d.journalAmbiguous(t)
-			t.Doubt(d.polled)
+			t.BackdateLoss(d.polled)
 		}
 		if err != nil {
 			return err

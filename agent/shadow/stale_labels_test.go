@@ -70,7 +70,7 @@ func TestOldTexts(t *testing.T) {
 						now.Texts[c.typ][uint32(n)], now.Written[uint32(n)] = strings.TrimSuffix(text, "*"), uint32(len(text))
 					}
 					err = d.Relabel(t.Context(), now)
-					d.Looked(table.Mark{LSN: at, Time: stamp(at)})
+					d.CatalogPolled(table.Mark{LSN: at, Time: stamp(at)})
 				default:
 					first := map[string]history.LSN{"new": at - 1, "open": 1001, "stale": at - 1, "both": 1001}[words[0]]
 					c := change.Change{Op: change.Insert, Relation: rel, After: row("1", words[1])}

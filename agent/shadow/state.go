@@ -88,8 +88,8 @@ func newState(o Options) *state {
 		kick:    make(chan struct{}, 1)}
 }
 
-// Looked records a time at which the catalog was certainly still unchanged.
-func (d stream) Looked(m table.Mark) {
+// CatalogPolled records a time at which the catalog was certainly still unchanged.
+func (d stream) CatalogPolled(m table.Mark) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if m.After(d.polled) {
@@ -308,7 +308,7 @@ func (d *state) transactMerged(f func() error) error {
 // commit commits the writer's transaction. After an error, only reopening the file reveals whether it is durable.
 func (d *state) commit() error {
 	for _, t := range d.tables {
-		if t.Changed && t.Turned() {
+		if t.Changed && t.SourceChanged() {
 			d.sourceChanges.Add(1) // before the commit becomes visible
 			d.noteCopy(t)
 		}

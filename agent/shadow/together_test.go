@@ -28,7 +28,7 @@ func TestTogether(t *testing.T) {
 		return history.Query{SQL: "SELECT count(*) FROM (" + source + ")", Tables: []result.Table{beside}}
 	}
 	var seen []int64
-	err := d.Together(t.Context(), func(query func(history.Query) (result.Rows, error)) error {
+	err := d.InSnapshot(t.Context(), func(query func(history.Query) (result.Rows, error)) error {
 		for i := range 3 {
 			rows, err := query(count())
 			if err != nil {

@@ -62,8 +62,8 @@ func classify(err error) error {
 	return fmt.Errorf("%w: %w", ErrUnknown, err)
 }
 
-// Full reports whether the last write failed because the disk was full.
-func (n *Node) Full() bool { return n.store.full.Load() }
+// DiskFull reports whether the last write failed because the disk was full.
+func (n *Node) DiskFull() bool { return n.store.full.Load() }
 
 // WaitApplied waits until this node has applied everything up to an index.
 func (n *Node) WaitApplied(ctx context.Context, index uint64) error { return n.fsm.wait(ctx, index) }
@@ -73,8 +73,8 @@ func (n *Node) Call(ctx context.Context, id string, request []byte) ([]byte, err
 	return n.net.call(ctx, id, streamCall, request)
 }
 
-// Leading reports whether this node considers itself the leader.
-func (n *Node) Leading() bool { return n.raft.State() == raft.Leader }
+// IsLeader reports whether this node considers itself the leader.
+func (n *Node) IsLeader() bool { return n.raft.State() == raft.Leader }
 
 // Leader returns the ID of the known leader, or "".
 func (n *Node) Leader() string {
@@ -82,9 +82,9 @@ func (n *Node) Leader() string {
 	return string(id)
 }
 
-// Standing returns whether this node is the leader, the term, and the time since the last contact with the leader.
-func (n *Node) Standing() (leading bool, term uint64, silence time.Duration) {
-	leading, term = n.Leading(), n.raft.CurrentTerm()
+// Status returns whether this node is the leader, the term, and the time since the last contact with the leader.
+func (n *Node) Status() (leading bool, term uint64, silence time.Duration) {
+	leading, term = n.IsLeader(), n.raft.CurrentTerm()
 	if last := n.raft.LastContact(); !leading && !last.IsZero() {
 		silence = time.Since(last)
 	}
@@ -94,9 +94,9 @@ func (n *Node) Standing() (leading bool, term uint64, silence time.Duration) {
 // LeaderChange returns a channel that is closed at the next change or loss of the leader.
 func (n *Node) LeaderChange() <-chan struct{} { return n.leads.changed() }
 
-// Under returns a context that is canceled when a different node becomes the leader. It ends calls to a leader that has
+// WhileLeader returns a context that is canceled when a different node becomes the leader. It ends calls to a leader that has
 // disappeared without closing its connections.
-func (n *Node) Under(ctx context.Context, leader string) (context.Context, context.CancelFunc) {
+func (n *Node) WhileLeader(ctx context.Context, leader string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		for {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// CertificateEnd returns the earliest expiry time of the certificates in a file.
-func CertificateEnd(file string) (time.Time, error) {
+// CertificateExpiry returns the earliest expiry time of the certificates in a file.
+func CertificateExpiry(file string) (time.Time, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("read a certificate: %w", err)
@@ -48,6 +48,6 @@ func (t *TLS) isExpired(refusal error) bool {
 		return invalid.Reason == x509.Expired
 	}
 	var unknown x509.UnknownAuthorityError
-	end, err := CertificateEnd(t.CAFile)
+	end, err := CertificateExpiry(t.CAFile)
 	return errors.As(refusal, &unknown) && err == nil && time.Now().After(end)
 }

@@ -23,7 +23,7 @@ func TestEndedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if end, err := CertificateEnd(old.CertFile); err != nil || time.Since(end) < 300*24*time.Hour {
+	if end, err := CertificateExpiry(old.CertFile); err != nil || time.Since(end) < 300*24*time.Hour {
 		t.Errorf("it ends at %s: %v", end, err)
 	}
 	n, err := New(Options{ID: "a", Peers: g.peers, TLS: old, Dir: t.TempDir(), FSM: &listFSM{}})
@@ -46,7 +46,7 @@ func TestConnectionEndsWithCertificate(t *testing.T) {
 	if g.tls["a"], err = g.ca.Issue(t.TempDir(), "a", time.Now().AddDate(-1, 0, 0).Add(10*time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	end, err := CertificateEnd(g.tls["a"].CertFile)
+	end, err := CertificateExpiry(g.tls["a"].CertFile)
 	if err != nil {
 		t.Fatal(err)
 	}

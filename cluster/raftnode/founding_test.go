@@ -63,7 +63,7 @@ func TestSlowFounderVotes(t *testing.T) {
 	g.peers = all
 	g.apply("decided without c")
 	for id, n := range g.nodes {
-		if n.Leading() {
+		if n.IsLeader() {
 			n.Abandon()
 			delete(g.nodes, id)
 		}
@@ -124,7 +124,7 @@ func TestFoundingWithFullDisk(t *testing.T) {
 	g.start("b", "c")
 	long := strings.Repeat("decided", 10_000) // what bbolt has reserved does not hold it
 	g.apply(long)
-	eventually(t, g.nodes["a"].Full)
+	eventually(t, g.nodes["a"].DiskFull)
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}

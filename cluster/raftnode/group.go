@@ -110,7 +110,7 @@ func (n *Node) answerGroup(ctx context.Context, from string, question []byte) []
 		s.Group = n.configuredPeers()
 	}
 	slices.Sort(s.Group)
-	if n.Leading() {
+	if n.IsLeader() {
 		var err error
 		switch {
 		case ask == askCommit:

@@ -165,7 +165,7 @@ func (g *group) apply(entry string) {
 	defer cancel()
 	eventually(g.t, func() bool {
 		for _, n := range g.nodes {
-			if n.Leading() {
+			if n.IsLeader() {
 				_, _, err := n.Apply(ctx, []byte(entry))
 				return err == nil
 			}
@@ -183,7 +183,7 @@ func TestGroup(t *testing.T) {
 	g.apply("e0")
 	var away string
 	for id, n := range g.nodes {
-		if !n.Leading() {
+		if !n.IsLeader() {
 			away = id
 		}
 	}

@@ -45,7 +45,7 @@ func (x *step) mayApprove(r *Request, m *Member) *Refusal {
 	if r.Phase != Pending {
 		return notPending(r)
 	}
-	for _, a := range r.Standing() {
+	for _, a := range r.ActiveApprovals() {
 		if a.Login == m.Login || a.Person == m.Person {
 			return refuse(codePrivilege, "%q has approved request %d already", a.Login, r.ID).
 				hint("The second approval must come from another person, of account %s.", x.d.other(m.Account))
@@ -79,7 +79,7 @@ func (d *data) other(account string) string {
 
 // twoPeople checks that two people from different accounts have unrevoked approvals of the request's hash.
 func twoPeople(r *Request) *Refusal {
-	standing := r.Standing()
+	standing := r.ActiveApprovals()
 	if len(standing) != 2 {
 		return refuse(codeNotInState, "request %d has %d of 2 approvals", r.ID, len(standing))
 	}
@@ -100,7 +100,7 @@ func (d *data) quorum(r *Request) *Refusal {
 	if refusal := twoPeople(r); refusal != nil {
 		return refusal
 	}
-	for _, ap := range r.Standing() {
+	for _, ap := range r.ActiveApprovals() {
 		m, ok := d.Members[ap.Login]
 		if !ok || m.Account != ap.Account || m.Person != ap.Person {
 			return refuse(codeNotInState, "%q is no longer a member of account %s", ap.Login, ap.Account)

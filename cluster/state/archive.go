@@ -6,7 +6,7 @@ import (
 )
 
 // Archive moves decided requests up to ID Requests, and audit entries up to number Entries, from the state into an
-// archive page. The leader submits it when Upkeep returns it. It is idempotent.
+// archive page. The leader submits it when NextMaintenance returns it. It is idempotent.
 type Archive struct {
 	Requests uint64 `json:"requests"`
 	Entries  uint64 `json:"entries"`
@@ -167,8 +167,8 @@ const (
 	pageBytes = 512 << 10
 )
 
-// Upkeep returns the next maintenance command that the leader should submit, or nil.
-func (s *State) Upkeep() Command {
+// NextMaintenance returns the next maintenance command that the leader should submit, or nil.
+func (s *State) NextMaintenance() Command {
 	switch {
 	case s.d.Cluster == "":
 		return nil

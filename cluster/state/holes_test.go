@@ -100,7 +100,7 @@ func TestDoubleClickIsOneApproval(t *testing.T) {
 		t.Fatal(refusal)
 	}
 	m.refused(m.approve("alice", id), `"alice" has approved request 1 already`)
-	if r := m.in(id, Pending); len(r.Standing()) != 1 {
+	if r := m.in(id, Pending); len(r.ActiveApprovals()) != 1 {
 		t.Fatalf("approvals %+v", r.Approvals)
 	}
 }

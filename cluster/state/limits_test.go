@@ -161,7 +161,7 @@ func TestStateOfVersion1(t *testing.T) {
 	}
 	var to Mark
 	requests := 0
-	for c := m.s.Upkeep(); c != nil; c = m.s.Upkeep() {
+	for c := m.s.NextMaintenance(); c != nil; c = m.s.NextMaintenance() {
 		p := m.must(c).Page
 		if p == nil {
 			continue // the limits

@@ -128,7 +128,7 @@ func TestStandingApprovalIsSigned(t *testing.T) {
 	_, refusal = m.fires(signed)
 	m.refused(refusal, "has no key")
 	r := m.in(begun, Executing)
-	if refusal := m.s.Proven(&r); refusal != nil {
+	if refusal := m.s.VerifyApprovals(&r); refusal != nil {
 		t.Errorf("work that had begun is no longer proven: %v", refusal)
 	}
 }
@@ -157,7 +157,7 @@ func TestProvenByPolicy(t *testing.T) {
 		m.must(&Claim{ID: id, Agent: "a"})
 		r := m.in(id, Executing)
 		tamper(m.s.d.find(policy), &r)
-		switch refusal := m.s.Proven(&r); {
+		switch refusal := m.s.VerifyApprovals(&r); {
 		case what != "":
 			m.refused(refusal, what)
 		case refusal != nil:
@@ -198,7 +198,7 @@ func TestPolicyIsNotArchived(t *testing.T) {
 	m.allowed(m.policyOf(DropPolicy, nil))
 	archive()
 	r := m.in(id, Executing)
-	if refusal := m.s.Proven(&r); refusal != nil {
+	if refusal := m.s.VerifyApprovals(&r); refusal != nil {
 		t.Errorf("without its policy: %v", refusal)
 	}
 	m.must(&Complete{Hold: Hold{ID: id, Agent: "a", Fence: r.Fence}})

@@ -152,7 +152,7 @@ func (w *world) checkForce(t *rapid.T, made Request, p *watched) {
 		int(w.s.Clock()) >= limit(ArgEnds) {
 		t.Fatalf("the policy of request %d approved a run at %d, with %d instances: %+v", made.ID, w.s.Clock(), instances, p)
 	}
-	for _, a := range made.Standing() {
+	for _, a := range made.ActiveApprovals() {
 		if m, ok := w.s.Member(a.Login); !ok || m.Account != a.Account || m.Person != a.Person {
 			t.Fatalf("the policy of request %d approved a run, and %s has left", made.ID, a.Login)
 		}

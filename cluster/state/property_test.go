@@ -181,8 +181,8 @@ func (w *world) checkChange(t *rapid.T, old, r Request, entries uint64) {
 			break
 		}
 		if r.Phase == Approved {
-			if len(r.Standing()) != 2 {
-				t.Fatalf("request %d is approved by %v", r.ID, r.Standing())
+			if len(r.ActiveApprovals()) != 2 {
+				t.Fatalf("request %d is approved by %v", r.ID, r.ActiveApprovals())
 			}
 			break
 		}
@@ -233,7 +233,7 @@ func checkRevoked(t *rapid.T, c Command, old, r Request) {
 
 // checkQuorum demands what the whole system promises: two accounts, two people, one hash, before the claim.
 func checkQuorum(t *rapid.T, r Request) {
-	a := r.Standing()
+	a := r.ActiveApprovals()
 	if len(a) != 2 || a[0].Account == a[1].Account || a[0].Person == a[1].Person || a[0].Hash != r.Hash || a[1].Hash != r.Hash {
 		t.Fatalf("request %d is %s with approvals %+v", r.ID, r.Phase, a)
 	}
@@ -249,7 +249,7 @@ func checkQuorum(t *rapid.T, r Request) {
 // givers have.
 func (w *world) checkSigned(t *rapid.T, r Request) {
 	must := w.signed || r.Kind == RequireSignatures
-	for _, a := range r.Standing() {
+	for _, a := range r.ActiveApprovals() {
 		if a.Signature == "" {
 			if must {
 				t.Fatalf("request %d began with the unsigned approval %+v", r.ID, a)

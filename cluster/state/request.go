@@ -128,8 +128,8 @@ type Event struct {
 	Missed  bool
 }
 
-// Standing returns the approvals that are not revoked.
-func (r *Request) Standing() []Approval {
+// ActiveApprovals returns the approvals that are not revoked.
+func (r *Request) ActiveApprovals() []Approval {
 	var out []Approval
 	for _, a := range r.Approvals {
 		if !a.Revoked {

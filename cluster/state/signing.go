@@ -74,9 +74,9 @@ func (d *data) verifyApprovals(r *Request) *Refusal {
 	return nil
 }
 
-// Proven is the agent's last check before it executes a claimed request. The request's exact contents must have been
+// VerifyApprovals is the agent's last check before it executes a claimed request. The request's exact contents must have been
 // approved by two people in two accounts, with signatures if required, or be allowed by a policy that was.
-func (s *State) Proven(r *Request) *Refusal {
+func (s *State) VerifyApprovals(r *Request) *Refusal {
 	if r.Policy == 0 {
 		if refusal := twoPeople(r); refusal != nil {
 			return refusal
@@ -87,7 +87,7 @@ func (s *State) Proven(r *Request) *Refusal {
 	if made == nil || made.Phase != Executed {
 		return refuse(codeNotInState, "request %d was approved by no predictive policy", r.ID)
 	}
-	if refusal := s.Proven(withFence(made, r.Fence)); refusal != nil {
+	if refusal := s.VerifyApprovals(withFence(made, r.Fence)); refusal != nil {
 		return refusal
 	}
 	if refusal := Covers(made, r); refusal != nil {

@@ -68,7 +68,7 @@ func TestProven(t *testing.T) {
 	} {
 		r, _ := s.Request(4)
 		change(&r)
-		refusal := s.Proven(&r)
+		refusal := s.VerifyApprovals(&r)
 		if what == "" && refusal != nil || what != "" && (refusal == nil || !strings.Contains(refusal.Message, what)) {
 			t.Errorf("%q: %v", what, refusal)
 		}

@@ -64,7 +64,7 @@ func (s *State) Missing(id uint64) string {
 	}
 	var missing []string
 	for _, a := range s.d.Accounts {
-		if !slices.ContainsFunc(r.Standing(), func(p Approval) bool { return p.Account == a.Name }) {
+		if !slices.ContainsFunc(r.ActiveApprovals(), func(p Approval) bool { return p.Account == a.Name }) {
 			missing = append(missing, a.Name)
 		}
 	}

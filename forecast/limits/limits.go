@@ -16,8 +16,8 @@ const (
 	Unknown     = "no values"
 )
 
-// Ask is a resource with its maximum, in the unit of the series.
-type Ask struct {
+// Resource is a resource with its maximum, in the unit of the series.
+type Resource struct {
 	Kind, Object, Unit string
 	Max                float64
 }
@@ -25,7 +25,7 @@ type Ask struct {
 // Reach returns when a series will reach the maximum. P10, the early date, is when the forecast's 90th percentile
 // reaches it, P50 when the median does, and P90 when the 10th percentile does. Dates are interpolated within a step,
 // and are zero beyond the forecast.
-func Reach(ask Ask, s forecast.Series, fan forecast.Fan) forecast.Limit {
+func Reach(ask Resource, s forecast.Series, fan forecast.Fan) forecast.Limit {
 	limit := forecast.Limit{Kind: ask.Kind, Object: ask.Object, Unit: ask.Unit, Max: ask.Max, Current: math.NaN(),
 		Basis: fan.Basis()}
 	at := s.End()

@@ -44,7 +44,7 @@ func TestReach(t *testing.T) {
 		"no values": {200, forecast.Series{Values: []float64{math.NaN()}}, 30, time.Time{}, time.Time{},
 			time.Time{}, Unknown},
 	} {
-		got := Reach(Ask{Kind: "integer_key", Object: "orders.id", Unit: "rows", Max: c.max}, c.series, fan(c.days))
+		got := Reach(Resource{Kind: "integer_key", Object: "orders.id", Unit: "rows", Max: c.max}, c.series, fan(c.days))
 		if !got.P10.Equal(c.p10) || !got.P50.Equal(c.p50) || !got.P90.Equal(c.p90) || got.Note != c.note {
 			t.Errorf("%s: %v, %v, %v, %q", name, got.P10, got.P50, got.P90, got.Note)
 		}

@@ -283,7 +283,7 @@ func (o *Outlook) waitFor(e Effect, givesUp float64) Wait {
 	switch {
 	case e.BlocksReads():
 		return t.Readers.upTo(givesUp)
-	case e.Stops():
+	case e.BlocksWriters():
 		return t.Writers.upTo(givesUp)
 	}
 	return Wait{}
@@ -300,7 +300,7 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 	f.Rows, factor = t.at(day)
 	size := t.Heap + t.Index + t.Toast
 	f.Bytes = forecast.Quantiles{P10: size * factor.P10, P50: size * factor.P50, P90: size * factor.P90}
-	if !e.Stops() {
+	if !e.BlocksWriters() {
 		return f
 	}
 	if e.Batched {

@@ -22,9 +22,9 @@ var foreseen = map[string]Effect{
 // indexEntryBytes is the approximate size of an index entry, used to estimate a table's number of indexes.
 const indexEntryBytes = 30
 
-// Foreseen assesses a kind of change on a table at a future day, from the outlook alone; ok is false for a kind
+// AssessKind assesses a kind of change on a table at a future day, from the outlook alone; ok is false for a kind
 // without a usual statement.
-func Foreseen(kind, relation string, o *Outlook, day int) (a Assessment, ok bool) {
+func AssessKind(kind, relation string, o *Outlook, day int) (a Assessment, ok bool) {
 	e, ok := foreseen[kind]
 	if !ok {
 		return a, false

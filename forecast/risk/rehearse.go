@@ -135,7 +135,7 @@ func (r *rehearsal) statement(ctx context.Context, st *statement, at place) erro
 		return err
 	}
 	r.rules.lost = r.rules.lost || step.Fails != "" || r.firstUntried != ""
-	heavy := func(e Effect) bool { return e.Stops() || e.Work() != "metadata" || e.Each != Work{} }
+	heavy := func(e Effect) bool { return e.BlocksWriters() || e.Work() != "metadata" || e.Each != Work{} }
 	if !isAuxiliary(st.node) || step.Fails != "" || len(step.Breaks) > 0 || slices.ContainsFunc(step.Effects, heavy) {
 		step.order()
 		r.steps = append(r.steps, step)

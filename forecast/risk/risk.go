@@ -121,8 +121,8 @@ func (e Effect) Blocks() string {
 	return e.Lock.Blocks()
 }
 
-// Stops reports whether clients that write to the relation wait, for its lock or for row locks.
-func (e Effect) Stops() bool { return e.Lock.BlocksWrites() || e.Changes || e.Unplanned }
+// BlocksWriters reports whether clients that write to the relation wait, for its lock or for row locks.
+func (e Effect) BlocksWriters() bool { return e.Lock.BlocksWrites() || e.Changes || e.Unplanned }
 
 // merge adds the effect of another subcommand of the same statement. They share one pass over the rows.
 func (e *Effect) merge(o Effect) {

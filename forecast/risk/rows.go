@@ -9,9 +9,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Ask runs a SELECT in PostgreSQL's dialect on the real database and returns the rows in COPY text format. It stops
+// RowReader runs a SELECT in PostgreSQL's dialect on the real database and returns the rows in COPY text format. It stops
 // after the row that reaches the byte limit.
-type Ask func(ctx context.Context, sql string, bytes int) (string, error)
+type RowReader func(ctx context.Context, sql string, bytes int) (string, error)
 
 // WholeTable is the largest row count at which a table is copied entirely for a trial run. From a larger table, the
 // rows most likely to make the script fail are copied.
@@ -29,7 +29,7 @@ const (
 type filling struct {
 	*Catalog
 	script *Script
-	ask    Ask
+	ask    RowReader
 	whole  int
 	left   int // remaining byte budget
 	tables []*filled
@@ -47,7 +47,7 @@ type filled struct {
 // Fill copies rows of the tables that a script touches, and of the tables that they reference, into the scratch
 // database. Tables that the login may not read are marked in the catalog. A table with more than whole rows is copied
 // partly.
-func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, ask Ask) error {
+func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, ask RowReader) error {
 	f := &filling{Catalog: c, script: s, ask: ask, whole: whole, left: allBytes}
 	for _, r := range c.Relations {
 		if r.Kind != "r" || r.Table != nil {

@@ -23,8 +23,8 @@ type Measure struct {
 // Others is the object for all statements that have no separate series.
 const Others = "other"
 
-// LogDisk is the object for a dedicated WAL disk. Tablespace disks are named by directory.
-const LogDisk = "pg_wal"
+// WALDisk is the object for a dedicated WAL disk. Tablespace disks are named by directory.
+const WALDisk = "pg_wal"
 
 // OwnStatement replaces the text of the agent's own statements.
 const OwnStatement = "a statement of the agent's own"

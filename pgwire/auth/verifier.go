@@ -132,8 +132,8 @@ func Valid(verifier string) bool {
 	return err == nil
 }
 
-// Opens reports whether a password matches a verifier. Callers use it to reject empty passwords.
-func Opens(verifier, password string) bool {
+// Matches reports whether a password matches a verifier. Callers use it to reject empty passwords.
+func Matches(verifier, password string) bool {
 	c, err := parse(verifier)
 	if err != nil {
 		return false
@@ -142,9 +142,9 @@ func Opens(verifier, password string) bool {
 	return err == nil && subtle.ConstantTimeCompare(same.StoredKey, c.StoredKey) == 1
 }
 
-// Opens reports whether a password matches a user's verifier. It takes equally long for an unknown user, whose verifier
+// Matches reports whether a password matches a user's verifier. It takes equally long for an unknown user, whose verifier
 // is empty.
-func (s *Server) Opens(user, verifier, password string) bool {
+func (s *Server) Matches(user, verifier, password string) bool {
 	c, err := parse(verifier)
 	if err != nil {
 		c = s.mockCredentials(user)

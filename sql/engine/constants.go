@@ -86,7 +86,7 @@ func (st *shadowStatement) compute(ctx context.Context, constants []rewrite.Cons
 	st.computed = len(times)
 	if len(times)+len(constants) == 0 {
 		if st.s.settings == "" {
-			st.s.settings = st.s.mirror.Later(listOf(settings), nil)
+			st.s.settings = st.s.mirror.PrepareLazily(listOf(settings), nil)
 		}
 		return fold{name: st.s.settings}, nil
 	}
@@ -94,7 +94,7 @@ func (st *shadowStatement) compute(ctx context.Context, constants []rewrite.Cons
 	for _, c := range constants {
 		items = append(items, c.Text())
 	}
-	return fold{st.s.mirror.Later(listOf(items), st.params), constants}, nil
+	return fold{st.s.mirror.PrepareLazily(listOf(items), st.params), constants}, nil
 }
 
 // listOf returns the items as rows, because a statement can have 65,535 parameters but only 1,664 columns.

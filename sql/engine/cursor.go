@@ -234,7 +234,7 @@ func (c *cursor) settle(ctx context.Context) error {
 // fail makes the cursor unusable, as any error does in PostgreSQL.
 func (c *cursor) fail(err error) error {
 	c.failed, c.busy = true, nil
-	result.Rest(c.rows)
+	result.Pause(c.rows)
 	return err
 }
 

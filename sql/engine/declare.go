@@ -70,7 +70,7 @@ func (p *declarePortal) Rows(ctx context.Context) (result.Rows, error) {
 	if onMirror(rows) {
 		return &memoryRows{tag: "DECLARE CURSOR"}, rows.Close()
 	}
-	result.Rest(rows)
+	result.Pause(rows)
 	p.open = true
 	d.s.names.hold(&cursor{name: d.declared.Cursor, text: text, fields: p.Portal.Fields(), rows: rows, portal: p.Portal,
 		scroll: !d.declared.NoScroll, implicitScroll: !d.declared.Scroll, binary: d.declared.Binary})

@@ -43,7 +43,7 @@ func (d *definer) define(ctx context.Context, plan *rewrite.Plan) ([]string, err
 		return out, nil
 	}
 	// Check after the sources are fixed, so that no visible transaction can have added a partition that they lack.
-	waited, err := d.s.source.Shadow.Whole(ctx, parents)
+	waited, err := d.s.source.Shadow.WaitForPartitions(ctx, parents)
 	if waited && err == nil {
 		d.query.Tables = nil
 		return d.define(ctx, plan)
@@ -104,7 +104,7 @@ func (d *definer) stored(ctx context.Context, u rewrite.Use) (string, error) {
 	sql, err := shadow.Source(ctx, ref)
 	code := sqlerr.Code(err)
 	unknown := code == sqlerr.UndefinedTable || code == sqlerr.ObjectNotInState
-	if unknown && d.today(u) && shadow.Arrived(ctx, ref.OID) {
+	if unknown && d.today(u) && shadow.WaitForTable(ctx, ref.OID) {
 		return shadow.Source(ctx, ref)
 	}
 	return sql, err

@@ -139,7 +139,7 @@ func (m *fakeMirror) Query(_ context.Context, sql string, args ...string) ([][]*
 	return nil, fmt.Errorf("unexpected question %q", sql)
 }
 
-func (m *fakeMirror) Later(sql string, _ []uint32) string { return sql }
+func (m *fakeMirror) PrepareLazily(sql string, _ []uint32) string { return sql }
 
 func (m *fakeMirror) Check(ctx context.Context, _, name string, _ [][]byte, _ []int16) (result.Rows, error) {
 	return m.Execute(ctx, name, nil, nil, nil)
@@ -177,14 +177,16 @@ func (m *fakeMirror) Close() error                          { return nil }
 
 type fakeShadow struct{}
 
-func (fakeShadow) Reading(ctx context.Context) (context.Context, func())           { return ctx, func() {} }
-func (fakeShadow) Source(context.Context, history.Ref) (string, error)             { return "SELECT 1 AS id", nil }
-func (fakeShadow) Renew(context.Context, uint32) []*sqlerr.Error                   { return nil }
-func (fakeShadow) CatchUp(context.Context) error                                   { return nil }
-func (fakeShadow) Arrived(context.Context, uint32) bool                            { return false }
-func (fakeShadow) Received() history.LSN                                           { return 0 }
-func (fakeShadow) Even(context.Context, []uint32, history.LSN) (bool, error)       { return false, nil }
-func (fakeShadow) Whole(context.Context, []uint32) (bool, error)                   { return false, nil }
+func (fakeShadow) Reading(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
+func (fakeShadow) Source(context.Context, history.Ref) (string, error)   { return "SELECT 1 AS id", nil }
+func (fakeShadow) Renew(context.Context, uint32) []*sqlerr.Error         { return nil }
+func (fakeShadow) CatchUp(context.Context) error                         { return nil }
+func (fakeShadow) WaitForTable(context.Context, uint32) bool             { return false }
+func (fakeShadow) Received() history.LSN                                 { return 0 }
+func (fakeShadow) WaitConsistent(context.Context, []uint32, history.LSN) (bool, error) {
+	return false, nil
+}
+func (fakeShadow) WaitForPartitions(context.Context, []uint32) (bool, error)       { return false, nil }
 func (fakeShadow) Moment(_ context.Context, at history.AsOf) (history.AsOf, error) { return at, nil }
 func (fakeShadow) At(context.Context, history.Named, history.AsOf) (*history.Shape, error) {
 	return nil, nil
@@ -197,7 +199,7 @@ func (fakeShadow) Query(context.Context, history.Query) (result.Rows, error) {
 	return newMemoryRows(nil, outcome{tag: "SELECT 0"}), nil
 }
 
-func (f fakeShadow) Together(ctx context.Context, do func(func(history.Query) (result.Rows, error)) error) error {
+func (f fakeShadow) InSnapshot(ctx context.Context, do func(func(history.Query) (result.Rows, error)) error) error {
 	return do(func(q history.Query) (result.Rows, error) { return f.Query(ctx, q) })
 }
 

@@ -133,7 +133,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 		if f.Work() != "metadata" {
 			say("work", "%s of %.0f rows, %s", f.Work(), f.Rows.P50, risk.Bytes(f.Bytes.P50))
 		}
-		if !f.Stops() {
+		if !f.BlocksWriters() {
 			continue
 		}
 		if math.IsNaN(f.Hold.P50) {

@@ -298,7 +298,7 @@ func (p *shadowPortal) copyRows(ctx context.Context, k *runValues, filtered bool
 	}
 	room := p.st.s.e.o.MaxCopied
 	var copied [][][]byte // arrays per query
-	err = p.st.s.source.Shadow.Together(ctx, func(query func(history.Query) (result.Rows, error)) error {
+	err = p.st.s.source.Shadow.InSnapshot(ctx, func(query func(history.Query) (result.Rows, error)) error {
 		for _, q := range queries {
 			rows, err := query(q)
 			if err != nil {

@@ -128,7 +128,7 @@ func (p *fetchPortal) start(ctx context.Context) (result.Rows, error) {
 	}
 	if p.fetch.Move {
 		n, err := c.moved(ctx, p.fetch)
-		result.Rest(c.rows)
+		result.Pause(c.rows)
 		return &memoryRows{tag: "MOVE " + strconv.FormatInt(n, 10)}, err
 	}
 	sc, err := c.seek(ctx, p.fetch)
@@ -148,7 +148,7 @@ type fetchRows struct {
 
 func (r *fetchRows) Fields() []result.Field { return r.c.fields }
 func (r *fetchRows) Tag() string            { return "FETCH " + strconv.FormatInt(r.done, 10) }
-func (r *fetchRows) Rest()                  { result.Rest(r.c.rows) }
+func (r *fetchRows) Rest()                  { result.Pause(r.c.rows) }
 
 func (r *fetchRows) Next(ctx context.Context) (*result.Batch, error) {
 	switch {

@@ -87,9 +87,9 @@ func (s *querySession) propose(ctx context.Context, in Intent, text string) (sta
 const connectSQL = `SELECT pg_catalog.has_database_privilege(session_user, oid, 'CONNECT')::text
 	FROM pg_catalog.pg_database WHERE datname = $1`
 
-// Told redacts requests for a login that is not an account member. It hides the contents of requests for databases that
+// Redact redacts requests for a login that is not an account member. It hides the contents of requests for databases that
 // the login cannot connect to, and other proposers' migrations and switchover plans.
-func (l Login) Told(ctx context.Context, requests ...state.Request) ([]state.Request, error) {
+func (l Login) Redact(ctx context.Context, requests ...state.Request) ([]state.Request, error) {
 	known := map[state.Target]bool{}
 	for i := range requests {
 		about := databaseOf(&requests[i])
@@ -148,8 +148,8 @@ func (e *Engine) onOwnPrimary(t state.Target) bool {
 		e.o.SystemID != nil && t.SystemID != "" && t.SystemID == e.o.SystemID()
 }
 
-// Knows reports whether the login may see the table names of one of this agent's databases.
-func (l Login) Knows(ctx context.Context, source string) (bool, error) {
+// MaySeeDatabase reports whether the login may see the table names of one of this agent's databases.
+func (l Login) MaySeeDatabase(ctx context.Context, source string) (bool, error) {
 	return l.knows(ctx, state.Target{Source: source})
 }
 
@@ -337,7 +337,7 @@ func showRequest(st ast.ShowRequest) handler {
 				return outcome{}, err
 			}
 			s.shown[r.ID] = r.Hash
-			told, err := s.login.Told(ctx, r)
+			told, err := s.login.Redact(ctx, r)
 			if err != nil {
 				return outcome{}, err
 			}

@@ -23,7 +23,7 @@ func TestToldScripts(t *testing.T) {
 		for _, r := range []state.Request{{Statement: statement}, {Statement: "DROP PREDICTIVE POLICY p", Plan: string(plan)}} {
 			r.Proposer, r.Message = "ann", "Key (email)=(ann@example.org) already exists."
 			for _, login := range []Login{{Name: "ann"}, {Name: "bob", Account: "data_owner"}, {Name: "eve"}} {
-				told, err := login.Told(t.Context(), r)
+				told, err := login.Redact(t.Context(), r)
 				if err != nil {
 					t.Fatal(err)
 				}

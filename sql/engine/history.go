@@ -56,12 +56,12 @@ func (l timeline) historyOf(
 		period, said := q.Period(n.Location)
 		at, known := spans[period]
 		switch {
-		case said && n.Viewed() && period.Kind != ast.AsOf:
+		case said && n.InView() && period.Kind != ast.AsOf:
 			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "versions of a view are not supported").
 				WithHint("Query the versions of its tables.")
 		case rels[n.Key()].own() || !known && period.Kind == ast.AsOf || known && !said && at == (span{}):
 			continue
-		case n.Viewed():
+		case n.InView():
 			if err := l.viewedAt(ctx, tr, rels[n.Key()], at.To); err != nil {
 				return nil, err
 			}

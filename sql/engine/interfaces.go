@@ -54,10 +54,10 @@ type MirrorSession interface {
 	// Execute runs a prepared statement and returns Encoded rows in the requested formats. The rows of a COPY TO STDOUT
 	// have a method Copy() bool.
 	Execute(ctx context.Context, name string, params [][]byte, paramFormats, resultFormats []int16) (result.Rows, error)
-	// Later registers a statement for Check, which prepares it on first use.
-	Later(sql string, paramOIDs []uint32) (name string)
+	// PrepareLazily registers a statement for Check, which prepares it on first use.
+	PrepareLazily(sql string, paramOIDs []uint32) (name string)
 	// Check verifies, without running it, that the session's role may run the statement check. It then executes the
-	// statement that Later registered as name.
+	// statement that PrepareLazily registered as name.
 	Check(ctx context.Context, check, name string, params [][]byte, paramFormats []int16) (result.Rows, error)
 	// Open binds a prepared statement to a portal with the client's name. Fetch returns at most limit rows (0 means
 	// all) of a portal or cursor, and Drop closes it.
@@ -101,23 +101,23 @@ type Shadow interface {
 	// Renew refreshes a table whose changes are not all in the WAL, if that is quick. It returns a notice for each
 	// table that remains stale.
 	Renew(ctx context.Context, oid uint32) []*sqlerr.Error
-	// Whole waits until the shadow has all partitions and child tables that these tables had at the last visible
+	// WaitForPartitions waits until the shadow has all partitions and child tables that these tables had at the last visible
 	// commit. If it waited, the sources must be requested again.
-	Whole(ctx context.Context, tables []uint32) (waited bool, err error)
+	WaitForPartitions(ctx context.Context, tables []uint32) (waited bool, err error)
 	// Received returns the LSN up to which changes are stored.
 	Received() history.LSN
-	// Even waits until these tables reflect the same point in time, which a newly copied table may not. from is the
+	// WaitConsistent waits until these tables reflect the same point in time, which a newly copied table may not. from is the
 	// value of Received before their sources were requested. If again is true, the sources must be requested again.
-	Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error)
-	// Arrived waits for the initial rows of a new table, and reports whether they are present.
-	Arrived(ctx context.Context, oid uint32) bool
+	WaitConsistent(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error)
+	// WaitForTable waits for the initial rows of a new table, and reports whether they are present.
+	WaitForTable(ctx context.Context, oid uint32) bool
 	// CatchUp waits, for a limited time, until the tables have the columns that they have on the primary.
 	CatchUp(ctx context.Context) error
 	// Source returns a SELECT of all of a relation's columns, under their own names.
 	Source(ctx context.Context, ref history.Ref) (string, error)
 	Query(ctx context.Context, q history.Query) (result.Rows, error)
-	// Together runs several queries on one snapshot. Close each result before starting the next query.
-	Together(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error
+	// InSnapshot runs several queries on one snapshot. Close each result before starting the next query.
+	InSnapshot(ctx context.Context, do func(query func(history.Query) (result.Rows, error)) error) error
 	// Moment resolves a time to the position of the last commit at or before it, so that all tables of a statement use
 	// the same position. A user's LSN is mapped to the agent's position, or rejected as ambiguous.
 	Moment(ctx context.Context, at history.AsOf) (history.AsOf, error)

@@ -148,7 +148,7 @@ func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *resolution)
 			m.schemas[n.Location] = found.Schema
 		}
 	}
-	m.captured = p.q.Touches() || m.inline
+	m.captured = p.q.CallsForeshadow() || m.inline
 	for _, n := range p.q.Relations() {
 		m.captured = m.captured || !m.relations[n.Key()].system
 	}
@@ -175,7 +175,7 @@ func (s *querySession) prepareAsIs(ctx context.Context, p *parsed) (session.Stat
 	if err := s.listener.check(p.q); err != nil {
 		return nil, err
 	}
-	s.names.ending = s.names.ending || p.q.EndsNames()
+	s.names.ending = s.names.ending || p.q.MayCloseCursors()
 	if f, ok := p.q.Fetch(); ok {
 		return s.prepareFetch(ctx, p, f)
 	}

@@ -72,6 +72,6 @@ func (s *querySession) secured(tables []*rewrite.Relation) string {
 	for i, r := range tables {
 		oids[i] = r.OID
 	}
-	return s.mirror.Later("SELECT pg_catalog.bool_or(pg_catalog.row_security_active(o))::pg_catalog.text "+
+	return s.mirror.PrepareLazily("SELECT pg_catalog.bool_or(pg_catalog.row_security_active(o))::pg_catalog.text "+
 		"FROM pg_catalog.unnest('"+arrayOf(oids)+"'::pg_catalog.oid[]) o", nil)
 }

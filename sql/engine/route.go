@@ -47,7 +47,7 @@ func route(p *parsed, m *resolution) routing {
 		return refuse(errServerFile)
 	case misplaced(p, copies && copied.Relation != nil):
 		return refuse(errMisplaced)
-	case len(q.Relations()) == 0 && !q.Touches() && !m.inline:
+	case len(q.Relations()) == 0 && !q.CallsForeshadow() && !m.inline:
 		return routing{to: postgres, why: "it reads no table"}
 	case m.relations == nil:
 		return routing{to: undecided}

@@ -75,7 +75,7 @@ func (p *shadowPortal) start(r *running, duckDB byDuckDB, postgres byPostgres) (
 	defer leave()
 	ctx, done := s.source.Shadow.Reading(r)
 	defer done()
-	return history.Fresh(func() (result.Rows, error) {
+	return history.RetryStale(func() (result.Rows, error) {
 		k.received, k.current = s.source.Shadow.Received(), nil
 		return p.answer(ctx, k, duckDB, postgres)
 	})
@@ -251,7 +251,7 @@ type prefetchedRows struct {
 	first *result.Batch
 }
 
-func (r *prefetchedRows) Leave() (ended bool, err error) { return result.Leave(r.Rows) }
+func (r *prefetchedRows) Leave() (ended bool, err error) { return result.ReleaseSnapshot(r.Rows) }
 
 func (r *prefetchedRows) Next(ctx context.Context) (*result.Batch, error) {
 	if b := r.first; b != nil {
@@ -278,7 +278,7 @@ func (st *shadowStatement) query(
 		return history.Query{}, err
 	}
 	q.SQL = plan.SQL(definitions)
-	again, err := st.s.source.Shadow.Even(ctx, k.current, k.received)
+	again, err := st.s.source.Shadow.WaitConsistent(ctx, k.current, k.received)
 	if again {
 		return q, history.ErrStale
 	}

@@ -101,7 +101,7 @@ func (r *shadowRows) leave() {
 	if r.idleTimer == nil || r.Err() != nil {
 		return
 	}
-	if ended, err := result.Leave(r.Rows); !ended || err != nil {
+	if ended, err := result.ReleaseSnapshot(r.Rows); !ended || err != nil {
 		r.end(errIdleResult)
 	}
 }

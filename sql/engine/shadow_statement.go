@@ -57,9 +57,9 @@ func (s *querySession) prepareShadow(ctx context.Context, p *parsed, m *resoluti
 		}
 	}
 	if len(tr.relations) == 0 {
-		p.q.NameTables(st.relations)
+		p.q.ProvideTableOID(st.relations)
 	}
-	omitted := p.q.OmitPlaces()
+	omitted := p.q.OmitCTID()
 	var err error
 	text := qualify(p.plain.SQL, m.schemas)
 	if len(tr.bodies) > 0 {

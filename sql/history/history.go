@@ -23,8 +23,8 @@ var ErrStale = sqlerr.New(sqlerr.ObjectNotInState, "a table was changed or copie
 
 const staleTries = 5
 
-// Fresh retries start a few times while it fails with ErrStale.
-func Fresh[T any](start func() (T, error)) (rows T, err error) {
+// RetryStale retries start a few times while it fails with ErrStale.
+func RetryStale[T any](start func() (T, error)) (rows T, err error) {
 	for range staleTries {
 		if rows, err = start(); !errors.Is(err, ErrStale) {
 			break

@@ -97,27 +97,27 @@ func Batches(ctx context.Context, r Rows) iter.Seq2[*Batch, error] {
 // Live may be implemented by slowly arriving Rows. Each batch is flushed to the client before the next is read.
 type Live interface{ Live() bool }
 
-// Resting may be implemented by Rows with a timeout. Rest signals that reading pauses until the next call to Next, as
+// Pauser may be implemented by Rows with a timeout. Rest signals that reading pauses until the next call to Next, as
 // when a portal is suspended.
-type Resting interface{ Rest() }
+type Pauser interface{ Rest() }
 
-// Leaving may be implemented by Rows that hold a snapshot. Leave releases it and discards all rows after the current
+// SnapshotReleaser may be implemented by Rows that hold a snapshot. Leave releases it and discards all rows after the current
 // batch; ended reports that there were none.
-type Leaving interface {
+type SnapshotReleaser interface {
 	Leave() (ended bool, err error)
 }
 
-// Leave releases the snapshot of r. Rows without a snapshot remain readable.
-func Leave(r Rows) (ended bool, err error) {
-	if leaving, ok := r.(Leaving); ok {
+// ReleaseSnapshot releases the snapshot of r. Rows without a snapshot remain readable.
+func ReleaseSnapshot(r Rows) (ended bool, err error) {
+	if leaving, ok := r.(SnapshotReleaser); ok {
 		return leaving.Leave()
 	}
 	return true, nil
 }
 
-// Rest calls r.Rest if r implements Resting.
-func Rest(r Rows) {
-	if resting, ok := r.(Resting); ok {
+// Pause calls r.Pause if r implements Pauser.
+func Pause(r Rows) {
+	if resting, ok := r.(Pauser); ok {
 		resting.Rest()
 	}
 }

@@ -45,8 +45,8 @@ func (r RelationName) Key() string {
 	return quoteIdent(r.Schema) + "." + quoteIdent(r.Name)
 }
 
-// Viewed reports whether the reference comes from a view's definition.
-func (r RelationName) Viewed() bool { return r.Location < 0 }
+// InView reports whether the reference comes from a view's definition.
+func (r RelationName) InView() bool { return r.Location < 0 }
 
 func nameOf(r *pg.RangeVar) RelationName {
 	return RelationName{Schema: r.GetSchemaname(), Name: r.GetRelname(), Location: int(r.GetLocation()),
@@ -186,8 +186,8 @@ func (q *Query) Constant() bool {
 		})
 }
 
-// Touches reports whether the statement calls a function of schema foreshadow.
-func (q *Query) Touches() bool {
+// CallsForeshadow reports whether the statement calls a function of schema foreshadow.
+func (q *Query) CallsForeshadow() bool {
 	return slices.ContainsFunc(q.funcs, func(f FunctionName) bool { return f.Schema == "foreshadow" })
 }
 

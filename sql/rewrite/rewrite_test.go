@@ -86,7 +86,7 @@ func translate(input string, database Collation) (string, error) {
 	if q.Kind != Select {
 		return fmt.Sprintf("kind %d %s", q.Kind, q.Command), nil
 	}
-	q.OmitPlaces()
+	q.OmitCTID()
 	names, err := q.Constants(context.Background())
 	if err != nil {
 		return "", err

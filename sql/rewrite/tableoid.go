@@ -14,8 +14,8 @@ import (
 
 const tableOID = "tableoid"
 
-// NameTables provides the system column tableoid. It may add entries to relations.
-func (q *Query) NameTables(relations map[string]*Relation) {
+// ProvideTableOID provides the system column tableoid. It may add entries to relations.
+func (q *Query) ProvideTableOID(relations map[string]*Relation) {
 	if namesTableOID(q.stmt, "") {
 		q.inlineTableOIDs(relations)
 	}
@@ -147,9 +147,9 @@ func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 	})
 }
 
-// OmitPlaces replaces ctid with NULL in a simple select list, and reports whether it did. Clients select ctid when they
+// OmitCTID replaces ctid with NULL in a simple select list, and reports whether it did. Clients select ctid when they
 // browse a table without a primary key. Elsewhere the result would depend on its value.
-func (q *Query) OmitPlaces() (omitted bool) {
+func (q *Query) OmitCTID() (omitted bool) {
 	sel := q.stmt.GetSelectStmt()
 	if len(sel.GetFromClause()) != 1 || sel.FromClause[0].GetRangeVar() == nil || sel.WithClause != nil ||
 		len(sel.DistinctClause)+len(sel.GroupClause) > 0 {

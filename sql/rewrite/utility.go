@@ -64,8 +64,8 @@ func (q *Query) Declared() (d Declared, ok bool) {
 	return Declared{n.Portalname, is(optionBinary), is(optionScroll), is(optionNoScroll)}, true
 }
 
-// EndsNames reports whether the statement may close cursors.
-func (q *Query) EndsNames() bool {
+// MayCloseCursors reports whether the statement may close cursors.
+func (q *Query) MayCloseCursors() bool {
 	return q.stmt.GetTransactionStmt() != nil || q.stmt.GetDiscardStmt() != nil || q.stmt.GetClosePortalStmt() != nil
 }
 

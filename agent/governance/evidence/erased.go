@@ -25,8 +25,8 @@ func Read(dir string) (*Manifest, error) {
 	return &e.manifest, e.readManifest()
 }
 
-// NoteErased adds a table's directory to ErasedFile.
-func NoteErased(dir, folder string) error {
+// RecordErased adds a table's directory to ErasedFile.
+func RecordErased(dir, folder string) error {
 	e := &export{dir: dir}
 	if err := e.readErased(); err != nil {
 		return err

@@ -98,7 +98,7 @@ func (d *decisions) snapshot(t *testing.T, k *Key, name string) string {
 		Excluded: []Excluded{{"public", "left\u2028out", "it was <new> & \x7f\t"}}, Gaps: []Gap{}}
 	for i, table := range []string{"../../Orders", "o.r/ders\x01"} {
 		hashes := strings.Repeat(strings.Repeat("0", 64)+"\n", i+1)
-		folder := Folder("public", table)
+		folder := TableDir("public", table)
 		put(t, dir, folder+"/"+HashesFile, hashes)
 		put(t, dir, folder+"/"+RowsFile, "PAR1 rows PAR1")
 		s.Tables = append(s.Tables, Table{Schema: "public", Name: table, Folder: folder, Rows: int64(i + 1),
@@ -125,7 +125,7 @@ func (d *decisions) snapshot(t *testing.T, k *Key, name string) string {
 
 // proving are the entries that an export of a snapshot has to have.
 func proving(log []state.AuditEntry, requests []state.Request) (seqs []uint64) {
-	first, last := Ruled(log, requests[0].ID, requests[len(requests)-1].ID)
+	first, last := PolicyEntryRange(log, requests[0].ID, requests[len(requests)-1].ID)
 	for _, e := range log {
 		if e.Action == state.ExportAudit || e.Action == state.ExportSnapshot || first <= e.Seq && e.Seq <= last ||
 			slices.ContainsFunc(requests, func(r state.Request) bool { return r.ID == e.Request }) {
@@ -167,7 +167,7 @@ func newTestKey(t *testing.T, name string) (*Key, string) {
 
 // code is the exit status that a judgement stands for.
 func code(err error) int {
-	var unjudged *Unjudged
+	var unjudged *Inconclusive
 	switch {
 	case err == nil:
 		return 0
@@ -289,7 +289,7 @@ func TestSignedApprovals(t *testing.T) {
 }
 
 func judge(c asked) error {
-	w := Wanted{After: c.After}
+	w := Requirements{After: c.After}
 	var err error
 	if c.Key != "" {
 		w.Keys, err = ReadKeys(c.Key)
@@ -446,7 +446,7 @@ func TestFolder(t *testing.T) {
 	seen := map[string]bool{}
 	for _, schema := range names {
 		for _, name := range names {
-			folder := Folder(schema, name)
+			folder := TableDir(schema, name)
 			base, ok := strings.CutPrefix(folder, "data/")
 			if !ok || strings.Trim(base, "abcdefghijklmnopqrstuvwxyz0123456789_-%.~ABCDEF") != "" ||
 				strings.HasPrefix(base, ".") || len(base) > 200 {
@@ -459,7 +459,7 @@ func TestFolder(t *testing.T) {
 			}
 		}
 	}
-	if f := Folder("public", "orders"); f != "data/public.orders" {
+	if f := TableDir("public", "orders"); f != "data/public.orders" {
 		t.Error(f)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// Ruled returns the range of audit entries from a policy's activation to the claim of a request that it approved. A
+// PolicyEntryRange returns the range of audit entries from a policy's activation to the claim of a request that it approved. A
 // verifier needs all of them to know that the policy was not paused, altered or dropped in between.
-func Ruled(log []state.AuditEntry, policy, request uint64) (first, last uint64) {
+func PolicyEntryRange(log []state.AuditEntry, policy, request uint64) (first, last uint64) {
 	for i := range log {
 		switch e := &log[i]; {
 		case e.Request == policy && e.Action == "EXECUTE":
@@ -39,7 +39,7 @@ func checkPolicy(p, r *state.Request, log []state.AuditEntry) error {
 	if refusal := state.Covers(p, r); refusal != nil {
 		return invalid(item, "%s", refusal.Message)
 	}
-	first, last := Ruled(log, p.ID, r.ID)
+	first, last := PolicyEntryRange(log, p.ID, r.ID)
 	from := slices.IndexFunc(log, func(e state.AuditEntry) bool { return e.Seq == first })
 	if from < 0 || last < first {
 		return invalid(item, "its policy was not in force")
@@ -115,7 +115,7 @@ func effectsOn(p *state.Request, name string) map[string]effect {
 	all := map[string]effect{name + " is in force": over, name + " is altered, and still paused": over,
 		name + " is no longer in force": over, name + " goes on": {paused, false},
 		"governance is no longer frozen": {frozen, false}}
-	for _, a := range p.Standing() {
+	for _, a := range p.ActiveApprovals() {
 		left := a.Login + ", who approved it, had left"
 		all["login "+a.Login+" is no longer a member of account "+a.Account] = effect{left, true}
 		for _, who := range []string{a.Login, a.Login + " of " + a.Person} {

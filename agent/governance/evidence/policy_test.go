@@ -259,7 +259,7 @@ func TestPolicies(t *testing.T) {
 	} {
 		forge(name, change)
 	}
-	first, last := Ruled(d.s.Audit(0), policy.ID, made.ID)
+	first, last := PolicyEntryRange(d.s.Audit(0), policy.ID, made.ID)
 	for seq := first; seq <= last; seq++ {
 		forge(fmt.Sprintf("without entry %d", seq), func(f *forged) { f.left = []uint64{seq} })
 	}

@@ -36,10 +36,10 @@ type Planned struct {
 	Only   bool   `json:"only,omitempty"`
 }
 
-// Folder returns a table's directory in an export. Bytes other than lowercase letters, digits, _ and - are escaped as
+// TableDir returns a table's directory in an export. Bytes other than lowercase letters, digits, _ and - are escaped as
 // %XX, which prevents path traversal and collisions on case-insensitive file systems. A long name is truncated and ends
 // in a hash.
-func Folder(schema, name string) string {
+func TableDir(schema, name string) string {
 	folder := escaped(schema) + "." + escaped(name)
 	const longest = 200
 	if len(folder) > longest {

@@ -55,13 +55,13 @@ func (e *export) readTree(file string, raw []byte) (t signedTree, err error) {
 func (e *export) checkSignatures() error {
 	keys := e.wanted.Keys
 	if len(keys) == 0 {
-		return &Unjudged{"nothing in it is broken, but without a key nobody can tell who made it; give one with --key"}
+		return &Inconclusive{"nothing in it is broken, but without a key nobody can tell who made it; give one with --key"}
 	}
 	verifiers := make([]note.Verifier, len(keys))
 	for i, k := range keys {
 		v, err := note.NewVerifier(k)
 		if err != nil {
-			return &Unjudged{"a key cannot be read: " + err.Error()}
+			return &Inconclusive{"a key cannot be read: " + err.Error()}
 		}
 		verifiers[i] = v
 	}
@@ -81,11 +81,11 @@ func (e *export) checkSignatures() error {
 		return invalid(CheckpointFile, "it is not in canonical form")
 	}
 	if len(n.UnverifiedSigs) > 0 {
-		return &Unjudged{"the key of " + n.UnverifiedSigs[0].Name + ", who signed it, is not among the keys given"}
+		return &Inconclusive{"the key of " + n.UnverifiedSigs[0].Name + ", who signed it, is not among the keys given"}
 	}
 	for _, v := range verifiers {
 		if !slices.ContainsFunc(n.Sigs, func(s note.Signature) bool { return s.Name == v.Name() && s.Hash == v.KeyHash() }) {
-			return &Unjudged{"it is not signed by " + v.Name()}
+			return &Inconclusive{"it is not signed by " + v.Name()}
 		}
 	}
 	again := n.Text + "\n"
@@ -106,7 +106,7 @@ func (e *export) checkSignatures() error {
 func ReadKeys(file string) (keys []string, err error) {
 	b, err := os.ReadFile(filepath.Clean(file))
 	if err != nil {
-		return nil, &Unjudged{"the file of keys cannot be read: " + err.Error()}
+		return nil, &Inconclusive{"the file of keys cannot be read: " + err.Error()}
 	}
 	for line := range strings.Lines(string(b)) {
 		if k := strings.TrimSpace(line); k != "" && !slices.Contains(keys, k) {
@@ -114,7 +114,7 @@ func ReadKeys(file string) (keys []string, err error) {
 		}
 	}
 	if len(keys) == 0 {
-		return nil, &Unjudged{"there is no key in " + file}
+		return nil, &Inconclusive{"there is no key in " + file}
 	}
 	return keys, nil
 }

@@ -34,7 +34,7 @@ type Signers map[string][]string
 func ReadSigners(file string) (Signers, error) {
 	b, err := os.ReadFile(filepath.Clean(file))
 	if err != nil {
-		return nil, &Unjudged{"the file of signers cannot be read: " + err.Error()}
+		return nil, &Inconclusive{"the file of signers cannot be read: " + err.Error()}
 	}
 	all, owner := Signers{}, map[string]string{}
 	for line := range strings.Lines(string(b)) {
@@ -46,18 +46,18 @@ func ReadSigners(file string) (Signers, error) {
 		k, err := signature.ParseKey(strings.Join(words[1:], " "))
 		switch {
 		case strings.ContainsAny(name, "*?!,\""):
-			return nil, &Unjudged{fmt.Sprintf("signer %q is a pattern; list each signer on a separate line", name)}
+			return nil, &Inconclusive{fmt.Sprintf("signer %q is a pattern; list each signer on a separate line", name)}
 		case err != nil:
-			return nil, &Unjudged{fmt.Sprintf("the key of signer %q cannot be used: %v", name, err)}
+			return nil, &Inconclusive{fmt.Sprintf("the key of signer %q cannot be used: %v", name, err)}
 		}
 		key := k.String()
 		if before, known := owner[key]; known && before != name {
-			return nil, &Unjudged{fmt.Sprintf("signers %q and %q have the same key", before, name)}
+			return nil, &Inconclusive{fmt.Sprintf("signers %q and %q have the same key", before, name)}
 		}
 		owner[key], all[name] = name, append(all[name], key)
 	}
 	if len(all) == 0 {
-		return nil, &Unjudged{"there is no signer in " + file}
+		return nil, &Inconclusive{"there is no signer in " + file}
 	}
 	return all, nil
 }
@@ -86,7 +86,7 @@ func (e *export) checkSigners() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.wanted.Signers)) {
 		if !slices.ContainsFunc(e.wanted.Signers[name], func(key string) bool { return signed[key] }) {
-			return &Unjudged{"it is not signed by " + name}
+			return &Inconclusive{"it is not signed by " + name}
 		}
 		e.manifest.SignedBy = append(e.manifest.SignedBy, name)
 	}
@@ -100,7 +100,7 @@ func (e *export) checkAfter() error {
 	}
 	raw, err := os.ReadFile(filepath.Clean(e.wanted.After))
 	if err != nil {
-		return &Unjudged{"the older checkpoint cannot be read: " + err.Error()}
+		return &Inconclusive{"the older checkpoint cannot be read: " + err.Error()}
 	}
 	old, err := e.readTree(e.wanted.After, raw)
 	if err != nil {
@@ -135,7 +135,7 @@ func (e *export) rootAt(size, now int64) (tlog.Hash, error) {
 			return rootBefore(leaf(&one), size-1, now, e.entries[i].Proof), nil
 		}
 	}
-	return tlog.Hash{}, &Unjudged{"it has no proof that its audit log continues the older checkpoint; EXPORT AUDIT has"}
+	return tlog.Hash{}, &Inconclusive{"it has no proof that its audit log continues the older checkpoint; EXPORT AUDIT has"}
 }
 
 // rootBefore computes the root of the tree that ended at leaf n, from the leaf's inclusion proof in a larger tree. The

@@ -20,15 +20,15 @@ type Invalid struct{ Item, Why string }
 
 func (e *Invalid) Error() string { return e.Item + ": " + e.Why }
 
-// Unjudged explains why an export's validity cannot be determined.
-type Unjudged struct{ Why string }
+// Inconclusive explains why an export's validity cannot be determined.
+type Inconclusive struct{ Why string }
 
-func (e *Unjudged) Error() string { return e.Why }
+func (e *Inconclusive) Error() string { return e.Why }
 
 func invalid(item, why string, args ...any) error { return &Invalid{item, fmt.Sprintf(why, args...)} }
 
-// Wanted holds the requirements for verification. They must be obtained separately from the export.
-type Wanted struct {
+// Requirements holds the requirements for verification. They must be obtained separately from the export.
+type Requirements struct {
 	Keys    []string // exactly the agent keys that must have signed
 	Signers Signers  // people who must also have signed the checkpoint
 	After   string   // file with an older checkpoint that the log must extend
@@ -40,7 +40,7 @@ type Wanted struct {
 // export holds the state of one verification.
 type export struct {
 	dir      string
-	wanted   Wanted
+	wanted   Requirements
 	manifest Manifest
 	raw      []byte // the manifest file's bytes
 	entries  []proven
@@ -52,13 +52,13 @@ type export struct {
 }
 
 // Verify verifies an export. The error is nil, an *Invalid or an *Unjudged.
-func Verify(dir string, w Wanted) (*Manifest, error) {
+func Verify(dir string, w Requirements) (*Manifest, error) {
 	e := &export{dir: dir, wanted: w}
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
 		e.dir = real
 	}
 	if info, err := os.Stat(e.dir); err != nil || !info.IsDir() {
-		return nil, &Unjudged{dir + " is not a readable directory"}
+		return nil, &Inconclusive{dir + " is not a readable directory"}
 	}
 	for _, check := range []func() error{
 		e.readManifest, e.readErased, e.checkFiles, e.checkProofs, e.checkContents, e.checkErased,
@@ -87,7 +87,7 @@ func (e *export) read(name string, into any) ([]byte, error) {
 func (e *export) readManifest() (err error) {
 	if e.raw, err = e.read(ManifestFile, &e.manifest); err == nil && e.manifest.Format != Format &&
 		e.manifest.Format != PolicyFormat {
-		err = &Unjudged{fmt.Sprintf("this program does not know format %d", e.manifest.Format)}
+		err = &Inconclusive{fmt.Sprintf("this program does not know format %d", e.manifest.Format)}
 	}
 	return err
 }
@@ -248,7 +248,7 @@ func (e *export) checkSnapshot(log []state.AuditEntry) error {
 		plan.Source != s.Source || !slices.Equal(plan.Excluded, s.Excluded) {
 		return invalid(RequestsFile, "another snapshot was approved")
 	}
-	if given := e.requests[0].Standing(); len(given) != 2 || given[0].Account == given[1].Account ||
+	if given := e.requests[0].ActiveApprovals(); len(given) != 2 || given[0].Account == given[1].Account ||
 		given[0].Person == given[1].Person {
 		return invalid(RequestsFile, "two accounts did not approve it")
 	}

@@ -35,11 +35,11 @@ type record struct {
 	Of    uint64               `json:"request"` // the request that last created or altered it
 	When  *condition.Condition `json:"when,omitempty"`
 
-	Seen    time.Time         `json:"seen"` // the last scheduled time that was handled
-	Holding condition.Holding `json:"holding"`
-	Counted time.Time         `json:"counted,omitzero"` // when Holding was last updated
-	Fires   time.Time         `json:"fires,omitzero"`   // when the condition fired, while its run is pending
-	Rested  bool              `json:"rested,omitempty"` // the policy was paused at the last check
+	Seen    time.Time           `json:"seen"` // the last scheduled time that was handled
+	Holding condition.Debouncer `json:"holding"`
+	Counted time.Time           `json:"counted,omitzero"` // when Holding was last updated
+	Fires   time.Time           `json:"fires,omitzero"`   // when the condition fired, while its run is pending
+	Rested  bool                `json:"rested,omitempty"` // the policy was paused at the last check
 
 	// The remaining fields record which notices were sent, to avoid duplicates.
 	Warned   bool   `json:"warned,omitempty"`
@@ -207,7 +207,7 @@ func (p *progress) began(run Run) {
 	case !run.At.Before(p.Counted):
 		p.Fires, p.Holding.Fired = time.Time{}, true
 		if run.Outcome == Failed {
-			p.Holding = condition.Holding{}
+			p.Holding = condition.Debouncer{}
 		}
 	}
 }

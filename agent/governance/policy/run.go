@@ -214,7 +214,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	}
 	before := p.record
 	if p.Failing = outcome == Failed; p.Failing && run.Cause == ByCondition {
-		p.Holding = condition.Holding{}
+		p.Holding = condition.Debouncer{}
 	}
 	if m := verdictPattern.FindStringSubmatch(detail); m != nil {
 		p.Verdict = m[1]

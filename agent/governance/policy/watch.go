@@ -67,7 +67,7 @@ func (r *Runner) spacing(d Definition) time.Duration { return min(r.o.Hold, d.Wh
 func (r *Runner) applyFinding(k activePolicy, f condition.Finding, now time.Time) {
 	before := k.record
 	k.evalErr, k.Alarmed, k.finding = nil, false, f
-	early := condition.Holding{Fired: k.Warned} // the warning applies the same hysteresis to the early date
+	early := condition.Debouncer{Fired: k.Warned} // the warning applies the same hysteresis to the early date
 	early.Next(*k.def.When, condition.Finding{At: f.At, Median: f.Early})
 	k.Warned = early.Fired || early.Runs > 0
 	k.Failing = k.Failing && k.Warned // the reason for the failed run may be gone

@@ -108,7 +108,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 	if _, err := Remaining(ctx, next); err != nil {
 		return 0, err
 	}
-	if err := evidence.NoteErased(dir, t.Folder); err != nil {
+	if err := evidence.RecordErased(dir, t.Folder); err != nil {
 		return 0, err
 	}
 	old := folder + ".old"

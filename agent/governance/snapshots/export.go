@@ -103,7 +103,7 @@ const maxProvenExports = 100
 func provenEntries(log []state.AuditEntry, requests []state.Request) (seqs []uint64) {
 	first, last, exports := uint64(1), uint64(0), 0
 	if len(requests) > 1 {
-		first, last = evidence.Ruled(log, requests[0].ID, requests[1].ID)
+		first, last = evidence.PolicyEntryRange(log, requests[0].ID, requests[1].ID)
 	}
 	about := func(e state.AuditEntry) bool {
 		return first <= e.Seq && e.Seq <= last ||

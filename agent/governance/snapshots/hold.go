@@ -139,7 +139,7 @@ func describe(ctx context.Context, s Source, p evidence.Planned, at history.LSN)
 	if err != nil {
 		return t, err
 	}
-	t = evidence.Table{Schema: p.Schema, Name: p.Name, Folder: evidence.Folder(p.Schema, p.Name),
+	t = evidence.Table{Schema: p.Schema, Name: p.Name, Folder: evidence.TableDir(p.Schema, p.Name),
 		Columns: make([]evidence.Column, len(types))}
 	for i, c := range shape.Columns {
 		t.Columns[i] = evidence.Column{Name: c.Name, Type: types[i]}
@@ -151,8 +151,8 @@ func describe(ctx context.Context, s Source, p evidence.Planned, at history.LSN)
 	return t, err
 }
 
-// Dropping is the plan of DROP SNAPSHOT.
-type Dropping struct {
+// DropPlan is the plan of DROP SNAPSHOT.
+type DropPlan struct {
 	Drop     string `json:"drop"`
 	Database string `json:"database"`
 	Request  uint64 `json:"request"` // the request that created the snapshot
@@ -160,7 +160,7 @@ type Dropping struct {
 
 // Drop executes an approved DROP SNAPSHOT. It is idempotent.
 func (k *Keeper) Drop(ctx context.Context, r state.Request) error {
-	var d Dropping
+	var d DropPlan
 	if err := json.Unmarshal([]byte(r.Plan), &d); err != nil {
 		return fmt.Errorf("read the plan of request %d: %w", r.ID, err)
 	}

@@ -192,7 +192,7 @@ func TestSnapshot(t *testing.T) {
 	if strings.Count(logged.String(), "a new key") != 1 {
 		t.Errorf("a new key: %s", logged.String())
 	}
-	other := s.approve(state.DropSnapshot, Dropping{Drop: "q4", Database: "shop", Request: r.ID})
+	other := s.approve(state.DropSnapshot, DropPlan{Drop: "q4", Database: "shop", Request: r.ID})
 	if err := errors.Join(k.Drop(t.Context(), other), k.Drop(t.Context(), other)); err != nil {
 		t.Fatal(err)
 	}
@@ -215,7 +215,7 @@ func TestRelabeled(t *testing.T) {
 	relabel := func(labels ...string) {
 		t.Helper()
 		l := change.Labels{Texts: map[uint32]map[uint32]string{mood: {}},
-			Made: map[uint32]change.Made{moods: {Kind: 'a', Of: []uint32{mood}}}}
+			Made: map[uint32]change.ContainerType{moods: {Kind: 'a', Of: []uint32{mood}}}}
 		for i, text := range labels {
 			l.Texts[mood][uint32(i)] = text
 		}
@@ -239,7 +239,7 @@ func TestRelabeled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	db.Looked(table.Mark{LSN: 45, Time: time.Now()})         // the copy is of long before any rename
+	db.CatalogPolled(table.Mark{LSN: 45, Time: time.Now()})  // the copy is of long before any rename
 	if err := db.Pin(t.Context(), pin(99), 40); err != nil { // of a snapshot before
 		t.Fatal(err)
 	}
@@ -334,7 +334,7 @@ func checkExport(t *testing.T, k *Keeper, s trail, r state.Request) {
 	hashes := map[string]string{}
 	for _, name := range []string{"one", "two", "log"} {
 		dir := filepath.Join(k.o.Exports, name)
-		m, err := evidence.Verify(dir, evidence.Wanted{Keys: []string{key}})
+		m, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -372,11 +372,11 @@ func checkErasure(t *testing.T, dir, key, file string) {
 	if _, err := Erase(t.Context(), dir, "public.../Orders", "ID", "1"); sqlerr.Code(err) != sqlerr.UndefinedColumn {
 		t.Error(err)
 	}
-	_, err := evidence.Verify(dir, evidence.Wanted{Keys: []string{key}})
+	_, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}})
 	if err == nil || !strings.Contains(err.Error(), "rows were erased") {
 		t.Errorf("an erasure is passed over: %v", err)
 	}
-	m, err := evidence.Verify(dir, evidence.Wanted{Keys: []string{key}, Remaining: left})
+	m, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}, Remaining: left})
 	if err != nil || m.Erased != 2 {
 		t.Fatalf("after an erasure: %v %v", m, err)
 	}
@@ -399,7 +399,7 @@ func checkErasure(t *testing.T, dir, key, file string) {
 			if err := os.WriteFile(filepath.Join(folder, name), text, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := evidence.Verify(dir, evidence.Wanted{Keys: []string{key}, Remaining: left}); err == nil {
+			if _, err := evidence.Verify(dir, evidence.Requirements{Keys: []string{key}, Remaining: left}); err == nil {
 				t.Errorf("%s, %s, is valid", name, what)
 			}
 		}

@@ -17,8 +17,8 @@ var (
 	lengthenSQL string
 )
 
-// Lock restricts the roles and sets the database's properties after all rows are loaded.
-func (s *Server) Lock(ctx context.Context, database string, d restore.Database, approvers Approvers) error {
+// LockDown restricts the roles and sets the database's properties after all rows are loaded.
+func (s *Server) LockDown(ctx context.Context, database string, d restore.Database, approvers Approvers) error {
 	if err := s.Exec(ctx, Owner, database,
 		"REASSIGN OWNED BY "+filler+" TO CURRENT_USER; DROP OWNED BY "+filler+"; DROP ROLE "+filler); err != nil {
 		return fmt.Errorf("drop the role that filled tables: %w", err)
@@ -38,8 +38,8 @@ func (s *Server) Lock(ctx context.Context, database string, d restore.Database, 
 	return nil
 }
 
-// Lengthen extends the relation files of a sample to the size of the full tables, so that the planner sees that size.
-func (s *Server) Lengthen(ctx context.Context, database string) error {
+// ExtendFiles extends the relation files of a sample to the size of the full tables, so that the planner sees that size.
+func (s *Server) ExtendFiles(ctx context.Context, database string) error {
 	if err := s.Exec(ctx, Owner, database, lengthenSQL); err != nil {
 		return fmt.Errorf("lengthen tables: %w", err)
 	}

@@ -5,11 +5,11 @@ import (
 	"maps"
 )
 
-// Loading returns settings with additions for bulk loading. An instance needs no durability before it is ready.
+// BulkLoadSettings returns settings with additions for bulk loading. An instance needs no durability before it is ready.
 // Parallel query is disabled because workers return rows in arbitrary order and the same seed must produce the same
 // rows; index builds remain parallel. The memory limits allow for two sessions and for shared buffers, which take a
 // quarter.
-func Loading(settings map[string]string, memory int64) map[string]string {
+func BulkLoadSettings(settings map[string]string, memory int64) map[string]string {
 	most := func(mb, part int64) string { return fmt.Sprintf("%dMB", min(mb, max(part>>20, 4))) }
 	out := maps.Clone(settings)
 	if out == nil {

@@ -46,8 +46,8 @@ func New(o Options) *Cluster {
 	return &Cluster{o}
 }
 
-// In returns a copy of c that uses another namespace.
-func (c *Cluster) In(namespace string) *Cluster {
+// InNamespace returns a copy of c that uses another namespace.
+func (c *Cluster) InNamespace(namespace string) *Cluster {
 	o := c.opts
 	o.Namespace = namespace
 	return &Cluster{o}
@@ -207,7 +207,7 @@ func poll(ctx context.Context, done func() (bool, error)) error {
 	var err error
 	for range pace.Backoff(ctx, 50*time.Millisecond, time.Second) {
 		var ok bool
-		if ok, err = done(); ok || err != nil && !api.Away(err) {
+		if ok, err = done(); ok || err != nil && !api.IsTransient(err) {
 			break
 		}
 	}

@@ -73,7 +73,7 @@ func (c *Cluster) Create(ctx context.Context, i Instance) (*Server, error) {
 		return nil, err
 	}
 	s.objects, s.size, s.onWait = o, size{i.CPU, i.Memory}, i.Tell
-	loading := inside.Loading(i.Settings, i.Memory)
+	loading := inside.BulkLoadSettings(i.Settings, i.Memory)
 	loading["maintenance_work_mem"] = loading["work_mem"] // more could exceed the pod's memory limit
 	loading["max_wal_size"] = i.Place.maxWALSize(4 << 30)
 	if s.operated {
@@ -197,7 +197,7 @@ func (s *Server) dial(ctx context.Context, network, _ string) (net.Conn, error) 
 	}
 	ip := s.address.Load()
 	switch {
-	case err != nil && (ip == nil || !api.Away(err)):
+	case err != nil && (ip == nil || !api.IsTransient(err)):
 		return nil, err
 	case *ip == "":
 		return nil, fmt.Errorf("pod %q is not running: %s", s.pod, p.waitReason())
@@ -225,10 +225,10 @@ func (s *Server) apply(ctx context.Context, start string, settings map[string]st
 // Finish locks the instance down, and gives it its final settings.
 func (s *Server) Finish(ctx context.Context, database string, d restore.Database, approvers inside.Approvers,
 	settings map[string]string) error {
-	if err := s.Lock(ctx, database, d, approvers); err != nil {
+	if err := s.LockDown(ctx, database, d, approvers); err != nil {
 		return err
 	}
-	if err := s.Lengthen(ctx, database); err != nil {
+	if err := s.ExtendFiles(ctx, database); err != nil {
 		return err
 	}
 	if s.operated {

@@ -81,5 +81,5 @@ func (s *Server) backup(ctx context.Context, dir string) error {
 	if e := c.QueryRow(ctx, "SELECT labelfile FROM "+stop).Scan(&label); e != nil || err != nil {
 		return errors.Join(err, e)
 	}
-	return s.pg.CloneLog(dir, label)
+	return s.pg.CloneWAL(dir, label)
 }

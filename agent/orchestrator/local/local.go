@@ -21,8 +21,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LongestSocketDir is the maximum length of a socket directory's path.
-const LongestSocketDir = postgres.LongestSocketDir
+// MaxSocketDirLength is the maximum length of a socket directory's path.
+const MaxSocketDirLength = postgres.LongestSocketDir
 
 type Options struct {
 	Dir, SocketDir, BinDir, OSUser string
@@ -125,7 +125,7 @@ func Remove(ctx context.Context, o Options) error {
 			}
 		}
 	}
-	postgres.EndInside(o.Dir)
+	postgres.KillProcessesIn(o.Dir)
 	return errors.Join(os.RemoveAll(o.Dir), os.RemoveAll(o.SocketDir))
 }
 
@@ -143,13 +143,13 @@ func (s *Server) renameSuperuser(ctx context.Context) error {
 // Finish restricts the roles, sets the database's properties, syncs the files to disk and applies the final settings.
 func (s *Server) Finish(ctx context.Context, database string, d restore.Database, approvers inside.Approvers,
 	settings map[string]string) error {
-	if err := s.Lock(ctx, database, d, approvers); err != nil {
+	if err := s.LockDown(ctx, database, d, approvers); err != nil {
 		return err
 	}
 	if s.opts.Light {
 		return s.finishWithoutRestart(ctx, settings)
 	}
-	if err := s.Lengthen(ctx, database); err != nil {
+	if err := s.ExtendFiles(ctx, database); err != nil {
 		return err
 	}
 	if err := s.pg.Stop(ctx, true); err != nil {

@@ -17,13 +17,13 @@ func PolicyTable(policy string) string {
 	return tokens[on+3].Value
 }
 
-// Secures reports whether a row security policy, given as CREATE POLICY, still hides the same rows after masking. code
+// PreservesPolicy reports whether a row security policy, given as CREATE POLICY, still hides the same rows after masking. code
 // maps the names of functions, views and generated columns to their SQL.
 //
 // A policy qualifies if it reads no masked column, directly or through code. It also qualifies if it only compares
 // masked columns of its table with constants, which are masked in the same way. Any other condition, such as owner <>
 // current_user, can become true for a masked value.
-func (m *Masker) Secures(policy string, code map[string]string) bool {
+func (m *Masker) PreservesPolicy(policy string, code map[string]string) bool {
 	tokens := parse(policy)
 	on := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("on") })
 	using := slices.IndexFunc(tokens, func(t lexer.Token) bool { return t.Is("using") }) + 1
@@ -56,8 +56,8 @@ func (m *Masker) reads(text string, code map[string]string) bool {
 	})
 }
 
-// GoesBy reports whether a policy refers to a setting, directly or through the code that it calls.
-func GoesBy(policy string, code map[string]string, setting string) bool {
+// ReadsSetting reports whether a policy refers to a setting, directly or through the code that it calls.
+func ReadsSetting(policy string, code map[string]string, setting string) bool {
 	return searchCode(policy, code, map[string]bool{}, func(t lexer.Token) bool {
 		return t.Kind == lexer.Literal && strings.EqualFold(t.Value, setting)
 	})

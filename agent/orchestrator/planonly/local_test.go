@@ -40,7 +40,7 @@ func TestInstance(t *testing.T) {
 		}
 		return keep(section, out)
 	}
-	o := local.Options{Dir: filepath.Join(dir, "plan"), SocketDir: filepath.Join(dir, "s"), Settings: inside.Loading(nil, 1<<30)}
+	o := local.Options{Dir: filepath.Join(dir, "plan"), SocketDir: filepath.Join(dir, "s"), Settings: inside.BulkLoadSettings(nil, 1<<30)}
 	server, err := local.Create(within(t), o)
 	if err != nil {
 		t.Fatal(err)

@@ -36,7 +36,7 @@ func (r *Runner) Drill(ctx context.Context, q DrillRequest) (*Report, error) {
 	case d.kind == "restore":
 		run = d.restore
 	}
-	err := r.opts.Instances.SparingDisk(ctx, run)
+	err := r.opts.Instances.WithDiskGuard(ctx, run)
 	if err == nil {
 		d.judge()
 		d.estimateDates(ctx)

@@ -12,16 +12,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Past gives access to the primary's history as the agent captured it.
-type Past interface {
+// History gives access to the primary's history as the agent captured it.
+type History interface {
 	// Behind returns the transactions that committed after an LSN, listing no more than most of them.
-	Behind(ctx context.Context, at history.LSN, most int) (Behind, error)
+	Behind(ctx context.Context, at history.LSN, most int) (LostTransactions, error)
 	// Counts returns each table's row count at an LSN, by OID. Some tables may be omitted.
 	Counts(ctx context.Context, at history.LSN) (map[uint32]int64, error)
 }
 
-// Behind describes the transactions that a restored database lacks. It is zero if there are none.
-type Behind struct {
+// LostTransactions describes the transactions that a restored database lacks. It is zero if there are none.
+type LostTransactions struct {
 	Count          int64
 	Restored, Last time.Time // times of the last restored commit and the last commit overall; zero if unknown
 	LastLSN        history.LSN
@@ -138,7 +138,7 @@ func (d *drill) judgeRestored(ctx context.Context, server *local.Lease, last his
 
 // reportLostTransactions reports the committed transactions that are missing, and compares the row counts at the
 // restored LSN.
-func (d *drill) reportLostTransactions(ctx context.Context, past Past, after *inventory, last history.LSN) error {
+func (d *drill) reportLostTransactions(ctx context.Context, past History, after *inventory, last history.LSN) error {
 	counts, unknown := past.Counts(ctx, last)
 	b, err := past.Behind(ctx, last, maxLostTransactions)
 	if ctx.Err() != nil {

@@ -25,7 +25,7 @@ type backedUp struct {
 	counts  map[uint32]int64
 }
 
-func (b *backedUp) Behind(_ context.Context, at history.LSN, most int) (out Behind, _ error) {
+func (b *backedUp) Behind(_ context.Context, at history.LSN, most int) (out LostTransactions, _ error) {
 	for _, c := range b.commits {
 		if c.LSN <= at {
 			out.Restored = c.At

@@ -95,7 +95,7 @@ func (d *drill) restoreShadow(ctx context.Context) error {
 
 // renumber replaces the table OIDs in the inventory with the primary's, by which the history identifies tables. A
 // server built from a schema dump has different OIDs.
-func renumber(ctx context.Context, server *local.Lease, past Past, after *inventory) error {
+func renumber(ctx context.Context, server *local.Lease, past History, after *inventory) error {
 	named, ok := past.(interface{ Readable() []change.Relation })
 	if !ok {
 		return nil

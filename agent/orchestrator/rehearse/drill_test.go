@@ -91,7 +91,7 @@ func (f *drilled) Copy(ctx context.Context, _ string) (*local.Lease, error) {
 	}}, nil
 }
 
-func (f *drilled) SparingDisk(ctx context.Context, do func(context.Context) error) error {
+func (f *drilled) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
 	return do(ctx)
 }
 

@@ -105,7 +105,7 @@ func readOnlyStatements(o *loadOptions, v string) error {
 // readStatements parses the user's statements and rejects any that is not a single query or data modification.
 func readStatements(o *loadOptions, v string) (err error) {
 	const hint = "Give lines such as 5/s: SELECT * FROM orders WHERE id = $1."
-	if o.own, err = workload.ParseList(v); err != nil {
+	if o.own, err = workload.ParseStatements(v); err != nil {
 		return parameter.Invalid("statements", v, hint)
 	}
 	wrong := slices.IndexFunc(o.own, func(s workload.Statement) bool {

@@ -79,7 +79,7 @@ func (l *loaded) Copy(context.Context, string) (*local.Lease, error) {
 		Release: func() {}}, nil
 }
 
-func (l *loaded) SparingDisk(ctx context.Context, do func(context.Context) error) error {
+func (l *loaded) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
 	return do(ctx)
 }
 

@@ -23,8 +23,8 @@ type Instances interface {
 	Use(ctx context.Context, name string) (*inside.Lease, error)
 	// Copy copies an instance to a separate server, which Release removes.
 	Copy(ctx context.Context, name string) (*local.Lease, error)
-	// SparingDisk runs do and cancels its context when the disk is nearly full. All work on a copy must run under it.
-	SparingDisk(ctx context.Context, do func(context.Context) error) error
+	// WithDiskGuard runs do and cancels its context when the disk is nearly full. All work on a copy must run under it.
+	WithDiskGuard(ctx context.Context, do func(context.Context) error) error
 	// Track shows work in foreshadow.operations.
 	Track(kind, object string) (step func(phase string, done, total int64, unit string), end func(error))
 }
@@ -32,9 +32,9 @@ type Instances interface {
 // Source is the source database of an instance. Past, Growth, Written and Usage may be nil.
 type Source struct {
 	Predictor Predictor
-	SystemID  string // of the primary, on which nothing may run
-	Past      Past   // nil without captured history
-	// Raised is the offset of Past's LSNs from the primary's. It is nonzero if the primary's LSN has moved backward.
+	SystemID  string  // of the primary, on which nothing may run
+	Past      History // nil without captured history
+	// Raised is the offset of History's LSNs from the primary's. It is nonzero if the primary's LSN has moved backward.
 	Raised history.LSN
 	// Growth returns the expected load at the end of each day after from, at least until to, as a multiple of the
 	// coming week's load. days is empty if the growth is unknown.

@@ -79,7 +79,7 @@ func (r *Runner) Release(ctx context.Context, q ReleaseRequest) (*Report, error)
 	t.role, t.report.Tester = unprivileged(q.Role), q.Tester
 	step, end := r.opts.Instances.Track("release", q.Instance)
 	t.step = step
-	if err = r.opts.Instances.SparingDisk(ctx, t.run); ctx.Err() != nil {
+	if err = r.opts.Instances.WithDiskGuard(ctx, t.run); ctx.Err() != nil {
 		err = sqlerr.From(ctx.Err())
 	}
 	end(err)

@@ -77,7 +77,7 @@ func readTransaction(o *releaseOptions, v string) error {
 }
 
 func readStatementsAfter(o *releaseOptions, v string) (err error) {
-	if o.after, err = workload.ParseList(v); err != nil {
+	if o.after, err = workload.ParseStatements(v); err != nil {
 		return parameter.Invalid("statements_after", v, "Give lines such as 5/s: SELECT * FROM orders WHERE id = $1.")
 	}
 	return nil

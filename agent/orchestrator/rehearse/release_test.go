@@ -88,7 +88,7 @@ func (i *testInstance) Copy(ctx context.Context, _ string) (*local.Lease, error)
 	}}, nil
 }
 
-func (i *testInstance) SparingDisk(ctx context.Context, do func(context.Context) error) error {
+func (i *testInstance) WithDiskGuard(ctx context.Context, do func(context.Context) error) error {
 	return do(ctx)
 }
 

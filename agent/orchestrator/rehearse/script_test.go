@@ -74,7 +74,7 @@ func (fullDisk) Track(string, string) (func(string, int64, int64, string), func(
 	return func(string, int64, int64, string) {}, func(error) {}
 }
 
-func (fullDisk) SparingDisk(context.Context, func(context.Context) error) error {
+func (fullDisk) WithDiskGuard(context.Context, func(context.Context) error) error {
 	return sqlerr.New(sqlerr.DiskFull, "disk space is low")
 }
 

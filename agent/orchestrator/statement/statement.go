@@ -111,8 +111,8 @@ type Statement struct {
 	Aggregate  bool        // always returns one row of aggregates
 }
 
-// ErrCut is returned for a truncated text.
-var ErrCut = errors.New("the statement's text was cut off (track_activity_query_size limits it)")
+// ErrTruncated is returned for a truncated text.
+var ErrTruncated = errors.New("the statement's text was cut off (track_activity_query_size limits it)")
 
 // ErrHidden is returned for a text that pg_stat_statements hid for lack of privileges.
 var ErrHidden = errors.New("the statement's text is hidden (the role that reads it needs pg_read_all_stats)")
@@ -136,7 +136,7 @@ func ParseAhead(text string, ahead time.Duration) (Statement, error) {
 	}
 	switch {
 	case truncated(text, err):
-		return Statement{}, ErrCut
+		return Statement{}, ErrTruncated
 	case err != nil:
 		return Statement{}, fmt.Errorf("read statement: %w", redactError(err))
 	case len(tree.Stmts) != 1:

@@ -106,7 +106,7 @@ func TestText(t *testing.T) {
 	if _, err := Parse("SELECT 'secret' 'secret2'"); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("got %v", err)
 	}
-	if _, err := Parse("DELETE FROM t" + strings.Repeat(" ", 1010)); !errors.Is(err, ErrCut) {
+	if _, err := Parse("DELETE FROM t" + strings.Repeat(" ", 1010)); !errors.Is(err, ErrTruncated) {
 		t.Errorf("a text as long as track_activity_query_size permits: %v", err)
 	}
 }

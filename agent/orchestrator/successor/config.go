@@ -19,17 +19,17 @@ type Request struct {
 // Config is the plan of a successor, which is approved and then built. It is hashed, so its JSON is canonical: fixed
 // field order, sorted lists, whole numbers, UTC seconds.
 type Config struct {
-	Role      string    `json:"role"` // always "successor"; distinguishes it from other plans
-	Name      string    `json:"name"`
-	Source    string    `json:"source"`
-	PlannedAt time.Time `json:"planned_at"`
-	Horizon   time.Time `json:"horizon"`
-	Of        Identity  `json:"primary"`
-	Size      Size      `json:"size"`
-	Machine   Machine   `json:"machine"`
-	Burden    Burden    `json:"burden"`
-	Access    string    `json:"access"`
-	Notes     []string  `json:"notes"`
+	Role      string        `json:"role"` // always "successor"; distinguishes it from other plans
+	Name      string        `json:"name"`
+	Source    string        `json:"source"`
+	PlannedAt time.Time     `json:"planned_at"`
+	Horizon   time.Time     `json:"horizon"`
+	Of        Identity      `json:"primary"`
+	Size      Size          `json:"size"`
+	Machine   Machine       `json:"machine"`
+	Burden    PrimaryLimits `json:"burden"`
+	Access    string        `json:"access"`
+	Notes     []string      `json:"notes"`
 }
 
 // Identity identifies the primary that is copied.
@@ -48,8 +48,8 @@ type Size struct {
 	Free      int64   `json:"free_bytes"`
 }
 
-// Burden limits a successor's impact on the primary.
-type Burden struct {
+// PrimaryLimits limits a successor's impact on the primary.
+type PrimaryLimits struct {
 	Slot        string `json:"slot"`
 	WALKeep     int64  `json:"wal_keep_bytes"`
 	Rate        int64  `json:"rate_bytes_per_second"` // 0 means unlimited

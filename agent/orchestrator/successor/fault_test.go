@@ -75,7 +75,7 @@ func TestBoundsPause(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.StartDetached(t, 5432)
 	standby := primary.Follow(t, 5433, "next")
-	conn, own := primary.Asked(t).Conn(t, "postgres"), standby.Asked(t).Conn(t, "postgres")
+	conn, own := primary.QueryOnly(t).Conn(t, "postgres"), standby.QueryOnly(t).Conn(t, "postgres")
 	k := &Keeper{}
 	check := func(keep int64) error {
 		v, err := k.replicationState(t.Context(), conn, "next")

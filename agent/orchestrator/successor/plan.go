@@ -65,7 +65,7 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	}
 	now := r.Now.UTC().Truncate(time.Second)
 	c := Config{Role: "successor", Name: r.Name, Source: r.Source, PlannedAt: now, Horizon: now.Add(r.Horizon.Truncate(time.Second)),
-		Burden: Burden{Slot: slotName(r.Name), WALKeep: k.opts.WALKeep, Rate: k.opts.Rate, Connections: 5},
+		Burden: PrimaryLimits{Slot: slotName(r.Name), WALKeep: k.opts.WALKeep, Rate: k.opts.Rate, Connections: 5},
 		Access: "It has every row and login of the primary, unmasked. Nobody can log in to it through the agent.",
 		Notes:  []string{}}
 	if r.Horizon < 0 {

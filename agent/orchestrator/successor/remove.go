@@ -120,7 +120,7 @@ func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	if err := k.update(s, func(r *record) { r.Whole = false }); err != nil {
 		return err
 	}
-	postgres.EndInside(k.dir(c.Name))
+	postgres.KillProcessesIn(k.dir(c.Name))
 	if err := errors.Join(os.RemoveAll(s.control.Dir()), os.RemoveAll(k.socketDir(c.Name))); err != nil {
 		return fmt.Errorf("remove data of successor %q: %w", c.Name, err)
 	}

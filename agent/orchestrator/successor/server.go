@@ -54,7 +54,7 @@ func (s *Server) Slot() string { return s.s.record.Config.Burden.Slot }
 func (s *Server) DSN(database string) string { return s.k.dsn(s.s.record, database) }
 
 // Begin hands the successor to a switchover, which may be resuming after a crash. The keeper leaves the server and its
-// slot alone until Abandon or TookOver.
+// slot alone until Abandon or MarkPromoted.
 func (s *Server) Begin() error {
 	s.s.work.Lock() // the keeper may be restarting it
 	defer s.s.work.Unlock()
@@ -71,9 +71,9 @@ func (s *Server) Begin() error {
 // Abandon returns the successor to the keeper as a standby. If it has diverged from the primary, it is rebuilt.
 func (s *Server) Abandon() error { return s.k.update(s.s, func(r *record) { r.State = Streaming }) }
 
-// TookOver records that the successor is now the primary. It is idempotent. From then on the keeper only restarts the
+// MarkPromoted records that the successor is now the primary. It is idempotent. From then on the keeper only restarts the
 // server after a reboot or crash.
-func (s *Server) TookOver() error {
+func (s *Server) MarkPromoted() error {
 	if err := os.Remove(s.k.passwordFile(s.s.record.Config.Name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}

@@ -52,7 +52,7 @@ func TestTakesOver(t *testing.T) {
 	if err := next.Control().Promote(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := next.TookOver(); err != nil {
+	if err := next.MarkPromoted(); err != nil {
 		t.Fatal(err)
 	}
 	if err := k.Drop(t.Context(), "next"); sqlerr.Code(err) != sqlerr.ObjectNotInState {
@@ -75,7 +75,7 @@ func TestTakesOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	if next, err = k.Server("next"); err == nil {
-		err = next.TookOver()
+		err = next.MarkPromoted()
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -10,12 +10,12 @@ import (
 
 var rateText = regexp.MustCompile(`(?m)^[ \t]*([0-9]+(?:\.[0-9]+)?)[ \t]*/[ \t]*(s|min|h)[ \t]*:`)
 
-// ParseList parses a list of statements with rates. Each begins on a new line and may span several lines:
+// ParseStatements parses a list of statements with rates. Each begins on a new line and may span several lines:
 //
 //	5/s: SELECT * FROM orders WHERE id = $1
 //	30/min: UPDATE products SET stock = stock - 1
 //	        WHERE id = $1
-func ParseList(text string) ([]Statement, error) {
+func ParseStatements(text string) ([]Statement, error) {
 	at := rateText.FindAllStringSubmatchIndex(text, -1)
 	if len(at) == 0 || strings.TrimSpace(text[:at[0][0]]) != "" {
 		return nil, errors.New("a list of statements has lines such as 5/s: SELECT * FROM orders WHERE id = $1")

@@ -69,12 +69,12 @@ func TestReached(t *testing.T) {
 
 func TestTexts(t *testing.T) {
 	t.Parallel()
-	list, err := ParseList("5/s: SELECT 1\n\n30/min: SELECT *\n  FROM t\n")
+	list, err := ParseStatements("5/s: SELECT 1\n\n30/min: SELECT *\n  FROM t\n")
 	if err != nil || len(list) != 2 || list[0].Rate != 5 || list[1].Rate != 0.5 || list[1].Text != "SELECT *\n  FROM t" {
 		t.Errorf("%+v, %v", list, err)
 	}
 	for _, bad := range []string{"", "SELECT 1", "5/s:", "x\n5/s: SELECT 1"} {
-		if _, err := ParseList(bad); err == nil {
+		if _, err := ParseStatements(bad); err == nil {
 			t.Errorf("list %q", bad)
 		}
 	}

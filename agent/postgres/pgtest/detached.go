@@ -27,8 +27,8 @@ func (d *Detached) DSN(db string) string {
 	return fmt.Sprintf("host=%s port=%d user=%s dbname=%s", d.Host, d.Port, postgres.Superuser, db)
 }
 
-// Asked returns the same server as a Server that can only be queried.
-func (d *Detached) Asked(t testing.TB) *Server {
+// QueryOnly returns the same server as a Server that can only be queried.
+func (d *Detached) QueryOnly(t testing.TB) *Server {
 	t.Helper()
 	s, err := postgres.Open(postgres.Options{Dir: d.Dir(), SocketDir: d.Host, Port: d.Port})
 	if err != nil {

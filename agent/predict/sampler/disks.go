@@ -35,9 +35,9 @@ func (s *Sampler) readDisks(ctx context.Context, b *batch) error {
 
 func (b *batch) addDisks(data string, tablespaces []string) error {
 	measured := []string{data}
-	for _, name := range append(tablespaces, series.LogDisk) {
+	for _, name := range append(tablespaces, series.WALDisk) {
 		folder := name
-		if name == series.LogDisk {
+		if name == series.WALDisk {
 			folder = filepath.Join(data, "pg_wal")
 		}
 		var at syscall.Stat_t

@@ -49,12 +49,12 @@ func holdsData(dir string) bool {
 	return err == nil || errors.Is(err, fs.ErrPermission)
 }
 
-// locateTimeout is how long after startup LogFree waits for the primary to be located.
+// locateTimeout is how long after startup WALFree waits for the primary to be located.
 const locateTimeout = time.Minute
 
-// LogFree returns the free space on the primary's WAL disk, which can differ from its data disk. known is false if the
+// WALFree returns the free space on the primary's WAL disk, which can differ from its data disk. known is false if the
 // primary is remote or the directory is inaccessible.
-func (s *Sampler) LogFree(ctx context.Context) (bytes int64, known bool) {
+func (s *Sampler) WALFree(ctx context.Context) (bytes int64, known bool) {
 	select {
 	case <-s.searched:
 	case <-ctx.Done():

@@ -20,7 +20,7 @@ func TestLogFree(t *testing.T) {
 		if holdsData(where) {
 			s.data = where
 		}
-		if free, known := s.LogFree(t.Context()); known != want || known != (free > 0) {
+		if free, known := s.WALFree(t.Context()); known != want || known != (free > 0) {
 			t.Errorf("%d bytes are free, %t", free, known)
 		}
 	}
@@ -54,7 +54,7 @@ func TestLogFreeWaits(t *testing.T) {
 		go func() { ended <- s.Run(ctx) }()
 		began := time.Now()
 		for range 2 {
-			if _, known := s.LogFree(ctx); known || time.Since(began) != locateTimeout {
+			if _, known := s.WALFree(ctx); known || time.Since(began) != locateTimeout {
 				t.Errorf("known: %t, after %s", known, time.Since(began))
 			}
 		}

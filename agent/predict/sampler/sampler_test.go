@@ -128,7 +128,7 @@ func TestSamplesRealServer(t *testing.T) {
 			t.Errorf("%s: got %+v, want %v", id, got, want)
 		}
 	}
-	if free, known := s.LogFree(t.Context()); !known || free <= 0 {
+	if free, known := s.WALFree(t.Context()); !known || free <= 0 {
 		t.Errorf("of the log's disk %d bytes are free, %t", free, known)
 	}
 	for _, id := range []string{"volume.heap_bytes:public.parent", "volume.index_bytes:public.parent",

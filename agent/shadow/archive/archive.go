@@ -194,8 +194,8 @@ func (a *Archive) Run(ctx context.Context) {
 	}
 }
 
-// Unsealed returns the error of the last periodic seal, if any.
-func (a *Archive) Unsealed() error {
+// SealError returns the error of the last periodic seal, if any.
+func (a *Archive) SealError() error {
 	if err := a.unsealed.Load(); err != nil {
 		return *err
 	}

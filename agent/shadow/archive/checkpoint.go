@@ -51,8 +51,8 @@ func (a *Archive) CheckpointIfDue(ctx context.Context) {
 	})
 }
 
-// Problem returns the error of the last checkpoint, if any.
-func (a *Archive) Problem() error {
+// CheckpointError returns the error of the last checkpoint, if any.
+func (a *Archive) CheckpointError() error {
 	if last := a.failed.Load(); last != nil {
 		return last.err
 	}
@@ -65,13 +65,13 @@ func (a *Archive) Checkpoint(ctx context.Context) error {
 	return a.checkpoint(ctx, false)
 }
 
-// CheckpointAnew is like Checkpoint, but reuses no files of the last checkpoint.
-func (a *Archive) CheckpointAnew(ctx context.Context) error { return a.checkpoint(ctx, true) }
+// FullCheckpoint is like Checkpoint, but reuses no files of the last checkpoint.
+func (a *Archive) FullCheckpoint(ctx context.Context) error { return a.checkpoint(ctx, true) }
 
 func (a *Archive) checkpoint(ctx context.Context, anew bool) error {
 	a.exporting.Lock()
 	defer a.exporting.Unlock()
-	return a.WithRoom(ctx, a.Reserve(), func(ctx context.Context) error { return a.export(ctx, anew) })
+	return a.WithDiskReserve(ctx, a.Reserve(), func(ctx context.Context) error { return a.export(ctx, anew) })
 }
 
 func (a *Archive) export(ctx context.Context, anew bool) error {

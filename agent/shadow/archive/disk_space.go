@@ -33,8 +33,8 @@ func (a *Archive) checkFree(reserve int64) error {
 
 const diskPollInterval = 100 * time.Millisecond
 
-// WithRoom runs f and cancels it if the free disk space falls below reserve.
-func (a *Archive) WithRoom(ctx context.Context, reserve int64, f func(context.Context) error) error {
+// WithDiskReserve runs f and cancels it if the free disk space falls below reserve.
+func (a *Archive) WithDiskReserve(ctx context.Context, reserve int64, f func(context.Context) error) error {
 	return within(ctx, func() error { return a.checkFree(reserve) }, f)
 }
 

@@ -90,7 +90,7 @@ func (s *Source) readCatalog(ctx context.Context, c *pgx.Conn) (cat Catalog, err
 		cat.Inherits, err = textByOID(rows, nil)
 		return err
 	})
-	b.Queue(fmt.Sprintf(labelsSQL, Printing)).Query(func(rows pgx.Rows) error { cat.Labels, err = scanLabels(rows); return err })
+	b.Queue(fmt.Sprintf(labelsSQL, SetPrintingPath)).Query(func(rows pgx.Rows) error { cat.Labels, err = scanLabels(rows); return err })
 	var after Bounds // object names resolve in the latest catalog, not in the snapshot
 	b.Queue(boundsSQL).QueryRow(func(row pgx.Row) error { return s.positions.scanBounds(row, &after) })
 	b.Queue("COMMIT")
@@ -152,7 +152,7 @@ func scanTables(rows pgx.Rows) (all []Table, err error) {
 var labelsSQL string
 
 func scanLabels(rows pgx.Rows) (change.Labels, error) {
-	l := change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.Made{},
+	l := change.Labels{Texts: map[uint32]map[uint32]string{}, Made: map[uint32]change.ContainerType{},
 		Written: map[uint32]uint32{}}
 	var typ, value uint32
 	var text string
@@ -161,7 +161,7 @@ func scanLabels(rows pgx.Rows) (change.Labels, error) {
 	_, err := pgx.ForEachRow(rows, []any{&typ, &value, &text, &parts, &atts}, func() error {
 		switch {
 		case typ == 0:
-			l.Made[value] = change.Made{Kind: text[0], Of: parts, Atts: atts}
+			l.Made[value] = change.ContainerType{Kind: text[0], Of: parts, Atts: atts}
 			return nil
 		case l.Texts[typ] == nil:
 			l.Texts[typ] = map[uint32]string{}

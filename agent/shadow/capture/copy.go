@@ -215,7 +215,7 @@ type Rows struct {
 
 // Read reads the rows of some pages. Concurrent calls use a session each.
 func (r *TableReader) Read(ctx context.Context, at change.Extent, rows Rows) error {
-	where := " WHERE " + Printing
+	where := " WHERE " + SetPrintingPath
 	if at != r.Whole {
 		where += " AND " + pageCondition(at)
 	}
@@ -242,7 +242,7 @@ func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []
 	for _, at := range in {
 		places = append(places, pageCondition(at))
 	}
-	return r.copyRows(ctx, fmt.Sprintf(" JOIN (SELECT DISTINCT %s FROM unnest(%s) x (%s)) w ON %s WHERE "+Printing+" AND (%s)",
+	return r.copyRows(ctx, fmt.Sprintf(" JOIN (SELECT DISTINCT %s FROM unnest(%s) x (%s)) w ON %s WHERE "+SetPrintingPath+" AND (%s)",
 		strings.Join(casts, ", "), strings.Join(arrays, ", "), strings.Join(names, ", "),
 		strings.Join(match, " AND "), strings.Join(places, " OR ")), rows)
 }

@@ -83,7 +83,7 @@ func TestRemedies(t *testing.T) {
 		for _, sql := range c.setup {
 			if !c.pending {
 				mustRun(t, pg, sql+"; SELECT pg_reload_conf();")
-			} else if _, err := pg.Asked(t).Conn(t, "postgres").Exec(t.Context(), sql); err != nil {
+			} else if _, err := pg.QueryOnly(t).Conn(t, "postgres").Exec(t.Context(), sql); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -91,7 +91,7 @@ func TestRemedies(t *testing.T) {
 			restart(t, pg)
 		}
 		if strings.Contains(c.what, "matches the agent") {
-			standby(t, pg.Asked(t), "standby")
+			standby(t, pg.QueryOnly(t), "standby")
 		}
 		remedy := awaitFinding(t, dsn, c.what, true).Remedy
 		mustRun(t, pg, strings.Replace(remedy, "...", c.fill, 1))

@@ -47,8 +47,8 @@ const printingPath = "pg_catalog, public"
 // once before the first row, after the query's functions and operators have been resolved in pg_catalog alone.
 // User-defined ones in public therefore never run as the agent.
 const (
-	Printing     = "(SELECT pg_catalog.set_config('search_path', '" + printingPath + "', true)) IS NOT NULL"
-	printingEnds = "SET LOCAL search_path = pg_catalog, pg_temp"
+	SetPrintingPath = "(SELECT pg_catalog.set_config('search_path', '" + printingPath + "', true)) IS NOT NULL"
+	printingEnds    = "SET LOCAL search_path = pg_catalog, pg_temp"
 )
 
 func newSessions(dsn string) *sessions {

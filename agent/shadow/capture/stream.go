@@ -38,18 +38,18 @@ type Stored struct {
 	Sealed history.LSN // may be confirmed to the primary
 }
 
-// Broken means that the stream cannot continue from the stored position: changes were, or would be, missed.
-type Broken struct {
+// BrokenStreamError means that the stream cannot continue from the stored position: changes were, or would be, missed.
+type BrokenStreamError struct {
 	Reason string
 	Back   bool // the primary was restored to an earlier state
 }
 
-func (b *Broken) Error() string { return "replication cannot continue: " + b.Reason }
+func (b *BrokenStreamError) Error() string { return "replication cannot continue: " + b.Reason }
 
-// Unsendable is an error on the primary caused by the change being decoded. It would recur on a retry.
-type Unsendable struct{ *pgconn.PgError }
+// DecodeError is an error on the primary caused by the change being decoded. It would recur on a retry.
+type DecodeError struct{ *pgconn.PgError }
 
-func (u *Unsendable) Unwrap() error { return u.PgError }
+func (u *DecodeError) Unwrap() error { return u.PgError }
 
 // Stream calls out for every event in commit order from the stored position, until ctx ends or an error occurs. The
 // last stored transaction may be repeated. Only Confirm reports progress to the primary.
@@ -149,7 +149,7 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 		return slot, err
 	}
 	if slot.Confirmed > at.End {
-		return slot, &Broken{Reason: fmt.Sprintf("the replication slot is at %s, ahead of the stored position %s: another "+
+		return slot, &BrokenStreamError{Reason: fmt.Sprintf("the replication slot is at %s, ahead of the stored position %s: another "+
 			"process has read from it", slot.Confirmed, at.End)}
 	}
 	// never zero, or pglogrepl would confirm what was only received
@@ -167,7 +167,7 @@ func checkFirst(at Stored, out func(Event) error) func(Event) error {
 				return nil
 			}
 			if e.Tx == nil || e.Tx.CommitLSN != at.Commit || !e.Tx.Replicated && !e.Tx.CommitTime.Equal(at.Time) {
-				return &Broken{Reason: fmt.Sprintf("the primary's WAL no longer has the transaction of %s at %s that was "+
+				return &BrokenStreamError{Reason: fmt.Sprintf("the primary's WAL no longer has the transaction of %s at %s that was "+
 					"captured", at.Time.UTC().Format(time.RFC3339Nano), at.Commit), Back: true}
 			}
 			seen = true
@@ -265,15 +265,15 @@ func (st *stream) handle(ctx context.Context, m pgproto3.BackendMessage) error {
 	case *pgproto3.ErrorResponse:
 		err := pgconn.ErrorResponseToPgError(m)
 		if isUndefined(err) {
-			return &Broken{Reason: "the publication did not exist when changes were made: " + err.Message}
+			return &BrokenStreamError{Reason: "the publication did not exist when changes were made: " + err.Message}
 		}
 		if isPermanent(err) {
-			return fmt.Errorf("receive changes: %w", &Unsendable{err})
+			return fmt.Errorf("receive changes: %w", &DecodeError{err})
 		}
 		return fmt.Errorf("receive changes: %w", err)
 	case *pgproto3.NoticeResponse:
 		if m.Routine == "LoadPublications" { // PostgreSQL 18 continues with a warning
-			return &Broken{Reason: "the publication did not exist when changes were made: " + m.Message}
+			return &BrokenStreamError{Reason: "the publication did not exist when changes were made: " + m.Message}
 		}
 	case *pgproto3.CopyData:
 		return st.copyData(ctx, messagesOf(st.c).payload(m.Data))

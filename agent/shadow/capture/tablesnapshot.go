@@ -152,7 +152,7 @@ func (l *TableSnapshot) Small(ctx context.Context, bytes int64) (map[uint32]bool
 }
 
 // Rows runs a query in the snapshot and calls row for each row in text format. The values are valid until the next
-// call. The query may use Printing as a condition.
+// call. The query may use SetPrintingPath as a condition.
 func (l *TableSnapshot) Rows(ctx context.Context, sql string, row func([][]byte) error) error {
 	rows, err := l.conn.Query(ctx, sql+" "+conninfo.Own, pgx.QueryResultFormats{pgx.TextFormatCode})
 	if err != nil {
@@ -199,7 +199,7 @@ func (l *TableSnapshot) ReadTable(ctx context.Context, t *Table, row func([]chan
 	out := make([]change.Value, len(t.Relation.Columns))
 	sql := "SELECT " + strings.Join(columnList(&t.Relation), ", ") + " FROM ONLY " + t.sqlName + " t WHERE "
 	if t.Populated {
-		sql += Printing
+		sql += SetPrintingPath
 	} else {
 		sql += "false" // reading an unpopulated view is an error
 	}

@@ -168,13 +168,13 @@ type Tx struct {
 type Labels struct {
 	LSN   history.LSN                  // no later change has an older text
 	Texts map[uint32]map[uint32]string // by type OID and value OID
-	Made  map[uint32]Made              // container types, by OID
+	Made  map[uint32]ContainerType     // container types, by OID
 	// Written holds, by OID, the transaction that wrote each enum label. It reveals a label that was renamed and back.
 	Written map[uint32]uint32
 }
 
-// Made is a container type. Kind is a (array), c (composite), d (domain), r (range) or m (multirange).
-type Made struct {
+// ContainerType is a container type. Kind is a (array), c (composite), d (domain), r (range) or m (multirange).
+type ContainerType struct {
 	Kind byte
 	Of   []uint32
 	Atts []int16 `json:",omitempty"` // a composite's attribute numbers

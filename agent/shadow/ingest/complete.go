@@ -11,9 +11,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Complete waits until the shadow has all of the primary's current tables. After a timeout, it returns the captured
+// WaitForAllTables waits until the shadow has all of the primary's current tables. After a timeout, it returns the captured
 // tables that are still missing. It does not wait if capture is not running.
-func (g *Ingest) Complete(ctx context.Context) (lacking []change.Relation, err error) {
+func (g *Ingest) WaitForAllTables(ctx context.Context) (lacking []change.Relation, err error) {
 	tables, err := g.complete(ctx)
 	for _, t := range tables {
 		lacking = append(lacking, t.Relation)
@@ -48,7 +48,7 @@ func (g *Ingest) complete(ctx context.Context) (lacking []capture.Table, err err
 	return g.lacking(slices.Concat(cat.Tables, cat.Unlogged)), ctx.Err()
 }
 
-// Copied is like Complete, but fails if a table still has to be copied.
+// Copied is like WaitForAllTables, but fails if a table still has to be copied.
 func (g *Ingest) Copied(ctx context.Context) error {
 	lacking, err := g.complete(ctx)
 	if err != nil {

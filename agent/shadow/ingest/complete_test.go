@@ -11,7 +11,7 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// TestComplete holds that the position after Complete has tables that were made or rewritten just before, that one which cannot be copied yet
+// TestComplete holds that the position after WaitForAllTables has tables that were made or rewritten just before, that one which cannot be copied yet
 // is named, and which tables a copy of the database needs at an earlier position.
 func TestComplete(t *testing.T) {
 	t.Parallel()

@@ -12,10 +12,10 @@ import (
 // Received returns the LSN up to which the stream is stored.
 func (g *Ingest) Received() history.LSN { return g.progress.now().Received }
 
-// Even waits until tables that are read together show the same point in time. A newly copied table is ahead until the
+// WaitConsistent waits until tables that are read together show the same point in time. A newly copied table is ahead until the
 // stream has passed its snapshot. from is the value of Received before the tables' sources were requested. again is
 // true if they must be requested again.
-func (g *Ingest) Even(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
+func (g *Ingest) WaitConsistent(ctx context.Context, tables []uint32, from history.LSN) (again bool, err error) {
 	name, until := g.o.Store.Ahead(tables, from)
 	if name == "" {
 		return false, nil

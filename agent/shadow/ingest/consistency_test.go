@@ -18,14 +18,14 @@ func TestEven(t *testing.T) {
 	pg.Exec(t, "postgres", "CREATE TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1)")
 	a.same("late")
 	both := []uint32{a.oid("early"), a.oid("late")}
-	if again, err := a.in.Even(t.Context(), both, from); !again || err != nil {
+	if again, err := a.in.WaitConsistent(t.Context(), both, from); !again || err != nil {
 		t.Errorf("beside a stream that goes on: again is %v, error %v", again, err)
 	}
 	stuck := &Ingest{o: a.in.o, progress: &progress{}}
-	if again, err := stuck.Even(t.Context(), both[1:], from); again || err != nil {
+	if again, err := stuck.WaitConsistent(t.Context(), both[1:], from); again || err != nil {
 		t.Errorf("one table alone: again is %v, error %v", again, err)
 	}
-	if _, err := stuck.Even(t.Context(), both, from); sqlerr.Code(err) != sqlerr.ObjectNotInState || !strings.Contains(err.Error(), "public.late") {
+	if _, err := stuck.WaitConsistent(t.Context(), both, from); sqlerr.Code(err) != sqlerr.ObjectNotInState || !strings.Contains(err.Error(), "public.late") {
 		t.Errorf("beside a stream that stands still: %v", err)
 	}
 }

@@ -27,7 +27,7 @@ func TestWhole(t *testing.T) {
 		pg.Exec(t, "postgres", strings.ReplaceAll(sql+"; INSERT INTO mark VALUES (#)", "#", strconv.Itoa(i)))
 		a.catchUp()
 		for _, name := range []string{"sales", "base"} {
-			if _, err := a.in.Whole(t.Context(), []uint32{a.oid(name)}); err != nil {
+			if _, err := a.in.WaitForPartitions(t.Context(), []uint32{a.oid(name)}); err != nil {
 				t.Fatalf("%s: %v", sql, err)
 			}
 			got, err := a.family(name, history.AsOf{})
@@ -63,7 +63,7 @@ func TestPartitionBesideWriters(t *testing.T) {
 	a.catchUp()
 	same := func(name string) {
 		t.Helper()
-		if _, err := a.in.Whole(t.Context(), []uint32{a.oid(name)}); err != nil {
+		if _, err := a.in.WaitForPartitions(t.Context(), []uint32{a.oid(name)}); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		got, err := a.family(name, history.AsOf{})
@@ -99,7 +99,7 @@ func TestSilentPrimary(t *testing.T) {
 	a := run(t, pg, t.TempDir())
 	a.catchUp()
 	oid := a.oid("p")
-	if _, err := a.in.Whole(t.Context(), []uint32{oid}); err != nil {
+	if _, err := a.in.WaitForPartitions(t.Context(), []uint32{oid}); err != nil {
 		t.Fatal(err)
 	}
 	a.catchUp()
@@ -123,7 +123,7 @@ func TestSilentPrimary(t *testing.T) {
 	}
 	began, done := time.Now(), make(chan error)
 	for range 3 { // who asks together waits together
-		go func() { _, err := a.in.Whole(t.Context(), []uint32{oid}); done <- err }()
+		go func() { _, err := a.in.WaitForPartitions(t.Context(), []uint32{oid}); done <- err }()
 	}
 	for range 3 {
 		if err := <-done; err != nil {

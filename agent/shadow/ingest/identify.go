@@ -175,7 +175,7 @@ func (g *Ingest) detectReusedOIDs(ctx context.Context, cat *capture.Catalog, bac
 	for i := range cat.Partitioned {
 		others = append(others, &cat.Partitioned[i])
 	}
-	return g.o.Store.Recognize(ctx, copied, others, back)
+	return g.o.Store.DetectReusedOIDs(ctx, copied, others, back)
 }
 
 // createSlot creates the slot, and shows in the status which transaction it is waiting for.

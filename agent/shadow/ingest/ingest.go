@@ -159,7 +159,7 @@ func (g *Ingest) Run(ctx context.Context) error {
 		if errors.Is(err, errRestart) || errors.Is(err, errDiskFull) {
 			continue
 		}
-		if broken := (*capture.Broken)(nil); errors.As(err, &broken) {
+		if broken := (*capture.BrokenStreamError)(nil); errors.As(err, &broken) {
 			g.broken, g.restored = broken.Reason, broken.Back
 		}
 		now := g.Status()
@@ -191,7 +191,7 @@ const maxSendFailures = 4
 
 // countFailure abandons a stream that keeps failing at the same change. All readable tables are then copied again.
 func (g *Ingest) countFailure(err error, received bool) {
-	var u *capture.Unsendable
+	var u *capture.DecodeError
 	if !errors.As(err, &u) || received {
 		g.sendFailures = 0
 		return

@@ -16,9 +16,9 @@ func ownSlot(slot capture.SlotState, sys capture.System, st shadow.State) bool {
 	return st.Identity.SystemID == sys.ID && slot.Follows(st.End)
 }
 
-// LeftSlot reads the slot of a shadow whose database is no longer captured. via is a source for that slot that connects
+// OrphanSlot reads the slot of a shadow whose database is no longer captured. via is a source for that slot that connects
 // to another database. own is false if the slot may belong to another agent.
-func LeftSlot(ctx context.Context, db *shadow.DB, via *capture.Source) (slot capture.SlotState, own bool, err error) {
+func OrphanSlot(ctx context.Context, db *shadow.DB, via *capture.Source) (slot capture.SlotState, own bool, err error) {
 	st, err := db.State(ctx)
 	if err != nil {
 		return slot, false, err
@@ -35,8 +35,8 @@ func LeftSlot(ctx context.Context, db *shadow.DB, via *capture.Source) (slot cap
 	return slot, st.Identity.Slot == via.Slot() && ownSlot(slot, sys, st), err
 }
 
-// Left records in the status why a database is not captured and how much WAL its slot retains. Run must have ended.
-func (g *Ingest) Left(why, warning string, retained int64) {
+// NoteUncaptured records in the status why a database is not captured and how much WAL its slot retains. Run must have ended.
+func (g *Ingest) NoteUncaptured(why, warning string, retained int64) {
 	g.progress.update(func(s *Status) { s.Message, s.Trouble, s.Warning, s.Retained = "", why, warning, retained })
 }
 

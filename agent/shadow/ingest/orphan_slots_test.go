@@ -50,7 +50,7 @@ func TestLeftSlot(t *testing.T) {
 	defer via.Close(t.Context())
 	expect := func(want bool) {
 		t.Helper()
-		if slot, own, err := LeftSlot(t.Context(), db, via); err != nil || !slot.Exists || own != want {
+		if slot, own, err := OrphanSlot(t.Context(), db, via); err != nil || !slot.Exists || own != want {
 			t.Errorf("the slot is %+v, own %t, error %v", slot, own, err)
 		}
 	}

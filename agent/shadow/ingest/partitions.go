@@ -81,9 +81,9 @@ const (
 	partitionTimeout = 2 * time.Second // for the primary's response
 )
 
-// Whole waits until the shadow has every partition and child of these tables as of the last visible commit. If waited
+// WaitForPartitions waits until the shadow has every partition and child of these tables as of the last visible commit. If waited
 // is true, anything read before the call must be read again.
-func (g *Ingest) Whole(ctx context.Context, tables []uint32) (waited bool, err error) {
+func (g *Ingest) WaitForPartitions(ctx context.Context, tables []uint32) (waited bool, err error) {
 	for deadline := time.Now().Add(partitionWait); ; waited = true {
 		known, gone := g.partitions.lacks(ctx, tables)
 		switch {
@@ -113,7 +113,7 @@ func (g *Ingest) Whole(ctx context.Context, tables []uint32) (waited bool, err e
 // lacks checks the tables' partitions and children as of the last visible commit. known is false if they have changed
 // on the primary since the shadow stored them. gone is one that the shadow lacks.
 func (p *partitions) lacks(ctx context.Context, tables []uint32) (known bool, gone missingTable) {
-	shown := p.o.Store.Shown()
+	shown := p.o.Store.VisibleLSN()
 	p.mu.Lock()
 	f := p.stored
 	var asked []uint32
@@ -164,9 +164,9 @@ func (p *partitions) unchanged(ctx context.Context, f *inheritance, tables []uin
 	return true
 }
 
-// Arrived waits up to partitionWait for a new table to be copied. It returns false immediately during the initial copy
+// WaitForTable waits up to partitionWait for a new table to be copied. It returns false immediately during the initial copy
 // or if the table is dropped or not captured, and soon if the table is not in the catalog.
-func (g *Ingest) Arrived(ctx context.Context, oid uint32) bool {
+func (g *Ingest) WaitForTable(ctx context.Context, oid uint32) bool {
 	if !g.isReady() {
 		return false
 	}

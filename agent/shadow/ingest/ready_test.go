@@ -66,7 +66,7 @@ func TestReadyOnceWhole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := in.Whole(ctx, []uint32{rel.OID}); err != nil {
+	if _, err := in.WaitForPartitions(ctx, []uint32{rel.OID}); err != nil {
 		t.Errorf("a query before the primary has answered for the first time: %v", err)
 	}
 }

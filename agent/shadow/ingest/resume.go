@@ -35,7 +35,7 @@ func (c *copier) resumeInterrupted(ctx context.Context, todo []*capture.Table) (
 			x.r.Close()
 		}
 	}()
-	begun, err := c.o.Store.Begun()
+	begun, err := c.o.Store.InterruptedCopies()
 	if err != nil {
 		return err
 	}

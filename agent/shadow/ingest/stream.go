@@ -228,7 +228,7 @@ func (g *Ingest) storeBatches(ctx context.Context, q *queue) error {
 // collect waits for more transactions to batch into one commit. It returns sooner while clients are querying, and at
 // the end of a backlog. Other pauses do not end a batch, because asynchronous commits arrive five times a second.
 func (g *Ingest) collect(ctx context.Context, q *queue, backlog bool) error {
-	read := func() bool { return time.Since(g.o.Store.Asked()) < recentRead }
+	read := func() bool { return time.Since(g.o.Store.LastRead()) < recentRead }
 	for began := time.Now(); !q.batchReady(); {
 		pause, before := readerPollInterval, q.waiting()
 		if read() {
@@ -302,7 +302,7 @@ func (g *Ingest) catalogUnchanged(ctx context.Context, lsn history.LSN, at time.
 	}
 	if g.catalog.Load() == nil {
 		g.current.Add(1)
-		g.o.Store.Looked(table.Mark{LSN: lsn, Time: at})
+		g.o.Store.CatalogPolled(table.Mark{LSN: lsn, Time: at})
 	}
 }
 
@@ -350,7 +350,7 @@ func (g *Ingest) applyCatalog(ctx context.Context) error {
 	if g.unsynced, err = g.partitions.store(ctx, *cat, g.tables.skipped()); err != nil {
 		return err
 	}
-	g.o.Store.Looked(table.Mark{LSN: cat.LSN, Time: cat.Time})
+	g.o.Store.CatalogPolled(table.Mark{LSN: cat.LSN, Time: cat.Time})
 	g.catalog.CompareAndSwap(cat, nil) // not earlier, or later polls would count as unchanged
 	if again || g.copyDue() {
 		return g.restart(ctx)

@@ -24,7 +24,7 @@ func (s successor) Address() (string, int)     { return s.Host, s.Port }
 func (s successor) Slot() string               { return s.Detached.Slot }
 func (s successor) Begin() error               { return nil }
 func (s successor) Abandon() error             { return nil }
-func (s successor) TookOver() error            { return nil }
+func (s successor) MarkPromoted() error        { return nil }
 
 // switcher plans and executes a switch from one server to another.
 func switcher(t *testing.T, dsn string, next *pgtest.Detached, slots ...switchover.Slot) (*switchover.Switcher, func()) {
@@ -54,7 +54,7 @@ func switcher(t *testing.T, dsn string, next *pgtest.Detached, slots ...switchov
 func TestSwitchover(t *testing.T) {
 	t.Parallel()
 	first := pgtest.StartDetached(t, 5432)
-	pg := first.Asked(t)
+	pg := first.QueryOnly(t)
 	pg.Exec(t, "postgres", accSchema)
 	pg.CreateDatabase(t, "idle")
 	pg.Exec(t, "idle", accSchema)
@@ -78,7 +78,7 @@ func TestSwitchover(t *testing.T) {
 	}()
 	change()
 	<-written
-	second := next.Asked(t)
+	second := next.QueryOnly(t)
 	a.pg, a.conn = second, nil
 	second.Exec(t, "postgres", "UPDATE acc SET v = v + 1 WHERE id < 20; DELETE FROM acc WHERE id = 1")
 	a.catchUp()

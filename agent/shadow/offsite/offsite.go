@@ -210,7 +210,7 @@ func (c *Copy) putAll(ctx context.Context, a *archive.Archive, m *archive.Manife
 		}
 		if errors.Is(err, fs.ErrNotExist) && c.Thin { // the file was uploaded to a different storage
 			return errors.Join(errors.New("the last checkpoint exists neither locally nor in object storage: writing a new one"),
-				a.CheckpointAnew(ctx))
+				a.FullCheckpoint(ctx))
 		}
 		if err != nil {
 			return err

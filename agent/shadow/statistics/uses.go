@@ -15,7 +15,7 @@ import (
 
 // ColumnUses returns the null counts and extremes of the requested columns, in order. created names the column with the
 // rows' creation time, or is empty. Only numbers, timestamps and text lengths have extremes.
-func (s *Statistics) ColumnUses(_ context.Context, oid uint32, wishes []forecast.ColumnWish,
+func (s *Statistics) ColumnUses(_ context.Context, oid uint32, wishes []forecast.ColumnRequest,
 	created string) ([]forecast.ColumnUse, error) {
 	if len(wishes) == 0 {
 		return nil, nil
@@ -54,7 +54,7 @@ func (s *Statistics) ColumnUses(_ context.Context, oid uint32, wishes []forecast
 }
 
 func (s *Statistics) usesNow(base string, columns, extremes []string,
-	wishes []forecast.ColumnWish) ([]forecast.ColumnUse, error) {
+	wishes []forecast.ColumnRequest) ([]forecast.ColumnUse, error) {
 	var sql []string
 	for i, e := range extremes {
 		sql = append(sql, fmt.Sprintf("count(*) - count(%s), min(%s), max(%s)", columns[i], e, e))
@@ -65,7 +65,7 @@ func (s *Statistics) usesNow(base string, columns, extremes []string,
 	}
 	out := make([]forecast.ColumnUse, len(wishes))
 	for i, w := range wishes {
-		out[i] = forecast.ColumnUse{ColumnWish: w, Nulls: rows[0][3*i].(int64), Min: finite(rows[0][3*i+1]),
+		out[i] = forecast.ColumnUse{ColumnRequest: w, Nulls: rows[0][3*i].(int64), Min: finite(rows[0][3*i+1]),
 			Max: finite(rows[0][3*i+2])}
 	}
 	return out, nil

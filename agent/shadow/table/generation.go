@@ -66,17 +66,17 @@ func (g *Generation) Create(oid uint32, keys []int) []string {
 	return append(made, g.createDeltas(oid, keys)...)
 }
 
-// Outward lists a generation's columns for Parquet export, followed by more. Parquet would truncate intervals, so each
+// ExportColumns lists a generation's columns for Parquet export, followed by more. Parquet would truncate intervals, so each
 // is split into its three parts.
-func (g *Generation) Outward(more ...string) string {
+func (g *Generation) ExportColumns(more ...string) string {
 	return g.converted("CASE WHEN %[1]s IS NOT NULL THEN {'months': (date_part('year', %[1]s) * 12 + "+
 		"date_part('month', %[1]s))::INTEGER, 'days': date_part('day', %[1]s)::INTEGER, "+
 		"'us': date_part('hour', %[1]s)::BIGINT * 3600000000 + date_part('minute', %[1]s)::BIGINT * 60000000 "+
 		"+ date_part('microseconds', %[1]s)::BIGINT} END AS %[1]s", more)
 }
 
-// Inward is the reverse of Outward.
-func (g *Generation) Inward(more ...string) string {
+// ImportColumns is the reverse of ExportColumns.
+func (g *Generation) ImportColumns(more ...string) string {
 	return g.converted("to_months(%[1]s.months) + to_days(%[1]s.days) + to_microseconds(%[1]s.us) AS %[1]s", more)
 }
 
@@ -252,7 +252,7 @@ func (t *Table) LostBefore(upTo history.LSN) bool {
 // Expires reports whether anything outside the change log ended by upTo and can be removed.
 func (t Writer) Expires(upTo history.LSN) (bool, error) {
 	if t.Dropped != 0 && t.Dropped <= upTo || t.Before > t.Expired && t.Before <= upTo ||
-		slices.ContainsFunc(t.Away, func(a Away) bool { return a.Last <= upTo }) ||
+		slices.ContainsFunc(t.Away, func(a OffloadedFile) bool { return a.Last <= upTo }) ||
 		slices.ContainsFunc(t.Gens, func(g Generation) bool { return !t.fullyExpired(&g) && t.Epochs.left(g.N) <= upTo }) {
 		return true, nil
 	}
@@ -319,9 +319,9 @@ func (t Writer) Forget(upTo history.LSN) error {
 // Forgotten reports whether nothing is left of a table.
 func (t *Table) Forgotten() bool { return t.Dropped != 0 && len(t.Gens) == 0 && t.Dropped <= t.Expired }
 
-// Succeed passes a dropped table's OID to another relation; copied is true if that relation will be captured. The
+// ReuseOID passes a dropped table's OID to another relation; copied is true if that relation will be captured. The
 // earlier table's data stays stored but inaccessible until it expires.
-func (t *Table) Succeed(copied bool) {
+func (t *Table) ReuseOID(copied bool) {
 	was := *t
 	*t = Table{OID: t.OID, Shapes: t.Shapes, Version: t.Version, Gens: t.Gens, Large: t.Large, Away: t.Away, Left: t.Left,
 		Parts: t.endedParts(), Expired: t.Expired, Before: t.Dropped, Changed: true}
@@ -330,8 +330,8 @@ func (t *Table) Succeed(copied bool) {
 	}
 }
 
-// Succeeded reports whether an uncaptured relation has taken over the table's OID.
-func (t *Table) Succeeded() bool { return t.Dropped != 0 && t.Before == t.Dropped }
+// OIDReused reports whether an uncaptured relation has taken over the table's OID.
+func (t *Table) OIDReused() bool { return t.Dropped != 0 && t.Before == t.Dropped }
 
 // Drop ends the table. Its history can still be read.
 func (t Writer) Drop(looked, at Mark) error {
@@ -377,10 +377,10 @@ func (t *Table) Exports() (all []Export) {
 			continue
 		}
 		s := g.Stored(t.OID)
-		now, past := "SELECT "+g.Outward("lo")+" FROM "+s.Base, "SELECT "+g.Outward("lo", "hi")+" FROM "+s.Past
+		now, past := "SELECT "+g.ExportColumns("lo")+" FROM "+s.Base, "SELECT "+g.ExportColumns("lo", "hi")+" FROM "+s.Past
 		if i == len(t.Gens)-1 && t.Delta > 0 { // export the deltas as if they were compacted
-			now = "SELECT " + g.Outward("lo") + " FROM (" + t.currentWithDeltas() + ")"
-			past += " UNION ALL SELECT " + g.Outward("lo", "hi") + " FROM (" + t.uncompacted(g) + ") WHERE " +
+			now = "SELECT " + g.ExportColumns("lo") + " FROM (" + t.currentWithDeltas() + ")"
+			past += " UNION ALL SELECT " + g.ExportColumns("lo", "hi") + " FROM (" + t.uncompacted(g) + ") WHERE " +
 				kept("lo", "hi", t.Expired)
 		}
 		all = append(all, Export{s.Base, now}, Export{s.Past, past})
@@ -398,10 +398,10 @@ func (t Writer) Restore(fill func(name, columns string) error) error {
 			continue
 		}
 		if err == nil {
-			err = fill(s.Past, g.Inward("lo", "hi"))
+			err = fill(s.Past, g.ImportColumns("lo", "hi"))
 		}
 		if err == nil {
-			err = fill(s.Base, g.Inward("lo"))
+			err = fill(s.Base, g.ImportColumns("lo"))
 		}
 		if err != nil {
 			return err

@@ -8,8 +8,8 @@ import (
 	"foreshadow/sql/history"
 )
 
-// Away describes a file of history that exists only in object storage. It holds ended versions of one generation.
-type Away struct {
+// OffloadedFile describes a file of history that exists only in object storage. It holds ended versions of one generation.
+type OffloadedFile struct {
 	N           int         // the generation
 	First, Last history.LSN // the least lo and the greatest hi
 	File        string
@@ -17,14 +17,14 @@ type Away struct {
 	SHA256      string
 }
 
-// Leaving returns a SELECT of the versions that ended between two commits, in export format.
-func (t *Table) Leaving(g *Generation, after, upTo history.LSN) string {
-	return fmt.Sprintf("SELECT %s FROM %s WHERE hi > %d AND hi <= %d", g.Outward("lo", "hi"), g.Stored(t.OID).Past,
+// OffloadSQL returns a SELECT of the versions that ended between two commits, in export format.
+func (t *Table) OffloadSQL(g *Generation, after, upTo history.LSN) string {
+	return fmt.Sprintf("SELECT %s FROM %s WHERE hi > %d AND hi <= %d", g.ExportColumns("lo", "hi"), g.Stored(t.OID).Past,
 		uint64(after), uint64(upTo))
 }
 
-// Leave deletes the versions that ended by upTo, and records the offloaded files that now hold them.
-func (t Writer) Leave(files []Away, upTo history.LSN) error {
+// DeleteOffloaded deletes the versions that ended by upTo, and records the offloaded files that now hold them.
+func (t Writer) DeleteOffloaded(files []OffloadedFile, upTo history.LSN) error {
 	if err := t.CompactEnded(upTo); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (t Writer) Leave(files []Away, upTo history.LSN) error {
 }
 
 func (t *Table) dropExpiredOffloads(upTo history.LSN) {
-	t.Away = slices.DeleteFunc(t.Away, func(a Away) bool { return a.Last <= upTo })
+	t.Away = slices.DeleteFunc(t.Away, func(a OffloadedFile) bool { return a.Last <= upTo })
 }
 
 // historySource returns a FROM item for a generation's ended versions, including offloaded files that overlap an LSN range.
@@ -48,7 +48,7 @@ func (t History) historySource(g *Generation, from, to history.LSN) string {
 	parts := []string{"FROM " + here}
 	for i := range t.Away {
 		if a := &t.Away[i]; a.N == g.N && a.First <= to && a.Last > from {
-			parts = append(parts, "SELECT "+g.typed("lo", "hi")+" FROM (SELECT "+g.Inward("lo", "hi")+" FROM "+
+			parts = append(parts, "SELECT "+g.typed("lo", "hi")+" FROM (SELECT "+g.ImportColumns("lo", "hi")+" FROM "+
 				t.log.Fetch(a)+")")
 		}
 	}

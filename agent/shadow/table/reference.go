@@ -24,8 +24,8 @@ type Reference struct {
 // referencePrefix is the prefix of every reference. A value with this prefix is stored out of line regardless of its size.
 const referencePrefix = "\x1aforeshadow value "
 
-// LeastApart is the minimum size of an out-of-line value.
-const LeastApart = len(referencePrefix)
+// MinExternalSize is the minimum size of an out-of-line value.
+const MinExternalSize = len(referencePrefix)
 
 const referenceSize = len(referencePrefix) + 2*(32+8)
 

@@ -17,15 +17,15 @@ import (
 // Relabeling maps values to their current text in the catalog, also inside container types. It is stored as JSON.
 type Relabeling struct {
 	Texts map[uint32]map[string]string // by type, from old text to new text
-	Made  map[uint32]change.Made
-	Was   map[uint32]change.Made     `json:",omitempty"` // former attributes of changed composites
-	Now   map[uint32]map[string]bool `json:"-"`          // texts that are currently valid and must not be mapped
-	met   func(uint32, string)       // see Has
+	Made  map[uint32]change.ContainerType
+	Was   map[uint32]change.ContainerType `json:",omitempty"` // former attributes of changed composites
+	Now   map[uint32]map[string]bool      `json:"-"`          // texts that are currently valid and must not be mapped
+	met   func(uint32, string)            // see Has
 }
 
 // Back returns the reverse relabeling. Dropped attributes of a composite come back as NULL.
 func (r *Relabeling) Back() *Relabeling {
-	b := &Relabeling{Texts: map[uint32]map[string]string{}, Made: maps.Clone(r.Made), Was: map[uint32]change.Made{}}
+	b := &Relabeling{Texts: map[uint32]map[string]string{}, Made: maps.Clone(r.Made), Was: map[uint32]change.ContainerType{}}
 	for typ, pairs := range r.Texts {
 		b.Texts[typ] = map[string]string{}
 		for old, now := range pairs {
@@ -35,7 +35,7 @@ func (r *Relabeling) Back() *Relabeling {
 	for typ, was := range r.Was {
 		b.Made[typ], b.Was[typ] = was, r.Made[typ]
 	}
-	maps.DeleteFunc(b.Made, func(typ uint32, _ change.Made) bool { return !r.Affects(typ) })
+	maps.DeleteFunc(b.Made, func(typ uint32, _ change.ContainerType) bool { return !r.Affects(typ) })
 	return b
 }
 
@@ -120,7 +120,7 @@ func (r *Relabeling) Row(rel *change.Relation, cols []int, row []change.Value) [
 }
 
 // composite converts a value to its type's current attributes; new ones are NULL. Other layouts are left unchanged.
-func (r *Relabeling) composite(text string, was, now change.Made) string {
+func (r *Relabeling) composite(text string, was, now change.ContainerType) string {
 	var items []string
 	rest := strings.TrimSuffix(text, ")")
 	for rest != "" && len(items) < len(was.Of) {

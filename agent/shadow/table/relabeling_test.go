@@ -11,7 +11,7 @@ func TestRelabelText(t *testing.T) {
 	t.Parallel()
 	const mood, moods, pair, pairs, domain, span, spans, text = 1, 2, 3, 4, 5, 6, 7, 8
 	r := &Relabeling{Texts: map[uint32]map[string]string{mood: {"hapy": "happy", "sad": "very sad", `a"b`: "c",
-		"null": "NULL"}}, Made: map[uint32]change.Made{
+		"null": "NULL"}}, Made: map[uint32]change.ContainerType{
 		moods: {Kind: 'a', Of: []uint32{mood}}, pair: {Kind: 'c', Of: []uint32{text, mood, moods}},
 		pairs: {Kind: 'a', Of: []uint32{pair}}, domain: {Kind: 'd', Of: []uint32{mood}},
 		span: {Kind: 'r', Of: []uint32{mood}}, spans: {Kind: 'm', Of: []uint32{span}}}}
@@ -40,11 +40,11 @@ func TestRelabelText(t *testing.T) {
 func TestRelabelComposite(t *testing.T) {
 	t.Parallel()
 	const mood, address, addresses, person, text = 1, 2, 3, 4, 5
-	r := &Relabeling{Texts: map[uint32]map[string]string{mood: {"hapy": "happy"}}, Made: map[uint32]change.Made{
+	r := &Relabeling{Texts: map[uint32]map[string]string{mood: {"hapy": "happy"}}, Made: map[uint32]change.ContainerType{
 		address:   {Kind: 'c', Of: []uint32{mood, text, text}, Atts: []int16{3, 1, 4}},
 		addresses: {Kind: 'a', Of: []uint32{address}}, person: {Kind: 'c', Of: []uint32{text, address},
 			Atts: []int16{1, 2}}},
-		Was: map[uint32]change.Made{address: {Kind: 'c', Of: []uint32{text, text, mood}, Atts: []int16{1, 2, 3}}}}
+		Was: map[uint32]change.ContainerType{address: {Kind: 'c', Of: []uint32{text, text, mood}, Atts: []int16{1, 2, 3}}}}
 	for _, c := range []struct {
 		typ        uint32
 		text, want string

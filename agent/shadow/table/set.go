@@ -29,7 +29,7 @@ func (s Set) Copy() Set {
 // "" for an unknown relation.
 func (s Set) Rows(log Log, r history.Ref) (string, error) {
 	t := s[r.OID]
-	if t == nil || len(t.Gens) == 0 || t.Succeeded() {
+	if t == nil || len(t.Gens) == 0 || t.OIDReused() {
 		sql, err := s.partitioned(log, r)
 		if r.Only && sql != "" {
 			sql = "SELECT * FROM (" + sql + ") WHERE false"

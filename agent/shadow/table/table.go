@@ -31,23 +31,23 @@ type Table struct {
 	Delta       int64  `json:"Pending,omitempty"` // rows in the delta tables
 	Merges      int64  `json:",omitempty"`        // merges into the delta tables since the last copy
 	// MergedN is the last merged journal record, if this table is ahead of others.
-	MergedN  int64         `json:"FoldedN,omitempty"`
-	Parts    []part        `json:",omitempty"` // oldest first
-	Octal    bool          `json:",omitempty"` // contains invalid UTF-8
-	AsText   []string      `json:",omitempty"` // columns with a value that their DuckDB type cannot hold
-	Large    []string      `json:",omitempty"` // columns, of any version, with references to large values
-	Lost     *lost         `json:",omitempty"` // set while the rows are unknown
-	Gaps     []gap         `json:",omitempty"` // past periods in which the rows are unknown
-	Member   string        `json:",omitempty"` // key of its publication membership
-	Expired  history.LSN   `json:",omitempty"` // changes up to this LSN have expired
-	Before   history.LSN   `json:",omitempty"` // changes up to this LSN belong to an earlier table with the same OID
-	Away     []Away        `json:",omitempty"` // offloaded history, oldest first
-	Left     history.LSN   `json:",omitempty"` // versions that ended by this LSN are in Away
-	Unlogged bool          `json:",omitempty"` // a materialized view or an unlogged table
-	Unfilled bool          `json:",omitempty"` // an unpopulated materialized view
-	Renewed  Mark          // when the rows were last reread
-	Trace    *change.Trace `json:",omitempty"` // last catalog trace of the current definition
-	Epochs   Epochs        // oldest first
+	MergedN  int64           `json:"FoldedN,omitempty"`
+	Parts    []part          `json:",omitempty"` // oldest first
+	Octal    bool            `json:",omitempty"` // contains invalid UTF-8
+	AsText   []string        `json:",omitempty"` // columns with a value that their DuckDB type cannot hold
+	Large    []string        `json:",omitempty"` // columns, of any version, with references to large values
+	Lost     *lost           `json:",omitempty"` // set while the rows are unknown
+	Gaps     []gap           `json:",omitempty"` // past periods in which the rows are unknown
+	Member   string          `json:",omitempty"` // key of its publication membership
+	Expired  history.LSN     `json:",omitempty"` // changes up to this LSN have expired
+	Before   history.LSN     `json:",omitempty"` // changes up to this LSN belong to an earlier table with the same OID
+	Away     []OffloadedFile `json:",omitempty"` // offloaded history, oldest first
+	Left     history.LSN     `json:",omitempty"` // versions that ended by this LSN are in OffloadedFile
+	Unlogged bool            `json:",omitempty"` // a materialized view or an unlogged table
+	Unfilled bool            `json:",omitempty"` // an unpopulated materialized view
+	Renewed  Mark            // when the rows were last reread
+	Trace    *change.Trace   `json:",omitempty"` // last catalog trace of the current definition
+	Epochs   Epochs          // oldest first
 	// Generated lists the generated columns, which are not stored.
 	Generated []Generated `json:",omitempty"`
 	// Shaped is the transaction that first delivered the current definition in a session.
@@ -57,7 +57,7 @@ type Table struct {
 	Used    Mark    // last transaction or renewal with the current definition, in this process
 	Changed bool    // modified since it was last stored
 
-	seen       storage     // see Turned
+	seen       storage     // see SourceChanged
 	rows       int64       // last counted rows of Base, in this process
 	compaction *Compaction // last started compaction, in this process
 	fetchRows  int         // row limit of the next fetch; 0 = firstFetch
@@ -71,8 +71,8 @@ type storage struct {
 	dropped                        history.LSN
 }
 
-// Turned reports whether the SELECT of the current rows may have changed since the last call.
-func (t *Table) Turned() bool {
+// SourceChanged reports whether the SELECT of the current rows may have changed since the last call.
+func (t *Table) SourceChanged() bool {
 	before := t.seen
 	t.seen = storage{len(t.Gens), len(t.Parts), 0, t.Version, t.Synced, t.Unfilled, t.Dropped}
 	for _, p := range t.Parts {
@@ -174,8 +174,8 @@ func (t *Table) Lose(stored, looked Mark) {
 	t.Synced, t.Changed = false, true
 }
 
-// Doubt moves the start of a loss back to a catalog poll.
-func (t *Table) Doubt(looked Mark) {
+// BackdateLoss moves the start of a loss back to a catalog poll.
+func (t *Table) BackdateLoss(looked Mark) {
 	if in := t.Epochs.Last().In; in.After(looked) {
 		looked = in
 	}

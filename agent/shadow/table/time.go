@@ -36,10 +36,10 @@ func notBefore(a history.AsOf, m Mark) bool {
 
 // Log is the access to the change log that a table needs to resolve a point in time.
 type Log struct {
-	Read   Read               // reads the committed change log
-	Commit history.LSN        // the last stored commit
-	End    func() history.LSN // the last LSN that may be queried
-	Fetch  func(*Away) string // returns SQL that reads a file, and has the file fetched
+	Read   Read                        // reads the committed change log
+	Commit history.LSN                 // the last stored commit
+	End    func() history.LSN          // the last LSN that may be queried
+	Fetch  func(*OffloadedFile) string // returns SQL that reads a file, and has the file fetched
 }
 
 // maxCommitDisorder is how far commit times can be out of LSN order while the primary's clock is correct.

@@ -37,7 +37,7 @@ func (p piece) condition(keyword, column string) string {
 
 // onPrimary returns the WHERE clause for the primary.
 func (p piece) onPrimary(t *capture.Table) string {
-	where := " WHERE " + capture.Printing
+	where := " WHERE " + capture.SetPrintingPath
 	if p.column < 0 {
 		return where
 	}

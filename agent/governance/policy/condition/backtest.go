@@ -54,7 +54,7 @@ func (e *Evaluator) Backtest(ctx context.Context, c Condition, now time.Time) (f
 		}
 		return nil, "", err
 	}
-	var holding Holding
+	var holding Debouncer
 	var first time.Time
 	for i, p := range days {
 		f, unknown := c.judge(t, p)

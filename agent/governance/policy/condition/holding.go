@@ -8,21 +8,21 @@ const RunsToHold = 3
 // clearShare is the hysteresis: the date must recede this fraction beyond the horizon before the policy can fire again.
 const clearShare = 0.2
 
-// Holding tracks a condition across evaluations, for both policies and backtests. The zero value is the initial state.
-type Holding struct {
+// Debouncer tracks a condition across evaluations, for both policies and backtests. The zero value is the initial state.
+type Debouncer struct {
 	Runs  int  `json:"runs"`  // consecutive evaluations in which the condition held
 	Fired bool `json:"fired"` // has fired and not cleared since
 }
 
 // Next applies a finding and reports whether the policy fires. Failed evaluations are not passed to it.
-func (h *Holding) Next(c Condition, f Finding) (fires bool) {
+func (h *Debouncer) Next(c Condition, f Finding) (fires bool) {
 	switch {
 	case c.Holds(f):
 		h.Runs++
 		fires = h.Runs >= RunsToHold && !h.Fired
 		h.Fired = h.Fired || fires
 	case f.Median.IsZero() || f.Median.Sub(f.At) > c.Clear():
-		*h = Holding{}
+		*h = Debouncer{}
 	default:
 		h.Runs = 0
 	}

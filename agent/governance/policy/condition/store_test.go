@@ -109,11 +109,11 @@ func (s *store) SchemaStatements(context.Context, time.Time) ([]change.Statement
 func (s *store) AppendSchemaEvents(context.Context, []forecast.SchemaEvent) (int, error) {
 	return 0, nil
 }
-func (s *store) ColumnUses(_ context.Context, _ uint32, wishes []forecast.ColumnWish,
+func (s *store) ColumnUses(_ context.Context, _ uint32, wishes []forecast.ColumnRequest,
 	_ string) ([]forecast.ColumnUse, error) {
 	out := make([]forecast.ColumnUse, len(wishes))
 	for i, w := range wishes {
-		out[i] = forecast.ColumnUse{ColumnWish: w, Min: math.NaN(), Max: math.NaN()}
+		out[i] = forecast.ColumnUse{ColumnRequest: w, Min: math.NaN(), Max: math.NaN()}
 	}
 	return out, nil
 }

@@ -40,8 +40,8 @@ func Is(err error, reason string) bool {
 	return errors.As(err, &e) && e.Reason == reason
 }
 
-// Away reports whether err is transient: the server is unreachable or overloaded, or asks for a retry.
-func Away(err error) bool {
+// IsTransient reports whether err is transient: the server is unreachable or overloaded, or asks for a retry.
+func IsTransient(err error) bool {
 	var e *Error
 	if !errors.As(err, &e) {
 		return err != nil

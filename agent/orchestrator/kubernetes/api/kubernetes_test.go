@@ -137,7 +137,7 @@ func TestErrors(t *testing.T) {
 		"proxy": {502, "Bad Gateway", "the Kubernetes API returned Bad Gateway"},
 	} {
 		err := c.Get(t.Context(), Resource{Version: "apps/v1", Plural: "statefulsets", Namespace: "n"}, name, nil)
-		if e := (*Error)(nil); !errors.As(err, &e) || *e != want || !Is(err, want.Reason) || Away(err) != (want.Code == 502) {
+		if e := (*Error)(nil); !errors.As(err, &e) || *e != want || !Is(err, want.Reason) || IsTransient(err) != (want.Code == 502) {
 			t.Errorf("%s: %#v", name, err)
 		}
 	}

@@ -31,7 +31,7 @@ func (s standby) Slot() string               { return s.server.Slot }
 func (s standby) say(what string) error      { *s.said = append(*s.said, what); return nil }
 func (s standby) Begin() error               { return s.say("begin") }
 func (s standby) Abandon() error             { return s.say("abandon") }
-func (s standby) TookOver() error            { return s.say("took over") }
+func (s standby) MarkPromoted() error        { return s.say("took over") }
 
 // pair is a primary, its standby, and who switches between them.
 type pair struct {

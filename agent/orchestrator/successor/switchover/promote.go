@@ -45,7 +45,7 @@ func (w *attempt) forward(ctx context.Context) (string, error) {
 	pause := w.j.Opened.Sub(w.j.Stopped).Round(time.Millisecond)
 	s.o.Log.Info("the successor is the primary now", "successor", w.j.Plan.Name, "pause", pause)
 	s.enter("lead")
-	notes := []error{w.redirectClients(ctx), w.releaseClients(ctx), w.new.TookOver()}
+	notes := []error{w.redirectClients(ctx), w.releaseClients(ctx), w.new.MarkPromoted()}
 	s.enter("follow")
 	notes = append(notes, w.follow(ctx, conn))
 	receipt := fmt.Sprintf("%s is the primary; the old one stopped %s before", w.j.Plan.Name, pause)

@@ -92,7 +92,7 @@ func (w *attempt) acceptExternalPromotion(ctx context.Context) error {
 	if !w.old.Running() {
 		err = errors.Join(err, w.makeStandby())
 	}
-	if err = errors.Join(err, w.new.TookOver()); err != nil {
+	if err = errors.Join(err, w.new.MarkPromoted()); err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
 	w.s.setNoPrimary(false)

@@ -26,7 +26,7 @@ type Standby interface {
 	Slot() string                     // its slot on the primary
 	Begin() error                     // suspends the keeper until Abandon or TookOver, even across a crash
 	Abandon() error                   // returns it to the keeper as a standby
-	TookOver() error                  // marks it as the primary; idempotent
+	MarkPromoted() error              // marks it as the primary; idempotent
 }
 
 // Follower is the old primary after a switchover, now a standby of the new one.
