@@ -4,11 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/engine"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -57,8 +56,8 @@ func (i instances) mayTest(login engine.Login, name string) error {
 		return err
 	}
 	denied := sqlerr.New(sqlerr.InsufficientPrivilege, "permission denied to rehearse on predictive instance %q", name)
-	hint := "Both accounts can approve GRANT TEST ON PREDICTIVE INSTANCE " + pgx.Identifier{name}.Sanitize() + " TO " +
-		pgx.Identifier{login.User}.Sanitize() + "."
+	hint := "Both accounts can approve GRANT TEST ON PREDICTIVE INSTANCE " + quote.Ident(name) + " TO " +
+		quote.Ident(login.User) + "."
 	g, ok := findGrant(i.logins.TestGrants(), state.TestGrant{Source: source, Instance: name, Login: login.User})
 	_, frozen := i.logins.Frozen()
 	switch {

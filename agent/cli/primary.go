@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	deployed "foreshadow/deploy/sql"
+	"foreshadow/sql/quote"
 )
 
 // primary is the temporary primary of foreshadow dev.
@@ -68,7 +69,7 @@ func (p *primary) stop(ctx context.Context) error {
 
 // fill creates the database, runs the files with psql, and creates the role that the agent uses.
 func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error {
-	if err := p.exec(ctx, "postgres", "CREATE DATABASE "+pgx.Identifier{p.database}.Sanitize()); err != nil {
+	if err := p.exec(ctx, "postgres", "CREATE DATABASE "+quote.Ident(p.database)); err != nil {
 		return err
 	}
 	for _, file := range files {
@@ -97,7 +98,7 @@ func (p *primary) fill(ctx context.Context, files []string, out io.Writer) error
 		"ALTER ROLE foreshadow BYPASSRLS", // copy all rows; clients stay subject to row-level security
 		"GRANT pg_monitor, pg_read_all_data TO foreshadow",
 		"GRANT "+postgres.Superuser+" TO foreshadow", // grants ownership, not SUPERUSER; trial users create tables as this role
-		"GRANT CONNECT, CREATE ON DATABASE "+pgx.Identifier{p.database}.Sanitize()+" TO foreshadow",
+		"GRANT CONNECT, CREATE ON DATABASE "+quote.Ident(p.database)+" TO foreshadow",
 		deployed.PublicationTrigger, owners)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -166,16 +167,14 @@ func (c testCommand) statement(files []migrationFile) (string, error) {
 	}
 	var params []string
 	for _, name := range slices.Sorted(maps.Keys(with)) {
-		params = append(params, pgx.Identifier{name}.Sanitize()+" = "+literal(with[name]))
+		params = append(params, quote.Ident(name)+" = "+quote.Literal(with[name]))
 	}
-	sql := "TEST RELEASE " + literal(script) + " ON " + pgx.Identifier{c.Instance}.Sanitize()
+	sql := "TEST RELEASE " + quote.Literal(script) + " ON " + quote.Ident(c.Instance)
 	if params != nil {
 		sql += " WITH (" + strings.Join(params, ", ") + ")"
 	}
 	return sql, nil
 }
-
-func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func readReport(ctx context.Context, conn *pgx.Conn, id int64) (*releaseReport, error) {
 	r := &releaseReport{Rehearsal: id}

@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"math"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -15,15 +14,16 @@ import (
 
 	"foreshadow/forecast/chart"
 	"foreshadow/forecast/series"
+	"foreshadow/sql/quote"
 )
 
 // templateFuncs are the template functions. They format the text values that queries return.
 var templateFuncs = template.FuncMap{
 	"at": pageURL, "cut": func(n int, v string) string { return truncate(v, n) }, "number": number, "size": size, "measured": measured,
 	"count": count, "day": day, "moment": moment, "days": days, "soon": urgencyClass, "share": share, "bar": bar, "spoken": humanize,
-	"seconds": seconds, "pretty": pretty, "quote": literal, "state": stateClass,
+	"seconds": seconds, "pretty": pretty, "quote": quote.Literal, "state": stateClass,
 	"stamp": stamp, "used": used, "limitname": limitName, "limitkind": limitKind,
-	"path": url.PathEscape, "ident": ident, "inunit": inUnit, "series": seriesOf, "measures": func() []measure { return measures },
+	"path": url.PathEscape, "ident": quote.IdentIfNeeded, "inunit": inUnit, "series": seriesOf, "measures": func() []measure { return measures },
 	"plotted": func(p *plot, id, title, summary string) plotted { return plotted{p, id, title, summary} },
 }
 
@@ -47,16 +47,6 @@ func pretty(v string) string {
 	}
 	return b.String()
 }
-
-// ident quotes an identifier if necessary.
-func ident(v string) string {
-	if plain.MatchString(v) {
-		return v
-	}
-	return `"` + strings.ReplaceAll(v, `"`, `""`) + `"`
-}
-
-var plain = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
 
 // truncate truncates v to n characters.
 func truncate(v string, n int) string {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"foreshadow/pgwire/encode"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
@@ -163,17 +164,8 @@ func inlineParams(sql string, args []any) string {
 		case int:
 			return strconv.Itoa(v)
 		case string:
-			return literal(v)
+			return quote.Literal(v)
 		}
 		return "NULL"
 	})
-}
-
-// literal quotes a string as PostgreSQL's quote_literal does.
-func literal(v string) string {
-	quoted := "'" + strings.ReplaceAll(v, "'", "''") + "'"
-	if strings.Contains(v, `\`) {
-		return "E" + strings.ReplaceAll(quoted, `\`, `\\`)
-	}
-	return quoted
 }

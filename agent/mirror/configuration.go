@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -168,7 +169,8 @@ func (g *generation) configureBase(ctx context.Context, o Options, conn *pgconn.
 
 // setForDatabase stores a setting that describes the catalog server to the SQL engine.
 func setForDatabase(ctx context.Context, conn *pgconn.PgConn, database, name, value string) error {
-	return restore.Exec(ctx, conn, fmt.Sprintf("ALTER DATABASE %s SET foreshadow.%s = %s", ident(database), name, literal(value)))
+	return restore.Exec(ctx, conn, fmt.Sprintf("ALTER DATABASE %s SET foreshadow.%s = %s", quote.Ident(database),
+		name, quote.Literal(value)))
 }
 
 // reconfigure refreshes the configuration tables of a running generation.

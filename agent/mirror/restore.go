@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -84,7 +85,7 @@ func (g *generation) restoreRoles(ctx context.Context, admin *pgconn.PgConn, src
 
 // createTablespace creates an in-place tablespace with the primary's OID.
 func (g *generation) createTablespace(ctx context.Context, admin *pgconn.PgConn, t tablespace) error {
-	statements := []string{"SET allow_in_place_tablespaces = on", "CREATE TABLESPACE " + ident(t.Name) + " LOCATION ''"}
+	statements := []string{"SET allow_in_place_tablespaces = on", "CREATE TABLESPACE " + quote.Ident(t.Name) + " LOCATION ''"}
 	if g.info.OIDsKept && g.server.Version() >= 15 { // pg_upgrade preserves these OIDs since version 15
 		statements = slices.Insert(statements, 1,
 			"SELECT pg_catalog.binary_upgrade_set_next_pg_tablespace_oid('"+t.OID+"'::pg_catalog.oid)")
@@ -100,7 +101,7 @@ func (g *generation) createTablespace(ctx context.Context, admin *pgconn.PgConn,
 // createDatabase creates an empty database with the primary's collation. If this host lacks the collation, the database
 // sorts by bytes and foreshadow.missing_collation is set, which makes the engine refuse to sort text.
 func (g *generation) createDatabase(ctx context.Context, admin *pgconn.PgConn, d database) error {
-	if err := restore.Exec(ctx, admin, "DROP DATABASE IF EXISTS "+ident(d.Name)); err != nil {
+	if err := restore.Exec(ctx, admin, "DROP DATABASE IF EXISTS "+quote.Ident(d.Name)); err != nil {
 		return err
 	}
 	options := ""

@@ -5,8 +5,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/restore"
-
-	"github.com/jackc/pgx/v5"
+	"foreshadow/sql/quote"
 )
 
 // hostRoles are the built-in roles whose members could reach this host's files and programs, or other sessions.
@@ -26,7 +25,7 @@ func rolesSQL(src *source, oids bool) string {
 		if oids {
 			fmt.Fprintf(&b, "SELECT pg_catalog.binary_upgrade_set_next_pg_authid_oid('%s'::pg_catalog.oid);\n", roleOID(r))
 		}
-		fmt.Fprintf(&b, "CREATE ROLE %s%s;\n", ident(r.name), r.options())
+		fmt.Fprintf(&b, "CREATE ROLE %s%s;\n", quote.Ident(r.name), r.options())
 	}
 	return b.String() + membershipsSQL(src)
 }
@@ -41,7 +40,7 @@ func membershipsSQL(src *source) string {
 	itself := map[string]bool{}
 	for _, r := range src.roles {
 		if itself[r.name] = r.super; r.super {
-			fmt.Fprintf(&b, "GRANT pg_read_all_data, pg_read_all_settings, pg_read_all_stats TO %s;\n", ident(r.name))
+			fmt.Fprintf(&b, "GRANT pg_read_all_data, pg_read_all_settings, pg_read_all_stats TO %s;\n", quote.Ident(r.name))
 		}
 	}
 	super := superusers(src)
@@ -50,7 +49,7 @@ func membershipsSQL(src *source) string {
 			continue
 		}
 		m.admin = m.admin && !itself[m.group] // on the primary, only a superuser may grant a superuser role
-		fmt.Fprintf(&b, "GRANT %s TO %s%s;\n", ident(m.group), ident(m.member), m.options(super[m.group]))
+		fmt.Fprintf(&b, "GRANT %s TO %s%s;\n", quote.Ident(m.group), quote.Ident(m.member), m.options(super[m.group]))
 	}
 	return b.String()
 }
@@ -69,14 +68,14 @@ func updateRolesSQL(have map[string]string, src *source) (create, drop string, e
 		case name != r.name:
 			return "", "", fmt.Errorf("role %q was renamed", name)
 		default:
-			fmt.Fprintf(&b, "ALTER ROLE %s%s;\n", ident(r.name), r.options())
+			fmt.Fprintf(&b, "ALTER ROLE %s%s;\n", quote.Ident(r.name), r.options())
 		}
 	}
 	// keep the built-in memberships
 	b.WriteString("DELETE FROM pg_catalog.pg_auth_members WHERE member >= 16384;\n" + membershipsSQL(src))
 	for _, name := range have {
 		if !kept[name] {
-			drop += fmt.Sprintf("DROP ROLE %s;\n", ident(name))
+			drop += fmt.Sprintf("DROP ROLE %s;\n", quote.Ident(name))
 		}
 	}
 	return b.String(), drop, nil
@@ -92,10 +91,10 @@ func instanceRolesSQL(src *source) string {
 		if !r.super {
 			continue
 		}
-		fmt.Fprintf(&b, "GRANT pg_write_all_data, pg_monitor TO %s;\n", ident(r.name))
+		fmt.Fprintf(&b, "GRANT pg_write_all_data, pg_monitor TO %s;\n", quote.Ident(r.name))
 		for _, owner := range src.roles { // separate grants, because a circular membership fails
 			if !super[owner.name] {
-				fmt.Fprintf(&b, "GRANT %s TO %s;\n", ident(owner.name), ident(r.name))
+				fmt.Fprintf(&b, "GRANT %s TO %s;\n", quote.Ident(owner.name), quote.Ident(r.name))
 			}
 		}
 	}
@@ -146,10 +145,6 @@ func roleOption(on bool, word string) string {
 	}
 	return " NO" + word
 }
-
-func ident(name string) string { return pgx.Identifier{name}.Sanitize() }
-
-func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func (d database) properties() restore.Database {
 	return restore.Database{

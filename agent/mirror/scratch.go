@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
 	deployed "foreshadow/deploy/sql"
+	"foreshadow/sql/quote"
 )
 
 // scratchRole runs the scripts. It is not a superuser.
@@ -76,7 +77,7 @@ func OpenScratch(
 	ctx context.Context, server *postgres.Server, admin, template, name string, settings map[string]string,
 ) (*Scratch, error) {
 	s := &Scratch{server: server, admin: admin, name: name, settings: settings, release: func() {}}
-	create := "CREATE DATABASE " + ident(name) + " TEMPLATE " + ident(template) + " OWNER " + scratchRole
+	create := "CREATE DATABASE " + quote.Ident(name) + " TEMPLATE " + quote.Ident(template) + " OWNER " + scratchRole
 	if err := s.asAdmin(ctx, create, s.replicationRole("SET", " = replica")); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("create the scratch database: %w", err)
@@ -88,7 +89,7 @@ func OpenScratch(
 // can load rows without triggers and foreign keys. Only a superuser can run it. A superuser must not load the rows
 // directly, because constraints, indexes and generated columns may call user-defined functions.
 func (s *Scratch) replicationRole(command, value string) string {
-	return "ALTER ROLE " + scratchRole + " IN DATABASE " + ident(s.name) + " " + command +
+	return "ALTER ROLE " + scratchRole + " IN DATABASE " + quote.Ident(s.name) + " " + command +
 		" session_replication_role" + value
 }
 
@@ -227,11 +228,11 @@ func (s *Scratch) Role(ctx context.Context, name string) error {
 		}
 		s.roleLock = conn
 	}
-	if err := s.asAdmin(ctx, "CREATE ROLE "+ident(name)); err != nil {
+	if err := s.asAdmin(ctx, "CREATE ROLE "+quote.Ident(name)); err != nil {
 		return fromPgError(err)
 	}
 	s.roles = append(s.roles, name)
-	return s.asAdmin(ctx, "GRANT "+ident(name)+" TO "+scratchRole)
+	return s.asAdmin(ctx, "GRANT "+quote.Ident(name)+" TO "+scratchRole)
 }
 
 // Close drops the copy. Anything that cannot be dropped is removed with the server.
@@ -241,9 +242,9 @@ func (s *Scratch) Close() {
 	if s.conn != nil {
 		_ = s.conn.Close(ctx)
 	}
-	drop := []string{"DROP DATABASE IF EXISTS " + ident(s.name) + " WITH (FORCE)"}
+	drop := []string{"DROP DATABASE IF EXISTS " + quote.Ident(s.name) + " WITH (FORCE)"}
 	for _, name := range s.roles {
-		drop = append(drop, "DROP ROLE "+ident(name))
+		drop = append(drop, "DROP ROLE "+quote.Ident(name))
 	}
 	_ = s.asAdmin(ctx, drop...)
 	if s.roleLock != nil {

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/sql/quote"
 )
 
 // Scripts may refer to invalid indexes and tablespaces, which the dump omits.
@@ -60,13 +62,13 @@ func addUndumped(ctx context.Context, conn *pgx.Conn, dump string, tables []stri
 			}
 		}
 		fmt.Fprintf(&b, "%s;\nUPDATE pg_catalog.pg_index SET indisvalid = false, indisready = %t\n"+
-			"WHERE indexrelid = %s::pg_catalog.regclass;\n\n", i.Definition, i.Ready, literal(ident(i.Schema)+"."+ident(i.Name)))
+			"WHERE indexrelid = %s::pg_catalog.regclass;\n\n", i.Definition, i.Ready, quote.Literal(quote.Qualified(i.Schema, i.Name)))
 	}
 	for _, p := range all { // an old server version may have failed to create the tablespace
 		writeEntryHeader(&b, p.Name, "TABLESPACE", p.Schema)
 		fmt.Fprintf(&b, "DO $do$ BEGIN\n  IF EXISTS (SELECT FROM pg_catalog.pg_tablespace WHERE spcname = %s) THEN\n"+
-			"    ALTER TABLE %s.%s SET TABLESPACE %s;\n  END IF;\nEND $do$;\n\n", literal(p.Tablespace), ident(p.Schema),
-			ident(p.Name), ident(p.Tablespace))
+			"    ALTER TABLE %s.%s SET TABLESPACE %s;\n  END IF;\nEND $do$;\n\n", quote.Literal(p.Tablespace), quote.Ident(p.Schema),
+			quote.Ident(p.Name), quote.Ident(p.Tablespace))
 	}
 	return b.String(), nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 )
 
 // Most schema changes affect only a few relations, functions and roles. An incremental update dumps only those and
@@ -223,7 +224,7 @@ func (d *databaseUpdate) apply(ctx context.Context, conn *pgconn.PgConn, version
 	if err != nil {
 		return err
 	}
-	drop := strings.NewReplacer(":relations", literal(list), ":dropped", textArray(d.dropped),
+	drop := strings.NewReplacer(":relations", quote.Literal(list), ":dropped", textArray(d.dropped),
 		":replaced", textArray(d.replaced)).Replace(dropSQL)
 	if err := restore.Exec(ctx, conn, drop); err != nil {
 		return err
@@ -260,7 +261,7 @@ func textArray(all []string) string {
 	}
 	quoted := make([]string, len(all))
 	for i, text := range all {
-		quoted[i] = "E" + strings.NewReplacer(`\`, `\\`, "$", `\x24`).Replace(literal(text))
+		quoted[i] = "E" + strings.NewReplacer(`\`, `\\`, "$", `\x24`).Replace(quote.Standard(text))
 	}
 	return "ARRAY[" + strings.Join(quoted, ", ") + "]"
 }

@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/cluster/durable"
+	"foreshadow/sql/quote"
 )
 
 // smallBlock is the block size of a file with very wide tables. While inserting, DuckDB holds two blocks per column in
@@ -115,7 +116,8 @@ func copyFile(o Options, from, to string) error {
 		return err
 	}
 	defer c.Close()
-	if err := c.ExecAlone(fmt.Sprintf("CHECKPOINT; ATTACH %s AS rewritten (BLOCK_SIZE %d)", duckdb.Quote(to), smallBlock)); err != nil {
+	if err := c.ExecAlone(fmt.Sprintf("CHECKPOINT; ATTACH %s AS rewritten (BLOCK_SIZE %d)", quote.Standard(to),
+		smallBlock)); err != nil {
 		return err
 	}
 	if err := c.Exec("COPY FROM DATABASE shadow TO rewritten (SCHEMA)"); err != nil {

@@ -7,6 +7,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 )
 
 // TestChanges reads the file with the changes after a commit, and the numbers that its columns have for Iceberg.
@@ -32,7 +33,7 @@ func TestChanges(t *testing.T) {
 		t.Errorf("changes:\n%s", got)
 	}
 	got = ask(t, d, "SELECT string_agg(field_id || ' ' || name, ', ' ORDER BY field_id) FROM parquet_schema("+
-		duckdb.Quote(file)+") WHERE field_id IS NOT NULL")
+		quote.Standard(file)+") WHERE field_id IS NOT NULL")
 	if want := "1 commit_time, 2 lsn, 3 seq, 4 xid, 5 relation, 6 transaction_type, 7 primary_key, 8 before, 9 after, " +
 		"10 unknown_columns, 11 schema_version"; got != want {
 		t.Errorf("columns: %s", got)

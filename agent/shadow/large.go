@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/agent/shadow/table"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
 )
@@ -192,7 +193,7 @@ func (d reader) withReceipts(c *duckdb.Conn, sql string, args []any) (string, bo
 		if f := table.ValueFunctions[types[i]]; f != "" {
 			columns[i] = receiptOf + f + "(" + aliases[i] + ")"
 		}
-		columns[i] += " AS " + duckdb.Ident(name)
+		columns[i] += " AS " + quote.Ident(name)
 	}
 	return "SELECT " + strings.Join(columns, ", ") + " FROM (" + sql + "\n) AS r(" + strings.Join(aliases, ", ") + ")", true
 }

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/shadow/statistics"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -268,7 +269,7 @@ func condition(p history.Subset, held map[string]string) string {
 	columns := make([]string, len(p.Columns))
 	values, wanted := make([]string, len(p.Columns)), make([]string, len(p.Columns))
 	for i, c := range p.Columns {
-		name := "t." + duckdb.Ident(types.Column(c))
+		name := "t." + quote.Ident(types.Column(c))
 		columns[i] = name + "::VARCHAR"
 		values[i], wanted[i] = comparable(name, fmt.Sprintf("k[%d]", i+1), held[c])
 	}
@@ -283,7 +284,7 @@ func condition(p history.Subset, held map[string]string) string {
 	}
 	null := make([]string, len(p.Null))
 	for i, c := range p.Null {
-		null[i] = "t." + duckdb.Ident(types.Column(c)) + " IS NULL"
+		null[i] = "t." + quote.Ident(types.Column(c)) + " IS NULL"
 	}
 	if len(null) > 0 {
 		out += " AND (" + strings.Join(null, " OR ") + ")"

@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -23,6 +22,7 @@ import (
 	"foreshadow/agent/shadow/statistics"
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 )
 
 //go:embed schema.sql
@@ -201,8 +201,8 @@ func (d *DB) openFile(o Options, name string) (err error) {
 // prepare creates the schema, loads the state and merges the changes that an earlier process left pending.
 func (d *DB) prepare() (err error) {
 	// Restrict DuckDB's file access to its database, the segments and the fetched files.
-	if err := d.w.ExecAlone("SET allowed_directories = [" + duckdb.Quote(d.archive.Dir) + ", " +
-		duckdb.Quote(filepath.Join(d.options.Dir, fetchedName)) + "]; SET enable_external_access = false"); err != nil {
+	if err := d.w.ExecAlone("SET allowed_directories = [" + quote.Standard(d.archive.Dir) + ", " +
+		quote.Standard(filepath.Join(d.options.Dir, fetchedName)) + "]; SET enable_external_access = false"); err != nil {
 		return err
 	}
 	if err := d.forms.define(d.w, func() *archive.Values { return d.archive.Values() }); err != nil {
@@ -466,7 +466,7 @@ func (d *DB) reopen() error {
 func (d *DB) SetMemory(limit string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.w.ExecAlone("SET memory_limit = '" + strings.ReplaceAll(limit, "'", "''") + "'"); err != nil {
+	if err := d.w.ExecAlone("SET memory_limit = " + quote.Standard(limit)); err != nil {
 		return err
 	}
 	d.options.MemoryLimit = limit

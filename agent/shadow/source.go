@@ -15,6 +15,7 @@ import (
 	"foreshadow/agent/shadow/table"
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -226,7 +227,7 @@ func (d reader) view(ref history.Ref) (string, error) {
 		names := d.committed().Names(func(t *table.Table) bool { return slices.Contains(ref.Readable, t.OID) })
 		names = append(names, d.parents.Names(ref.Readable)...)
 		for i := range names {
-			names[i] = duckdb.Quote(names[i])
+			names[i] = quote.Standard(names[i])
 		}
 		if len(names) > 0 {
 			keys = "[" + strings.Join(names, ", ") + "]"
@@ -248,7 +249,7 @@ func (d reader) requestMarks(ref history.Ref, name string) *strings.Replacer {
 	if ref.Approver {
 		private = "'key.column_'"
 	}
-	return strings.NewReplacer("/*private*/", private, "/*relation*/", duckdb.Quote(name),
+	return strings.NewReplacer("/*private*/", private, "/*relation*/", quote.Standard(name),
 		"/*approver*/", fmt.Sprint(ref.Approver), "/*restricted*/", fmt.Sprint(ref.Readable != nil),
 		"/*expired*/", fmt.Sprint(expired), "/*since*/", cmp.Or(ref.Within.Since, "NULL"))
 }

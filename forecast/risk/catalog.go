@@ -11,6 +11,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -248,7 +249,7 @@ func qualify(schema, name string) string {
 	if strings.Contains(name, `"."`) {
 		return name
 	}
-	return quote(schema) + "." + name
+	return quote.Ident(schema) + "." + name
 }
 
 // searchPath returns the schemas that the script sets search_path to.

@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -141,6 +142,6 @@ func (k *classifier) rel(r *pg.RangeVar, missingOK bool) *Relation {
 
 // makes records that the script creates a name in a relation's schema.
 func (k *classifier) makes(name string, beside *pg.RangeVar) {
-	k.made[quote(name)] = true
+	k.made[quote.Ident(name)] = true
 	k.made[key(&pg.RangeVar{Schemaname: beside.Schemaname, Relname: name})] = true
 }

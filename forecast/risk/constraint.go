@@ -8,6 +8,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/quote"
 )
 
 func (a *alteration) addConstraint(con *pg.Constraint) change {
@@ -124,7 +126,7 @@ func (a *alteration) nullable(con *pg.Constraint, columns []string) []string {
 func (a *alteration) useIndex(con *pg.Constraint) change {
 	index, ok := a.r.index(con.Indexname)
 	if !ok {
-		if !a.made[quote(con.Indexname)] {
+		if !a.made[quote.Ident(con.Indexname)] {
 			a.step.Fails = fmt.Sprintf("index %q of %s does not exist", con.Indexname, a.r.Name)
 		}
 		return catalogOnly(AccessExclusive, false)

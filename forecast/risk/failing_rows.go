@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/quote"
 )
 
 // sample is the number of rows fetched from a large table for each condition.
@@ -150,7 +152,7 @@ func (r *Relation) has(columns []string) bool {
 func perColumn(columns []string, format, between string) string {
 	var out []string
 	for _, c := range columns {
-		out = append(out, fmt.Sprintf(format, quote(c)))
+		out = append(out, fmt.Sprintf(format, quote.Ident(c)))
 	}
 	return strings.Join(out, between)
 }
@@ -188,7 +190,7 @@ func extremes(r *Relation, column string) []string {
 	if !r.has([]string{column}) {
 		return nil
 	}
-	c := quote(column)
+	c := quote.Ident(column)
 	return []string{" WHERE " + c + " IS NOT NULL ORDER BY length(" + c + "::text) DESC",
 		" WHERE " + c + " IS NOT NULL ORDER BY " + c, " WHERE " + c + " IS NOT NULL ORDER BY " + c + " DESC"}
 }
@@ -202,16 +204,16 @@ func (f *filling) parents(ctx context.Context) error {
 			if parent == nil || !parent.part || len(l.columns) != 1 {
 				continue
 			}
-			at := slices.Index(child.names, quote(l.columns[0]))
+			at := slices.Index(child.names, quote.Ident(l.columns[0]))
 			values := map[string]bool{}
 			for _, line := range child.lines {
 				if v := strings.Split(strings.TrimSuffix(line, "\n"), "\t")[at]; v != `\N` {
-					values[literal(v)] = true
+					values[quote.Literal(v)] = true
 				}
 			}
 			for some := range slices.Chunk(slices.Sorted(maps.Keys(values)), 1000) {
 				if _, err := f.add(ctx, parent,
-					" WHERE "+quote(l.keys[0])+" IN ("+strings.Join(some, ", ")+")", len(some)); err != nil {
+					" WHERE "+quote.Ident(l.keys[0])+" IN ("+strings.Join(some, ", ")+")", len(some)); err != nil {
 					return err
 				}
 			}

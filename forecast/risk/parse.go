@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -204,7 +205,7 @@ func (s *Script) Names() (relations, types, functions []string) {
 				types = append(types, quoted(m.TypeName))
 			case *pg.Constraint:
 				if m.Indexname != "" {
-					relations = append(relations, quote(m.Indexname))
+					relations = append(relations, quote.Ident(m.Indexname))
 				}
 			}
 		})
@@ -265,7 +266,7 @@ func words(code string, depth int) (out []string) {
 			word = ""
 		case strings.HasPrefix(word, `"`):
 		case t.Token == pg.Token_IDENT || t.KeywordKind == pg.KeywordKind_UNRESERVED_KEYWORD:
-			word = quote(strings.ToLower(word))
+			word = quote.Ident(strings.ToLower(word))
 		default:
 			word = ""
 		}

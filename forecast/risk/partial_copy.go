@@ -7,6 +7,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -26,15 +27,15 @@ func (s *Script) constants() (out []string) {
 			switch {
 			case !ok || c.Isnull:
 			case c.GetSval() != nil:
-				out = append(out, literal(c.GetSval().Sval))
+				out = append(out, quote.Literal(c.GetSval().Sval))
 			case c.GetFval() != nil:
-				out = append(out, literal(c.GetFval().Fval))
+				out = append(out, quote.Literal(c.GetFval().Fval))
 			case c.GetIval() != nil:
-				out = append(out, literal(fmt.Sprint(c.GetIval().Ival)))
+				out = append(out, quote.Literal(fmt.Sprint(c.GetIval().Ival)))
 			}
 		})
 		for value := range strings.FieldsFuncSeq(st.data, func(r rune) bool { return r == '\t' || r == '\n' }) {
-			out = append(out, literal(value))
+			out = append(out, quote.Literal(value))
 		}
 	}
 	slices.Sort(out)
@@ -95,7 +96,7 @@ func (f *filling) matchingConstants(r *Relation) (out []string) {
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !r.has([]string{name}) })
 	for _, name := range names {
-		out = append(out, " WHERE CAST("+quote(name)+" AS text) IN ("+strings.Join(values, ", ")+")")
+		out = append(out, " WHERE CAST("+quote.Ident(name)+" AS text) IN ("+strings.Join(values, ", ")+")")
 	}
 	return out
 }

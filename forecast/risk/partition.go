@@ -7,6 +7,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 )
 
 // attach scans the new partition, unless a CHECK constraint implies the bound, and scans the default partition for rows
@@ -183,7 +184,7 @@ func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
 	for _, p := range boundOf(parent, b) {
 		values := make([]string, len(p.values))
 		for i, v := range p.values {
-			values[i] = "'" + strings.ReplaceAll(v, "'", "''") + "'"
+			values[i] = quote.Literal(v)
 		}
 		switch {
 		case p.notNull:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -56,7 +57,7 @@ func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, as
 		t := &filled{Relation: r}
 		for _, col := range r.Columns {
 			if !col.Generated {
-				t.names = append(t.names, quote(col.Name))
+				t.names = append(t.names, quote.Ident(col.Name))
 			}
 		}
 		if err := f.choose(ctx, t); err != nil {
@@ -187,7 +188,7 @@ func identOf(name string) string {
 // quoted returns the relation's fully quoted name.
 func (r *Relation) quoted() string {
 	schema, name, _ := strings.Cut(r.Name, ".")
-	return quote(schema) + "." + quote(name)
+	return quote.Qualified(schema, name)
 }
 
 // sequences returns statements that advance the table's sequences past its values.
@@ -197,7 +198,7 @@ func (r *Relation) sequences() (out []string) {
 			r.Unread == "" {
 			schema, name, _ := strings.Cut(s.Name, ".")
 			out = append(out, fmt.Sprintf("SELECT pg_catalog.setval(%s, m) FROM (SELECT max(%s) AS m FROM %s) AS t WHERE m > 0",
-				literal(quote(schema)+"."+quote(name)), quote(r.Columns[i].Name), r.quoted()))
+				quote.Literal(quote.Qualified(schema, name)), quote.Ident(r.Columns[i].Name), r.quoted()))
 		}
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 )
 
 // saferType suggests backfilling a second column and then swapping it with the first.
@@ -35,7 +36,7 @@ func (a *alteration) saferType(c *pg.AlterTableCmd, col Column) {
 	function := written(&pg.RangeVar{Schemaname: a.rv.Schemaname, Relname: a.rv.Relname + "_" + next})
 	a.step.suggest("ALTER TABLE "+table+" ADD COLUMN "+wide+" "+typeText(def)+";",
 		"CREATE FUNCTION "+function+"() RETURNS trigger LANGUAGE plpgsql"+fromCurrentSettings+" AS "+
-			literal("BEGIN NEW."+wide+" := "+expression(ofNew(value))+"; RETURN NEW; END")+";",
+			quote.Literal("BEGIN NEW."+wide+" := "+expression(ofNew(value))+"; RETURN NEW; END")+";",
 		"CREATE TRIGGER "+trigger+" BEFORE INSERT OR UPDATE ON "+table+" FOR EACH ROW EXECUTE FUNCTION "+function+"();",
 		"ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+trigger+"; -- also for rows that a subscription brings",
 		"UPDATE "+table+" SET "+wide+" = "+expression(value)+" WHERE "+wide+" IS NULL;"+a.inBatches())

@@ -7,20 +7,17 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 )
 
-func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
-// ident quotes a name if necessary.
+// ident quotes a name if its characters require it or if it is a reserved word.
 func ident(name string) string {
-	plain := name != "" &&
-		strings.IndexFunc(name, func(c rune) bool { return c != '_' && (c < 'a' || c > 'z') && (c < '0' || c > '9') }) < 0
-	if plain && (name[0] < '0' || name[0] > '9') {
+	if quote.IdentIfNeeded(name) == name {
 		if tokens, err := pgquery.Scan(name); err == nil && tokens.Tokens[0].KeywordKind != pg.KeywordKind_RESERVED_KEYWORD {
 			return name
 		}
 	}
-	return quote(name)
+	return quote.Ident(name)
 }
 
 // withSuffix appends a suffix, shortening name so that PostgreSQL does not truncate the result.
@@ -31,13 +28,6 @@ func withSuffix(name, suffix string) string {
 		name = name[:len(name)-size]
 	}
 	return name + suffix
-}
-
-func literal(text string) string {
-	if strings.Contains(text, `\`) {
-		return "E'" + strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(text) + "'"
-	}
-	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
 }
 
 // written returns a relation's name as in the script, quoted if necessary.
@@ -51,9 +41,9 @@ func written(r *pg.RangeVar) string {
 // key returns a relation's name in the form that to_regclass accepts.
 func key(r *pg.RangeVar) string {
 	if r.GetSchemaname() != "" {
-		return quote(r.Schemaname) + "." + quote(r.Relname)
+		return quote.Qualified(r.Schemaname, r.Relname)
 	}
-	return quote(r.GetRelname())
+	return quote.Ident(r.GetRelname())
 }
 
 // typeKey returns a type's name in the form that to_regtype accepts.
@@ -73,13 +63,8 @@ func parts(list []*pg.Node) []string {
 	return out
 }
 
-func quoted(list []*pg.Node) string {
-	names := parts(list)
-	for i := range names {
-		names[i] = quote(names[i])
-	}
-	return strings.Join(names, ".")
-}
+// quoted joins a list of names.
+func quoted(list []*pg.Node) string { return quote.Qualified(parts(list)...) }
 
 func last(list []*pg.Node) string {
 	if len(list) == 0 {

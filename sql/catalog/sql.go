@@ -3,6 +3,8 @@ package catalog
 import (
 	_ "embed"
 	"strings"
+
+	"foreshadow/sql/quote"
 )
 
 //go:embed schema.sql
@@ -33,7 +35,7 @@ func comment(kind, name, text string) string {
 	if text == "" {
 		return ""
 	}
-	return "COMMENT ON " + kind + " foreshadow." + name + " IS '" + strings.ReplaceAll(text, "'", "''") + "';"
+	return "COMMENT ON " + kind + " foreshadow." + name + " IS " + quote.Literal(text) + ";"
 }
 
 func list(columns []Column) string {

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/pgwire/encode"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
@@ -150,13 +151,13 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		return "", sqlerr.New(sqlerr.Internal, "the mirror described %d columns of %d", len(rows), len(names))
 	}
 	if i := slices.IndexFunc(rows, func(r []*string) bool { return isTrue(r[7]) }); i >= 0 {
-		part.fromPrimary, generated = "generated column "+quoteIdent(names[i]), false
+		part.fromPrimary, generated = "generated column "+quote.Ident(names[i]), false
 	} else if part.Query == nil {
-		part.fromPrimary = "sequence " + quoteIdent(part.Relation.Name)
+		part.fromPrimary = "sequence " + quote.Ident(part.Relation.Name)
 	}
 	var columns, items []string
 	for i, c := range part.Columns {
-		r, name := rows[i], quoteIdent(c.Name)
+		r, name := rows[i], quote.Ident(c.Name)
 		if r[3] != nil {
 			return "", sqlerr.New(sqlerr.FeatureNotSupported,
 				"collation \"%s\" of column \"%s\" does not exist on the agent's host", *r[3], c.Name).
@@ -182,7 +183,7 @@ func (part *copiedPart) body(ctx context.Context, st *shadowStatement, params in
 		}
 		from, inner := fmt.Sprintf("u.c%d", len(items)), name
 		if generated {
-			inner = quoteIdent(text(r[6]))
+			inner = quote.Ident(text(r[6]))
 		}
 		columns = append(columns, inner+" AS "+name)
 		if isTrue(r[5]) && st.calls(byteSensitiveFunctions...) {

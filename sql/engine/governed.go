@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -312,7 +313,7 @@ func maskColumn(st ast.MaskColumn) handler {
 func schemaOf(ctx context.Context, mirror *backend, table string) (string, error) {
 	rows, err := mirror.Query(ctx, `SELECT n.nspname FROM pg_catalog.pg_class c
 		JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = pg_catalog.to_regclass($1)`,
-		quoteIdent(table))
+		quote.Ident(table))
 	if err != nil || len(rows) != 1 {
 		return "", err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -408,12 +409,10 @@ func describe(
 		rel.Columns = append(rel.Columns, rewrite.Column{Name: c.Name, OID: c.TypeOID, TypMod: c.TypMod,
 			Generated: c.Generated, Collation: rewrite.Collation{Own: uint32(collation), Collated: isTrue(r[1]),
 				Cased: isTrue(r[2]), Nondeterministic: isTrue(r[3])}})
-		items = append(items, "NULL::"+text(r[0])+" AS "+quoteIdent(c.Name))
+		items = append(items, "NULL::"+text(r[0])+" AS "+quote.Ident(c.Name))
 	}
 	return numbers, strings.Join(items, ", "), nil
 }
-
-func quoteIdent(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
 
 // validity lists the columns appended to a table that is queried over an interval.
 var validity = []rewrite.Column{

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
@@ -113,7 +114,7 @@ func (n *names) Cursor(ctx context.Context, name string) ([]result.Field, error)
 	if c != nil {
 		return c.fields, nil
 	}
-	return n.mirror.fieldsOf(ctx, "FETCH "+quoteIdent(name), nil)
+	return n.mirror.fieldsOf(ctx, "FETCH "+quote.Ident(name), nil)
 }
 
 // Open creates a named portal on the mirror: the real one if the statement runs there, and otherwise a placeholder.

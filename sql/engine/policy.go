@@ -8,6 +8,7 @@ import (
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -168,7 +169,7 @@ func (s *querySession) requireQualifiedTables(ctx context.Context, action ast.St
 			return err
 		}
 		return sqlerr.New(sqlerr.InvalidName, "table \"%s\" of a policy needs its schema", table[0]).
-			WithHint("Write %s.%s.", quoteIdent(schema), quoteIdent(table[0]))
+			WithHint("Write %s.%s.", quote.Ident(schema), quote.Ident(table[0]))
 	}
 	return nil
 }

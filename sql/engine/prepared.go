@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/session"
@@ -68,7 +69,7 @@ func (n *names) echo(ctx context.Context, name, original string, params []uint32
 	for i := range items {
 		items[i] = "$" + strconv.Itoa(i+1)
 	}
-	head := "PREPARE " + quoteIdent(name)
+	head := "PREPARE " + quote.Ident(name)
 	if len(types) > 0 {
 		head += " (" + strings.Join(types, ", ") + ")"
 	}

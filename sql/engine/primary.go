@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -35,19 +36,19 @@ func (part *copiedPart) lookupKey() (key []int) {
 func (part *copiedPart) primaryQuery(shadow [][]byte) (sql string, params [][]byte, oids []uint32) {
 	var columns, key, values []string
 	for _, c := range part.Columns {
-		columns = append(columns, quoteIdent(c.Name))
+		columns = append(columns, quote.Ident(c.Name))
 	}
 	for n, i := range part.lookupKey() {
 		f := part.fields[i]
-		key, values = append(key, quoteIdent(f.Name)), append(values, fmt.Sprintf("u.c%d::%s", n, types.Of(f.TypeOID, -1).Name))
+		key, values = append(key, quote.Ident(f.Name)), append(values,
+			fmt.Sprintf("u.c%d::%s", n, types.Of(f.TypeOID, -1).Name))
 		params, oids = append(params, shadow[i]), append(oids, arrayType(f.TypeOID))
 	}
 	// The privileges were checked on the mirror, so the name must still mean the same relation. A view has no tableoid,
 	// and another relation causes a division by zero while the statement is planned.
-	name := quoteIdent(part.Relation.Schema) + "." + quoteIdent(part.Relation.Name)
-	sql = fmt.Sprintf("SELECT %s FROM %s%s WHERE tableoid IS NOT NULL AND 1 / (E'%s'::regclass::oid = %d)::integer = 1",
-		strings.Join(columns, ", "), map[bool]string{true: "ONLY "}[part.Only], name,
-		strings.NewReplacer(`\`, `\\`, "'", "''").Replace(name), part.Relation.OID)
+	name := quote.Qualified(part.Relation.Schema, part.Relation.Name)
+	sql = fmt.Sprintf("SELECT %s FROM %s%s WHERE tableoid IS NOT NULL AND 1 / (%s::regclass::oid = %d)::integer = 1",
+		strings.Join(columns, ", "), map[bool]string{true: "ONLY "}[part.Only], name, quote.Literal(name), part.Relation.OID)
 	if key != nil {
 		sql += " AND (" + strings.Join(key, ", ") + ") IN (" + fromArrays(values, 0) + ")"
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/rewrite"
 	"foreshadow/sql/sqlerr"
@@ -29,7 +30,7 @@ func qualify(sql string, schemas map[int]string) qualified {
 	var out strings.Builder
 	from := 0
 	for _, at := range slices.Sorted(maps.Keys(schemas)) {
-		schema := quoteIdent(schemas[at]) + "."
+		schema := quote.Ident(schemas[at]) + "."
 		out.WriteString(sql[from:at])
 		all = append(all, added{utf8.RuneCountInString(out.String()), utf8.RuneCountInString(schema)})
 		out.WriteString(schema)

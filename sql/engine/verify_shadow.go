@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -74,7 +75,7 @@ func capturedTables(ctx context.Context, mirror *backend, tables [][]string, rea
 	for i, parts := range tables {
 		quoted := make([]string, len(parts))
 		for k, p := range parts {
-			quoted[k] = quoteIdent(p)
+			quoted[k] = quote.Ident(p)
 		}
 		keys[i] = strings.Join(quoted, ".")
 	}

@@ -3,6 +3,7 @@ package rewrite
 import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -205,7 +206,7 @@ func (e *expressions) stringAgg(s *scope, n *pg.FuncCall, suffix string) value {
 		e.convert.checkComparable(args[0], true)
 		distinct, order = "DISTINCT ", " ORDER BY "+text
 	}
-	return of(types.Text, "string_agg("+distinct+text+", "+quoteLiteral(args[1].text("the separator"))+order+")"+suffix)
+	return of(types.Text, "string_agg("+distinct+text+", "+quote.Standard(args[1].text("the separator"))+order+")"+suffix)
 }
 
 // percentile translates percentile_cont with a constant fraction, using PostgreSQL's exact formula.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -53,7 +54,7 @@ func (c *converter) enumRank(v value) value {
 	}
 	places := "CASE " + v.sql
 	for i, label := range labels {
-		places += fmt.Sprintf(" WHEN %s THEN %d", quoteLiteral(label), i+1)
+		places += fmt.Sprintf(" WHEN %s THEN %d", quote.Standard(label), i+1)
 	}
 	places += " ELSE CASE WHEN " + v.sql + " IS NOT NULL THEN " +
 		fail("0A000", "this enum label no longer exists") + " END END"

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -204,12 +203,4 @@ func (c *constants) wholeNumber(n *pg.Node) (number int64, ok bool) {
 	number, err := strconv.ParseInt(*text, 10, 64)
 	refuseIf(err != nil, location(n), "this must be a constant whole number in the shadow")
 	return number, true
-}
-
-// quotePostgres quotes a string for the mirror, independently of standard_conforming_strings.
-func quotePostgres(s string) string {
-	if strings.Contains(s, `\`) {
-		return "E'" + strings.ReplaceAll(strings.ReplaceAll(s, `\`, `\\`), "'", "''") + "'"
-	}
-	return quoteLiteral(s)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
 )
@@ -46,7 +47,7 @@ func (c *converter) read(v value, oid uint32) value {
 	switch {
 	case oid == types.Name && len(*v.lit) > types.MaxName: // PostgreSQL truncates it
 	case isText(oid), oid == types.BPChar:
-		return value{oid: oid, sql: quoteLiteral(*v.lit), konst: true, at: v.at}
+		return value{oid: oid, sql: quote.Standard(*v.lit), konst: true, at: v.at}
 	case types.Of(oid, -1).Name != "":
 	case made.Equal == ByPostgres:
 		refuse(v.at, "literals of this type are read by PostgreSQL alone")
@@ -57,7 +58,7 @@ func (c *converter) read(v value, oid uint32) value {
 				text = read
 			}
 		}
-		return value{oid: oid, sql: quoteLiteral(*text), konst: true, at: v.at, opaque: true, equal: made.Equal}
+		return value{oid: oid, sql: quote.Standard(*text), konst: true, at: v.at, opaque: true, equal: made.Equal}
 	}
 	return c.literal(oid, c.coerced(*v.lit, oid), v.at)
 }
@@ -67,13 +68,13 @@ func (c *converter) coerced(lit string, oid uint32) *string {
 	name := types.Of(oid, -1).Name
 	switch made, ok := c.in.Types[oid]; {
 	case ok:
-		return c.constants.add("pg_catalog.concat(CAST("+quotePostgres(lit)+" AS "+made.Name+"))", types.Text)
+		return c.constants.add("pg_catalog.concat(CAST("+quote.Literal(lit)+" AS "+made.Name+"))", types.Text)
 	case oid == types.Name:
 		name = "pg_catalog.name"
 	case oid == types.Unknown:
 		name = "pg_catalog.text"
 	}
-	return c.constants.add("CAST("+quotePostgres(lit)+" AS "+name+")", oid)
+	return c.constants.add("CAST("+quote.Literal(lit)+" AS "+name+")", oid)
 }
 
 // explicit casts between the exact types, with PostgreSQL's rounding and errors.

@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -114,7 +115,7 @@ func optionText(n *pg.Node) string {
 func (c *CopyOut) SelectOf(columns []string) string {
 	items := make([]string, len(columns))
 	for i, name := range columns {
-		items[i] = quoteIdent(name)
+		items[i] = quote.Ident(name)
 	}
 	return "SELECT " + strings.Join(items, ", ") + " FROM ONLY " + c.Relation.Key()
 }

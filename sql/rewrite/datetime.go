@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -25,9 +26,9 @@ func dateTrunc(c *converter, args []value, at int32) value {
 		local := "CAST(x AS TIMESTAMP)"
 		return of(v.oid, let(v.sql,
 			"CASE WHEN isfinite(x) THEN make_timestamptz(epoch_us(x) - (epoch_us("+local+") - epoch_us("+
-				call("date_trunc", quoteLiteral(unit), local)+"))) ELSE x END"))
+				call("date_trunc", quote.Standard(unit), local)+"))) ELSE x END"))
 	}
-	trunc := func(text string) string { return call("date_trunc", quoteLiteral(unit), text) }
+	trunc := func(text string) string { return call("date_trunc", quote.Standard(unit), text) }
 	duck := types.Of(v.oid, -1).DuckDB
 	cut := cast(trunc(v.sql), duck)
 	if v.oid == types.TimestampTZ && (c.in.UTC || !strings.Contains(unit, "second")) {
@@ -56,7 +57,7 @@ func extract(c *converter, args []value, at int32) value {
 	if v.oid == types.TimestampTZ && field != "epoch" { // DuckDB would ignore the era of the year
 		v = c.explicit(v, types.Timestamp)
 	}
-	part := call("date_part", quoteLiteral(field), v.sql)
+	part := call("date_part", quote.Standard(field), v.sql)
 	switch {
 	case v.oid != types.Interval && (field == "year" || field == "isoyear"): // there is no year 0
 		return finiteOnly(v, inDecimal(part+" - CASE WHEN "+part+" <= 0 THEN 1 ELSE 0 END", 38, 0))
@@ -117,7 +118,7 @@ func timezone(c *converter, args []value, at int32) value {
 	if zone == "UTC" {
 		return of(oid, inUTC(args[1].sql, oid))
 	}
-	return of(oid, call("timezone", quoteLiteral(zone), args[1].sql))
+	return of(oid, call("timezone", quote.Standard(zone), args[1].sql))
 }
 
 func toTimestamp(c *converter, args []value, at int32) value {
@@ -151,7 +152,7 @@ func toChar(c *converter, args []value, at int32) value {
 	})
 	local := c.explicit(args[0], types.Timestamp).sql
 	return of(types.Text, "CASE WHEN date_part('year', "+local+") BETWEEN 1 AND 9999 THEN "+
-		call("strftime", local, quoteLiteral(format))+" WHEN isfinite("+local+") THEN "+
+		call("strftime", local, quote.Standard(format))+" WHEN isfinite("+local+") THEN "+
 		fail("0A000", "to_char of this year is not supported by the shadow")+" END")
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -476,7 +477,7 @@ func (l *Fallback) SQL(bodies []string) (string, error) {
 		whole := rel != nil && l.whole[visibleName(n.GetRangeVar())]
 		typed := whole && !rel.Historical && !l.Parts[i].Untyped
 		if typed {
-			body = rowsOf(quoteIdent(rel.Schema)+"."+quoteIdent(rel.Name), body)
+			body = rowsOf(quote.Qualified(rel.Schema, rel.Name), body)
 		} else if whole && len(n.GetRangeVar().Alias.GetColnames()) > 0 { // the row's fields would have the aliases
 			return "", sqlerr.New(sqlerr.FeatureNotSupported, "whole rows of table \"%s\" are not supported with column "+
 				"aliases", rel.Name).WithHint("Remove the column aliases from the FROM clause.")

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/ast"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -85,7 +86,7 @@ func (f *sources) use(rel *Relation, period ast.Period, only bool) Use {
 	u := Use{CTE: fmt.Sprintf("r%d", len(f.uses)+1), Relation: rel, Period: period, Only: only,
 		Read: make([]bool, len(rel.Columns)), times: &times{}}
 	for i, c := range rel.Columns {
-		text := "s." + quoteIdent(types.Column(c.Name))
+		text := "s." + quote.Ident(types.Column(c.Name))
 		if cond, ok := rel.Hidden[c.Name]; ok {
 			text = "CASE WHEN " + cond + " THEN NULL ELSE " + text + " END"
 		}

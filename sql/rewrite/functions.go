@@ -8,6 +8,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -151,7 +152,7 @@ func splitPart(c *converter, args []value, at int32) value {
 	// DuckDB's split_part is a macro that repeats its argument unseen, which would double the plan with each nested
 	// call.
 	return of(types.Text, fmt.Sprintf("CASE WHEN %s IS NOT NULL THEN coalesce(string_split(%[1]s, %s)[%d], '') END",
-		c.textual(args[0]), quoteLiteral(d), n))
+		c.textual(args[0]), quote.Standard(d), n))
 }
 
 // constInt returns an argument that must be a constant integer.
@@ -177,7 +178,7 @@ func pad(f string) []function {
 		}
 		n := c.constInt(args[1], "the length")
 		refuseIf(n > maxPad, at, "a length above %d is not supported by the shadow", maxPad)
-		return of(types.Text, call(f, c.textual(args[0]), strconv.Itoa(max(n, 0)), quoteLiteral(fill)))
+		return of(types.Text, call(f, c.textual(args[0]), strconv.Itoa(max(n, 0)), quote.Standard(fill)))
 	}
 	return []function{{2, padded}, {3, padded}}
 }

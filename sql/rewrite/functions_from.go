@@ -8,6 +8,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/catalog"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -36,7 +37,7 @@ func (f *sources) own(s *scope, n *pg.RangeFunction, called *pg.FuncCall, define
 	u := Use{CTE: fmt.Sprintf("r%d", len(f.uses)+1), Function: defined.Name, Args: make([]*string, len(defined.Params))}
 	cols := make([]col, len(defined.Columns))
 	for i, c := range defined.Columns {
-		text := cast("s."+quoteIdent(c.Name), types.Of(c.OID(), -1).DuckDB)
+		text := cast("s."+quote.Ident(c.Name), types.Of(c.OID(), -1).DuckDB)
 		u.Columns = append(u.Columns, fmt.Sprintf("%s AS c%d", text, i+1))
 		cols[i] = col{c.Name, f.exprs.convert.column(Column{Name: c.Name, OID: c.OID()}, fmt.Sprintf("c%d", i+1))}
 	}

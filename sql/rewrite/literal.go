@@ -9,6 +9,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -54,7 +55,7 @@ func (c *converter) literal(oid uint32, text *string, at int32) value {
 	}
 	switch oid {
 	case types.Float4, types.Float8:
-		return v.from(quoteLiteral(floatText(*text)))
+		return v.from(quote.Standard(floatText(*text)))
 	case types.Interval:
 		f := strings.Fields(*text)
 		if len(f) != 3 {
@@ -62,16 +63,16 @@ func (c *converter) literal(oid uint32, text *string, at int32) value {
 		}
 		v.sql = fmt.Sprintf("(to_months(%s) + to_days(%s) + to_microseconds(%s))", f[0], f[1], f[2])
 	case types.Bytea:
-		v.sql = "from_hex(" + quoteLiteral(*text) + ")"
+		v.sql = "from_hex(" + quote.Standard(*text) + ")"
 	case types.Text, types.Varchar, types.Name:
-		v.sql = quoteLiteral(*text)
+		v.sql = quote.Standard(*text)
 	case types.Bool:
 		v.sql = strings.ToUpper(*text)
 	default:
 		if isDateTime(oid) && strings.HasSuffix(*text, "BC") {
 			refuse(at, "BC dates are not supported by the shadow")
 		}
-		return v.from(quoteLiteral(*text))
+		return v.from(quote.Standard(*text))
 	}
 	return v
 }
@@ -94,7 +95,7 @@ func numericLiteral(text *string, at int32) value {
 		_, frac, _ := strings.Cut(s, ".")
 		p := max(len(digits), len(frac), 1)
 		refuseIf(s == "" || p > 38, at, "this number is not supported by the shadow")
-		v = fixed("", p, len(frac)).from(quoteLiteral(s))
+		v = fixed("", p, len(frac)).from(quote.Standard(s))
 		v.at = at
 	}
 	v.konst = true
@@ -147,7 +148,7 @@ func (c *converter) list(oid uint32, text *string, at int32) (items []value, ok 
 		}
 		refuseIf(err != nil || r[0] == '[', at, "arrays of several dimensions are not supported by the shadow")
 		if isFloat(elem) && item != nil {
-			items = append(items, of(elem, "").from(quoteLiteral(*item)))
+			items = append(items, of(elem, "").from(quote.Standard(*item)))
 			continue
 		}
 		items = append(items, c.literal(elem, item, at))

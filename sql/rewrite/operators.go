@@ -8,6 +8,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -206,7 +207,7 @@ func (c *converter) arrayFor(v value, literal string) (oid uint32, text *string)
 	}
 	for array, of := range elements {
 		if of == element {
-			return array, c.constants.add("CAST("+quotePostgres(literal)+" AS "+types.Of(of, -1).Name+"[])", array)
+			return array, c.constants.add("CAST("+quote.Literal(literal)+" AS "+types.Of(of, -1).Name+"[])", array)
 		}
 	}
 	refuse(v.at, "arrays of this type are not supported by the shadow")
@@ -279,7 +280,7 @@ func (c *converter) regex(op string, l, r value, at int32) value {
 			subject = call("replace", call("replace", subject, "'ſ'", "'ø'"), "'\u212a'", "'ø'")
 		}
 	}
-	return truth(call("regexp_matches", subject, quoteLiteral(pattern), flags), strings.HasPrefix(op, "!"))
+	return truth(call("regexp_matches", subject, quote.Standard(pattern), flags), strings.HasPrefix(op, "!"))
 }
 
 // jsonOperator translates a chain of -> with constant keys that ends in ->>. DuckDB parses JSON numbers as doubles and
@@ -294,7 +295,7 @@ func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 	}
 	v := e.value(s, base)
 	refuseIf(v.oid != types.JSONB, n.Location, "operator ->> of this type is not supported by the shadow")
-	place := quoteLiteral("$" + strings.Join(path, ""))
+	place := quote.Standard("$" + strings.Join(path, ""))
 	plain := call("json_extract_string", "x", place)
 	if len(path) > 1 {
 		plain = "CASE json_type(x, " + place + ") WHEN 'DOUBLE' THEN " +
@@ -304,7 +305,7 @@ func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 			plain + " END"
 		return of(types.Text, let(v.sql, plain))
 	}
-	pattern := quoteLiteral(`[{ ]` + regexp.QuoteMeta(path[0][1:]) + `: (-?[0-9][-+0-9.eE]*)`)
+	pattern := quote.Standard(`[{ ]` + regexp.QuoteMeta(path[0][1:]) + `: (-?[0-9][-+0-9.eE]*)`)
 	numbers := "regexp_extract_all(x, " + pattern + ", 1)"
 	return of(types.Text, let(v.sql,
 		"CASE WHEN json_type(x, "+place+") IN ('DOUBLE', 'UBIGINT', 'BIGINT', 'HUGEINT') THEN "+

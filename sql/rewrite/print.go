@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -59,7 +60,7 @@ func parameter(n *pg.Node) string {
 	}
 	names := words(c.TypeName.Names)
 	for i, name := range names {
-		names[i] = quoteIdent(name)
+		names[i] = quote.Ident(name)
 	}
 	return text + "::" + strings.Join(names, ".")
 }

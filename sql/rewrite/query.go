@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/pgquery"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -40,9 +41,9 @@ type FunctionName struct{ Schema, Name string }
 // Key is the quoted name, for to_regclass.
 func (r RelationName) Key() string {
 	if r.Schema == "" {
-		return quoteIdent(r.Name)
+		return quote.Ident(r.Name)
 	}
-	return quoteIdent(r.Schema) + "." + quoteIdent(r.Name)
+	return quote.Qualified(r.Schema, r.Name)
 }
 
 // InView reports whether the reference comes from a view's definition.
@@ -52,9 +53,6 @@ func nameOf(r *pg.RangeVar) RelationName {
 	return RelationName{Schema: r.GetSchemaname(), Name: r.GetRelname(), Location: int(r.GetLocation()),
 		Only: !r.GetInh()}
 }
-
-func quoteIdent(s string) string   { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
-func quoteLiteral(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
 // Query is one parsed statement.
 type Query struct {

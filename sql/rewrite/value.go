@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -87,7 +88,7 @@ func (v value) orText() value {
 	case v.null:
 		return value{oid: types.Text, sql: cast("NULL", "VARCHAR"), konst: true, at: v.at}
 	case v.lit != nil:
-		return value{oid: types.Text, sql: quoteLiteral(*v.lit), konst: true, at: v.at}
+		return value{oid: types.Text, sql: quote.Standard(*v.lit), konst: true, at: v.at}
 	}
 	return v
 }
@@ -153,7 +154,7 @@ func dynamic(sql string) value { return value{oid: types.Numeric, sql: sql, dyn:
 func decimal(p, s int) string { return fmt.Sprintf("DECIMAL(%d,%d)", p, s) }
 
 // fail prints an expression, usable as any type, that raises an error with a SQLSTATE.
-func fail(code, message string) string { return "error(" + quoteLiteral("FS"+code+":"+message) + ")" }
+func fail(code, message string) string { return "error(" + quote.Standard("FS"+code+":"+message) + ")" }
 
 // trimmed strips the padding of a character(n), which most operators ignore.
 func (v value) trimmed() string { return call("rtrim_spaces", v.sql) }

@@ -2,13 +2,13 @@ package policy
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy/condition"
 	"foreshadow/sql/parse"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -60,27 +60,17 @@ func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MS
 
 // show returns a query for the policy.
 func (k activePolicy) show() string {
-	return "SELECT * FROM foreshadow.policies WHERE name = " + literal(k.def.Name)
+	return "SELECT * FROM foreshadow.policies WHERE name = " + quote.Literal(k.def.Name)
 }
 
 // renew returns the statement that extends a policy to the maximum lifetime.
 func (k activePolicy) renew() string {
-	return "ALTER PREDICTIVE POLICY " + identifier(k.def.Name) + " SET (ends = '90 days')"
+	return "ALTER PREDICTIVE POLICY " + quote.IdentIfNeeded(k.def.Name) + " SET (ends = '90 days')"
 }
 
 // show returns a query for the run.
 func (run Run) show() string {
 	return fmt.Sprintf("SELECT * FROM foreshadow.policy_runs WHERE run = %d", run.ID)
-}
-
-var plain = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
-
-// identifier quotes an SQL identifier if necessary.
-func identifier(name string) string {
-	if plain.MatchString(name) {
-		return name
-	}
-	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
 // withColon prefixes nonempty text with ": ".
@@ -107,5 +97,3 @@ func span(d time.Duration) string {
 	}
 	return fmt.Sprintf("%d %s", n, unit)
 }
-
-func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

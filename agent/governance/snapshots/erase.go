@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -45,7 +46,7 @@ func withScratch(ctx context.Context, do func(c *duckdb.Conn) error) error {
 // numbered returns a table function that reads a Parquet file and appends the row number. Hive partitioning is off, so
 // a parent directory such as year=2026 adds no column.
 func numbered(file string) string {
-	return "read_parquet(" + duckdb.Quote(file) + ", hive_partitioning = false, " + rowNumber + " = true)"
+	return "read_parquet(" + quote.Standard(file) + ", hive_partitioning = false, " + rowNumber + " = true)"
 }
 
 // Remaining counts the rows in a table's directory after an erasure, and verifies that each row's hash is among the
@@ -59,7 +60,7 @@ func Remaining(ctx context.Context, folder string) (left int64, err error) {
 		}
 		hashes := "SELECT sha256(salt || row_text) AS hash FROM (" + rowTexts(rows, len(columns)-1, "n") + ") JOIN " +
 			salts + " s(salt, n) USING (n)"
-		known := "SELECT hash FROM read_csv(" + duckdb.Quote(filepath.Join(folder, evidence.HashesFile)) +
+		known := "SELECT hash FROM read_csv(" + quote.Standard(filepath.Join(folder, evidence.HashesFile)) +
 			", hive_partitioning = false, header = false, auto_detect = false, columns = {'hash': 'VARCHAR'})"
 		counts, err := c.Rows("SELECT (SELECT count(*) FROM " + rows + "), (SELECT count(*) FROM " + salts +
 			"), (SELECT count(*) FROM (" + hashes + " EXCEPT ALL " + known + "))")
@@ -129,7 +130,7 @@ func remove(ctx context.Context, from, to string, column int, value string) (n i
 		if err != nil {
 			return err
 		}
-		chosen := duckdb.Ident(columns[column][0].(string)) + "::VARCHAR IS NOT DISTINCT FROM " + duckdb.Quote(value)
+		chosen := quote.Ident(columns[column][0].(string)) + "::VARCHAR IS NOT DISTINCT FROM " + quote.Standard(value)
 		found, err := c.Rows("SELECT count(*) FROM " + rows + " WHERE " + chosen)
 		if err != nil {
 			return err
@@ -138,9 +139,9 @@ func remove(ctx context.Context, from, to string, column int, value string) (n i
 		kept := "FROM " + rows + " WHERE NOT (" + chosen + ")"
 		return c.ExecAll(
 			"COPY (SELECT * EXCLUDE ("+rowNumber+") "+kept+" ORDER BY "+rowNumber+") TO "+
-				duckdb.Quote(filepath.Join(to, evidence.RowsFile))+" (FORMAT parquet, COMPRESSION zstd)",
+				quote.Standard(filepath.Join(to, evidence.RowsFile))+" (FORMAT parquet, COMPRESSION zstd)",
 			"COPY (SELECT salt FROM "+salts+" JOIN (SELECT "+rowNumber+" "+kept+") USING ("+rowNumber+") ORDER BY "+
-				rowNumber+") TO "+duckdb.Quote(filepath.Join(to, evidence.SaltsFile))+" (FORMAT parquet)")
+				rowNumber+") TO "+quote.Standard(filepath.Join(to, evidence.SaltsFile))+" (FORMAT parquet)")
 	})
 	if err != nil {
 		return 0, err

@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -336,7 +337,7 @@ func (w *writer) table(
 	defer c.Within(ctx)()
 	rows := hashed(rowTexts(numbered(file), n, "n"), of.Secret, "n")
 	if err := c.Exec("COPY (SELECT salt FROM (" + rows + ") ORDER BY n) TO " +
-		duckdb.Quote(filepath.Join(folder, evidence.SaltsFile)) + " (FORMAT parquet)"); err != nil {
+		quote.Standard(filepath.Join(folder, evidence.SaltsFile)) + " (FORMAT parquet)"); err != nil {
 		return err
 	}
 	sorted, err := c.Query(ctx, "SELECT hash FROM ("+rows+") ORDER BY hash", nil, nil)

@@ -13,6 +13,7 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/types"
 )
@@ -39,7 +40,7 @@ func exportQuery(
 	list, taken := make([]string, len(columns)), map[string]bool{rowNumber: true}
 	for i, c := range columns {
 		held := c[0].(string)
-		value := "t." + duckdb.Ident(held)
+		value := "t." + quote.Ident(held)
 		if c[1] == "INTERVAL" {
 			value += "::VARCHAR"
 		}
@@ -53,7 +54,7 @@ func exportQuery(
 			name += "_"
 		}
 		taken[strings.ToLower(name)] = true
-		list[i] = value + " AS " + duckdb.Ident(name)
+		list[i] = value + " AS " + quote.Ident(name)
 	}
 	return "SELECT " + strings.Join(list, ", ") + " FROM " + from, len(columns), nil
 }
@@ -89,7 +90,7 @@ func formerTexts(
 				}
 			}
 			if was != now {
-				out[i] = append(out[i], "("+duckdb.Quote(now)+", "+duckdb.Quote(was)+")")
+				out[i] = append(out[i], "("+quote.Standard(now)+", "+quote.Standard(was)+")")
 			}
 		}
 	}

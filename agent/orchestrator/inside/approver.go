@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -22,7 +23,7 @@ var loadPathSQL string
 type Approvers struct{ Read, Own bool }
 
 func (a Approvers) grants(database string) string {
-	sql := "GRANT CONNECT ON DATABASE " + pgx.Identifier{database}.Sanitize() + " TO " + Approver + ";"
+	sql := "GRANT CONNECT ON DATABASE " + quote.Ident(database) + " TO " + Approver + ";"
 	if a.Read {
 		sql += "ALTER ROLE " + Approver + " BYPASSRLS; GRANT pg_read_all_data TO " + Approver + ";"
 	}

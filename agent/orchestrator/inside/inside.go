@@ -9,6 +9,8 @@ import (
 	"log/slog"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/sql/quote"
 )
 
 // Owner is an instance's superuser, which no client uses. The primary's superusers become ordinary roles, because a
@@ -82,7 +84,7 @@ func (s *Server) ReadOnly(ctx context.Context, database string, on bool) error {
 	if on {
 		verb = " SET default_transaction_read_only = on"
 	}
-	err := s.Exec(ctx, Owner, "postgres", "ALTER DATABASE "+pgx.Identifier{database}.Sanitize()+verb)
+	err := s.Exec(ctx, Owner, "postgres", "ALTER DATABASE "+quote.Ident(database)+verb)
 	if err != nil || !on {
 		return err
 	}

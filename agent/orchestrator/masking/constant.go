@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
 )
 
 func (r *rewriter) constant(i int) string {
@@ -25,7 +26,7 @@ func (r *rewriter) constant(i int) string {
 	}
 	switch {
 	case r.at(i-1).Is("is") && r.at(r.begin).Is("comment"), r.at(i - 1).Is("password"):
-		return quoteLiteral(string(r.permuter.text(nil, []byte(t.Value))))
+		return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
 	case !known && r.definition:
 		return r.permuter.emails(original)
 	case known && column == nil:
@@ -33,11 +34,11 @@ func (r *rewriter) constant(i int) string {
 	case t.Kind == lexer.Numeral:
 		return r.number(t.Value, column)
 	case strings.HasPrefix(strings.TrimPrefix(r.at(i-1).Value, "!"), "~") && !strings.HasPrefix(r.at(i-1).Value, "~~"):
-		return quoteLiteral(r.pattern(t.Value))
+		return quote.Standard(r.pattern(t.Value))
 	case column != nil:
-		return quoteLiteral(string(column.literal(r.permuter, t.Value)))
+		return quote.Standard(string(column.literal(r.permuter, t.Value)))
 	}
-	return quoteLiteral(string(r.permuter.text(nil, []byte(t.Value))))
+	return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
 }
 
 // number masks a numeric constant like the values of its column. Next to a non-numeric column the constant is usually a
@@ -243,7 +244,7 @@ func (r *rewriter) body(i int) string {
 		switch language := r.at(n + 1).Value; {
 		case !r.at(n).Is("language"), language == "sql", language == "plpgsql":
 		case untrusted.MatchString(language):
-			return quoteLiteral(string(r.permuter.text(nil, []byte(t.Value))))
+			return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
 		default:
 			return r.permuter.emails(original)
 		}
@@ -254,7 +255,7 @@ func (r *rewriter) body(i int) string {
 	}
 	masked := r.masker.rewrite(code, r.definition)
 	if original[0] != '$' {
-		return quoteLiteral(masked)
+		return quote.Standard(masked)
 	}
 	tag := original[:strings.IndexByte(original[1:], '$')+2]
 	return tag + masked + tag
@@ -265,5 +266,3 @@ var address = regexp.MustCompile(`[\w.+-]+@[\w-]+(\.[\w-]+)+`)
 func (p *permuter) emails(text string) string {
 	return address.ReplaceAllStringFunc(text, func(v string) string { return string(p.text(nil, []byte(v))) })
 }
-
-func quoteLiteral(v string) string { return "'" + strings.ReplaceAll(v, "'", "''") + "'" }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -47,7 +48,7 @@ func (r Rule) Relation() string { return r.Schema + "." + r.Table }
 
 // String returns the rule as a canonical statement, which ParseRule accepts.
 func (r Rule) String() string {
-	out := "MASK COLUMN " + quote(r.Schema) + "." + quote(r.Table) + "." + quote(r.Column)
+	out := "MASK COLUMN " + quote.IdentIfNeeded(r.Schema) + "." + quote.IdentIfNeeded(r.Table) + "." + quote.IdentIfNeeded(r.Column)
 	if r.Method != Default {
 		out += " USING " + r.usingClause()
 	}
@@ -61,21 +62,9 @@ func (r Rule) usingClause() string {
 			args = append(args, a)
 			continue
 		}
-		args = append(args, "'"+strings.ReplaceAll(a, "'", "''")+"'")
+		args = append(args, quote.Standard(a))
 	}
 	return strings.TrimSpace(string(r.Method) + " " + strings.Join(args, ", "))
-}
-
-// quote quotes an identifier if necessary. It does not quote keywords, which ParseRule accepts as names.
-func quote(name string) string {
-	plain := name != "" && (name[0] < '0' || name[0] > '9')
-	for _, c := range []byte(name) {
-		plain = plain && (c == '_' || c >= 'a' && c <= 'z' || c >= '0' && c <= '9')
-	}
-	if plain {
-		return name
-	}
-	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
 // ParseRule parses MASK COLUMN [schema.]table.column [USING method]. The schema defaults to public. Make checks later

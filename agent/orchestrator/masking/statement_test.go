@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"foreshadow/sql/quote"
 )
 
 // statements are what texts become. Guillemets stand for the masked value of what is in them. The text itself follows
@@ -106,7 +108,7 @@ func TestStatements(t *testing.T) {
 	p := newPermuter(key)
 	expand := func(s string) string {
 		return marked.ReplaceAllStringFunc(s, func(part string) string {
-			masked := quoteLiteral(string(p.text(nil, []byte(strings.Trim(part, "«»")))))
+			masked := quote.Standard(string(p.text(nil, []byte(strings.Trim(part, "«»")))))
 			return masked[1 : len(masked)-1]
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
@@ -69,9 +70,9 @@ func TestStrictKinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range plan.Tables[slices.IndexFunc(plan.Tables, func(t Table) bool { return t.Relation == "public.t" })].Columns {
-		original := s.Query(t, "postgres", "SELECT "+quote(c.Name)+" FROM t")[0][0]
+		original := s.Query(t, "postgres", "SELECT "+quote.IdentIfNeeded(c.Name)+" FROM t")[0][0]
 		masked := string(m.tables["public.t"][c.Name].mask(m.worker(), nil, []byte(original)))
-		s.Exec(t, "postgres", "UPDATE t SET "+quote(c.Name)+" = $v$"+masked+"$v$")
+		s.Exec(t, "postgres", "UPDATE t SET "+quote.IdentIfNeeded(c.Name)+" = $v$"+masked+"$v$")
 		for _, planted := range []string{original, "Planted", "4917012345678", "52.520008", "&#80;"} {
 			if strings.Contains(masked, planted) {
 				t.Errorf("%s still has %s: %s", c.Name, planted, masked)

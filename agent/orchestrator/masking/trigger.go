@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
 )
 
 // triggerWords lists words that are common in trigger arguments, in addition to object names and time units.
@@ -23,7 +24,7 @@ func (r *rewriter) triggerArgument(t lexer.Token) string {
 	if !masked || !r.at(at+3).Is(".") || r.masker.onlySchemaWords(t.Value) {
 		return r.permuter.emails(original)
 	}
-	return quoteLiteral(string(r.permuter.text(nil, []byte(t.Value))))
+	return quote.Standard(string(r.permuter.text(nil, []byte(t.Value))))
 }
 
 // Setting masks the value of a custom setting, which may be a name or a secret. Settings without a dot in their name

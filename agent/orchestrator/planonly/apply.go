@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/sql/quote"
 )
 
 var (
@@ -85,11 +87,10 @@ func (s *Server) prepare(ctx context.Context) error {
 func (s *Server) configure(ctx context.Context, settings map[string]string) error {
 	all := maps.Clone(sessionDefaults)
 	maps.Copy(all, settings)
-	database := pgx.Identifier{s.Conn.Config().Database}.Sanitize()
+	database := quote.Ident(s.Conn.Config().Database)
 	var sql strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		fmt.Fprintf(&sql, "ALTER DATABASE %s SET %s = '%s';", database, pgx.Identifier{name}.Sanitize(),
-			strings.ReplaceAll(all[name], "'", "''"))
+		fmt.Fprintf(&sql, "ALTER DATABASE %s SET %s = %s;", database, quote.Ident(name), quote.Literal(all[name]))
 	}
 	_, err := s.Conn.Exec(ctx, sql.String())
 	return err

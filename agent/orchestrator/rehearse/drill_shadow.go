@@ -10,9 +10,8 @@ import (
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 type phaseTimer struct {
@@ -108,7 +107,7 @@ func renumber(ctx context.Context, server *local.Lease, past History, after *inv
 	oids := map[uint32]uint32{}
 	for _, r := range named.Readable() {
 		var oid *uint32
-		name := pgx.Identifier{r.Schema, r.Name}.Sanitize()
+		name := quote.Qualified(r.Schema, r.Name)
 		if err := conn.QueryRow(ctx, "SELECT to_regclass($1)::oid", name).Scan(&oid); err != nil {
 			return fmt.Errorf("find table %s: %w", name, err)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"foreshadow/sql/quote"
 )
 
 // planAging plans the updates of existing rows until the horizon, except those of derived columns.
@@ -52,7 +54,7 @@ func (p *planner) planTouch(ctx context.Context, t *table, c *column) error {
 		return err
 	}
 	t.updates[c] = fmt.Sprintf("CASE WHEN %s THEN %s ELSE t.%s END", again,
-		c.fromTimestamp(c.at("t")+" + "+interval(p.lastShift)), quote(c.name))
+		c.fromTimestamp(c.at("t")+" + "+interval(p.lastShift)), quote.Ident(c.name))
 	return nil
 }
 
@@ -76,18 +78,19 @@ func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 	var pending []string
 	var final *string
 	var seconds float64 // how long rows stay pending
-	if err := p.db.QueryRow(ctx, fmt.Sprintf(statesSQL, quote(c.name), t.time.at("t"), p.sample(t), timestamp(p.end),
+	if err := p.db.QueryRow(ctx, fmt.Sprintf(statesSQL, quote.Ident(c.name), t.time.at("t"), p.sample(t), timestamp(p.end),
 		maxTallied)).Scan(&pending, &final, &seconds); err != nil || len(pending) == 0 || final == nil {
 		return err
 	}
 	for i, state := range pending {
-		pending[i] = literal(state)
+		pending[i] = quote.Literal(state)
 	}
-	state, lasts := "t."+quote(c.name)+"::text", time.Duration(seconds*float64(time.Second))
+	state, lasts := "t."+quote.Ident(c.name)+"::text", time.Duration(seconds*float64(time.Second))
 	waits := fmt.Sprintf("%s IN (%s)", state, strings.Join(pending, ", "))
 	ends := fmt.Sprintf("%s AND %s BETWEEN %s AND %s", waits, t.time.at("t"), timestamp(p.end.Add(-2*lasts)),
 		timestamp(p.opts.To.Add(-lasts)))
-	t.settled[c] = fmt.Sprintf("CASE WHEN %s THEN %s::%s ELSE t.%s END", ends, literal(*final), c.typeName, quote(c.name))
+	t.settled[c] = fmt.Sprintf("CASE WHEN %s THEN %s::%s ELSE t.%s END", ends, quote.Literal(*final), c.typeName,
+		quote.Ident(c.name))
 	for _, event := range t.columns {
 		if !t.holdsEvent(event) {
 			continue
@@ -95,12 +98,12 @@ func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 		var delay *float64 // set if nearly all rows in the final state have this event
 		if err := p.db.scan(ctx, &delay, `SELECT CASE WHEN count(%[1]s) >= %[2]g * count(*) THEN percentile_disc(0.5)
 			WITHIN GROUP (ORDER BY date_part('epoch', %[1]s) - date_part('epoch', %[3]s)) END FROM %[4]s WHERE %[5]s = %[6]s`,
-			event.at("t"), matchThreshold, t.time.at("t"), p.sample(t), state, literal(*final)); err != nil {
+			event.at("t"), matchThreshold, t.time.at("t"), p.sample(t), state, quote.Literal(*final)); err != nil {
 			return err
 		}
 		if delay != nil {
 			at := fmt.Sprintf("least(%s + interval '%.0f seconds', %s)", t.time.at("t"), *delay, timestamp(p.opts.To))
-			t.settled[event] = fmt.Sprintf("coalesce(t.%s, CASE WHEN %s THEN %s END)", quote(event.name), ends,
+			t.settled[event] = fmt.Sprintf("coalesce(t.%s, CASE WHEN %s THEN %s END)", quote.Ident(event.name), ends,
 				event.fromTimestamp(at))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -147,7 +148,7 @@ func (f *finisher) setSequences(ctx context.Context) error {
 		tag, err := f.db.Exec(ctx,
 			fmt.Sprintf("SELECT setval(%s, least(greatest(v, %d), %d)) FROM (SELECT %s(%s)::bigint AS v FROM %s) s "+
 				"WHERE v IS NOT NULL%s",
-				literal(l.Sequence), l.Low, l.High, edge, l.Column, l.Table, other))
+				quote.Literal(l.Sequence), l.Low, l.High, edge, l.Column, l.Table, other))
 		var e *pgconn.PgError
 		if err != nil && !(errors.As(err, &e) && e.Code[:2] == "42") { // the column is not numeric
 			return err
@@ -192,7 +193,7 @@ func (f *finisher) check(ctx context.Context) error {
 	}
 	if err := f.runParallel(ctx, len(f.tables), func(ctx context.Context, db *session, i int) error {
 		t := f.tables[i]
-		return db.QueryRow(ctx, fmt.Sprintf("SELECT %s::regclass::oid, count(*) FROM %s", literal(t.ident()),
+		return db.QueryRow(ctx, fmt.Sprintf("SELECT %s::regclass::oid, count(*) FROM %s", quote.Literal(t.ident()),
 			t.from())).Scan(&t.oid, &t.actual)
 	}); err != nil {
 		return err
@@ -244,7 +245,7 @@ func (f *finisher) measure(ctx context.Context, t *table, ref *foreignKey) (fanO
 	var with int64
 	err := f.db.QueryRow(ctx, fmt.Sprintf(`SELECT count(*), coalesce(sum(n), 0)::bigint, (SELECT count(*) FROM %s)
 		FROM (SELECT count(*) AS n FROM %s WHERE %s IS NOT NULL GROUP BY %[3]s) s`, ref.parent.from(), t.from(),
-		quote(ref.columns[0]))).Scan(&with, &out.all, &out.parents)
+		quote.Ident(ref.columns[0]))).Scan(&with, &out.all, &out.parents)
 	if with > 0 && out.parents > 0 {
 		out.share, out.mean = float64(with)/float64(out.parents), float64(out.all)/float64(with)
 	}

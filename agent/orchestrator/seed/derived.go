@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -99,10 +100,11 @@ func (t *table) summaries() *summaries {
 	var summed []*column
 	for _, c := range t.columns {
 		if c.measure() && !t.inKey(c.name) && t.reference(c.name) == nil && len(summed) < maxSummed {
-			s.numbers = append(s.numbers, summary{sql: "sum(c." + quote(c.name) + "::numeric)", text: "the sum of " + c.name})
+			s.numbers = append(s.numbers, summary{sql: "sum(c." + quote.Ident(c.name) + "::numeric)",
+				text: "the sum of " + c.name})
 			for _, other := range summed[:min(len(summed), maxMultiplied)] {
 				s.numbers = append(s.numbers, summary{text: "the sum of " + other.name + " * " + c.name,
-					sql: fmt.Sprintf("sum(c.%s::numeric * c.%s::numeric)", quote(other.name), quote(c.name))})
+					sql: fmt.Sprintf("sum(c.%s::numeric * c.%s::numeric)", quote.Ident(other.name), quote.Ident(c.name))})
 			}
 			summed = append(summed, c)
 		}
@@ -121,18 +123,18 @@ func (t *table) summaries() *summaries {
 // readTallies finds the columns with few distinct values. A nullable time counts as two values, set and not set.
 func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error {
 	for _, c := range t.columns {
-		found := tally{column: c, value: "c." + quote(c.name) + "::text"}
+		found := tally{column: c, value: "c." + quote.Ident(c.name) + "::text"}
 		switch {
 		case len(s.tallies) == maxTallies || t.reference(c.name) != nil || c == t.primaryKey():
 			continue
 		case timed(c) && !c.notNull && c != t.time:
-			found.value = "(c." + quote(c.name) + " IS NULL)::text"
+			found.value = "(c." + quote.Ident(c.name) + " IS NULL)::text"
 		case !textual(c) && !integer(c) && !c.enum && c.base != types.Bool:
 			continue
 		}
 		if err := p.db.scan(ctx, &found.values, `SELECT ARRAY(SELECT DISTINCT left(%[1]s, 100)
 			FROM (SELECT %[2]s FROM %[3]s LIMIT 10000) c WHERE %[1]s IS NOT NULL ORDER BY 1 LIMIT %[4]d)`,
-			found.value, quote(c.name), p.sample(t), maxTallied+1); err != nil {
+			found.value, quote.Ident(c.name), p.sample(t), maxTallied+1); err != nil {
 			return err
 		}
 		if n := len(found.values); n > 1 && n <= maxTallied {
@@ -143,7 +145,7 @@ func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error
 }
 
 func (t tally) count(value string) string {
-	return fmt.Sprintf("count(*) FILTER (WHERE %s = %s)", t.value, literal(value))
+	return fmt.Sprintf("count(*) FILTER (WHERE %s = %s)", t.value, quote.Literal(value))
 }
 
 func (s summary) from(child *table) string {
@@ -199,7 +201,7 @@ func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey
 // For example, an order's total may equal its refunds where there are any without being their sum. Samples are exempt,
 // because their parents may lack children.
 func (p *planner) addDerived(ctx context.Context, d *derived) error {
-	t, relation, value := d.ref.parent, "is", "t."+quote(d.column.name)
+	t, relation, value := d.ref.parent, "is", "t."+quote.Ident(d.column.name)
 	if d.column.measure() {
 		value = "nullif(" + value + ", 0)"
 	}
@@ -229,14 +231,14 @@ func (p *planner) sampleParents(ctx context.Context, child *table, f *foreignKey
 	var values []string
 	for _, c := range columns {
 		if c.measure() {
-			values = append(values, "min(p."+quote(c.name)+")")
+			values = append(values, "min(p."+quote.Ident(c.name)+")")
 		} else {
 			values = append(values, "extract(epoch FROM min("+c.at("p")+"))")
 		}
 	}
 	keys := make([]string, len(f.columns))
 	for i, name := range f.columns {
-		keys[i] = "t." + quote(name)
+		keys[i] = "t." + quote.Ident(name)
 	}
 	var row []*float64
 	all := slices.Concat(stored, computed)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -15,22 +16,22 @@ import (
 var tokensSQL string
 
 func (p *planner) makeFresh(ctx context.Context, t *table, c *column) error {
-	f := &fresh{column: c, kind: literal(fmt.Sprintf("%d:%s.%s:", p.opts.RandomSeed, t.label(), c.name))}
+	f := &fresh{column: c, kind: quote.Literal(fmt.Sprintf("%d:%s.%s:", p.opts.RandomSeed, t.label(), c.name))}
 	var err error
 	switch c.base {
 	case types.Int2, types.Int4, types.Int8, types.Numeric:
 		f.base, err = p.numberBase(ctx, t, c)
 	case types.Float8:
-		err = p.db.scan(ctx, &f.base, "SELECT coalesce(ceil(max(%s)), 0)::bigint FROM %s", quote(c.name), t.from())
+		err = p.db.scan(ctx, &f.base, "SELECT coalesce(ceil(max(%s)), 0)::bigint FROM %s", quote.Ident(c.name), t.from())
 	case types.Date:
 		err = p.db.scan(ctx, &f.date,
 			"SELECT coalesce(max(%s) FILTER (WHERE isfinite(%[1]s)), current_date)::text FROM %[2]s",
-			quote(c.name), t.from())
+			quote.Ident(c.name), t.from())
 	case types.UUID:
 	default:
 		if err = p.db.scan(ctx, &f.base, "SELECT coalesce(max(foreshadow_seed.number_in(%s::text)), 0) FROM %s",
-			quote(c.name), t.from()); err == nil {
-			err = p.db.scan(ctx, &f.random, tokensSQL, quote(c.name), p.sample(t))
+			quote.Ident(c.name), t.from()); err == nil {
+			err = p.db.scan(ctx, &f.random, tokensSQL, quote.Ident(c.name), p.sample(t))
 		}
 		if err == nil && freshValueSQL[c.baseName] != "" {
 			f.last, err = p.last(ctx, t, c)
@@ -106,7 +107,7 @@ func maxValue(c *column) int64 {
 func (p *planner) numberBase(ctx context.Context, t *table, c *column) (int64, error) {
 	var top int64
 	if err := p.db.scan(ctx, &top, "SELECT least(coalesce(ceil(max(%s)), 0), 9223372036854775807)::bigint FROM %s",
-		quote(c.name), t.from()); err != nil {
+		quote.Ident(c.name), t.from()); err != nil {
 		return 0, err
 	}
 	top = max(top, 0)
@@ -117,7 +118,7 @@ func (p *planner) numberBase(ctx context.Context, t *table, c *column) (int64, e
 	var gap *int64
 	err := p.db.scan(ctx, &gap, `SELECT min(k) FROM (SELECT k, lead(k, 1, %[3]d) OVER (ORDER BY k) - k - 1 AS room
 		FROM (SELECT DISTINCT %[1]s::bigint AS k FROM %[2]s WHERE %[1]s > 0 UNION SELECT 0) s) g WHERE room >= %[4]d`,
-		quote(c.name), t.from(), limit, t.m)
+		quote.Ident(c.name), t.from(), limit, t.m)
 	if err != nil {
 		return 0, err
 	}
@@ -139,12 +140,12 @@ func (f *fresh) value(v, j string) string {
 	case types.Int2, types.Int4, types.Int8, types.Numeric, types.Float8:
 		out = fmt.Sprintf("(%d + %s)", f.base, j)
 	case types.Date:
-		out = fmt.Sprintf("(%s::date + (%s)::integer)", literal(f.date), j)
+		out = fmt.Sprintf("(%s::date + (%s)::integer)", quote.Literal(f.date), j)
 	case types.UUID:
 		out = fmt.Sprintf("md5(%s || %s)", f.kind, j)
 	default:
 		if form := freshValueSQL[f.column.baseName]; form != "" {
-			out = fmt.Sprintf(form, v, f.kind, j, literal(f.last), f.base)
+			out = fmt.Sprintf(form, v, f.kind, j, quote.Literal(f.last), f.base)
 		} else if f.step > 0 {
 			out = fmt.Sprintf("foreshadow_seed.sibling(%s::text, %d + %s, %d)", v, f.base, j, f.step)
 		} else if f.random {

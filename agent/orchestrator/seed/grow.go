@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -50,14 +51,14 @@ func (g *grower) grow(ctx context.Context) error {
 }
 
 func (f *foreignKey) on(parent, child string) string {
-	return f.join(child, func(name string) string { return parent + "." + quote(name) })
+	return f.join(child, func(name string) string { return parent + "." + quote.Ident(name) })
 }
 
 // join is like on, with a function that returns the SQL for each parent column.
 func (f *foreignKey) join(child string, parent func(column string) string) string {
 	var parts []string
 	for i, c := range f.columns {
-		parts = append(parts, fmt.Sprintf("%s = %s.%s", parent(f.refColumns[i]), child, quote(c)))
+		parts = append(parts, fmt.Sprintf("%s = %s.%s", parent(f.refColumns[i]), child, quote.Ident(c)))
 	}
 	return strings.Join(parts, " AND ") + f.tagged(child)
 }
@@ -67,7 +68,7 @@ func (f *foreignKey) tagged(child string) string {
 	if f.tag == "" {
 		return ""
 	}
-	return fmt.Sprintf(" AND %s.%s::text = %s", child, quote(f.tag), literal(f.tagValue))
+	return fmt.Sprintf(" AND %s.%s::text = %s", child, quote.Ident(f.tag), quote.Literal(f.tagValue))
 }
 
 // untagged returns the reference without its condition, for rows that are known to meet it.
@@ -191,11 +192,11 @@ func (g *grower) shrink(ctx context.Context) error {
 func (g *grower) deletion(t *table, excess int64) string {
 	var order, free []string
 	if t.time != nil {
-		order = append(order, "t."+quote(t.time.name)+" NULLS FIRST")
+		order = append(order, "t."+quote.Ident(t.time.name)+" NULLS FIRST")
 	}
 	if len(t.keys) > 0 {
 		for _, c := range t.keys[0].columns {
-			order = append(order, "t."+quote(c))
+			order = append(order, "t."+quote.Ident(c))
 		}
 	}
 	order = append(order, "t.tableoid", "t.ctid")

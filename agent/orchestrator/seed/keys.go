@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -48,7 +49,7 @@ func (p *planner) planLookups(ctx context.Context, t *table) error {
 // distinct reports whether a column has no duplicates and at least the given number of values.
 func (p *planner) distinct(ctx context.Context, t *table, c *column, least int) (distinct bool, err error) {
 	err = p.db.scan(ctx, &distinct, "SELECT count(DISTINCT %s) = count(%[1]s) AND count(%[1]s) >= %[2]d FROM %[3]s",
-		quote(c.name), least, p.sample(t))
+		quote.Ident(c.name), least, p.sample(t))
 	return distinct, err
 }
 
@@ -141,7 +142,7 @@ func (f *foreignKey) renews(k *key) bool {
 // repaired. If the parents do not change and too few combinations are free, the text gets new values too.
 func (p *planner) planText(ctx context.Context, t *table, c *column, refs []*foreignKey, k *key) error {
 	var rows, distinct int64
-	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT count(%s), count(DISTINCT %[1]s) FROM %s", quote(c.name),
+	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT count(%s), count(DISTINCT %[1]s) FROM %s", quote.Ident(c.name),
 		p.sample(t))).Scan(&rows, &distinct)
 	if err != nil {
 		return err

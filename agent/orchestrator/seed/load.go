@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -88,7 +89,7 @@ func (l *loader) noteLargeObjects(ctx context.Context) error {
 			}
 			var filled bool
 			if err := l.db.scan(ctx, &filled, "SELECT EXISTS (SELECT FROM %s WHERE %s <> 0)", t.from(),
-				quote(c.name)); err != nil {
+				quote.Ident(c.name)); err != nil {
 				return err
 			}
 			if filled {
@@ -120,7 +121,7 @@ func (l *loader) eachRelation(ctx context.Context, visit func(relation) error) e
 			view := false // materialized views are refreshed later
 			if err := l.db.scan(ctx, &view,
 				"SELECT EXISTS (SELECT FROM pg_matviews WHERE schemaname = %s AND matviewname = %s)",
-				literal(r.Schema), literal(r.Name)); err != nil {
+				quote.Literal(r.Schema), quote.Literal(r.Name)); err != nil {
 				return err
 			}
 			if !view {
@@ -203,7 +204,7 @@ func (l *loader) copyRows(ctx context.Context, r relation, rows result.Rows) err
 // the build.
 func (l *loader) noteDefaults(label string, place target, loaded []string) {
 	for _, name := range slices.Sorted(maps.Keys(place.columns)) {
-		if !place.columns[name].generated && !slices.Contains(loaded, quote(name)) {
+		if !place.columns[name].generated && !slices.Contains(loaded, quote.Ident(name)) {
 			l.report.Note(label, "column "+name+" has its default: the captured rows have no such column")
 		}
 	}
@@ -234,7 +235,7 @@ func newEncoder(rows result.Rows, place target) (*encoder, []string) {
 			continue
 		}
 		e.take = append(e.take, i)
-		columns = append(columns, quote(f.Name))
+		columns = append(columns, quote.Ident(f.Name))
 		e.binary = e.binary && binaryOK(f, c)
 	}
 	return e, columns

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"foreshadow/sql/quote"
 )
 
 // member is a JSON member that duplicates a column of its row, such as the key or a reference.
@@ -24,7 +26,7 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 	var names []string
 	for _, c := range t.columns {
 		if f := t.reference(c.name); t.fresh[c.name] != nil || f != nil && !f.frozen {
-			followed, names = append(followed, c), append(names, quote(c.name)+"::text")
+			followed, names = append(followed, c), append(names, quote.Ident(c.name)+"::text")
 		}
 	}
 	for _, c := range t.columns {
@@ -33,7 +35,8 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 		}
 		var path []string
 		var i int
-		if err := each(ctx, p.db.Conn, fmt.Sprintf(membersSQL, quote(c.name), strings.Join(names, ", "), t.from(), matchThreshold),
+		if err := each(ctx, p.db.Conn, fmt.Sprintf(membersSQL, quote.Ident(c.name), strings.Join(names, ", "),
+			t.from(), matchThreshold),
 			[]any{&path, &i}, func() {
 				t.members[c.name] = append(t.members[c.name], member{slices.Clone(path), followed[i-1]})
 			}); err != nil {
@@ -44,14 +47,14 @@ func (p *planner) readMembers(ctx context.Context, t *table) error {
 }
 
 func (r copies) movedMembers(c *column) string {
-	out := "d." + quote(c.name) + "::text"
+	out := "d." + quote.Ident(c.name) + "::text"
 	for _, m := range r.t.members[c.name] {
 		path := make([]string, len(m.path))
 		for i, p := range m.path {
-			path[i] = literal(p)
+			path[i] = quote.Literal(p)
 		}
 		out = fmt.Sprintf("foreshadow_seed.replace_member(%s, ARRAY[%s], d.%s::text, (%s)::text)", out,
-			strings.Join(path, ", "), quote(m.column.name), r.value(m.column))
+			strings.Join(path, ", "), quote.Ident(m.column.name), r.value(m.column))
 	}
 	return out + "::" + c.typeName
 }

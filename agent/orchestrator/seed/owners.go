@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"foreshadow/sql/quote"
 )
 
 // ownership measures how many rows of a table a reference would tie to new parents.
@@ -67,7 +69,7 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 				continue
 			}
 			if err := p.db.scan(ctx, &own.parent.tenant, `SELECT coalesce(avg((t.%s = p.%s)::integer) >= %g, false)
-				FROM %s JOIN %s p ON %s`, quote(own.columns[0]), quote(f.parent.fks[i].columns[0]), matchThreshold, p.sample(t),
+				FROM %s JOIN %s p ON %s`, quote.Ident(own.columns[0]), quote.Ident(f.parent.fks[i].columns[0]), matchThreshold, p.sample(t),
 				f.parent.from(), f.on("p", "t")); err != nil {
 				return err
 			}
@@ -81,7 +83,8 @@ func (p *planner) readOwnerships(ctx context.Context, t *table, refs []*foreignK
 	var joins strings.Builder
 	for i, f := range refs {
 		plan := fmt.Sprintf("o%d", i)
-		counts = append(counts, fmt.Sprintf("count(t.%s), count(%s.r), count(DISTINCT %[2]s.r)", quote(f.columns[0]), plan))
+		counts = append(counts, fmt.Sprintf("count(t.%s), count(%s.r), count(DISTINCT %[2]s.r)",
+			quote.Ident(f.columns[0]), plan))
 		fmt.Fprintf(&joins, " LEFT JOIN %s %s ON %s AND %[2]s.period = %[4]d", f.parent.planName, plan, f.inPlan(plan),
 			f.parent.periods)
 	}

@@ -3,6 +3,8 @@ package seed
 import (
 	"context"
 	"fmt"
+
+	"foreshadow/sql/quote"
 )
 
 // parents holds the ratio of distinct parents in the full table to those in the sample, for one foreign key. It is used
@@ -40,7 +42,7 @@ func (s sample) parentsOf(ctx context.Context, t *table, f *foreignKey) (parents
 	var found, once float64
 	if err := s.db.QueryRow(ctx, fmt.Sprintf(`SELECT count(*), count(*) FILTER (WHERE n = 1), coalesce(sum(n), 0)::float8
 		FROM (SELECT count(*) AS n FROM (SELECT DISTINCT t0.%s AS key, %s FROM %s) d WHERE key IS NOT NULL GROUP BY key) s`,
-		quote(p.Name), t.choice(), t.choiceFrom())).Scan(&found, &once, &p.Rows); err != nil || found == 0 {
+		quote.Ident(p.Name), t.choice(), t.choiceFrom())).Scan(&found, &once, &p.Rows); err != nil || found == 0 {
 		return p, err
 	}
 	if !p.Whole {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -42,8 +43,8 @@ func (p *planner) readPaths(ctx context.Context, t *table) error {
 	}
 	for _, c := range candidates {
 		var filled, own, top, below int64
-		err := p.db.QueryRow(ctx, fmt.Sprintf(pathsSQL, quote(k.name), quote(c.name), t.from(),
-			literal(partOf(k)))).Scan(&filled, &own, &top, &below)
+		err := p.db.QueryRow(ctx, fmt.Sprintf(pathsSQL, quote.Ident(k.name), quote.Ident(c.name), t.from(),
+			quote.Literal(partOf(k)))).Scan(&filled, &own, &top, &below)
 		if err != nil {
 			return fmt.Errorf("read path %s: %w", c.name, err)
 		}
@@ -64,7 +65,7 @@ func (p *planner) likelyPaths(ctx context.Context, t *table) ([]*column, error) 
 		if c != t.pathKey && !c.generated && t.reference(c.name) == nil && pathLike(c) {
 			columns = append(columns, c)
 			ends = append(ends, fmt.Sprintf("avg((foreshadow_seed.end_key(%s::text, %s::text) > 0)::integer)::float8",
-				quote(c.name), quote(t.pathKey.name)))
+				quote.Ident(c.name), quote.Ident(t.pathKey.name)))
 		}
 	}
 	if len(columns) == 0 {
@@ -114,7 +115,7 @@ func (g *grower) movePaths(ctx context.Context, t *table) error {
 		old = "replace(part, '_', '')::uuid"
 	}
 	return g.db.exec(ctx, fmt.Sprintf(`CREATE INDEX ON %s (%s, period); ANALYZE %[1]s;`, t.planName, t.exposed(k.name))+
-		fmt.Sprintf(movePathSQL, t.moveName, literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName, key, old))
+		fmt.Sprintf(movePathSQL, t.moveName, quote.Literal(partOf(k)), t.planName, t.exposed(k.name), k.typeName, key, old))
 }
 
 // remapsAncestors reports whether ancestor keys in paths can be redirected to copies. All self-references must be
@@ -134,7 +135,7 @@ func (t *table) remapsAncestors() bool {
 }
 
 func (r copies) movedPath(c *column) string {
-	t, p, own := r.t, r.t.paths[c.name], "d."+quote(c.name)
+	t, p, own := r.t, r.t.paths[c.name], "d."+quote.Ident(c.name)
 	key := t.fresh[t.pathKey.name]
 	switch {
 	case key == nil:
@@ -142,7 +143,7 @@ func (r copies) movedPath(c *column) string {
 	case p.above && t.remapsAncestors():
 		return fmt.Sprintf(`%s(%s::text, d."fs$period", d."fs$u")::%s`, t.moveName, own, c.typeName)
 	case p.own:
-		old := "d." + quote(t.pathKey.name)
+		old := "d." + quote.Ident(t.pathKey.name)
 		return fmt.Sprintf("foreshadow_seed.replace_last(%s::text, %s::text, %s::text)::%s", own, old,
 			key.value(old, `d."fs$j"`), c.typeName)
 	}
@@ -182,8 +183,9 @@ func (p *planner) readLineages(ctx context.Context, t *table) error {
 			}
 			l := &lineage{path: path, name: name, up: up}
 			var found bool
-			err := p.db.QueryRow(ctx, fmt.Sprintf(lineageSQL, quote(path.name), quote(name.name), quote(up.columns[0]),
-				quote(up.refColumns[0]), t.from(), matchThreshold)).Scan(&found, &l.separator, &l.first)
+			err := p.db.QueryRow(ctx, fmt.Sprintf(lineageSQL, quote.Ident(path.name), quote.Ident(name.name),
+				quote.Ident(up.columns[0]),
+				quote.Ident(up.refColumns[0]), t.from(), matchThreshold)).Scan(&found, &l.separator, &l.first)
 			if err != nil {
 				return fmt.Errorf("read lineage %s: %w", path.name, err)
 			}
@@ -200,7 +202,7 @@ func (l *lineage) replaceIn(keys []*key) {
 	for _, k := range keys {
 		if len(k.columns) == 1 && k.columns[0] == l.path.name && !k.expression {
 			k.columns = []string{l.up.columns[0], l.name.name}
-			k.terms, k.nulls = []string{quote(k.columns[0]), quote(k.columns[1])}, true
+			k.terms, k.nulls = []string{quote.Ident(k.columns[0]), quote.Ident(k.columns[1])}, true
 		}
 	}
 }
@@ -211,8 +213,9 @@ func (g *grower) followLineages(ctx context.Context, t *table) error {
 		if l.first {
 			first = l.separator
 		}
-		if err := g.db.exec(ctx, fmt.Sprintf(followLineageSQL, quote(l.path.name), quote(l.name.name), quote(l.up.columns[0]),
-			quote(l.up.refColumns[0]), t.from(), t.stageName, literal(l.separator), literal(first),
+		if err := g.db.exec(ctx, fmt.Sprintf(followLineageSQL, quote.Ident(l.path.name), quote.Ident(l.name.name),
+			quote.Ident(l.up.columns[0]),
+			quote.Ident(l.up.refColumns[0]), t.from(), t.stageName, quote.Literal(l.separator), quote.Literal(first),
 			l.path.typeName)); err != nil {
 			return fmt.Errorf("write %s of %s: %w", l.path.name, t.label(), err)
 		}
@@ -243,7 +246,7 @@ func (p *validator) numberNested(ctx context.Context) error {
 			if left == nil || right == nil || !numeric(left) || !numeric(right) {
 				continue
 			}
-			args := []any{quote(left.name), quote(right.name), quote(t.fks[i].columns[0]), quote(t.fks[i].refColumns[0]),
+			args := []any{quote.Ident(left.name), quote.Ident(right.name), quote.Ident(t.fks[i].columns[0]), quote.Ident(t.fks[i].refColumns[0]),
 				t.from()}
 			var nested bool
 			if err := p.db.scan(ctx, &nested, nestedSQL, append(args, t.isNew("c"))...); err != nil {

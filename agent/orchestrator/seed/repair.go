@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/sql/quote"
 )
 
 // repairRounds limits the search for free combinations. Each round resolves most of the remaining collisions.
@@ -83,10 +85,10 @@ func (r *repairer) renumber(ctx context.Context, k *key) (bool, error) {
 	var others []string
 	for _, name := range k.columns {
 		if name != k.number.name {
-			others = append(others, quote(name))
+			others = append(others, quote.Ident(name))
 		}
 	}
-	return succeeded(r.db.exec(ctx, fmt.Sprintf(renumberSQL, r.t.stageName, r.t.from(), quote(k.number.name),
+	return succeeded(r.db.exec(ctx, fmt.Sprintf(renumberSQL, r.t.stageName, r.t.from(), quote.Ident(k.number.name),
 		strings.Join(others, ", "))))
 }
 
@@ -105,7 +107,7 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 	if k.spare == nil || r.secured && k.words {
 		return false, nil
 	}
-	c := quote(k.spare.column.name)
+	c := quote.Ident(k.spare.column.name)
 	return succeeded(r.db.exec(ctx, fmt.Sprintf(`UPDATE %s n SET %s = %s FROM foreshadow_seed.collisions c
 		WHERE n."fs$j" = c.j`, r.t.stageName, c, k.spare.value("n."+c, `n."fs$j"`))))
 }
@@ -115,10 +117,10 @@ func (r *repairer) renewText(ctx context.Context, k *key) (bool, error) {
 func (r *repairer) giveUp(ctx context.Context, k *key, n int64) error {
 	for _, name := range k.columns {
 		if c := r.t.column(name); !r.secured && !c.notNull && k.predicate == "" && !k.nulls &&
-			(slices.Contains(k.terms, name) || slices.Contains(k.terms, quote(name))) {
+			(slices.Contains(k.terms, name) || slices.Contains(k.terms, quote.Ident(name))) {
 			r.report.note(r.t, CheckNote, "%d new rows have no %s: no free combination for %s", n, name, k.name)
 			return r.db.exec(ctx, fmt.Sprintf(`UPDATE %s n SET %s = NULL FROM foreshadow_seed.collisions c
-				WHERE n."fs$j" = c.j`, r.t.stageName, quote(name)))
+				WHERE n."fs$j" = c.j`, r.t.stageName, quote.Ident(name)))
 		}
 	}
 	r.t.lost += n
@@ -182,7 +184,7 @@ func (r *repairer) collisions(ctx context.Context, k *key) error {
 // move gives each colliding row another parent. A single-column key takes the newest unused parents. A wider key takes
 // random parents, because most combinations are free.
 func (r *repairer) move(ctx context.Context, k *key, f *foreignKey, round int) error {
-	fk, ref := quote(f.columns[0]), quote(f.refColumns[0])
+	fk, ref := quote.Ident(f.columns[0]), quote.Ident(f.refColumns[0])
 	if len(k.columns) == 1 {
 		return r.db.exec(ctx, fmt.Sprintf(`UPDATE %[1]s n SET %[2]s = p.key
 			FROM (SELECT j, row_number() OVER (ORDER BY j DESC) AS i FROM foreshadow_seed.collisions) c

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"foreshadow/sql/quote"
 )
 
 // replay describes a table's plan, a support table with the number of copies of each donor in each period. Its columns
@@ -154,10 +156,10 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 			interval(t.until.Sub(t.since)), rows)
 		newest := t.keyOrder(" DESC")
 		if t.time != nil {
-			newest = "t." + quote(t.time.name) + " DESC NULLS LAST, " + newest
+			newest = "t." + quote.Ident(t.time.name) + " DESC NULLS LAST, " + newest
 		}
 		from = fmt.Sprintf(`(SELECT t.tableoid, t.ctid, row_number() OVER (ORDER BY %s) AS "fs$age"%s FROM %s t) t
-			WHERE t."fs$age" <= %d`, newest, t.exposedList(func(name string) string { return "t." + quote(name) }),
+			WHERE t."fs$age" <= %d`, newest, t.exposedList(func(name string) string { return "t." + quote.Ident(name) }),
 			t.from(), rows)
 		order = `t."fs$age" DESC`
 	}
@@ -173,14 +175,14 @@ func (p *planner) candidates(t *table) (query string, shares []float64) {
 		%[3]s AS period, %[4]s AS shift, %[1]s AS at, CASE WHEN %[1]s > %[5]s THEN -1 ELSE %[6]s END AS week,
 		%[7]s::float8 AS owned, %[8]s AS needed%[9]s FROM %[10]s`,
 		at, order, period, shift, timestamp(t.until), weekOf, owner("copies"), needed,
-		t.exposedList(func(name string) string { return "t." + quote(name) + " AS " + t.exposed(name) }), from), shares
+		t.exposedList(func(name string) string { return "t." + quote.Ident(name) + " AS " + t.exposed(name) }), from), shares
 }
 
 func (t *table) keyOrder(direction string) string {
 	var by []string
 	if len(t.keys) > 0 {
 		for _, name := range t.keys[0].columns {
-			by = append(by, "t."+quote(name)+direction)
+			by = append(by, "t."+quote.Ident(name)+direction)
 		}
 	}
 	return strings.Join(append(by, "t.tableoid"+direction, "t.ctid"+direction), ", ")

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"foreshadow/sql/quote"
 )
 
 // rewind reverts the loaded rows to the time Options.From. It deletes rows created later and their dependents, clears
@@ -90,7 +92,7 @@ func (g *grower) saveStates(ctx context.Context, t *table) error {
 	}
 	return g.db.exec(ctx, fmt.Sprintf(`CREATE UNLOGGED TABLE %s AS SELECT %s AS events, array_agg(DISTINCT t.%[3]s::text) AS seen,
 		mode() WITHIN GROUP (ORDER BY t.%[3]s::text) AS usual FROM %[4]s t GROUP BY 1`, t.planName,
-		t.events(g.opts.LoadedAt.Add(day)), quote(c.name), t.from()))
+		t.events(g.opts.LoadedAt.Add(day)), quote.Ident(c.name), t.from()))
 }
 
 // referenced lists the columns of a table that foreign keys refer to. The list may be empty.
@@ -99,8 +101,8 @@ func (sh *shape) referenced(t *table) string {
 	for _, child := range sh.tables {
 		for _, f := range child.fks {
 			for _, name := range f.refColumns {
-				if f.parent == t && !slices.Contains(names, quote(name)) {
-					names = append(names, quote(name))
+				if f.parent == t && !slices.Contains(names, quote.Ident(name)) {
+					names = append(names, quote.Ident(name))
 				}
 			}
 		}
@@ -129,7 +131,7 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 	c, parent := t.column(f.columns[len(f.columns)-1]), f.parent
 	update := func(value, join, condition string) error {
 		_, err := succeeded(g.db.exec(ctx, fmt.Sprintf("UPDATE %s c SET %s = %s FROM %s p%s WHERE %s%s", t.from(),
-			quote(c.name), value, parent.stageName, join, f.on("p", "c"), condition)))
+			quote.Ident(c.name), value, parent.stageName, join, f.on("p", "c"), condition)))
 		return err
 	}
 	optional := t.time != nil && !t.time.lastModified
@@ -137,13 +139,13 @@ func (g *grower) detach(ctx context.Context, t *table, f *foreignKey) (removed b
 	if optional && back >= 0 && parent != t && parent.time != nil && len(f.columns) == 1 && !c.generated {
 		b := parent.fks[back]
 		if err := update("b.key", fmt.Sprintf(", (SELECT DISTINCT ON (1) b.%s AS owner, b.%s AS key FROM %s b WHERE true%s "+
-			"ORDER BY 1, %s DESC, 2) b", quote(b.columns[0]), quote(f.refColumns[0]), parent.from(), b.tagged("b"),
-			parent.time.at("b")), " AND b.owner = c."+quote(b.refColumns[0])); err != nil {
+			"ORDER BY 1, %s DESC, 2) b", quote.Ident(b.columns[0]), quote.Ident(f.refColumns[0]), parent.from(), b.tagged("b"),
+			parent.time.at("b")), " AND b.owner = c."+quote.Ident(b.refColumns[0])); err != nil {
 			return false, err
 		}
 	}
 	if !optional {
-		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", quote(c.name), matchThreshold,
+		if err := g.db.scan(ctx, &optional, "SELECT count(%s) < %g * count(*) FROM %s", quote.Ident(c.name), matchThreshold,
 			t.from()); err != nil {
 			return false, err
 		}
@@ -184,13 +186,13 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 			earlier = c.fromTimestamp(timestamp(g.opts.From))
 		}
 		values[c] = fmt.Sprintf("CASE WHEN %s > %s THEN %s ELSE t.%s END", c.at("t"), timestamp(g.opts.From), earlier,
-			quote(c.name))
+			quote.Ident(c.name))
 	}
 	joins := t.recompute(values)
 	if c := g.stateColumn(t); c != nil { // replace a state that requires a later event with the usual earlier state
 		joins += fmt.Sprintf(" LEFT JOIN %s states ON states.events = %s", t.planName, t.events(g.opts.From))
 		values[c] = fmt.Sprintf("CASE WHEN t.%s::text <> ALL (array_remove(states.seen, NULL)) THEN states.usual::%s "+
-			"ELSE t.%[1]s END", quote(c.name), c.typeName)
+			"ELSE t.%[1]s END", quote.Ident(c.name), c.typeName)
 	}
 	if t.n > 0 && !t.shrunk && (t.time == nil || t.time.lastModified) {
 		g.report.note(t, CheckNote, "not rewound: no column or reference tells when its rows were created")

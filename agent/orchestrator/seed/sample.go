@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 
@@ -252,7 +253,8 @@ func (s sample) addAncestors(ctx context.Context, t *table) error {
 	if err := s.addParents(ctx, t, up[0]); err != nil || t.source == picked {
 		return err
 	}
-	tag, err := s.db.Exec(ctx, fmt.Sprintf(thinTreeSQL, quote(up[0].refColumns[0]), quote(up[0].columns[0]), t.from(),
+	tag, err := s.db.Exec(ctx, fmt.Sprintf(thinTreeSQL, quote.Ident(up[0].refColumns[0]),
+		quote.Ident(up[0].columns[0]), t.from(),
 		s.opts.RandomSeed, picked, t.chosenXID))
 	t.source -= tag.RowsAffected()
 	return err
@@ -263,7 +265,7 @@ func (s sample) addAncestors(ctx context.Context, t *table) error {
 func texts(row string, columns []string) string {
 	out := make([]string, len(columns))
 	for i, c := range columns {
-		out[i] = fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN format('%%s', %[1]s) END", row+"."+quote(c))
+		out[i] = fmt.Sprintf("CASE WHEN %[1]s IS NOT NULL THEN format('%%s', %[1]s) END", row+"."+quote.Ident(c))
 	}
 	return "ARRAY[" + strings.Join(out, ", ") + "]"
 }

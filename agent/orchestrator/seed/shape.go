@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -101,7 +102,7 @@ type foreignKey struct {
 
 func (t *table) label() string { return t.schema + "." + t.name }
 
-func (t *table) ident() string { return pgx.Identifier{t.schema, t.name}.Sanitize() }
+func (t *table) ident() string { return quote.Qualified(t.schema, t.name) }
 
 // from returns the table's FROM item, which excludes inheritance children.
 func (t *table) from() string {
@@ -119,10 +120,6 @@ func (t *table) column(name string) *column {
 	}
 	return nil
 }
-
-func quote(name string) string { return pgx.Identifier{name}.Sanitize() }
-
-func literal(v string) string { return "'" + strings.ReplaceAll(v, "'", "''") + "'" }
 
 // readShape loads the complete schema into a temporary database and reads its keys. An entry that fails without rows
 // needs something that this host lacks, so it is reported and skipped.
@@ -144,7 +141,7 @@ func readShape(ctx context.Context, o Options, report *Report) (*shape, error) {
 	if strings.HasPrefix(admin.PgConn().ParameterStatus("server_version"), "14") {
 		strategy = ""
 	}
-	if _, err := admin.Exec(ctx, "CREATE DATABASE "+shapeDatabase+" TEMPLATE "+quote(o.Database)+strategy); err != nil {
+	if _, err := admin.Exec(ctx, "CREATE DATABASE "+shapeDatabase+" TEMPLATE "+quote.Ident(o.Database)+strategy); err != nil {
 		return nil, fmt.Errorf("copy schema: %w", err)
 	}
 	sh, err := scanCopy(ctx, o, post, report)

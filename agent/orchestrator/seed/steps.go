@@ -5,6 +5,8 @@ import (
 	_ "embed" // for go:embed
 	"fmt"
 	"math"
+
+	"foreshadow/sql/quote"
 )
 
 var (
@@ -29,7 +31,7 @@ func (p *planner) readSteps(ctx context.Context, t *table, f *fresh) error {
 	}
 	var step int
 	var last int64
-	err := p.db.QueryRow(ctx, fmt.Sprintf(stepsSQL, quote(f.column.name), t.from())).Scan(&step, &last)
+	err := p.db.QueryRow(ctx, fmt.Sprintf(stepsSQL, quote.Ident(f.column.name), t.from())).Scan(&step, &last)
 	if err != nil {
 		return fmt.Errorf("read steps of %s: %w", f.column.name, err)
 	}
@@ -45,7 +47,8 @@ func (p *validator) countChildren(ctx context.Context) error {
 			if !t.grown || f.step == 0 {
 				continue
 			}
-			if err := p.db.exec(ctx, fmt.Sprintf(countChildrenSQL, quote(f.column.name), t.from(), f.step)); err != nil {
+			if err := p.db.exec(ctx, fmt.Sprintf(countChildrenSQL, quote.Ident(f.column.name), t.from(),
+				f.step)); err != nil {
 				return fmt.Errorf("count children in %s: %w", t.label(), err)
 			}
 		}

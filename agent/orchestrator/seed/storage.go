@@ -13,8 +13,8 @@ import (
 	"foreshadow/agent/postgres/catalog"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -53,7 +53,7 @@ func newStorage(db *session, o Options, sh *shape, report *Report) *storage {
 				continue
 			}
 			sh.post[i].SQL = withFillfactor(sh.post[i].SQL, x, fillfactor(defaultIndexFill/bloat))
-			s.resets = append(s.resets, "ALTER INDEX IF EXISTS "+pgx.Identifier{place.name[0], x.Name}.Sanitize())
+			s.resets = append(s.resets, "ALTER INDEX IF EXISTS "+quote.Qualified(place.name[0], x.Name))
 		}
 	}
 	return s
@@ -102,14 +102,16 @@ func (g *grower) sort(ctx context.Context) error {
 			continue
 		}
 		var found float64
-		if err := g.db.scan(ctx, &found, correlationSQL, t.from(), quote(c.name), min(100, 100*5000/float64(t.n))); err != nil {
+		if err := g.db.scan(ctx, &found, correlationSQL, t.from(), quote.Ident(c.name),
+			min(100, 100*5000/float64(t.n))); err != nil {
 			return fmt.Errorf("read the order of %s: %w", t.label(), err)
 		}
 		if found >= wanted-0.01 {
 			continue
 		}
 		g.progress.step("load", t.label())
-		if _, err := g.rewrite(ctx, t, nil, " ORDER BY t."+quote(c.name)+", "+t.keyOrder(""), "its rows are not sorted"); err != nil {
+		if _, err := g.rewrite(ctx, t, nil, " ORDER BY t."+quote.Ident(c.name)+", "+t.keyOrder(""),
+			"its rows are not sorted"); err != nil {
 			return fmt.Errorf("sort %s: %w", t.label(), err)
 		}
 	}
@@ -128,7 +130,7 @@ func (s *storage) spread(ctx context.Context) error {
 		ident := place.name.Sanitize()
 		if err := s.db.scan(ctx, &density, `SELECT CASE WHEN pages >= 10 THEN (SELECT count(*) FROM ONLY %s) / (pages - 0.5)
 			ELSE 0 END FROM (SELECT pg_relation_size(%s) / current_setting('block_size')::float8 AS pages) s`,
-			ident, literal(ident)); err != nil {
+			ident, quote.Literal(ident)); err != nil {
 			return fmt.Errorf("read the density of %s: %w", name, err)
 		}
 		if density < 1.1*wanted {
@@ -164,7 +166,7 @@ func (s *storage) finish(ctx context.Context) error {
 			continue
 		}
 		err := s.db.exec(ctx, fmt.Sprintf("BEGIN; UPDATE ONLY %s SET %s = %[2]s WHERE hashtid(ctid) & 1023 < %.0f; ROLLBACK",
-			place.name.Sanitize(), quote(place.root.columns[i].name), 1024*share))
+			place.name.Sanitize(), quote.Ident(place.root.columns[i].name), 1024*share))
 		if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
 			s.report.Note(name, "has no dead rows: "+restore.Reason(e))
 			err = s.db.exec(ctx, "ROLLBACK")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"foreshadow/forecast"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -41,7 +42,7 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 		err := p.db.QueryRow(ctx,
 			fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE %[1]s IS NULL), count(*) FILTER (WHERE %[1]s > %[2]s), "+
 				"count(DISTINCT %[1]s::date) FROM %[3]s",
-				c.timestamp("t."+quote(c.name)), timestamp(loaded.Add(c.skew())), p.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
+				c.timestamp("t."+quote.Ident(c.name)), timestamp(loaded.Add(c.skew())), p.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
 		if err != nil {
 			return err
 		}
@@ -78,7 +79,7 @@ func (p *planner) readTicks(ctx context.Context, t *table, c *column) error {
 	var low, high float64
 	err := p.db.QueryRow(ctx,
 		fmt.Sprintf("SELECT coalesce(min(%[1]s), 0)::float8, coalesce(max(%[1]s), 0)::float8 FROM %[2]s WHERE %[1]s > 0",
-			quote(c.name), p.sample(t))).Scan(&low, &high)
+			quote.Ident(c.name), p.sample(t))).Scan(&low, &high)
 	if err != nil {
 		return err
 	}
@@ -122,12 +123,14 @@ func (c *column) skew() time.Duration {
 	return clockSkew
 }
 
-func timestamp(at time.Time) string { return "timestamptz " + literal(at.UTC().Format(timeFormat)) }
+func timestamp(at time.Time) string {
+	return "timestamptz " + quote.Literal(at.UTC().Format(timeFormat))
+}
 
 func interval(d time.Duration) string { return fmt.Sprintf("interval '%.0f seconds'", d.Seconds()) }
 
 func (c *column) at(row string) string {
-	return "(" + c.timestamp(row+"."+quote(c.name)) + ")::timestamptz"
+	return "(" + c.timestamp(row+"."+quote.Ident(c.name)) + ")::timestamptz"
 }
 
 func (c *column) fromTimestamp(at string) string {

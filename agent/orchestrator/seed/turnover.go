@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -102,7 +103,7 @@ func (p *planner) readRounds(ctx context.Context, t *table) error {
 		return nil
 	}
 	var kept *float64
-	if err := p.db.scan(ctx, &kept, lifetimeSQL, c.timestamp("t."+quote(c.name)), p.sample(t), p.now(t)); err != nil {
+	if err := p.db.scan(ctx, &kept, lifetimeSQL, c.timestamp("t."+quote.Ident(c.name)), p.sample(t), p.now(t)); err != nil {
 		return err
 	}
 	if kept != nil {
@@ -139,7 +140,7 @@ func (p *planner) canMove(ctx context.Context, t *table) bool {
 	t.moved = true
 	order := ""
 	if c := t.clock(); c != nil {
-		order = " ORDER BY " + quote(c.name) + " DESC NULLS LAST"
+		order = " ORDER BY " + quote.Ident(c.name) + " DESC NULLS LAST"
 	}
 	names, values := p.shiftedRow(t)
 	err := p.db.exec(ctx, fmt.Sprintf("BEGIN; INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE "+
@@ -160,7 +161,7 @@ func (p *planner) planStep(ctx context.Context, t *table) error {
 		return nil
 	}
 	var low, high int64
-	if err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT min(%s), max(%[1]s) FROM %s", quote(k.name), t.from())).
+	if err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT min(%s), max(%[1]s) FROM %s", quote.Ident(k.name), t.from())).
 		Scan(&low, &high); err != nil || low < 0 {
 		return err
 	}
@@ -209,7 +210,7 @@ func (p *planner) shiftedRow(t *table) (names, values string) {
 	var columns, all []string
 	for _, c := range t.columns {
 		if !c.generated {
-			columns, all = append(columns, quote(c.name)), append(all, p.shiftedValue(t, c))
+			columns, all = append(columns, quote.Ident(c.name)), append(all, p.shiftedValue(t, c))
 		}
 	}
 	return strings.Join(columns, ", "), strings.Join(all, ", ")
@@ -217,7 +218,7 @@ func (p *planner) shiftedRow(t *table) (names, values string) {
 
 // shiftedValue returns the shifted value of one column. A foreign key is shifted like the key that it refers to.
 func (p *planner) shiftedValue(t *table, c *column) string {
-	own, typeName, ahead, still := "d."+quote(c.name), c.typeName, p.opts.To.Sub(p.opts.From), t.keysOnly
+	own, typeName, ahead, still := "d."+quote.Ident(c.name), c.typeName, p.opts.To.Sub(p.opts.From), t.keysOnly
 	for range p.shape.tables { // bounded, because references may form a cycle
 		if f := t.reference(c.name); f != nil {
 			t, c = f.parent, f.parent.column(f.refColumns[slices.Index(f.columns, c.name)])
@@ -241,9 +242,9 @@ func (p *planner) shiftedValue(t *table, c *column) string {
 	case c.base == types.Date: // do not shift distant dates, such as birthdays
 		moved = fmt.Sprintf("CASE WHEN NOT isfinite(%[1]s) THEN %[1]s WHEN abs(%[1]s - date %[2]s) < 400 "+
 			"THEN %[1]s + %[3]d ELSE %[1]s END", own,
-			literal(p.opts.From.UTC().Format(time.DateOnly)), days)
+			quote.Literal(p.opts.From.UTC().Format(time.DateOnly)), days)
 	case timed(c):
-		moved = fmt.Sprintf("%s + interval %s", own, literal(fmt.Sprintf("%d seconds", int64(ahead.Seconds()))))
+		moved = fmt.Sprintf("%s + interval %s", own, quote.Literal(fmt.Sprintf("%d seconds", int64(ahead.Seconds()))))
 	case slices.Contains([]string{"daterange", "tsrange", "tstzrange"}, c.baseName):
 		moved = fmt.Sprintf("foreshadow_seed.shift(%s, %d)", own, days)
 	default:
@@ -268,7 +269,7 @@ func (p *planner) shiftRows(ctx context.Context, t *table) error {
 	}
 	var pages int64
 	if err := p.db.scan(ctx, &pages, "SELECT greatest(pg_relation_size(%s), (SELECT max(pg_relation_size(relid)) "+
-		"FROM pg_partition_tree(%[1]s))) / current_setting('block_size')::bigint + 1", literal(t.ident())); err != nil {
+		"FROM pg_partition_tree(%[1]s))) / current_setting('block_size')::bigint + 1", quote.Literal(t.ident())); err != nil {
 		return err
 	}
 	names, values := p.shiftedRow(t)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -46,7 +47,7 @@ func (t *table) recompute(values map[*column]string) string {
 		if d.child.shrunk && !d.child.sampled || d.child.moved {
 			affected = "true"
 		}
-		c, value, own := d.column, fmt.Sprintf(`%s."fs$%d"`, alias, i), "t."+quote(d.column.name)
+		c, value, own := d.column, fmt.Sprintf(`%s."fs$%d"`, alias, i), "t."+quote.Ident(d.column.name)
 		if c.measure() {
 			if d.partial {
 				value += ", " + own
@@ -85,7 +86,7 @@ func valueOf(values map[*column]string, c *column) string {
 	if value, ok := values[c]; ok {
 		return value
 	}
-	return "t." + quote(c.name)
+	return "t." + quote.Ident(c.name)
 }
 
 // sharesRows reports whether two derived columns are aggregates over the same rows.
@@ -95,7 +96,7 @@ func (d *derived) sharesRows(other *derived) bool { return d.ref == other.ref &&
 func (t *table) aggregate(d *derived, alias string) string {
 	var keys, sums []string
 	for _, name := range d.ref.columns {
-		keys = append(keys, "c."+quote(name))
+		keys = append(keys, "c."+quote.Ident(name))
 	}
 	for i, other := range t.derived {
 		if d.sharesRows(other) {
@@ -117,7 +118,7 @@ func (g *grower) rewrite(ctx context.Context, t *table, values map[*column]strin
 	var names, expressions []string
 	for _, c := range t.columns {
 		if !c.generated {
-			names = append(names, quote(c.name))
+			names = append(names, quote.Ident(c.name))
 			expressions = append(expressions, "("+valueOf(values, c)+")::"+c.typeName)
 		}
 	}

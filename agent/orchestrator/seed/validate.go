@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -197,7 +198,7 @@ func (p *validator) deleteNewRows(ctx context.Context, t *table) error {
 func (f *foreignKey) row(table string) string {
 	parts := make([]string, len(f.columns))
 	for i, c := range f.columns {
-		parts[i] = table + "." + quote(c)
+		parts[i] = table + "." + quote.Ident(c)
 	}
 	return "ROW(" + strings.Join(parts, ", ") + ")"
 }

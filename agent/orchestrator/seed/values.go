@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
@@ -22,7 +23,7 @@ type copies struct {
 func (r copies) columns() (names, values []string) {
 	for _, c := range r.t.columns {
 		if !c.generated {
-			names = append(names, quote(c.name))
+			names = append(names, quote.Ident(c.name))
 			values = append(values, r.value(c))
 		}
 	}
@@ -30,7 +31,7 @@ func (r copies) columns() (names, values []string) {
 }
 
 func (r copies) value(c *column) string {
-	t, own := r.t, "d."+quote(c.name)
+	t, own := r.t, "d."+quote.Ident(c.name)
 	switch {
 	case t.reference(c.name) != nil:
 		return r.newParent(c)
@@ -51,7 +52,7 @@ func (r copies) value(c *column) string {
 // newParent returns SQL for a foreign key column. The row refers to a copy of the donor's parent if there is one, and
 // otherwise to that parent itself.
 func (r copies) newParent(c *column) string {
-	own := "d." + quote(c.name)
+	own := "d." + quote.Ident(c.name)
 	var cases strings.Builder
 	for i, f := range r.active {
 		n := slices.Index(f.columns, c.name)
@@ -59,7 +60,7 @@ func (r copies) newParent(c *column) string {
 			continue
 		}
 		if number := fmt.Sprintf(`d."fs$p%d"`, i); f.parent.staged && f.parent != r.t {
-			fmt.Fprintf(&cases, ` WHEN x%d."fs$j" IS NOT NULL THEN x%[1]d.%s::%s`, i, quote(f.refColumns[n]), c.typeName)
+			fmt.Fprintf(&cases, ` WHEN x%d."fs$j" IS NOT NULL THEN x%[1]d.%s::%s`, i, quote.Ident(f.refColumns[n]), c.typeName)
 		} else {
 			fmt.Fprintf(&cases, " WHEN %s IS NOT NULL THEN (%s)::%s", number,
 				f.parent.fresh[f.refColumns[n]].value(own, number), c.typeName)
@@ -77,7 +78,7 @@ func (r copies) newParent(c *column) string {
 
 // newTime returns SQL for a time in a new row. All times of a row are shifted by the same amount.
 func (r copies) newTime(c *column) string {
-	t, own, distance := r.t, "d."+quote(c.name), `d."fs$shift"`
+	t, own, distance := r.t, "d."+quote.Ident(c.name), `d."fs$shift"`
 	if t.staggered {
 		distance = `(d."fs$shift" + d."fs$u" * interval '1 microsecond')`
 	}
@@ -119,7 +120,8 @@ func (r copies) from() string {
 		if f.parent.staged && f.parent != r.t {
 			fmt.Fprintf(&stages, ` LEFT JOIN %s x%d ON x%[2]d."fs$j" = d."fs$p%[2]d"`, f.parent.stageName, i)
 			for _, name := range f.shared {
-				fmt.Fprintf(&stages, " AND x%d.%s = d.%s", i, quote(f.refColumns[slices.Index(f.columns, name)]), quote(name))
+				fmt.Fprintf(&stages, " AND x%d.%s = d.%s", i, quote.Ident(f.refColumns[slices.Index(f.columns,
+					name)]), quote.Ident(name))
 			}
 		}
 	}

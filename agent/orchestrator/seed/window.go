@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"foreshadow/sql/quote"
 )
 
 const (
@@ -121,7 +123,7 @@ func (p *planner) planPeriod(ctx context.Context, t *table) error {
 	}
 	var bounds [2]time.Time
 	err := p.db.QueryRow(ctx, fmt.Sprintf("SELECT %s::timestamptz, %s::timestamptz - interval '1 second'",
-		literal(low), literal(high))).Scan(&bounds[0], &bounds[1])
+		quote.Literal(low), quote.Literal(high))).Scan(&bounds[0], &bounds[1])
 	if err != nil || !bounds[1].Before(p.opts.To) {
 		return err
 	}

@@ -164,5 +164,3 @@ func (x *editor) array(a *pg.A_ArrayExpr) {
 	p := a.Elements[0].GetParamRef()
 	x.replace(int(x.tokens[from].Start), int(x.tokens[to].End), x.text[p.Location:x.end(p)])
 }
-
-func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/quote"
 )
 
 // A constant has a type, but the parameter that replaces it has none. This file adds casts where PREPARE would infer no
@@ -235,7 +237,7 @@ func (sc *scope) qualify(column string, relation int) string {
 	for s := sc; s != nil; s = s.outer {
 		for _, src := range s.sources {
 			if src.derived == nil && src.relation == relation && src.name != "excluded" {
-				return quote(src.name) + "." + quote(column)
+				return quote.Qualified(src.name, column)
 			}
 		}
 	}

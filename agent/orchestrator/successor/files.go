@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"
@@ -37,12 +38,12 @@ func (k *Keeper) read(ctx context.Context, conn *pgx.Conn, p primary, path strin
 		return text, nil
 	}
 	if err := conn.QueryRow(ctx, "SELECT pg_read_binary_file($1)", path).Scan(&text); err != nil {
-		role := pgx.Identifier{k.role}.Sanitize()
+		role := quote.Ident(k.role)
 		return nil, sqlerr.New(sqlerr.InsufficientPrivilege, "the agent may not read file %q of the primary", path).
 			WithDetail("A successor needs it.").
 			WithHint("On the primary, in database %s: GRANT pg_read_server_files TO %s; "+
 				"GRANT EXECUTE ON FUNCTION pg_read_binary_file(text) TO %[2]s;",
-				pgx.Identifier{conn.Config().Database}.Sanitize(), role)
+				quote.Ident(conn.Config().Database), role)
 	}
 	return text, nil
 }
@@ -57,11 +58,12 @@ const (
 // cannot be read from the primary, the copy from the base backup is used.
 func (k *Keeper) authFiles(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control) (map[string][]byte, error) {
 	own := map[string]string{
-		"pg_hba.conf":   fmt.Sprintf(loginLine, quote(k.role)),
-		"pg_ident.conf": fmt.Sprintf("%s %s %s\n", loginMap, quote(k.osUser), quote(k.role)),
+		"pg_hba.conf":   fmt.Sprintf(loginLine, hbaToken(k.role)),
+		"pg_ident.conf": fmt.Sprintf("%s %s %s\n", loginMap, hbaToken(k.osUser), hbaToken(k.role)),
 	}
 	if os.Geteuid() == 0 { // the servers run as another OS user, and a former primary replicates as the agent's role
-		own["pg_ident.conf"] += fmt.Sprintf("%s %s %s\n", loginMap, quote(cmp.Or(k.opts.OSUser, "postgres")), quote(k.role))
+		own["pg_ident.conf"] += fmt.Sprintf("%s %s %s\n", loginMap, hbaToken(cmp.Or(k.opts.OSUser, "postgres")),
+			hbaToken(k.role))
 	}
 	out := map[string][]byte{}
 	for name, path := range map[string]string{"pg_hba.conf": p.hbaFile, "pg_ident.conf": p.identFile} {
@@ -93,8 +95,8 @@ func refuseIncludes(path string, text []byte) error {
 		WithHint("Copy the included lines into the file.")
 }
 
-// quote quotes a pg_hba.conf token so that it is not read as a keyword.
-func quote(word string) string { return `"` + strings.ReplaceAll(word, `"`, `""`) + `"` }
+// hbaToken quotes a pg_hba.conf token so that it is not read as a keyword.
+func hbaToken(word string) string { return `"` + strings.ReplaceAll(word, `"`, `""`) + `"` }
 
 // tlsFiles points the TLS settings to files that the successor can read, and returns the files to copy by name. If both
 // servers are on this host, they share the primary's files, so a renewed certificate applies to both. Otherwise the

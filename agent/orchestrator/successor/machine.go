@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/forecast"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"
@@ -67,8 +68,8 @@ func (k *Keeper) note(c *Config, p primary, database string) {
 	add(p.slotKeep == -1, "max_slot_wal_keep_size is unlimited on the primary: only the agent, while it runs, bounds the log that is kept.")
 	add(p.synchronous != "", "synchronous_standby_names is not taken along, as these standbys follow the old primary.")
 	add(!p.custom, "Settings of extensions and applications, whose names have a dot, are not taken along before this was run on "+
-		"the primary, in database "+pgx.Identifier{database}.Sanitize()+": GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO "+
-		pgx.Identifier{k.role}.Sanitize()+";")
+		"the primary, in database "+quote.Ident(database)+": GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO "+
+		quote.Ident(k.role)+";")
 	add(p.unlogged, "Unlogged tables will be empty after a switch, as their rows are in no log.")
 	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 
 	"github.com/jackc/pgx/v5"
@@ -50,7 +51,7 @@ func (k *Keeper) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (
 		&p.unlogged, &p.hugePages, &p.custom)
 	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InsufficientPrivilege {
 		return p, sqlerr.New(sqlerr.InsufficientPrivilege, "role %q may not read the primary's settings and sizes", k.role).
-			WithHint("On the primary: GRANT pg_monitor TO %s;", pgx.Identifier{k.role}.Sanitize())
+			WithHint("On the primary: GRANT pg_monitor TO %s;", quote.Ident(k.role))
 	}
 	if err != nil {
 		return p, fmt.Errorf("read the primary's settings: %w", err)
@@ -68,7 +69,7 @@ func isBackend(pid int, role, database string) bool {
 }
 
 func (p *primary) validate(role, slot string) error {
-	name := pgx.Identifier{role}.Sanitize()
+	name := quote.Ident(role)
 	unfit := func(code, message string, args ...any) *sqlerr.Error { return sqlerr.New(code, message, args...) }
 	switch {
 	case p.managed != "":

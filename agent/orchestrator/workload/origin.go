@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -135,8 +136,8 @@ func (o *origin) query(join string) string {
 		parts[member] = append(parts[member], fmt.Sprintf("%s AS e%d", expression, i))
 	}
 	for i, j := range o.joins {
-		parts[j.Left] = append(parts[j.Left], fmt.Sprintf("%s AS j%d", ident(j.LeftColumn), i))
-		parts[j.Right] = append(parts[j.Right], fmt.Sprintf("%s AS j%d", ident(j.RightColumn), i))
+		parts[j.Left] = append(parts[j.Left], fmt.Sprintf("%s AS j%d", quote.Ident(j.LeftColumn), i))
+		parts[j.Right] = append(parts[j.Right], fmt.Sprintf("%s AS j%d", quote.Ident(j.RightColumn), i))
 	}
 	placed := []int{largest}
 	from := o.part(largest, parts, true)

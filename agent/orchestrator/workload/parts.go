@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -68,7 +69,7 @@ func (r *recipe) parts(m *mention, c *column, p statement.Parameter, typ *paramT
 		return nil // arithmetic or a function option
 	}
 	p.Element = 0
-	expression := "to_jsonb(" + ident(c.name) + ")"
+	expression := "to_jsonb(" + quote.Ident(c.name) + ")"
 	whole := first(r.fromRow(m, p, expression), m.anyRow(p, expression))
 	part := func(of func(leaf) []byte) source { return func(d draw) []byte { return of(leafOf(whole(d), d)) } }
 	value := part(func(l leaf) []byte { return l.value })

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -110,9 +111,9 @@ func (r *recipe) sources(ctx context.Context, conn *pgconn.PgConn, p statement.P
 	}
 	expression := p.Expression
 	if expression == "" {
-		expression = ident(c.name)
+		expression = quote.Ident(c.name)
 	}
-	if expression != ident(c.name) || name != unsized(c.definition) {
+	if expression != quote.Ident(c.name) || name != unsized(c.definition) {
 		expression = "(" + expression + ")::" + name
 		// The cast must succeed for all rows: not every text is a valid number.
 		if query(ctx, conn, "SELECT count("+expression+") FROM (SELECT * FROM "+m.table.from()+") s") == nil {
@@ -203,15 +204,15 @@ func (r *recipe) distance(m *mention, c *column, p statement.Parameter, typ *par
 		}
 		return nil
 	}
-	from, to := r.now, ident(c.name)
+	from, to := r.now, quote.Ident(c.name)
 	if p.Distance == "+" {
 		from, to = to, from
 	}
 	switch typ.name {
 	case "interval":
-		return r.ranges(m, c.name, from+" - "+to, ident(c.name), r.span(p))
+		return r.ranges(m, c.name, from+" - "+to, quote.Ident(c.name), r.span(p))
 	case "integer", "bigint":
-		return r.ranges(m, c.name, from+"::date - "+to+"::date", ident(c.name), r.span(p))
+		return r.ranges(m, c.name, from+"::date - "+to+"::date", quote.Ident(c.name), r.span(p))
 	case "double precision":
 		return constants("1")
 	}
@@ -222,7 +223,7 @@ func (r *recipe) distance(m *mention, c *column, p statement.Parameter, typ *par
 // CHECK and NOT NULL constraints hold, except in a key column that needs a new value.
 func (r *recipe) inserted(m *mention, c *column, p statement.Parameter, renewed map[*column]bool, moment int64) source {
 	s := m.table.sampled(true)
-	i := s.of(ident(c.name))
+	i := s.of(quote.Ident(c.name))
 	element := uint64(p.Element)
 	if c.reference && len(c.unique) > 0 {
 		element += uint64(i) << 20 // draw references independently, to get new combinations

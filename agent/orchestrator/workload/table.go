@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/agent/orchestrator/statement"
 	"foreshadow/agent/postgres/catalog"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -126,9 +127,9 @@ func (t *table) define(d catalog.Table) {
 
 func relationName(r statement.Relation) string {
 	if r.Schema == "" {
-		return pgx.Identifier{r.Name}.Sanitize()
+		return quote.Ident(r.Name)
 	}
-	return pgx.Identifier{r.Schema, r.Name}.Sanitize()
+	return quote.Qualified(r.Schema, r.Name)
 }
 
 const (
@@ -198,7 +199,7 @@ func (t *table) read(ctx context.Context, conn *pgconn.PgConn) {
 			continue
 		}
 		c.highest = 0
-		for _, row := range query(ctx, conn, fmt.Sprintf("SELECT max(%s)::bigint FROM %s", ident(c.name), t.name)) {
+		for _, row := range query(ctx, conn, fmt.Sprintf("SELECT max(%s)::bigint FROM %s", quote.Ident(c.name), t.name)) {
 			c.highest, _ = strconv.ParseInt(string(row[0]), 10, 64) // 0 for NULL
 		}
 	}
@@ -226,7 +227,7 @@ func (t *table) from() string {
 func (t *table) key() string {
 	for _, c := range t.columns {
 		if c.leading {
-			return pgx.Identifier{c.name}.Sanitize()
+			return quote.Ident(c.name)
 		}
 	}
 	return ""

@@ -7,8 +7,6 @@ import (
 	"strconv"
 
 	"foreshadow/agent/orchestrator/statement"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // source returns a parameter's value for one call, in PostgreSQL's text format.
@@ -255,5 +253,3 @@ func constants(texts ...string) (out []source) {
 	}
 	return out
 }
-
-func ident(name string) string { return pgx.Identifier{name}.Sanitize() }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/sql/quote"
 )
 
 // Settings holds the run-time parameters of a session. Timeouts that are not listed are disabled.
@@ -86,7 +88,7 @@ func (s Settings) sql(replication bool) string {
 	maps.Copy(all, s)
 	var rows []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		rows = append(rows, fmt.Sprintf("('%s', '%s')", name, strings.ReplaceAll(all[name], "'", "''")))
+		rows = append(rows, fmt.Sprintf("('%s', %s)", name, quote.Literal(all[name])))
 	}
 	return "SELECT pg_catalog.count(pg_catalog.set_config(name, value, false)) FROM (VALUES " + strings.Join(rows, ", ") +
 		") s (name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL" +

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/sql/quote"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -168,7 +169,7 @@ func (s *Server) connect(t testing.TB, db string) *pgx.Conn {
 // CreateDatabase creates an empty database.
 func (s *Server) CreateDatabase(t testing.TB, name string) {
 	t.Helper()
-	sql := "CREATE DATABASE " + pgx.Identifier{name}.Sanitize()
+	sql := "CREATE DATABASE " + quote.Ident(name)
 	if s.Version() >= 15 {
 		sql += " STRATEGY file_copy" // faster than wal_log
 	}

@@ -9,8 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/sql/quote"
 )
 
 // Database holds the database properties that a schema dump omits.
@@ -45,15 +46,15 @@ func (d Database) Collation() string {
 	if d.Collate == "" {
 		return ""
 	}
-	sql := " LC_COLLATE " + literal(d.Collate) + " LC_CTYPE " + literal(d.Ctype)
+	sql := " LC_COLLATE " + quote.Literal(d.Collate) + " LC_CTYPE " + quote.Literal(d.Ctype)
 	switch d.Provider {
 	case "i":
-		sql += " LOCALE_PROVIDER icu ICU_LOCALE " + literal(d.Locale)
+		sql += " LOCALE_PROVIDER icu ICU_LOCALE " + quote.Literal(d.Locale)
 		if d.Rules != "" {
-			sql += " ICU_RULES " + literal(d.Rules)
+			sql += " ICU_RULES " + quote.Literal(d.Rules)
 		}
 	case "b":
-		sql += " LOCALE_PROVIDER builtin BUILTIN_LOCALE " + literal(d.Locale)
+		sql += " LOCALE_PROVIDER builtin BUILTIN_LOCALE " + quote.Literal(d.Locale)
 	}
 	return sql
 }
@@ -65,32 +66,32 @@ func (d Database) Create(ctx context.Context, conn *pgconn.PgConn, name, options
 	if encoding == "UTF8" {
 		ctype = "C.UTF-8"
 	}
-	create := "CREATE DATABASE " + ident(name) + " TEMPLATE template0 ENCODING " + literal(encoding) + options
+	create := "CREATE DATABASE " + quote.Ident(name) + " TEMPLATE template0 ENCODING " + quote.Literal(encoding) + options
 	if missing = Exec(ctx, conn, create+d.Collation()); missing == nil {
 		return nil, nil
 	}
-	return missing, Exec(ctx, conn, create+" LC_COLLATE 'C' LC_CTYPE "+literal(ctype))
+	return missing, Exec(ctx, conn, create+" LC_COLLATE 'C' LC_CTYPE "+quote.Literal(ctype))
 }
 
 // PrivilegesSQL returns the statements that set a database's owner, privileges and comment.
 func (d Database) PrivilegesSQL(name string) []string {
 	var out []string
 	if d.Owner != "" {
-		out = append(out, fmt.Sprintf("ALTER DATABASE %s OWNER TO %s", ident(name), ident(d.Owner)))
+		out = append(out, fmt.Sprintf("ALTER DATABASE %s OWNER TO %s", quote.Ident(name), quote.Ident(d.Owner)))
 	}
 	if d.HasPrivileges {
-		out = append(out, fmt.Sprintf("REVOKE ALL ON DATABASE %s FROM PUBLIC", ident(name)))
+		out = append(out, fmt.Sprintf("REVOKE ALL ON DATABASE %s FROM PUBLIC", quote.Ident(name)))
 	}
 	for _, item := range d.Privileges {
 		i := strings.LastIndexByte(item, ':')
 		to := "PUBLIC"
 		if item[:i] != "" {
-			to = ident(item[:i])
+			to = quote.Ident(item[:i])
 		}
-		out = append(out, fmt.Sprintf("GRANT %s ON DATABASE %s TO %s", item[i+1:], ident(name), to))
+		out = append(out, fmt.Sprintf("GRANT %s ON DATABASE %s TO %s", item[i+1:], quote.Ident(name), to))
 	}
 	if d.Comment != "" {
-		out = append(out, fmt.Sprintf("COMMENT ON DATABASE %s IS %s", ident(name), literal(d.Comment)))
+		out = append(out, fmt.Sprintf("COMMENT ON DATABASE %s IS %s", quote.Ident(name), quote.Literal(d.Comment)))
 	}
 	return out
 }
@@ -137,7 +138,7 @@ func JSON(v any) string {
 	if err != nil { // impossible for strings, booleans, and lists and maps of them
 		panic(err)
 	}
-	return literal(strings.ReplaceAll(string(text), "$", `\u0024`))
+	return quote.Literal(strings.ReplaceAll(string(text), "$", `\u0024`))
 }
 
 // SearchPath returns the database's default search_path as PostgreSQL prints it, or "" if none is stored.
@@ -151,15 +152,4 @@ func (d Database) SearchPath() string {
 		}
 	}
 	return cmp.Or(found, d.ServerSettings["search_path"])
-}
-
-func ident(name string) string { return pgx.Identifier{name}.Sanitize() }
-
-// literal quotes text so that standard_conforming_strings does not matter.
-func literal(text string) string {
-	text = strings.ReplaceAll(text, "'", "''")
-	if strings.Contains(text, `\`) {
-		return " E'" + strings.ReplaceAll(text, `\`, `\\`) + "'"
-	}
-	return "'" + text + "'"
 }

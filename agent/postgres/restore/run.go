@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"foreshadow/sql/lexer"
+	"foreshadow/sql/quote"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -202,7 +202,7 @@ func (r *Run) replaceMissing(ctx context.Context, left []Failure) bool {
 		if m == nil || done[m[0]] {
 			continue
 		}
-		if err := r.createTextType(ctx, pgx.Identifier(m[1:]).Sanitize()); err != nil {
+		if err := r.createTextType(ctx, quote.Qualified(m[1:]...)); err != nil {
 			continue
 		}
 		done[m[0]] = true
@@ -250,7 +250,7 @@ func (r *Run) replaceCollation(ctx context.Context, schema, name string) bool {
 	if m := language.FindStringSubmatch(name); m != nil {
 		locale = m[1] + "-" + m[2]
 	}
-	ident := pgx.Identifier{schema, name}.Sanitize()
+	ident := quote.Qualified(schema, name)
 	if Exec(ctx, r.Conn, fmt.Sprintf("CREATE COLLATION %s (provider = icu, locale = '%s')", ident, locale)) == nil {
 		r.replaced("collation "+schema+"."+name, "is missing on this host and replaced by ICU's for "+locale)
 		return true
@@ -283,7 +283,8 @@ var (
 
 // SetSearchPath adds all schemas to a session's search_path, after the database's own.
 func SetSearchPath(ctx context.Context, conn *pgconn.PgConn, own string) error {
-	if err := Exec(ctx, conn, "SET search_path = pg_catalog, pg_temp; "+strings.Replace(pathSQL, ":own", literal(cmp.Or(own, "public")), 1)); err != nil {
+	set := strings.Replace(pathSQL, ":own", quote.Literal(cmp.Or(own, "public")), 1)
+	if err := Exec(ctx, conn, "SET search_path = pg_catalog, pg_temp; "+set); err != nil {
 		return fmt.Errorf("set search_path: %w", err)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/forecast/series"
+	"foreshadow/sql/quote"
 )
 
 //go:embed sql/keys.sql
@@ -153,7 +154,7 @@ func (s *Sampler) lookAhead(ctx context.Context, k *key) (*float64, error) {
 
 // queryKey queries a key's column. It returns nil for a table that is locked, dropped or not readable.
 func (s *Sampler) queryKey(ctx context.Context, k *key, query string) (result *float64, err error) {
-	args := []any{pgx.Identifier{k.column}.Sanitize(), pgx.Identifier{k.schema, k.table}.Sanitize(), k.sequence}
+	args := []any{quote.Ident(k.column), quote.Qualified(k.schema, k.table), k.sequence}
 	if k.sequence == 0 || k.last == nil {
 		args = args[:2]
 	}

@@ -206,5 +206,3 @@ func (s *Source) TimelineFork(ctx context.Context, now, old int32) (at history.L
 	}
 	return 0, false, nil
 }
-
-func quote(name string) string { return pgx.Identifier{name}.Sanitize() }

@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 )
 
 //go:embed catalog.sql
@@ -38,7 +39,7 @@ func (t *Table) HasIdentity() bool { return t.hasIdentity }
 // SQLName returns the table's name, quoted and qualified as needed.
 func (t *Table) SQLName() string { return t.sqlName }
 
-func quotedName(r *change.Relation) string { return pgx.Identifier{r.Schema, r.Name}.Sanitize() }
+func quotedName(r *change.Relation) string { return quote.Qualified(r.Schema, r.Name) }
 
 // Catalog holds the database's permanent tables in one snapshot. All commits that it shows are before LSN. The previous
 // catalog was still current at UnchangedLSN and UnchangedTime, which are zero if unknown.

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/quote"
 )
 
 // Level is the severity of a finding.
@@ -174,7 +175,7 @@ func (i *inspection) slot(ctx context.Context) error {
 	name := i.s.o.Slot
 	slot, err := i.s.slotState(ctx, i.c)
 	if foreign := (*ForeignSlot)(nil); errors.As(err, &foreign) {
-		i.add(true, Error, foreign.Error(), "SELECT pg_drop_replication_slot("+literal(name)+"); -- only if it is not needed")
+		i.add(true, Error, foreign.Error(), "SELECT pg_drop_replication_slot("+quote.Literal(name)+"); -- only if it is not needed")
 		return nil
 	}
 	if errors.Is(err, errStandby) { // reported by server
@@ -212,10 +213,11 @@ func (i *inspection) role(ctx context.Context) error {
 		"FROM pg_roles WHERE rolname = current_user").Scan(&role, &db, &replication, &create); err != nil {
 		return err
 	}
-	i.add(!replication, Error, fmt.Sprintf("role %s lacks the REPLICATION attribute", quote(role)),
-		i.platform.replicate(quote(role)))
-	i.add(!create, Warning, fmt.Sprintf("role %s lacks the privilege to create publications in database %s", quote(role),
-		db), fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s;", quote(db), quote(role)))
+	i.add(!replication, Error, fmt.Sprintf("role %s lacks the REPLICATION attribute", quote.Ident(role)),
+		i.platform.replicate(quote.Ident(role)))
+	i.add(!create, Warning, fmt.Sprintf("role %s lacks the privilege to create publications in database %s",
+		quote.Ident(role),
+		db), fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s;", quote.Ident(db), quote.Ident(role)))
 	return nil
 }
 
@@ -230,9 +232,9 @@ func (i *inspection) publications(ctx context.Context) error {
 	_, err = pgx.ForEachRow(rows, []any{&name, &all, &owned}, func() error {
 		i.add(all, Error, fmt.Sprintf("publication %q is FOR ALL TABLES, which makes UPDATE and DELETE fail on tables "+
 			"without a replica identity", name),
-			"DROP PUBLICATION "+quote(name)+"; -- the agent creates it again, table by table")
+			"DROP PUBLICATION "+quote.Ident(name)+"; -- the agent creates it again, table by table")
 		i.add(!owned, Warning, fmt.Sprintf("publication %q belongs to another role, so the agent cannot add tables to it",
-			name), "ALTER PUBLICATION "+quote(name)+" OWNER TO "+quote(i.c.Config().User)+"; -- as "+
+			name), "ALTER PUBLICATION "+quote.Ident(name)+" OWNER TO "+quote.Ident(i.c.Config().User)+"; -- as "+
 			i.platform.administrator())
 		return nil
 	})
@@ -303,7 +305,7 @@ func (i *inspection) tables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	role := quote(i.c.Config().User)
+	role := quote.Ident(i.c.Config().User)
 	for _, t := range known {
 		name := quotedName(&t.Relation)
 		i.add(!t.Readable, Error, "no SELECT privilege on "+name, "GRANT SELECT ON "+name+" TO "+role+"; -- as its owner")
@@ -314,7 +316,7 @@ func (i *inspection) tables(ctx context.Context) error {
 			"-- a unique index on NOT NULL columns that are not generated")
 		remedy := "ADD PRIMARY KEY (...); -- or: ALTER TABLE " + name + " REPLICA IDENTITY FULL;"
 		if index := unique[t.Relation.OID]; index != "" {
-			remedy = "REPLICA IDENTITY USING INDEX " + quote(index) + ";"
+			remedy = "REPLICA IDENTITY USING INDEX " + quote.Ident(index) + ";"
 		}
 		i.add(lacks && !generated, Warning, name+" has no replica identity, so only its inserts are published: the agent "+
 			"reads it again when it changes", "ALTER TABLE "+name+" "+remedy)
@@ -326,7 +328,7 @@ func (i *inspection) tables(ctx context.Context) error {
 	var schema, table, kind, owner string
 	var rls, owned, bypass bool
 	_, err = pgx.ForEachRow(rows, []any{&schema, &table, &kind, &rls, &owned, &bypass, &owner}, func() error {
-		name := pgx.Identifier{schema, table}.Sanitize()
+		name := quote.Qualified(schema, table)
 		i.add(kind == "f", Warning, name+" is a foreign table and is not captured, because its rows are not on the primary",
 			"-- nothing to do")
 		i.add(kind == "m", Warning, name+" is a materialized view, whose changes are not in WAL: the agent reads it again "+

@@ -20,6 +20,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 )
 
 // Copied describes a table in the snapshot in which it is copied.
@@ -232,7 +233,7 @@ func (r *TableReader) ReadKeys(ctx context.Context, keys [][]change.Value, in []
 		n := len(match)
 		names = append(names, fmt.Sprintf("k%d", n))
 		arrays = append(arrays, arrayLiteral(keys, i))
-		value, typ := "t."+quote(c.Name), c.TypeName
+		value, typ := "t."+quote.Ident(c.Name), c.TypeName
 		if c.TypeOID >= firstObject { // the type's = operator may be user-defined
 			value, typ = "concat("+value+")", "text"
 		}

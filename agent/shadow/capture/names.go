@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent/postgres/yield"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/quote"
 )
 
 // PostgreSQL resolves the names in a statement with the latest catalog, while rows read from the catalog are as old as
@@ -28,7 +29,7 @@ func currentName(ctx context.Context, c *pgx.Conn, oid uint32) (name string, err
 func columnList(rel *change.Relation) []string {
 	list := make([]string, len(rel.Columns))
 	for i, c := range rel.Columns {
-		list[i] = "t." + quote(c.Name)
+		list[i] = "t." + quote.Ident(c.Name)
 	}
 	return list
 }

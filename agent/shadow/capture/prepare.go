@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	deployed "foreshadow/deploy/sql"
+
+	"foreshadow/sql/quote"
 )
 
 // Role is the agent's role on a primary that Preparation prepares.
@@ -32,13 +34,13 @@ type Step struct {
 // Plan lists the steps that prepare the primary, without running them. c must be a superuser's session or, on a managed
 // service, that of a role with CREATEROLE.
 func (p Preparation) Plan(ctx context.Context, c *pgx.Conn) (steps []Step, err error) {
-	role := strings.ReplaceAll(deployed.Role, ":password", "'"+strings.ReplaceAll(p.Verifier, "'", "''")+"'")
+	role := strings.ReplaceAll(deployed.Role, ":password", quote.Literal(p.Verifier))
 	all, err := generate(ctx, c, role+prepareSQL)
 	if err != nil {
 		return nil, err
 	}
 	if p.Reset && !slices.ContainsFunc(all, func(s string) bool { return strings.HasPrefix(s, "CREATE ROLE") }) {
-		all = append(all, "ALTER ROLE "+Role+" PASSWORD '"+p.Verifier+"'")
+		all = append(all, "ALTER ROLE "+Role+" PASSWORD "+quote.Literal(p.Verifier))
 	}
 	owners := []string{}
 	if p.Owners {

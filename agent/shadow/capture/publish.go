@@ -18,6 +18,7 @@ import (
 
 	"foreshadow/agent/postgres/yield"
 	deployed "foreshadow/deploy/sql"
+	"foreshadow/sql/quote"
 )
 
 // Published is the result of Publish.
@@ -161,7 +162,7 @@ func (r *placement) place(ctx context.Context, c *pgx.Conn, group []move) (place
 }
 
 func changePublication(name, verb string, t *Table) string {
-	return fmt.Sprintf("ALTER PUBLICATION %s %s TABLE ONLY %s; ", quote(name), verb, quotedName(&t.Relation))
+	return fmt.Sprintf("ALTER PUBLICATION %s %s TABLE ONLY %s; ", quote.Ident(name), verb, quotedName(&t.Relation))
 }
 
 // move adds a table to one publication and drops it from the other in one transaction, so that no change is missed.
@@ -332,7 +333,8 @@ func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (i
 	}
 	err = read()
 	if errors.Is(err, pgx.ErrNoRows) {
-		if err := correct(fmt.Sprintf("CREATE PUBLICATION %s WITH (publish = '%s')", quote(name), publish)); err != nil {
+		if err := correct(fmt.Sprintf("CREATE PUBLICATION %s WITH (publish = '%s')", quote.Ident(name),
+			publish)); err != nil {
 			return nil, false, err
 		}
 		err = read()
@@ -345,7 +347,7 @@ func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (i
 			"without a replica identity; drop it, and the agent creates it table by table", name)
 	}
 	if comment != "" { // best effort: a migration may have locked the publication
-		_, _ = c.PgConn().Exec(ctx, "SET LOCAL lock_timeout = '50ms'; COMMENT ON PUBLICATION "+quote(name)+" IS "+
+		_, _ = c.PgConn().Exec(ctx, "SET LOCAL lock_timeout = '50ms'; COMMENT ON PUBLICATION "+quote.Ident(name)+" IS "+
 			comment).ReadAll()
 	}
 	if !right {
@@ -353,12 +355,12 @@ func setUpPublication(ctx context.Context, c *pgx.Conn, name, publish string) (i
 		if serverVersion(c.PgConn()) >= 18 {
 			options += ", publish_generated_columns = none" // catalog.sql omits them too
 		}
-		if err := correct("ALTER PUBLICATION " + quote(name) + " SET (" + options + ")"); err != nil {
+		if err := correct("ALTER PUBLICATION " + quote.Ident(name) + " SET (" + options + ")"); err != nil {
 			return nil, false, err
 		}
 	}
 	for _, schema := range schemas { // schemas may include tables without a replica identity
-		if err := correct("ALTER PUBLICATION " + quote(name) + " DROP TABLES IN SCHEMA " + quote(schema)); err != nil {
+		if err := correct("ALTER PUBLICATION " + quote.Ident(name) + " DROP TABLES IN SCHEMA " + quote.Ident(schema)); err != nil {
 			return nil, false, err
 		}
 	}

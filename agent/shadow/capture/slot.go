@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 )
 
 // SlotState describes the replication slot.
@@ -189,7 +190,7 @@ func (s *Source) CreateSlot(ctx context.Context) (*SlotSnapshot, error) {
 }
 
 func (s *Source) createSlot(ctx context.Context, c *pgconn.PgConn) (*SlotSnapshot, error) {
-	name := quote(s.o.Slot)
+	name := quote.Ident(s.o.Slot)
 	if err := pglogrepl.DropReplicationSlot(ctx, c, name, pglogrepl.DropReplicationSlotOptions{}); err != nil &&
 		!isUndefined(err) {
 		return nil, fmt.Errorf("drop slot %q: %w", s.o.Slot, explainInUse(err))
@@ -223,7 +224,7 @@ func (s *Source) setFailover(ctx context.Context, c *pgconn.PgConn, slot SlotSta
 	}
 	ctx, cancel := context.WithTimeout(ctx, alterTimeout)
 	defer cancel()
-	_, err := c.Exec(ctx, fmt.Sprintf("ALTER_REPLICATION_SLOT %s (FAILOVER %t)", quote(s.o.Slot),
+	_, err := c.Exec(ctx, fmt.Sprintf("ALTER_REPLICATION_SLOT %s (FAILOVER %t)", quote.Ident(s.o.Slot),
 		s.o.Failover)).ReadAll()
 	if err != nil {
 		return fmt.Errorf("alter slot %q: %w", s.o.Slot, explainInUse(err))

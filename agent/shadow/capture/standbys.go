@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 )
 
 type standbySlot struct {
@@ -107,7 +108,7 @@ func (i *inspection) staleSlots(standbys []standbySlot) {
 	for _, st := range standbys {
 		i.add(st.stale, Warning, fmt.Sprintf("the standby at %s has a replication slot %q that has not advanced since the "+
 			"last promotion, and retains WAL for it", st.address, i.s.o.Slot),
-			"SELECT pg_drop_replication_slot("+literal(i.s.o.Slot)+"); -- on that standby")
+			"SELECT pg_drop_replication_slot("+quote.Literal(i.s.o.Slot)+"); -- on that standby")
 	}
 }
 
@@ -129,5 +130,3 @@ func (i *inspection) failover(hasStandby, synchronized bool) {
 	i.add(lost && native && i.s.o.Failover, Warning, "this primary has a standby: capture continues after a failover "+
 		"only if the standby synchronizes the slot", i.platform.synchronize())
 }
-
-func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

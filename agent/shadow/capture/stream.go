@@ -16,6 +16,7 @@ import (
 	"foreshadow/agent/shadow/change"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 )
 
 // Event is a transaction or a part of one (Tx), or a position up to which there are no more transactions (Idle).
@@ -133,15 +134,15 @@ func (s *Source) start(ctx context.Context, c *pgconn.PgConn, query *pgx.Conn, a
 	if err := s.setFailover(ctx, c, slot); err != nil {
 		return slot, err
 	}
-	args := []string{"messages 'true'", fmt.Sprintf("publication_names '%s,%s'", quote(s.o.publications()[0]),
-		quote(s.o.publications()[1]))}
+	args := []string{"messages 'true'", fmt.Sprintf("publication_names '%s,%s'", quote.Ident(s.o.publications()[0]),
+		quote.Ident(s.o.publications()[1]))}
 	if plain {
 		args = append(args, "proto_version '1'")
 	} else {
 		args = append(args, "proto_version '2'", "streaming 'on'")
 	}
 	from := pglogrepl.LSN(uint64(at.Commit) - s.positions.offset.Load())
-	if err := pglogrepl.StartReplication(ctx, c, quote(s.o.Slot), from,
+	if err := pglogrepl.StartReplication(ctx, c, quote.Ident(s.o.Slot), from,
 		pglogrepl.StartReplicationOptions{PluginArgs: args}); err != nil {
 		return slot, fmt.Errorf("start replication from slot %q: %w", s.o.Slot, explainInUse(err))
 	}

@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
+
+	"foreshadow/sql/quote"
 )
 
 // Appender bulk-inserts rows into one table: set each column of a row, then call Next. Close it before its connection.
@@ -51,12 +53,12 @@ func (c *Conn) TempAppender(table string, types []string) (*Appender, error) {
 }
 
 func (c *Conn) appender(catalog, table string, types []string) (*Appender, error) {
-	w, err := c.writer("FROM "+catalog+Ident(table), types)
+	w, err := c.writer("FROM "+catalog+quote.Ident(table), types)
 	if err == nil {
 		err = c.inOrder()
 	}
 	if err == nil {
-		w.insert, err = c.prepare("INSERT INTO "+catalog+Ident(table)+" FROM "+w.feed.sql(), nil)
+		w.insert, err = c.prepare("INSERT INTO "+catalog+quote.Ident(table)+" FROM "+w.feed.sql(), nil)
 	}
 	if err != nil {
 		w.Close()

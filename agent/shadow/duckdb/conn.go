@@ -14,6 +14,7 @@ import (
 
 	duck "github.com/duckdb/duckdb-go-bindings"
 
+	"foreshadow/sql/quote"
 	"foreshadow/sql/result"
 )
 
@@ -52,7 +53,7 @@ func (c *Conn) SetTimeZone(zone string) error {
 	if c.zone == zone {
 		return nil
 	}
-	err := c.ExecAlone("SET TimeZone = " + Quote(zone))
+	err := c.ExecAlone("SET TimeZone = " + quote.Standard(zone))
 	if err == nil {
 		c.zone = zone
 	}
@@ -355,13 +356,13 @@ func Time(v any) time.Time { t, _ := v.(time.Time); return t }
 func (c *Conn) CreateTemp(t result.Table) error {
 	columns, marks := make([]string, len(t.Columns)), make([]string, len(t.Columns))
 	for i, col := range t.Columns {
-		columns[i], marks[i] = Ident(col.Name)+" "+col.Type, "$"+strconv.Itoa(i+1)
+		columns[i], marks[i] = quote.Ident(col.Name)+" "+col.Type, "$"+strconv.Itoa(i+1)
 	}
-	if err := c.ExecAlone("CREATE OR REPLACE TEMP TABLE " + Ident(t.Name) + " (" + strings.Join(columns, ", ") +
+	if err := c.ExecAlone("CREATE OR REPLACE TEMP TABLE " + quote.Ident(t.Name) + " (" + strings.Join(columns, ", ") +
 		")"); err != nil {
 		return err
 	}
-	insert := "INSERT INTO " + Ident(t.Name) + " VALUES (" + strings.Join(marks, ", ") + ")"
+	insert := "INSERT INTO " + quote.Ident(t.Name) + " VALUES (" + strings.Join(marks, ", ") + ")"
 	for _, row := range t.Rows {
 		if err := c.ExecAlone(insert, row...); err != nil {
 			return err
@@ -369,9 +370,3 @@ func (c *Conn) CreateTemp(t result.Table) error {
 	}
 	return nil
 }
-
-// Ident quotes an SQL identifier.
-func Ident(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
-
-// Quote quotes an SQL string literal.
-func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }

@@ -17,6 +17,8 @@ import (
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
+
+	"foreshadow/sql/quote"
 )
 
 // feed holds chunks of rows that statements read without copying, through the table function feedName. DuckDB's
@@ -57,7 +59,7 @@ func (f *feed) empty() {
 	f.used = 1
 }
 
-func (f *feed) sql() string { return feedName + "(" + Quote(f.name) + ")" }
+func (f *feed) sql() string { return feedName + "(" + quote.Standard(f.name) + ")" }
 
 func (f *feed) close() {
 	feeds.Delete(f.name)

@@ -6,6 +6,8 @@ import (
 	"unsafe"
 
 	duck "github.com/duckdb/duckdb-go-bindings"
+
+	"foreshadow/sql/quote"
 )
 
 // ReadParquet returns the table function call that reads Parquet files as one table. Hive partitioning is off, because
@@ -13,7 +15,7 @@ import (
 func ReadParquet(files ...string) string {
 	quoted := make([]string, len(files))
 	for i, f := range files {
-		quoted[i] = Quote(f)
+		quoted[i] = quote.Standard(f)
 	}
 	return "read_parquet([" + strings.Join(quoted, ", ") + "], hive_partitioning = false)"
 }
@@ -35,7 +37,7 @@ func (c *Conn) WriteParquet(query, file, options string) (rows int64, err error)
 	}
 	rows, _, err = One[int64](c, fmt.Sprintf("COPY (SELECT r.* EXCLUDE (%[1]s) FROM (SELECT *, piece_of_chunk() AS %[1]s "+
 		"FROM (%s\n)) r JOIN range(%d) p(n) ON xor(r.%[1]s, p.n) = 0) TO %[4]s (FORMAT parquet, %s)",
-		pieceColumn, query, pieces, Quote(file), options))
+		pieceColumn, query, pieces, quote.Standard(file), options))
 	return rows, err
 }
 

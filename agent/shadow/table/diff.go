@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -63,7 +63,7 @@ func sameKey(a, b *change.Relation) bool {
 func (s *side) list() string {
 	cols := []string{"true AS there"}
 	for i, name := range s.Names {
-		cols = append(cols, fmt.Sprintf("%s AS c%d", duckdb.Ident(types.Column(name)), i))
+		cols = append(cols, fmt.Sprintf("%s AS c%d", quote.Ident(types.Column(name)), i))
 	}
 	return "SELECT " + strings.Join(cols, ", ") + " FROM (" + s.SQL + ")"
 }
@@ -136,7 +136,7 @@ func joined(a, b *side, before, after, on string, key []int) string {
 		}
 		differs = append(differs, l+" IS DISTINCT FROM "+r)
 		names = append(names, fmt.Sprintf("CASE WHEN %s IS DISTINCT FROM %s THEN %s END", l, r,
-			duckdb.Quote(arrayItem(c.Name))))
+			quote.Standard(arrayItem(c.Name))))
 	}
 	both := "a.there AND b.there"
 	return fmt.Sprintf(`SELECT CASE WHEN a.there IS NULL THEN 'inserted'
@@ -170,7 +170,7 @@ func (s *side) json(prefix string, only []int) string {
 			sep = ""
 		}
 		col := fmt.Sprintf("%sc%d", prefix, i)
-		fmt.Fprintf(&b, " || %s || coalesce(%s, 'null')", duckdb.Quote(sep+string(cols[i].name)),
+		fmt.Fprintf(&b, " || %s || coalesce(%s, 'null')", quote.Standard(sep+string(cols[i].name)),
 			jsonText(col, s.Types[i], cols[i].form))
 	}
 	b.WriteString(" || '}'")

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/sql/quote"
 )
 
 // Large is the size in bytes from which a value is stored out of line. This bounds the memory of a 2,048-row chunk.
@@ -100,7 +100,7 @@ func reading(column, typ string) string {
 // stored inline are converted to their references.
 func compared(column, typ string) string {
 	// All values with the prefix sort between first and next.
-	first, next := duckdb.Quote(referencePrefix), duckdb.Quote(referencePrefix[:len(referencePrefix)-1]+"!")
+	first, next := quote.Standard(referencePrefix), quote.Standard(referencePrefix[:len(referencePrefix)-1]+"!")
 	sum := fmt.Sprintf("%s || sha256(%s) || printf('%%016x', %s(%[2]s))", first, column, sizeFunctions[typ])
 	if typ == "BLOB" {
 		first, next, sum = "encode("+first+")", "encode("+next+")", "encode("+sum+")"

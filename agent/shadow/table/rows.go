@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -103,7 +103,7 @@ func (t *Table) present(unread []string) (r Rows) {
 	for i, c := range t.Shape().Columns {
 		if !left[c.Name] {
 			r.Names, r.Types = append(r.Names, c.Name), append(r.Types, t.Current().Types[i])
-			cols = append(cols, fmt.Sprintf("c%d AS %s", i, duckdb.Ident(types.Column(c.Name))))
+			cols = append(cols, fmt.Sprintf("c%d AS %s", i, quote.Ident(types.Column(c.Name))))
 		}
 	}
 	r.SQL = "SELECT " + selected(cols) + " FROM " + t.Stored().View
@@ -141,7 +141,7 @@ func (t History) asOf(i int, at history.LSN, then bool) (Rows, error) {
 		if err != nil {
 			return r, err
 		}
-		cols[k] = c + " AS " + duckdb.Ident(types.Column(name))
+		cols[k] = c + " AS " + quote.Ident(types.Column(name))
 	}
 	r.SQL = fmt.Sprintf("SELECT %[1]s FROM (%[2]s) WHERE lo <= %[4]d AND (hi IS NULL OR hi > %[4]d) UNION ALL SELECT "+
 		"%[1]s FROM %[3]s WHERE lo <= %[4]d AND hi > %[4]d", selected(cols), t.uncompacted(g), t.historySource(g, at, at), uint64(at))
@@ -159,9 +159,9 @@ func (t *Table) historic(from, to *change.Relation, g, now *Generation, k int) (
 			c.Name, to.Name).
 			WithHint("Query the table itself, not a view of it.")
 	case j < 0 && c.Missing != nil && now.Types[k] == "BLOB":
-		return "from_hex(" + duckdb.Quote(strings.TrimPrefix(*c.Missing, `\x`)) + ")", nil
+		return "from_hex(" + quote.Standard(strings.TrimPrefix(*c.Missing, `\x`)) + ")", nil
 	case j < 0 && c.Missing != nil:
-		return "CAST(" + duckdb.Quote(beforeChrist(*c.Missing, now.Types[k])) + " AS " + now.Types[k] + ")", nil
+		return "CAST(" + quote.Standard(beforeChrist(*c.Missing, now.Types[k])) + " AS " + now.Types[k] + ")", nil
 	case j < 0:
 		return "NULL::" + now.Types[k], nil
 	case g.Types[j] == now.Types[k]:
@@ -224,7 +224,7 @@ func unite(sets []Rows, same bool) (string, error) {
 				return "", sqlerr.New(sqlerr.SnapshotTooOld, "the partitions or child tables had different columns at "+
 					"this AS OF time")
 			}
-			cols[i] = duckdb.Ident(types.Column(name))
+			cols[i] = quote.Ident(types.Column(name))
 			if slices.ContainsFunc(sets, func(o Rows) bool { return o.typeOf(name) != typ }) && typ != "VARCHAR" {
 				cols[i] = asText(cols[i], typ) + " AS " + cols[i]
 			}
@@ -268,8 +268,8 @@ func (t *Table) Summary(merged history.LSN) string {
 		old += " + (SELECT count(*) FROM " + t.Stored().Newer + ")"
 	}
 	return fmt.Sprintf("SELECT %s, %d::UINTEGER, %d::INTEGER, %s, (SELECT count(*) FROM %s), (SELECT count(*) FROM "+
-		"%s)%s, %d::UBIGINT, %s::VARCHAR", duckdb.Quote(QualifiedName(rel)), t.OID, t.Version,
-		duckdb.Quote(identityNames[rel.Identity]), t.Stored().View, t.Stored().Base, old, uint64(merged), t.remark())
+		"%s)%s, %d::UBIGINT, %s::VARCHAR", quote.Standard(QualifiedName(rel)), t.OID, t.Version,
+		quote.Standard(identityNames[rel.Identity]), t.Stored().View, t.Stored().Base, old, uint64(merged), t.remark())
 }
 
 var identityNames = map[change.Identity]string{change.IdentityDefault: "default", change.IdentityFull: "full",
@@ -296,5 +296,5 @@ func (t *Table) remark() string {
 	if notes == nil {
 		return "NULL"
 	}
-	return duckdb.Quote(strings.Join(notes, "; "))
+	return quote.Standard(strings.Join(notes, "; "))
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"foreshadow/agent/shadow/change"
-	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/sql/history"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -49,7 +49,7 @@ func (t History) versions(p history.Ref) (Rows, error) {
 		if slices.Contains(t.Large, name) && ValueFunctions[r.Types[k]] != "" {
 			value = reading(value, r.Types[k])
 		}
-		cols += fmt.Sprintf("%s AS %s, ", value, duckdb.Ident(types.Column(name)))
+		cols += fmt.Sprintf("%s AS %s, ", value, quote.Ident(types.Column(name)))
 	}
 	begin := fmt.Sprintf("greatest(v.lo, %d)", uint64(t.Since))
 	r.SQL = fmt.Sprintf("WITH m AS (%s) SELECT %scoalesce(%s, f.at) AS valid_from, coalesce(%s, u.at) AS valid_to, "+

@@ -9,10 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/quote"
 )
 
 // Limits on fetching and showing differing rows.
@@ -128,7 +127,7 @@ func fetchPrimary(ctx context.Context, l *capture.TableSnapshot, j *job, shown [
 		items = append(items, hashSQL(c, "0", l.Encoding))
 	}
 	for _, i := range shown {
-		c := pgx.Identifier{columns[i]}.Sanitize()
+		c := quote.Ident(columns[i])
 		items = append(items, fmt.Sprintf("CASE WHEN %s IS DISTINCT FROM NULL THEN left(concat(%[1]s), %d) END", c,
 			maxText+1))
 	}

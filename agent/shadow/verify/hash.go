@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math/bits"
 
-	"github.com/jackc/pgx/v5"
+	"foreshadow/sql/quote"
 )
 
 // A row's hash is chained over its columns. Each column's text, prefixed with a NULL flag, is hashed with the previous
@@ -16,7 +16,7 @@ import (
 // hashSQL returns the SQL for the hash of a column's value. It avoids IS NULL, which is true for a composite value
 // whose fields are all NULL.
 func hashSQL(column, seed, encoding string) string {
-	text := fmt.Sprintf("concat(%s IS NOT DISTINCT FROM NULL, %[1]s)", pgx.Identifier{column}.Sanitize())
+	text := fmt.Sprintf("concat(%s IS NOT DISTINCT FROM NULL, %[1]s)", quote.Ident(column))
 	switch encoding {
 	case "UTF8":
 	// the shadow stores invalid UTF-8 as a backslash and three octal digits; compare all non-ASCII bytes like that

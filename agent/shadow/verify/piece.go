@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/jackc/pgx/v5"
-
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/agent/shadow/change"
+	"foreshadow/sql/quote"
 )
 
 //go:embed pieces.sql
@@ -41,7 +40,7 @@ func (p piece) onPrimary(t *capture.Table) string {
 	if p.column < 0 {
 		return where
 	}
-	return where + p.condition(" AND ", pgx.Identifier{t.Relation.Columns[p.column].Name}.Sanitize())
+	return where + p.condition(" AND ", quote.Ident(t.Relation.Columns[p.column].Name))
 }
 
 // nextPiece returns the next piece to compare: the whole table, unless it is large and has an indexed integer column.
@@ -62,7 +61,7 @@ func (v *Verifier) nextPiece(ctx context.Context, l *capture.TableSnapshot, j *j
 	if p.column < 0 {
 		return whole, nil
 	}
-	name := pgx.Identifier{column}.Sanitize()
+	name := quote.Ident(column)
 	sql := fmt.Sprintf("SELECT %s FROM ONLY %s%s ORDER BY 1 OFFSET %d LIMIT 1", name, j.table.SQLName(),
 		p.onPrimary(&j.table), v.o.Piece)
 	err := l.Rows(ctx, sql, func(r [][]byte) error {

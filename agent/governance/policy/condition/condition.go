@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/forecast"
 	"foreshadow/sql/ast"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -117,31 +118,29 @@ func (c Condition) String() string {
 	var what string
 	switch c.Kind {
 	case kindLimit:
-		what = "LIMIT " + quote(c.Value)
+		what = "LIMIT " + quote.Standard(c.Value)
 		if c.Object != "" {
-			what += " OF " + quote(c.Object)
+			what += " OF " + quote.Standard(c.Object)
 		}
 		what += " REACHED"
 	case kindVolume:
-		what = "VOLUME (" + quote(c.Object)
+		what = "VOLUME (" + quote.Standard(c.Object)
 		if c.Measure != "" {
-			what += ", " + quote(c.Measure)
+			what += ", " + quote.Standard(c.Measure)
 		}
-		what += ") > " + quote(c.Value)
+		what += ") > " + quote.Standard(c.Value)
 	case kindLoad:
-		what = "LOAD " + quote(c.Measure) + " > " + quote(c.Value)
+		what = "LOAD " + quote.Standard(c.Measure) + " > " + quote.Standard(c.Value)
 	case kindRisk:
-		what = "RISK " + quote(c.Object) + " IS " + c.Value
+		what = "RISK " + quote.Standard(c.Object) + " IS " + c.Value
 	case kindPlanChanges:
-		what = "PLAN_CHANGES IN " + quote(c.Object)
+		what = "PLAN_CHANGES IN " + quote.Standard(c.Object)
 		if c.Value != "" {
-			what += " > " + quote(c.Value)
+			what += " > " + quote.Standard(c.Value)
 		}
 	}
-	return what + " WITHIN " + quote(c.within())
+	return what + " WITHIN " + quote.Standard(c.within())
 }
-
-func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 // within formats the horizon, such as "30 days".
 func (c Condition) within() string {

@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/postgres"
 	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
+	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -171,7 +172,7 @@ func (w *attempt) compare(ctx context.Context, conn *pgx.Conn) (err error) {
 
 func otherPrimary(successor string) error {
 	return sqlerr.New(sqlerr.ObjectNotInState, "the primary is not the one for which the switch was approved").
-		WithHint("Ask for it again: SWITCH OVER TO %s.", pgx.Identifier{successor}.Sanitize())
+		WithHint("Ask for it again: SWITCH OVER TO %s.", quote.Ident(successor))
 }
 
 // ready waits for transient conditions to clear, such as an open transaction or a pending check. Clients are not

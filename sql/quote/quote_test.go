@@ -1,0 +1,23 @@
+package quote
+
+import "testing"
+
+func TestQuoting(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ got, want string }{
+		{Ident("a\"b.c"), `"a""b.c"`},
+		{Qualified("a.b", `"`), `"a.b".""""`},
+		{IdentIfNeeded("order_2"), `order_2`},
+		{IdentIfNeeded("Order"), `"Order"`},
+		{IdentIfNeeded("2a"), `"2a"`},
+		{IdentIfNeeded("a\n"), "\"a\n\""},
+		{IdentIfNeeded(""), `""`},
+		{Literal("it's"), `'it''s'`},
+		{Literal(`\'`), `E'\\'''`},
+		{Standard(`\'`), `'\'''`},
+	} {
+		if c.got != c.want {
+			t.Errorf("got %s, want %s", c.got, c.want)
+		}
+	}
+}
