@@ -18,6 +18,7 @@ import (
 	"foreshadow/agent/config"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/durable"
 )
 
 // devPolicyInterval lets a policy fire within half a minute rather than three days.
@@ -66,7 +67,7 @@ func (c devCommand) Run(ctx context.Context, t terminal) (err error) {
 		return err
 	}
 	if c.Source != "" {
-		if err := os.WriteFile(filepath.Join(dir, slotFile), []byte(settings.Source.Slot+"\n"), 0o600); err != nil {
+		if err := durable.WriteFile(filepath.Join(dir, slotFile), []byte(settings.Source.Slot+"\n"), 0o600); err != nil {
 			return err
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/forecast/csvfile"
 )
 
@@ -82,16 +82,15 @@ func (c forecastCommand) Run(ctx context.Context, t terminal) error {
 	if c.Output == "" {
 		return Forecast(ctx, opt, in, t.out)
 	}
-	out, err := os.CreateTemp(filepath.Dir(c.Output), ".forecast-*")
-	if err != nil {
+	var failed error
+	err = durable.Replace(c.Output, 0o600, func(out *os.File) error {
+		failed = Forecast(ctx, opt, in, out)
+		return errors.Join(failed, out.Chmod(0o644))
+	})
+	if err != nil && failed == nil {
 		return fmt.Errorf("write output: %w", err)
 	}
-	defer os.Remove(out.Name())
-	err = errors.Join(Forecast(ctx, opt, in, out), out.Chmod(0o644), out.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(out.Name(), c.Output)
+	return err
 }
 
 type backtestCommand struct {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"foreshadow/agent/config"
+	"foreshadow/cluster/durable"
 	"foreshadow/deploy"
 )
 
@@ -143,21 +144,15 @@ func (f *files) own(name string) error {
 
 // replace writes a file atomically and keeps its owner and mode. A new file is readable only by the agent.
 func (f *files) replace(name, text string) error {
-	tmp, err := os.CreateTemp(filepath.Dir(name), ".setup-*")
-	if err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	defer os.Remove(tmp.Name())
-	_, err = tmp.WriteString(text)
-	if old, missing := os.Stat(name); missing == nil {
+	err := durable.Replace(name, 0o600, func(tmp *os.File) error {
+		_, err := tmp.WriteString(text)
+		old, missing := os.Stat(name)
+		if missing != nil {
+			return errors.Join(err, f.own(tmp.Name()))
+		}
 		owner := old.Sys().(*syscall.Stat_t)
-		err = errors.Join(err, tmp.Chown(int(owner.Uid), int(owner.Gid)), tmp.Chmod(old.Mode().Perm()))
-	} else {
-		err = errors.Join(err, f.own(tmp.Name()))
-	}
-	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err == nil {
-		err = os.Rename(tmp.Name(), name)
-	}
+		return errors.Join(err, tmp.Chown(int(owner.Uid), int(owner.Gid)), tmp.Chmod(old.Mode().Perm()))
+	})
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/durable"
 )
 
 // baseOptions returns the server options of the generation's base. The base is a copy of the data directory, taken
@@ -123,39 +123,20 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 		if err != nil {
 			return err
 		}
-		b, err := os.ReadFile(g.updatedFile(i))
-		if err != nil {
-			return err
-		}
 		saved := savedDatabase{Dump: dump[0]}
-		if err := json.Unmarshal(b, &saved.Database); err != nil {
+		if err := durable.ReadJSON(g.updatedFile(i), &saved.Database); err != nil {
 			return err
 		}
-		if b, err = json.Marshal(saved); err != nil {
-			return err
-		}
-		return writeFile(wanted, b)
+		return durable.WriteJSON(wanted, saved)
 	})
 }
 
 // saveProperties saves the database's properties for a later dumpBase.
 func (g *generation) saveProperties(i int, db database) error {
-	b, err := json.Marshal(db)
-	if err != nil {
-		return err
-	}
-	return writeFile(g.updatedFile(i), b)
+	return durable.WriteJSON(g.updatedFile(i), db)
 }
 
 func (g *generation) updatedFile(i int) string { return g.file(fmt.Sprintf("%d.updated.json", i)) }
-
-// writeFile writes a file atomically.
-func writeFile(path string, b []byte) error {
-	if err := os.WriteFile(path+".new", b, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
-}
 
 // query returns the first column of the query's result.
 func query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...[]byte) (all []string, err error) {

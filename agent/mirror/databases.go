@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +11,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/cluster/durable"
 )
 
 // When the agent follows several databases, it mirrors those that currently exist on the primary. A dropped database
@@ -171,11 +172,7 @@ func (g *generation) saveDatabases(src *source, dumps []string) error {
 		if d := src.databases[i].dropped; d != nil {
 			saved.Dump, saved.OtherForm = d.dump, d.oidsKept != g.info.OIDsKept
 		}
-		b, err := json.Marshal(saved)
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(g.databaseFile(i), b, 0o600); err != nil {
+		if err := durable.WriteJSON(g.databaseFile(i), saved); err != nil {
 			return err
 		}
 	}
@@ -201,11 +198,8 @@ func (g *generation) droppedDatabases(ctx context.Context, o Options) (all []dat
 				return nil, err
 			}
 		}
-		b, err := os.ReadFile(g.databaseFile(i))
 		var saved savedDatabase
-		if err == nil {
-			err = json.Unmarshal(b, &saved)
-		}
+		err := durable.ReadJSON(g.databaseFile(i), &saved)
 		if errors.Is(err, os.ErrNotExist) { // the generation is from an older release
 			continue
 		}

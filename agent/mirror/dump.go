@@ -17,6 +17,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/agent/postgres/yield"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
 )
 
@@ -107,7 +108,7 @@ func (g *generation) describe(o Options, src *source) {
 // writeInstanceFiles writes the SQL files for predictive instances: the roles, and two sections per database. If the
 // base matches the primary exactly, the sections are written on demand instead.
 func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *generation, src *source) error {
-	if err := os.WriteFile(g.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
+	if err := durable.WriteFile(g.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
 		return err
 	}
 	for i, db := range src.databases {
@@ -136,7 +137,7 @@ func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *gen
 
 func (g *generation) writeSections(i int, all []string) error {
 	for k, sql := range all {
-		if err := os.WriteFile(g.instanceFile(i, sections[k]), []byte(sql), 0o600); err != nil {
+		if err := durable.WriteFile(g.instanceFile(i, sections[k]), []byte(sql), 0o600); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
+
+	"foreshadow/cluster/durable"
 )
 
 const (
@@ -238,11 +240,7 @@ func (m *Mirror) shutdown() {
 const currentFile = "current"
 
 func (m *Mirror) setCurrentFile(g *generation) error {
-	path := filepath.Join(m.opts.Dir, currentFile)
-	if err := os.WriteFile(path+".new", []byte(filepath.Base(g.dir)+"\n"), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return durable.WriteFile(filepath.Join(m.opts.Dir, currentFile), []byte(filepath.Base(g.dir)+"\n"), 0o644)
 }
 
 // reopen starts the last run's generation, which works without the primary, and removes all other generations.

@@ -19,6 +19,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/durable"
 )
 
 // adminRole is the catalog server's superuser. No client can connect as this role.
@@ -228,7 +229,7 @@ func (g *generation) save() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(g.file("info.json"), append(b, '\n'), 0o600)
+	return durable.WriteFile(g.file("info.json"), append(b, '\n'), 0o600)
 }
 
 // restrictFiles makes the generation's files private, which earlier versions did not do. The server's OS user only needs the
@@ -248,12 +249,9 @@ func (g *generation) restrictFiles() error {
 // if its server, which runs without fsync, was running when the host went down.
 func openGeneration(ctx context.Context, o Options, dir string) (*generation, error) {
 	g := &generation{dir: dir}
-	b, err := os.ReadFile(g.file("info.json"))
+	err := durable.ReadJSON(g.file("info.json"), &g.info)
 	if err != nil {
 		return nil, err
-	}
-	if err := json.Unmarshal(b, &g.info); err != nil {
-		return nil, fmt.Errorf("read %s: %w", g.file("info.json"), err)
 	}
 	if o.fixed && !slices.Equal(g.info.Databases, o.Databases) {
 		return nil, fmt.Errorf("it was built for the databases %q", g.info.Databases)

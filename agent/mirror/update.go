@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -15,6 +14,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/quote"
 )
 
@@ -180,7 +180,7 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 		g.info.Roles = append(g.info.Roles, r.name)
 	}
 	slices.Sort(g.info.Roles)
-	if err := os.WriteFile(g.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
+	if err := durable.WriteFile(g.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
 		return err
 	}
 	for i, db := range src.databases {
@@ -295,17 +295,10 @@ func (g *generation) takeBase(ctx context.Context, o Options, old *generation, u
 }
 
 func (g *generation) saveFingerprints(all []fingerprint) error {
-	b, err := json.Marshal(all)
-	if err != nil {
-		return err
-	}
-	return writeFile(g.file("fingerprints.json"), b)
+	return durable.WriteJSON(g.file("fingerprints.json"), all)
 }
 
 func (g *generation) loadFingerprints() (all []fingerprint, err error) {
-	b, err := os.ReadFile(g.file("fingerprints.json"))
-	if err == nil {
-		err = json.Unmarshal(b, &all)
-	}
+	err = durable.ReadJSON(g.file("fingerprints.json"), &all)
 	return all, err
 }

@@ -90,8 +90,8 @@ func New(o Options) (*Orchestrator, error) {
 		}
 	}
 	orch := &Orchestrator{opts: o, operations: operations{now: o.Now, log: o.Log}, closed: make(chan struct{}),
-		records: records{dir: filepath.Join(o.Dir, "records")}, instances: map[string]*instance{},
-		backtests: records{dir: filepath.Join(o.Dir, "backtests")}, results: map[string]*BacktestResult{}}
+		records: recordsIn(filepath.Join(o.Dir, "records")), instances: map[string]*instance{},
+		backtests: recordsIn(filepath.Join(o.Dir, "backtests")), results: map[string]*BacktestResult{}}
 	orch.cluster.opts = &orch.opts
 	if err := errors.Join(orch.recover(), orch.loadBacktests()); err != nil {
 		return nil, fmt.Errorf("recover predictive instances: %w", err)

@@ -3,16 +3,15 @@ package orchestrator
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
 	"foreshadow/agent/orchestrator/local"
+	"foreshadow/cluster/durable"
 )
 
 type record struct {
@@ -35,74 +34,32 @@ type record struct {
 
 // records stores each record as one file in a directory and replaces it atomically.
 type records struct {
-	dir string
-	mu  sync.Mutex // held from a change until it is saved, to keep writes in order
+	durable.Records[record]
+	mu sync.Mutex // held from a change until it is saved, to keep writes in order
 }
 
-func (d *records) path(name string) string { return filepath.Join(d.dir, name+".json") }
+func recordsIn(dir string) records { return records{Records: durable.Records[record]{Dir: dir}} }
 
-// save writes the changed record durably: temporary file, fsync, rename, fsync of the directory.
+// save writes the changed record durably.
 func (d *records) save(change func() record) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := change()
-	raw, err := json.MarshalIndent(r, "", " ")
-	if err != nil {
-		return err
-	}
-	path := d.path(r.Config.Name)
-	f, err := os.OpenFile(path+".tmp", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(raw)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := durable.WriteIndentedJSON(d.Path(r.Config.Name), r); err != nil {
 		return fmt.Errorf("write record of instance %q: %w", r.Config.Name, err)
 	}
-	if err := os.Rename(path+".tmp", path); err != nil {
-		return err
-	}
-	return d.sync()
+	return nil
 }
 
-func (d *records) remove(name string) error {
-	if err := os.Remove(d.path(name)); err != nil && !os.IsNotExist(err) {
-		return err
-	}
-	return d.sync()
-}
-
-func (d *records) sync() error {
-	f, err := os.Open(d.dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
+func (d *records) remove(name string) error { return durable.Remove(d.Path(name)) }
 
 func (d *records) load() (map[string]record, error) {
-	entries, err := os.ReadDir(d.dir)
-	if err != nil {
-		return nil, err
-	}
+	list, err := d.Load()
 	all := map[string]record{}
-	for _, e := range entries {
-		name, ok := strings.CutSuffix(e.Name(), ".json")
-		if !ok {
-			_ = os.Remove(filepath.Join(d.dir, e.Name())) // an incomplete write
-			continue
-		}
-		raw, err := os.ReadFile(d.path(name))
-		if err != nil {
-			return nil, err
-		}
-		var r record
-		if err := json.Unmarshal(raw, &r); err != nil {
-			return nil, fmt.Errorf("read record of instance %q: %w", name, err)
-		}
-		all[name] = r
+	for _, r := range list {
+		all[r.Config.Name] = r
 	}
-	return all, nil
+	return all, err
 }
 
 // recover loads the records of ready and failed instances. It removes incomplete instances and data directories without

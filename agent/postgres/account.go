@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/user"
@@ -8,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"foreshadow/cluster/durable"
 )
 
 // account is the OS user that runs the server. It differs from the agent's user only for root, which PostgreSQL
@@ -70,6 +73,14 @@ func (a *account) environ() []string {
 		env = append(env, "HOME="+a.home, "USER="+a.name, "LOGNAME="+a.name)
 	}
 	return env
+}
+
+// writeFile durably replaces a file that only the account may read.
+func (a *account) writeFile(path string, content []byte) error {
+	return durable.Replace(path, 0o600, func(f *os.File) error {
+		_, err := f.Write(content)
+		return errors.Join(err, f.Chown(a.uid, a.gid))
+	})
 }
 
 func (a *account) chown(root string) error {

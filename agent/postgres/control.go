@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -73,7 +72,7 @@ func (c *Control) Start(ctx context.Context) error {
 		return nil
 	}
 	said := filepath.Join(c.dir, logFile)
-	if err := c.write(said, nil); err != nil { // keep only this start's output
+	if err := c.WriteFile(logFile, nil); err != nil { // keep only this start's output
 		return err
 	}
 	err := c.StartAgain(ctx, said)
@@ -204,13 +203,9 @@ func (c *Control) MakeDir(dir string) error {
 	return os.Lchown(dir, c.account.uid, c.account.gid) // never follow a link that the server's user could have planted
 }
 
-// WriteFile atomically replaces a file that only the server may read. Relative names are in the data directory.
+// WriteFile durably replaces a file that only the server may read. Relative names are in the data directory.
 func (c *Control) WriteFile(name string, content []byte) error {
-	path := c.path(name)
-	if err := c.write(path+".new", content); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return c.account.writeFile(c.path(name), content)
 }
 
 // ReadFile reads a file, named as for WriteFile. It does not follow a symbolic link, which the server's OS user could
@@ -229,19 +224,6 @@ func (c *Control) path(name string) string {
 		return name
 	}
 	return filepath.Join(c.dir, name)
-}
-
-// write removes and recreates a file, because the server's OS user owns the directory and could plant a link for root.
-func (c *Control) write(path string, content []byte) error {
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	return errors.Join(err, f.Chown(c.account.uid, c.account.gid), f.Sync(), f.Close())
 }
 
 // MayRead reports whether the server's OS user can read a file.

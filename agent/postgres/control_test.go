@@ -5,13 +5,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"foreshadow/cluster/durable"
 )
 
 // TestWriteFile holds that a link in a server's folder, which its OS user can make, leads no write of ours elsewhere.
 func TestWriteFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	other, link := filepath.Join(dir, "other"), filepath.Join(dir, "settings.new")
+	other, link := filepath.Join(dir, "other"), durable.TemporaryName(filepath.Join(dir, "settings"))
 	if err := os.WriteFile(other, []byte("precious"), 0o600); err != nil {
 		t.Fatal(err)
 	}

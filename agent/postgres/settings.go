@@ -90,14 +90,7 @@ func (s *Server) includeSettings() error {
 }
 
 func (s *Server) writeFile(name, content string) error {
-	path := filepath.Join(s.opts.Dir, name)
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		return err
-	}
-	if s.account.otherUser {
-		return os.Lchown(path, s.account.uid, s.account.gid)
-	}
-	return nil
+	return s.account.writeFile(filepath.Join(s.opts.Dir, name), []byte(content))
 }
 
 func randomName() string {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/forecast"
 	"foreshadow/forecast/csvfile"
 	"foreshadow/sql/sqlerr"
@@ -127,21 +128,18 @@ func QueueSamples(inbox string, now time.Time, read func(use func([]forecast.Sam
 
 // queue writes a file into the inbox atomically.
 func queue(inbox string, now time.Time, ending string, write func(*csv.Writer) error) error {
-	f, err := os.CreateTemp(inbox, ".import-*")
-	if err != nil {
+	name := strings.ReplaceAll(now.UTC().Format("20060102T150405.000000000"), ".", "") + ending
+	var invalid error
+	err := durable.Replace(filepath.Join(inbox, name), 0o600, func(f *os.File) error {
+		w := csv.NewWriter(f)
+		if invalid = write(w); invalid != nil {
+			return invalid
+		}
+		w.Flush()
+		return errors.Join(w.Error(), f.Chmod(0o644)) // the agent may run as another user; the directory is private
+	})
+	if err != nil && invalid == nil {
 		return fmt.Errorf("queue import: %w", err)
 	}
-	defer os.Remove(f.Name()) // no effect after the rename
-	w := csv.NewWriter(f)
-	err = write(w)
-	w.Flush()
-	// The agent may run as another OS user. The directory's mode restricts access.
-	if put := errors.Join(w.Error(), f.Chmod(0o644), f.Close()); put != nil {
-		err = errors.Join(err, fmt.Errorf("queue import: %w", put))
-	}
-	if err != nil {
-		return err
-	}
-	name := strings.ReplaceAll(now.UTC().Format("20060102T150405.000000000"), ".", "") + ending
-	return os.Rename(f.Name(), filepath.Join(inbox, name))
+	return err
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 )
 
@@ -77,7 +78,8 @@ func (s *Store) Put(p *state.Page) error {
 	return s.write(n)
 }
 
-// write atomically writes a waiting page to its file. The caller holds s.mu.
+// write atomically writes a waiting page to its file. It leaves fsync to Sync, so that applying a command does not wait
+// for the disk. The caller holds s.mu.
 func (s *Store) write(n uint64) error {
 	part := s.path(n) + ".part"
 	err := os.WriteFile(part, s.waiting[n], 0o600)
@@ -108,29 +110,16 @@ func (s *Store) Sync() error {
 	if len(loose) == 0 {
 		return nil
 	}
+	var err error
 	for _, n := range loose {
-		if err := syncFile(s.path(n)); err != nil {
-			return err
-		}
+		err = errors.Join(err, durable.Sync(s.path(n)))
 	}
-	if err := syncFile(s.dir); err != nil {
-		return err
+	if err = errors.Join(err, durable.Sync(s.dir)); err != nil {
+		return fmt.Errorf("sync the archive: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unsynced = s.unsynced[len(loose):]
-	return nil
-}
-
-func syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("sync the archive: %w", err)
-	}
-	defer f.Close()
-	if err := f.Sync(); err != nil {
-		return fmt.Errorf("sync the archive: %w", err)
-	}
 	return nil
 }
 

@@ -59,9 +59,11 @@ func Rename(from, to string) error {
 	return Sync(filepath.Dir(to))
 }
 
-// Remove removes a file, if it exists, and syncs its directory.
+// Remove removes a file and syncs its directory. It does nothing if the file does not exist.
 func Remove(path string) error {
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	return Sync(filepath.Dir(path))

@@ -53,13 +53,13 @@ func TestFailedReplaceKeepsOldFile(t *testing.T) {
 }
 
 func TestRecords(t *testing.T) {
-	d := Records[int]{Dir: filepath.Join(t.TempDir(), "records"), Ignore: []string{"index.json"}}
+	d := Records[int]{Dir: filepath.Join(t.TempDir(), "records"), Numbered: true}
 	if all, err := d.Load(); err != nil || len(all) != 0 {
 		t.Fatalf("new directory: %v, %v", all, err)
 	}
-	other, incomplete := filepath.Join(d.Dir, "other"), TemporaryName(d.Path("e"))
-	must(t, WriteJSON(d.Path("c"), 3), WriteJSON(d.Path("a"), 1), WriteJSON(d.Path("b"), "no number"),
-		WriteJSON(d.Path("d"), 4), Remove(d.Path("d")), Remove(d.Path("d")),
+	other, incomplete := filepath.Join(d.Dir, "other"), TemporaryName(d.Path("5"))
+	must(t, WriteJSON(d.Path("3"), 3), WriteJSON(d.Path("1"), 1), WriteJSON(d.Path("2"), "no number"),
+		WriteJSON(d.Path("4"), 4), Remove(d.Path("4")), Remove(d.Path("4")),
 		WriteJSON(d.Path("index"), 5), WriteJSON(other, 6), os.WriteFile(incomplete, nil, 0o600))
 	if _, err := d.Load(); err == nil {
 		t.Error("an unreadable record was skipped silently")

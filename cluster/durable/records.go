@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -42,8 +42,8 @@ func ReadJSON(path string, value any) error {
 // Records is a directory that holds each record in a file NAME.json.
 type Records[T any] struct {
 	Dir string
-	// Ignore lists the names of JSON files that are not records.
-	Ignore []string
+	// Numbered restricts the records to files whose NAME is an integer.
+	Numbered bool
 	// Unreadable, if set, receives the error for each unreadable record, and Load skips the record instead of failing.
 	Unreadable func(error)
 }
@@ -67,7 +67,7 @@ func (d Records[T]) Load() ([]T, error) {
 		if !isJSON && incomplete(name) {
 			_ = os.Remove(filepath.Join(d.Dir, name))
 		}
-		if !isJSON || slices.Contains(d.Ignore, e.Name()) {
+		if _, err := strconv.ParseInt(name, 10, 64); !isJSON || d.Numbered && err != nil {
 			continue
 		}
 		var record T

@@ -14,6 +14,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"foreshadow/cluster/durable"
 )
 
 // CA signs the agents' certificates for `foreshadow init` and tests. Production can use any CA that issues certificates
@@ -104,7 +106,8 @@ func writePEM(dir string, files []pemFile) error {
 		return fmt.Errorf("create the certificate directory: %w", err)
 	}
 	for _, f := range files {
-		if err := os.WriteFile(f.path, pem.EncodeToMemory(&pem.Block{Type: f.kind, Bytes: f.der}), 0o600); err != nil {
+		text := pem.EncodeToMemory(&pem.Block{Type: f.kind, Bytes: f.der})
+		if err := durable.WriteFile(f.path, text, 0o600); err != nil {
 			return fmt.Errorf("write a certificate: %w", err)
 		}
 	}

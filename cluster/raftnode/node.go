@@ -19,6 +19,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"foreshadow/cluster/durable"
 )
 
 // Peer is one agent of the group. Addr is host:port, and is resolved at each dial.
@@ -286,22 +288,10 @@ func ownerOf(dir string) (id string, err error) {
 
 // writeOwner writes the ID file atomically and durably.
 func writeOwner(dir, id string) error {
-	path := filepath.Join(dir, idFile)
-	if err := os.Remove(path + ".new"); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	err := writeNew(path+".new", []byte(id+"\n"))
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	if err != nil {
+	if err := durable.WriteFile(filepath.Join(dir, idFile), []byte(id+"\n"), 0o600); err != nil {
 		return fmt.Errorf("write the agent's id: %w", err)
 	}
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return nil
 }
 
 // Close transfers leadership, waiting at most 3 seconds, and stops the node. It may be called more than once.

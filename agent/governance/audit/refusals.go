@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 )
 
@@ -110,7 +110,7 @@ func (r *Refusals) write(x Refusal) error {
 		for _, x := range append(r.all[:len(r.all):len(r.all)], x) {
 			text = append(append(text, post.Line(x)...), '\n')
 		}
-		err := evidence.Write(r.file, text)
+		err := durable.WriteFile(r.file, text, 0o600)
 		r.torn = err != nil
 		return err
 	}

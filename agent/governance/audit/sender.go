@@ -2,20 +2,18 @@ package audit
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
 
-	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
 )
 
@@ -43,14 +41,7 @@ type sender struct {
 
 func (s *sender) read() error {
 	s.sent = map[string]uint64{}
-	text, err := os.ReadFile(s.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &s.sent)
-	}
-	if err != nil {
+	if err := durable.ReadJSON(s.file, &s.sent); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read the audit trail offsets: %w", err)
 	}
 	return nil
@@ -123,11 +114,7 @@ func (s *sender) saveOffset(l source, seq uint64) error {
 	s.sent[l.place()] = seq
 	now := maps.Clone(s.sent)
 	s.mu.Unlock()
-	text, err := json.Marshal(now)
-	if err == nil {
-		err = evidence.Write(s.file, text)
-	}
-	if err != nil {
+	if err := durable.WriteJSON(s.file, now); err != nil {
 		return fmt.Errorf("write the audit trail offsets: %w", err)
 	}
 	return nil

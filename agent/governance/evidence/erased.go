@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"foreshadow/cluster/durable"
 )
 
 // ErasedFile lists the table directories from which rows were erased after the export. It is unsigned, so the person
@@ -40,7 +42,7 @@ func RecordErased(dir, folder string) error {
 	if err != nil {
 		return err
 	}
-	return Write(filepath.Join(dir, ErasedFile), text)
+	return durable.WriteFile(filepath.Join(dir, ErasedFile), text, 0o600)
 }
 
 func (e *export) readErased() error {

@@ -3,9 +3,9 @@ package evidence
 import (
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 	verifier "foreshadow/deploy/evidence"
 )
@@ -21,10 +21,10 @@ func Seal(
 ) (string, error) {
 	text, err := Canonical(requests)
 	if err == nil {
-		err = Write(filepath.Join(dir, RequestsFile), text)
+		err = durable.WriteFile(filepath.Join(dir, RequestsFile), text, 0o600)
 	}
 	if err == nil {
-		err = Write(filepath.Join(dir, VerifierFile), verifier.Verifier)
+		err = durable.WriteFile(filepath.Join(dir, VerifierFile), verifier.Verifier, 0o600)
 	}
 	if err != nil {
 		return "", fmt.Errorf("write the requests of an export: %w", err)
@@ -49,7 +49,7 @@ func Seal(
 		return "", err
 	}
 	for name, text := range map[string][]byte{ManifestFile: text, ProofsFile: inLog, CheckpointFile: checkpoint} {
-		if err := Write(filepath.Join(dir, name), text); err != nil {
+		if err := durable.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
 			return "", fmt.Errorf("write %s: %w", name, err)
 		}
 	}
@@ -71,14 +71,4 @@ func describeAll(dir string) (files []File, err error) {
 	})
 	Sort(files)
 	return files, err
-}
-
-// SyncDir makes a directory's entries durable.
-func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 	"golang.org/x/mod/sumdb/tlog"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 )
 
@@ -92,27 +93,7 @@ func newKey(file, name string) ([]byte, error) {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return nil, err
 	}
-	return text, Write(file, text)
-}
-
-// Write writes a file atomically and durably.
-func Write(file string, text []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(file), ".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(text)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), file); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(file))
+	return text, durable.WriteFile(file, text, 0o600)
 }
 
 // origin returns a checkpoint's first line, which identifies the log.

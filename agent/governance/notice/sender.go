@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/notice/post"
+	"foreshadow/cluster/durable"
 )
 
 const (
@@ -77,7 +77,7 @@ func (s *Sender) sendTest(o Options) error {
 	}
 	s.Send(Notice{Topic: "notices", Object: o.Agent, Subject: "notices of agent " + o.Agent + " arrive here",
 		Text: "This test notice is sent when a receiver is configured or changed.", Statement: "SELECT * FROM foreshadow.notices"})
-	return evidence.Write(file, []byte(now))
+	return durable.WriteFile(file, []byte(now), 0o600)
 }
 
 // revive retries recent dead notices, and gives up on those whose receiver is no longer configured.

@@ -1,17 +1,15 @@
 package notice
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
-	"foreshadow/agent/governance/evidence"
+	"foreshadow/cluster/durable"
 )
 
 // Retention limits. The newest notice is always kept, to preserve the ID sequence.
@@ -55,47 +53,27 @@ func (k *storedNotice) tried() bool {
 
 // store is a directory of notices, oldest first.
 type store struct {
-	dir  string
+	dir  durable.Records[*storedNotice]
 	most int
 	all  []*storedNotice
 }
 
 // openStore loads the notices. An unreadable one is skipped, so that the agent can start.
 func openStore(dir string, log *slog.Logger) (*store, error) {
-	s := &store{dir: dir, most: maxStored}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	s := &store{most: maxStored, dir: durable.Records[*storedNotice]{Dir: dir, Unreadable: func(err error) {
+		log.Error("skipping an unreadable notice", "error", err)
+	}}}
+	var err error
+	if s.all, err = s.dir.Load(); err != nil { // in ID order, because the names are zero-padded
 		return nil, fmt.Errorf("open the notices directory: %w", err)
 	}
-	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
-	if err != nil {
-		return nil, fmt.Errorf("open the notices directory: %w", err)
-	}
-	for _, file := range files { // in ID order
-		k := &storedNotice{}
-		text, err := os.ReadFile(file)
-		if err == nil {
-			err = json.Unmarshal(text, k)
-		}
-		if err != nil {
-			log.Error("skipping an unreadable notice", "file", file, "error", err)
-			continue
-		}
-		s.all = append(s.all, k)
-	}
+	s.all = slices.DeleteFunc(s.all, func(k *storedNotice) bool { return k == nil }) // a file that contains only null
 	return s, nil
 }
 
-func (s *store) file(k *storedNotice) string {
-	return filepath.Join(s.dir, fmt.Sprintf("%012d.json", k.ID))
-}
+func (s *store) file(k *storedNotice) string { return s.dir.Path(fmt.Sprintf("%012d", k.ID)) }
 
-func (s *store) write(k *storedNotice) error {
-	text, err := json.Marshal(k)
-	if err != nil {
-		return err
-	}
-	return evidence.Write(s.file(k), text)
-}
+func (s *store) write(k *storedNotice) error { return durable.WriteJSON(s.file(k), k) }
 
 // add assigns an ID and stores the notice. The notice is kept in memory even if the write fails, because it may be
 // reporting the disk problem.

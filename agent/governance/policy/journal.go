@@ -2,19 +2,16 @@ package policy
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/governance/policy/condition"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 )
 
@@ -87,32 +84,16 @@ func (r *Runner) progressOf(q state.Request) *progress {
 // load reads the runs and the progress of policies, and removes old runs. Unreadable files are skipped so that the
 // agent can start; either the runs or the progress alone prevents a scheduled run from repeating.
 func (r *Runner) load() error {
-	if err := os.MkdirAll(r.o.Dir, 0o700); err != nil {
-		return err
-	}
-	files, err := os.ReadDir(r.o.Dir)
+	var err error
+	r.runs, err = durable.Records[Run]{Dir: r.o.Dir, Numbered: true, Unreadable: func(err error) {
+		r.o.Log.Error("skipping an unreadable policy run", "error", err)
+	}}.Load()
 	if err != nil {
 		return err
 	}
-	for _, f := range files {
-		path := filepath.Join(r.o.Dir, f.Name())
-		number, isRun := strings.CutSuffix(f.Name(), ".json")
-		if _, err := strconv.ParseInt(number, 10, 64); err != nil || !isRun {
-			if strings.HasPrefix(f.Name(), ".new-") { // an incomplete write
-				_ = os.Remove(path)
-			}
-			continue
-		}
-		var run Run
-		if err := read(path, &run); err != nil {
-			r.o.Log.Error("skipping an unreadable policy run", "error", err)
-			continue
-		}
-		r.runs = append(r.runs, run)
-	}
 	slices.SortFunc(r.runs, func(a, b Run) int { return cmp.Compare(a.ID, b.ID) })
 	r.forget(time.Now())
-	if err := read(filepath.Join(r.o.Dir, progressFile), &r.progress); err != nil {
+	if err := durable.ReadJSON(filepath.Join(r.o.Dir, progressFile), &r.progress); err != nil {
 		r.progress = map[string]*progress{}
 		if !errors.Is(err, fs.ErrNotExist) {
 			r.o.Log.Error("could not read the progress of policies; conditions start over", "error", err)
@@ -145,28 +126,9 @@ func (r *Runner) adoptCluster(cluster string) {
 		r.save()
 		r.o.Log.Info("governance was reinitialized; archived earlier policy runs", "folder", away)
 	}
-	if err = errors.Join(err, evidence.Write(file, []byte(cluster))); err != nil {
+	if err = errors.Join(err, durable.WriteFile(file, []byte(cluster), 0o600)); err != nil {
 		r.o.Log.Error("earlier runs of policies may count again after the next start", "error", err)
 	}
-}
-
-func read(path string, to any) error {
-	raw, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(raw, to)
-	}
-	if err != nil {
-		return fmt.Errorf("read %q: %w", path, err)
-	}
-	return nil
-}
-
-func write(path string, content any) error {
-	raw, err := json.Marshal(content)
-	if err == nil {
-		err = evidence.Write(path, raw)
-	}
-	return err
 }
 
 func (r *Runner) path(id int64) string {
@@ -192,7 +154,7 @@ func (r *Runner) forget(now time.Time) {
 
 // save writes the progress of all policies. A failure is only logged, since the worst result is a duplicate notice.
 func (r *Runner) save() {
-	if err := write(filepath.Join(r.o.Dir, progressFile), r.progress); err != nil {
+	if err := durable.WriteJSON(filepath.Join(r.o.Dir, progressFile), r.progress); err != nil {
 		r.o.Log.Warn("the progress of policies could not be written", "error", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/governance/policy/condition"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/parse"
 	"foreshadow/sql/sqlerr"
@@ -119,7 +120,7 @@ func (r *Runner) begin(k activePolicy, cause string, due, now time.Time) (Run, b
 	if why := r.skipReason(run); why != "" {
 		run = r.skipped(run, why)
 	}
-	err := write(r.path(run.ID), run)
+	err := durable.WriteJSON(r.path(run.ID), run)
 	if err != nil && k.writeErr == nil {
 		r.o.Log.Error("a policy cannot run because its run could not be stored", "policy", run.Policy, "error", err)
 	}
@@ -162,7 +163,7 @@ func (r *Runner) change(id int64, alter func(*Run)) Run {
 	before := r.runs[i]
 	alter(&r.runs[i])
 	if r.runs[i] != before {
-		if err := write(r.path(id), r.runs[i]); err != nil {
+		if err := durable.WriteJSON(r.path(id), r.runs[i]); err != nil {
 			r.o.Log.Error("could not store the outcome of a run", "policy", before.Policy, "run", id, "error", err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
@@ -86,7 +87,7 @@ func (k *Keeper) snapshot(
 		}
 		schema, err := s.Schema(ctx)
 		if err == nil {
-			err = evidence.Write(filepath.Join(dir, "schema.sql"), []byte(schema))
+			err = durable.WriteFile(filepath.Join(dir, "schema.sql"), []byte(schema), 0o600)
 		}
 		return err
 	}, func(dir string) error { return k.seal(ctx, trail, by, dir, m, requests, log) }, func(path string) error {
@@ -137,13 +138,13 @@ func (k *Keeper) trail(ctx context.Context, trail Trail, by, folder string, each
 	return k.export(folder, func(dir string) error {
 		text, err := evidence.Canonical(evidence.Entries(log))
 		if err == nil {
-			err = evidence.Write(filepath.Join(dir, evidence.AuditFile), text)
+			err = durable.WriteFile(filepath.Join(dir, evidence.AuditFile), text, 0o600)
 		}
 		if err == nil {
 			text, err = evidence.Canonical(k.o.Refusals(0))
 		}
 		if err == nil {
-			err = evidence.Write(filepath.Join(dir, evidence.RefusalsFile), text)
+			err = durable.WriteFile(filepath.Join(dir, evidence.RefusalsFile), text, 0o600)
 		}
 		return err
 	}, func(dir string) error { return k.seal(ctx, trail, by, dir, m, requests, log) }, func(path string) error {
@@ -176,10 +177,7 @@ func (k *Keeper) export(folder string, write, seal, done func(dir string) error)
 			return err
 		}
 	}
-	if err := os.Rename(dir, to); err != nil {
-		return fmt.Errorf("rename an export: %w", err)
-	}
-	if err := evidence.SyncDir(k.o.Exports); err != nil {
+	if err := durable.Rename(dir, to); err != nil {
 		return fmt.Errorf("rename an export: %w", err)
 	}
 	return done(to)
@@ -193,7 +191,7 @@ func syncTree(dir string) error {
 		if err != nil {
 			return err
 		}
-		return evidence.SyncDir(name)
+		return durable.Sync(name)
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/shadow"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
@@ -76,15 +77,11 @@ func (k *Keeper) Create(ctx context.Context, r state.Request) (string, error) {
 		return err
 	})
 	made.Request = r.Hash
-	var text []byte
-	if err == nil {
-		text, err = json.Marshal(made)
-	}
 	if err == nil {
 		err = os.MkdirAll(k.o.Dir, 0o700)
 	}
 	if err == nil {
-		err = evidence.Write(k.file(r.ID), text)
+		err = durable.WriteJSON(k.file(r.ID), made)
 	}
 	if err != nil {
 		return "", errors.Join(err, s.Shadow.Unpin(context.WithoutCancel(ctx), pin(r.ID)))

@@ -5,7 +5,6 @@ package snapshots
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,6 +21,7 @@ import (
 	"foreshadow/agent/shadow"
 	"foreshadow/agent/shadow/change"
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
 )
@@ -228,9 +228,6 @@ func (k *Keeper) file(request uint64) string {
 }
 
 func (k *Keeper) readRecord(request uint64) (r record, err error) {
-	b, err := os.ReadFile(k.file(request))
-	if err == nil {
-		err = json.Unmarshal(b, &r)
-	}
+	err = durable.ReadJSON(k.file(request), &r)
 	return r, err
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
 )
 
@@ -99,7 +100,7 @@ func (c *Cluster) Place(ctx context.Context, volume int64) (Place, error) {
 // names there need not be unique.
 func Identity(c *api.Client, dir string) (string, error) {
 	path := filepath.Join(dir, "kubernetes-agent")
-	if known, err := os.ReadFile(path); err == nil {
+	if known, err := os.ReadFile(path); err == nil && len(known) > 0 {
 		return string(known), nil
 	}
 	host, err := os.Hostname()
@@ -110,7 +111,7 @@ func Identity(c *api.Client, dir string) (string, error) {
 	if !c.InPod() {
 		id = digest(rand.Text())
 	}
-	return id, os.WriteFile(path, []byte(id), 0o600)
+	return id, durable.WriteFile(path, []byte(id), 0o600)
 }
 
 func digest(of ...string) string {

@@ -12,13 +12,14 @@ import (
 	"os"
 	"path/filepath"
 
-	"foreshadow/agent/orchestrator/inside"
-	"foreshadow/agent/postgres"
-	"foreshadow/agent/postgres/restore"
-
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"foreshadow/agent/orchestrator/inside"
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/restore"
+	"foreshadow/cluster/durable"
 )
 
 // MaxSocketDirLength is the maximum length of a socket directory's path.
@@ -200,11 +201,7 @@ func syncTree(dir string) error {
 
 // syncFile calls fsync on a file or directory. It ignores files that the running server has removed.
 func syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return ignoreMissing(err)
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return ignoreMissing(durable.Sync(path))
 }
 
 func ignoreMissing(err error) error {

@@ -1,15 +1,14 @@
 package rehearse
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
+
+	"foreshadow/cluster/durable"
 )
 
 const reportRetention = 400 * 24 * time.Hour
@@ -108,27 +107,11 @@ func (r *Runner) save(p *Report) error {
 	if n := len(r.reports); n > 0 {
 		p.ID = r.reports[n-1].ID + 1
 	}
-	if err := write(r.path(p.ID), p); err != nil {
+	if err := durable.WriteJSON(r.path(p.ID), p); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
 	r.reports = append(r.reports, *p)
 	return nil
-}
-
-func write(path string, content any) error {
-	raw, err := json.Marshal(content)
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(path+".tmp", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(raw)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(path+".tmp", path)
 }
 
 func (r *Runner) path(id int64) string {
@@ -136,32 +119,13 @@ func (r *Runner) path(id int64) string {
 }
 
 func (r *Runner) load() error {
-	if err := os.MkdirAll(r.opts.Dir, 0o700); err != nil {
-		return err
-	}
-	files, err := os.ReadDir(r.opts.Dir)
+	all, err := durable.Records[Report]{Dir: r.opts.Dir}.Load()
 	if err != nil {
-		return err
+		return fmt.Errorf("read reports: %w", err)
 	}
-	for _, f := range files {
-		path := filepath.Join(r.opts.Dir, f.Name())
-		if f.Name() == measuredFile {
-			continue
-		}
-		if !strings.HasSuffix(path, ".json") {
-			_ = os.Remove(path) // an incomplete write
-			continue
-		}
-		raw, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		var p Report
-		if err := json.Unmarshal(raw, &p); err != nil {
-			return fmt.Errorf("read report %q: %w", path, err)
-		}
+	for _, p := range all {
 		if r.opts.Now().Sub(p.EndedAt) > reportRetention {
-			_ = os.Remove(path)
+			_ = os.Remove(r.path(p.ID))
 			continue
 		}
 		r.reports = append(r.reports, p)

@@ -1,14 +1,13 @@
 package rehearse
 
 import (
-	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/forecast/risk"
 )
 
@@ -28,16 +27,12 @@ func (r *Runner) saveTimings(timed ...risk.Measured) {
 	defer r.mu.Unlock()
 	path := filepath.Join(r.opts.Dir, measuredFile)
 	var all []risk.Measured
-	text, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(text, &all)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := durable.ReadJSON(path, &all); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.opts.Log.Warn("could not read stored rehearsal timings; starting a new file", "error", err)
 		all = nil
 	}
 	all = append(all, timed...)
-	if err := write(path, all[max(0, len(all)-keptMeasured):]); err != nil {
+	if err := durable.WriteJSON(path, all[max(0, len(all)-keptMeasured):]); err != nil {
 		r.opts.Log.Warn("could not store rehearsal timings for schema change estimates", "error", err)
 	}
 }

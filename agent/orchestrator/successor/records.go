@@ -3,7 +3,6 @@ package successor
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/durable"
 )
 
 // Each successor has a directory with its record, data directory and socket directory. Directories without a record are
@@ -71,28 +71,10 @@ func (k *Keeper) socketDir(name string) string {
 }
 
 func (k *Keeper) save(r record) error {
-	raw, err := json.MarshalIndent(r, "", " ")
-	if err != nil {
-		return err
-	}
-	path := filepath.Join(k.dir(r.Config.Name), recordFile)
-	_ = os.Remove(path + ".new") // the server's OS user owns the directory and could plant a symlink
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(raw)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := durable.WriteIndentedJSON(filepath.Join(k.dir(r.Config.Name), recordFile), r); err != nil {
 		return fmt.Errorf("write record of successor %q: %w", r.Config.Name, err)
 	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return nil
 }
 
 func (k *Keeper) update(s *successor, change func(r *record)) error {
@@ -119,13 +101,10 @@ func (k *Keeper) load() error {
 		return err
 	}
 	for _, path := range paths {
-		raw, err := os.ReadFile(path)
+		var r record
+		err := durable.ReadJSON(path, &r)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
-		}
-		var r record
-		if err == nil {
-			err = json.Unmarshal(raw, &r)
 		}
 		if folder := filepath.Base(filepath.Dir(path)); err == nil && r.Config.Name != folder {
 			err = fmt.Errorf("it is of successor %q", r.Config.Name)

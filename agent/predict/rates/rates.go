@@ -10,13 +10,13 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/cluster/durable"
 	"foreshadow/forecast/risk"
 )
 
@@ -128,11 +128,7 @@ func Write(dir string, r risk.Rates) error {
 	if err != nil {
 		return fmt.Errorf("write rates: %w", err)
 	}
-	tmp := file(dir) + ".new"
-	if err := os.WriteFile(tmp, append(text, '\n'), 0o600); err != nil {
-		return fmt.Errorf("write rates: %w", err)
-	}
-	if err := os.Rename(tmp, file(dir)); err != nil {
+	if err := durable.WriteFile(file(dir), append(text, '\n'), 0o600); err != nil {
 		return fmt.Errorf("write rates: %w", err)
 	}
 	return nil
@@ -159,14 +155,8 @@ func (f dataDir) Rates() risk.Rates {
 
 // rehearsed reads the statement timings that package rehearse stores.
 func rehearsed(dir string) (all []risk.Measured, err error) {
-	text, err := os.ReadFile(filepath.Join(dir, "rehearsals", "measured"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &all)
-	}
-	if err != nil {
+	err = durable.ReadJSON(filepath.Join(dir, "rehearsals", "measured"), &all)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read the measurements of rehearsals: %w", err)
 	}
 	return all, nil
@@ -174,16 +164,11 @@ func rehearsed(dir string) (all []risk.Measured, err error) {
 
 // calibrated returns the rates stored by Write, or the defaults.
 func calibrated(dir string) (risk.Rates, error) {
-	text, err := os.ReadFile(file(dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return risk.DefaultRates, nil
-	}
-	if err != nil {
-		return risk.DefaultRates, fmt.Errorf("read rates: %w", err)
-	}
 	r := risk.DefaultRates
-	if err := json.Unmarshal(text, &r); err != nil {
-		return risk.DefaultRates, fmt.Errorf("read rates in %s: %w", file(dir), err)
+	if err := durable.ReadJSON(file(dir), &r); errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	} else if err != nil {
+		return risk.DefaultRates, fmt.Errorf("read rates: %w", err)
 	}
 	for _, v := range []float64{r.Scan, r.Lookup, r.Rewrite, r.Index, r.Change, r.Copy, r.Replay, r.Factor} {
 		if !(v > 0) || math.IsInf(v, 0) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/history"
 )
 
@@ -236,14 +237,10 @@ func (m *Manifest) Write(dir string) error {
 	if err != nil {
 		return err
 	}
-	name := filepath.Join(dir, ManifestName)
-	if err := writeDurable(name+".new", b); err != nil {
+	if err := durable.WriteFile(filepath.Join(dir, ManifestName), b, 0o600); err != nil {
 		return fmt.Errorf("write the segments' manifest: %w", err)
 	}
-	if err := os.Rename(name+".new", name); err != nil {
-		return fmt.Errorf("write the segments' manifest: %w", err)
-	}
-	return SyncDir(dir)
+	return nil
 }
 
 func (m *Manifest) clone() *Manifest {
@@ -257,27 +254,6 @@ func New() *Manifest {
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // never fails
 	return &Manifest{Format: format, Shadow: hex.EncodeToString(id[:])}
-}
-
-func writeDurable(name string, b []byte) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
-}
-
-// SyncDir makes renames in a directory durable.
-func SyncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // finish syncs and renames a file that DuckDB wrote, and sets its size and checksum.
@@ -294,10 +270,7 @@ func finish(dir string, f *File) error {
 	if err = errors.Join(err, h.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(tmp, filepath.Join(dir, f.Name)); err != nil {
-		return err
-	}
-	return SyncDir(dir)
+	return durable.Rename(tmp, filepath.Join(dir, f.Name))
 }
 
 func digest(r io.Reader) (int64, string, error) {

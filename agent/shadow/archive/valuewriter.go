@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 
 	"foreshadow/agent/shadow/table"
+	"foreshadow/cluster/durable"
 )
 
 // ValueWriter writes large values to a new file, which it creates on the first Add. It is not safe for concurrent use.
@@ -87,10 +88,7 @@ func (w *ValueWriter) Sync() error {
 		err = w.f.Sync()
 	}
 	if err == nil {
-		err = os.Rename(filepath.Join(w.v.o.Dir, w.name+".new"), filepath.Join(w.v.o.Dir, w.name))
-	}
-	if err == nil {
-		err = SyncDir(w.v.o.Dir)
+		err = durable.Rename(filepath.Join(w.v.o.Dir, w.name+".new"), filepath.Join(w.v.o.Dir, w.name))
 	}
 	if err != nil {
 		return fmt.Errorf("write large values: %w", err)

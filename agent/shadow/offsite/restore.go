@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/agent/shadow/archive"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
 )
 
@@ -90,23 +91,12 @@ func (c *Copy) inherit(ctx context.Context) (*archive.Manifest, error) {
 	}
 }
 
-// fetch downloads an object to a file atomically. The file is durable once its directory is synced.
+// fetch downloads an object to a file atomically and durably.
 func (c *Copy) fetch(ctx context.Context, f *archive.File, name string) error {
 	ctx, cancel := transferTimeout(ctx, f)
 	defer cancel()
-	w, err := os.OpenFile(name+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := durable.Replace(name, 0o600, func(w *os.File) error { return c.read(ctx, f, w) }); err != nil {
 		return fmt.Errorf("fetch %s: %w", f.Name, err)
-	}
-	err = c.read(ctx, f, w)
-	if err == nil {
-		err = w.Sync()
-	}
-	if err = errors.Join(err, w.Close()); err == nil {
-		err = os.Rename(name+".new", name)
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("fetch %s: %w", f.Name, err), os.Remove(name+".new"))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -28,7 +29,7 @@ func (w *attempt) claim() error {
 		err = sqlerr.New(sqlerr.ObjectInUse, "another agent is switching this primary over").
 			WithHint("If no other agent does, make sure that only one server is the primary, and remove %s.", path)
 	}
-	return errors.Join(err, os.Remove(filepath.Join(w.old.Dir(), own)), syncPath(w.old.Dir()))
+	return errors.Join(err, durable.Remove(filepath.Join(w.old.Dir(), own))) // also makes the link durable
 }
 
 // claimed reports whether this switchover holds the claim. An error means that the data directory is currently
@@ -48,7 +49,7 @@ func (w *attempt) claimed() (bool, error) {
 func (w *attempt) release() {
 	ours, err := w.claimed()
 	if ours {
-		err = removeDurably(filepath.Join(w.old.Dir(), claimFile))
+		err = durable.Remove(filepath.Join(w.old.Dir(), claimFile))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		w.s.o.Log.Warn("could not remove the switchover claim from the old primary's data directory", "file", claimFile, "error", err)

@@ -18,6 +18,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/state"
 )
 
@@ -129,8 +130,8 @@ func during(step string, do func(p *pair)) func(p *pair, r state.Request) (strin
 		p.at(step, func() { do(p) })
 		defer func() { p.switcher.at = func(string) {} }()
 		receipt, err := p.switcher.Execute(p.t.Context(), r)
-		_ = os.Remove(filepath.Join(p.dir, journalFile+".new")) // the disk has space again
-		for errors.Is(err, ErrUndecided) {                      // as the cluster does
+		_ = os.RemoveAll(durable.TemporaryName(filepath.Join(p.dir, journalFile))) // the disk has space again
+		for errors.Is(err, ErrUndecided) {                                         // as the cluster does
 			receipt, err = p.switcher.Execute(p.t.Context(), r)
 		}
 		return receipt, err
@@ -155,9 +156,9 @@ func killSuccessor(p *pair) {
 	}
 }
 
-// fillDisk lets the journal meet a full disk.
+// fillDisk makes writes of the journal fail, as a full disk would.
 func fillDisk(p *pair) {
-	if err := os.Symlink("/dev/full", filepath.Join(p.dir, journalFile+".new")); err != nil {
+	if err := os.MkdirAll(durable.TemporaryName(filepath.Join(p.dir, journalFile))+"/obstacle", 0o700); err != nil {
 		p.t.Error(err)
 	}
 }

@@ -1,15 +1,14 @@
 package switchover
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
 	"foreshadow/agent/shadow/capture"
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/history"
 )
 
@@ -42,13 +41,10 @@ const journalFile = "switchover.json"
 
 // readJournal returns nil if there has been no switchover.
 func readJournal(dir string) (*journal, error) {
-	b, err := os.ReadFile(filepath.Join(dir, journalFile))
+	j := &journal{}
+	err := durable.ReadJSON(filepath.Join(dir, journalFile), j)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
-	}
-	j := &journal{}
-	if err == nil {
-		err = json.Unmarshal(b, j)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the switchover journal: %w", err)
@@ -62,36 +58,8 @@ func (s *Switcher) write(j *journal, change func(*journal)) error {
 	defer s.mu.Unlock()
 	change(j)
 	s.journal = j
-	b, err := json.MarshalIndent(j, "", " ")
-	if err == nil {
-		err = replaceFile(filepath.Join(s.o.Dir, journalFile), b)
-	}
-	if err != nil {
+	if err := durable.WriteIndentedJSON(filepath.Join(s.o.Dir, journalFile), j); err != nil {
 		return fmt.Errorf("write the switchover journal: %w", err)
 	}
 	return nil
-}
-
-func replaceFile(path string, content []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	if err != nil {
-		return err
-	}
-	return syncPath(filepath.Dir(path))
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -156,7 +156,7 @@ func (w *attempt) letWrite() error {
 	if err := c.WriteFile(autoConf, []byte(w.j.After)); err != nil {
 		return err
 	}
-	return errors.Join(syncPath(c.Dir()), c.Reload())
+	return c.Reload()
 }
 
 func (w *attempt) redirectClients(ctx context.Context) (err error) {

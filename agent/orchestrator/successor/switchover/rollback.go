@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"foreshadow/agent/postgres"
@@ -179,12 +177,4 @@ func (w *attempt) startOld(ctx context.Context) error {
 		return run(ctx, command)
 	}
 	return w.old.StartAgain(ctx, w.j.Old.Log)
-}
-
-func removeDurably(path string) error {
-	err := os.Remove(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	return errors.Join(err, syncPath(filepath.Dir(path)))
 }

@@ -13,6 +13,7 @@ import (
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/cluster/durable"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
@@ -241,14 +242,11 @@ func (w *attempt) makeStandby() error {
 	if err := w.old.WriteFile(autoConf, []byte(strings.ReplaceAll(string(text), noRecoveryTarget, "")+noRecoveryTarget)); err != nil {
 		return err
 	}
-	if err := w.old.WriteFile(standbySignal, nil); err != nil {
-		return err
-	}
-	return syncPath(w.old.Dir())
+	return w.old.WriteFile(standbySignal, nil)
 }
 
 func (w *attempt) makePrimary() error {
-	if err := removeDurably(filepath.Join(w.old.Dir(), standbySignal)); err != nil {
+	if err := durable.Remove(filepath.Join(w.old.Dir(), standbySignal)); err != nil {
 		return err
 	}
 	text, err := w.old.ReadFile(autoConf)
