@@ -47,21 +47,7 @@ func (c *Control) BinDir() string {
 }
 
 // PID returns the postmaster's process ID, or 0 if the server is not running.
-func (c *Control) PID() int {
-	pid, _ := readLockFile(c.dir)
-	if pid == 0 {
-		return 0
-	}
-	// After a crash, the PID in the lock file may have been reused.
-	cwd, err := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
-	if err != nil {
-		return 0
-	}
-	if dir, err := os.Stat(c.dir); err != nil || !os.SameFile(cwd, dir) { // c.dir may be a symbolic link
-		return 0
-	}
-	return pid
-}
+func (c *Control) PID() int { return postmasterPID(c.dir) }
 
 func (c *Control) Running() bool { return c.PID() != 0 }
 
@@ -130,16 +116,10 @@ func (c *Control) Kill() error {
 	if pid == 0 {
 		return nil
 	}
-	all := append([]int{pid}, stopAndListChildren(pid)...)
-	for _, p := range all {
-		_ = syscall.Kill(p, syscall.SIGKILL)
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	for _, p := range all {
-		if !waitGone(ctx, p) {
-			return fmt.Errorf("process %d of the server in %q does not exit", p, c.dir)
-		}
+	if !killTree(ctx, pid) {
+		return fmt.Errorf("the processes of the server in %q do not exit", c.dir)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,13 +15,22 @@ import (
 	"foreshadow/cluster/pace"
 )
 
-// readLockFile returns the PID (0 if none) and the status in postmaster.pid: starting, ready, standby or stopping.
-func readLockFile(dir string) (pid int, status string) {
-	pid, _, status = readLock(dir)
-	return pid, status
+// postmasterPID returns the process ID of the server that runs in a data directory, or 0.
+func postmasterPID(dir string) int {
+	pid, _, _ := readLock(dir)
+	// After a crash, the PID in the lock file may have been reused.
+	cwd, err := os.Stat(fmt.Sprintf("/proc/%d/cwd", pid))
+	if err != nil {
+		return 0
+	}
+	if info, err := os.Stat(dir); err != nil || !os.SameFile(cwd, info) { // dir may be a symbolic link
+		return 0
+	}
+	return pid
 }
 
-// readLock is like readLockFile, but also returns the server's start time in whole seconds.
+// readLock reads postmaster.pid: the PID (0 if none), the start time in whole seconds, and the status (starting, ready,
+// standby or stopping).
 func readLock(dir string) (pid int, started time.Time, status string) {
 	b, err := os.ReadFile(filepath.Join(dir, "postmaster.pid"))
 	if err != nil {
@@ -44,12 +54,9 @@ func readLock(dir string) (pid int, started time.Time, status string) {
 
 // StopOrphan stops a server that an earlier run left running in the data directory.
 func (s *Server) StopOrphan(ctx context.Context) error {
-	pid, _ := readLockFile(s.opts.Dir)
+	pid := postmasterPID(s.opts.Dir)
 	if pid == 0 {
-		return nil
-	}
-	if cwd, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); err != nil || cwd != s.opts.Dir {
-		return nil // a stale file, which PostgreSQL handles itself
+		return nil // PostgreSQL handles a stale lock file itself
 	}
 	s.opts.Log.Warn("stopping a server that an earlier run left running", "pid", pid)
 	_ = syscall.Kill(pid, syscall.SIGINT)
@@ -58,15 +65,20 @@ func (s *Server) StopOrphan(ctx context.Context) error {
 	if waitGone(soon, pid) {
 		return nil
 	}
-	children := stopAndListChildren(pid)
-	_ = syscall.Kill(pid, syscall.SIGKILL)
-	for _, child := range children {
-		_ = syscall.Kill(child, syscall.SIGKILL)
-	}
-	if !waitGone(ctx, pid) {
+	if !killTree(ctx, pid) {
 		return fmt.Errorf("stop the earlier server %d: %w", pid, ctx.Err())
 	}
 	return nil
+}
+
+// killTree kills a postmaster and its children, which would otherwise keep running for a while, and waits for them. It
+// returns false if ctx ends first.
+func killTree(ctx context.Context, pid int) bool {
+	all := append([]int{pid}, stopAndListChildren(pid)...)
+	for _, p := range all {
+		_ = syscall.Kill(p, syscall.SIGKILL)
+	}
+	return !slices.ContainsFunc(all, func(p int) bool { return !waitGone(ctx, p) })
 }
 
 // stopAndListChildren suspends a process before it lists its children, so that it cannot fork another one in between.

@@ -70,7 +70,7 @@ func (s *Server) Start(ctx context.Context) error {
 		p.raiseOOMScore()
 	}
 	if err := s.waitReady(ctx, p); err != nil {
-		s.killTree(p)
+		p.kill()
 		s.proc = nil
 		return fmt.Errorf("start postgres in %q: %w: %s", s.opts.Dir, err, tail(logged.Name(), before, 12))
 	}
@@ -153,11 +153,7 @@ func (s *Server) waitReady(ctx context.Context, p *process) error {
 	}
 }
 
-func (s *Server) Running() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.proc != nil && s.proc.running()
-}
+func (s *Server) Running() bool { return s.PID() != 0 }
 
 // Done returns a channel that is closed when the server is not running.
 func (s *Server) Done() <-chan struct{} {
@@ -206,7 +202,7 @@ func (s *Server) end(ctx context.Context, sig syscall.Signal) error {
 	case <-p.done:
 	case <-ctx.Done():
 		err = fmt.Errorf("stop postgres: %w", ctx.Err())
-		s.killTree(p)
+		p.kill()
 	}
 	s.proc = nil
 	os.RemoveAll(s.opts.SocketDir)
@@ -220,22 +216,17 @@ func (s *Server) Kill() error {
 	if s.proc == nil {
 		return nil
 	}
-	s.killTree(s.proc)
+	s.proc.kill()
 	s.proc = nil
 	return nil
 }
 
-// killTree kills the postmaster and its children, which would otherwise keep running for a while.
-func (s *Server) killTree(p *process) {
-	children := stopAndListChildren(p.cmd.Process.Pid)
-	_ = p.cmd.Process.Kill()
+// kill kills the process with its children, and waits for them.
+func (p *process) kill() {
+	if p.running() { // otherwise the PID may have been reused
+		killTree(context.Background(), p.cmd.Process.Pid)
+	}
 	<-p.done
-	for _, child := range children {
-		_ = syscall.Kill(child, syscall.SIGKILL)
-	}
-	for _, child := range children {
-		waitGone(context.Background(), child)
-	}
 }
 
 // openLog opens the server log. The server's OS user must own it, because a base backup reads the whole data directory.

@@ -33,6 +33,6 @@ func (c *Control) Status() string {
 	if !c.Running() {
 		return ""
 	}
-	_, status := readLockFile(c.dir)
+	_, _, status := readLock(c.dir)
 	return cmp.Or(status, "starting")
 }

@@ -37,15 +37,8 @@ func Restore(ctx context.Context, o Options, command string) (*Server, error) {
 
 // Checkpoint returns the LSN of the latest checkpoint of a stopped server.
 func (s *Server) Checkpoint(ctx context.Context) (history.LSN, error) {
-	cmd := s.pg.Command(ctx, "pg_controldata", s.opts.Dir)
-	cmd.Env = append(cmd.Env, "LC_ALL=C")
-	out, err := cmd.Output()
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(out), "Latest checkpoint location:")
-	line, _, _ := strings.Cut(rest, "\n")
-	return history.ParseLSN(strings.TrimSpace(line))
+	f, err := s.pg.ControlFile(ctx)
+	return f.Checkpoint, err
 }
 
 // Adopt restarts a restored server, adds the role inside.Owner regardless of the backup's superusers, and lets all

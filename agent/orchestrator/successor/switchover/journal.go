@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/durable"
 	"foreshadow/sql/history"
@@ -24,15 +25,15 @@ type journal struct {
 	Failed    string  `json:"failed,omitempty"` // reason for the rollback
 	Receipt   string  `json:"receipt,omitempty"`
 
-	Before   string      `json:"before"`   // the successor's postgresql.auto.conf
-	After    string      `json:"after"`    // the same file after the promotion
-	Slots    []Slot      `json:"slots"`    // capture slots, possibly unknown after a restart; nil in old journals
-	Standbys []string    `json:"standbys"` // slots of the old primary's other standbys
-	Mark     history.LSN `json:"mark"`     // the old primary's flush LSN shortly before it stopped
-	Last     controlFile `json:"last"`     // the old primary's control file after it stopped
-	Stopped  time.Time   `json:"stopped"`  // when the stop began
-	Opened   time.Time   `json:"opened"`   // when the new primary began to accept writes
-	Handed   bool        `json:"handed"`   // the new slots exist, and clients may have written since
+	Before   string               `json:"before"`   // the successor's postgresql.auto.conf
+	After    string               `json:"after"`    // the same file after the promotion
+	Slots    []Slot               `json:"slots"`    // capture slots, possibly unknown after a restart; nil in old journals
+	Standbys []string             `json:"standbys"` // slots of the old primary's other standbys
+	Mark     history.LSN          `json:"mark"`     // the old primary's flush LSN shortly before it stopped
+	Last     postgres.ControlFile `json:"last"`     // the old primary's control file after it stopped
+	Stopped  time.Time            `json:"stopped"`  // when the stop began
+	Opened   time.Time            `json:"opened"`   // when the new primary began to accept writes
+	Handed   bool                 `json:"handed"`   // the new slots exist, and clients may have written since
 
 	Handovers map[string]capture.Handover `json:"handovers,omitempty"` // by slot
 }

@@ -151,11 +151,11 @@ func (p *Plan) identify(ctx context.Context, old *primary, standby Standby) erro
 	if err != nil {
 		return err
 	}
-	a, err := readControlFile(ctx, control)
+	a, err := control.ControlFile(ctx)
 	if err != nil {
 		return err
 	}
-	b, err := readControlFile(ctx, standby.Control())
+	b, err := standby.Control().ControlFile(ctx)
 	if err != nil {
 		return err
 	}

@@ -115,8 +115,8 @@ func (w *attempt) rollBackPromotion(ctx context.Context, why error) error {
 	if err := c.Kill(); err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	f, err := readControlFile(ctx, c)
-	if err != nil || !f.standby() {
+	f, err := c.ControlFile(ctx)
+	if err != nil || !f.Standby() {
 		return fmt.Errorf("%w: %w", ErrUndecided, errors.Join(why, err))
 	}
 	if err := c.WriteFile(standbySignal, nil); err != nil { // a promotion may have begun

@@ -72,11 +72,11 @@ func (w *attempt) promoted(ctx context.Context) (bool, error) {
 	if w.new == nil {
 		return false, nil
 	}
-	f, err := readControlFile(ctx, w.new.Control())
+	f, err := w.new.Control().ControlFile(ctx)
 	if err != nil && w.j.Promoting {
 		return false, fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	return err == nil && !f.standby(), nil
+	return err == nil && !f.Standby(), nil
 }
 
 // acceptExternalPromotion ends a switchover during which the successor was promoted externally. The old primary is left
@@ -150,11 +150,11 @@ func (w *attempt) restartOld(ctx context.Context) error {
 		}
 		switch status := w.old.Status(); status {
 		case "ready", "standby", "stopping": // a hot standby also reports "ready"
-			var f controlFile
-			if f, last = readControlFile(ctx, w.old); last != nil {
+			var f postgres.ControlFile
+			if f, last = w.old.ControlFile(ctx); last != nil {
 				break
 			}
-			if status == "ready" && !f.standby() {
+			if status == "ready" && !f.Standby() {
 				return nil
 			}
 			last = stopOrKill(ctx, w.old)

@@ -97,11 +97,11 @@ const pollEvery = 5 * time.Millisecond
 
 // confirm verifies that the old primary shut down cleanly, and that the archive and the successor have all its WAL.
 func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
-	last, err := readControlFile(ctx, w.old)
+	last, err := w.old.ControlFile(ctx)
 	if err != nil {
 		return err
 	}
-	if last.State != shutDown || w.old.Running() {
+	if last.State != postgres.ShutDown || w.old.Running() {
 		return fmt.Errorf("the primary has not stopped cleanly: its control file says %q", last.State)
 	}
 	if err := w.s.write(w.j, func(j *journal) { j.Last = last }); err != nil {
@@ -273,7 +273,7 @@ func (w *attempt) fence(ctx context.Context, _ *pgx.Conn) error {
 
 // fenced verifies that the old primary has not run since it stopped.
 func (w *attempt) fenced(ctx context.Context) error {
-	now, err := readControlFile(ctx, w.old)
+	now, err := w.old.ControlFile(ctx)
 	if err == nil && (w.old.Running() || now != w.j.Last) {
 		err = errStartedAgain
 	}

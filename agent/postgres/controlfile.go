@@ -1,4 +1,4 @@
-package switchover
+package postgres
 
 import (
 	"context"
@@ -6,12 +6,11 @@ import (
 	"strconv"
 	"strings"
 
-	"foreshadow/agent/postgres"
 	"foreshadow/sql/history"
 )
 
-// controlFile holds the relevant fields of pg_control, which is readable whether or not the server runs.
-type controlFile struct {
+// ControlFile holds the relevant fields of pg_control, which is readable whether or not the server runs.
+type ControlFile struct {
 	State      string      `json:"state"`
 	SystemID   string      `json:"system_id"`
 	Timeline   int32       `json:"timeline"`
@@ -19,25 +18,35 @@ type controlFile struct {
 	NextXID    uint64      `json:"next_xid"`   // as of that checkpoint, with its epoch
 }
 
-// shutDown is the state of a primary that has stopped cleanly.
-const shutDown = "shut down"
+// ShutDown is the state of a primary that has stopped cleanly.
+const ShutDown = "shut down"
 
-// standby reports whether the server, running or not, has accepted no writes since it became a standby.
-func (f *controlFile) standby() bool {
+// Standby reports whether the server, running or not, has accepted no writes since it became a standby.
+func (f *ControlFile) Standby() bool {
 	return f.State == "in archive recovery" || f.State == "shut down in recovery"
 }
 
-func readControlFile(ctx context.Context, c *postgres.Control) (controlFile, error) {
-	cmd := c.Command(ctx, "pg_controldata", "--pgdata="+c.Dir())
+// ControlFile reads the control file with pg_controldata.
+func (c *Control) ControlFile(ctx context.Context) (ControlFile, error) {
+	return readControlFile(ctx, c.BinDir(), c.account, c.dir)
+}
+
+// ControlFile reads the control file with pg_controldata.
+func (s *Server) ControlFile(ctx context.Context) (ControlFile, error) {
+	return readControlFile(ctx, s.opts.BinDir, s.account, s.opts.Dir)
+}
+
+func readControlFile(ctx context.Context, binDir string, as *account, dir string) (ControlFile, error) {
+	cmd := command(ctx, binDir, as, "pg_controldata", []string{"--pgdata=" + dir})
 	cmd.Env = append(cmd.Env, "LC_ALL=C")
 	out, err := cmd.Output()
 	if err != nil {
-		return controlFile{}, fmt.Errorf("read the control file in %q: %w", c.Dir(), err)
+		return ControlFile{}, fmt.Errorf("read the control file in %q: %w", dir, err)
 	}
 	return parseControlFile(string(out))
 }
 
-func parseControlFile(text string) (f controlFile, err error) {
+func parseControlFile(text string) (f ControlFile, err error) {
 	all := map[string]string{}
 	for line := range strings.Lines(text) {
 		if name, value, ok := strings.Cut(line, ":"); ok {
