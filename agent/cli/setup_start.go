@@ -132,7 +132,7 @@ func (s *setup) wait(ctx context.Context) error {
 			said = why
 		}
 	}
-	return errors.New("not waited for; the agent goes on, and is ready when /readyz says so")
+	return errors.New("stopped waiting; the agent is still running, and /readyz reports when it is ready")
 }
 
 // readiness queries /readyz. why is empty if the agent does not respond.
