@@ -136,6 +136,22 @@ func TestDocsInstalled(t *testing.T) {
 	}
 }
 
+// TestDocsHeadlines checks that every figure that the README emphasizes comes from the page of benchmarks.
+func TestDocsHeadlines(t *testing.T) {
+	t.Parallel()
+	_, headlines, _ := strings.Cut(read(t, "../../README.md"), "## Figures")
+	figures := regexp.MustCompile(`\*\*([^*]+)\*\*`).FindAllStringSubmatch(headlines, -1)
+	if len(figures) == 0 {
+		t.Fatal("README.md has no figures")
+	}
+	benchmarks := read(t, "../../docs/benchmarks.md")
+	for _, m := range figures {
+		if !regexp.MustCompile(` ` + regexp.QuoteMeta(m[1]) + `\D`).MatchString(benchmarks) {
+			t.Errorf("docs/benchmarks.md does not have the figure %s", m[1])
+		}
+	}
+}
+
 // TestDocsIndex checks that the index of the manual links to every page.
 func TestDocsIndex(t *testing.T) {
 	t.Parallel()
