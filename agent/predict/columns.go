@@ -170,7 +170,7 @@ func (b *bounds) columns(ctx context.Context, t *table) error {
 		}
 		u := &t.columns[i]
 		value, bound := u.value()
-		s := b.useHistory(u, value)
+		s := b.samples.useHistory(u, value)
 		falling := len(s.Values) >= minDays && slices.ContainsFunc(s.Values, func(v float64) bool { return v < value })
 		if u.share() < reportShare || u.kind == "not_null" && !falling {
 			continue

@@ -142,7 +142,7 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 	if len(tables) == 0 {
 		return nil
 	}
-	out := hazard.Forecast(in.schema, hazard.Options{At: in.at, From: in.watched, Within: within, Horizon: horizon,
+	out := hazard.Forecast(in.schema, hazard.Options{At: in.samples.at, From: in.watched, Within: within, Horizon: horizon,
 		Tables: tables})
 	for _, l := range limits {
 		what, ok := remedies[l.Kind]
@@ -154,7 +154,8 @@ func (in *inputs) schemaChanges(within, horizon time.Duration, limits []forecast
 			relation = t.relation
 		}
 		forced := forecast.SchemaChange{Relation: relation, What: what, Within: within,
-			Probability: probabilityBy(l, in.at, in.at.Add(within)), P10: l.P10, P50: l.P50, P90: l.P90, Basis: l.Basis,
+			Probability: probabilityBy(l, in.samples.at, in.samples.at.Add(within)),
+			P10:         l.P10, P50: l.P50, P90: l.P90, Basis: l.Basis,
 			Because: fmt.Sprintf("%s of %s is reached", l.Kind, l.Object)} // omits values, which not every login may read
 		i := slices.IndexFunc(out, func(c forecast.SchemaChange) bool {
 			return c.Relation == relation && c.What == hazard.AnyChange

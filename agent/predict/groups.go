@@ -76,7 +76,7 @@ func (v *volumes) sumHistory(name string, members []int, m series.Measure) forec
 		}
 	}
 	s := m.Series(name)
-	return overlay(until(v.at, s, sums), v.series[s.ID], now, v.at)
+	return overlay(until(v.samples.at, s, sums), v.samples.series[s.ID], now, v.samples.at)
 }
 
 // nested reports whether a group is inside another group other than the total.
@@ -118,7 +118,7 @@ func (v *volumes) groupSamples() []forecast.Sample {
 	var out []forecast.Sample
 	for _, g := range v.groups {
 		for _, a := range amounts {
-			sum := forecast.Sample{Series: a.Series(g.relation), At: v.at}
+			sum := forecast.Sample{Series: a.Series(g.relation), At: v.samples.at}
 			sum.Series.Source = "sum"
 			for _, i := range g.members {
 				sum.Value += a.of(&v.tables[i]).now

@@ -13,14 +13,14 @@ import (
 // disk forecasts when the primary's disk will be full. It uses the history of free space or, if that is too short and
 // there are no separate tablespace disks, the growth of all tables.
 func (b *bounds) disk() error {
-	free, ok := b.recent(series.HostDiskFree.Name)
-	total, known := b.last(series.HostDiskTotal.Name)
+	free, ok := b.samples.recent(series.HostDiskFree.Name)
+	total, known := b.samples.last(series.HostDiskTotal.Name)
 	if !ok || !known {
 		return nil
 	}
 	ask := limits.Resource{Kind: "disk", Object: "host", Unit: "bytes", Max: total}
 	l, err := b.space(ask, series.HostDiskFree.Name, series.HostDiskTotal.Name, free)
-	if err == nil && l.Note == tooLittle && !slices.ContainsFunc(b.ids(), ofTablespace) {
+	if err == nil && l.Note == tooLittle && !slices.ContainsFunc(b.samples.ids(), ofTablespace) {
 		s := b.filled(total - free)
 		l, err = b.reach(ask, s, max(minDays, len(s.Values)), total-free)
 	}
@@ -51,14 +51,14 @@ func (b *bounds) filled(used float64) forecast.Series {
 	for k := range grown {
 		grown[k] = max(used-grown[k], 0)
 	}
-	return until(b.at, forecast.Series{ID: "host.disk_used"}, grown)
+	return until(b.samples.at, forecast.Series{ID: "host.disk_used"}, grown)
 }
 
 // space forecasts when a disk will be full, from the series of its free space and of its size, which may have grown.
 func (b *bounds) space(ask limits.Resource, id, size string, free float64) (forecast.Limit, error) {
-	s := b.weekly(id, mean, func(week []float64) float64 { return week[len(week)-1] }, 1)
+	s := b.samples.weekly(id, mean, func(week []float64) float64 { return week[len(week)-1] }, 1)
 	for i := range s.Values {
-		total := valueBefore(b.series[size], s.Start.Add(time.Duration(i+1)*day))
+		total := valueBefore(b.samples.series[size], s.Start.Add(time.Duration(i+1)*day))
 		if !measured(total) {
 			total = ask.Max
 		}
@@ -70,7 +70,7 @@ func (b *bounds) space(ask limits.Resource, id, size string, free float64) (fore
 // otherDisks forecasts the disks of tablespaces, of the WAL and of the agent's data, where they are separate from the
 // primary's.
 func (b *bounds) otherDisks() error {
-	for _, id := range b.ids() {
+	for _, id := range b.samples.ids() {
 		measure, object, _ := series.Parse(id)
 		size := series.HostDiskTotal.Of(object)
 		switch {
@@ -79,8 +79,8 @@ func (b *bounds) otherDisks() error {
 		case measure != series.HostDiskFree || object == "":
 			continue
 		}
-		free, ok := b.recent(id)
-		total, known := b.recent(size)
+		free, ok := b.samples.recent(id)
+		total, known := b.samples.recent(size)
 		if !ok || !known {
 			continue
 		}
@@ -105,8 +105,8 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 		{limits.Resource{Kind: "memory", Object: "host", Unit: "bytes"}, series.HostMemoryUsed.Name,
 			series.HostMemoryTotal.Name},
 	} {
-		now, ok := b.recent(g.series)
-		if most, known := b.last(g.most); known {
+		now, ok := b.samples.recent(g.series)
+		if most, known := b.samples.last(g.most); known {
 			g.Max = most
 		}
 		if !ok || g.Max == 0 {
@@ -128,7 +128,7 @@ func (b *bounds) busiest(loads []forecast.Result) error {
 // busy forecasts when the peak hours of a series will reach a maximum. near is an optional load forecast, which is more
 // precise within its horizon.
 func (b *bounds) busy(ask limits.Resource, id string, now float64, near *forecast.Result) (forecast.Limit, error) {
-	s := b.weekly(id, slices.Max, secondHighest, 4)
+	s := b.samples.weekly(id, slices.Max, secondHighest, 4)
 	l, err := b.reach(ask, s, count(s.Values), now)
 	if err != nil {
 		return l, err
@@ -160,8 +160,8 @@ func (b *bounds) byHour(far forecast.Limit, now float64, hours *forecast.Result)
 	near.P10, near.P50, near.P90 = time.Time{}, time.Time{}, time.Time{}
 	for _, p := range slices.Backward(hours.Points) {
 		at, q := p.At, hours.Quantiles(p)
-		if at.Before(b.at) { // the current hour
-			at = b.at
+		if at.Before(b.samples.at) { // the current hour
+			at = b.samples.at
 		}
 		if q.P90 >= far.Max {
 			near.P10 = at
@@ -208,22 +208,22 @@ func (b *bounds) wraparounds() error {
 
 // wraparound forecasts dates only if freezing is lagging, since autovacuum lowers a healthy age.
 func (b *bounds) wraparound(w wraparound) {
-	age, known := b.last(w.age)
+	age, known := b.samples.last(w.age)
 	if !known {
 		return
 	}
-	freeze, known := b.last(w.freeze)
+	freeze, known := b.samples.last(w.freeze)
 	if !known {
 		freeze = defaultFreezeAge
 	}
-	s := b.series[w.age]
+	s := b.samples.series[w.age]
 	slow, usual, fast := paces(s.Values)
 	l := forecast.Limit{Kind: w.kind, Object: "server", Unit: w.unit, Current: age, Max: maxAge}
 	switch {
 	case age < min(healthyShare*freeze, failsafeAge):
 		l.Note = limits.NoneInSight + ": autovacuum freezes old rows in time"
 	case age >= maxAge:
-		l.P10, l.P50, l.P90, l.Note = b.at, b.at, b.at, limits.Reached
+		l.P10, l.P50, l.P90, l.Note = b.samples.at, b.samples.at, b.samples.at, limits.Reached
 	case fast == 0:
 		l.Note = "old rows are not being frozen; " + tooLittle
 	default:
@@ -232,7 +232,7 @@ func (b *bounds) wraparound(w wraparound) {
 			if ahead > float64(b.p.LimitHorizon) {
 				return time.Time{}
 			}
-			return b.at.Add(time.Duration(ahead))
+			return b.samples.at.Add(time.Duration(ahead))
 		}
 		l.P10, l.P50, l.P90, l.Note = date(fast), date(usual), date(slow), "if old rows stay unfrozen"
 		l.Basis = forecast.Basis{Model: "pace of the last weeks", From: s.Start, To: s.End()}

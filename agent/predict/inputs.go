@@ -18,7 +18,7 @@ import (
 
 // inputs holds the data and parameters from which one run is computed.
 type inputs struct {
-	samples
+	samples samples
 	p       Params
 	lsn     history.LSN
 	volumes volumes
@@ -42,14 +42,14 @@ func (r *reader) gather(ctx context.Context, p Params) (*inputs, error) {
 	if in.lsn, _, err = r.o.Store.Position(ctx); err != nil {
 		return nil, fmt.Errorf("read position: %w", err)
 	}
-	if in.series, err = storedSeries(ctx, r.o.Store); err != nil {
+	if in.samples.series, err = storedSeries(ctx, r.o.Store); err != nil {
 		return nil, err
 	}
-	in.cut()
+	in.samples.cut()
 	if in.schema, in.watched, err = r.schemaEvents(ctx); err != nil {
 		return nil, err
 	}
-	in.rename(in.schema)
+	in.samples.rename(in.schema)
 	in.loads = loads{samples: in.samples, p: p}
 	if in.loads.events, err = readEvents(r.o.Events); err != nil {
 		r.o.Log.Warn("could not read known events; forecasting without them", "error", err)
@@ -113,29 +113,29 @@ func (r *reader) gatherTable(ctx context.Context, in *inputs, rel change.Relatio
 		return t, err
 	}
 	t.rows = float64(rows)
-	in.measureSizes(&t)
+	in.samples.measureSizes(&t)
 	t.history = series.VolumeRows.Series(t.relation)
-	start, counts, err := r.createdCounts(ctx, rel, partition, in.at)
+	start, counts, err := r.createdCounts(ctx, rel, partition, in.samples.at)
 	if err != nil {
 		return t, err
 	}
 	if len(counts) > 0 {
 		t.history.Source = "created_at"
-		survival := in.survival(t.relation)
-		t.history = cumulate(t.history, start, counts, t.rows, survival, in.at)
+		survival := in.samples.survival(t.relation)
+		t.history = cumulate(t.history, start, counts, t.rows, survival, in.samples.at)
 		if survival < 1 {
 			lately := counts[max(0, len(counts)-90):]
 			t.deletionError = survival * (1 - survival) * mean(lately)
 			t.history.Text = fmt.Sprintf("rows of a table by creation date; %.0f %% of all inserted rows were deleted",
 				100*(1-survival))
 		}
-		in.learned = append(in.learned, in.unstored(t)...)
+		in.learned = append(in.learned, in.samples.unstored(t)...)
 	}
-	t.history = overlay(t.history, in.series[t.history.ID], t.rows, in.at)
-	deleted, counted := in.last(series.VolumeRowsDeleted.Of(t.relation))
+	t.history = overlay(t.history, in.samples.series[t.history.ID], t.rows, in.samples.at)
+	deleted, counted := in.samples.last(series.VolumeRowsDeleted.Of(t.relation))
 	t.insertOnly = counted && deleted == 0 && slices.IsSorted(known(t.history.Values))
 	t.columns, err = r.columnUses(ctx, in.samples, rel)
-	rowsNow := forecast.Sample{Series: series.VolumeRows.Series(t.relation), At: in.at, Value: t.rows}
-	in.learned = append(append(in.learned, rowsNow), t.columnSamples(in.at)...)
+	rowsNow := forecast.Sample{Series: series.VolumeRows.Series(t.relation), At: in.samples.at, Value: t.rows}
+	in.learned = append(append(in.learned, rowsNow), t.columnSamples(in.samples.at)...)
 	return t, err
 }

@@ -16,8 +16,8 @@ const nearlyUsed = 0.8
 
 // ownKey forecasts when a key will reach the end of its range, or the next value that a row already uses.
 func (b *bounds) ownKey(object string) error {
-	last, known := b.recent(series.KeyLast.Of(object))
-	ceiling, bounded := b.last(series.KeyMax.Of(object))
+	last, known := b.samples.recent(series.KeyLast.Of(object))
+	ceiling, bounded := b.samples.last(series.KeyMax.Of(object))
 	if !known || !bounded {
 		return nil
 	}
@@ -25,7 +25,7 @@ func (b *bounds) ownKey(object string) error {
 	if ceiling < last {
 		toward = -1
 	}
-	taken, meets := b.recent(series.KeyTaken.Of(object))
+	taken, meets := b.samples.recent(series.KeyTaken.Of(object))
 	if meets = meets && toward*(taken-last) > 0; meets {
 		ceiling = taken
 	}
@@ -35,7 +35,7 @@ func (b *bounds) ownKey(object string) error {
 	}
 	if share := last / ceiling; !meets && share > nearlyUsed && share < 1 && l.P10.IsZero() && b.ahead == 0 {
 		if l.Note == tooLittle { // it could run out today
-			l.P10 = b.at
+			l.P10 = b.samples.at
 		}
 		l.Note = fmt.Sprintf("more than %.0f %% of its range is used; %s", 100*nearlyUsed, l.Note)
 	}
@@ -48,20 +48,20 @@ func (b *bounds) ownKey(object string) error {
 func (b *bounds) key(object string, last, ceiling, toward float64) (forecast.Limit, error) {
 	id := series.KeyLast.Of(object)
 	ask := limits.Resource{Kind: "sequence", Object: object, Unit: "ids"}
-	used := forecast.Series{ID: id, Start: b.at, Step: day, Values: []float64{0}}
+	used := forecast.Series{ID: id, Start: b.samples.at, Step: day, Values: []float64{0}}
 	if t := b.volumes.tableOf(object); t != nil {
 		if b.volumes.named(t.relation) != nil { // the key of a partitioned table is listed as a sequence
 			ask.Kind = "integer_key"
 		}
-		used = b.keyHistory(t, object, last)
+		used = b.samples.keyHistory(t, object, last)
 	}
-	stored := b.series[id]
+	stored := b.samples.series[id]
 	stored.Values = scale(stored.Values, toward)
 	for i := range stored.Values {
 		stored.Values[i] -= toward * last
 	}
 	lifted := lift(used.Values, stored.Values)
-	s := overlay(used, stored, lifted, b.at)
+	s := overlay(used, stored, lifted, b.samples.at)
 	ask.Max = toward*(ceiling-last) + lifted
 	l, err := b.reach(ask, s, len(s.Values), lifted)
 	l.Current, l.Max = last+toward*(l.Current-lifted), ceiling

@@ -19,7 +19,7 @@ const tooLittle = "too little history to say when"
 
 // bounds forecasts when keys, partitions, columns, tables, disks, CPU, memory, connections and transaction IDs run out.
 type bounds struct {
-	samples
+	samples samples
 	p       Params
 	volumes *volumes
 	days    int // horizon
@@ -65,7 +65,7 @@ func (b *bounds) find(ctx context.Context, kind string, loads []forecast.Result)
 }
 
 func (b *bounds) keys(ctx context.Context) error {
-	for _, id := range b.ids() {
+	for _, id := range b.samples.ids() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

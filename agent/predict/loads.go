@@ -29,9 +29,9 @@ var forecastLoads = []series.Measure{
 
 // loads forecasts the hourly series of statements, sessions and hosts.
 type loads struct {
-	samples
-	p      Params
-	events []forecast.Event // known events that change the load
+	samples samples
+	p       Params
+	events  []forecast.Event // known events that change the load
 }
 
 // goneAfter is how long a part can have no samples before it is considered gone. Its later activity counts as "other".
@@ -43,7 +43,7 @@ func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result
 	totals := map[series.Measure]*forecast.Result{}
 	var out []forecast.Result
 	for _, parts := range []bool{false, true} { // totals first
-		for _, id := range l.ids() {
+		for _, id := range l.samples.ids() {
 			measure, object, _ := series.Parse(id)
 			if parts != (object != "") || !slices.Contains(forecastLoads, measure) {
 				continue
@@ -52,7 +52,7 @@ func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result
 				return nil, err
 			}
 			total := totals[totalOf[measure]]
-			if total != nil && total.To.Sub(l.series[id].End()) > goneAfter {
+			if total != nil && total.To.Sub(l.samples.series[id].End()) > goneAfter {
 				continue
 			}
 			r, err := l.part(id, total, steps)
@@ -73,11 +73,11 @@ func (l loads) results(ctx context.Context, log *slog.Logger) ([]forecast.Result
 const minHours = 24
 
 func (l loads) forecast(id string, steps int) (forecast.Result, error) {
-	s, ok := l.series[id]
+	s, ok := l.samples.series[id]
 	if !ok {
 		return forecast.Result{}, fmt.Errorf("series %q is not known", id)
 	}
-	s = l.complete(s)
+	s = l.samples.complete(s)
 	if n := count(s.Values); n > 0 && n < minHours {
 		return fromFewHours(s, steps, l.p.Level), nil
 	}
@@ -112,9 +112,9 @@ func fromFewHours(s forecast.Series, steps int, level float64) forecast.Result {
 // the total, if there is one, and the interval widens with the square root of the shortfall.
 func (l loads) part(id string, total *forecast.Result, steps int) (forecast.Result, error) {
 	long := func(s forecast.Series) bool { return time.Duration(count(s.Values))*s.Step >= l.p.MinHistory }
-	s, whole := l.series[id], forecast.Series{}
+	s, whole := l.samples.series[id], forecast.Series{}
 	if total != nil {
-		whole = l.series[total.Series.ID]
+		whole = l.samples.series[total.Series.ID]
 	}
 	if s.Step <= 0 || long(s) || !long(whole) {
 		return l.forecast(id, steps)
@@ -149,7 +149,7 @@ func shareOf(s, whole forecast.Series) float64 {
 // growth returns, for each future day, the expected load relative to the coming week. It forecasts the weekly mean of
 // all calls with the volume model, and returns nil with less than three weeks of history.
 func (l loads) growth(days int) ([]forecast.Quantiles, error) {
-	s := l.weekly(series.LoadTotalCalls.Name, mean, mean, weekDays) // whole weeks, because weekends differ
+	s := l.samples.weekly(series.LoadTotalCalls.Name, mean, mean, weekDays) // whole weeks, because weekends differ
 	if days <= weekDays || count(s.Values) < minDays {
 		return nil, nil
 	}
@@ -171,7 +171,7 @@ func (l loads) growth(days int) ([]forecast.Quantiles, error) {
 // week, multiplied by the growth factor. Intervals widen with the square root of the number of weeks ahead.
 func (l loads) statements(run forecast.Run, horizon time.Time) ([]forecast.QueryLoad, error) {
 	factor := forecast.Quantiles{P10: 1, P50: 1, P90: 1}
-	growth, err := l.growth(wholeDays(horizon.Sub(l.at)))
+	growth, err := l.growth(wholeDays(horizon.Sub(l.samples.at)))
 	if len(growth) > 0 {
 		factor = growth[len(growth)-1]
 	}
@@ -186,13 +186,13 @@ func (l loads) statements(run forecast.Run, horizon time.Time) ([]forecast.Query
 		if measure != series.LoadCalls || len(calls.Points) == 0 {
 			continue
 		}
-		times, rows := results[series.LoadTimeMS.Of(object)], l.rowsPerCall(object)
+		times, rows := results[series.LoadTimeMS.Of(object)], l.samples.rowsPerCall(object)
 		for h := range 24 {
 			at := first.Add(time.Duration(h) * time.Hour)
 			q := forecast.QueryLoad{Fingerprint: object, Query: calls.Series.Text, At: at,
-				CallsPerSec: grown(sameHour(&calls, l.at, at), factor), RowsPerCall: rows}
+				CallsPerSec: grown(sameHour(&calls, l.samples.at, at), factor), RowsPerCall: rows}
 			if times != nil && len(times.Points) > 0 {
-				q.MsPerSec = grown(sameHour(times, l.at, at), factor)
+				q.MsPerSec = grown(sameHour(times, l.samples.at, at), factor)
 			}
 			out = append(out, q)
 		}

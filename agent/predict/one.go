@@ -65,7 +65,7 @@ func (in *inputs) forecast(s forecast.Series, steps int, level float64) (forecas
 	}
 	if t := in.volumes.named(object); t != nil {
 		if a, ok := t.amount(measure); ok && measure != series.VolumeRows { // derived from rows, as in a stored run
-			r, err := in.forecast(in.amountOf(t, series.VolumeRows), steps, level)
+			r, err := in.forecast(in.samples.amountOf(t, series.VolumeRows), steps, level)
 			for k, p := range r.Points {
 				r.Points[k] = forecast.Point{At: p.At, Mean: a.holding(p.Mean), Lo: a.holding(p.Lo), Hi: a.holding(p.Hi)}
 			}
@@ -88,7 +88,7 @@ func (in *inputs) find(id string) (forecast.Series, bool) {
 	measure, object, _ := series.Parse(id)
 	if t := in.volumes.named(object); t != nil {
 		if _, amount := t.amount(measure); amount {
-			return in.amountOf(t, measure), true
+			return in.samples.amountOf(t, measure), true
 		}
 	}
 	for _, g := range in.volumes.groups {
@@ -96,10 +96,10 @@ func (in *inputs) find(id string) (forecast.Series, bool) {
 			return in.volumes.sumHistory(object, g.members, measure), true
 		}
 	}
-	stored, ok := in.series[id]
-	if last, known := in.last(id); known && measure == series.KeyLast {
+	stored, ok := in.samples.series[id]
+	if last, known := in.samples.last(id); known && measure == series.KeyLast {
 		if t := in.volumes.tableOf(object); t != nil && (t.hasHistory() || t.parent != nil) {
-			s := in.keyHistory(t, object, last)
+			s := in.samples.keyHistory(t, object, last)
 			for i := range s.Values {
 				s.Values[i] += last
 			}
@@ -119,7 +119,7 @@ func (in *inputs) unknown(id string) error {
 			near = append(near, series.VolumeRows.Of(t.relation))
 		}
 	}
-	for _, known := range in.ids() {
+	for _, known := range in.samples.ids() {
 		if object != "" && strings.Contains(known, object) || strings.HasPrefix(known, id) {
 			near = append(near, known)
 		}

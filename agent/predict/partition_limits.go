@@ -23,7 +23,7 @@ const modelPresent = "the present"
 
 // afterLastPartition describes what happens to rows beyond the last partition range.
 func (b *bounds) afterLastPartition(object string) string {
-	if rest, _ := b.last(series.KeyPartitionDefault.Of(object)); rest > 0 {
+	if rest, _ := b.samples.last(series.KeyPartitionDefault.Of(object)); rest > 0 {
 		return "then rows go to the default partition"
 	}
 	return "then rows find no partition"
@@ -55,18 +55,18 @@ func extended(ends forecast.Series, left float64, reached func(time.Time) float6
 // date is exact.
 func (b *bounds) timePartition(object string) {
 	id := series.KeyPartitionUntil.Of(object)
-	end, ok := b.recent(id)
+	end, ok := b.samples.recent(id)
 	if !ok || b.back > 0 {
 		return
 	}
-	now := float64(b.at.Unix())
+	now := float64(b.samples.at.Unix())
 	l := forecast.Limit{Kind: "partition_range", Object: object, Unit: "seconds since 1970", Current: now, Max: end,
 		Note: limits.NoneInSight}
-	if extended(b.series[id], end-now, func(at time.Time) float64 { return float64(at.Unix()) }) {
+	if extended(b.samples.series[id], end-now, func(at time.Time) float64 { return float64(at.Unix()) }) {
 		l.Note = addedInTime
-	} else if at := time.Unix(int64(end), 0).UTC(); at.Sub(b.at) <= b.p.LimitHorizon {
+	} else if at := time.Unix(int64(end), 0).UTC(); at.Sub(b.samples.at) <= b.p.LimitHorizon {
 		l.P10, l.P50, l.P90, l.Note = at, at, at, b.afterLastPartition(object)
-		l.Basis = forecast.Basis{Model: modelPresent, From: b.at, To: b.at,
+		l.Basis = forecast.Basis{Model: modelPresent, From: b.samples.at, To: b.samples.at,
 			Backtest: forecast.Backtest{MASE: math.NaN(), Skill: math.NaN(), Coverage: math.NaN()}}
 	}
 	b.found = append(b.found, l)
@@ -75,14 +75,14 @@ func (b *bounds) timePartition(object string) {
 // keyPartition forecasts when a numeric key passes a table's last partition.
 func (b *bounds) keyPartition(object string) (err error) {
 	id := series.KeyPartitionEnd.Of(object)
-	end, ok := b.recent(id)
+	end, ok := b.samples.recent(id)
 	if !ok {
 		return nil
 	}
 	l := forecast.Limit{Object: object, Max: end, Unit: "ids", Note: tooLittle}
-	keys := b.series[series.KeyLast.Of(object)]
-	switch last, known := b.recent(keys.ID); {
-	case known && extended(b.series[id], end-last, func(at time.Time) float64 { return valueBefore(keys, at) }):
+	keys := b.samples.series[series.KeyLast.Of(object)]
+	switch last, known := b.samples.recent(keys.ID); {
+	case known && extended(b.samples.series[id], end-last, func(at time.Time) float64 { return valueBefore(keys, at) }):
 		l.Current, l.Note = last, addedInTime
 	case known:
 		l, err = b.key(object, last, end, 1)
@@ -97,7 +97,7 @@ func (b *bounds) keyPartition(object string) (err error) {
 // sizes forecasts when heaps and TOAST tables reach their maximum size. It covers the largest of each, and any others
 // near the limit.
 func (b *bounds) sizes() error {
-	most, known := b.last(series.LimitTableBytes.Name)
+	most, known := b.samples.last(series.LimitTableBytes.Name)
 	if !known {
 		most = maxTableBytes
 	}
@@ -126,7 +126,7 @@ func (b *bounds) sizes() error {
 			if now == 0 || i != largest && now < nearSize*k.max {
 				continue
 			}
-			s := b.amountOf(t, k.Measure)
+			s := b.samples.amountOf(t, k.Measure)
 			s.Values = scale(s.Values, 1/k.per)
 			l, err := b.reach(limits.Resource{Kind: k.kind, Object: t.relation, Unit: k.unit, Max: k.max}, s, len(s.Values), now)
 			if err != nil {

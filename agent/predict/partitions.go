@@ -178,11 +178,11 @@ func (v *volumes) spanOf(g *group, ranges []forecast.PartitionRange) (keySpan, b
 	if len(ranges) == 0 {
 		return keySpan{}, false
 	}
-	now, unit, known := float64(v.at.Unix()), day.Seconds(), true
+	now, unit, known := float64(v.samples.at.Unix()), day.Seconds(), true
 	if !ranges[0].Timed {
 		key := g.relation + "." + ranges[0].Key
-		now, known = v.last(series.KeyLast.Of(key))
-		now, unit = now+1, v.keysPerRow(&g.table, key, now)
+		now, known = v.samples.last(series.KeyLast.Of(key))
+		now, unit = now+1, v.samples.keysPerRow(&g.table, key, now)
 	}
 	s := keySpan{math.Inf(-1), math.Inf(1)}
 	for n, r := range ranges {

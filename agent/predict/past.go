@@ -28,7 +28,7 @@ func (r *Runner) Past(ctx context.Context, t forecast.Threshold, ahead time.Dura
 		return nil, "", err
 	}
 	h := r.hindsight(last.in, t)
-	for at := since.UTC().Truncate(day).Add(day); !at.After(last.in.at); at = at.Add(day) {
+	for at := since.UTC().Truncate(day).Add(day); !at.After(last.in.samples.at); at = at.Add(day) {
 		if err := ctx.Err(); err != nil {
 			return nil, "", err
 		}
@@ -69,13 +69,13 @@ func (r *Runner) hindsight(in *inputs, t forecast.Threshold) *hindsight {
 	if h.load() != "" {
 		return h
 	}
-	h.first = in.at.Truncate(day).Add(day)
-	if total := in.series[series.VolumeRows.Of(total)]; len(total.Values) > 0 {
+	h.first = in.samples.at.Truncate(day).Add(day)
+	if total := in.samples.series[series.VolumeRows.Of(total)]; len(total.Values) > 0 {
 		h.first = total.Start.Truncate(day).Add(day)
 	}
 	h.derived = !slices.Contains(forecast.ColumnLimits, t.Kind) && t.Kind != "transaction_ids" && t.Kind != "multixacts"
 	h.base = h.now
-	if !h.first.After(in.at) {
+	if !h.first.After(in.samples.at) {
 		h.base = h.before(h.first)
 	}
 	return h
@@ -102,7 +102,7 @@ func (h *hindsight) load() string {
 func (h *hindsight) on(ctx context.Context, at time.Time, ahead int) (forecast.Prospect, error) {
 	in, back := h.base, 0
 	if at.Before(h.first) {
-		back = wholeDays(h.base.at.Sub(at))
+		back = wholeDays(h.base.samples.at.Sub(at))
 	} else {
 		in = h.before(at)
 	}
@@ -121,7 +121,7 @@ func (h *hindsight) on(ctx context.Context, at time.Time, ahead int) (forecast.P
 		p = in.ofKind(h.Threshold, found)
 	}
 	p.At = at
-	if hours := in.series[h.load()].Values; len(hours) > 0 {
+	if hours := in.samples.series[h.load()].Values; len(hours) > 0 {
 		for i := range p.Limits {
 			p.Limits[i].Current = slices.Max(append(known(hours[max(0, len(hours)-24):]), 0))
 		}
@@ -139,16 +139,16 @@ const (
 // from being reached.
 func (h *hindsight) coming(in *inputs) ([]forecast.Result, error) {
 	id := h.load()
-	s := in.series[id]
+	s := in.samples.series[id]
 	s.Values = s.Values[max(0, len(s.Values)-loadWeeks*168):]
-	s.Start = in.series[id].End().Add(-time.Duration(len(s.Values)) * s.Step)
+	s.Start = in.samples.series[id].End().Add(-time.Duration(len(s.Values)) * s.Step)
 	if count(s.Values) < minHours || h.Kind == "cpu" || h.Kind == "memory" ||
 		h.Max > 0 && h.Of == "" && slices.Max(known(s.Values)) < h.Max/2 {
 		return nil, nil
 	}
-	if h.hours == nil || in.at.Sub(h.hours.To) >= weekDays*day {
+	if h.hours == nil || in.samples.at.Sub(h.hours.To) >= weekDays*day {
 		l := in.loads
-		l.series = map[string]forecast.Series{id: s}
+		l.samples.series = map[string]forecast.Series{id: s}
 		r, err := l.forecast(id, hoursAll)
 		if err != nil {
 			return nil, err
@@ -157,7 +157,7 @@ func (h *hindsight) coming(in *inputs) ([]forecast.Result, error) {
 	}
 	coming := *h.hours
 	coming.Points = slices.DeleteFunc(slices.Clone(coming.Points), func(p forecast.Point) bool {
-		return p.At.Before(in.at) || p.At.Sub(in.at) >= in.p.LoadHorizon
+		return p.At.Before(in.samples.at) || p.At.Sub(in.samples.at) >= in.p.LoadHorizon
 	})
 	return []forecast.Result{coming}, nil
 }
@@ -204,25 +204,25 @@ func (s samples) before(at time.Time) samples {
 // tableBefore reconstructs a table from the samples. It reports false if they do not cover it.
 func (in *inputs) tableBefore(now *table) (table, bool) {
 	t := table{relation: now.relation, history: series.VolumeRows.Series(now.relation)}
-	created, counted := in.series[series.VolumeRowsCreated.Of(t.relation)], in.series[t.history.ID]
-	rows, known := in.last(t.history.ID)
+	created, counted := in.samples.series[series.VolumeRowsCreated.Of(t.relation)], in.samples.series[t.history.ID]
+	rows, known := in.samples.last(t.history.ID)
 	if !known {
-		rows, known = in.last(series.VolumeRowsCreated.Of(t.relation))
+		rows, known = in.samples.last(series.VolumeRowsCreated.Of(t.relation))
 	}
 	if !known {
 		return t, false
 	}
 	t.rows = rows
-	in.measureSizes(&t)
+	in.samples.measureSizes(&t)
 	if len(created.Values) > 0 {
 		t.history.Source = "created_at"
-		days := int(in.at.Sub(created.Start) / day)
+		days := int(in.samples.at.Sub(created.Start) / day)
 		gap := slices.Repeat([]float64{math.NaN()}, days-len(created.Values))
-		t.history = until(in.at, t.history, slices.Concat(created.Values, gap))
+		t.history = until(in.samples.at, t.history, slices.Concat(created.Values, gap))
 	}
-	t.history = overlay(t.history, counted, t.rows, in.at)
+	t.history = overlay(t.history, counted, t.rows, in.samples.at)
 	for _, u := range now.columns {
-		t.columns = append(t.columns, in.useBefore(u))
+		t.columns = append(t.columns, in.samples.useBefore(u))
 	}
 	return t, true
 }

@@ -199,7 +199,7 @@ func (r *Runner) Refresh(ctx context.Context) (*forecast.Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	run := forecast.Run{StartedAt: in.at, Horizon: params.Horizon, Version: model.Version,
+	run := forecast.Run{StartedAt: in.samples.at, Horizon: params.Horizon, Version: model.Version,
 		Parameters: inForce(model.Values)}
 	volumes, err := in.volumes.results(ctx)
 	if err != nil {

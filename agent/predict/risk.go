@@ -80,30 +80,30 @@ func (r *Runner) outlook(ctx context.Context, last *snapshot, days int) (*risk.O
 		return nil, err
 	}
 	o := &risk.Outlook{Now: r.o.Clock().UTC(), Rates: r.o.Rates, Tables: map[string]risk.Table{},
-		FreeConnections: math.NaN(), DiskFree: math.NaN(), Snapshot: mean(in.series[series.LockSnapshot.Name].Values)}
+		FreeConnections: math.NaN(), DiskFree: math.NaN(), Snapshot: mean(in.samples.series[series.LockSnapshot.Name].Values)}
 	if o.Load, err = in.loads.growth(days); err != nil {
 		return nil, err
 	}
 	wait := func(id string) risk.Wait {
-		return risk.Wait{Mean: mean(in.series[id].Values), Hours: in.waits(id, o.Now)}
+		return risk.Wait{Mean: mean(in.samples.series[id].Values), Hours: in.samples.waits(id, o.Now)}
 	}
 	for i, t := range in.volumes.tables {
 		o.Tables[t.relation] = risk.Table{Rows: t.rows, Heap: t.heap.now, Index: t.index.now, Toast: t.toast.now,
 			Days:    fans[i].Quantiles,
 			Readers: wait(series.LockReaders.Of(t.relation)), Writers: wait(series.LockWriters.Of(t.relation))}
 	}
-	if free, ok := in.recent(series.HostDiskFree.Name); ok {
+	if free, ok := in.samples.recent(series.HostDiskFree.Name); ok {
 		o.DiskFree = free
 	}
-	if ceiling, ok := in.last(series.DBMaxConnections.Name); ok {
-		used, _ := in.last(series.DBConnections.Name)
+	if ceiling, ok := in.samples.last(series.DBMaxConnections.Name); ok {
+		used, _ := in.samples.last(series.DBConnections.Name)
 		o.FreeConnections = max(0, ceiling-used)
 	}
 	for _, r := range last.run.Results {
 		measure, object, _ := series.Parse(r.Series.ID)
 		if object != "" && (measure == series.LoadCalls || measure == series.LoadInnerCalls) && len(r.Points) > 0 {
 			o.Statements = append(o.Statements,
-				risk.Statement{Text: r.Series.Text, Hours: comingWeek(&r, in.at, o.Now)})
+				risk.Statement{Text: r.Series.Text, Hours: comingWeek(&r, in.samples.at, o.Now)})
 		}
 	}
 	return o, nil

@@ -21,7 +21,7 @@ func (r *Runner) PredictedState(ctx context.Context, horizon time.Time) (state f
 	if err := checkHorizon(horizon.Sub(r.o.Clock())); err != nil {
 		return state, err
 	}
-	in, ahead := last.in, max(horizon.Sub(last.in.at), time.Minute)
+	in, ahead := last.in, max(horizon.Sub(last.in.samples.at), time.Minute)
 	state = forecast.PredictedState{Horizon: horizon, AsOfLSN: in.lsn.String(), RunID: last.run.ID}
 	if state.ProjectedDataVolume, err = in.volumes.ahead(ctx, ahead); err != nil {
 		return state, err
@@ -58,6 +58,6 @@ func (r *Runner) LoadGrowth(ctx context.Context, to time.Time) (from time.Time, 
 		return from, nil, err
 	}
 	in := last.in
-	days, err = in.loads.growth(wholeDays(min(max(to.Sub(in.at), in.p.LimitHorizon), maxHorizon)))
-	return in.at, days, err
+	days, err = in.loads.growth(wholeDays(min(max(to.Sub(in.samples.at), in.p.LimitHorizon), maxHorizon)))
+	return in.samples.at, days, err
 }

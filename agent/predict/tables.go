@@ -44,7 +44,7 @@ func (t Tables) predictedState(ctx context.Context, horizon time.Duration) (rows
 	if err != nil {
 		return nil, err
 	}
-	ahead := t.r.o.Clock().Add(horizon).Sub(last.in.at)
+	ahead := t.r.o.Clock().Add(horizon).Sub(last.in.samples.at)
 	if rows, err = last.in.volumes.stateRows(ctx, ahead); err != nil {
 		return nil, err
 	}
@@ -123,11 +123,11 @@ func (t Tables) lowLoadWindows(ctx context.Context, series string, duration time
 	if err != nil {
 		return nil, err
 	}
-	s, ok := last.in.series[series]
+	s, ok := last.in.samples.series[series]
 	if !ok {
 		return nil, last.in.unknown(series)
 	}
-	s = last.in.complete(s)
+	s = last.in.samples.complete(s)
 	if s.Step != time.Hour || count(s.Values) < minHours {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "series %q has less than a day of hourly values", series)
 	}

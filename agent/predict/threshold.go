@@ -55,7 +55,7 @@ func (in *inputs) noLimit(t forecast.Threshold, found []forecast.Limit) error {
 // ofKind selects a threshold's limits and lists those with too little history as unknown. Unknown limits below half of
 // their capacity are ignored if another limit is known.
 func (in *inputs) ofKind(t forecast.Threshold, found []forecast.Limit) forecast.Prospect {
-	p := forecast.Prospect{At: in.at, Until: in.at.Add(in.p.LimitHorizon)}
+	p := forecast.Prospect{At: in.samples.at, Until: in.samples.at.Add(in.p.LimitHorizon)}
 	var small []string
 	for _, l := range found {
 		if l.Kind != t.Kind || t.Object != "" && l.Object != t.Object {
@@ -65,7 +65,7 @@ func (in *inputs) ofKind(t forecast.Threshold, found []forecast.Limit) forecast.
 		case l.Note == atBound && t.Object == "" && l.Kind == "check_bound":
 			// Many columns stay at such a bound permanently, such as a percentage at 100.
 		case l.Note == atBound:
-			l.P10, l.P50, l.P90 = in.at, in.at, in.at
+			l.P10, l.P50, l.P90 = in.samples.at, in.samples.at, in.samples.at
 			p.Limits = append(p.Limits, l)
 		case !in.young(l):
 			p.Limits = append(p.Limits, l)
@@ -87,7 +87,7 @@ func (in *inputs) young(l forecast.Limit) bool {
 		return false
 	}
 	if l.Kind == "connections" { // a load forecast may be trained only since a recent level shift
-		return in.age(series.DBConnections.Name) < minDays*day
+		return in.samples.age(series.DBConnections.Name) < minDays*day
 	}
 	if l.Basis.Model == "" {
 		return strings.HasSuffix(l.Note, tooLittle)
@@ -108,7 +108,7 @@ func (s samples) age(id string) time.Duration {
 // reachValue forecasts when a sum of series will reach a given value. The answer is consistent with the stored
 // forecasts in results, if any.
 func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast.Result) (forecast.Prospect, error) {
-	p := forecast.Prospect{At: in.at, Until: in.at.Add(in.p.LimitHorizon)}
+	p := forecast.Prospect{At: in.samples.at, Until: in.samples.at.Add(in.p.LimitHorizon)}
 	s, err := in.sum(t.Series)
 	if err != nil && b.ahead > 0 { // the series did not exist on that past day
 		p.Unknown = t.Series[:1]
@@ -119,7 +119,7 @@ func (in *inputs) reachValue(b *bounds, t forecast.Threshold, results []forecast
 	}
 	ask := limits.Resource{Object: s.Object, Unit: s.Unit, Max: t.Max}
 	if t.Of != "" {
-		whole, known := in.last(t.Of)
+		whole, known := in.samples.last(t.Of)
 		if !known {
 			p.Unknown = []string{t.Of}
 			return p, nil
@@ -167,8 +167,8 @@ func (in *inputs) sum(ids []string) (sum forecast.Series, err error) {
 func (in *inputs) reachByHour(b *bounds, ask limits.Resource, s forecast.Series, hours *forecast.Result) (forecast.Limit,
 	error) {
 	unknown := forecast.Limit{Object: ask.Object, Unit: ask.Unit, Max: ask.Max, Note: tooLittle}
-	now, known := in.recent(s.ID)
-	if !known || in.age(s.ID) < minDays*day {
+	now, known := in.samples.recent(s.ID)
+	if !known || in.samples.age(s.ID) < minDays*day {
 		return unknown, nil
 	}
 	if hours == nil && b.ahead == 0 {
@@ -190,7 +190,7 @@ func (b *bounds) reachByDay(ask limits.Resource, s forecast.Series, stored *fore
 		return far, err
 	}
 	if far.Note == tooLittle && b.back == 0 && last >= ask.Max {
-		far.P10, far.P50, far.P90, far.Note = b.at, b.at, b.at, limits.Reached
+		far.P10, far.P50, far.P90, far.Note = b.samples.at, b.samples.at, b.samples.at, limits.Reached
 		return far, nil
 	}
 	if stored == nil || far.Note == tooLittle || far.Note == limits.Reached {

@@ -30,11 +30,11 @@ func (p Params) grow(s forecast.Series, days int) (forecast.Fan, error) {
 
 // volumes holds the row histories of all captured tables and of partitioned tables as a whole.
 type volumes struct {
-	samples
-	p      Params
-	tables []table
-	groups []group
-	ranges []forecast.PartitionRange
+	samples samples
+	p       Params
+	tables  []table
+	groups  []group
+	ranges  []forecast.PartitionRange
 
 	mu   sync.Mutex
 	fans []forecast.Fan // cached forecast, since many tables are slow to compute

@@ -37,12 +37,13 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 		case pg.ConstrType_CONSTR_UNIQUE, pg.ConstrType_CONSTR_PRIMARY:
 			e.Builds++
 		case pg.ConstrType_CONSTR_FOREIGN:
-			a.step.on(Effect{Lock: ShareRowExclusive, Scan: value != nil}, a.partitions(a.named(con.Pktable))...)
+			a.step.on(Effect{Lock: ShareRowExclusive, Scan: value != nil},
+				a.catalog.partitions(a.catalog.named(con.Pktable))...)
 			e.Scan, e.Check = e.Scan || value != nil, value != nil
 		}
 	}
-	own := strings.HasSuffix(last(def.TypeName.GetNames()), "serial") || a.isVolatile(value)
-	e.Rewrite = e.Rewrite || own || a.typ(a.TypeNames[typeKey(def.TypeName)]).Constrained
+	own := strings.HasSuffix(last(def.TypeName.GetNames()), "serial") || a.catalog.isVolatile(value)
+	e.Rewrite = e.Rewrite || own || a.catalog.typ(a.catalog.TypeNames[typeKey(def.TypeName)]).Constrained
 	switch {
 	case e.Rewrite && (!own || value == nil || !a.saferValue(c, value)):
 		a.step.note("add the column without a value, fill it in batches, then set default, sequence or constraint")
@@ -76,7 +77,7 @@ func (a *alteration) saferValue(c *pg.AlterTableCmd, value *pg.Node) bool {
 func (a *alteration) inBatches() string {
 	text := " -- by key, in batches of some thousand rows, each its own transaction"
 	var fired []string
-	for _, t := range a.tree(a.r, false) {
+	for _, t := range a.catalog.tree(a.r, false) {
 		fired = append(fired, t.Triggers...)
 	}
 	if slices.Sort(fired); len(fired) > 0 {

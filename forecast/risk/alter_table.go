@@ -11,13 +11,13 @@ import (
 
 // alteration analyzes the subcommands of one ALTER TABLE.
 type alteration struct {
-	*Catalog
-	r    *Relation
-	rv   *pg.RangeVar // the table as named in the script
-	st   *statement
-	step *Step
-	made map[string]bool // names that the script creates
-	cmds []*pg.Node
+	catalog *Catalog
+	r       *Relation
+	rv      *pg.RangeVar // the table as named in the script
+	st      *statement
+	step    *Step
+	made    map[string]bool // names that the script creates
+	cmds    []*pg.Node
 
 	taken []string   // constraint names that the safer alternative uses
 	moved []*pg.Node // subcommands folded into another one's safer alternative
@@ -48,7 +48,7 @@ func (k *classifier) alterTable(n *pg.AlterTableStmt) {
 	case r.Kind == "c":
 		k.alterAttributes(n, r)
 	default:
-		a := alteration{Catalog: k.Catalog, r: r, rv: n.Relation, st: k.st, step: k.step, made: k.made, cmds: n.Cmds}
+		a := alteration{catalog: k.catalog, r: r, rv: n.Relation, st: k.st, step: k.step, made: k.made, cmds: n.Cmds}
 		a.apply()
 	}
 }
@@ -63,7 +63,7 @@ func (a *alteration) apply() {
 		lock, eased[i] = max(lock, all[i].lock), len(a.step.Safer) > said
 	}
 	for i, ch := range all {
-		for _, t := range a.tree(a.r, !ch.recurse || !a.rv.Inh) {
+		for _, t := range a.catalog.tree(a.r, !ch.recurse || !a.rv.Inh) {
 			e := Effect{}
 			if ch.work != nil && t.stored() {
 				e = ch.work(t)
@@ -74,7 +74,7 @@ func (a *alteration) apply() {
 			}
 			a.step.on(e, t)
 			if e.Rewrite {
-				a.step.locks(AccessExclusive, a.indexes(t)...)
+				a.step.locks(AccessExclusive, a.catalog.indexes(t)...)
 			}
 		}
 	}
@@ -143,19 +143,19 @@ func (a *alteration) subcommand(c *pg.AlterTableCmd) change {
 		return each(Effect{Rewrite: true}, true)
 	case pg.AlterTableType_AT_SetLogged, pg.AlterTableType_AT_SetUnLogged:
 		rewrite := (c.Subtype == pg.AlterTableType_AT_SetLogged) != (a.r.Persistence == "p")
-		if rewrite && a.Version >= 15 { // since PostgreSQL 15, owned sequences change too
-			a.step.locks(AccessExclusive, a.sequences(a.r)...)
+		if rewrite && a.catalog.Version >= 15 { // since PostgreSQL 15, owned sequences change too
+			a.step.locks(AccessExclusive, a.catalog.sequences(a.r)...)
 		}
 		return each(Effect{Rewrite: rewrite}, false)
 	case pg.AlterTableType_AT_SetAccessMethod:
-		return each(Effect{Rewrite: cmp.Or(c.Name, a.AccessMethod) != a.r.AccessMethod}, false)
+		return each(Effect{Rewrite: cmp.Or(c.Name, a.catalog.AccessMethod) != a.r.AccessMethod}, false)
 	case pg.AlterTableType_AT_SetTableSpace:
 		return each(Effect{Copy: c.Name != cmp.Or(a.r.Tablespace, "pg_default")}, false)
 	case pg.AlterTableType_AT_SetStatistics:
 		return catalogOnly(ShareUpdateExclusive, true)
 	case pg.AlterTableType_AT_ClusterOn:
 		i, _ := a.r.index(c.Name)
-		a.step.locks(ShareUpdateExclusive, a.relation(i.OID))
+		a.step.locks(ShareUpdateExclusive, a.catalog.relation(i.OID))
 		return catalogOnly(ShareUpdateExclusive, false)
 	case pg.AlterTableType_AT_SetOptions, pg.AlterTableType_AT_ResetOptions, pg.AlterTableType_AT_DropCluster:
 		return catalogOnly(ShareUpdateExclusive, false)
@@ -179,23 +179,23 @@ func (a *alteration) alsoLocked(c *pg.AlterTableCmd) {
 	column, _ := a.r.column(c.Name)
 	switch c.Subtype {
 	case pg.AlterTableType_AT_AddInherit:
-		a.step.locks(ShareUpdateExclusive, a.named(c.Def.GetRangeVar()))
+		a.step.locks(ShareUpdateExclusive, a.catalog.named(c.Def.GetRangeVar()))
 	case pg.AlterTableType_AT_DropInherit:
-		a.step.locks(AccessShare, a.named(c.Def.GetRangeVar()))
+		a.step.locks(AccessShare, a.catalog.named(c.Def.GetRangeVar()))
 	case pg.AlterTableType_AT_SetIdentity:
-		a.step.locks(ShareRowExclusive, a.identity(a.r, column.Number))
+		a.step.locks(ShareRowExclusive, a.catalog.identity(a.r, column.Number))
 	case pg.AlterTableType_AT_DropIdentity:
-		a.step.locks(AccessExclusive, a.identity(a.r, column.Number))
+		a.step.locks(AccessExclusive, a.catalog.identity(a.r, column.Number))
 	case pg.AlterTableType_AT_AlterConstraint:
 		if con, _ := a.r.constraint(c.Def.GetConstraint().GetConname()); a.st.newer.unenforced { // NOT ENFORCED drops the triggers
-			a.step.locks(AccessExclusive, a.relation(con.References))
+			a.step.locks(AccessExclusive, a.catalog.relation(con.References))
 		}
 	case pg.AlterTableType_AT_EnableRowSecurity:
 		a.step.breaks(Break{Relation: a.r, How: "empty but for the rows that a policy shows them, unless they own it"})
 	case pg.AlterTableType_AT_ForceRowSecurity:
 		a.step.breaks(Break{Relation: a.r, How: "empty but for the rows that a policy shows them, also if they own it"})
 	case pg.AlterTableType_AT_ChangeOwner:
-		a.step.locks(AccessExclusive, slices.Concat(a.indexes(a.r), a.sequences(a.r))...)
+		a.step.locks(AccessExclusive, slices.Concat(a.catalog.indexes(a.r), a.catalog.sequences(a.r))...)
 	}
 }
 
@@ -225,13 +225,13 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 	if !ok {
 		return catalogOnly(AccessExclusive, true)
 	}
-	if views := a.viewsOf(a.r, col.Number); views != "" {
+	if views := a.catalog.viewsOf(a.r, col.Number); views != "" {
 		a.step.cascades(c.Behavior, fmt.Sprintf("view %s reads column %q", views, c.Name))
-		a.step.locks(AccessExclusive, a.withIndexes(a.readers(a.r, col.Number)...)...)
+		a.step.locks(AccessExclusive, a.catalog.withIndexes(a.catalog.readers(a.r, col.Number)...)...)
 	}
 	if col.Feeds != "" {
 		behavior := c.Behavior
-		if a.Version < 15 { // the generated column is dropped implicitly
+		if a.catalog.Version < 15 { // the generated column is dropped implicitly
 			behavior = pg.DropBehavior_DROP_CASCADE
 		}
 		a.step.cascades(behavior, fmt.Sprintf("column %s is computed from column %q", col.Feeds, c.Name))
@@ -239,15 +239,15 @@ func (a *alteration) dropColumn(c *pg.AlterTableCmd) change {
 	a.step.Reshaped = a.r
 	a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "dropped", Certain: true})
 	a.step.note("the column's space is not reclaimed until the rows are rewritten")
-	a.step.locks(AccessExclusive, a.references(a.r, col.Number)...)
+	a.step.locks(AccessExclusive, a.catalog.references(a.r, col.Number)...)
 	for _, i := range a.r.Indexes {
 		if slices.Contains(i.Uses, col.Number) {
-			a.step.locks(AccessExclusive, a.relation(i.OID))
+			a.step.locks(AccessExclusive, a.catalog.relation(i.OID))
 		}
 	}
 	for _, s := range a.r.Sequences {
 		if s.Column == col.Number {
-			a.step.locks(AccessExclusive, a.relation(s.OID))
+			a.step.locks(AccessExclusive, a.catalog.relation(s.OID))
 		}
 	}
 	return catalogOnly(AccessExclusive, true)

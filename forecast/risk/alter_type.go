@@ -15,14 +15,14 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 	if !ok {
 		return catalogOnly(AccessExclusive, true)
 	}
-	if views := a.viewsOf(a.r, col.Number); views != "" {
+	if views := a.catalog.viewsOf(a.r, col.Number); views != "" {
 		a.step.Fails = fmt.Sprintf("view %s reads column %q; drop the view first and re-create it afterward", views, c.Name)
 	}
 	if col.Feeds != "" {
 		a.step.Fails = fmt.Sprintf("column %s is computed from column %q", col.Feeds, c.Name)
 	}
-	to, mod := a.target(def.TypeName)
-	rewrite := a.rewrites(col, to, mod, def)
+	to, mod := a.catalog.target(def.TypeName)
+	rewrite := a.catalog.rewrites(col, to, mod, def)
 	if to.OID != col.Type || mod != col.Mod {
 		a.step.Reshaped = a.r
 	}
@@ -30,10 +30,10 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 		a.step.breaks(Break{Relation: a.r, Column: c.Name, How: "of another type"})
 		a.noteSequenceType(col, to)
 	}
-	a.step.locks(AccessExclusive, a.references(a.r, col.Number)...) // their foreign keys are re-created
-	looksUp := rewrite || a.rebuildsIndex(col, to)
+	a.step.locks(AccessExclusive, a.catalog.references(a.r, col.Number)...) // their foreign keys are re-created
+	looksUp := rewrite || a.catalog.rebuildsIndex(col, to)
 	// Without either, PostgreSQL does not revalidate the foreign keys.
-	a.step.on(Effect{Lock: AccessExclusive, Scan: looksUp, Check: looksUp}, a.referring(a.r, col.Number)...)
+	a.step.on(Effect{Lock: AccessExclusive, Scan: looksUp, Check: looksUp}, a.catalog.referring(a.r, col.Number)...)
 	if rewrite && to.Kind == "d" {
 		a.step.note("a column of the domain's base type, with the domain's conditions as CHECKs that are added NOT VALID, " +
 			"needs no rewrite")
@@ -48,12 +48,12 @@ func (a *alteration) alterType(c *pg.AlterTableCmd) change {
 			if !slices.Contains(i.Uses, tc.Number) {
 				continue
 			}
-			a.step.locks(AccessExclusive, a.relation(i.OID))
-			if !rewrite && (i.Expressions || def.CollClause != nil || a.rebuildsIndex(tc, to)) {
+			a.step.locks(AccessExclusive, a.catalog.relation(i.OID))
+			if !rewrite && (i.Expressions || def.CollClause != nil || a.catalog.rebuildsIndex(tc, to)) {
 				e.merge(Effect{Builds: 1, Method: i.method()})
 			}
 		}
-		a.step.locks(ShareRowExclusive, a.identity(t, tc.Number))
+		a.step.locks(ShareRowExclusive, a.catalog.identity(t, tc.Number))
 		return e
 	}}
 }
@@ -174,12 +174,12 @@ func (k *classifier) alterDomain(n *pg.AlterDomainStmt) {
 	if !adds && n.Subtype != "O" && n.Subtype != "V" {
 		return
 	}
-	domain := k.TypeNames[quoted(n.TypeName)]
+	domain := k.catalog.TypeNames[quoted(n.TypeName)]
 	lock := Share
-	if n.Subtype == "V" && k.Version >= 19 {
+	if n.Subtype == "V" && k.catalog.Version >= 19 {
 		lock = ShareUpdateExclusive
 	}
-	for _, r := range k.Relations {
+	for _, r := range k.catalog.Relations {
 		if slices.ContainsFunc(r.Columns, func(c Column) bool { return c.Type == domain }) && r.stored() {
 			k.step.on(Effect{Lock: lock, Scan: true}, r)
 		}

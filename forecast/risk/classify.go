@@ -11,18 +11,18 @@ import (
 
 // classifier applies rules to determine the effects of a script's statements, in order.
 type classifier struct {
-	*Catalog                 // state before the statement
-	made     map[string]bool // names that the script creates or removes; their absence is not a user error
-	lost     bool            // an earlier statement failed or was skipped, so any name may be missing
-	st       *statement
-	step     *Step
-	err      error // the first unknown name that the user must correct
+	catalog *Catalog        // state before the statement
+	made    map[string]bool // names that the script creates or removes; their absence is not a user error
+	lost    bool            // an earlier statement failed or was skipped, so any name may be missing
+	st      *statement
+	step    *Step
+	err     error // the first unknown name that the user must correct
 }
 
 // Classify derives the effects of each statement from rules alone, all with the same catalog. Unknown names are
 // errors unless the script creates them.
 func (s *Script) Classify(c *Catalog) ([]Step, error) {
-	k := &classifier{Catalog: c, made: map[string]bool{}}
+	k := &classifier{catalog: c, made: map[string]bool{}}
 	var steps []Step
 	for i, at := range s.places() {
 		st := s.statements[i]
@@ -60,7 +60,7 @@ func (k *classifier) classify(st *statement, step *Step) error {
 		k.createTable(s.CreateStmt)
 	case *pg.Node_CreateTableAsStmt:
 		k.made[key(s.CreateTableAsStmt.Into.GetRel())] = true
-		step.locks(AccessShare, k.mentioned(st.node)...)
+		step.locks(AccessShare, k.catalog.mentioned(st.node)...)
 	case *pg.Node_ViewStmt:
 		k.createView(s.ViewStmt)
 	case *pg.Node_RefreshMatViewStmt:
@@ -98,7 +98,7 @@ func (k *classifier) classify(st *statement, step *Step) error {
 	case *pg.Node_LockStmt:
 		for _, t := range s.LockStmt.Relations {
 			if r := k.rel(t.GetRangeVar(), false); r != nil {
-				step.locks(Lock(s.LockStmt.Mode), k.tree(r, !t.GetRangeVar().Inh)...)
+				step.locks(Lock(s.LockStmt.Mode), k.catalog.tree(r, !t.GetRangeVar().Inh)...)
 			}
 		}
 	case *pg.Node_UpdateStmt:
@@ -121,7 +121,7 @@ func (k *classifier) classify(st *statement, step *Step) error {
 
 // find resolves a relation. It returns nil if the script creates it, or if it is missing.
 func (k *classifier) find(name string, location int32, missingOK bool) *Relation {
-	r, plain := k.relation(k.Named[name]), strings.ReplaceAll(name, `"`, "")
+	r, plain := k.catalog.relation(k.catalog.Named[name]), strings.ReplaceAll(name, `"`, "")
 	e := sqlerr.New(sqlerr.UndefinedTable, "relation \"%s\" does not exist", plain)
 	switch {
 	case r != nil:

@@ -101,13 +101,13 @@ func (a *alteration) saferConstraint(con *pg.Constraint, words ...string) {
 // addForeignKey checks every row and blocks writes to both tables.
 func (a *alteration) addForeignKey(con *pg.Constraint) change {
 	scans, partitioned := !con.SkipValidation, a.r.Kind == "p"
-	if !scans && partitioned && a.Version < 18 {
+	if !scans && partitioned && a.catalog.Version < 18 {
 		a.step.Fails = "a foreign key of a partitioned table cannot be NOT VALID before PostgreSQL 18"
 	}
-	if other := a.named(con.Pktable); other != nil {
-		a.step.on(Effect{Lock: ShareRowExclusive, Scan: scans && other.stored()}, a.partitions(other)...)
+	if other := a.catalog.named(con.Pktable); other != nil {
+		a.step.on(Effect{Lock: ShareRowExclusive, Scan: scans && other.stored()}, a.catalog.partitions(other)...)
 	}
-	if scans && (!partitioned || a.Version >= 18) {
+	if scans && (!partitioned || a.catalog.Version >= 18) {
 		a.saferConstraint(con, append(parts(con.FkAttrs), "fkey")...)
 	}
 	return change{lock: ShareRowExclusive, recurse: partitioned,
@@ -135,7 +135,7 @@ func (a *alteration) useIndex(con *pg.Constraint) change {
 		a.step.Fails = fmt.Sprintf("index %q is not a valid unique index of plain columns", con.Indexname)
 	}
 	if con.Conname != "" && con.Conname != con.Indexname { // the index is renamed
-		a.step.locks(ShareUpdateExclusive, a.relation(index.OID))
+		a.step.locks(ShareUpdateExclusive, a.catalog.relation(index.OID))
 	}
 	nullable := a.nullable(con, a.r.names(index.Columns))
 	if len(nullable) > 0 {
@@ -161,7 +161,7 @@ func (a *alteration) addKey(con *pg.Constraint) change {
 		e.Method = "gist"
 	}
 	ch := each(e, true)
-	if len(nullable) == 0 && (con.Contype == pg.ConstrType_CONSTR_PRIMARY || a.Version < 18) {
+	if len(nullable) == 0 && (con.Contype == pg.ConstrType_CONSTR_PRIMARY || a.catalog.Version < 18) {
 		ch.below = Share
 	}
 	return ch
@@ -205,7 +205,7 @@ func (a *alteration) validate(c *pg.AlterTableCmd) change {
 	}
 	scans, foreign := !con.Valid, con.Type == "f"
 	if foreign && scans {
-		a.step.on(Effect{Lock: RowShare, Scan: true}, a.relation(con.References))
+		a.step.on(Effect{Lock: RowShare, Scan: true}, a.catalog.relation(con.References))
 	}
 	return change{lock: ShareUpdateExclusive, recurse: !foreign || a.r.Kind == "p",
 		work: func(*Relation) Effect { return Effect{Scan: scans, Check: scans && foreign} }}
@@ -219,11 +219,11 @@ func (a *alteration) dropConstraint(c *pg.AlterTableCmd) change {
 	}
 	switch con.Type {
 	case "f":
-		a.step.locks(AccessExclusive, a.relation(con.References))
+		a.step.locks(AccessExclusive, a.catalog.relation(con.References))
 		return catalogOnly(AccessExclusive, a.r.Kind == "p")
 	case "u", "p", "x":
-		a.step.locks(AccessExclusive, a.relation(con.Index))
-		for _, o := range a.referring(a.r, 0) {
+		a.step.locks(AccessExclusive, a.catalog.relation(con.Index))
+		for _, o := range a.catalog.referring(a.r, 0) {
 			needs := slices.ContainsFunc(o.Constraints, func(f Constraint) bool { return f.Type == "f" && f.Index == con.Index })
 			if needs && a.step.cascades(c.Behavior, "a foreign key of "+o.Name+" needs it") {
 				a.step.locks(AccessExclusive, o)

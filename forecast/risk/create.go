@@ -9,7 +9,7 @@ import (
 
 // createTable locks the tables that its foreign keys refer to, and the parent of a new partition.
 func (k *classifier) createTable(n *pg.CreateStmt) {
-	if r := k.named(n.Relation); r != nil && n.Relation.Relpersistence != "t" {
+	if r := k.catalog.named(n.Relation); r != nil && n.Relation.Relpersistence != "t" {
 		if n.IfNotExists {
 			k.step.note(r.Name + " exists already: nothing is done")
 			return
@@ -24,7 +24,7 @@ func (k *classifier) createTable(n *pg.CreateStmt) {
 			k.step.locks(ShareUpdateExclusive, parent)
 		default:
 			k.step.locks(AccessExclusive, parent)
-			newPartition(k.Catalog, k.step, parent, n.Partbound)
+			newPartition(k.catalog, k.step, parent, n.Partbound)
 			if parent.Default == 0 {
 				k.saferPartition(n, parent, p.GetRangeVar())
 			}
@@ -34,10 +34,10 @@ func (k *classifier) createTable(n *pg.CreateStmt) {
 		switch m := m.(type) {
 		case *pg.Constraint:
 			if key(m.Pktable) != key(n.Relation) {
-				k.step.locks(ShareRowExclusive, k.partitions(k.named(m.Pktable))...)
+				k.step.locks(ShareRowExclusive, k.catalog.partitions(k.catalog.named(m.Pktable))...)
 			}
 		case *pg.TableLikeClause:
-			k.step.locks(AccessShare, k.named(m.Relation))
+			k.step.locks(AccessShare, k.catalog.named(m.Relation))
 		}
 	})
 	k.made[key(n.Relation)] = true
@@ -71,20 +71,20 @@ func (k *classifier) saferPartition(n *pg.CreateStmt, above *Relation, parent *p
 
 // createView locks the view that it replaces.
 func (k *classifier) createView(n *pg.ViewStmt) {
-	if r := k.named(n.View); r != nil {
+	if r := k.catalog.named(n.View); r != nil {
 		if !n.Replace {
 			k.step.Fails = r.Name + " exists already"
 		}
 		k.step.locks(AccessExclusive, r)
 	}
-	k.step.locks(AccessShare, k.mentioned(n.Query)...)
+	k.step.locks(AccessShare, k.catalog.mentioned(n.Query)...)
 	k.made[key(n.View)] = true
 }
 
 // createTrigger blocks writes only while it changes the catalog.
 func (k *classifier) createTrigger(n *pg.CreateTrigStmt) {
 	if r := k.rel(n.Relation, false); r != nil {
-		k.step.locks(ShareRowExclusive, k.tree(r, r.Kind != "p" || !n.Row)...)
-		k.step.locks(AccessShare, k.named(n.Constrrel))
+		k.step.locks(ShareRowExclusive, k.catalog.tree(r, r.Kind != "p" || !n.Row)...)
+		k.step.locks(AccessShare, k.catalog.named(n.Constrrel))
 	}
 }

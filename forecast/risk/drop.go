@@ -10,7 +10,7 @@ import (
 func (k *classifier) drop(n *pg.DropStmt) {
 	k.step.Command = "DROP " + objectName(n.RemoveType)
 	for _, o := range n.Objects {
-		if t := o.GetTypeName(); t != nil && k.TypeNames[typeKey(t)] == 0 && n.MissingOk {
+		if t := o.GetTypeName(); t != nil && k.catalog.TypeNames[typeKey(t)] == 0 && n.MissingOk {
 			continue
 		}
 		if what := objectOf(n.RemoveType, o); what != "" {
@@ -56,15 +56,15 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 		}
 		return
 	}
-	for _, t := range k.tree(r.Table, r.Kind != "I") {
+	for _, t := range k.catalog.tree(r.Table, r.Kind != "I") {
 		k.step.locks(AccessExclusive, t)
 		for _, i := range t.Indexes {
 			if i.OID == r.OID || i.Parent == r.OID {
-				k.step.locks(AccessExclusive, k.relation(i.OID))
+				k.step.locks(AccessExclusive, k.catalog.relation(i.OID))
 			}
 		}
 	}
-	needed := slices.ContainsFunc(k.referring(r.Table, 0), func(o *Relation) bool {
+	needed := slices.ContainsFunc(k.catalog.referring(r.Table, 0), func(o *Relation) bool {
 		return slices.ContainsFunc(o.Constraints, func(f Constraint) bool { return f.Type == "f" && f.Index == r.OID })
 	})
 	if r.Kind == "i" && !needed { // CONCURRENTLY allows only one index and no CASCADE
@@ -79,21 +79,22 @@ func (k *classifier) dropIndex(n *pg.DropStmt, o *pg.Node, r *Relation) {
 // keys.
 func (k *classifier) dropRelation(n *pg.DropStmt, r *Relation) {
 	k.step.breaks(Break{Relation: r, How: "dropped", Certain: true})
-	if views := k.viewsOf(r, 0); views != "" {
+	if views := k.catalog.viewsOf(r, 0); views != "" {
 		k.step.cascades(n.Behavior, "view "+views+" reads "+r.Name)
-		k.step.locks(AccessExclusive, k.withIndexes(k.readers(r, 0)...)...)
+		k.step.locks(AccessExclusive, k.catalog.withIndexes(k.catalog.readers(r, 0)...)...)
 	}
-	for _, t := range k.tree(r, false) {
-		k.step.locks(AccessExclusive, slices.Concat(k.withIndexes(t), k.sequences(t), k.references(t, 0))...)
+	for _, t := range k.catalog.tree(r, false) {
+		k.step.locks(AccessExclusive,
+			slices.Concat(k.catalog.withIndexes(t), k.catalog.sequences(t), k.catalog.references(t, 0))...)
 	}
-	k.step.locks(AccessExclusive, k.ancestors(r)...)
+	k.step.locks(AccessExclusive, k.catalog.ancestors(r)...)
 	k.step.locks(AccessExclusive, k.cascadedTables(n.Behavior, r, r)...)
 }
 
 // cascadedTables returns the tables, except those in but, whose foreign keys reference r and which CASCADE therefore
 // affects.
 func (k *classifier) cascadedTables(b pg.DropBehavior, r *Relation, but ...*Relation) (out []*Relation) {
-	for _, o := range k.referring(r, 0) {
+	for _, o := range k.catalog.referring(r, 0) {
 		if !slices.Contains(but, o) && k.step.cascades(b, "a foreign key of "+o.Name+" refers to "+r.Name) {
 			out = append(out, o)
 		}

@@ -35,8 +35,8 @@ func (f *filling) failureConditions(r *Relation) (out []string) {
 
 // concerns reports whether a statement on rv affects the rows of r, which is rv or one of its descendants.
 func (f *filling) concerns(r *Relation, rv *pg.RangeVar) bool {
-	named := f.named(rv)
-	return named != nil && slices.Contains(f.tree(named, false), r)
+	named := f.catalog.named(rv)
+	return named != nil && slices.Contains(f.catalog.tree(named, false), r)
 }
 
 // altering returns the ALTER TABLE subcommands that affect a table.
@@ -100,7 +100,7 @@ func (l link) whole(r *Relation) bool {
 
 // kept returns the link for an existing foreign key.
 func (f *filling) kept(r *Relation, c Constraint) link {
-	l := link{columns: r.names(c.Columns), parent: f.relation(c.References)}
+	l := link{columns: r.names(c.Columns), parent: f.catalog.relation(c.References)}
 	if l.parent != nil {
 		l.keys = l.parent.names(c.Referenced)
 	}
@@ -109,7 +109,7 @@ func (f *filling) kept(r *Relation, c Constraint) link {
 
 // added returns the link for a foreign key that the script adds.
 func (f *filling) added(con *pg.Constraint) link {
-	l := link{columns: parts(con.FkAttrs), parent: f.named(con.Pktable), keys: parts(con.PkAttrs)}
+	l := link{columns: parts(con.FkAttrs), parent: f.catalog.named(con.Pktable), keys: parts(con.PkAttrs)}
 	if l.parent != nil && len(l.keys) == 0 { // defaults to the primary key
 		primary, _ := first(l.parent.Indexes, func(i Index) bool { return i.Primary })
 		l.keys = l.parent.names(primary.Columns)

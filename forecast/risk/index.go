@@ -40,10 +40,10 @@ func (k *classifier) createIndex(n *pg.IndexStmt) {
 		}
 		return
 	}
-	k.step.locks(Share, k.tree(r, false)...)
-	for _, t := range k.below(r, form(n)) {
+	k.step.locks(Share, k.catalog.tree(r, false)...)
+	for _, t := range k.catalog.below(r, form(n)) {
 		if own, has := t.match(form(n)); has && t != r {
-			k.step.locks(Share, k.relation(own.OID))
+			k.step.locks(Share, k.catalog.relation(own.OID))
 		} else {
 			k.step.on(build, t)
 		}
@@ -116,7 +116,7 @@ func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 	k.step.Remedy = true
 	if r.Kind == "p" { // it becomes valid when its last partition index is attached
 		nested := func(t *Relation) bool { return t != r && t.Kind == "p" }
-		if old.form() == form(n) && !slices.ContainsFunc(k.tree(r, false), nested) {
+		if old.form() == form(n) && !slices.ContainsFunc(k.catalog.tree(r, false), nested) {
 			k.perPartition(n, r, old)
 		}
 		return
@@ -131,7 +131,7 @@ func (k *classifier) leftover(n *pg.IndexStmt, r *Relation, old Index) {
 func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 	name, wanted := cmp.Or(n.Idxname, usualName(n)), form(n)
 	names := map[*Relation]string{} // qualified index names
-	for _, t := range k.below(r, wanted) {
+	for _, t := range k.catalog.below(r, wanted) {
 		if len(k.step.Safer) > 8 { // four partitions
 			k.step.suggest("-- and so on for every partition")
 			return
@@ -156,7 +156,7 @@ func (k *classifier) perPartition(n *pg.IndexStmt, r *Relation, begun Index) {
 			})...)
 		}
 		if t != r {
-			k.step.suggest("ALTER INDEX " + names[k.relation(t.Parents[0])] + " ATTACH PARTITION " + names[t] + ";")
+			k.step.suggest("ALTER INDEX " + names[k.catalog.relation(t.Parents[0])] + " ATTACH PARTITION " + names[t] + ";")
 		}
 	}
 }
@@ -195,7 +195,7 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 		k.step.Command, k.step.Waits = "REINDEX CONCURRENTLY", true
 		e = Effect{Lock: ShareUpdateExclusive, Repeats: 2}
 	}
-	for _, t := range k.tree(r.owner(), r.Kind != "p" && r.Kind != "I") {
+	for _, t := range k.catalog.tree(r.owner(), r.Kind != "p" && r.Kind != "I") {
 		e.Builds, e.Method = 0, ""
 		for _, i := range t.Indexes {
 			if r.Table == nil || i.OID == r.OID || i.Parent == r.OID {
@@ -204,7 +204,7 @@ func (k *classifier) reindex(n *pg.ReindexStmt) {
 		}
 		k.step.on(e, t)
 		if r.Table == nil && !concurrent {
-			k.step.locks(AccessExclusive, k.indexes(t)...)
+			k.step.locks(AccessExclusive, k.catalog.indexes(t)...)
 		}
 	}
 	if concurrent {

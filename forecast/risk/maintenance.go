@@ -18,7 +18,7 @@ func (k *classifier) refresh(n *pg.RefreshMatViewStmt) {
 		return
 	}
 	k.step.on(Effect{Lock: AccessExclusive, Rewrite: !n.SkipData, Fresh: n.SkipData}, r)
-	k.step.locks(AccessExclusive, k.indexes(r)...)
+	k.step.locks(AccessExclusive, k.catalog.indexes(r)...)
 	if slices.ContainsFunc(r.Indexes, func(i Index) bool { return i.Unique && i.Whole && !i.Expressions }) {
 		k.step.suggest(k.st.changed(func(n *pg.Node) { n.GetRefreshMatViewStmt().Concurrent = true })...)
 	}
@@ -41,7 +41,7 @@ func (k *classifier) vacuum(n *pg.VacuumStmt) {
 			k.step.Command = "VACUUM FULL"
 			k.rewriteWhole(r)
 		} else {
-			k.step.on(Effect{Lock: ShareUpdateExclusive, Scan: n.IsVacuumcmd}, k.partitions(r)...)
+			k.step.on(Effect{Lock: ShareUpdateExclusive, Scan: n.IsVacuumcmd}, k.catalog.partitions(r)...)
 		}
 	}
 }
@@ -51,8 +51,8 @@ func (k *classifier) rewriteWhole(r *Relation) {
 	if r == nil {
 		return
 	}
-	k.step.on(Effect{Lock: AccessExclusive, Rewrite: true}, k.partitions(r)...)
-	k.step.locks(AccessExclusive, k.indexes(k.partitions(r)...)...)
+	k.step.on(Effect{Lock: AccessExclusive, Rewrite: true}, k.catalog.partitions(r)...)
+	k.step.locks(AccessExclusive, k.catalog.indexes(k.catalog.partitions(r)...)...)
 	k.step.note("pg_repack and pg_squeeze do the same without blocking reads and writes")
 }
 

@@ -64,7 +64,7 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 		case pg.PublicationObjSpecType_PUBLICATIONOBJ_TABLES_IN_CUR_SCHEMA:
 			k.step.breaks(Break{Object: "a table of this schema without a primary key", How: how})
 		}
-		r := k.named(spec.GetPubtable().GetRelation())
+		r := k.catalog.named(spec.GetPubtable().GetRelation())
 		if r == nil {
 			continue
 		}

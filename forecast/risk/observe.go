@@ -183,11 +183,11 @@ func (r *rehearsal) copying(n *pg.Node, was *snapshot) (from uint32, each Work) 
 				w.Index += added
 			}
 		}
-		if rel := r.rules.relation(oid); rel != nil {
-			w.Lookup += added * float64(len(r.rules.references(rel, 0)))
+		if rel := r.rules.catalog.relation(oid); rel != nil {
+			w.Lookup += added * float64(len(r.rules.catalog.references(rel, 0)))
 		}
 	}
-	code, named := n.GetDoStmt() != nil || n.GetCallStmt() != nil || n.GetSelectStmt() != nil, r.rules.sources(n)
+	code, named := n.GetDoStmt() != nil || n.GetCallStmt() != nil || n.GetSelectStmt() != nil, r.rules.catalog.sources(n)
 	rows := 0
 	for _, rel := range r.all.Relations {
 		size := rel.Filled

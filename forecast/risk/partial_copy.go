@@ -141,7 +141,7 @@ func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
 	case *pg.Node_UpdateStmt:
 		return !computes(n)
 	case *pg.Node_SelectStmt:
-		return len(r.rules.Volatile) == 0
+		return len(r.rules.catalog.Volatile) == 0
 	case *pg.Node_TruncateStmt, *pg.Node_DropStmt, *pg.Node_VacuumStmt, *pg.Node_ClusterStmt, *pg.Node_ReindexStmt,
 		*pg.Node_LockStmt:
 		return true

@@ -17,27 +17,28 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	if a.r.Kind == "I" {
 		return onParent
 	}
-	newPartition(a.Catalog, a.step, a.r, p.Bound)
-	child := a.named(p.Name)
+	newPartition(a.catalog, a.step, a.r, p.Bound)
+	child := a.catalog.named(p.Name)
 	if child == nil {
 		return onParent
 	}
-	parents := a.references(a.r, 0)
-	for _, o := range a.references(child, 0) { // matching foreign keys are attached to the parent's
+	parents := a.catalog.references(a.r, 0)
+	for _, o := range a.catalog.references(child, 0) { // matching foreign keys are attached to the parent's
 		if slices.Contains(parents, o) {
 			a.step.locks(AccessExclusive, o)
 		}
 	}
 	table, missing, foreign := written(p.Name), missingIndexes(a.r, child), missingForeign(a.r, child)
-	for _, t := range a.tree(child, false) {
-		e := Effect{Lock: AccessExclusive, Scan: len(foreign) > 0 || !a.proves(t, a.r, p.Bound), Check: len(foreign) > 0}
+	for _, t := range a.catalog.tree(child, false) {
+		e := Effect{Lock: AccessExclusive, Scan: len(foreign) > 0 || !a.catalog.proves(t, a.r, p.Bound),
+			Check: len(foreign) > 0}
 		for _, i := range missing {
 			e.merge(Effect{Builds: 1, Method: i.method()})
 		}
 		a.step.on(e, t)
 	}
 	for _, f := range foreign {
-		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.partitions(a.relation(f.References))...)
+		a.step.on(Effect{Lock: ShareRowExclusive, Scan: true}, a.catalog.partitions(a.catalog.relation(f.References))...)
 	}
 	if child.Kind == "p" && len(missing)+len(foreign) > 0 { // partitioned tables allow neither CONCURRENTLY nor NOT VALID
 		return onParent
@@ -48,7 +49,7 @@ func (a *alteration) attach(p *pg.PartitionCmd) change {
 	for _, f := range foreign {
 		a.saferForeign(f, child, p.Name)
 	}
-	if check := boundCheck(a.r, p.Bound); check != "" && !a.proves(child, a.r, p.Bound) {
+	if check := boundCheck(a.r, p.Bound); check != "" && !a.catalog.proves(child, a.r, p.Bound) {
 		name := ident(withSuffix(p.Name.Relname, "_bound"))
 		a.step.suggest("ALTER TABLE "+table+" ADD CONSTRAINT "+name+" CHECK ("+check+") NOT VALID;",
 			"ALTER TABLE "+table+" VALIDATE CONSTRAINT "+name+";")
@@ -123,7 +124,7 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 	}
 	alter := "ALTER TABLE " + written(rv)
 	tree, err := pgquery.Parse(alter + " ADD CONSTRAINT " + ident(name) + " " + f.Foreign + " NOT VALID")
-	other := a.relation(f.References)
+	other := a.catalog.relation(f.References)
 	if err != nil || other == nil || other.Name == hidden {
 		a.step.suggest("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
 		return
@@ -201,7 +202,7 @@ func boundCheck(parent *Relation, b *pg.PartitionBoundSpec) string {
 // detach locks the whole table exclusively, unless it runs concurrently.
 func (a *alteration) detach(c *pg.AlterTableCmd) change {
 	p := c.Def.GetPartitionCmd()
-	child := a.named(p.Name)
+	child := a.catalog.named(p.Name)
 	if child == nil {
 		return catalogOnly(AccessExclusive, false)
 	}
@@ -214,12 +215,12 @@ func (a *alteration) detach(c *pg.AlterTableCmd) change {
 			n.GetAlterTableStmt().Cmds[0].GetAlterTableCmd().Def.GetPartitionCmd().Concurrent = true
 		})...)
 	}
-	a.step.locks(AccessExclusive, child, a.relation(a.r.Default))
+	a.step.locks(AccessExclusive, child, a.catalog.relation(a.r.Default))
 	for _, i := range child.Indexes {
 		if i.Parent != 0 {
-			a.step.locks(AccessExclusive, a.relation(i.OID))
+			a.step.locks(AccessExclusive, a.catalog.relation(i.OID))
 		}
 	}
-	a.step.locks(ShareRowExclusive, a.references(a.r, 0)...)
+	a.step.locks(ShareRowExclusive, a.catalog.references(a.r, 0)...)
 	return catalogOnly(lock, false)
 }

@@ -56,7 +56,7 @@ type rehearsal struct {
 func (s *Script) Rehearse(ctx context.Context, db Scratch, c *Catalog) ([]Step, error) {
 	trial, cancel := context.WithTimeout(ctx, s.timeout())
 	defer cancel()
-	r := &rehearsal{rules: &classifier{Catalog: c, made: map[string]bool{}}, db: db, all: c}
+	r := &rehearsal{rules: &classifier{catalog: c, made: map[string]bool{}}, db: db, all: c}
 	for name := range c.Named { // a name that the script drops or renames is not a user error
 		r.rules.made[name] = true
 	}
@@ -119,7 +119,7 @@ func errorText(e *sqlerr.Error) string {
 func (r *rehearsal) statement(ctx context.Context, st *statement, at place) error {
 	step := Step{Text: st.text, Group: at.group, GivesUp: at.givesUp}
 	if r.stopped != "" {
-		r.rules.Catalog, r.rules.lost = r.all, true // objects that the script created are unknown
+		r.rules.catalog, r.rules.lost = r.all, true // objects that the script created are unknown
 	} else if err := r.catalog(ctx, st); err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (r *rehearsal) catalog(ctx context.Context, st *statement) error {
 			rel.Grants = was.Grants
 		}
 	}
-	r.rules.Catalog, r.names = c, ""
+	r.rules.catalog, r.names = c, ""
 	if changesRows(st.node) {
 		r.names = names
 	}
@@ -320,7 +320,7 @@ func (r *rehearsal) known(rel *Relation) *Relation {
 // add adds to a step the changes observed on the copy since the snapshot was.
 func (r *rehearsal) add(step *Step, was *snapshot) {
 	of := func(s shape) *Relation {
-		rel := r.rules.relation(s.OID)
+		rel := r.rules.catalog.relation(s.OID)
 		if rel == nil {
 			rel = &Relation{OID: s.OID, Name: s.Name, Kind: s.Kind}
 		}

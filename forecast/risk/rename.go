@@ -51,7 +51,7 @@ func (k *classifier) rename(n *pg.RenameStmt) {
 		c, _ := r.constraint(n.Subname)
 		also = c.Type == "c" && n.Relation.Inh
 	}
-	k.step.locks(lock, k.tree(r, !also)...)
+	k.step.locks(lock, k.catalog.tree(r, !also)...)
 }
 
 // oldName suggests a security_invoker view under the old name, so that clients keep working with their own privileges.
@@ -61,7 +61,7 @@ func (k *classifier) oldName(n *pg.RenameStmt, r *Relation) {
 	switch {
 	case r.Kind == "S" || renamed == nil: // nextval needs a sequence
 		return
-	case k.Version < 15:
+	case k.catalog.Version < 15:
 		k.step.note("a view under the old name reads the table with its owner's rights before PostgreSQL 15: whom the " +
 			"table's policies bind, or default privileges reach, may see more")
 		return
@@ -82,7 +82,7 @@ func (k *classifier) setSchema(n *pg.AlterObjectSchemaStmt) {
 	if n.Relation == nil {
 		k.step.breaks(Break{Object: objectOf(n.ObjectType, n.Object), How: how})
 	} else if r := k.rel(n.Relation, n.MissingOk); r != nil {
-		k.step.locks(AccessExclusive, append(k.sequences(r), r)...)
+		k.step.locks(AccessExclusive, append(k.catalog.sequences(r), r)...)
 		k.step.breaks(Break{Relation: r, How: how})
 	}
 }

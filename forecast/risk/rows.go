@@ -28,12 +28,12 @@ const (
 
 // filling holds the state of copying rows for a script.
 type filling struct {
-	*Catalog
-	script *Script
-	ask    RowReader
-	whole  int
-	left   int // remaining byte budget
-	tables []*filled
+	catalog *Catalog
+	script  *Script
+	ask     RowReader
+	whole   int
+	left    int // remaining byte budget
+	tables  []*filled
 }
 
 // filled is a table with its selected rows.
@@ -49,7 +49,7 @@ type filled struct {
 // database. Tables that the login may not read are marked in the catalog. A table with more than whole rows is copied
 // partly.
 func (s *Script) Fill(ctx context.Context, db Scratch, c *Catalog, whole int, ask RowReader) error {
-	f := &filling{Catalog: c, script: s, ask: ask, whole: whole, left: allBytes}
+	f := &filling{catalog: c, script: s, ask: ask, whole: whole, left: allBytes}
 	for _, r := range c.Relations {
 		if r.Kind != "r" || r.Table != nil {
 			continue

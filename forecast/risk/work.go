@@ -68,7 +68,7 @@ func (e Effect) work(t Table, rows, factor float64) (w Work) {
 // statement touches no rows, or if its duration would not reflect the work, because it waits for other transactions or
 // an earlier statement resized its table.
 func (s *Script) Works(c *Catalog, tables map[string]Table) []Work {
-	k := &classifier{Catalog: c, made: map[string]bool{}, lost: true}
+	k := &classifier{catalog: c, made: map[string]bool{}, lost: true}
 	out, resized := make([]Work, len(s.statements)), map[*Relation]bool{}
 	for i, st := range s.statements {
 		step := Step{Text: st.text}

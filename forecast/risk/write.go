@@ -8,7 +8,7 @@ func (k *classifier) write(rv *pg.RangeVar, all bool) {
 	if r == nil {
 		return
 	}
-	k.step.on(Effect{Lock: RowExclusive, Scan: all, Changes: all}, k.tree(r, !rv.Inh)...)
+	k.step.on(Effect{Lock: RowExclusive, Scan: all, Changes: all}, k.catalog.tree(r, !rv.Inh)...)
 	if all {
 		k.step.note("every row is locked until COMMIT, and leaves a dead version behind: do it in batches by key, " +
 			"each its own transaction")
@@ -22,13 +22,13 @@ func (k *classifier) truncate(n *pg.TruncateStmt) {
 		if r == nil {
 			continue
 		}
-		for _, o := range k.cascadedTables(n.Behavior, r, k.mentioned(k.st.node)...) {
-			k.empty(k.tree(o, false)...)
+		for _, o := range k.cascadedTables(n.Behavior, r, k.catalog.mentioned(k.st.node)...) {
+			k.empty(k.catalog.tree(o, false)...)
 		}
-		tables := k.tree(r, !t.GetRangeVar().Inh)
+		tables := k.catalog.tree(r, !t.GetRangeVar().Inh)
 		k.empty(tables...)
 		if n.RestartSeqs {
-			k.step.locks(AccessExclusive, k.sequences(tables...)...)
+			k.step.locks(AccessExclusive, k.catalog.sequences(tables...)...)
 		}
 		k.step.breaks(Break{Relation: r, How: "emptied"})
 	}
@@ -38,7 +38,7 @@ func (k *classifier) empty(tables ...*Relation) {
 	for _, t := range tables {
 		k.step.on(Effect{Lock: AccessExclusive, Fresh: true}, t)
 		if t.stored() {
-			k.step.locks(AccessExclusive, k.indexes(t)...)
+			k.step.locks(AccessExclusive, k.catalog.indexes(t)...)
 		}
 	}
 }
