@@ -10,7 +10,6 @@ import (
 
 	"foreshadow/agent/shadow/change"
 	"foreshadow/sql/history"
-	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -35,20 +34,20 @@ func Propose(ctx context.Context, schema Schema, rules []Rule, store Store, rela
 		return nil, err
 	}
 	strict, proposed := decided(schema, rules, Strict), map[columnKey]Proposal{}
-	err = plan.sample(ctx, store, relations, asOf, func(t Table, name string, values *result.Column, n int) {
+	err = plan.sample(ctx, store, relations, asOf, func(t Table, name string, values columnSample) {
 		c := strict.cells[columnKey{t.Relation, name}]
 		if c.decision != nil && c.decision.method == Keep {
 			return
 		}
-		p := Proposal{Rule: c.ruleUsing(Keep), Reason: codes(c, values, n)}
-		if s, ok := detect(name, c.info.Type, values, n); ok && (p.Reason == "" || s.inValues || !codeName.MatchString(name)) {
+		p := Proposal{Rule: c.ruleUsing(Keep), Reason: codes(c, values)}
+		if s, ok := detect(name, c.info.Type, values); ok && (p.Reason == "" || s.inValues || !codeName.MatchString(name)) {
 			if c.decision == nil && c.link != "" { // a key that only resembles personal data
 				return
 			}
 			p = Proposal{Rule: c.ruleUsing(Method(s.Rule)), Reason: fmt.Sprintf("looks personal: %s (%s)", s.Looks, s.Evidence),
 				personal: true}
 		}
-		if names := builtIn(c, values, n); len(names) > 0 {
+		if names := builtIn(c, values); len(names) > 0 {
 			p = Proposal{Rule: c.ruleUsing(Except), Reason: "has the names of built-in accounts", personal: true}
 			p.Arguments = names
 		}
@@ -80,13 +79,13 @@ var (
 )
 
 // builtIn returns the names of built-in accounts, such as admin, which applications look up by name.
-func builtIn(c *columnState, values *result.Column, n int) (names []string) {
-	if values.Kind != result.Text || !accountName.MatchString(c.relation.Name+"."+c.info.Name) {
+func builtIn(c *columnState, values columnSample) (names []string) {
+	if !values.text || !accountName.MatchString(c.relation.Name+"."+c.info.Name) {
 		return nil
 	}
-	for i := range n {
-		if !values.Null(i) && builtInNames.Match(values.Bytes[i]) {
-			names = append(names, string(values.Bytes[i]))
+	for _, v := range values.values {
+		if builtInNames.Match(v) {
+			names = append(names, string(v))
 		}
 	}
 	slices.Sort(names)
@@ -95,19 +94,16 @@ func builtIn(c *columnState, values *result.Column, n int) (names []string) {
 
 // codes explains why a column seems to hold codes that the application interprets, such as class names or time zones.
 // It returns "" if it does not.
-func codes(c *columnState, values *result.Column, n int) string {
+func codes(c *columnState, values columnSample) string {
 	if f, array := familyOf(c.info.Type); f != textual || array {
 		return ""
 	}
-	counts, total := map[string]int{}, 0
-	for i := range n {
-		if values.Kind != result.Text || values.Null(i) || len(values.Bytes[i]) == 0 {
-			continue
-		}
-		if total++; !codeValue.Match(values.Bytes[i]) {
+	counts, total := map[string]int{}, len(values.values)
+	for _, v := range values.values {
+		if !codeValue.Match(v) {
 			return ""
 		}
-		counts[string(values.Bytes[i])]++
+		counts[string(v)]++
 	}
 	evidence := fmt.Sprintf("%d values, %d distinct, all identifiers", total, len(counts))
 	if codeName.MatchString(snakeCase(c.info.Name)) || codeColumn.MatchString(c.relation.Name+"."+c.info.Name) {

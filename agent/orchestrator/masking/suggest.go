@@ -1,10 +1,9 @@
 package masking
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -70,8 +69,8 @@ func isCard(v []byte) bool {
 // advice for approvers. It is not part of the plan, because it depends on the rows.
 func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relation,
 	asOf history.LSN) (out []Suggestion, err error) {
-	err = p.sample(ctx, store, relations, asOf, func(t Table, name string, values *result.Column, n int) {
-		if s, ok := detect(name, t.types[name], values, n); ok {
+	err = p.sample(ctx, store, relations, asOf, func(t Table, name string, values columnSample) {
+		if s, ok := detect(name, t.types[name], values); ok {
 			schema, table, _ := strings.Cut(t.Relation, ".")
 			s.Relation, s.Column = t.Relation, name
 			s.Rule = Rule{Schema: schema, Table: table, Column: name, Method: Method(s.Rule)}.String()
@@ -81,49 +80,112 @@ func (p Plan) Suggest(ctx context.Context, store Store, relations []change.Relat
 	return out, err
 }
 
-type visitor func(t Table, column string, values *result.Column, n int)
+// A table is judged by its first rows, up to these limits.
+const (
+	sampleRows  = 1000
+	sampleBytes = 16 << 20
+)
+
+// columnSample holds the values of a column in the first rows of its table, as text, without NULL and empty strings.
+type columnSample struct {
+	rows   int
+	text   bool // the column has rows and stores text
+	values [][]byte
+}
+
+// visitor receives the sample of a column.
+type visitor func(t Table, column string, c columnSample)
 
 func (p Plan) sample(ctx context.Context, store Store, relations []change.Relation, asOf history.LSN, visit visitor) error {
 	for _, t := range p.Tables {
-		i := slices.IndexFunc(relations, func(r change.Relation) bool {
+		s := tableSample{open: t.Open, columns: map[string]*columnSample{}}
+		for _, r := range relations {
 			name := r.Schema + "." + r.Name
-			return name == t.Relation || slices.Contains(t.Partitions, name)
-		})
-		if i < 0 || len(t.Open) == 0 {
-			continue
+			if len(t.Open) == 0 || s.full() || name != t.Relation && !slices.Contains(t.Partitions, name) {
+				continue
+			}
+			if err := s.read(ctx, store, r.OID, asOf); err != nil {
+				return fmt.Errorf("sample rows of %s: %w", t.Relation, err)
+			}
 		}
-		if err := t.sample(ctx, store, relations[i].OID, asOf, visit); err != nil {
-			return fmt.Errorf("sample rows of %s: %w", t.Relation, err)
+		for _, name := range t.Open {
+			if c := s.columns[name]; c != nil {
+				visit(t, name, *c)
+			}
 		}
 	}
 	return nil
 }
 
-func (t Table) sample(ctx context.Context, store Store, oid uint32, asOf history.LSN, visit visitor) error {
+// tableSample collects rows across batches and partitions: the first batch may hold only a recently changed row.
+type tableSample struct {
+	open        []string
+	columns     map[string]*columnSample
+	rows, bytes int
+}
+
+func (s *tableSample) full() bool { return s.rows >= sampleRows || s.bytes >= sampleBytes }
+
+func (s *tableSample) read(ctx context.Context, store Store, oid uint32, asOf history.LSN) error {
 	rows, err := store.Rows(ctx, oid, asOf)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
-	batch, err := rows.Next(ctx)
-	switch {
-	case errors.Is(err, io.EOF):
-		batch = &result.Batch{Columns: make([]result.Column, len(rows.Fields()))}
-	case err != nil:
-		return err
-	}
+	targets := map[int]*columnSample{}
 	for i, f := range rows.Fields() {
-		if slices.Contains(t.Open, f.Name) {
-			visit(t, f.Name, &batch.Columns[i], min(batch.Len, 1000))
+		if slices.Contains(s.open, f.Name) {
+			s.columns[f.Name] = cmp.Or(s.columns[f.Name], &columnSample{})
+			targets[i] = s.columns[f.Name]
+		}
+	}
+	for batch, err := range result.Batches(ctx, rows) {
+		if err != nil {
+			return err
+		}
+		for row := range batch.Len {
+			for i, c := range targets {
+				s.bytes += c.add(&batch.Columns[i], row)
+			}
+			if s.rows++; s.full() {
+				return nil
+			}
 		}
 	}
 	return nil
 }
 
+// add takes one row and returns the size of what it stored.
+func (c *columnSample) add(from *result.Column, row int) int {
+	c.rows, c.text = c.rows+1, from.Kind == result.Text
+	var value []byte
+	switch {
+	case from.Null(row), from.Kind == result.Bytea:
+	case c.text:
+		value = slices.Clone(from.Bytes[row])
+	default:
+		value, _ = appendValue(nil, from, row) // no pattern applies to a kind without a text form
+	}
+	if len(value) > 0 {
+		c.values = append(c.values, value)
+	}
+	return len(value)
+}
+
+// count returns the number of values that match.
+func (c columnSample) count(match func([]byte) bool) (n int) {
+	for _, v := range c.values {
+		if match(v) {
+			n++
+		}
+	}
+	return n
+}
+
 // measure matches the names of columns that hold long numbers other than phone numbers.
 var measure = regexp.MustCompile(`(^|_)(id|key|at|time|ms|bytes|size|count|total|amount|cents|hash|version)$`)
 
-func detectTyped(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
+func detectTyped(name, typeName string, c columnSample) (Suggestion, bool) {
 	f, _ := familyOf(typeName)
 	if what := personal(name, typeName); what != "" && (f == hardware || f == shapes) {
 		return Suggestion{Looks: what, Evidence: "its type"}, true
@@ -134,17 +196,7 @@ func detectTyped(name, typeName string, c *result.Column, n int) (Suggestion, bo
 		if l.value == nil || !slices.Contains(l.families, f) || measure.MatchString(snakeCase(name)) {
 			continue
 		}
-		values, matches := 0, 0
-		for i := range n {
-			if c.Null(i) {
-				continue
-			}
-			values++
-			if v, err := appendValue(nil, c, i); err == nil && l.value.Match(v) {
-				matches++
-			}
-		}
-		if matches*3 > values*2 {
+		if values, matches := len(c.values), c.count(l.value.Match); matches*3 > values*2 {
 			return Suggestion{Looks: l.what, Evidence: fmt.Sprintf("%d of %d values", matches, values), inValues: true}, true
 		}
 	}
@@ -152,21 +204,15 @@ func detectTyped(name, typeName string, c *result.Column, n int) (Suggestion, bo
 }
 
 // detect returns the first kind of personal data that matches a column's name or values.
-func detect(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
+func detect(name, typeName string, c columnSample) (Suggestion, bool) {
 	if !textLike(typeName) {
-		return detectTyped(name, typeName, c, n)
+		return detectTyped(name, typeName, c)
 	}
-	text := c.Kind == result.Text && c.Bytes != nil
 	for _, l := range textDetectors {
-		named := l.name.MatchString(strings.ToLower(name)) && (text || !l.textual || n == 0)
-		values, matches := 0, 0
-		for i := 0; text && i < n; i++ {
-			if c.Null(i) || len(c.Bytes[i]) == 0 {
-				continue
-			}
-			if values++; l.value != nil && l.value(c.Bytes[i]) {
-				matches++
-			}
+		named := l.name.MatchString(strings.ToLower(name)) && (c.text || !l.textual || c.rows == 0)
+		values, matches := len(c.values), 0
+		if c.text && l.value != nil {
+			matches = c.count(l.value)
 		}
 		if !named && (matches == 0 || !l.strong && matches*5 < values) {
 			continue
@@ -179,7 +225,7 @@ func detect(name, typeName string, c *result.Column, n int) (Suggestion, bool) {
 			evidence = append(evidence, fmt.Sprintf("%d of %d values", matches, values))
 		}
 		method := l.method
-		if f, _ := familyOf(typeName); !text || f != textual && typeName != "" {
+		if f, _ := familyOf(typeName); !c.text || f != textual && typeName != "" {
 			method = Default
 		}
 		return Suggestion{Looks: l.what, Evidence: strings.Join(evidence, "; "), Rule: string(method), inValues: matches > 0}, true

@@ -64,3 +64,18 @@ func TestSuggest(t *testing.T) {
 		}
 	}
 }
+
+// TestSuggestReadsSeveralBatches checks that small batches and partitions add up to the first 1,000 rows.
+func TestSuggestReadsSeveralBatches(t *testing.T) {
+	t.Parallel()
+	plan := Plan{Tables: []Table{{Relation: "public.t", Open: []string{"contact"}, Partitions: []string{"public.a", "public.b"}}}}
+	relations := []change.Relation{{OID: 1, Schema: "public", Name: "a"}, {OID: 2, Schema: "public", Name: "b"}}
+	for batches, want := range map[int]string{3: "6 of 6 values", 700: "1000 of 1000 values"} {
+		store := memoryStore{times: batches, fields: []result.Field{{Name: "contact"}},
+			batch: result.Batch{Len: 1, Columns: []result.Column{{Bytes: [][]byte{[]byte("a@b.org")}}}}}
+		found, err := plan.Suggest(t.Context(), store, relations, 0)
+		if err != nil || len(found) != 1 || found[0].Evidence != want {
+			t.Errorf("%d batches in each partition: %+v, %v; want %s", batches, found, err, want)
+		}
+	}
+}
