@@ -10,6 +10,7 @@ import (
 
 	"foreshadow/agent/shadow/duckdb"
 	"foreshadow/forecast"
+	"foreshadow/forecast/series"
 )
 
 var monday = time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC)
@@ -66,6 +67,31 @@ func TestThinning(t *testing.T) {
 	}
 	if late, early := rows[0][0].(int64), rows[0][1].(int64); late != 70 || early < 3 || early > 5 {
 		t.Errorf("%d late and %d early runs keep what chose their models", late, early)
+	}
+}
+
+// TestStatementOfOneRound checks that a statement that was among the busiest in one round of an hour does not get that
+// rate for the whole hour, before and after thinning.
+func TestStatementOfOneRound(t *testing.T) {
+	t.Parallel()
+	s, _ := start(t)
+	samples := []forecast.Sample{{Series: series.LoadCalls.Series("7"), At: monday, Value: 40}}
+	for i, rate := range []float64{40, 0, 0, 0} {
+		samples = append(samples, forecast.Sample{Series: series.LoadTotalCalls.Series(""),
+			At: monday.Add(time.Duration(i) * time.Minute), Value: rate})
+	}
+	if err := s.AppendSamples(t.Context(), samples); err != nil {
+		t.Fatal(err)
+	}
+	for thinned := range 3 {
+		got, err := s.Series(t.Context(), forecast.SeriesFilter{ID: series.LoadCalls.Of("7")})
+		if err != nil || len(got) != 1 || !reflect.DeepEqual(got[0].Values, []float64{10}) {
+			t.Errorf("thinned %d times: %+v, %v; want the value 10", thinned, got, err)
+		}
+		s.thinned = time.Time{}
+		if err := s.Thin(t.Context(), monday.AddDate(0, 0, 3)); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -75,13 +75,22 @@ func describe(c *duckdb.Conn, samples []forecast.Sample) error {
 	return c.Insert("series", seriesTypes, fresh)
 }
 
-// value aggregates samples: the mean for loads, rates and host metrics, and the last sample for levels.
-const value = "CASE WHEN any_value(s.kind IN ('load', 'host') OR contains(s.unit, '/')) THEN avg(p.value) " +
-	"ELSE arg_max(p.value, p.ts) END"
+// pointsSQL joins each sample p to its series s and to the number of the sampler's rounds in its hour.
+const pointsSQL = `points p JOIN series s ON s.id = p.id LEFT JOIN (
+	SELECT epoch_us(ts) // 3600000000 AS hour, count(*) AS n FROM points WHERE id = 'load.total_calls' GROUP BY ALL
+	) rounds ON rounds.hour = epoch_us(p.ts) // 3600000000`
 
-const seriesSQL = "SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, " + value + ` FROM points p
-	JOIN series s ON s.id = p.id AND s.step_us > 0
-	WHERE ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
+// weight is the number of samples that a mean divides by. A statement has samples only while it is among the busiest,
+// and is part of "other" in the remaining rounds, so its mean must count those as zero.
+const weight = "greatest(count(*), max(rounds.n) FILTER (s.source = 'sample' AND s.id LIKE 'load.%:%'))"
+
+// value aggregates samples: the mean for loads, rates and host metrics, and the last sample for levels.
+const value = "CASE WHEN any_value(s.kind IN ('load', 'host') OR contains(s.unit, '/')) THEN sum(p.value) / " + weight +
+	" ELSE arg_max(p.value, p.ts) END"
+
+// seriesSQL gives the values of series by steps.
+const seriesSQL = "SELECT p.id, floor(epoch_us(p.ts) / s.step_us)::BIGINT AS step, " + value + " FROM " + pointsSQL + `
+	WHERE s.step_us > 0 AND ($1 = '' OR s.kind = $1) AND ($2 = '' OR s.object = $2) AND ($3 = '' OR s.id = $3)
 	GROUP BY p.id, step ORDER BY p.id, step`
 
 // maxPoints limits the length of a series, so that a stray timestamp cannot fill the memory with missing values.

@@ -33,8 +33,8 @@ const (
 
 // hoursSQL aggregates each hour that has several samples, and records the range that it replaces.
 const hoursSQL = "CREATE OR REPLACE TEMP TABLE hours AS SELECT p.id, min(p.ts) AS first, max(p.ts) AS last, " + value +
-	` AS value FROM points p JOIN series s ON s.id = p.id AND s.step_us >= 3600000000 WHERE p.ts >= $1 AND p.ts < $2
-	GROUP BY p.id, epoch_us(p.ts) // 3600000000 HAVING count(*) > 1`
+	" AS value FROM " + pointsSQL + ` WHERE s.step_us >= 3600000000 AND p.ts >= $1 AND p.ts < $2
+	GROUP BY p.id, epoch_us(p.ts) // 3600000000 HAVING ` + weight + " > 1"
 
 // Thin downsamples samples older than yesterday to one per hour, a few days per call. Series with a shorter step, which
 // only imports have, are left alone.
