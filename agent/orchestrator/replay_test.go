@@ -5,6 +5,7 @@ import (
 	"os"
 	"strconv"
 	"testing"
+	"time"
 
 	"foreshadow/agent/orchestrator/seed"
 	"foreshadow/forecast/series"
@@ -143,6 +144,18 @@ func TestTenants(t *testing.T) {
 		if got := p.Query(t, c[0], c[1])[0]; got[0] != "t" {
 			t.Errorf("%s: %v from %s", c[0], got, c[1])
 		}
+	}
+}
+
+// TestRootsAreNotTheirOwnSum checks that a column is not taken for a sum because nearly every row is its own root.
+func TestRootsAreNotTheirOwnSum(t *testing.T) {
+	t.Parallel()
+	p := newPrimary(t, `CREATE TABLE issues (id serial PRIMARY KEY, root_id int, status int, created_at timestamptz);
+		INSERT INTO issues SELECT g, g - (g % 100 = 0)::int, 1 + g % 5, '`+now.Format(time.RFC3339)+`'::timestamptz
+			- (1000 - g) * interval '6 hours' FROM generate_series(1, 1000) g`)
+	buildSeed(t, p, "later", seed.Options{From: now, To: now.Add(90 * day), Targets: map[string]int64{"public.issues": 1360}})
+	if got := p.Query(t, "later", "SELECT count(*) || ' ' || max(status) FROM issues")[0][0]; got != "1360 5" {
+		t.Errorf("rows and highest status: %s, want 1360 5", got)
 	}
 }
 
