@@ -62,7 +62,10 @@ type Expectation struct {
 }
 
 // Reference is a foreign key between two tables, or links a partition to an ancestor. Names are qualified.
-type Reference struct{ Child, Parent string }
+type Reference struct {
+	Child, Parent string
+	Guessed       bool // from the name of a column, without a constraint
+}
 
 // PartitionRange is the range of a partition whose parent is partitioned by one integer or time column, Key. Times are
 // seconds since 1970. Open ends, and both ends of a default partition, are infinite.

@@ -75,7 +75,8 @@ func findLookups(rows map[string]float64, root func(string) string, references [
 	largest := map[string]int{}
 	for _, r := range references {
 		l := sampleReference{child: root(r.Child), parent: root(r.Parent)}
-		if l.child == l.parent || rows[l.child] == 0 || rows[l.parent] <= seed.SmallTable || slices.Contains(out, l) {
+		if r.Guessed || l.child == l.parent || rows[l.child] == 0 || rows[l.parent] <= seed.SmallTable ||
+			slices.Contains(out, l) {
 			continue
 		}
 		out = append(out, l)

@@ -69,7 +69,7 @@ func TestSamplesRealServer(t *testing.T) {
 	pg.Exec(t, "postgres", `CREATE TABLE parent (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, doc text);
 		CREATE SEQUENCE child_seq START 2000000000;
 		CREATE TABLE "Child" (id int PRIMARY KEY DEFAULT nextval('child_seq'), parent_id int REFERENCES parent);
-		CREATE TABLE natural_key (no smallint PRIMARY KEY);
+		CREATE TABLE natural_key (no smallint PRIMARY KEY, "childId" int, session_id int);
 		CREATE TABLE odd (id bigint GENERATED ALWAYS AS IDENTITY (INCREMENT 2) PRIMARY KEY);
 		INSERT INTO odd DEFAULT VALUES;
 		INSERT INTO odd OVERRIDING SYSTEM VALUE SELECT generate_series(2, 100, 2) UNION SELECT 51;
@@ -141,8 +141,8 @@ func TestSamplesRealServer(t *testing.T) {
 		}
 	}
 	locksAreSampled(t, pg, s, store, clock)
-	if diff := cmp.Diff([]forecast.Reference{{Child: "public.Child", Parent: "public.parent"}},
-		s.References()); diff != "" {
+	if diff := cmp.Diff([]forecast.Reference{{Child: "public.Child", Parent: "public.parent"},
+		{Child: "public.natural_key", Parent: "public.Child", Guessed: true}}, s.References()); diff != "" {
 		t.Error(diff)
 	}
 	if _, err := s.conn.Exec(t.Context(), `CREATE TABLE written (a int)`); err == nil {

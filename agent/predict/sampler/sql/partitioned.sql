@@ -1,4 +1,4 @@
-SELECT cn.nspname || '.' || c.relname, pn.nspname || '.' || p.relname
+SELECT cn.nspname || '.' || c.relname, pn.nspname || '.' || p.relname, false
   FROM pg_class c
   JOIN pg_namespace cn ON cn.oid = c.relnamespace
  CROSS JOIN LATERAL pg_partition_ancestors(c.oid) a
