@@ -47,17 +47,17 @@ type Agent struct {
 	settings *config.Settings
 	log      *slog.Logger
 
-	databases  *databases
+	databases  *Set
 	mirror     *mirror.Mirror
 	instances  *orchestrator.Orchestrator
-	rehearser  rehearser
+	rehearser  Rehearser
 	cluster    *cluster.Node
 	audit      *audit.Trail
 	notices    *notice.Sender
-	successors *successors
+	successors *Service
 	policies   *policy.Runner
-	masker     masker
-	logins     logins
+	masker     Masker
+	logins     Logins
 	engine     *engine.Engine
 	wire       *pgwire.Server
 	registry   *prometheus.Registry
@@ -94,8 +94,8 @@ func (a *Agent) Ready() <-chan struct{} { return a.ready }
 
 // Copies lists the running and finished initial table copies.
 func (a *Agent) Copies() (list []ingest.Operation) {
-	for _, d := range a.databases.list() {
-		list = append(list, d.ingest.Operations()...)
+	for _, d := range a.databases.List() {
+		list = append(list, d.Ingest.Operations()...)
 	}
 	return slices.DeleteFunc(list, func(o ingest.Operation) bool { return o.Object == ingest.AllTables })
 }
@@ -108,15 +108,15 @@ func (a *Agent) Run(ctx context.Context) error {
 	inner, stopInner := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopInner()
 	parts, inner := errgroup.WithContext(inner)
-	d := decisions{a.cluster, a.databases, a.instances, a.successors, a.settings.Instances.RequireActivation, a.log}
+	d := Reconciler{a.cluster, a.databases, a.instances, a.successors, a.settings.Instances.RequireActivation, a.log}
 	runAll(inner, parts, map[string]func(context.Context) error{
-		"mirror": a.mirror.Run, "databases": a.databases.run, "orchestrator": a.instances.Run, "cluster": a.cluster.Run,
-		"certificates": a.watchCertificates, "password": a.renewPasswords, "webhook": newWebhook(a).run, "audit": a.audit.Run,
+		"mirror": a.mirror.Run, "databases": a.databases.Run, "orchestrator": a.instances.Run, "cluster": a.cluster.Run,
+		"certificates": a.watchCertificates, "password": a.renewPasswords, "webhook": newWebhook(a).Run, "audit": a.audit.Run,
 		"notices": a.notices.Run, "successors": a.successors.run, "policies": a.runPolicies,
 		"snapshots": a.releaseSnapshots,
 		"logins":    func(ctx context.Context) error { return a.logins.follow(ctx, a.wire.TerminateUser) },
-		"follow":    d.follow, "ready": a.announce, "history": a.importHistory,
-		"members": func(ctx context.Context) error { return d.bootstrap(ctx, a.options.Users) },
+		"follow":    d.Run, "ready": a.announce, "history": a.importHistory,
+		"members": func(ctx context.Context) error { return d.Bootstrap(ctx, a.options.Users) },
 	})
 	clients, outer := errgroup.WithContext(ctx)
 	clients.Go(func() error { return a.wire.Run(outer) })
@@ -169,13 +169,13 @@ func (a *Agent) announce(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for !a.databases.settled() {
+	for !a.databases.Settled() {
 		if !pace.Sleep(ctx, 100*time.Millisecond) {
 			return nil
 		}
 	}
 	close(a.ready)
-	a.log.Info("ready", "addr", a.Addr(), "databases", a.databases.names())
+	a.log.Info("ready", "addr", a.Addr(), "databases", a.databases.Names())
 	return nil
 }
 
@@ -183,10 +183,10 @@ func (a *Agent) importHistory(ctx context.Context) error {
 	if a.options.History == "" {
 		return nil
 	}
-	d, err := a.databases.lookup(a.Database())
+	d, err := a.databases.Lookup(a.Database())
 	n := 0
 	if err == nil {
-		n, err = d.predictor.ImportCSV(ctx, a.options.History)
+		n, err = d.Predictor.ImportCSV(ctx, a.options.History)
 	}
 	if err != nil {
 		return fmt.Errorf("import load history: %w", err)

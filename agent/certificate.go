@@ -23,8 +23,8 @@ import (
 
 const selfSignedValidity = 10 * 365 * 24 * time.Hour
 
-// certificate loads the configured server certificate, or a self-signed one kept in the data directory.
-func certificate(s config.Server) (*tls.Config, error) {
+// TLSConfig loads the configured server certificate, or a self-signed one kept in the data directory.
+func TLSConfig(s config.Server) (*tls.Config, error) {
 	certFile, keyFile := s.TLSCertFile, s.TLSKeyFile
 	if certFile == "" {
 		certFile, keyFile = filepath.Join(s.DataDir, "server.crt"), filepath.Join(s.DataDir, "server.key")
@@ -126,9 +126,9 @@ func makeCertificate(certFile, keyFile, listen string) error {
 // saltFile exists in every data directory from which an agent has served clients.
 const saltFile = "salt.secret"
 
-// secret returns the key from which salts for nonexistent users are derived. The key is stored, because salts that
+// SaltSecret returns the key from which salts for nonexistent users are derived. The key is stored, because salts that
 // changed at a restart would reveal which users exist.
-func secret(dir string) ([]byte, error) {
+func SaltSecret(dir string) ([]byte, error) {
 	file := filepath.Join(dir, saltFile)
 	text, err := os.ReadFile(file)
 	if err == nil && len(text) > 0 {

@@ -13,7 +13,7 @@ import (
 func TestRenewedCertificate(t *testing.T) {
 	t.Parallel()
 	s := config.Server{DataDir: t.TempDir(), Listen: "127.0.0.1:1"}
-	c, err := certificate(s)
+	c, err := TLSConfig(s)
 	if err != nil {
 		t.Fatal(err)
 	}

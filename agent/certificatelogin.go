@@ -10,16 +10,16 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// authenticator adds this host's client certificate rules and auditing to the engine.
-type authenticator struct {
+// Authenticator adds this host's client certificate rules and auditing to the engine.
+type Authenticator struct {
 	*engine.Engine
-	logins logins
+	logins Logins
 	audit  *audit.Trail
 }
 
 // Certificate returns the name that the users file requires in the client's certificate, and whether the certificate
 // replaces the password. Members always need a password.
-func (d authenticator) Certificate(user string) (name string, alone bool) {
+func (d Authenticator) Certificate(user string) (name string, alone bool) {
 	u := d.logins.readers.line(user)
 	_, member := d.logins.Decider(user)
 	return u.Certificate, u.Verifier == "" && !member
@@ -27,7 +27,7 @@ func (d authenticator) Certificate(user string) (name string, alone bool) {
 
 // Reserved reports whether user may take a reserved connection slot. Members may, so that they can always freeze the
 // cluster.
-func (d authenticator) Reserved(user string) bool {
+func (d Authenticator) Reserved(user string) bool {
 	_, member := d.logins.Decider(user)
 	return member
 }

@@ -11,7 +11,7 @@ import (
 // consoleAuth gives console users the same authentication and sessions as wire protocol clients.
 type consoleAuth struct {
 	*pgwire.Server
-	auth authenticator
+	auth Authenticator
 }
 
 // Connect opens a session for an authenticated login.
@@ -20,16 +20,16 @@ func (b consoleAuth) Connect(ctx context.Context, s session.Startup) (session.Se
 }
 
 // openConsole opens the console. If its address is in use, the agent runs without it.
-func (a *Agent) openConsole(d authenticator) error {
+func (a *Agent) openConsole(d Authenticator) error {
 	addr := a.settings.Server.ConsoleListen
 	if addr == "" {
 		return nil
 	}
-	tls, err := certificate(a.settings.Server)
+	tls, err := TLSConfig(a.settings.Server)
 	if err != nil {
 		return err
 	}
-	c, err := console.New(console.Options{Addr: addr, TLS: tls, Door: consoleAuth{a.wire, d}, Databases: a.databases.names,
+	c, err := console.New(console.Options{Addr: addr, TLS: tls, Door: consoleAuth{a.wire, d}, Databases: a.databases.Names,
 		Log: a.log})
 	if err != nil {
 		a.log.Error("could not start the console", "setting", "server.console-listen", "error", err)

@@ -33,16 +33,16 @@ import (
 	"foreshadow/sql/history"
 )
 
-// database holds the stores and workers for one database of the primary.
-type database struct {
-	name      string
-	shadow    *shadow.DB
-	ingest    *ingest.Ingest
-	verifier  *verify.Verifier
-	sampler   *sampler.Sampler
-	predictor *predict.Runner
+// Database holds the stores and workers for one database of the primary.
+type Database struct {
+	Name      string
+	Shadow    *shadow.DB
+	Ingest    *ingest.Ingest
+	Verifier  *verify.Verifier
+	Sampler   *sampler.Sampler
+	Predictor *predict.Runner
 	offsite   *offsite.Copy  // nil without object storage
-	lake      *iceberg.Table // nil unless configured
+	Iceberg   *iceberg.Table // nil unless configured
 
 	stop        func()       // stops the workers and waits; nil while stopped
 	inactive    atomic.Bool  // dropped on the primary, or closed to the agent
@@ -124,8 +124,8 @@ func HasHistory(s *config.Settings) bool { return len(storedDirs(s)) > 0 }
 
 var notInSlots = regexp.MustCompile(`[^a-z0-9_]`)
 
-// slot returns the name of a database's replication slot, which must be unique on the primary.
-func slot(s *config.Settings, name string) string {
+// SlotName returns the name of a database's replication slot, which must be unique on the primary.
+func SlotName(s *config.Settings, name string) string {
 	if name == first(s) {
 		return s.Source.Slot
 	}
@@ -148,13 +148,13 @@ func CaptureOptions(s *config.Settings, name string) (capture.Options, error) {
 	if name != s.Source.Database() {
 		dsn = conninfo.With(dsn, "dbname", name)
 	}
-	return capture.Options{DSN: dsn, Slot: slot(s, name), Publication: s.Source.Publication, Failover: s.Source.Failover,
+	return capture.Options{DSN: dsn, Slot: SlotName(s, name), Publication: s.Source.Publication, Failover: s.Source.Failover,
 		Triggers: s.Source.Triggers}, nil
 }
 
 // open opens a database's stores and creates its workers.
-func (ds *databases) open(ctx context.Context, name string) (_ *database, err error) {
-	d, dir := &database{name: name}, databaseDir(ds.settings, name)
+func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
+	d, dir := &Database{Name: name}, databaseDir(ds.settings, name)
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return nil, fmt.Errorf("create the directory of database %q: %w", name, err)
 	}
@@ -163,19 +163,19 @@ func (ds *databases) open(ctx context.Context, name string) (_ *database, err er
 	if err != nil {
 		return nil, err
 	}
-	if d.offsite, err = offsiteCopy(ds.settings, name, ds.systemID, ds.log); err != nil {
+	if d.offsite, err = offsiteCopy(ds.settings, name, ds.SystemID, ds.log); err != nil {
 		return nil, err
 	}
 	options.Offsite = d.offsite
-	if d.shadow, err = shadow.Open(ctx, options); err != nil {
+	if d.Shadow, err = shadow.Open(ctx, options); err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, d.shadow.Close())
+			err = errors.Join(err, d.Shadow.Close())
 		}
 	}()
-	if d.lake, err = lake(ds.settings, d, dir, ds.systemID, ds.log); err != nil {
+	if d.Iceberg, err = lake(ds.settings, d, dir, ds.SystemID, ds.log); err != nil {
 		return nil, err
 	}
 	source, err := CaptureOptions(ds.settings, name)
@@ -193,7 +193,7 @@ func (ds *databases) open(ctx context.Context, name string) (_ *database, err er
 }
 
 // openCapture creates the ingest loop and the verifier.
-func (ds *databases) openCapture(d *database, o capture.Options) error {
+func (ds *Set) openCapture(d *Database, o capture.Options) error {
 	s := ds.settings
 	source, err := capture.New(o)
 	if err != nil {
@@ -207,17 +207,17 @@ func (ds *databases) openCapture(d *database, o capture.Options) error {
 	if err != nil {
 		return err
 	}
-	d.ingest, err = ingest.New(ingest.Options{Name: d.name, Source: source, Store: d.shadow, Budget: budget, MinFree: free,
-		LogFree: func(ctx context.Context) (int64, bool) { return d.sampler.WALFree(ctx) },
+	d.Ingest, err = ingest.New(ingest.Options{Name: d.Name, Source: source, Store: d.Shadow, Budget: budget, MinFree: free,
+		LogFree: func(ctx context.Context) (int64, bool) { return d.Sampler.WALFree(ctx) },
 		Copies:  cap(ds.copying), Copying: ds.copying, Renew: s.Source.Renew, Changed: ds.mirror.Changed,
 		Gap:      func(g shadow.Gap) { ds.notify(gapNotice(g)) },
 		Handover: func(ctx context.Context, slot string) (capture.Handover, bool) { return ds.handover(ctx, slot) }, Log: ds.log})
 	if err != nil {
 		return err
 	}
-	d.verifier, err = verify.New(verify.Options{Source: source, Store: d.shadow,
-		Reached: func() history.LSN { return d.ingest.Status().Received },
-		Ready:   d.ingest.Ready(), Interval: s.Verify.Interval, Hold: s.Verify.Snapshot, Log: ds.log})
+	d.Verifier, err = verify.New(verify.Options{Source: source, Store: d.Shadow,
+		Reached: func() history.LSN { return d.Ingest.Status().Received },
+		Ready:   d.Ingest.Ready(), Interval: s.Verify.Interval, Hold: s.Verify.Snapshot, Log: ds.log})
 	return err
 }
 
@@ -234,9 +234,9 @@ func gapNotice(g shadow.Gap) notice.Notice {
 	return n
 }
 
-func (ds *databases) openForecasts(d *database, dsn, dir string) (err error) {
+func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
 	f, data := ds.settings.Forecast, ds.settings.Server.DataDir
-	d.sampler, err = sampler.New(sampler.Options{DSN: dsn, Store: d.shadow, Interval: f.SampleInterval, DiskPath: data,
+	d.Sampler, err = sampler.New(sampler.Options{DSN: dsn, Store: d.Shadow, Interval: f.SampleInterval, DiskPath: data,
 		Log: ds.log})
 	if err != nil {
 		return err
@@ -249,9 +249,9 @@ func (ds *databases) openForecasts(d *database, dsn, dir string) (err error) {
 	if err != nil {
 		ds.log.Warn("using the default rates to estimate schema changes", "error", err)
 	}
-	d.predictor, err = predict.New(predict.Options{Rates: measured, Store: d.shadow, Ready: d.ingest.Ready(),
-		References: d.sampler.References, Partitions: d.sampler.Partitions, Held: d.sampler.Held, Inbox: inbox,
-		Ranges: d.sampler.Ranges, Sampled: d.sampler.Sampled(),
+	d.Predictor, err = predict.New(predict.Options{Rates: measured, Store: d.Shadow, Ready: d.Ingest.Ready(),
+		References: d.Sampler.References, Partitions: d.Sampler.Partitions, Held: d.Sampler.Held, Inbox: inbox,
+		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(),
 		Events: f.EventsFile, Interval: f.Interval, Log: ds.log})
 	return err
 }
@@ -265,7 +265,7 @@ func Inbox(s *config.Settings, name string) string {
 }
 
 // start runs the database's workers until d.end is called.
-func (d *database) start(ctx context.Context, parts *errgroup.Group) {
+func (d *Database) start(ctx context.Context, parts *errgroup.Group) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
 	d.stop = func() { cancel(); <-ended }
@@ -274,24 +274,24 @@ func (d *database) start(ctx context.Context, parts *errgroup.Group) {
 	parts.Go(func() error {
 		defer close(ended)
 		own, within := errgroup.WithContext(ctx)
-		runAll(within, own, map[string]func(context.Context) error{"ingest": d.ingest.Run, "sampler": d.sampler.Run,
-			"verify": d.verifier.Run, "predict": d.predictor.Run})
-		if d.lake != nil {
-			own.Go(func() error { d.lake.Run(within); return nil })
+		runAll(within, own, map[string]func(context.Context) error{"ingest": d.Ingest.Run, "sampler": d.Sampler.Run,
+			"verify": d.Verifier.Run, "predict": d.Predictor.Run})
+		if d.Iceberg != nil {
+			own.Go(func() error { d.Iceberg.Run(within); return nil })
 		}
 		if err := own.Wait(); err != nil {
-			return fmt.Errorf("database %q: %w", d.name, err)
+			return fmt.Errorf("database %q: %w", d.Name, err)
 		}
 		return nil
 	})
 }
 
 // dropPins removes the pins of builds that were interrupted by a process exit.
-func (d *database) dropPins(ctx context.Context) error {
-	pins, err := d.shadow.Pins(ctx)
+func (d *Database) dropPins(ctx context.Context) error {
+	pins, err := d.Shadow.Pins(ctx)
 	for _, p := range pins {
 		if strings.HasPrefix(p.Name, orchestrator.PinPrefix) {
-			err = errors.Join(err, d.shadow.Unpin(ctx, p.Name))
+			err = errors.Join(err, d.Shadow.Unpin(ctx, p.Name))
 		}
 	}
 	return err

@@ -11,12 +11,12 @@ import (
 func TestDatabaseNames(t *testing.T) {
 	t.Parallel()
 	s := &config.Settings{Source: config.Source{DSN: "dbname=shop", Slot: "foreshadow"}, Server: config.Server{DataDir: "/data"}}
-	if databaseDir(s, "shop") != "/data" || slot(s, "shop") != "foreshadow" {
-		t.Errorf("the first has %s and %s", databaseDir(s, "shop"), slot(s, "shop"))
+	if databaseDir(s, "shop") != "/data" || SlotName(s, "shop") != "foreshadow" {
+		t.Errorf("the first has %s and %s", databaseDir(s, "shop"), SlotName(s, "shop"))
 	}
 	seen := map[string]string{}
 	for _, name := range []string{"billing", "Billing", "a-b", "a_b", "..", ".", "a/b", strings.Repeat("x", 63), strings.Repeat("x", 62) + "y", "größe"} {
-		dir, slot := databaseDir(s, name), slot(s, name)
+		dir, slot := databaseDir(s, name), SlotName(s, name)
 		if got := databaseOf(dir); got != name || strings.Count(dir, "/") != 3 {
 			t.Errorf("the folder %s of %q stands for %q", dir, name, got)
 		}

@@ -23,13 +23,13 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// databases holds the followed databases in order of discovery. None is ever removed, so a database that was dropped on
+// Set holds the followed databases in order of discovery. None is ever removed, so a database that was dropped on
 // the primary stays readable.
-type databases struct {
+type Set struct {
 	settings *config.Settings
 	log      *slog.Logger
 	mirror   *mirror.Mirror
-	register func(ctx context.Context, name string) (*database, error) // opens a new database and registers it with the engine
+	register func(ctx context.Context, name string) (*Database, error) // opens a new database and registers it with the engine
 	slots    orphanSlots
 	copying  chan struct{}     // semaphore for table copy sessions
 	present  chan mirror.Found // the primary's databases, sent on change
@@ -43,39 +43,39 @@ type databases struct {
 	notify   func(notice.Notice)
 
 	mu  sync.RWMutex
-	all []*database
+	all []*Database
 }
 
-func newDatabases(s *config.Settings, log *slog.Logger) *databases {
-	return &databases{settings: s, log: log, slots: orphanSlots{s, log, unlisted(s)}, present: make(chan mirror.Found, 1),
+func newDatabases(s *config.Settings, log *slog.Logger) *Set {
+	return &Set{settings: s, log: log, slots: orphanSlots{s, log, unlisted(s)}, present: make(chan mirror.Found, 1),
 		notify: func(notice.Notice) {}, copying: make(chan struct{}, cmp.Or(s.Source.Copies, ingest.DefaultCopies()))}
 }
 
-func (ds *databases) list() []*database {
+func (ds *Set) List() []*Database {
 	ds.mu.RLock()
 	defer ds.mu.RUnlock()
 	return slices.Clone(ds.all)
 }
 
-func (ds *databases) lookup(name string) (*database, error) {
-	for _, d := range ds.list() {
-		if d.name == name {
+func (ds *Set) Lookup(name string) (*Database, error) {
+	for _, d := range ds.List() {
+		if d.Name == name {
 			return d, nil
 		}
 	}
 	return nil, sqlerr.New(sqlerr.UndefinedObject, "source %q does not exist", name)
 }
 
-func (ds *databases) names() (names []string) {
-	for _, d := range ds.list() {
-		names = append(names, d.name)
+func (ds *Set) Names() (names []string) {
+	for _, d := range ds.List() {
+		names = append(names, d.Name)
 	}
 	return names
 }
 
-// openKnown opens the configured databases or, when all are followed, those with a stored history. Others are added
+// OpenKnown opens the configured databases or, when all are followed, those with a stored history. Others are added
 // when the mirror finds them.
-func (ds *databases) openKnown(ctx context.Context) error {
+func (ds *Set) OpenKnown(ctx context.Context) error {
 	s := ds.settings
 	if err := rememberFirst(s); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (ds *databases) openKnown(ctx context.Context) error {
 		names = storedNames(s)
 	}
 	for _, name := range names {
-		_, err := ds.add(ctx, name)
+		_, err := ds.Add(ctx, name)
 		if err != nil && (len(s.Source.Databases) == 0 || ctx.Err() != nil) {
 			return err
 		}
@@ -96,8 +96,8 @@ func (ds *databases) openKnown(ctx context.Context) error {
 	return nil
 }
 
-// add opens a database and redistributes memory among the shadows.
-func (ds *databases) add(ctx context.Context, name string) (*database, error) {
+// Add opens a database and redistributes memory among the shadows.
+func (ds *Set) Add(ctx context.Context, name string) (*Database, error) {
 	d, err := ds.open(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("database %q: %w", name, err)
@@ -105,24 +105,24 @@ func (ds *databases) add(ctx context.Context, name string) (*database, error) {
 	ds.mu.Lock()
 	ds.all = append(ds.all, d)
 	ds.mu.Unlock()
-	ds.divideMemory(ds.list())
+	ds.divideMemory(ds.List())
 	return d, nil
 }
 
-func (ds *databases) close() (err error) {
-	for _, d := range ds.list() {
-		err = errors.Join(err, d.shadow.Close())
+func (ds *Set) Close() (err error) {
+	for _, d := range ds.List() {
+		err = errors.Join(err, d.Shadow.Close())
 	}
 	return err
 }
 
-// wait blocks until an instance can be built from the database.
-func (ds *databases) wait(ctx context.Context, name string) error {
-	d, err := ds.lookup(name)
+// WaitReady blocks until an instance can be built from the database.
+func (ds *Set) WaitReady(ctx context.Context, name string) error {
+	d, err := ds.Lookup(name)
 	if err != nil {
 		return err
 	}
-	for _, part := range []<-chan struct{}{ds.mirror.Ready(), d.ingest.Ready()} {
+	for _, part := range []<-chan struct{}{ds.mirror.Ready(), d.Ingest.Ready()} {
 		select {
 		case <-part:
 		case <-ctx.Done():
@@ -132,10 +132,10 @@ func (ds *databases) wait(ctx context.Context, name string) error {
 	return nil
 }
 
-// reached waits until the shadow has all transactions that committed in the database by the given time.
-func (ds *databases) reached(ctx context.Context, name string, at time.Time) error {
-	d, err := ds.lookup(name)
-	for err == nil && !d.inactive.Load() && !d.ingest.Status().Reached.After(at) {
+// WaitReached waits until the shadow has all transactions that committed in the database by the given time.
+func (ds *Set) WaitReached(ctx context.Context, name string, at time.Time) error {
+	d, err := ds.Lookup(name)
+	for err == nil && !d.inactive.Load() && !d.Ingest.Status().Reached.After(at) {
 		if !pace.Sleep(ctx, time.Second) {
 			err = ctx.Err()
 		}
@@ -143,10 +143,10 @@ func (ds *databases) reached(ctx context.Context, name string, at time.Time) err
 	return err
 }
 
-// copied waits until no table of a database is being copied.
-func (ds *databases) copied(ctx context.Context, name string) error {
-	d, err := ds.lookup(name)
-	for err == nil && !d.inactive.Load() && d.ingest.Copied(ctx) != nil {
+// WaitCopied waits until no table of a database is being copied.
+func (ds *Set) WaitCopied(ctx context.Context, name string) error {
+	d, err := ds.Lookup(name)
+	for err == nil && !d.inactive.Load() && d.Ingest.Copied(ctx) != nil {
 		if !pace.Sleep(ctx, 10*time.Second) {
 			err = ctx.Err()
 		}
@@ -154,22 +154,22 @@ func (ds *databases) copied(ctx context.Context, name string) error {
 	return err
 }
 
-// settled reports whether startup can stop waiting: every database is copied, inactive or failing. If all are failing,
+// Settled reports whether startup can stop waiting: every database is copied, inactive or failing. If all are failing,
 // the fault is assumed to be the primary's, and startup keeps waiting.
-func (ds *databases) settled() bool {
-	all, failing := ds.list(), 0
+func (ds *Set) Settled() bool {
+	all, failing := ds.List(), 0
 	if ds.finding.Load() || len(ds.present) > 0 {
 		return false
 	}
 	for _, d := range all {
 		select {
-		case <-d.ingest.Ready():
+		case <-d.Ingest.Ready():
 			continue
 		default:
 		}
 		switch {
 		case d.inactive.Load():
-		case d.ingest.Status().Failing():
+		case d.Ingest.Status().Failing():
 			failing++
 		default:
 			return false
@@ -178,18 +178,18 @@ func (ds *databases) settled() bool {
 	return failing < len(all)
 }
 
-// systemID returns the primary's system identifier, or "" before the first connection.
-func (ds *databases) systemID() string {
-	for _, d := range ds.list() {
-		if state, err := d.shadow.State(context.Background()); err == nil && state.Identity.SystemID != "" {
+// SystemID returns the primary's system identifier, or "" before the first connection.
+func (ds *Set) SystemID() string {
+	for _, d := range ds.List() {
+		if state, err := d.Shadow.State(context.Background()); err == nil && state.Identity.SystemID != "" {
 			return state.Identity.SystemID
 		}
 	}
 	return ""
 }
 
-// found queues the mirror's latest list of databases without blocking.
-func (ds *databases) found(f mirror.Found) {
+// Found queues the mirror's latest list of databases without blocking.
+func (ds *Set) Found(f mirror.Found) {
 	ds.finding.Store(true)
 	for {
 		select {
@@ -203,10 +203,10 @@ func (ds *databases) found(f mirror.Found) {
 // recheckInterval is the interval for retrying databases that failed to open and for checking orphaned slots.
 const recheckInterval = 10 * time.Second
 
-// run runs the workers of every accessible database, including those found later.
-func (ds *databases) run(ctx context.Context) error {
+// Run runs the workers of every accessible database, including those found later.
+func (ds *Set) Run(ctx context.Context) error {
 	parts, within := errgroup.WithContext(ctx)
-	for _, d := range ds.list() {
+	for _, d := range ds.List() {
 		d.start(within, parts)
 	}
 	parts.Go(func() error {
@@ -226,16 +226,16 @@ func (ds *databases) run(ctx context.Context) error {
 				ds.finding.Store(false)
 			}
 			ds.slots.freeUnlisted(within, f)
-			ds.divideMemory(ds.list())
+			ds.divideMemory(ds.List())
 		}
 	})
 	return parts.Wait()
 }
 
 // update starts the workers of new or reopened databases, and stops those of closed or dropped ones.
-func (ds *databases) update(ctx context.Context, parts *errgroup.Group, f *mirror.Found) {
+func (ds *Set) update(ctx context.Context, parts *errgroup.Group, f *mirror.Found) {
 	for _, name := range f.Open {
-		if _, err := ds.lookup(name); err == nil {
+		if _, err := ds.Lookup(name); err == nil {
 			continue
 		}
 		if d, err := ds.register(ctx, name); err != nil {
@@ -245,17 +245,17 @@ func (ds *databases) update(ctx context.Context, parts *errgroup.Group, f *mirro
 			d.start(ctx, parts)
 		}
 	}
-	for _, d := range ds.list() {
-		switch follows := f.Follows(d.name); {
+	for _, d := range ds.List() {
+		switch follows := f.Follows(d.Name); {
 		case follows && d.stop == nil:
-			ds.log.Info("a database is open again and is followed", "database", d.name)
+			ds.log.Info("a database is open again and is followed", "database", d.Name)
 			d.start(ctx, parts)
 		case !follows && d.stop != nil:
 			d.stop()
 			d.stop = nil
 			d.inactive.Store(true)
-			ds.log.Warn("a database is no longer followed; its history remains readable", "database", d.name,
-				"reason", inactiveReason(f, d.name))
+			ds.log.Warn("a database is no longer followed; its history remains readable", "database", d.Name,
+				"reason", inactiveReason(f, d.Name))
 		}
 		if d.inactive.Load() && ctx.Err() == nil {
 			ds.slots.check(ctx, d, f)

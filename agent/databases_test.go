@@ -16,7 +16,7 @@ import (
 
 // following is an agent's work on the databases of a primary, without a mirror that finds them.
 type following struct {
-	*databases
+	*Set
 	t     *testing.T
 	ctx   context.Context
 	parts *errgroup.Group
@@ -33,7 +33,7 @@ func follow(t *testing.T, pg *pgtest.Server, dir string, names ...string) *follo
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	f := &following{databases: newDatabases(s, slog.New(slog.NewTextHandler(t.Output(), nil))), t: t}
+	f := &following{Set: newDatabases(s, slog.New(slog.NewTextHandler(t.Output(), nil))), t: t}
 	f.mirror = m
 	f.parts, f.ctx = errgroup.WithContext(ctx)
 	t.Cleanup(func() {
@@ -41,11 +41,11 @@ func follow(t *testing.T, pg *pgtest.Server, dir string, names ...string) *follo
 		if err := f.parts.Wait(); err != nil {
 			t.Error(err)
 		}
-		if err := f.close(); err != nil {
+		if err := f.Close(); err != nil {
 			t.Error(err)
 		}
 	})
-	if err := f.openKnown(t.Context()); err != nil {
+	if err := f.OpenKnown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -78,28 +78,28 @@ func TestLeaveDatabase(t *testing.T) {
 		open := &mirror.Found{Open: []string{"shop", "billing", "stock"}}
 		closed := &mirror.Found{Open: []string{"shop", "stock"}, Closed: map[string]string{"billing": "it is a template"}}
 		f.update(f.ctx, f.parts, open)
-		billing, err := f.lookup("billing")
+		billing, err := f.Lookup("billing")
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.until("all are copied", f.settled)
+		f.until("all are copied", f.Settled)
 
 		f.update(f.ctx, f.parts, closed)
-		f.divideMemory(f.list())
+		f.divideMemory(f.List())
 		if n := pg.Query(t, "postgres", "SELECT count(*)::text FROM pg_stat_activity WHERE datname = 'billing' AND application_name LIKE 'foreshadow%'")[0][0]; n != "0" {
 			t.Errorf("%s sessions are left in a closed database", n)
 		}
-		if s := billing.ingest.Status(); s.State != "stopped" || !strings.Contains(s.Trouble, "it is a template") || billing.share.Load() != idleMemory {
+		if s := billing.Ingest.Status(); s.State != "stopped" || !strings.Contains(s.Trouble, "it is a template") || billing.share.Load() != idleMemory {
 			t.Errorf("the closed database has the status %+v and %d bytes of memory", s, billing.share.Load())
 		}
-		f.wake(billing)
+		f.Wake(billing)
 		if got := billing.share.Load(); got != 512<<20/3 {
 			t.Errorf("a closed database that is read has %d bytes of memory", got)
 		}
 		pg.Exec(t, "billing", "INSERT INTO goods VALUES (2)")
-		before := billing.ingest.Status().Changes
+		before := billing.Ingest.Status().Changes
 		f.update(f.ctx, f.parts, open)
-		f.until("what was written meanwhile has arrived", func() bool { return billing.ingest.Status().Changes == before+1 })
+		f.until("what was written meanwhile has arrived", func() bool { return billing.Ingest.Status().Changes == before+1 })
 
 		f.update(f.ctx, f.parts, closed)
 		f.settings.Source.WALBudget = "1kB"
@@ -111,7 +111,7 @@ func TestLeaveDatabase(t *testing.T) {
 		pg.Exec(t, "billing", "SELECT pg_create_logical_replication_slot('foreshadow_billing', 'pgoutput')") // another agent
 		billing.slotDropped = false
 		f.update(f.ctx, f.parts, &mirror.Found{Open: []string{"shop", "stock"}})
-		if s := billing.ingest.Status(); !strings.Contains(s.Warning, "SELECT pg_drop_replication_slot('foreshadow_billing')") {
+		if s := billing.Ingest.Status(); !strings.Contains(s.Warning, "SELECT pg_drop_replication_slot('foreshadow_billing')") {
 			t.Errorf("of another agent's slot the status says %q", s.Warning)
 		}
 	})

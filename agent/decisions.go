@@ -24,19 +24,19 @@ import (
 // reconcileInterval is how often decisions and instances are reconciled in the absence of events.
 const reconcileInterval = 5 * time.Second
 
-// decisions reconciles this agent with the replicated governance state.
-type decisions struct {
+// Reconciler reconciles this agent with the replicated governance state.
+type Reconciler struct {
 	cluster           *cluster.Node
-	databases         *databases
+	databases         *Set
 	instances         *orchestrator.Orchestrator
-	successors        *successors
+	successors        *Service
 	requireActivation bool
 	log               *slog.Logger
 }
 
-// bootstrap registers the first members. Every agent may call it at every start. Only the first call in the cluster's
+// Bootstrap registers the first members. Every agent may call it at every start. Only the first call in the cluster's
 // life has an effect, and that call needs members of both accounts.
-func (d decisions) bootstrap(ctx context.Context, users []config.User) error {
+func (d Reconciler) Bootstrap(ctx context.Context, users []config.User) error {
 	if len(users) == 0 {
 		return nil
 	}
@@ -84,7 +84,7 @@ func retryable(err error) bool {
 }
 
 // enroll makes one attempt to register the members, whose passwords are replicated from then on. It is idempotent.
-func (d decisions) enroll(ctx context.Context, users []config.User) error {
+func (d Reconciler) enroll(ctx context.Context, users []config.User) error {
 	if done, err := d.cluster.Bootstrapped(ctx); err != nil || done {
 		return errors.Join(err, d.firstPasswords(ctx, users))
 	}
@@ -101,7 +101,7 @@ func (d decisions) enroll(ctx context.Context, users []config.User) error {
 }
 
 // firstPasswords gives members who have no password yet the one in this host's users file.
-func (d decisions) firstPasswords(ctx context.Context, users []config.User) error {
+func (d Reconciler) firstPasswords(ctx context.Context, users []config.User) error {
 	for _, u := range users {
 		m, _ := d.cluster.Member(u.Login)
 		if _, has := d.cluster.Decider(u.Login); has || u.Account == "" || m.Account != u.Account {
@@ -114,14 +114,14 @@ func (d decisions) firstPasswords(ctx context.Context, users []config.User) erro
 	return nil
 }
 
-// follow applies approved model parameters, records expired instances and drops unknown ones.
-func (d decisions) follow(ctx context.Context) error {
+// Run applies approved model parameters, records expired instances and drops unknown ones.
+func (d Reconciler) Run(ctx context.Context) error {
 	events := d.cluster.Watch(ctx)
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	gone := map[string]bool{}
 	for {
-		for _, source := range d.databases.list() {
+		for _, source := range d.databases.List() {
 			d.followModel(source)
 		}
 		gone = d.followInstances(ctx, gone)
@@ -138,14 +138,14 @@ func (d decisions) follow(ctx context.Context) error {
 	}
 }
 
-func (d decisions) followModel(source *database) {
-	m := d.cluster.Model(source.name)
-	err := source.predictor.SetModel(predict.Model{
+func (d Reconciler) followModel(source *Database) {
+	m := d.cluster.Model(source.Name)
+	err := source.Predictor.SetModel(predict.Model{
 		Version: int64(m.Request), Values: m.Params, Initialized: m.Initialized,
 		Active: m.Active(d.requireActivation),
 	})
 	if err != nil {
-		d.log.Error("the approved model parameters are not valid here", "database", source.name, "error", err)
+		d.log.Error("the approved model parameters are not valid here", "database", source.Name, "error", err)
 	}
 }
 
@@ -155,7 +155,7 @@ func (d decisions) followModel(source *database) {
 // Nothing is dropped while governance is frozen, so that operators can inspect the state after a recovery. A successor
 // that is not streaming is kept unless its own request shows that it has ended: it may be the last copy of a primary
 // that was lost together with the governance state.
-func (d decisions) dropUnknown(ctx context.Context) {
+func (d Reconciler) dropUnknown(ctx context.Context) {
 	built := d.built()
 	if _, frozen := d.cluster.Frozen(); frozen || len(unknown(d.cluster, built)) == 0 {
 		return
@@ -180,7 +180,7 @@ func (d decisions) dropUnknown(ctx context.Context) {
 
 // built maps the names of local instances and successors, finished or not, to the IDs of their requests. It omits
 // promoted successors and former primaries.
-func (d decisions) built() map[string]int64 {
+func (d Reconciler) built() map[string]int64 {
 	built := map[string]int64{}
 	for _, i := range d.instances.List() {
 		built[i.Name] = d.instances.Request(i.Name)
@@ -196,7 +196,7 @@ func (d decisions) built() map[string]int64 {
 
 // ended reports whether governance has the request that created the successor, and records that the request failed or
 // that the successor was dropped.
-func (d decisions) ended(name string) bool {
+func (d Reconciler) ended(name string) bool {
 	request, hash := d.successors.Request(name), d.successors.Hash(name)
 	made, over := false, false
 	for _, r := range d.cluster.Recent() {
@@ -234,7 +234,7 @@ func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 
 // followInstances records the end of instances that governance knows but the orchestrator no longer has. An instance
 // must be missing in two consecutive checks, with no request in progress for it.
-func (d decisions) followInstances(ctx context.Context, before map[string]bool) map[string]bool {
+func (d Reconciler) followInstances(ctx context.Context, before map[string]bool) map[string]bool {
 	busy := map[string]bool{}
 	for _, r := range d.cluster.Recent() {
 		if r.Phase == state.Executing || r.Phase == state.Approved {
@@ -258,7 +258,7 @@ func (d decisions) followInstances(ctx context.Context, before map[string]bool) 
 }
 
 // cluster plans a change to the cluster's agents or to its clock.
-func (p planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterCluster) (map[string]any, error) {
+func (p Planner) cluster(ctx context.Context, q *state.Propose, st ast.AlterCluster) (map[string]any, error) {
 	q.Target.Source = ""
 	q.Args = map[string]string{state.ArgAgent: st.Agent}
 	plan := map[string]any{"agent": st.Agent}

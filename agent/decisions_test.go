@@ -86,7 +86,7 @@ func TestDropUnknown(t *testing.T) {
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	instances, err := orchestrator.New(orchestrator.Options{Dir: filepath.Join(dir, "instances"), Log: log,
 		Source: func(string) (orchestrator.Source, error) { return orchestrator.Source{}, nil },
-		Schema: schema{&mirror.Mirror{}}})
+		Schema: Schema{&mirror.Mirror{}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestDropUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = keeper.Close() }()
-	d := decisions{cluster: n, instances: instances, successors: &successors{Keeper: keeper}, log: log}
+	d := Reconciler{cluster: n, instances: instances, successors: &Service{Keeper: keeper}, log: log}
 	there := func() (out string) {
 		for _, name := range []string{"building", "lost", "failed", "last_copy"} {
 			if instances.Exists(name) || keeper.Exists(name) {

@@ -11,16 +11,16 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// executor carries out approved requests. Executing a request is idempotent.
-type executor struct {
+// Executor carries out approved requests. Executing a request is idempotent.
+type Executor struct {
 	instances  *orchestrator.Orchestrator
-	successors *successors
+	successors *Service
 	rehearser  *rehearse.Runner
-	databases  *databases
+	databases  *Set
 }
 
 // Execute returns a receipt. If it returns an error, the work has been undone.
-func (e *executor) Execute(ctx context.Context, r state.Request) (string, error) {
+func (e *Executor) Execute(ctx context.Context, r state.Request) (string, error) {
 	switch r.Kind {
 	case state.CreateInstance:
 		if c, ok, err := successorOf(r.Plan); ok || err != nil {
@@ -34,7 +34,7 @@ func (e *executor) Execute(ctx context.Context, r state.Request) (string, error)
 			return receipt(p), e.drop(ctx, config.Name)
 		}
 		// A request approved while this agent was down can arrive before the shadow and the mirror are ready.
-		if err := e.databases.wait(ctx, config.Source); err != nil {
+		if err := e.databases.WaitReady(ctx, config.Source); err != nil {
 			return "", err
 		}
 		if err := e.instances.Create(ctx, config, r.Hash, int64(r.ID)); err != nil {
@@ -67,7 +67,7 @@ func (e *executor) Execute(ctx context.Context, r state.Request) (string, error)
 }
 
 // drop removes an instance or successor. A missing one is not an error.
-func (e *executor) drop(ctx context.Context, name string) error {
+func (e *Executor) drop(ctx context.Context, name string) error {
 	if e.successors.Exists(name) {
 		return e.successors.Drop(ctx, name)
 	}
@@ -80,7 +80,7 @@ func (e *executor) drop(ctx context.Context, name string) error {
 
 // tested returns the report of a release test whose temporary instance has already been built. The names of such
 // instances are never reused.
-func (e *executor) tested(c orchestrator.InstanceConfig) *rehearse.Report {
+func (e *Executor) tested(c orchestrator.InstanceConfig) *rehearse.Report {
 	if c.Apply == nil || !c.Apply.Drop {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (e *executor) tested(c orchestrator.InstanceConfig) *rehearse.Report {
 }
 
 // test runs the release test that an instance was built for. The report outlives the instance.
-func (e *executor) test(ctx context.Context, c orchestrator.InstanceConfig) (string, error) {
+func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (string, error) {
 	p, err := e.rehearser.Release(ctx,
 		rehearse.ReleaseRequest{Instance: c.Name, Script: c.Apply.Script, Params: c.Apply.With})
 	if c.Apply.Drop {

@@ -30,33 +30,33 @@ import (
 // Interfaces are declared by their callers. These assertions check them against their implementations.
 var (
 	_ pgwire.Handler             = (*engine.Engine)(nil)
-	_ pgwire.Certifier           = authenticator{}
-	_ pgwire.AuthFailureObserver = authenticator{}
+	_ pgwire.Certifier           = Authenticator{}
+	_ pgwire.AuthFailureObserver = Authenticator{}
 	_ engine.MirrorSession       = (*mirror.Session)(nil)
 	_ engine.Mirror              = mirrors{}
 	_ engine.Shadow              = shadows{}
 	_ engine.Predictor           = forecasts{}
 	_ engine.Comparer            = (*verify.Verifier)(nil)
-	_ engine.Governance          = auditedGovernance{}
-	_ engine.Logins              = logins{}
-	_ engine.Planner             = planner{}
-	_ engine.Instances           = instances{}
-	_ engine.Rehearser           = rehearser{}
-	_ engine.Evidence            = snapshotter{}
+	_ engine.Governance          = AuditedGovernance{}
+	_ engine.Logins              = Logins{}
+	_ engine.Planner             = Planner{}
+	_ engine.Instances           = Instances{}
+	_ engine.Rehearser           = Rehearser{}
+	_ engine.Evidence            = Snapshotter{}
 	_ snapshots.Trail            = (*cluster.Node)(nil)
 	_ rehearse.Instances         = (*orchestrator.Orchestrator)(nil)
 	_ predict.Store              = (*shadow.DB)(nil)
 	_ sampler.Store              = (*shadow.DB)(nil)
-	_ orchestrator.Store         = seedStore{}
-	_ orchestrator.History       = seedStore{}
-	_ orchestrator.Completer     = seedStore{}
-	_ orchestrator.Pinner        = seedStore{}
-	_ seed.Sampler               = seedStore{}
-	_ orchestrator.Schema        = schema{}
-	_ orchestrator.Properties    = schema{}
+	_ orchestrator.Store         = Store{}
+	_ orchestrator.History       = Store{}
+	_ orchestrator.Completer     = Store{}
+	_ orchestrator.Pinner        = Store{}
+	_ seed.Sampler               = Store{}
+	_ orchestrator.Schema        = Schema{}
+	_ orchestrator.Properties    = Schema{}
 	_ orchestrator.Predictor     = (*predict.Runner)(nil)
 	_ orchestrator.PastPredictor = (*predict.Runner)(nil)
-	_ cluster.Executor           = (*executor)(nil)
+	_ cluster.Executor           = (*Executor)(nil)
 )
 
 // EngineSource combines a database's mirror and shadow into an engine.Source.
@@ -206,15 +206,15 @@ func (f forecasts) Function(ctx context.Context, name string, args catalog.Args)
 	return rows, err
 }
 
-// seedStore supplies the shadow's rows for seeding an instance.
-type seedStore struct {
+// Store supplies the shadow's rows for seeding an instance.
+type Store struct {
 	*shadow.DB
 	ingest *ingest.Ingest // nil without a primary
 }
 
 // Complete waits until new tables are copied and tables that are not fully replicated are copied again. Stale rows
 // could otherwise violate unique constraints.
-func (s seedStore) Complete(ctx context.Context) error {
+func (s Store) Complete(ctx context.Context) error {
 	if s.ingest == nil {
 		return nil
 	}
@@ -223,7 +223,7 @@ func (s seedStore) Complete(ctx context.Context) error {
 
 // LSNAt returns the LSN for a time, after waiting for the transactions committed by then. It fails if the time is in a
 // capture gap.
-func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error) {
+func (s Store) LSNAt(ctx context.Context, at time.Time) (history.LSN, error) {
 	if s.ingest != nil {
 		if err := s.ingest.Reached(ctx, at); err != nil {
 			return 0, err
@@ -240,15 +240,15 @@ func (s seedStore) LSNAt(ctx context.Context, at time.Time) (history.LSN, error)
 }
 
 // Relations returns the relations that store rows.
-func (s seedStore) Relations(_ context.Context, asOf history.LSN) ([]change.Relation, error) {
+func (s Store) Relations(_ context.Context, asOf history.LSN) ([]change.Relation, error) {
 	return s.ReadableAt(asOf), nil
 }
 
-// schema supplies instances with the mirror's copy of the primary's schema.
-type schema struct{ *mirror.Mirror }
+// Schema supplies instances with the mirror's copy of the primary's schema.
+type Schema struct{ *mirror.Mirror }
 
 // SchemaDump returns the schema. If the primary is reachable, it includes the latest changes.
-func (s schema) SchemaDump(ctx context.Context, source string) (roles, pre, post string, err error) {
+func (s Schema) SchemaDump(ctx context.Context, source string) (roles, pre, post string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	s.WaitCurrent(ctx)
@@ -256,21 +256,21 @@ func (s schema) SchemaDump(ctx context.Context, source string) (roles, pre, post
 	return d.Roles, d.PreData, d.PostData, err
 }
 
-// instances connects sessions to predictive instances.
-type instances struct {
-	logins       logins
+// Instances connects sessions to predictive instances.
+type Instances struct {
+	logins       Logins
 	mirror       *mirror.Mirror
 	orchestrator *orchestrator.Orchestrator
-	successors   *successors
+	successors   *Service
 }
 
-func (i instances) Exists(_ context.Context, name string) (bool, error) {
+func (i Instances) Exists(_ context.Context, name string) (bool, error) {
 	return i.orchestrator.Exists(name) || i.successors.Exists(name), nil
 }
 
 // Connect connects as the login's role, so access is governed by the grants that the instance copied from the primary
 // when it was built.
-func (i instances) Connect(
+func (i Instances) Connect(
 	ctx context.Context, l engine.Login, name string, s session.Startup,
 ) (*session.Proxy, error) {
 	if i.successors.Exists(name) {
@@ -291,7 +291,7 @@ func (i instances) Connect(
 
 // role returns a user's role in an instance. The role must still exist on the primary and be allowed to connect to the
 // instance's source database.
-func (i instances) role(ctx context.Context, user, name string) (string, error) {
+func (i Instances) role(ctx context.Context, user, name string) (string, error) {
 	source, err := i.orchestrator.Source(name)
 	if err != nil {
 		return "", err

@@ -29,7 +29,7 @@ func TestInstanceOfQuietPrimary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := seedStore{db, nil}
+	store := Store{db, nil}
 	if lsn, err := store.LSNAt(t.Context(), copied.Add(time.Minute)); lsn != 10 || err != nil {
 		t.Errorf("after the copy: position %s, %v", lsn, err)
 	}

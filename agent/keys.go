@@ -9,7 +9,7 @@ import (
 )
 
 // key plans ALTER ACCOUNT ... KEY. The state machine rejects invalid keys.
-func (p planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
+func (p Planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
 	q.Kind, q.Target.Source = state.DropKey, ""
 	if st.Add {
 		q.Kind = state.AddKey
@@ -27,7 +27,7 @@ func (p planner) key(q *state.Propose, st ast.AlterKey) map[string]string {
 
 // signatures plans ALTER CLUSTER REQUIRE SIGNATURES. The request includes the list of keys, so both accounts approve
 // that too.
-func (p planner) signatures(q *state.Propose, st ast.RequireSignatures) map[string]any {
+func (p Planner) signatures(q *state.Propose, st ast.RequireSignatures) map[string]any {
 	q.Kind, q.Target.Source = state.WaiveSignatures, ""
 	if !st.Required {
 		return map[string]any{"signatures": "no longer required"}
@@ -37,7 +37,7 @@ func (p planner) signatures(q *state.Propose, st ast.RequireSignatures) map[stri
 }
 
 // keyLine returns a row of foreshadow.keys.
-func (v views) keyLine(k state.Key) []any {
+func (v Views) keyLine(k state.Key) []any {
 	account := ""
 	if m, ok := v.cluster.Member(k.Login); ok {
 		account = m.Account

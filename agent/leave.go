@@ -19,7 +19,7 @@ func (a *Agent) DropSlots(ctx context.Context) error {
 	if left := a.successors.List(); len(left) > 0 {
 		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q still exists", left[0].Name)
 	}
-	conn, err := connect(ctx, a.settings, first(a.settings), conninfo.Settings{"application_name": "foreshadow"})
+	conn, err := Connect(ctx, a.settings, first(a.settings), conninfo.Settings{"application_name": "foreshadow"})
 	if err != nil {
 		return fmt.Errorf("drop the replication slots: %w", err)
 	}

@@ -19,17 +19,17 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// logins authenticates account members, who are known to every agent, and this host's read-only logins. A member's name
+// Logins authenticates account members, who are known to every agent, and this host's read-only logins. A member's name
 // is valid on every host and overrides an entry in the users file. A member who has no password yet remains a read-only
 // login.
-type logins struct {
+type Logins struct {
 	*cluster.Node
 	readers *readers
 	holders *roleHolders
 }
 
 // Verifier returns the user's password verifier, or "" if the user does not exist.
-func (l logins) Verifier(ctx context.Context, user string) (string, error) {
+func (l Logins) Verifier(ctx context.Context, user string) (string, error) {
 	if _, ok := l.Decider(user); !ok {
 		if u, ok := l.readers.find(user); ok {
 			return u.Verifier, nil
@@ -44,7 +44,7 @@ func (l logins) Verifier(ctx context.Context, user string) (string, error) {
 
 // governanceName returns the governance name of a read-only login. It includes the agent ID, so it cannot collide with a
 // member or with a login on another host. An overlong name is truncated and ends in a hash.
-func (l logins) governanceName(user string) string {
+func (l Logins) governanceName(user string) string {
 	const longest = 63 // maximum length of a role name
 	name := user + " of " + l.ID()
 	if len(name) <= longest {
@@ -56,7 +56,7 @@ func (l logins) governanceName(user string) string {
 }
 
 // reader finds a read-only login by its plain name or its governance name.
-func (l logins) reader(name string) (config.User, bool) {
+func (l Logins) reader(name string) (config.User, bool) {
 	for user := range l.readers.list() {
 		if user == name || l.governanceName(user) == name {
 			return l.readers.find(user)
@@ -66,7 +66,7 @@ func (l logins) reader(name string) (config.User, bool) {
 }
 
 // Login returns the user's identity, including the role that determines read access.
-func (l logins) Login(_ context.Context, user string) (engine.Login, error) {
+func (l Logins) Login(_ context.Context, user string) (engine.Login, error) {
 	m, ok := l.Decider(user)
 	if !ok {
 		u, ok := l.reader(user)
@@ -80,7 +80,7 @@ func (l logins) Login(_ context.Context, user string) (engine.Login, error) {
 }
 
 // SetVerifier changes a login's own password. It rejects the verifier of an empty password, which psql can send.
-func (l logins) SetVerifier(ctx context.Context, login engine.Login, verifier string) error {
+func (l Logins) SetVerifier(ctx context.Context, login engine.Login, verifier string) error {
 	if !auth.Valid(verifier) {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "the password must come as a SCRAM-SHA-256 verifier").
 			WithHint("psql's \\password sends it in this form.")
@@ -99,7 +99,7 @@ func (l logins) SetVerifier(ctx context.Context, login engine.Login, verifier st
 }
 
 // Propose registers a read-only login with the cluster if necessary, and submits its proposal.
-func (l logins) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
+func (l Logins) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
 	if _, known := l.Member(p.By); !known {
 		if err := l.SetReader(ctx, state.Member{Login: p.By, Person: p.By}); err != nil {
 			return state.Request{}, err
@@ -111,7 +111,7 @@ func (l logins) Propose(ctx context.Context, p state.Propose) (state.Request, er
 const loginPollInterval = 2 * time.Second
 
 // follow reloads the users file when it changes, and ends the sessions of removed or changed logins.
-func (l logins) follow(ctx context.Context, end func(user string)) error {
+func (l Logins) follow(ctx context.Context, end func(user string)) error {
 	before := l.all()
 	for range pace.Every(ctx, loginPollInterval) {
 		l.migratePasswords(ctx)
@@ -130,7 +130,7 @@ func (l logins) follow(ctx context.Context, end func(user string)) error {
 }
 
 // all returns every login. Members are returned without verifiers.
-func (l logins) all() map[string]config.User {
+func (l Logins) all() map[string]config.User {
 	all := l.readers.list()
 	for _, m := range l.Members() {
 		if m.Account != "" {
@@ -142,7 +142,7 @@ func (l logins) all() map[string]config.User {
 
 // migratePasswords migrates, once, the passwords that this host's read-only logins chose under release 1, which replicated all
 // logins. Passwords set by an operator are skipped, because they may belong to another host.
-func (l logins) migratePasswords(ctx context.Context) {
+func (l Logins) migratePasswords(ctx context.Context) {
 	if l.readers.hasPasswordFile() {
 		return
 	}
@@ -183,7 +183,7 @@ func (a *Agent) openLogins() error {
 	if err != nil {
 		return err
 	}
-	a.logins = logins{a.cluster, r, holders}
+	a.logins = Logins{a.cluster, r, holders}
 	if _, err := os.Stat(a.dir(saltFile)); errors.Is(err, fs.ErrNotExist) {
 		return r.storePasswords(nil)
 	}

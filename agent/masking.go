@@ -27,12 +27,12 @@ var maskingSession = conninfo.Settings{
 	"default_transaction_read_only": "on", "search_path": "pg_catalog, pg_temp",
 }
 
-// masker decides which columns are masked in instances. It combines the approved masking rules with the security labels
+// Masker decides which columns are masked in instances. It combines the approved masking rules with the security labels
 // on the primary.
-type masker struct {
+type Masker struct {
 	settings  *config.Settings
 	cluster   *cluster.Node
-	databases *databases
+	databases *Set
 	log       *slog.Logger
 }
 
@@ -45,8 +45,8 @@ type maskingState struct {
 }
 
 // decisions returns a database's approved MASK COLUMN and UNMASK COLUMN statements, oldest first.
-func (m masker) decisions(database string) (out []masking.Decision, err error) {
-	for _, r := range m.cluster.MaskingRules(m.databases.systemID(), database) {
+func (m Masker) decisions(database string) (out []masking.Decision, err error) {
+	for _, r := range m.cluster.MaskingRules(m.databases.SystemID(), database) {
 		d := masking.Decision{Removed: r.Statement == "", Name: r.Column, Request: r.Request,
 			ID: masking.ColumnID{Table: r.Table, Number: r.Number}}
 		if !d.Removed {
@@ -62,8 +62,8 @@ func (m masker) decisions(database string) (out []masking.Decision, err error) {
 
 // load reads a database's masking state. It fails if the primary is unreachable, because only the primary has the
 // labels, and an instance planned without them would expose labeled columns.
-func (m masker) load(ctx context.Context, database string) (s maskingState, err error) {
-	d, err := m.databases.lookup(database)
+func (m Masker) load(ctx context.Context, database string) (s maskingState, err error) {
+	d, err := m.databases.Lookup(database)
 	if err != nil {
 		return s, err
 	}
@@ -76,7 +76,7 @@ func (m masker) load(ctx context.Context, database string) (s maskingState, err 
 			WithDetail("Security labels and table definitions are read from the primary.").
 			WithHint("Try again when the primary is reachable and no table is locked exclusively.")
 	}
-	s.history = d.shadow.Lineages()
+	s.history = d.Shadow.Lineages()
 	return s, nil
 }
 
@@ -106,8 +106,8 @@ func (s maskingState) plan(o masking.Options) (masking.Plan, error) {
 	return masking.Make(s.schema, rules, o)
 }
 
-// plan returns the masking plan for every column of a database.
-func (m masker) plan(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
+// Plan returns the masking plan for every column of a database.
+func (m Masker) Plan(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
 	if o.Mode = cmp.Or(o.Mode, masking.Mode(m.settings.Instances.Masking)); o.Mode == masking.Off {
 		return masking.Make(masking.Schema{}, nil, o)
 	}
@@ -118,8 +118,8 @@ func (m masker) plan(ctx context.Context, database string, o masking.Options) (m
 	return s.plan(o)
 }
 
-func (m masker) read(ctx context.Context, database string) (s masking.Schema, labels []masking.Label, err error) {
-	conn, err := connect(ctx, m.settings, database, maskingSession)
+func (m Masker) read(ctx context.Context, database string) (s masking.Schema, labels []masking.Label, err error) {
+	conn, err := Connect(ctx, m.settings, database, maskingSession)
 	if err != nil {
 		return s, nil, err
 	}
@@ -145,9 +145,9 @@ type rulePlan struct {
 	Masked []string `json:"masked,omitempty"` // the columns that the rule affects
 }
 
-// setRules fills in a request that sets or removes masking rules, and returns its plan. If any rule conflicts with the
+// PlanRules fills in a request that sets or removes masking rules, and returns its plan. If any rule conflicts with the
 // others, the whole request is rejected.
-func (m masker) setRules(ctx context.Context, q *state.Propose, st ast.MaskColumn) (any, error) {
+func (m Masker) PlanRules(ctx context.Context, q *state.Propose, st ast.MaskColumn) (any, error) {
 	s, err := m.load(ctx, q.Target.Source)
 	if err != nil {
 		return nil, err
@@ -229,9 +229,9 @@ func (s maskingState) try(plans []rulePlan) error {
 	return err
 }
 
-// list shows the approved rules. Current column names are read from the primary only for account members. For other
+// Rules shows the approved rules. Current column names are read from the primary only for account members. For other
 // logins, or if the primary is unreachable, columns have the names they had at approval.
-func (m masker) list(database string) engine.View {
+func (m Masker) Rules(database string) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		decisions, err := m.decisions(database)
 		if err != nil || len(decisions) == 0 {
@@ -250,18 +250,18 @@ func (m masker) list(database string) engine.View {
 	}
 }
 
-// suggestions are derived from rows that not every login may read, so only account members see them.
-func (m masker) suggestions(d *database) engine.View {
+// Suggestions are derived from rows that not every login may read, so only account members see them.
+func (m Masker) Suggestions(d *Database) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		if login.Account == "" {
 			return nil, nil
 		}
-		plan, err := m.plan(ctx, d.name, masking.Options{Mode: masking.Rules})
+		plan, err := m.Plan(ctx, d.Name, masking.Options{Mode: masking.Rules})
 		if err != nil {
 			return nil, err
 		}
-		lsn, _ := d.shadow.Sealed()
-		found, err := plan.Suggest(ctx, d.shadow, d.shadow.Readable(), lsn)
+		lsn, _ := d.Shadow.Sealed()
+		found, err := plan.Suggest(ctx, d.Shadow, d.Shadow.Readable(), lsn)
 		for _, s := range found {
 			rows = append(rows, []any{s.Relation, s.Column, s.Looks, s.Evidence, s.Rule})
 		}
@@ -269,13 +269,13 @@ func (m masker) suggestions(d *database) engine.View {
 	}
 }
 
-// proposal shows the additional rules that strict masking needs. Like suggestions, it is derived from rows.
-func (m masker) proposal(d *database) engine.View {
+// Proposal shows the additional rules that strict masking needs. Like suggestions, it is derived from rows.
+func (m Masker) Proposal(d *Database) engine.View {
 	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 		if login.Account == "" {
 			return nil, nil
 		}
-		s, err := m.load(ctx, d.name)
+		s, err := m.load(ctx, d.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -283,8 +283,8 @@ func (m masker) proposal(d *database) engine.View {
 		if err != nil {
 			return nil, err
 		}
-		lsn, _ := d.shadow.Sealed()
-		found, err := masking.Propose(ctx, s.schema, rules, d.shadow, d.shadow.Readable(), lsn)
+		lsn, _ := d.Shadow.Sealed()
+		found, err := masking.Propose(ctx, s.schema, rules, d.Shadow, d.Shadow.Readable(), lsn)
 		for _, p := range found {
 			var rule any
 			if !p.Undecided {

@@ -14,7 +14,7 @@ import (
 )
 
 // membership plans a change to an account's members. The plan shows approvers the login, person and role.
-func (p planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[string]string, err error) {
+func (p Planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[string]string, err error) {
 	q.Target.Source = ""
 	q.Args = map[string]string{state.ArgAccount: st.Account, state.ArgLogin: st.Member}
 	m, known := p.node.Member(st.Member)
@@ -50,7 +50,7 @@ func (p planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[str
 
 // checkRemaining refuses to drop the last member of an account who can approve. The remaining members have not chosen a
 // password yet, and might never do so.
-func (p planner) checkRemaining(leaving state.Member, account string) error {
+func (p Planner) checkRemaining(leaving state.Member, account string) error {
 	if leaving.Account != account { // the state machine rejects this
 		return nil
 	}
@@ -66,7 +66,7 @@ func (p planner) checkRemaining(leaving state.Member, account string) error {
 // checkNew rejects a person who is in the other account under any spelling, or whose name has no letter. It also
 // rejects a login with a space, which could be the governance name of a read-only login whose password an operator
 // controls.
-func (p planner) checkNew(st ast.AlterAccount) error {
+func (p Planner) checkNew(st ast.AlterAccount) error {
 	if strings.Contains(st.Member, " ") {
 		return sqlerr.New(sqlerr.InvalidName, "login \"%s\" has a space in it", st.Member)
 	}
@@ -84,7 +84,7 @@ func (p planner) checkNew(st ast.AlterAccount) error {
 }
 
 // resolution plans the manual resolution of a request whose agent is not coming back.
-func (p planner) resolution(
+func (p Planner) resolution(
 	ctx context.Context, q *state.Propose, st ast.ResolveRequest,
 ) (plan map[string]any, err error) {
 	r, err := p.node.Request(st.ID)

@@ -41,7 +41,7 @@ func TestMembershipAndResolution(t *testing.T) {
 			{Login: "bob", Account: "platform_owner", Person: "bob"}}}); err != nil {
 		t.Fatal(err)
 	}
-	p := planner{node: n}
+	p := Planner{node: n}
 	for person, want := range map[string]string{"...": "names no person", "ALICE.smith": `is "Alice Smith"`, "Carol": ""} {
 		var q state.Propose
 		plan, err := p.membership(&q, ast.AlterAccount{Account: "platform_owner", Add: true, Member: "carol", Person: person})
@@ -81,7 +81,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if err := drop("bob"); err == nil || !strings.Contains(err.Error(), "no other member of account platform_owner") {
 		t.Errorf("the last one who can decide leaves: %v", err)
 	}
-	d := decisions{cluster: n}
+	d := Reconciler{cluster: n}
 	for _, line := range []struct{ account, password string }{
 		{"data_owner", "a"}, {"platform_owner", "b"}, {"platform_owner", "c"},
 	} {
@@ -138,7 +138,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	}
 	decide(q)
 	long := strings.Repeat("é", 30)
-	l := logins{Node: n, readers: &readers{lines: map[string]config.User{long: {Member: state.Member{Login: long}}}}}
+	l := Logins{Node: n, readers: &readers{lines: map[string]config.User{long: {Member: state.Member{Login: long}}}}}
 	if v, err := l.Verifier(ctx, "dora"); v == "" {
 		t.Errorf("the first password opens nothing: %v", err)
 	}

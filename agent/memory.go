@@ -19,10 +19,10 @@ const (
 	idleTimeout = 5 * time.Minute
 )
 
-// fitMemory adapts to the memory limit of a container or service. The default shadow.memory is capped at a third of the
+// FitMemory adapts to the memory limit of a container or service. The default shadow.memory is capped at a third of the
 // limit, and the Go heap at half of the remainder, which leaves room for the private servers. GOMEMLIMIT takes
 // precedence.
-func fitMemory(s *config.Settings, log *slog.Logger) error {
+func FitMemory(s *config.Settings, log *slog.Logger) error {
 	all, limited, err := machine.Memory("/")
 	if err != nil || !limited {
 		return nil // no cgroup files means no limit
@@ -50,24 +50,24 @@ func fitMemory(s *config.Settings, log *slog.Logger) error {
 	return nil
 }
 
-func (a *Agent) fitMemory() error { return fitMemory(a.settings, a.log) }
+func (a *Agent) fitMemory() error { return FitMemory(a.settings, a.log) }
 
 // minHeap keeps the garbage collector from using all CPU time on an unattainable limit.
 const minHeap = 128 << 20
 
-func (d *database) idle() bool {
+func (d *Database) idle() bool {
 	return d.inactive.Load() && time.Since(time.Unix(0, d.lastRead.Load())) > idleTimeout
 }
 
 // divideMemory sets the memory limit of the given databases. All databases that are not idle get an equal share of
 // shadow.memory.
-func (ds *databases) divideMemory(some []*database) {
-	all := ds.list()
+func (ds *Set) divideMemory(some []*Database) {
+	all := ds.List()
 	if len(all) < 2 {
 		return
 	}
 	total, _ := config.ParseSize(ds.settings.Shadow.Memory) // validated by Check
-	used := slices.DeleteFunc(all, (*database).idle)
+	used := slices.DeleteFunc(all, (*Database).idle)
 	share := total / max(1, int64(len(used)))
 	for _, d := range some {
 		size := share
@@ -75,30 +75,30 @@ func (ds *databases) divideMemory(some []*database) {
 			size = min(share, idleMemory)
 		}
 		if err := d.setMemory(size); err != nil { // the memory is in use; retried later
-			ds.log.Debug("could not change the memory limit of a database", "database", d.name, "error", err)
+			ds.log.Debug("could not change the memory limit of a database", "database", d.Name, "error", err)
 		}
 	}
 }
 
-func (d *database) setMemory(size int64) error {
+func (d *Database) setMemory(size int64) error {
 	if d.share.Load() == size {
 		return nil
 	}
-	err := d.shadow.SetMemory(fmt.Sprintf("%dKiB", size>>10))
+	err := d.Shadow.SetMemory(fmt.Sprintf("%dKiB", size>>10))
 	if err == nil {
 		d.share.Store(size)
 	}
 	return err
 }
 
-// wake restores an idle database's memory share when a client reads it.
-func (ds *databases) wake(d *database) {
+// Wake restores an idle database's memory share when a client reads it.
+func (ds *Set) Wake(d *Database) {
 	if !d.inactive.Load() {
 		return
 	}
 	was := d.idle()
 	d.lastRead.Store(time.Now().UnixNano())
 	if was {
-		ds.divideMemory([]*database{d})
+		ds.divideMemory([]*Database{d})
 	}
 }

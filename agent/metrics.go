@@ -21,14 +21,14 @@ type metric struct {
 	name, help string
 	labels     []string // their values come from closed sets
 	agent      func(emitFunc)
-	database   func(*database, emitFunc)
+	database   func(*Database, emitFunc)
 }
 
 func agentMetric(name, help string, read func(emitFunc), labels ...string) metric {
 	return metric{name: name, help: help, labels: labels, agent: read}
 }
 
-func databaseMetric(name, help string, read func(*database, emitFunc), labels ...string) metric {
+func databaseMetric(name, help string, read func(*Database, emitFunc), labels ...string) metric {
 	return metric{name: name, help: help, labels: labels, database: read}
 }
 
@@ -98,7 +98,7 @@ func (m metric) kind() prometheus.ValueType {
 // label.
 type collector struct {
 	metrics   []metric
-	databases *databases
+	databases *Set
 }
 
 func (c collector) describe(m metric) (d *prometheus.Desc, named bool) {
@@ -148,13 +148,13 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 			})
 			continue
 		}
-		for _, d := range c.databases.list() {
+		for _, d := range c.databases.List() {
 			if d.inactive.Load() && !strings.HasPrefix(m.name, "foreshadow_capture_retained_") { // its alerts would never resolve
 				continue
 			}
 			m.database(d, func(v float64, labels ...string) {
 				if named {
-					labels = append([]string{strings.ToValidUTF8(d.name, "?")}, labels...)
+					labels = append([]string{strings.ToValidUTF8(d.Name, "?")}, labels...)
 				}
 				to <- prometheus.MustNewConstMetric(desc, m.kind(), v, labels...)
 			})
@@ -163,7 +163,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 }
 
 // metricRows is the view foreshadow.metrics.
-func (v views) metricRows(context.Context, engine.Login) (rows [][]any, err error) {
+func (v Views) metricRows(context.Context, engine.Login) (rows [][]any, err error) {
 	families, err := v.registry.Gather()
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -207,8 +207,8 @@ func (a *Agent) health() (bool, string) {
 	}
 	select {
 	case <-a.mirror.Ready():
-		for _, d := range a.databases.list() {
-			if s, err := d.shadow.State(context.Background()); err == nil && s.Whole {
+		for _, d := range a.databases.List() {
+			if s, err := d.Shadow.State(context.Background()); err == nil && s.Whole {
 				return true, "ready, while tables are copied"
 			}
 		}

@@ -12,8 +12,8 @@ var (
 	copyPhases    = []string{"waiting", "copying", "done", "failed"}
 )
 
-func captured(value func(ingest.Status) float64) func(*database, emitFunc) {
-	return func(d *database, to emitFunc) { to(value(d.ingest.Status())) }
+func captured(value func(ingest.Status) float64) func(*Database, emitFunc) {
+	return func(d *Database, to emitFunc) { to(value(d.Ingest.Status())) }
 }
 
 func (a *Agent) captureMetrics() []metric {
@@ -21,13 +21,13 @@ func (a *Agent) captureMetrics() []metric {
 		databaseMetric("foreshadow_capture_streaming_bool", "1 while changes are received.",
 			captured(func(s ingest.Status) float64 { return boolValue(s.State == "streaming") })),
 		databaseMetric("foreshadow_capture_state", "1 for the current capture state, 0 for the others.",
-			func(d *database, to emitFunc) { to.state(d.ingest.Status().State, captureStates) }, "state"),
+			func(d *Database, to emitFunc) { to.state(d.Ingest.Status().State, captureStates) }, "state"),
 		databaseMetric("foreshadow_capture_lag_seconds", "Time from the commit of the last change on the primary until "+
 			"it was stored.", captured(func(s ingest.Status) float64 { return s.LagMs / 1000 })),
 		databaseMetric("foreshadow_capture_lag_bytes", "WAL written by the primary but not confirmed by the agent, "+
 			"as last measured.", captured(func(s ingest.Status) float64 { return float64(s.Behind) })),
 		databaseMetric("foreshadow_capture_reached_timestamp_seconds", "The agent has all transactions that the primary committed "+
-			"up to this time.", func(d *database, to emitFunc) { to.at(d.ingest.Status().Reached) }),
+			"up to this time.", func(d *Database, to emitFunc) { to.at(d.Ingest.Status().Reached) }),
 		databaseMetric("foreshadow_capture_changes_total", "Changes stored since capture began.",
 			captured(func(s ingest.Status) float64 { return float64(s.Changes) })),
 		databaseMetric("foreshadow_capture_transactions_total", "Transactions stored since capture began.",
@@ -39,21 +39,21 @@ func (a *Agent) captureMetrics() []metric {
 		databaseMetric("foreshadow_capture_retained_warning_bool", "1 while the primary retains more than half of the WAL "+
 			"allowed for capture.", captured(func(s ingest.Status) float64 { return boolValue(s.Warning != "") })),
 		databaseMetric("foreshadow_capture_copies", "Table copies since the agent started, by phase.",
-			func(d *database, to emitFunc) { to.counts(copies(d), copyPhases) }, "phase"),
+			func(d *Database, to emitFunc) { to.counts(copies(d), copyPhases) }, "phase"),
 		databaseMetric("foreshadow_capture_gaps", "Ranges of WAL that could not be captured.",
-			func(d *database, to emitFunc) { to(float64(d.shadow.Figures().Count)) }),
+			func(d *Database, to emitFunc) { to(float64(d.Shadow.Figures().Count)) }),
 		databaseMetric("foreshadow_capture_last_gap_timestamp_seconds", "When the most recent gap in the captured "+
 			"WAL was detected.",
-			func(d *database, to emitFunc) { to.at(d.shadow.Figures().Last) }),
+			func(d *Database, to emitFunc) { to.at(d.Shadow.Figures().Last) }),
 		databaseMetric("foreshadow_capture_last_loss_timestamp_seconds", "When the agent last detected that the primary lost "+
 			"captured commits in a failover or restore.",
-			func(d *database, to emitFunc) { to.at(d.shadow.Figures().LastLoss()) }),
+			func(d *Database, to emitFunc) { to.at(d.Shadow.Figures().LastLoss()) }),
 	}
 }
 
-func copies(d *database) map[string]int {
+func copies(d *Database) map[string]int {
 	phases := map[string]int{}
-	for _, o := range d.ingest.Operations() {
+	for _, o := range d.Ingest.Operations() {
 		if o.Object != ingest.AllTables {
 			phases[o.Phase]++
 		}
@@ -65,32 +65,32 @@ func copies(d *database) map[string]int {
 func (a *Agent) storeMetrics() []metric {
 	return []metric{
 		databaseMetric("foreshadow_shadow_size_bytes", "Disk usage of the shadow's database file and segments.",
-			func(d *database, to emitFunc) {
-				f := d.shadow.Figures()
+			func(d *Database, to emitFunc) {
+				f := d.Shadow.Figures()
 				to(float64(f.File), "file")
 				to(float64(f.Segments), "segments")
 			}, "part"),
 		databaseMetric("foreshadow_shadow_free_bytes", "Free space on the shadow's disk.",
-			func(d *database, to emitFunc) { to(float64(d.shadow.Figures().Free)) }),
+			func(d *Database, to emitFunc) { to(float64(d.Shadow.Figures().Free)) }),
 		databaseMetric("foreshadow_offsite_sealed_timestamp_seconds", "When the history in object storage was sealed.",
-			func(d *database, to emitFunc) { to.at(offsiteStatus(d).At) }),
+			func(d *Database, to emitFunc) { to.at(offsiteStatus(d).At) }),
 		databaseMetric("foreshadow_offsite_failing_bool", "1 while the history cannot be copied to the object storage.",
-			func(d *database, to emitFunc) { to(boolValue(offsiteStatus(d).Problem != nil)) }),
+			func(d *Database, to emitFunc) { to(boolValue(offsiteStatus(d).Problem != nil)) }),
 		agentMetric("foreshadow_shadow_free_limit_bytes", "Free space below which capture pauses (shadow.min-free).",
 			func(to emitFunc) { to.size(a.settings.Shadow.MinFree) }),
 		agentMetric("foreshadow_shadow_memory_limit_bytes", "Memory limit of the embedded database (shadow.memory).",
 			func(to emitFunc) { to.size(a.settings.Shadow.Memory) }),
 		databaseMetric("foreshadow_verify_last_seconds", "How long the last comparison of all tables with the primary took.",
-			func(d *database, to emitFunc) { to(d.verifier.Status().Took.Seconds()) }),
+			func(d *Database, to emitFunc) { to(d.Verifier.Status().Took.Seconds()) }),
 		databaseMetric("foreshadow_verify_age_seconds", "Time since the last comparison of all tables with the primary; "+
-			"-1 before the first.", func(d *database, to emitFunc) { to(age(d.verifier.Status().At)) }),
+			"-1 before the first.", func(d *Database, to emitFunc) { to(age(d.Verifier.Status().At)) }),
 		databaseMetric("foreshadow_verify_differing_rows", "Rows of the shadow that differed from the primary in the last "+
 			"comparison of each table.",
-			func(d *database, to emitFunc) { to(float64(d.verifier.Status().Differing)) }),
+			func(d *Database, to emitFunc) { to(float64(d.Verifier.Status().Differing)) }),
 		agentMetric("foreshadow_mirror_checked_timestamp_seconds", "When the private PostgreSQL was last seen to have the "+
 			"primary's schema.", func(to emitFunc) { to.at(a.mirror.Checked()) }),
 		databaseMetric("foreshadow_mirror_warnings", "Schema objects that could not be copied to the private PostgreSQL.",
-			func(d *database, to emitFunc) { to(float64(len(a.mirror.Warnings(d.name)))) }),
+			func(d *Database, to emitFunc) { to(float64(len(a.mirror.Warnings(d.Name)))) }),
 	}
 }
 

@@ -37,11 +37,11 @@ func scrape(t *testing.T) (all []scraped, problems []promlint.Problem) {
 		if m.agent != nil {
 			metrics[i].agent = zero
 		} else {
-			metrics[i].database = func(_ *database, to emitFunc) { zero(to) }
+			metrics[i].database = func(_ *Database, to emitFunc) { zero(to) }
 		}
 	}
-	one := &databases{settings: &config.Settings{Source: config.Source{Databases: []string{"shop"}}},
-		all: []*database{{name: "shop"}}}
+	one := &Set{settings: &config.Settings{Source: config.Source{Databases: []string{"shop"}}},
+		all: []*Database{{Name: "shop"}}}
 	if err := a.registry.Register(collector{metrics, one}); err != nil {
 		t.Fatal(err)
 	}

@@ -26,12 +26,12 @@ var (
 func (a *Agent) forecastMetrics() []metric {
 	return []metric{
 		databaseMetric("foreshadow_predict_last_run_timestamp_seconds", "When the current forecasts were computed.",
-			func(d *database, to emitFunc) { at, _ := d.predictor.Last(); to.at(at) }),
+			func(d *Database, to emitFunc) { at, _ := d.Predictor.Last(); to.at(at) }),
 		databaseMetric("foreshadow_predict_failing_bool", "1 while the forecasts cannot be refreshed.",
-			func(d *database, to emitFunc) { to(boolValue(d.predictor.Failed())) }),
+			func(d *Database, to emitFunc) { to(boolValue(d.Predictor.Failed())) }),
 		databaseMetric("foreshadow_predict_limit_timestamp_seconds", "When the first limit of each kind is reached: the early "+
 			"date (10th percentile) and the median. Absent if no limit is forecast.",
-			func(d *database, to emitFunc) { _, limits := d.predictor.Last(); firstLimits(limits, to) }, "kind", "date"),
+			func(d *Database, to emitFunc) { _, limits := d.Predictor.Last(); firstLimits(limits, to) }, "kind", "date"),
 		agentMetric("foreshadow_orchestrator_instances", "Predictive instances by state.",
 			func(to emitFunc) { to.counts(a.instanceStates(), instanceStates) }, "state"),
 		agentMetric("foreshadow_orchestrator_ready_instances", "Predictive instances that accept connections.",
@@ -59,7 +59,7 @@ func (a *Agent) forecastMetrics() []metric {
 			to(float64(n))
 		}),
 		agentMetric("foreshadow_successor_ready_bool", "1 while a successor of the primary is ready to take over.",
-			func(to emitFunc) { to(boolValue(a.successors.ready())) }),
+			func(to emitFunc) { to(boolValue(a.successors.AnyReady())) }),
 	}
 }
 

@@ -45,7 +45,7 @@ func offsiteCopy(s *config.Settings, database string, system func() string, log 
 		Thin: s.Storage.Local > 0, Log: log}), nil
 }
 
-func offsiteStatus(d *database) (s offsite.Status) {
+func offsiteStatus(d *Database) (s offsite.Status) {
 	if d.offsite != nil {
 		s = d.offsite.Status()
 	}
@@ -142,7 +142,7 @@ func storedDatabases(ctx context.Context, store *objectstore.Store) (names []str
 
 // querySystemID returns the primary's system identifier, or "" if the primary is unreachable.
 func querySystemID(ctx context.Context, s *config.Settings, log *slog.Logger) (id string) {
-	c, err := connect(ctx, s, s.Source.Database(), conninfo.Settings{})
+	c, err := Connect(ctx, s, s.Source.Database(), conninfo.Settings{})
 	if err == nil {
 		err = errors.Join(c.QueryRow(ctx, "SELECT system_identifier::text FROM pg_control_system()").Scan(&id), c.Close(ctx))
 	}

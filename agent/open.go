@@ -60,8 +60,8 @@ func DataDirUsed(dir string) bool {
 	return err == nil
 }
 
-// lock locks a data directory until the returned file is closed.
-func lock(dir string) (*os.File, error) {
+// LockDataDir locks a data directory until the returned file is closed.
+func LockDataDir(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory: %w", err)
@@ -78,7 +78,7 @@ func (a *Agent) openDataDir() error {
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	locked, err := lock(dir)
+	locked, err := LockDataDir(dir)
 	if err == nil {
 		a.closers = append(a.closers, locked.Close)
 	}
@@ -109,10 +109,10 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 		return err
 	}
 	a.databases = newDatabases(a.settings, a.log)
-	a.databases.handover = a.successors.switcher.Handover
+	a.databases.handover = a.successors.Switcher.Handover
 	a.databases.notify = func(n notice.Notice) { a.notices.Send(n) } // opened later, before capture runs
-	a.closers = append(a.closers, a.databases.close)
-	o := mirror.Options{All: source.All(), Found: a.databases.found, Dir: a.dir("mirror"), SourceDSN: dsn,
+	a.closers = append(a.closers, a.databases.Close)
+	o := mirror.Options{All: source.All(), Found: a.databases.Found, Dir: a.dir("mirror"), SourceDSN: dsn,
 		CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser, MaxSessions: maxClients + internalSessions + console.MaxPages,
 		Log: a.log}
 	if len(source.Databases) > 0 {
@@ -122,7 +122,7 @@ func (a *Agent) openDatabases(ctx context.Context) error {
 		return err
 	}
 	a.databases.mirror, a.databases.register = a.mirror, a.addSource
-	return a.databases.openKnown(ctx)
+	return a.databases.OpenKnown(ctx)
 }
 
 func (a *Agent) openInstances() (err error) {
@@ -133,12 +133,12 @@ func (a *Agent) openInstances() (err error) {
 	}
 	cluster := sync.OnceValues(a.kubernetes)
 	a.instances, err = orchestrator.New(orchestrator.Options{
-		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: a.instanceSource, Schema: schema{a.mirror},
+		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: a.instanceSource, Schema: Schema{a.mirror},
 		Masking: func(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
-			return a.masker.plan(ctx, database, o)
+			return a.masker.Plan(ctx, database, o)
 		},
 		Reserved: func() []string {
-			return append(append(a.databases.names(), a.successors.names()...), "postgres", "template0", "template1")
+			return append(append(a.databases.Names(), a.successors.Names()...), "postgres", "template0", "template1")
 		},
 		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
 		Backend: s.Instances.Backend, Kubernetes: cluster,
@@ -168,30 +168,30 @@ func (a *Agent) openInstances() (err error) {
 
 // rehearsalSource returns the inputs for rehearsals on a database's instances.
 func (a *Agent) rehearsalSource(name string) (rehearse.Source, error) {
-	d, err := a.databases.lookup(name)
+	d, err := a.databases.Lookup(name)
 	if err != nil {
 		return rehearse.Source{}, err
 	}
-	state, err := d.shadow.State(context.Background())
-	return rehearse.Source{Predictor: d.predictor, SystemID: a.databases.systemID(), Growth: d.predictor.LoadGrowth,
-		Written: d.shadow.Transactions, Past: shadowHistory{d.shadow}, Raised: state.Identity.Shift, Usage: d.sampler.Usage}, err
+	state, err := d.Shadow.State(context.Background())
+	return rehearse.Source{Predictor: d.Predictor, SystemID: a.databases.SystemID(), Growth: d.Predictor.LoadGrowth,
+		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage}, err
 }
 
 // instanceSource returns the inputs for building a database's instances.
 func (a *Agent) instanceSource(name string) (orchestrator.Source, error) {
-	d, err := a.databases.lookup(name)
+	d, err := a.databases.Lookup(name)
 	if err != nil {
 		return orchestrator.Source{}, err
 	}
 	statistics := func(ctx context.Context) (planonly.Statistics, error) { return a.databases.statistics(ctx, name) }
-	return orchestrator.Source{Predictor: d.predictor, Store: seedStore{d.shadow, d.ingest}, SystemID: a.databases.systemID(),
-		Partitions: d.sampler.Partitions, References: d.sampler.References, Statistics: statistics}, nil
+	return orchestrator.Source{Predictor: d.Predictor, Store: Store{d.Shadow, d.Ingest}, SystemID: a.databases.SystemID(),
+		Partitions: d.Sampler.Partitions, References: d.Sampler.References, Statistics: statistics}, nil
 }
 
 func (a *Agent) openCluster() (err error) {
 	c := a.settings.Cluster
 	o := cluster.Options{ID: c.ID, Dir: a.dir("cluster"), Log: a.log,
-		Executor: &executor{a.instances, a.successors, a.rehearser.Runner, a.databases}}
+		Executor: &Executor{a.instances, a.successors, a.rehearser.Runner, a.databases}}
 	for _, p := range c.Peers {
 		id, addr, _ := strings.Cut(p, "=")
 		o.Peers = append(o.Peers, raftnode.Peer{ID: id, Addr: addr})
@@ -204,27 +204,27 @@ func (a *Agent) openCluster() (err error) {
 		return err
 	}
 	a.closers = append(a.closers, a.cluster.Close)
-	a.masker = masker{a.settings, a.cluster, a.databases, a.log}
+	a.masker = Masker{a.settings, a.cluster, a.databases, a.log}
 	return nil
 }
 
 // source returns the engine's view of a database.
-func (a *Agent) source(d *database) engine.Source {
-	s := EngineSource(d.name, a.mirror, d.shadow, d.ingest)
-	s.Shadow = shadows{d.shadow, d.ingest, func() { a.databases.wake(d) }}
-	s.Predictor, s.Comparer = forecasts{d.predictor.Tables(), a.instances, d.name}, d.verifier
+func (a *Agent) source(d *Database) engine.Source {
+	s := EngineSource(d.Name, a.mirror, d.Shadow, d.Ingest)
+	s.Shadow = shadows{d.Shadow, d.Ingest, func() { a.databases.Wake(d) }}
+	s.Predictor, s.Comparer = forecasts{d.Predictor.Tables(), a.instances, d.Name}, d.Verifier
 	s.Omissions = d.omissions
-	s.Views = views{a.settings, a.databases, a.mirror, a.cluster, a.instances, a.rehearser, a.masker,
+	s.Views = Views{a.settings, a.databases, a.mirror, a.cluster, a.instances, a.rehearser, a.masker,
 		a.policies, a.notices, a.successors, a.registry}.of(d)
 	return s
 }
 
 // addSource opens a newly discovered database and makes it available to clients.
-func (a *Agent) addSource(ctx context.Context, name string) (*database, error) {
+func (a *Agent) addSource(ctx context.Context, name string) (*Database, error) {
 	if a.instances.Exists(name) {
 		return nil, errors.New("a predictive instance has the same name")
 	}
-	d, err := a.databases.add(ctx, name)
+	d, err := a.databases.Add(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -237,31 +237,31 @@ func (a *Agent) openClients() error {
 	if err := a.openLogins(); err != nil {
 		return err
 	}
-	entered := instances{a.logins, a.mirror, a.instances, a.successors}
+	entered := Instances{a.logins, a.mirror, a.instances, a.successors}
 	o := engine.Options{
-		Logins: a.logins, Governance: auditedGovernance{a.logins, a.audit}, Instances: entered,
-		Planner: planner{node: a.cluster, instances: a.instances, successors: a.successors, databases: a.databases, masker: a.masker,
+		Logins: a.logins, Governance: AuditedGovernance{a.logins, a.audit}, Instances: entered,
+		Planner: Planner{node: a.cluster, instances: a.instances, successors: a.successors, databases: a.databases, masker: a.masker,
 			settings: a.settings, evaluator: a.evaluator, logins: a.logins},
-		Rehearser: rehearser{a.rehearser.Runner, entered.role, entered.mayTest}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
+		Rehearser: Rehearser{a.rehearser.Runner, entered.role, entered.mayTest}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
 	}
-	o.Notices, o.SystemID = a.notices, a.databases.systemID
-	o.Evidence = snapshotter{a.databases.snapshots, a.cluster}
-	for _, d := range a.databases.list() {
+	o.Notices, o.SystemID = a.notices, a.databases.SystemID
+	o.Evidence = Snapshotter{a.databases.snapshots, a.cluster}
+	for _, d := range a.databases.List() {
 		o.Sources = append(o.Sources, a.source(d))
 	}
 	var err error
 	if a.engine, err = engine.New(o); err != nil {
 		return err
 	}
-	tls, err := certificate(s)
+	tls, err := TLSConfig(s)
 	if err != nil {
 		return err
 	}
-	secret, err := secret(s.DataDir)
+	secret, err := SaltSecret(s.DataDir)
 	if err != nil {
 		return err
 	}
-	entry := authenticator{a.engine, a.logins, a.audit}
+	entry := Authenticator{a.engine, a.logins, a.audit}
 	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: tls, Handler: entry, Secret: secret,
 		MaxConnections: maxClients, Ran: a.statements.ran, Slow: a.settings.Log.Slow,
 		Log: a.log})

@@ -56,8 +56,8 @@ func (l *orphanSlots) sourceFor(f *mirror.Found, name string) (*capture.Source, 
 
 // check drops the slot of a database that no longer exists under its name (a slot survives only a rename). It drops
 // the slot of a closed database once the retained WAL exceeds source.wal-budget.
-func (l *orphanSlots) check(ctx context.Context, d *database, f *mirror.Found) {
-	gone, then := !f.Has(d.name), "capture resumes once the agent may connect"
+func (l *orphanSlots) check(ctx context.Context, d *Database, f *mirror.Found) {
+	gone, then := !f.Has(d.Name), "capture resumes once the agent may connect"
 	if gone {
 		then = "its history can be read"
 	}
@@ -65,18 +65,18 @@ func (l *orphanSlots) check(ctx context.Context, d *database, f *mirror.Found) {
 	var warning string
 	budget, _ := config.ParseSize(l.settings.Source.WALBudget) // validated by openCapture
 	if !d.slotDropped {
-		slot, remains, err := l.free(ctx, d.name, d.shadow, f, func(s capture.SlotState) bool {
+		slot, remains, err := l.free(ctx, d.Name, d.Shadow, f, func(s capture.SlotState) bool {
 			return gone || budget > 0 && s.Retained > budget
 		})
 		if err != nil && ctx.Err() == nil {
 			l.log.Warn("could not check the replication slot of a database that is not followed; retrying",
-				"database", d.name, "error", err)
+				"database", d.Name, "error", err)
 		}
 		if d.slotDropped, retained = err == nil && !slot.Exists, slot.Retained; gone || retained > budget/2 {
 			warning = remains
 		}
 	}
-	d.ingest.NoteUncaptured("not captured: "+inactiveReason(f, d.name)+"; "+then, warning, retained)
+	d.Ingest.NoteUncaptured("not captured: "+inactiveReason(f, d.Name)+"; "+then, warning, retained)
 }
 
 // free drops a database's slot if it belongs to this shadow and due returns true. It returns the resulting slot state,

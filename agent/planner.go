@@ -19,14 +19,14 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// planner computes what a governed statement would do, so that approvers approve exactly that.
-type planner struct {
+// Planner computes what a governed statement would do, so that approvers approve exactly that.
+type Planner struct {
 	node       *cluster.Node
 	instances  *orchestrator.Orchestrator
-	successors *successors
-	databases  *databases
-	masker     masker
-	logins     logins
+	successors *Service
+	databases  *Set
+	masker     Masker
+	logins     Logins
 	settings   *config.Settings
 	evaluator  func(by, source string) (*condition.Evaluator, error)
 	later      bool // built later, when more disk space may be free
@@ -34,8 +34,8 @@ type planner struct {
 }
 
 // Plan turns a governed statement into a proposal. It fails if the statement could not be executed.
-func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, error) {
-	q := state.Propose{Target: state.Target{SystemID: p.databases.systemID(), Source: in.Source}}
+func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, error) {
+	q := state.Propose{Target: state.Target{SystemID: p.databases.SystemID(), Source: in.Source}}
 	var plan any
 	var err error
 	switch st := in.Statement.(type) {
@@ -66,7 +66,7 @@ func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	case ast.GrantTest:
 		plan, err = p.grantTest(ctx, &q, st)
 	case ast.MaskColumn:
-		plan, err = p.masker.setRules(ctx, &q, st)
+		plan, err = p.masker.PlanRules(ctx, &q, st)
 	case ast.ActivateInstances:
 		q.Kind = state.ActivateInstances
 		plan = map[string]any{"activate": in.Source}
@@ -112,7 +112,7 @@ func (p planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	return q, err
 }
 
-func (p planner) create(
+func (p Planner) create(
 	ctx context.Context, in engine.Intent, st ast.CreateInstance,
 ) (c orchestrator.InstanceConfig, err error) {
 	c, err = p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: values(st.Params),
@@ -129,7 +129,7 @@ func releaseName() string {
 }
 
 // release plans a temporary instance for a release test.
-func (p planner) release(
+func (p Planner) release(
 	ctx context.Context, in engine.Intent, st ast.TestRelease, name string,
 ) (c orchestrator.InstanceConfig, err error) {
 	q := rehearse.ReleaseRequest{Script: st.Script, Params: values(st.Params)}
@@ -142,7 +142,7 @@ func (p planner) release(
 }
 
 // build plans an instance. The quantile defaults to the model's.
-func (p planner) build(ctx context.Context, r orchestrator.Request) (orchestrator.InstanceConfig, error) {
+func (p Planner) build(ctx context.Context, r orchestrator.Request) (orchestrator.InstanceConfig, error) {
 	if quantile := p.node.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
 		r.Params["quantile"] = quantile
 	}
@@ -151,12 +151,12 @@ func (p planner) build(ctx context.Context, r orchestrator.Request) (orchestrato
 }
 
 // model plans a change of model parameters, showing the old and new values.
-func (p planner) model(q *state.Propose, params ast.Params) (map[string]any, error) {
+func (p Planner) model(q *state.Propose, params ast.Params) (map[string]any, error) {
 	q.Args = values(params)
 	return map[string]any{"before": p.node.Model(q.Target.Source).Params, "set": q.Args}, predict.ValidateParams(q.Args)
 }
 
-func (p planner) size(name string) int64 {
+func (p Planner) size(name string) int64 {
 	for _, i := range p.instances.List() {
 		if i.Name == name {
 			return i.SizeBytes

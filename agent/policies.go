@@ -68,11 +68,11 @@ func (a *Agent) runPolicies(ctx context.Context) error {
 // evaluator returns the condition evaluator for a database. Schema changes are assessed with the privileges of login
 // by.
 func (a *Agent) evaluator(by, source string) (*condition.Evaluator, error) {
-	d, err := a.databases.lookup(source)
+	d, err := a.databases.Lookup(source)
 	if err != nil {
 		return nil, err
 	}
-	return condition.New(condition.Options{Forecasts: d.predictor, Interval: a.settings.Forecast.Interval,
+	return condition.New(condition.Options{Forecasts: d.Predictor, Interval: a.settings.Forecast.Interval,
 		Assess: func(ctx context.Context, ddl string, horizon time.Duration) (out []condition.Verdict, err error) {
 			found, err := a.engine.Assess(ctx, by, source, ddl, horizon)
 			for _, f := range found {
@@ -106,9 +106,9 @@ func (a *Agent) act(ctx context.Context, p state.Policy, d policy.Definition, at
 		return out, err
 	}
 	if asOfClause(st) != "" {
-		err = a.databases.reached(ctx, d.Source, at)
+		err = a.databases.WaitReached(ctx, d.Source, at)
 	} else if d.Action == state.CreateInstance {
-		err = a.databases.copied(ctx, d.Source)
+		err = a.databases.WaitCopied(ctx, d.Source)
 	}
 	if err != nil {
 		return out, err
@@ -172,7 +172,7 @@ func (a *Agent) approver(_ context.Context, r state.Request) (string, error) {
 
 // createPolicy plans a policy. The plan shows approvers whether the action is feasible and when it would have fired in
 // the past.
-func (p planner) createPolicy(
+func (p Planner) createPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreatePolicy,
 ) (d policy.Definition, err error) {
 	q.Kind, q.Target.Name = state.CreatePolicy, st.Name
@@ -185,7 +185,7 @@ func (p planner) createPolicy(
 }
 
 // alterPolicy plans a policy again. Clauses that the statement omits keep their values.
-func (p planner) alterPolicy(
+func (p Planner) alterPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.AlterPolicy,
 ) (d policy.Definition, err error) {
 	q.Kind, q.Target.Name = state.AlterPolicy, st.Name
@@ -209,7 +209,7 @@ func (p planner) alterPolicy(
 	return d, err
 }
 
-func (p planner) definePolicy(
+func (p Planner) definePolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreatePolicy,
 ) (d policy.Definition, err error) {
 	size, err := config.ParseSize(p.settings.Instances.MaxSize)
@@ -244,7 +244,7 @@ func (p planner) definePolicy(
 }
 
 // planAction plans a policy's action as if it ran now, and returns how its instance would be masked.
-func (p planner) planAction(
+func (p Planner) planAction(
 	ctx context.Context, action engine.Intent, d policy.Definition, now time.Time,
 ) (map[string]string, error) {
 	relative := policy.Relative(asOfClause(action.Statement))
@@ -266,7 +266,7 @@ func (p planner) planAction(
 }
 
 // changePolicy plans DROP POLICY and RESUME POLICY.
-func (p planner) changePolicy(q *state.Propose, kind state.Kind, name string) map[string]any {
+func (p Planner) changePolicy(q *state.Propose, kind state.Kind, name string) map[string]any {
 	q.Kind, q.Target.Name = kind, name
 	known, _ := p.node.Policy(name)
 	plan := map[string]any{"policy": name, "request": known.Request.ID, "as_approved": json.RawMessage(known.Request.Plan)}

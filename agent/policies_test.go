@@ -25,7 +25,7 @@ func TestBehindSchedule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &Agent{databases: &databases{all: []*database{{name: "shop", ingest: idle}}}}
+	a := &Agent{databases: &Set{all: []*Database{{Name: "shop", Ingest: idle}}}}
 	for _, do := range []string{"CREATE SNAPSHOT day AS OF 'today'", "CREATE PREDICTIVE INSTANCE day AS OF 'today'"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()

@@ -21,12 +21,12 @@ func Rebuild(
 	ctx context.Context, s *config.Settings, log *slog.Logger, progress func(shadow.Progress),
 	done func(database string, at history.LSN),
 ) error {
-	f, err := lock(s.Server.DataDir)
+	f, err := LockDataDir(s.Server.DataDir)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	if err := fitMemory(s, log); err != nil {
+	if err := FitMemory(s, log); err != nil {
 		return err
 	}
 	if err := Restore(ctx, s, log); err != nil {

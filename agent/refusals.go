@@ -18,7 +18,7 @@ func (a *Agent) openAudit() (err error) {
 }
 
 // Refused records a failed authentication.
-func (d authenticator) Refused(user, remote string) {
+func (d Authenticator) Refused(user, remote string) {
 	if host, _, err := net.SplitHostPort(remote); err == nil {
 		remote = host
 	}
@@ -26,13 +26,13 @@ func (d authenticator) Refused(user, remote string) {
 	d.audit.Add(time.Now(), audit.Refusal{Actor: login.Name, Action: audit.SignIn, Detail: "from " + remote})
 }
 
-// auditedGovernance implements engine.Governance and records refused decisions in the audit trail.
-type auditedGovernance struct {
-	logins
+// AuditedGovernance implements engine.Governance and records refused decisions in the audit trail.
+type AuditedGovernance struct {
+	Logins
 	audit *audit.Trail
 }
 
-func (d auditedGovernance) note(by, action string, request uint64, err error) error {
+func (d AuditedGovernance) note(by, action string, request uint64, err error) error {
 	if err != nil && !retryable(err) {
 		d.audit.Add(time.Now(), audit.Refusal{Actor: by, Action: action, Request: request,
 			Detail: "SQLSTATE " + sqlerr.Code(err)}) // the message could contain user input
@@ -41,54 +41,54 @@ func (d auditedGovernance) note(by, action string, request uint64, err error) er
 }
 
 // Propose submits a proposal.
-func (d auditedGovernance) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
-	r, err := d.logins.Propose(ctx, p)
+func (d AuditedGovernance) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
+	r, err := d.Logins.Propose(ctx, p)
 	return r, d.note(p.By, "PROPOSE", 0, err)
 }
 
 // Approve approves a request.
-func (d auditedGovernance) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
-	r, err := d.logins.Approve(ctx, by, id, hash)
+func (d AuditedGovernance) Approve(ctx context.Context, by string, id uint64, hash string) (state.Request, error) {
+	r, err := d.Logins.Approve(ctx, by, id, hash)
 	return r, d.note(by, "APPROVE", id, err)
 }
 
 // ApproveSigned approves with a signature.
-func (d auditedGovernance) ApproveSigned(
+func (d AuditedGovernance) ApproveSigned(
 	ctx context.Context, by string, id uint64, hash, signature string,
 ) (state.Request, error) {
-	r, err := d.logins.ApproveSigned(ctx, by, id, hash, signature)
+	r, err := d.Logins.ApproveSigned(ctx, by, id, hash, signature)
 	return r, d.note(by, "APPROVE", id, err)
 }
 
 // PausePolicy pauses a policy.
-func (d auditedGovernance) PausePolicy(ctx context.Context, by, name, reason string) error {
-	return d.note(by, "PAUSE POLICY", 0, d.logins.PausePolicy(ctx, by, name, reason))
+func (d AuditedGovernance) PausePolicy(ctx context.Context, by, name, reason string) error {
+	return d.note(by, "PAUSE POLICY", 0, d.Logins.PausePolicy(ctx, by, name, reason))
 }
 
 // Reject rejects a request.
-func (d auditedGovernance) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
-	r, err := d.logins.Reject(ctx, by, id, reason)
+func (d AuditedGovernance) Reject(ctx context.Context, by string, id uint64, reason string) (state.Request, error) {
+	r, err := d.Logins.Reject(ctx, by, id, reason)
 	return r, d.note(by, "REJECT", id, err)
 }
 
 // Revoke revokes an approval.
-func (d auditedGovernance) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
-	r, err := d.logins.Revoke(ctx, by, id)
+func (d AuditedGovernance) Revoke(ctx context.Context, by string, id uint64) (state.Request, error) {
+	r, err := d.Logins.Revoke(ctx, by, id)
 	return r, d.note(by, "REVOKE", id, err)
 }
 
 // Withdraw withdraws the caller's own request.
-func (d auditedGovernance) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
-	r, err := d.logins.Withdraw(ctx, by, id)
+func (d AuditedGovernance) Withdraw(ctx context.Context, by string, id uint64) (state.Request, error) {
+	r, err := d.Logins.Withdraw(ctx, by, id)
 	return r, d.note(by, "WITHDRAW", id, err)
 }
 
 // Freeze stops all decisions.
-func (d auditedGovernance) Freeze(ctx context.Context, by, reason string) error {
-	return d.note(by, "FREEZE", 0, d.logins.Freeze(ctx, by, reason))
+func (d AuditedGovernance) Freeze(ctx context.Context, by, reason string) error {
+	return d.note(by, "FREEZE", 0, d.Logins.Freeze(ctx, by, reason))
 }
 
 // Deactivate forbids new instances.
-func (d auditedGovernance) Deactivate(ctx context.Context, by, source string) error {
-	return d.note(by, "DEACTIVATE", 0, d.logins.Deactivate(ctx, by, source))
+func (d AuditedGovernance) Deactivate(ctx context.Context, by, source string) error {
+	return d.note(by, "DEACTIVATE", 0, d.Logins.Deactivate(ctx, by, source))
 }

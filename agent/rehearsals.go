@@ -12,8 +12,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// rehearser lets the SQL engine rehearse on predictive instances.
-type rehearser struct {
+// Rehearser lets the SQL engine rehearse on predictive instances.
+type Rehearser struct {
 	*rehearse.Runner
 	// These are set only in the copy that the engine uses.
 	role    func(ctx context.Context, user, instance string) (string, error)
@@ -22,7 +22,7 @@ type rehearser struct {
 
 // tester checks that a login may run tests and loads on an instance. It returns the zero value for a member of the
 // accounts.
-func (r rehearser) tester(ctx context.Context, login engine.Login, instance string) (rehearse.Tester, error) {
+func (r Rehearser) tester(ctx context.Context, login engine.Login, instance string) (rehearse.Tester, error) {
 	if login.Account != "" {
 		return rehearse.Tester{}, nil
 	}
@@ -35,7 +35,7 @@ func (r rehearser) tester(ctx context.Context, login engine.Login, instance stri
 
 // Rehearse runs a load, drill or release test. It is restricted to account members and logins with a test grant,
 // because rehearsals use host resources and modify the instance.
-func (r rehearser) Rehearse(
+func (r Rehearser) Rehearse(
 	ctx context.Context, login engine.Login, st ast.Statement, d time.Duration,
 ) ([][]any, string, error) {
 	var p *rehearse.Report
@@ -75,10 +75,10 @@ func verdict(p *rehearse.Report) string {
 }
 
 // view shows only the rehearsals of the current database, since they name its tables.
-func (r rehearser) view(d *database, lines func(rehearse.Report) [][]any) engine.View {
+func (r Rehearser) view(d *Database, lines func(rehearse.Report) [][]any) engine.View {
 	return func(_ context.Context, login engine.Login) (rows [][]any, err error) {
 		for _, p := range r.Reports() {
-			if p.Source == d.name {
+			if p.Source == d.Name {
 				rows = append(rows, lines(redactReport(login, p))...)
 			}
 		}

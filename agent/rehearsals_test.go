@@ -97,7 +97,7 @@ func TestRestoreFromHistory(t *testing.T) {
 	}
 	o, err := orchestrator.New(orchestrator.Options{Dir: filepath.Join(pgtest.Dir(t), "instances"),
 		Schema: dump(t, primary, "shop"), Source: func(string) (orchestrator.Source, error) {
-			return orchestrator.Source{Predictor: noForecast{}, Store: seedStore{db, nil}}, nil
+			return orchestrator.Source{Predictor: noForecast{}, Store: Store{db, nil}}, nil
 		}})
 	if err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func TestRestoreFromHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := rehearser{}
+	r := Rehearser{}
 	if r.Runner, err = rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: o, Rebuild: o.Rebuild,
 		Source: func(string) (rehearse.Source, error) { return rehearse.Source{Past: shadowHistory{db}}, nil }}); err != nil {
 		t.Fatal(err)

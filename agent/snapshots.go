@@ -25,12 +25,12 @@ func (a *Agent) openSnapshots() (err error) {
 	a.databases.snapshots, err = snapshots.New(snapshots.Options{Dir: a.dir("evidence"), Exports: a.dir("exports"),
 		Agent: a.settings.Cluster.ID, Refusals: a.audit.List, Sparing: a.instances.WithDiskGuard, Log: a.log,
 		Source: func(name string) (snapshots.Source, error) {
-			d, err := a.databases.lookup(name)
+			d, err := a.databases.Lookup(name)
 			if err != nil {
 				return snapshots.Source{}, err
 			}
-			return snapshots.Source{Shadow: d.shadow, Reached: d.ingest.Reached, Complete: d.ingest.WaitForAllTables,
-				LeftOut: func() string { return d.ingest.Status().LeftOut },
+			return snapshots.Source{Shadow: d.Shadow, Reached: d.Ingest.Reached, Complete: d.Ingest.WaitForAllTables,
+				LeftOut: func() string { return d.Ingest.Status().LeftOut },
 				Schema: func(context.Context) (string, error) {
 					s, err := a.mirror.SchemaDump(name)
 					if err != nil {
@@ -70,10 +70,10 @@ func (a *Agent) releaseSnapshots(ctx context.Context) error {
 	}
 	for {
 		pause := releaseInterval
-		for _, d := range a.databases.list() {
-			n, err := snapshots.Release(ctx, d.shadow, held)
+		for _, d := range a.databases.List() {
+			n, err := snapshots.Release(ctx, d.Shadow, held)
 			if n > 0 {
-				a.log.Warn("released history held for snapshots that governance does not know", "database", d.name,
+				a.log.Warn("released history held for snapshots that governance does not know", "database", d.Name,
 					"snapshots", n)
 			}
 			if err != nil {
@@ -111,7 +111,7 @@ func (a *Agent) typeNames(ctx context.Context, database string, columns []histor
 	return names, err
 }
 
-func (p planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.Intent, name string) (any, error) {
+func (p Planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.Intent, name string) (any, error) {
 	if in.AsOf == (history.AsOf{}) && !p.dryRun { // a zero AsOf would mean the ever-moving present
 		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history at position 0/0").WithHint("Use a later position.")
 	}
@@ -121,7 +121,7 @@ func (p planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.I
 }
 
 // planDrop plans DROP SNAPSHOT.
-func (p planner) planDrop(q *state.Propose, name string) (any, error) {
+func (p Planner) planDrop(q *state.Propose, name string) (any, error) {
 	q.Kind, q.Target.Name = state.DropSnapshot, name
 	q.Base = p.node.Versions(q.Kind, q.Target)
 	r, err := snapshotNamed(p.node, name)
@@ -141,22 +141,22 @@ func snapshotNamed(node *cluster.Node, name string) (state.Request, error) {
 }
 
 // createSnapshot first waits for the database, because the request may have been approved while this agent was down.
-func (e *executor) createSnapshot(ctx context.Context, r state.Request) (string, error) {
-	if err := e.databases.wait(ctx, r.Target.Source); err != nil {
+func (e *Executor) createSnapshot(ctx context.Context, r state.Request) (string, error) {
+	if err := e.databases.WaitReady(ctx, r.Target.Source); err != nil {
 		return "", err
 	}
 	return e.databases.snapshots.Create(ctx, r)
 }
 
-// snapshotter verifies and exports snapshots for the SQL engine.
-type snapshotter struct {
+// Snapshotter verifies and exports snapshots for the SQL engine.
+type Snapshotter struct {
 	*snapshots.Keeper
 	node *cluster.Node
 }
 
 // Prove runs VERIFY SNAPSHOT or EXPORT. Only account members may export. Other logins may verify a snapshot if they can
 // read all of its tables.
-func (n snapshotter) Prove(
+func (n Snapshotter) Prove(
 	ctx context.Context, login engine.Login, source string, readable []uint32, st ast.Statement,
 	each func(engine.Proof) error,
 ) error {
@@ -204,7 +204,7 @@ func (n snapshotter) Prove(
 
 // readable finds a snapshot of the database and checks that all of its tables are readable. A nil list allows all
 // tables.
-func (n snapshotter) readable(source, name string, readable []uint32) (state.Request, error) {
+func (n Snapshotter) readable(source, name string, readable []uint32) (state.Request, error) {
 	r, err := snapshotNamed(n.node, name)
 	if err != nil {
 		return r, err

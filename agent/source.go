@@ -95,8 +95,8 @@ func (a *Agent) renewPasswords(ctx context.Context) error {
 	return nil
 }
 
-// connect opens a session on a database of the primary.
-func connect(ctx context.Context, s *config.Settings, database string, with conninfo.Settings) (*pgx.Conn, error) {
+// Connect opens a session on a database of the primary.
+func Connect(ctx context.Context, s *config.Settings, database string, with conninfo.Settings) (*pgx.Conn, error) {
 	source, err := CaptureOptions(s, database)
 	if err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ var statisticsSession = conninfo.Settings{"application_name": "foreshadow statis
 
 // statistics reads a database's planner statistics, or returns the last ones if the primary is unreachable. They are
 // never written to disk, because they contain row values, including those of masked columns.
-func (ds *databases) statistics(ctx context.Context, name string) (planonly.Statistics, error) {
+func (ds *Set) statistics(ctx context.Context, name string) (planonly.Statistics, error) {
 	s, why := readStatistics(ctx, ds.settings, name)
 	if why == nil {
 		text, err := json.Marshal(s) // a copy, since the caller may modify s
@@ -37,7 +37,7 @@ func (ds *databases) statistics(ctx context.Context, name string) (planonly.Stat
 func readStatistics(ctx context.Context, s *config.Settings, name string) (out planonly.Statistics, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	conn, err := connect(ctx, s, name, statisticsSession)
+	conn, err := Connect(ctx, s, name, statisticsSession)
 	if err != nil {
 		return out, err
 	}

@@ -25,10 +25,10 @@ import (
 	"foreshadow/sql/engine"
 )
 
-// successors manages standbys of the primary and switchovers to them.
-type successors struct {
+// Service manages standbys of the primary and switchovers to them.
+type Service struct {
 	*successor.Keeper
-	switcher *switchover.Switcher
+	Switcher *switchover.Switcher
 	log      *slog.Logger
 }
 
@@ -43,7 +43,7 @@ func RevivePrimary(ctx context.Context, s *config.Settings, log *slog.Logger) {
 	if !DataDirUsed(s.Server.DataDir) {
 		return
 	}
-	locked, err := lock(s.Server.DataDir)
+	locked, err := LockDataDir(s.Server.DataDir)
 	if err == nil {
 		err = errors.Join(successor.Revive(ctx, successor.Options{Dir: successorsDir(s), BinDir: s.Server.PGBin,
 			OSUser: s.Server.OSUser, Log: log}), locked.Close())
@@ -69,7 +69,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.successors = &successors{log: a.log}
+	a.successors = &Service{log: a.log}
 	a.successors.Keeper, err = successor.New(successor.Options{Dir: successorsDir(s), Listen: s.Successor.Listen,
 		BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, DSN: dsn, WALKeep: keep, Rate: rate,
 		Predicted: a.predicted, Rehearsed: a.rehearsedAt, RehearsedWithin: s.Successor.Rehearsed,
@@ -84,7 +84,7 @@ func (a *Agent) openSuccessors(ctx context.Context) error {
 		return err
 	}
 	a.closers = append(a.closers, a.successors.Keeper.Close)
-	a.successors.switcher, err = switchover.New(switchover.Options{Dir: a.dir("switchover"), DSN: dsn,
+	a.successors.Switcher, err = switchover.New(switchover.Options{Dir: a.dir("switchover"), DSN: dsn,
 		Slots: func() []switchover.Slot {
 			if a.databases == nil { // recovery runs before the databases are open
 				return knownSlots(s)
@@ -108,8 +108,8 @@ func (a *Agent) RemoveSuccessors(ctx context.Context) error { return a.successor
 
 // predicted returns the predicted state of each followed database at a time.
 func (a *Agent) predicted(ctx context.Context, at time.Time) (all []forecast.PredictedState, err error) {
-	for _, d := range a.databases.list() {
-		one, err := d.predictor.PredictedState(ctx, latest(at, time.Now().Add(time.Minute))) // the time must be in the future
+	for _, d := range a.databases.List() {
+		one, err := d.Predictor.PredictedState(ctx, latest(at, time.Now().Add(time.Minute))) // the time must be in the future
 		if err != nil {
 			return nil, err
 		}
@@ -136,10 +136,10 @@ func (a *Agent) rehearsedAt() (last time.Time) {
 }
 
 // captureSlots returns the slots that capture reads, omitting closed and dropped databases.
-func (ds *databases) captureSlots() (all []switchover.Slot) {
-	for _, d := range ds.list() {
+func (ds *Set) captureSlots() (all []switchover.Slot) {
+	for _, d := range ds.List() {
 		if !d.inactive.Load() {
-			all = append(all, switchover.Slot{Database: d.name, Name: slot(ds.settings, d.name)})
+			all = append(all, switchover.Slot{Database: d.Name, Name: SlotName(ds.settings, d.Name)})
 		}
 	}
 	return all
@@ -152,12 +152,12 @@ func knownSlots(s *config.Settings) (all []switchover.Slot) {
 		names = storedNames(s)
 	}
 	for _, name := range names {
-		all = append(all, switchover.Slot{Database: name, Name: slot(s, name)})
+		all = append(all, switchover.Slot{Database: name, Name: SlotName(s, name)})
 	}
 	return all
 }
 
-func (s *successors) standby(name string) (switchover.Standby, error) {
+func (s *Service) standby(name string) (switchover.Standby, error) {
 	server, err := s.Server(name)
 	if err != nil { // a nil *Server must not become a non-nil interface
 		return nil, err
@@ -166,7 +166,7 @@ func (s *successors) standby(name string) (switchover.Standby, error) {
 }
 
 // items returns a successor's readiness checks.
-func (s *successors) items(name string) (out []switchover.Item) {
+func (s *Service) items(name string) (out []switchover.Item) {
 	for _, i := range s.List() {
 		if i.Name == name {
 			out = append(out, switchover.Item{Name: i.Item, OK: i.OK, Found: i.Found, Needed: i.Needed})
@@ -175,8 +175,8 @@ func (s *successors) items(name string) (out []switchover.Item) {
 	return out
 }
 
-// standbyName returns the name that the current primary will have as a standby after the switchover.
-func (s *successors) standbyName(name string) string {
+// StandbyName returns the name that the current primary will have as a standby after the switchover.
+func (s *Service) StandbyName(name string) string {
 	for _, i := range s.List() {
 		if i.State == successor.Primary { // a promoted successor keeps its name
 			return i.Name
@@ -186,7 +186,7 @@ func (s *successors) standbyName(name string) string {
 }
 
 // run maintains the successors, once any interrupted switchover is resolved.
-func (s *successors) run(ctx context.Context) error {
+func (s *Service) run(ctx context.Context) error {
 	for !s.recovered(ctx) {
 		if !pace.Sleep(ctx, reconcileInterval) {
 			return nil
@@ -196,15 +196,15 @@ func (s *successors) run(ctx context.Context) error {
 }
 
 // recovered finishes or rolls back an interrupted switchover, and reports whether that succeeded.
-func (s *successors) recovered(ctx context.Context) bool {
-	err := s.switcher.Recover(ctx)
+func (s *Service) recovered(ctx context.Context) bool {
+	err := s.Switcher.Recover(ctx)
 	if err != nil {
 		s.log.Error("could not yet finish or roll back an interrupted switchover", "error", err)
 	}
 	return err == nil
 }
 
-func (s *successors) ready() bool {
+func (s *Service) AnyReady() bool {
 	return slices.ContainsFunc(s.List(), func(i successor.Status) bool { return i.State == successor.Ready })
 }
 
@@ -216,16 +216,16 @@ func isSuccessor(params ast.Params) bool {
 	return strings.EqualFold(values(params)["role"], "successor")
 }
 
-func (p planner) successor(ctx context.Context, in engine.Intent, st ast.CreateInstance) (successor.Config, error) {
+func (p Planner) successor(ctx context.Context, in engine.Intent, st ast.CreateInstance) (successor.Config, error) {
 	return p.successors.Plan(ctx, successor.Request{Name: st.Name, Source: in.Source, Horizon: in.Horizon,
 		Params: values(st.Params)})
 }
 
 // switchOver plans a switchover. The old primary becomes a standby of the successor.
-func (p planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver) (switchover.Plan, error) {
+func (p Planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver) (switchover.Plan, error) {
 	q.Kind, q.Target.Name = state.SwitchOver, st.Name
-	plan, err := p.successors.switcher.Plan(ctx, st.Name, values(st.Params))
-	if q.Args = map[string]string{state.ArgStandby: p.successors.standbyName(st.Name)}; plan.Manager != "" {
+	plan, err := p.successors.Switcher.Plan(ctx, st.Name, values(st.Params))
+	if q.Args = map[string]string{state.ArgStandby: p.successors.StandbyName(st.Name)}; plan.Manager != "" {
 		q.Args = map[string]string{state.ArgManager: plan.Manager}
 	}
 	return plan, err
@@ -243,7 +243,7 @@ func successorOf(plan string) (c successor.Config, ok bool, err error) {
 	return c, true, err
 }
 
-func (e *executor) createSuccessor(ctx context.Context, c successor.Config, r state.Request, err error) (string, error) {
+func (e *Executor) createSuccessor(ctx context.Context, c successor.Config, r state.Request, err error) (string, error) {
 	if err != nil {
 		return "", err
 	}
@@ -254,15 +254,15 @@ func (e *executor) createSuccessor(ctx context.Context, c successor.Config, r st
 }
 
 // switchOver is called again after an interruption.
-func (e *executor) switchOver(ctx context.Context, r state.Request) (string, error) {
-	receipt, err := e.successors.switcher.Execute(ctx, r)
+func (e *Executor) switchOver(ctx context.Context, r state.Request) (string, error) {
+	receipt, err := e.successors.Switcher.Execute(ctx, r)
 	if errors.Is(err, switchover.ErrUndecided) {
 		err = fmt.Errorf("%w: %w", cluster.ErrUndecided, err)
 	}
 	return receipt, err
 }
 
-func (s *successors) names() (names []string) {
+func (s *Service) Names() (names []string) {
 	for _, i := range s.List() {
 		names = append(names, i.Name)
 	}

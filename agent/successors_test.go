@@ -50,7 +50,7 @@ func TestCaptureSlots(t *testing.T) {
 	t.Parallel()
 	s := &config.Settings{}
 	s.Source.DSN, s.Source.Slot = "dbname=shop", "foreshadow"
-	ds := &databases{settings: s, all: []*database{{name: "shop"}, {name: "dropped"}, {name: "billing"}}}
+	ds := &Set{settings: s, all: []*Database{{Name: "shop"}, {Name: "dropped"}, {Name: "billing"}}}
 	ds.all[1].inactive.Store(true)
 	want := []switchover.Slot{{Database: "shop", Name: "foreshadow"}, {Database: "billing", Name: "foreshadow_billing"}}
 	if got := ds.captureSlots(); !slices.Equal(got, want) {

@@ -12,7 +12,7 @@ import (
 )
 
 // grantTest plans GRANT TEST and REVOKE TEST. The instance need not exist, because a policy may build it later.
-func (p planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTest) (map[string]string, error) {
+func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTest) (map[string]string, error) {
 	g := state.TestGrant{Source: q.Target.Source, Instance: st.Instance, Login: st.Login}
 	plan := map[string]string{"login": g.Login, "instance": g.Instance, "database": g.Source, "may": "nothing more"}
 	if st.Revoke {
@@ -50,7 +50,7 @@ func findGrant(grants []state.TestGrant, wanted state.TestGrant) (state.TestGran
 
 // mayTest checks that a read-only login may test on an instance. FREEZE suspends the grant, so that one person can stop
 // testing. The grant lapses if the users file assigns the login another role.
-func (i instances) mayTest(login engine.Login, name string) error {
+func (i Instances) mayTest(login engine.Login, name string) error {
 	source, err := i.orchestrator.Source(name)
 	if err != nil {
 		return err
@@ -72,9 +72,9 @@ func (i instances) mayTest(login engine.Login, name string) error {
 }
 
 // testGrants is the view foreshadow.test_grants.
-func (v views) testGrants(d *database) (rows [][]any) {
+func (v Views) testGrants(d *Database) (rows [][]any) {
 	for _, g := range v.cluster.TestGrants() {
-		if g.Source == d.name {
+		if g.Source == d.Name {
 			rows = append(rows, []any{g.Instance, g.Login, g.Role, int64(g.Request)})
 		}
 	}

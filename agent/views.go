@@ -22,27 +22,27 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// views computes the agent's relations in schema foreshadow.
-type views struct {
+// Views computes the agent's relations in schema foreshadow.
+type Views struct {
 	settings   *config.Settings
-	databases  *databases
+	databases  *Set
 	mirror     *mirror.Mirror
 	cluster    *cluster.Node
 	instances  *orchestrator.Orchestrator
-	rehearser  rehearser
-	masker     masker
+	rehearser  Rehearser
+	masker     Masker
 	policies   *policy.Runner
 	notices    *notice.Sender
-	successors *successors
+	successors *Service
 	registry   *prometheus.Registry
 }
 
 // of returns a database's views. Columns are in the order of the schema definition.
-func (v views) of(d *database) map[string]engine.View {
+func (v Views) of(d *Database) map[string]engine.View {
 	return map[string]engine.View{
-		"capture_status": lines(v.databases.list, func(one *database) []any { return v.captureLine(one, one == d) }),
+		"capture_status": lines(v.databases.List, func(one *Database) []any { return v.captureLine(one, one == d) }),
 		"models": func(ctx context.Context, _ engine.Login) ([][]any, error) {
-			return d.predictor.Tables().Models(ctx)
+			return d.Predictor.Tables().Models(ctx)
 		},
 		"operations": func(_ context.Context, login engine.Login) ([][]any, error) {
 			return v.operations(d, login.Account != ""), nil
@@ -75,9 +75,9 @@ func (v views) of(d *database) map[string]engine.View {
 		"rehearsal_statements": v.rehearser.view(d, rehearsalStatements),
 		"rehearsal_steps":      v.rehearser.view(d, rehearsalSteps),
 		"test_grants":          public(func() [][]any { return v.testGrants(d) }),
-		"masking_rules":        v.masker.list(d.name),
-		"masking_proposal":     v.masker.proposal(d),
-		"masking_suggestions":  v.masker.suggestions(d),
+		"masking_rules":        v.masker.Rules(d.Name),
+		"masking_proposal":     v.masker.Proposal(d),
+		"masking_suggestions":  v.masker.Suggestions(d),
 		"policies":             private(v.policies.Status, func(s policy.Status) string { return s.Source }, policyLine),
 		"policy_runs":          private(v.policies.Runs, func(r policy.Run) string { return r.Source }, runLine),
 		"notices":              private(v.notices.List, func(n notice.Delivery) string { return n.Source }, noticeLine),
@@ -86,11 +86,11 @@ func (v views) of(d *database) map[string]engine.View {
 }
 
 // omissions explains missing rows for reasons that the shadow does not know.
-func (d *database) omissions(relation string, login engine.Login) []*sqlerr.Error {
+func (d *Database) omissions(relation string, login engine.Login) []*sqlerr.Error {
 	switch {
 	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
 		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
-	case strings.HasSuffix(relation, "_forecast") && d.predictor.Failed():
+	case strings.HasSuffix(relation, "_forecast") && d.Predictor.Failed():
 		return []*sqlerr.Error{sqlerr.Notice("the last forecast run failed, so forecasts are missing or out of date").
 			WithHint("The agent's log has the error.")}
 	}
@@ -164,43 +164,43 @@ func nullIfNegative[T int64 | float64](v T) any {
 
 // captureLine returns a row of foreshadow.capture_status. Messages that name tables are included only if explained is
 // set, which it is for the session's own database.
-func (v views) captureLine(d *database, explained bool) []any {
-	s, verified := d.ingest.Status(), d.verifier.Status()
-	sealed, at := d.shadow.Sealed()
+func (v Views) captureLine(d *Database, explained bool) []any {
+	s, verified := d.Ingest.Status(), d.Verifier.Status()
+	sealed, at := d.Shadow.Sealed()
 	stored := offsiteStatus(d)
 	message := s.Trouble
 	if explained {
-		messages := append(v.mirror.Warnings(d.name), s.Trouble, s.Message, s.Warning, s.Standby, s.StaleSlots, s.LeftOut,
+		messages := append(v.mirror.Warnings(d.Name), s.Trouble, s.Message, s.Warning, s.Standby, s.StaleSlots, s.LeftOut,
 			verified.Message)
 		if stored.Problem != nil {
 			messages = append(messages, "the history cannot be copied to the object storage: "+stored.Problem.Error())
 		}
-		if err := d.shadow.SealError(); err != nil {
+		if err := d.Shadow.SealError(); err != nil {
 			messages = append(messages, "the primary retains WAL because changes cannot be written to the segments: "+err.Error())
 		}
-		if err := d.shadow.CheckpointError(); err != nil {
+		if err := d.Shadow.CheckpointError(); err != nil {
 			messages = append(messages, "the history's segments keep growing because no checkpoint can be written: "+err.Error())
 		}
-		if d.lake != nil && d.lake.Problem() != nil {
-			messages = append(messages, "changes cannot be appended to the Iceberg table: "+d.lake.Problem().Error())
+		if d.Iceberg != nil && d.Iceberg.Problem() != nil {
+			messages = append(messages, "changes cannot be appended to the Iceberg table: "+d.Iceberg.Problem().Error())
 		}
-		if names := d.shadow.Octal(); len(names) > 0 {
+		if names := d.Shadow.Octal(); len(names) > 0 {
 			messages = append(messages,
 				"invalid UTF-8 is shown as octal escapes in "+strings.Join(names, ", "))
 		}
-		if names := d.shadow.LostValues(); len(names) > 0 {
+		if names := d.Shadow.LostValues(); len(names) > 0 {
 			messages = append(messages, "large values cannot be read because files in shadow/segments are missing or damaged: "+
 				strings.Join(names, ", "))
 		}
 		message = strings.Join(slices.DeleteFunc(messages, func(m string) bool { return m == "" }), "; ")
 	}
-	lsn := func(position history.LSN) int64 { return int64(d.shadow.Forks().Primary(position)) }
-	return []any{d.name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), timeOrNull(at),
+	lsn := func(position history.LSN) int64 { return int64(d.Shadow.Forks().Primary(position)) }
+	return []any{d.Name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), timeOrNull(at),
 		timeOrNull(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, nullIfZero(message), timeOrNull(verified.At),
 		nullIfZero(lsn(verified.LSN)), nullIfZero(lsn(stored.Sealed)), timeOrNull(stored.At)}
 }
 
-func (v views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {
+func (v Views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	told, err := login.Redact(ctx, v.cluster.Requests()...)
 	for _, r := range told {
 		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
@@ -211,7 +211,7 @@ func (v views) requests(ctx context.Context, login engine.Login) (rows [][]any, 
 }
 
 // audit hides the details of requests whose messages the requests view hides, since the text is the same.
-func (v views) audit(ctx context.Context, login engine.Login) (rows [][]any, err error) {
+func (v Views) audit(ctx context.Context, login engine.Login) (rows [][]any, err error) {
 	member, entries := login.Account != "", v.cluster.Audit()
 	shown := map[uint64]bool{0: true}
 	if !member {
@@ -241,7 +241,7 @@ func auditLine(e state.AuditEntry, may visibility) []any {
 	return []any{int64(e.Seq), e.At.Time(), e.Actor, e.Action, nullIfZero(int64(e.Request)), nullIfZero(e.Detail), e.Prev, e.Hash}
 }
 
-func (v views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any, err error) {
+func (v Views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any, err error) {
 	members, err := v.cluster.ClusterMembers(ctx)
 	for _, m := range members {
 		var applied, version any
@@ -254,8 +254,8 @@ func (v views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any
 }
 
 // instanceLine shows which tables an instance changes only in the instance's source database.
-func instanceLine(d *database, i orchestrator.Instance, s visibility) []any {
-	if i.Source != d.name {
+func instanceLine(d *Database, i orchestrator.Instance, s visibility) []any {
+	if i.Source != d.Name {
 		i.Volume = ""
 	}
 	if !s.database {
@@ -270,14 +270,14 @@ func instanceLine(d *database, i orchestrator.Instance, s visibility) []any {
 const copiesShown = 24 * time.Hour
 
 // operations shows non-members the failure messages of the current database's instances only.
-func (v views) operations(d *database, member bool) (rows [][]any) {
+func (v Views) operations(d *Database, member bool) (rows [][]any) {
 	eta := func(left time.Duration, ok bool) any {
 		if !ok {
 			return nil
 		}
 		return left.Round(time.Second).String()
 	}
-	for _, o := range d.ingest.Operations() {
+	for _, o := range d.Ingest.Operations() {
 		if o.Phase == "done" && time.Since(o.Updated) > copiesShown {
 			continue
 		}
@@ -303,7 +303,7 @@ func percent(o ingest.Operation) any {
 }
 
 // instanceReports covers only the current database's instances, since reports name tables.
-func (v views) instanceReports(d *database) (rows [][]any) {
+func (v Views) instanceReports(d *Database) (rows [][]any) {
 	own := v.ownInstances(d)
 	for _, r := range v.instances.Reports() {
 		if own[r.Name] {
@@ -315,9 +315,9 @@ func (v views) instanceReports(d *database) (rows [][]any) {
 }
 
 // instanceBacktests lists the current database's backtests: first the verdict, then the measurements.
-func (v views) instanceBacktests(d *database) (rows [][]any) {
+func (v Views) instanceBacktests(d *Database) (rows [][]any) {
 	for _, b := range v.instances.Backtests() {
-		if b.Source != d.name {
+		if b.Source != d.Name {
 			continue
 		}
 		rows = append(rows, []any{b.Name, b.Cut, b.Today, "verdict", nil, nil, nil, nil, nil, b.Verdict})
@@ -330,10 +330,10 @@ func (v views) instanceBacktests(d *database) (rows [][]any) {
 	return rows
 }
 
-func (v views) ownInstances(d *database) map[string]bool {
+func (v Views) ownInstances(d *Database) map[string]bool {
 	own := map[string]bool{}
 	for _, i := range v.instances.List() {
-		own[i.Name] = i.Source == d.name
+		own[i.Name] = i.Source == d.Name
 	}
 	return own
 }

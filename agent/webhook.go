@@ -15,9 +15,9 @@ import (
 	"foreshadow/cluster/state"
 )
 
-// webhook posts request changes to a configured URL, so that approvers need not poll. Only the leader posts. Failed
+// Webhook posts request changes to a configured URL, so that approvers need not poll. Only the leader posts. Failed
 // posts are retried in order. A post that is rejected, or still fails after an hour, is dropped.
-type webhook struct {
+type Webhook struct {
 	url        string
 	cluster    *cluster.Node
 	log        *slog.Logger
@@ -26,11 +26,11 @@ type webhook struct {
 	retryLimit time.Duration // retry limit per change
 }
 
-func newWebhook(a *Agent) webhook {
-	return webhook{a.settings.Cluster.Webhook, a.cluster, a.log, &a.undelivered, post.Pauses(), time.Hour}
+func newWebhook(a *Agent) Webhook {
+	return Webhook{a.settings.Cluster.Webhook, a.cluster, a.log, &a.undelivered, post.Pauses(), time.Hour}
 }
 
-func (w webhook) run(ctx context.Context) error {
+func (w Webhook) Run(ctx context.Context) error {
 	if w.url == "" {
 		return nil
 	}
@@ -69,7 +69,7 @@ func newNotice(r state.Request, missing string) requestNotice {
 }
 
 // deliver posts a notice, retrying with exponential backoff.
-func (w webhook) deliver(ctx context.Context, n requestNotice) error {
+func (w Webhook) deliver(ctx context.Context, n requestNotice) error {
 	body, began := post.Line(n), time.Now()
 	var err error
 	post.Retry(ctx, w.backoff, nil, func() (delivered, done bool) {

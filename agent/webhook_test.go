@@ -33,7 +33,7 @@ func TestWebhook(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	w := webhook{url: server.URL + "/token", log: slog.New(slog.DiscardHandler), backoff: &backoff.ConstantBackOff{Interval: time.Millisecond},
+	w := Webhook{url: server.URL + "/token", log: slog.New(slog.DiscardHandler), backoff: &backoff.ConstantBackOff{Interval: time.Millisecond},
 		retryLimit: 20 * time.Second}
 	r := state.Request{ID: 7, Kind: state.CreateInstance, Phase: state.Pending, Proposer: "analyst",
 		Target:    state.Target{Agent: "a1", Name: "<!channel> @all `x"},

@@ -19,8 +19,8 @@ import (
 
 // migrationFile is a migration file, or a part of one that runs separately.
 type migrationFile struct {
-	path string
-	text string
+	Path string
+	Text string
 
 	id     string // Liquibase changeset, as author:id
 	line   int    // number of lines that precede text in the file
@@ -66,10 +66,10 @@ func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFil
 	}
 	var tool flyway
 	switch {
-	case slices.ContainsFunc(files, func(f migrationFile) bool { return versioned.MatchString(filepath.Base(f.path)) }):
+	case slices.ContainsFunc(files, func(f migrationFile) bool { return versioned.MatchString(filepath.Base(f.Path)) }):
 		files, err = tool.read(path, files)
-	case slices.ContainsFunc(files, func(f migrationFile) bool { return upFile.MatchString(f.path) }):
-		files = slices.DeleteFunc(files, func(f migrationFile) bool { return !upFile.MatchString(f.path) })
+	case slices.ContainsFunc(files, func(f migrationFile) bool { return upFile.MatchString(f.Path) }):
+		files = slices.DeleteFunc(files, func(f migrationFile) bool { return !upFile.MatchString(f.Path) })
 	default:
 		files, err = includedOrder(path, files)
 	}
@@ -89,7 +89,7 @@ func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFil
 	}
 	has := func(name, id string) bool { return ledger.Entries(applied).Has(filepath.ToSlash(name), id) }
 	found := len(parts) > 0
-	parts = slices.DeleteFunc(parts, func(f migrationFile) bool { return has(f.path, f.id) })
+	parts = slices.DeleteFunc(parts, func(f migrationFile) bool { return has(f.Path, f.id) })
 	for _, name := range programs {
 		if !has(name, "") && (after == "" || compareVersions(relativePath(path, name), after) > 0) {
 			return nil, notSQL(name)
@@ -121,14 +121,14 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 			return notSQL(name)
 		}
 		text, err := os.ReadFile(name)
-		files = append(files, migrationFile{path: name, text: strings.TrimPrefix(string(text), "\ufeff")})
+		files = append(files, migrationFile{Path: name, Text: strings.TrimPrefix(string(text), "\ufeff")})
 		return err
 	})
 	if err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 		err = fmt.Errorf("read migrations: %w", err)
 	}
 	slices.SortFunc(files, func(a, b migrationFile) int {
-		return compareVersions(relativePath(path, a.path), relativePath(path, b.path))
+		return compareVersions(relativePath(path, a.Path), relativePath(path, b.Path))
 	})
 	return files, programs, err
 }
@@ -137,7 +137,7 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 // author:id (Liquibase).
 func following(path, after string, parts []migrationFile) ([]migrationFile, error) {
 	for i := len(parts) - 1; i >= 0 && after != ""; i-- {
-		name, dir := parts[i].path, relativePath(path, filepath.Dir(parts[i].path))
+		name, dir := parts[i].Path, relativePath(path, filepath.Dir(parts[i].Path))
 		if slices.Contains([]string{relativePath(path, name), filepath.Base(name), parts[i].id, dir, dir + "/"}, after) {
 			return parts[i+1:], nil
 		}
@@ -188,7 +188,7 @@ func versionOf(name string) (out []uint64) {
 func joinMigrations(files []migrationFile, transaction string) (string, error) {
 	var out strings.Builder
 	for _, f := range files {
-		script, err := risk.Parse(f.text)
+		script, err := risk.Parse(f.Text)
 		if err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 			return "", located(f, err)
 		}
@@ -196,7 +196,7 @@ func joinMigrations(files []migrationFile, transaction string) (string, error) {
 		if err == nil && transaction != "on" {
 			whole = whole && !slices.ContainsFunc(script.Parts(), func(p risk.Part) bool { return p.Control || p.Alone })
 		}
-		text := strings.TrimSpace(f.before + f.text + f.after)
+		text := strings.TrimSpace(f.before + f.Text + f.after)
 		if len(files) == 1 {
 			return text, nil
 		}
@@ -212,9 +212,9 @@ func joinMigrations(files []migrationFile, transaction string) (string, error) {
 func located(f migrationFile, err error) error {
 	var e *sqlerr.Error
 	if !errors.As(err, &e) {
-		return fmt.Errorf("%s: %w", f.path, err)
+		return fmt.Errorf("%s: %w", f.Path, err)
 	}
-	before := []rune(f.text)[:max(0, min(e.Position-1, len([]rune(f.text))))]
+	before := []rune(f.Text)[:max(0, min(e.Position-1, len([]rune(f.Text))))]
 	line := f.line + 1 + strings.Count(string(before), "\n")
-	return sqlerr.New(e.Code, "%s:%d: %s", f.path, line, e.Message).WithHint("%s", e.Hint)
+	return sqlerr.New(e.Code, "%s:%d: %s", f.Path, line, e.Message).WithHint("%s", e.Hint)
 }

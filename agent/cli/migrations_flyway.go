@@ -30,29 +30,29 @@ type flyway struct {
 func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, error) {
 	t.callbacks, t.settings = map[string]string{}, toolSettings(path, "flyway.conf", "flyway.toml")
 	slices.SortStableFunc(files, func(a, b migrationFile) int { // regardless of directory
-		return compareVersions(filepath.Base(a.path), filepath.Base(b.path))
+		return compareVersions(filepath.Base(a.Path), filepath.Base(b.Path))
 	})
 	var out []migrationFile
 	for _, f := range files {
-		base := filepath.Base(f.path)
+		base := filepath.Base(f.Path)
 		event := callback.FindStringSubmatch(base)
 		if event == nil && !versioned.MatchString(base) && !repeatable.MatchString(base) {
 			continue
 		}
 		var err error
-		if f.text, err = t.replace(f); err != nil {
+		if f.Text, err = t.replace(f); err != nil {
 			return nil, err
 		}
 		if event != nil {
-			if _, err := risk.Parse(f.text); err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
+			if _, err := risk.Parse(f.Text); err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 				return nil, located(f, err)
 			}
-			t.callbacks[event[1]] += strings.TrimSpace(f.text) + "\n;\n"
+			t.callbacks[event[1]] += strings.TrimSpace(f.Text) + "\n;\n"
 			continue
 		}
 		if i := len(out) - 1; i >= 0 && versioned.MatchString(base) &&
-			slices.Equal(versionOf(base), versionOf(filepath.Base(out[i].path))) {
-			return nil, fmt.Errorf("%s and %s have the same version", out[i].path, f.path)
+			slices.Equal(versionOf(base), versionOf(filepath.Base(out[i].Path))) {
+			return nil, fmt.Errorf("%s and %s have the same version", out[i].Path, f.Path)
 		}
 		out = append(out, f)
 	}
@@ -65,14 +65,14 @@ func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, erro
 
 // replace substitutes placeholders. As in Flyway, the environment takes precedence.
 func (t *flyway) replace(f migrationFile) (string, error) {
-	own := toolSettings(f.path, filepath.Base(f.path)+".conf")
+	own := toolSettings(f.Path, filepath.Base(f.Path)+".conf")
 	for _, settings := range []map[string]string{t.settings, own} {
 		if strings.EqualFold(settings["flyway.placeholderreplacement"]+settings["placeholderreplacement"], "false") {
-			return f.text, nil
+			return f.Text, nil
 		}
 	}
 	var missing error
-	text := placeholder.ReplaceAllStringFunc(f.text, func(p string) string {
+	text := placeholder.ReplaceAllStringFunc(f.Text, func(p string) string {
 		name := strings.ToLower(p[2 : len(p)-1])
 		if v, ok := os.LookupEnv("FLYWAY_PLACEHOLDERS_" + strings.ToUpper(name)); ok {
 			return v
@@ -82,7 +82,7 @@ func (t *flyway) replace(f migrationFile) (string, error) {
 		}
 		switch name {
 		case "flyway:filename":
-			return filepath.Base(f.path)
+			return filepath.Base(f.Path)
 		case "flyway:defaultschema":
 			if v := t.settings["flyway.defaultschema"]; v != "" {
 				return v
@@ -90,7 +90,7 @@ func (t *flyway) replace(f migrationFile) (string, error) {
 			return "public"
 		}
 		if missing == nil {
-			missing = f.refuse(strings.Index(f.text, p), "placeholder "+p+" has no value",
+			missing = f.refuse(strings.Index(f.Text, p), "placeholder "+p+" has no value",
 				"Set FLYWAY_PLACEHOLDERS_"+strings.ToUpper(name)+", or flyway.placeholders."+name+" in flyway.conf.")
 		}
 		return p
@@ -104,14 +104,14 @@ func (t *flyway) surround(files []migrationFile) ([]migrationFile, error) {
 	add := func(events ...string) {
 		for _, event := range events {
 			if text := t.callbacks[event]; text != "" {
-				out = append(out, migrationFile{path: event, text: text})
+				out = append(out, migrationFile{Path: event, Text: text})
 			}
 		}
 	}
 	add("beforeValidate", "afterValidate", "beforeMigrate")
 	repeats := false
 	for _, f := range files {
-		if r := repeatable.MatchString(filepath.Base(f.path)); r && !repeats {
+		if r := repeatable.MatchString(filepath.Base(f.Path)); r && !repeats {
 			repeats = true
 			add("afterVersioned", "beforeRepeatables")
 		}

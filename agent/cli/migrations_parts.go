@@ -25,57 +25,57 @@ var (
 
 // parts splits a file into the units that its tool runs as separate migrations.
 func (f migrationFile) parts() ([]migrationFile, error) {
-	if formattedSQL.MatchString(f.text) {
+	if formattedSQL.MatchString(f.Text) {
 		return f.changesets()
 	}
-	begins := section.FindAllStringSubmatchIndex(f.text, -1)
+	begins := section.FindAllStringSubmatchIndex(f.Text, -1)
 	if begins == nil {
 		return []migrationFile{f}, nil
 	}
-	if head := f.text[:begins[0][0]]; strings.TrimSpace(sqlComment.ReplaceAllString(head, "")) != "" {
+	if head := f.Text[:begins[0][0]]; strings.TrimSpace(sqlComment.ReplaceAllString(head, "")) != "" {
 		return nil, f.refuse(0, "a statement precedes the up section of the migration", "Move it into that section.")
 	}
-	if at := substituted.FindStringIndex(f.text); at != nil {
+	if at := substituted.FindStringIndex(f.Text); at != nil {
 		return nil, f.refuse(at[0], "goose substitutes environment variables here",
 			"Provide a file with the values substituted.")
 	}
 	var made strings.Builder
-	made.WriteString(f.text[:begins[0][0]])
+	made.WriteString(f.Text[:begins[0][0]])
 	for i, at := range begins {
-		end := len(f.text)
+		end := len(f.Text)
 		if i+1 < len(begins) {
 			end = begins[i+1][0]
 		}
-		text := f.text[at[0]:end]
-		if strings.EqualFold(f.text[at[2]:at[3]], "down") { // preserve line numbers
+		text := f.Text[at[0]:end]
+		if strings.EqualFold(f.Text[at[2]:at[3]], "down") { // preserve line numbers
 			text = strings.Repeat("\n", strings.Count(text, "\n"))
 		}
 		made.WriteString(text)
 	}
-	f.text = strings.TrimRight(made.String(), "\n") + "\n"
+	f.Text = strings.TrimRight(made.String(), "\n") + "\n"
 	return []migrationFile{f}, nil
 }
 
 // changesets splits a Liquibase file into changesets, which run in separate transactions. Preconditions are assumed to
 // hold.
 func (f migrationFile) changesets() ([]migrationFile, error) {
-	if at := ignoredLines.FindStringIndex(f.text); at != nil {
+	if at := ignoredLines.FindStringIndex(f.Text); at != nil {
 		return nil, f.refuse(at[0], "Liquibase ignores some lines here", "Provide a file without these lines.")
 	}
-	values := toolSettings(f.path, "liquibase.properties")
-	for _, m := range property.FindAllStringSubmatch(f.text, -1) {
+	values := toolSettings(f.Path, "liquibase.properties")
+	for _, m := range property.FindAllStringSubmatch(f.Text, -1) {
 		if _, ok := values["parameter."+m[1]]; !ok { // liquibase.properties takes precedence
 			values["parameter."+m[1]] = strings.Trim(m[2], `"`)
 		}
 	}
 	var out []migrationFile
-	begins := changeset.FindAllStringSubmatchIndex(f.text, -1)
+	begins := changeset.FindAllStringSubmatchIndex(f.Text, -1)
 	for i, at := range begins {
-		end := len(f.text)
+		end := len(f.Text)
 		if i+1 < len(begins) {
 			end = begins[i+1][0]
 		}
-		head := f.text[at[2]:at[3]]
+		head := f.Text[at[2]:at[3]]
 		name := changesetID.FindStringSubmatch(head)
 		if name == nil {
 			return nil, f.refuse(at[0], "a changeset has no author:id", "Write --changeset author:id.")
@@ -87,7 +87,7 @@ func (f migrationFile) changesets() ([]migrationFile, error) {
 		if strings.EqualFold(given["ignore"], "true") || !forPostgres(given["dbms"]) {
 			continue
 		}
-		text := placeholder.ReplaceAllStringFunc(f.text[at[0]:end], func(p string) string {
+		text := placeholder.ReplaceAllStringFunc(f.Text[at[0]:end], func(p string) string {
 			if v, ok := values["parameter."+p[2:len(p)-1]]; ok {
 				return v
 			}
@@ -96,7 +96,7 @@ func (f migrationFile) changesets() ([]migrationFile, error) {
 		if d := given["enddelimiter"]; d != "" && d != ";" {
 			text = regexp.MustCompile(`(?im)`+regexp.QuoteMeta(d)+`[ \t]*$`).ReplaceAllLiteralString(text, ";")
 		}
-		out = append(out, migrationFile{path: f.path, text: text, line: f.line + strings.Count(f.text[:at[0]], "\n"),
+		out = append(out, migrationFile{Path: f.Path, Text: text, line: f.line + strings.Count(f.Text[:at[0]], "\n"),
 			id: strings.Trim(name[1], `"`) + ":" + strings.Trim(name[2], `"`)})
 	}
 	return out, nil
@@ -113,6 +113,6 @@ func forPostgres(dbms string) bool {
 
 // refuse returns an error, with the line number, for a construct that cannot be read as the tool would read it.
 func (f migrationFile) refuse(at int, what, hint string) error {
-	return sqlerr.New(sqlerr.FeatureNotSupported, "%s:%d: %s", f.path, f.line+1+strings.Count(f.text[:at], "\n"), what).
+	return sqlerr.New(sqlerr.FeatureNotSupported, "%s:%d: %s", f.Path, f.line+1+strings.Count(f.Text[:at], "\n"), what).
 		WithHint("%s", hint)
 }

@@ -57,15 +57,15 @@ func includedOrder(path string, files []migrationFile) ([]migrationFile, error) 
 		}
 		text, err := os.ReadFile(name)
 		if strings.Contains(string(text), "databaseChangeLog") {
-			logs = append(logs, migrationFile{path: name, text: string(text)})
+			logs = append(logs, migrationFile{Path: name, Text: string(text)})
 		}
 		return err
 	})
 	if err != nil || len(logs) == 0 {
 		return files, err
 	}
-	if i := slices.IndexFunc(logs, func(l migrationFile) bool { return anyChange.MatchString(l.text) }); i >= 0 {
-		return nil, notSQL(logs[i].path)
+	if i := slices.IndexFunc(logs, func(l migrationFile) bool { return anyChange.MatchString(l.Text) }); i >= 0 {
+		return nil, notSQL(logs[i].Path)
 	}
 	if len(logs) > 1 {
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s has several changelogs that include others", path).
@@ -77,17 +77,17 @@ func includedOrder(path string, files []migrationFile) ([]migrationFile, error) 
 // included returns the files that a changelog includes, in order.
 func included(log migrationFile, files []migrationFile) ([]migrationFile, error) {
 	var out []migrationFile
-	for _, m := range include.FindAllStringSubmatch(log.text, -1) {
+	for _, m := range include.FindAllStringSubmatch(log.Text, -1) {
 		wanted := "/" + strings.Trim(filepath.ToSlash(filepath.Clean(strings.TrimPrefix(m[2], "classpath:"))), "/")
 		found := slices.DeleteFunc(slices.Clone(files), func(f migrationFile) bool {
-			at := "/" + filepath.ToSlash(f.path)
+			at := "/" + filepath.ToSlash(f.Path)
 			return !strings.HasSuffix(at, wanted) && (m[1] == "" || !strings.Contains(at, wanted+"/"))
 		})
 		if len(found) == 0 {
-			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s includes %s, which is not in the directory", log.path,
+			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s includes %s, which is not in the directory", log.Path,
 				m[2]).WithHint("Specify a directory that contains both.")
 		}
-		slices.SortFunc(found, func(a, b migrationFile) int { return strings.Compare(a.path, b.path) })
+		slices.SortFunc(found, func(a, b migrationFile) int { return strings.Compare(a.Path, b.Path) })
 		out = append(out, found...)
 	}
 	return out, nil

@@ -37,7 +37,7 @@ func TestMigrations(t *testing.T) {
 			}
 			var got []string
 			for _, f := range files {
-				got = append(got, relativePath(dir, f.path))
+				got = append(got, relativePath(dir, f.Path))
 			}
 			if !slices.Equal(got, want[from:]) {
 				t.Errorf("%s: %v, want %v", tool, got, want[from:])
@@ -49,13 +49,13 @@ func TestMigrations(t *testing.T) {
 // TestJoinMigrations holds that each of several files keeps its own way with transactions, and that errors have a line.
 func TestJoinMigrations(t *testing.T) {
 	t.Parallel()
-	files := []migrationFile{{path: "1.sql", text: "ALTER TABLE t ADD a int -- why"},
-		{path: "2.sql", text: "CREATE INDEX CONCURRENTLY ON t (a);"}}
+	files := []migrationFile{{Path: "1.sql", Text: "ALTER TABLE t ADD a int -- why"},
+		{Path: "2.sql", Text: "CREATE INDEX CONCURRENTLY ON t (a);"}}
 	script, err := joinMigrations(files, "")
 	if want := "BEGIN;\nALTER TABLE t ADD a int -- why\n;\nCOMMIT\n;\nCREATE INDEX CONCURRENTLY ON t (a);\n;\n"; err != nil || script != want {
 		t.Errorf("%q, %v", script, err)
 	}
-	_, err = joinMigrations([]migrationFile{{path: "3.sql", text: "DROP TABLE t;\nALTR TABLE t;"}}, "")
+	_, err = joinMigrations([]migrationFile{{Path: "3.sql", Text: "DROP TABLE t;\nALTR TABLE t;"}}, "")
 	if err == nil || !strings.HasPrefix(err.Error(), `3.sql:2: syntax error at or near "ALTR"`) {
 		t.Error(err)
 	}

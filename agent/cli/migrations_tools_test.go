@@ -61,7 +61,7 @@ func TestMigrationTools(t *testing.T) {
 		}
 		files, err := readMigrations(dir, c.after)
 		for i := range files {
-			files[i].text = withoutTransaction(files[i])
+			files[i].Text = withoutTransaction(files[i])
 		}
 		script := ""
 		if err == nil {

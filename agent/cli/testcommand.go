@@ -156,8 +156,8 @@ func (c testCommand) statement(files []migrationFile) (string, error) {
 		with["transaction"] = "off"
 	}
 	for i, f := range files {
-		if files[i].text = withoutTransaction(f); c.SingleTransaction && files[i].text != f.text {
-			return "", sqlerr.New(sqlerr.InvalidParameterValue, "%s must not run in a transaction", f.path).
+		if files[i].Text = withoutTransaction(f); c.SingleTransaction && files[i].Text != f.Text {
+			return "", sqlerr.New(sqlerr.InvalidParameterValue, "%s must not run in a transaction", f.Path).
 				WithHint("Test it without --single-transaction.")
 		}
 	}

@@ -16,9 +16,9 @@ var (
 // withoutTransaction returns a migration's text, with COMMIT appended if the migration requests no transaction. The
 // COMMIT has no effect, except that a script with transaction control is not wrapped in a transaction.
 func withoutTransaction(f migrationFile) string {
-	settings, _ := os.ReadFile(f.path + ".conf") // usually absent
-	if noTransaction.MatchString(f.text) || flywayNoTransaction.Match(settings) {
-		return f.text + "\n;\nCOMMIT"
+	settings, _ := os.ReadFile(f.Path + ".conf") // usually absent
+	if noTransaction.MatchString(f.Text) || flywayNoTransaction.Match(settings) {
+		return f.Text + "\n;\nCOMMIT"
 	}
-	return f.text
+	return f.Text
 }

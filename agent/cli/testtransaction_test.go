@@ -30,9 +30,9 @@ func TestWithoutTransaction(t *testing.T) {
 		{flyway, "", true},
 		{"1.sql", "-- it needs no transaction\n", false},
 	} {
-		f := migrationFile{path: c.path, text: c.before + "UPDATE orders SET total = 0;"}
-		f.text = withoutTransaction(f)
-		script, err := joinMigrations([]migrationFile{f, {path: "3.sql", text: "DROP TABLE old"}}, "")
+		f := migrationFile{Path: c.path, Text: c.before + "UPDATE orders SET total = 0;"}
+		f.Text = withoutTransaction(f)
+		script, err := joinMigrations([]migrationFile{f, {Path: "3.sql", Text: "DROP TABLE old"}}, "")
 		if err != nil || strings.Count(script, "BEGIN") != map[bool]int{true: 1, false: 2}[c.apart] {
 			t.Errorf("%s %q: %v\n%s", c.path, c.before, err, script)
 		}
@@ -42,16 +42,16 @@ func TestWithoutTransaction(t *testing.T) {
 func TestSingleTransaction(t *testing.T) {
 	t.Parallel()
 	c := testCommand{Instance: "next", SingleTransaction: true}
-	got, err := c.statement([]migrationFile{{text: "ALTER TABLE a ADD b int"}, {text: "UPDATE a SET b = 1"}})
+	got, err := c.statement([]migrationFile{{Text: "ALTER TABLE a ADD b int"}, {Text: "UPDATE a SET b = 1"}})
 	want := "TEST RELEASE 'ALTER TABLE a ADD b int\n;\nUPDATE a SET b = 1\n;\n' ON \"next\" WITH (\"transaction\" = 'on')"
 	if err != nil || got != want {
 		t.Errorf("got %q, %v", got, err)
 	}
-	if _, err := c.statement([]migrationFile{{text: "-- no-transaction\nVACUUM a"}}); err == nil {
+	if _, err := c.statement([]migrationFile{{Text: "-- no-transaction\nVACUUM a"}}); err == nil {
 		t.Error("a file that asks for no transaction is put into one")
 	}
 	c.With = map[string]string{"transaction": "off"}
-	if _, err := c.statement([]migrationFile{{text: "DROP TABLE a"}}); err == nil {
+	if _, err := c.statement([]migrationFile{{Text: "DROP TABLE a"}}); err == nil {
 		t.Error("conflicting options are accepted")
 	}
 }
