@@ -12,21 +12,30 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"foreshadow/agent/admin/metrics"
 	"foreshadow/agent/config"
 	"foreshadow/agent/console"
+	"foreshadow/agent/database"
+	"foreshadow/agent/frontend"
+	"foreshadow/agent/governance"
 	"foreshadow/agent/governance/audit"
+	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
+	"foreshadow/agent/governance/snapshots"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/masking/rules"
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster"
 	"foreshadow/cluster/pace"
 	"foreshadow/pgwire"
 	"foreshadow/sql/engine"
+	"foreshadow/sql/sqlerr"
 )
 
 // Options configures New. Users holds the entries of the users file. History is a CSV file of load history to import
@@ -47,24 +56,25 @@ type Agent struct {
 	settings *config.Settings
 	log      *slog.Logger
 
-	databases  *Set
+	databases  *database.Set
 	mirror     *mirror.Mirror
 	instances  *orchestrator.Orchestrator
-	rehearser  Rehearser
+	rehearser  *rehearse.Runner
+	successors *succession.Service
+	masker     rules.Masker
 	cluster    *cluster.Node
 	audit      *audit.Trail
 	notices    *notice.Sender
-	successors *Service
+	webhook    *governance.Webhook
+	snapshots  *snapshots.Keeper
+	runtime    governance.PolicyRuntime
 	policies   *policy.Runner
-	masker     Masker
-	logins     Logins
+	logins     login.Logins
+	views      frontend.Views
 	engine     *engine.Engine
 	wire       *pgwire.Server
-	registry   *prometheus.Registry
-	statements statementMetrics
 	console    *console.Server
-
-	undelivered atomic.Int64 // notices that the webhook rejected
+	metrics    *metrics.Registry
 
 	closers []func() error // in the order of opening
 	closing sync.Once
@@ -108,15 +118,18 @@ func (a *Agent) Run(ctx context.Context) error {
 	inner, stopInner := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopInner()
 	parts, inner := errgroup.WithContext(inner)
-	d := Reconciler{a.cluster, a.databases, a.instances, a.successors, a.settings.Instances.RequireActivation, a.log}
-	runAll(inner, parts, map[string]func(context.Context) error{
+	s := a.settings
+	r := governance.NewReconciler(governance.ReconcilerOptions{Cluster: a.cluster, Databases: a.databases,
+		Instances: a.instances, Successors: a.successors, RequireActivation: s.Instances.RequireActivation, Log: a.log})
+	pace.RunAll(inner, parts, map[string]func(context.Context) error{
 		"mirror": a.mirror.Run, "databases": a.databases.Run, "orchestrator": a.instances.Run, "cluster": a.cluster.Run,
-		"certificates": a.watchCertificates, "password": a.renewPasswords, "webhook": newWebhook(a).Run, "audit": a.audit.Run,
-		"notices": a.notices.Run, "successors": a.successors.run, "policies": a.runPolicies,
-		"snapshots": a.releaseSnapshots,
-		"logins":    func(ctx context.Context) error { return a.logins.follow(ctx, a.wire.TerminateUser) },
-		"follow":    d.Run, "ready": a.announce, "history": a.importHistory,
-		"members": func(ctx context.Context) error { return d.Bootstrap(ctx, a.options.Users) },
+		"webhook": a.webhook.Run, "audit": a.audit.Run, "notices": a.notices.Run, "successors": a.successors.Run,
+		"policies": a.runPolicies, "snapshots": r.ReleaseSnapshots, "follow": r.Run, "ready": a.announce,
+		"history":      a.importHistory,
+		"certificates": func(ctx context.Context) error { return login.WatchCertificates(ctx, s, a.log) },
+		"password":     func(ctx context.Context) error { return database.RenewPasswords(ctx, s, a.log) },
+		"logins":       func(ctx context.Context) error { return a.logins.Poll(ctx, a.wire.TerminateUser) },
+		"members":      func(ctx context.Context) error { return r.Bootstrap(ctx, a.options.Users) },
 	})
 	clients, outer := errgroup.WithContext(ctx)
 	clients.Go(func() error { return a.wire.Run(outer) })
@@ -138,18 +151,6 @@ func (a *Agent) Run(ctx context.Context) error {
 		err = nil
 	}
 	return errors.Join(partsErr, err, a.Close())
-}
-
-// runAll runs the components until ctx is canceled. An earlier error is prefixed with the component's name.
-func runAll(ctx context.Context, parts *errgroup.Group, runs map[string]func(context.Context) error) {
-	for name, run := range runs {
-		parts.Go(func() error {
-			if err := run(ctx); err != nil && ctx.Err() == nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			return nil
-		})
-	}
 }
 
 // Close closes everything that New opened, in reverse order. Run also calls it.
@@ -194,3 +195,38 @@ func (a *Agent) importHistory(ctx context.Context) error {
 	a.log.Info("load history imported", "values", n)
 	return nil
 }
+
+// health reports readiness; liveness does not depend on it. Once any database has been copied completely, the agent
+// stays ready while tables or further databases are copied.
+func (a *Agent) health() (bool, string) {
+	select {
+	case <-a.ready:
+		return true, "ready"
+	default:
+	}
+	if !a.opened.Load() {
+		return false, "the agent is opening its data"
+	}
+	select {
+	case <-a.mirror.Ready():
+		for _, d := range a.databases.List() {
+			if s, err := d.Shadow.State(context.Background()); err == nil && s.Whole {
+				return true, "ready, while tables are copied"
+			}
+		}
+	default:
+	}
+	return false, "the initial copy is not done"
+}
+
+// DropSlots drops the agent's replication slots, which would otherwise retain WAL forever. The agent must be stopped. Leave
+// fails if a successor exists, because its data is in the agent's data directory.
+func (a *Agent) DropSlots(ctx context.Context) error {
+	if left := a.successors.List(); len(left) > 0 {
+		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q still exists", left[0].Name)
+	}
+	return a.databases.DropSlots(ctx)
+}
+
+// RemoveSuccessors stops all successors, including a promoted one, and removes their data. The agent must be stopped.
+func (a *Agent) RemoveSuccessors(ctx context.Context) error { return a.successors.Remove(ctx) }

@@ -7,25 +7,22 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
-	"sync"
-	"syscall"
 
 	"foreshadow/agent/admin"
-	"foreshadow/agent/config"
+	"foreshadow/agent/admin/metrics"
 	"foreshadow/agent/console"
+	"foreshadow/agent/database"
+	"foreshadow/agent/frontend"
+	"foreshadow/agent/governance"
+	"foreshadow/agent/governance/login"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/orchestrator"
-	"foreshadow/agent/orchestrator/local"
-	"foreshadow/agent/orchestrator/masking"
-	"foreshadow/agent/orchestrator/planonly"
-	"foreshadow/agent/orchestrator/rehearse"
-	"foreshadow/cluster"
-	"foreshadow/cluster/raftnode"
+	"foreshadow/agent/shadow"
 	"foreshadow/pgwire"
 	"foreshadow/sql/catalog"
 	"foreshadow/sql/engine"
+	"foreshadow/sql/session"
 )
 
 // maxClients limits concurrent clients. Each can use a backend of the mirror, which also needs internalSessions for the
@@ -39,11 +36,13 @@ const (
 // releases whatever was opened, even after an error.
 func (a *Agent) open(ctx context.Context) error {
 	successors := func() error { return a.openSuccessors(ctx) }
-	restore := func() error { return Restore(ctx, a.settings, a.log) }
+	restore := func() error { return database.Restore(ctx, a.settings, a.log) }
 	databases := func() error { return a.openDatabases(ctx) }
-	for _, step := range []func() error{a.openDataDir, a.openPassword, successors, a.openAdmin, restore, a.fitMemory,
-		databases, a.openInstances, a.openNotices, a.openCluster, a.openAudit, a.openPolicies, a.openSnapshots,
-		a.openClients, a.openMetrics} {
+	password := func() error { return database.OpenPassword(a.settings, a.log) }
+	memory := func() error { return database.FitMemory(a.settings, a.log) }
+	for _, step := range []func() error{a.openDataDir, password, successors, a.openAdmin, restore, memory, databases,
+		a.openInstances, a.openNotices, a.openSnapshots, a.openCluster, a.openAudit, a.openLogins, a.openPolicies,
+		a.openEngine, a.openListeners, a.openMetrics} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -54,31 +53,13 @@ func (a *Agent) open(ctx context.Context) error {
 // dir returns a path in the data directory.
 func (a *Agent) dir(name string) string { return filepath.Join(a.settings.Server.DataDir, name) }
 
-// DataDirUsed reports whether an agent has ever used the data directory.
-func DataDirUsed(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "lock"))
-	return err == nil
-}
-
-// LockDataDir locks a data directory until the returned file is closed.
-func LockDataDir(dir string) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("lock data directory: %w", err)
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock data directory %s: another agent is using it", dir), f.Close())
-	}
-	return f, nil
-}
-
 // openDataDir creates and locks the data directory.
 func (a *Agent) openDataDir() error {
 	dir := a.settings.Server.DataDir
 	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	locked, err := LockDataDir(dir)
+	locked, err := database.LockDataDir(dir)
 	if err == nil {
 		a.closers = append(a.closers, locked.Close)
 	}
@@ -88,13 +69,12 @@ func (a *Agent) openDataDir() error {
 // openAdmin starts the health endpoints early, because restoring the history or rebuilding a database file can take a
 // long time.
 func (a *Agent) openAdmin() error {
-	a.statements = newStatements()
-	a.registry = a.newRegistry()
+	a.metrics = metrics.New(a.options.Version, a.health)
 	addr := a.settings.Server.AdminListen
 	if addr == "" {
 		return nil
 	}
-	server, err := admin.New(admin.Options{Addr: addr, Registry: a.registry, Ready: a.health, Log: a.log})
+	server, err := admin.New(admin.Options{Addr: addr, Registry: a.metrics.Registry, Ready: a.health, Log: a.log})
 	if err != nil {
 		return fmt.Errorf("listen for administration: %w", err)
 	}
@@ -104,123 +84,28 @@ func (a *Agent) openAdmin() error {
 
 func (a *Agent) openDatabases(ctx context.Context) error {
 	server, source := a.settings.Server, a.settings.Source
-	dsn, err := SourceDSN(source)
+	dsn, err := database.SourceDSN(source)
 	if err != nil {
 		return err
 	}
-	a.databases = newDatabases(a.settings, a.log)
-	a.databases.handover = a.successors.Switcher.Handover
-	a.databases.notify = func(n notice.Notice) { a.notices.Send(n) } // opened later, before capture runs
-	a.closers = append(a.closers, a.databases.Close)
-	o := mirror.Options{All: source.All(), Found: a.databases.Found, Dir: a.dir("mirror"), SourceDSN: dsn,
-		CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser, MaxSessions: maxClients + internalSessions + console.MaxPages,
-		Log: a.log}
+	o := mirror.Options{All: source.All(), Found: func(f mirror.Found) { a.databases.Found(f) }, Dir: a.dir("mirror"),
+		SourceDSN: dsn, CatalogSQL: catalog.SQL, BinDir: server.PGBin, OSUser: server.OSUser,
+		MaxSessions: maxClients + internalSessions + console.MaxPages, Log: a.log}
 	if len(source.Databases) > 0 {
 		o.Databases = source.Names()
 	}
 	if a.mirror, err = mirror.New(o); err != nil {
 		return err
 	}
-	a.databases.mirror, a.databases.register = a.mirror, a.addSource
+	a.databases = database.New(database.Options{Settings: a.settings, Mirror: a.mirror, Register: a.addSource,
+		Handover: a.successors.Switcher.Handover, StalePins: orchestrator.PinPrefix, Log: a.log,
+		Gap: func(g shadow.Gap) { a.notices.Send(gapNotice(g)) }}) // notices are opened later, before capture runs
+	a.closers = append(a.closers, a.databases.Close)
 	return a.databases.OpenKnown(ctx)
 }
 
-func (a *Agent) openInstances() (err error) {
-	s := a.settings
-	size, err := config.ParseSize(s.Instances.MaxSize)
-	if err != nil {
-		return err
-	}
-	cluster := sync.OnceValues(a.kubernetes)
-	a.instances, err = orchestrator.New(orchestrator.Options{
-		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: a.instanceSource, Schema: Schema{a.mirror},
-		Masking: func(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
-			return a.masker.Plan(ctx, database, o)
-		},
-		Reserved: func() []string {
-			return append(append(a.databases.Names(), a.successors.Names()...), "postgres", "template0", "template1")
-		},
-		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
-		Backend: s.Instances.Backend, Kubernetes: cluster,
-	})
-	if err != nil {
-		return err
-	}
-	a.closers = append(a.closers, a.instances.Close)
-	if s.Instances.Backend == "kubernetes" {
-		if _, err := cluster(); err != nil {
-			return fmt.Errorf("instances.backend is kubernetes: %w", err)
-		}
-	}
-	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: a.rehearsalSource,
-		Rebuild: a.instances.Rebuild, Log: a.log}
-	if command := s.Instances.RestoreCommand; command != "" {
-		o.Restore = func(ctx context.Context, instance string) (*local.Lease, error) {
-			return a.instances.Restore(ctx, instance, command)
-		}
-	}
-	a.rehearser.Runner, err = rehearse.New(o)
-	if err == nil {
-		a.closers = append(a.closers, a.rehearser.Close)
-	}
-	return err
-}
-
-// rehearsalSource returns the inputs for rehearsals on a database's instances.
-func (a *Agent) rehearsalSource(name string) (rehearse.Source, error) {
-	d, err := a.databases.Lookup(name)
-	if err != nil {
-		return rehearse.Source{}, err
-	}
-	state, err := d.Shadow.State(context.Background())
-	return rehearse.Source{Predictor: d.Predictor, SystemID: a.databases.SystemID(), Growth: d.Predictor.LoadGrowth,
-		Written: d.Shadow.Transactions, Past: shadowHistory{d.Shadow}, Raised: state.Identity.Shift, Usage: d.Sampler.Usage}, err
-}
-
-// instanceSource returns the inputs for building a database's instances.
-func (a *Agent) instanceSource(name string) (orchestrator.Source, error) {
-	d, err := a.databases.Lookup(name)
-	if err != nil {
-		return orchestrator.Source{}, err
-	}
-	statistics := func(ctx context.Context) (planonly.Statistics, error) { return a.databases.statistics(ctx, name) }
-	return orchestrator.Source{Predictor: d.Predictor, Store: Store{d.Shadow, d.Ingest}, SystemID: a.databases.SystemID(),
-		Partitions: d.Sampler.Partitions, References: d.Sampler.References, Statistics: statistics}, nil
-}
-
-func (a *Agent) openCluster() (err error) {
-	c := a.settings.Cluster
-	o := cluster.Options{ID: c.ID, Dir: a.dir("cluster"), Log: a.log,
-		Executor: &Executor{a.instances, a.successors, a.rehearser.Runner, a.databases}}
-	for _, p := range c.Peers {
-		id, addr, _ := strings.Cut(p, "=")
-		o.Peers = append(o.Peers, raftnode.Peer{ID: id, Addr: addr})
-	}
-	if len(o.Peers) > 0 {
-		o.Listen = c.Listen
-		o.TLS = &raftnode.TLS{Cluster: c.Name, CertFile: c.CertFile, KeyFile: c.KeyFile, CAFile: c.CAFile}
-	}
-	if a.cluster, err = cluster.New(o); err != nil {
-		return err
-	}
-	a.closers = append(a.closers, a.cluster.Close)
-	a.masker = Masker{a.settings, a.cluster, a.databases, a.log}
-	return nil
-}
-
-// source returns the engine's view of a database.
-func (a *Agent) source(d *Database) engine.Source {
-	s := EngineSource(d.Name, a.mirror, d.Shadow, d.Ingest)
-	s.Shadow = shadows{d.Shadow, d.Ingest, func() { a.databases.Wake(d) }}
-	s.Predictor, s.Comparer = forecasts{d.Predictor.Tables(), a.instances, d.Name}, d.Verifier
-	s.Omissions = d.omissions
-	s.Views = Views{a.settings, a.databases, a.mirror, a.cluster, a.instances, a.rehearser, a.masker,
-		a.policies, a.notices, a.successors, a.registry}.of(d)
-	return s
-}
-
 // addSource opens a newly discovered database and makes it available to clients.
-func (a *Agent) addSource(ctx context.Context, name string) (*Database, error) {
+func (a *Agent) addSource(ctx context.Context, name string) (*database.Database, error) {
 	if a.instances.Exists(name) {
 		return nil, errors.New("a predictive instance has the same name")
 	}
@@ -228,43 +113,43 @@ func (a *Agent) addSource(ctx context.Context, name string) (*Database, error) {
 	if err != nil {
 		return nil, err
 	}
-	return d, a.engine.AddSource(a.source(d))
+	return d, a.engine.AddSource(a.views.Source(d))
 }
 
-// openClients opens the engine and the listeners.
-func (a *Agent) openClients() error {
-	s := a.settings.Server
-	if err := a.openLogins(); err != nil {
-		return err
-	}
-	entered := Instances{a.logins, a.mirror, a.instances, a.successors}
-	o := engine.Options{
-		Logins: a.logins, Governance: AuditedGovernance{a.logins, a.audit}, Instances: entered,
-		Planner: Planner{node: a.cluster, instances: a.instances, successors: a.successors, databases: a.databases, masker: a.masker,
-			settings: a.settings, evaluator: a.evaluator, logins: a.logins},
-		Rehearser: Rehearser{a.rehearser.Runner, entered.role, entered.mayTest}, Log: a.log, MaxQueries: a.settings.Shadow.Queries,
-	}
-	o.Notices, o.SystemID = a.notices, a.databases.SystemID
-	o.Evidence = Snapshotter{a.databases.snapshots, a.cluster}
+func (a *Agent) openEngine() (err error) {
+	a.views = frontend.NewViews(frontend.ViewsOptions{Settings: a.settings, Databases: a.databases, Mirror: a.mirror,
+		Cluster: a.cluster, Instances: a.instances, Rehearsals: a.rehearser, Masker: a.masker, Policies: a.policies,
+		Notices: a.notices, Successors: a.successors, Metrics: a.metrics})
+	instances := frontend.NewInstances(frontend.InstancesOptions{Logins: a.logins, Mirror: a.mirror,
+		Orchestrator: a.instances, Successors: a.successors})
+	planner := governance.NewPlanner(governance.PlannerOptions{Cluster: a.cluster, Databases: a.databases,
+		Instances: a.instances, Successors: a.successors, Snapshots: a.snapshots, Masker: a.masker, Logins: a.logins,
+		Policies: a.runtime, Limits: a.settings.Instances})
+	o := engine.Options{Logins: a.logins, Governance: login.AuditedGovernance{Logins: a.logins}, Planner: planner,
+		Instances: instances, Rehearser: frontend.NewRehearser(a.rehearser, instances), Notices: a.notices,
+		Evidence: governance.NewSnapshotter(a.snapshots, a.cluster), SystemID: a.databases.SystemID,
+		MaxQueries: a.settings.Shadow.Queries, Log: a.log}
 	for _, d := range a.databases.List() {
-		o.Sources = append(o.Sources, a.source(d))
+		o.Sources = append(o.Sources, a.views.Source(d))
 	}
-	var err error
-	if a.engine, err = engine.New(o); err != nil {
-		return err
-	}
-	tls, err := TLSConfig(s)
+	a.engine, err = engine.New(o)
+	return err
+}
+
+// openListeners opens the listeners of the wire protocol and the console.
+func (a *Agent) openListeners() error {
+	s := a.settings.Server
+	tls, err := login.TLSConfig(s)
 	if err != nil {
 		return err
 	}
-	secret, err := SaltSecret(s.DataDir)
+	secret, err := login.SaltSecret(s.DataDir)
 	if err != nil {
 		return err
 	}
-	entry := Authenticator{a.engine, a.logins, a.audit}
+	entry := a.logins.Authenticator(a.engine)
 	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: tls, Handler: entry, Secret: secret,
-		MaxConnections: maxClients, Ran: a.statements.ran, Slow: a.settings.Log.Slow,
-		Log: a.log})
+		MaxConnections: maxClients, Ran: a.metrics.StatementRan, Slow: a.settings.Log.Slow, Log: a.log})
 	if err != nil {
 		return fmt.Errorf("listen for clients: %w", err)
 	}
@@ -278,4 +163,66 @@ func ignoreClosed(err error) error {
 		return nil
 	}
 	return err
+}
+
+// gapNotice builds the notice for a capture gap, including any commits that the primary lost.
+func gapNotice(g shadow.Gap) notice.Notice {
+	n := notice.Notice{Topic: "capture", Object: g.Source, Source: g.Source, Text: g.Reason, Stands: true,
+		Subject:   fmt.Sprintf("the history of database %s has a gap after %s", g.Source, g.From),
+		Statement: "SELECT * FROM foreshadow.capture_gaps ORDER BY noticed_at DESC"}
+	if g.Lost != "" {
+		n.Subject = fmt.Sprintf("the primary of database %s %s", g.Source, g.Lost)
+		n.Statement = fmt.Sprintf("SELECT * FROM foreshadow.change_log WHERE lsn > '%s' AND lsn < '%s' ORDER BY lsn, seq",
+			g.From, g.To)
+	}
+	return n
+}
+
+// openMetrics registers the components' metrics until the agent is closed.
+func (a *Agent) openMetrics() error {
+	remove, err := a.metrics.Add(metrics.Options{Settings: a.settings, Databases: a.databases, Mirror: a.mirror,
+		Cluster: a.cluster, Instances: a.instances, Successors: a.successors, Policies: a.policies, Notices: a.notices,
+		Audit: a.audit, Wire: a.wire, MaxClients: maxClients, WebhookFailures: a.webhook.Failures})
+	a.closers = append(a.closers, remove)
+	return err
+}
+
+// consoleAuth gives console users the same authentication and sessions as wire protocol clients.
+type consoleAuth struct {
+	*pgwire.Server
+	auth login.Authenticator
+}
+
+// Connect opens a session for an authenticated login.
+func (b consoleAuth) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
+	return b.auth.Connect(ctx, s)
+}
+
+// openConsole opens the console. If its address is in use, the agent runs without it.
+func (a *Agent) openConsole(d login.Authenticator) error {
+	addr := a.settings.Server.ConsoleListen
+	if addr == "" {
+		return nil
+	}
+	tls, err := login.TLSConfig(a.settings.Server)
+	if err != nil {
+		return err
+	}
+	c, err := console.New(console.Options{Addr: addr, TLS: tls, Door: consoleAuth{a.wire, d}, Databases: a.databases.Names,
+		Log: a.log})
+	if err != nil {
+		a.log.Error("could not start the console", "setting", "server.console-listen", "error", err)
+		return nil
+	}
+	a.console = c
+	a.closers = append(a.closers, c.Close)
+	return nil
+}
+
+// Console returns the console's URL for a browser on this host, or "" if there is no console.
+func (a *Agent) Console() string {
+	if a.console == nil {
+		return ""
+	}
+	return a.console.URL()
 }

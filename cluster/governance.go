@@ -202,3 +202,13 @@ func (n *Node) SetReader(ctx context.Context, m state.Member) error {
 
 // Leader returns the ID of the known leader, or "". Liveness checks must not depend on it.
 func (n *Node) Leader() string { return n.link.raft.Leader() }
+
+// Retryable reports whether err is a failure to reach the other agents, which can be retried.
+func Retryable(err error) bool {
+	switch sqlerr.Code(err) {
+	case sqlerr.CannotConnectNow, sqlerr.TransactionUnknown, sqlerr.QueryCanceled:
+		return true
+	default:
+		return false
+	}
+}

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"foreshadow/agent"
 	"foreshadow/agent/config"
+	"foreshadow/agent/database"
+	"foreshadow/agent/governance/login"
 	"foreshadow/agent/shadow/capture"
 )
 
@@ -39,7 +40,7 @@ func (c checkCommand) Validate() error {
 func (c checkCommand) Run(ctx context.Context, t terminal) error {
 	files := slices.DeleteFunc([]string{c.TLSCertFile, c.ClusterCertFile, c.ClusterCAFile},
 		func(file string) bool { return file == "" })
-	for _, finding := range agent.CheckCertificates(time.Now(), files) {
+	for _, finding := range login.CheckCertificates(time.Now(), files) {
 		fmt.Fprintf(t.out, "warning: %s\n", finding)
 	}
 	names, databases, err := c.databases()
@@ -69,7 +70,7 @@ func (c checkCommand) Run(ctx context.Context, t terminal) error {
 // databases returns the capture options for --source, or for each database in the settings file.
 func (c checkCommand) databases() (names []string, databases []capture.Options, err error) {
 	if c.Source != "" {
-		dsn, err := agent.SourceDSN(config.Source{DSN: c.Source, PasswordFile: c.PasswordFile})
+		dsn, err := database.SourceDSN(config.Source{DSN: c.Source, PasswordFile: c.PasswordFile})
 		return []string{""}, []capture.Options{{DSN: dsn, Slot: c.Slot, Publication: c.Publication,
 			Failover: true, Triggers: true}}, err
 	}
@@ -86,7 +87,7 @@ func (c checkCommand) databases() (names []string, databases []capture.Options, 
 	}
 	names = configuredDatabases(s.Source)
 	for _, name := range names {
-		o, err := agent.CaptureOptions(s, name)
+		o, err := database.CaptureOptions(s, name)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
-	"foreshadow/agent"
 	"foreshadow/agent/config"
+	"foreshadow/agent/database"
 )
 
 // checkStorage tests the object storage in a settings file, if there is one.
@@ -22,7 +22,7 @@ func checkStorage(ctx context.Context, file string, out io.Writer) error {
 	if err != nil || s.Storage.URL == "" {
 		return err
 	}
-	warning, err := agent.CheckStorage(ctx, s)
+	warning, err := database.CheckStorage(ctx, s)
 	switch {
 	case err != nil:
 		return err

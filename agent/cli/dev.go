@@ -16,6 +16,7 @@ import (
 
 	"foreshadow/agent"
 	"foreshadow/agent/config"
+	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/capture"
 	"foreshadow/cluster/durable"
@@ -176,7 +177,7 @@ func ownSlot(dir, usual string) (string, error) {
 		return strings.TrimSpace(string(name)), nil
 	case !errors.Is(err, os.ErrNotExist):
 		return "", err
-	case agent.DataDirUsed(filepath.Join(dir, devAgent)):
+	case database.DataDirUsed(filepath.Join(dir, devAgent)):
 		return usual, nil
 	}
 	return usual + "_dev_" + strings.ToLower(rand.Text()[:8]), nil

@@ -61,7 +61,7 @@ func TestDocsNames(t *testing.T) {
 	for _, f := range settings.Flags {
 		keys[config.Key(f.Name)] = true
 	}
-	for _, m := range strings.Fields(read(t, "../testdata/metrics.txt")) {
+	for _, m := range strings.Fields(read(t, "../admin/metrics/testdata/metrics.txt")) {
 		metrics[m] = true
 	}
 	for _, m := range regexp.MustCompile(`(?m)^([a-z-]+):`).FindAllStringSubmatch(read(t, "../../Makefile"), -1) {

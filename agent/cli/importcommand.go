@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"foreshadow/agent"
 	"foreshadow/agent/config"
+	"foreshadow/agent/database"
 	"foreshadow/agent/predict"
 	"foreshadow/forecast/csvfile"
 	"foreshadow/sql/sqlerr"
@@ -28,13 +28,13 @@ type inboxFlags struct {
 
 // inbox returns a database's import directory, defaulting to that of the first database. The agent creates the
 // directory, so that it has permission to empty it.
-func (f inboxFlags) inbox(database string) (string, error) {
+func (f inboxFlags) inbox(name string) (string, error) {
 	s := &config.Settings{Server: config.Server{DataDir: agentDir(f.DataDir)}}
-	dir := agent.Inbox(s, database)
+	dir := database.Inbox(s, name)
 	if _, err := os.Stat(dir); err != nil {
-		dir = agent.Inbox(s, "")
-		if first := agent.FirstDatabase(s.Server.DataDir); first != "" && database != "" && database != first {
-			return "", sqlerr.New(sqlerr.UndefinedObject, "the agent does not follow a database %q", database).
+		dir = database.Inbox(s, "")
+		if first := database.FirstDatabase(s.Server.DataDir); first != "" && name != "" && name != first {
+			return "", sqlerr.New(sqlerr.UndefinedObject, "the agent does not follow a database %q", name).
 				WithHint("Name another one with --database; the first is %q.", first)
 		}
 	}
@@ -48,7 +48,7 @@ func (f inboxFlags) inbox(database string) (string, error) {
 
 // agentDir returns the agent's data directory. For foreshadow dev, that is a subdirectory of dir.
 func agentDir(dir string) string {
-	if below := filepath.Join(dir, devAgent); agent.DataDirUsed(below) && !agent.DataDirUsed(dir) {
+	if below := filepath.Join(dir, devAgent); database.DataDirUsed(below) && !database.DataDirUsed(dir) {
 		return below
 	}
 	return dir

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"foreshadow/agent"
 	"foreshadow/agent/config"
+	"foreshadow/agent/database"
 	"foreshadow/agent/shadow"
 	"foreshadow/sql/history"
 )
@@ -21,7 +21,7 @@ func (c *rebuildCommand) Run(ctx context.Context, t terminal) error {
 	if err := actAsOwner(c.Server.DataDir); err != nil {
 		return err
 	}
-	return agent.Rebuild(ctx, &c.Settings, logger(c.Log, t.err), func(p shadow.Progress) {
+	return database.Rebuild(ctx, &c.Settings, logger(c.Log, t.err), func(p shadow.Progress) {
 		fmt.Fprintf(t.out, "%s: %d of %d MB (%d %%)\n", p.Step, p.Done>>20, p.Total>>20, p.Percent())
 	}, func(database string, at history.LSN) {
 		if database != "" {

@@ -11,6 +11,7 @@ import (
 
 	"foreshadow/agent"
 	"foreshadow/agent/config"
+	"foreshadow/agent/database"
 )
 
 // agentGCPercent is the agent's GC percentage unless GOGC is set. The agent shares its host with a primary, and a few
@@ -77,13 +78,13 @@ func configuredDatabases(s config.Source) []string {
 // firstStart rejects a primary that cannot be captured, before any data is stored. It does nothing on later starts,
 // which must not depend on the primary. An unreachable primary causes only a warning.
 func (c *runCommand) firstStart(ctx context.Context, t terminal, log *slog.Logger) error {
-	if agent.HasHistory(&c.Settings) {
+	if database.HasHistory(&c.Settings) {
 		return nil
 	}
 	names := configuredDatabases(c.Source)
 	var refused []string // one refused database must not block the others
 	for _, name := range names {
-		o, err := agent.CaptureOptions(&c.Settings, name)
+		o, err := database.CaptureOptions(&c.Settings, name)
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"foreshadow/agent"
+	"foreshadow/agent/database"
 	"foreshadow/agent/postgres/conninfo"
 )
 
@@ -136,7 +136,7 @@ func (s *setup) show() {
 func (s *setup) connect(ctx context.Context) (err error) {
 	dsn := s.Source
 	if known := s.files.settings.Source; dsn == "" && known.DSN != "" && s.files.text != "" {
-		if dsn, err = agent.SourceDSN(known); err != nil {
+		if dsn, err = database.SourceDSN(known); err != nil {
 			return err
 		}
 	}

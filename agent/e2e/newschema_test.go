@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"foreshadow/agent"
+	"foreshadow/agent/frontend"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
@@ -199,5 +199,5 @@ func live(t *testing.T, pg *pgtest.Server, changed func()) (engine.Source, *shad
 	during(t, m.Run)
 	await(t, m.Ready(), patience)
 	await(t, in.Ready(), patience)
-	return agent.EngineSource("postgres", m, db, in), db
+	return frontend.EngineSource("postgres", m, db, in), db
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"foreshadow/agent"
+	"foreshadow/agent/frontend"
 	"foreshadow/agent/mirror"
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/agent/shadow"
@@ -56,7 +56,7 @@ func stack(t *testing.T, pg *pgtest.Server) []engine.Source {
 }
 
 func sources(m *mirror.Mirror, db *shadow.DB) []engine.Source {
-	s := agent.EngineSource("postgres", m, db, nil)
+	s := frontend.EngineSource("postgres", m, db, nil)
 	s.Shadow = realShadow{s.Shadow, db, new(atomic.Int64), new(atomic.Int64)}
 	return []engine.Source{s}
 }

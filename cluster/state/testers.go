@@ -1,6 +1,9 @@
 package state
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // The right to test is stored like a masking rule, as the parameters of a model whose source does not exist. Agents of
 // earlier versions replicate it and ignore it.
@@ -33,4 +36,14 @@ func (s *State) TestGrants(agent string) []TestGrant {
 		}
 	}
 	return out
+}
+
+func FindTestGrant(grants []TestGrant, wanted TestGrant) (TestGrant, bool) {
+	i := slices.IndexFunc(grants, func(g TestGrant) bool {
+		return g.Source == wanted.Source && g.Instance == wanted.Instance && g.Login == wanted.Login
+	})
+	if i < 0 {
+		return TestGrant{}, false
+	}
+	return grants[i], true
 }

@@ -24,3 +24,12 @@ type Params []Param
 
 // Param is one name = value pair.
 type Param struct{ Name, Value string }
+
+// Map returns the values by name.
+func (ps Params) Map() map[string]string {
+	m := make(map[string]string, len(ps))
+	for _, p := range ps {
+		m[p.Name] = p.Value
+	}
+	return m
+}

@@ -1,0 +1,210 @@
+// Package database runs the components of each database that the agent follows: its shadow, capture, verification,
+// sampling and forecasts. It also defines the layout of the data directory. The agent runs it, and governance and the
+// orchestrator read from it. It must not import either of them.
+package database
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/predict"
+	"foreshadow/agent/predict/rates"
+	"foreshadow/agent/predict/sampler"
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/iceberg"
+	"foreshadow/agent/shadow/ingest"
+	"foreshadow/agent/shadow/offsite"
+	"foreshadow/agent/shadow/verify"
+	"foreshadow/cluster/pace"
+	"foreshadow/sql/history"
+)
+
+// Database holds the stores and workers for one database of the primary.
+type Database struct {
+	Name      string
+	Shadow    *shadow.DB
+	Ingest    *ingest.Ingest
+	Verifier  *verify.Verifier
+	Sampler   *sampler.Sampler
+	Predictor *predict.Runner
+	offsite   *offsite.Copy  // nil without object storage
+	Iceberg   *iceberg.Table // nil unless configured
+
+	stop        func()       // stops the workers and waits; nil while stopped
+	inactive    atomic.Bool  // dropped on the primary, or closed to the agent
+	slotDropped bool         // its slot is gone; valid only while inactive
+	lastRead    atomic.Int64 // last client read while inactive, in Unix nanoseconds
+	share       atomic.Int64 // the shadow's memory limit in bytes; 0 means all
+}
+
+// Inactive reports whether the database has been dropped or closed to the agent.
+func (d *Database) Inactive() bool { return d.inactive.Load() }
+
+// open opens a database's stores and creates its workers.
+func (ds *Set) open(ctx context.Context, name string) (_ *Database, err error) {
+	d, dir := &Database{Name: name}, databaseDir(ds.o.Settings, name)
+	if err := os.MkdirAll(dir, 0o711); err != nil {
+		return nil, fmt.Errorf("create the directory of database %q: %w", name, err)
+	}
+	_ = os.Remove(filepath.Join(dir, "statistics.json")) // earlier versions stored values of masked columns here
+	options, err := shadowOptions(ds.o.Settings, dir, ds.o.Log)
+	if err != nil {
+		return nil, err
+	}
+	if d.offsite, err = offsiteCopy(ds.o.Settings, name, ds.SystemID, ds.o.Log); err != nil {
+		return nil, err
+	}
+	options.Offsite = d.offsite
+	if d.Shadow, err = shadow.Open(ctx, options); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, d.Shadow.Close())
+		}
+	}()
+	if d.Iceberg, err = lake(ds.o.Settings, d, dir, ds.SystemID, ds.o.Log); err != nil {
+		return nil, err
+	}
+	source, err := CaptureOptions(ds.o.Settings, name)
+	if err != nil {
+		return nil, err
+	}
+	source.Spool, source.Log = filepath.Join(dir, "spool"), ds.o.Log
+	if err := ds.openCapture(d, source); err != nil {
+		return nil, err
+	}
+	if err := ds.openForecasts(d, source.DSN, dir); err != nil {
+		return nil, err
+	}
+	return d, d.dropPins(context.WithoutCancel(ctx), ds.o.StalePins)
+}
+
+// openCapture creates the ingest loop and the verifier.
+func (ds *Set) openCapture(d *Database, o capture.Options) error {
+	s := ds.o.Settings
+	source, err := capture.New(o)
+	if err != nil {
+		return err
+	}
+	budget, err := config.ParseSize(s.Source.WALBudget)
+	if err != nil {
+		return err
+	}
+	free, err := config.ParseSize(s.Shadow.MinFree)
+	if err != nil {
+		return err
+	}
+	d.Ingest, err = ingest.New(ingest.Options{Name: d.Name, Source: source, Store: d.Shadow, Budget: budget, MinFree: free,
+		LogFree: func(ctx context.Context) (int64, bool) { return d.Sampler.WALFree(ctx) },
+		Copies:  cap(ds.copying), Copying: ds.copying, Renew: s.Source.Renew, Changed: ds.o.Mirror.Changed,
+		Gap: ds.o.Gap, Handover: ds.o.Handover, Log: ds.o.Log})
+	if err != nil {
+		return err
+	}
+	d.Verifier, err = verify.New(verify.Options{Source: source, Store: d.Shadow,
+		Reached: func() history.LSN { return d.Ingest.Status().Received },
+		Ready:   d.Ingest.Ready(), Interval: s.Verify.Interval, Hold: s.Verify.Snapshot, Log: ds.o.Log})
+	return err
+}
+
+func (ds *Set) openForecasts(d *Database, dsn, dir string) (err error) {
+	f, data := ds.o.Settings.Forecast, ds.o.Settings.Server.DataDir
+	d.Sampler, err = sampler.New(sampler.Options{DSN: dsn, Store: d.Shadow, Interval: f.SampleInterval, DiskPath: data,
+		Log: ds.o.Log})
+	if err != nil {
+		return err
+	}
+	inbox := filepath.Join(dir, inboxName)
+	if err := os.MkdirAll(inbox, 0o700); err != nil {
+		return fmt.Errorf("create the import directory: %w", err)
+	}
+	measured, err := rates.Read(data)
+	if err != nil {
+		ds.o.Log.Warn("using the default rates to estimate schema changes", "error", err)
+	}
+	d.Predictor, err = predict.New(predict.Options{Rates: measured, Store: d.Shadow, Ready: d.Ingest.Ready(),
+		References: d.Sampler.References, Partitions: d.Sampler.Partitions, Held: d.Sampler.Held, Inbox: inbox,
+		Ranges: d.Sampler.Ranges, Sampled: d.Sampler.Sampled(),
+		Events: f.EventsFile, Interval: f.Interval, Log: ds.o.Log})
+	return err
+}
+
+// start runs the database's workers until d.end is called.
+func (d *Database) start(ctx context.Context, parts *errgroup.Group) {
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	d.stop = func() { cancel(); <-ended }
+	d.slotDropped = false
+	d.inactive.Store(false)
+	parts.Go(func() error {
+		defer close(ended)
+		own, within := errgroup.WithContext(ctx)
+		pace.RunAll(within, own, map[string]func(context.Context) error{"ingest": d.Ingest.Run, "sampler": d.Sampler.Run,
+			"verify": d.Verifier.Run, "predict": d.Predictor.Run})
+		if d.Iceberg != nil {
+			own.Go(func() error { d.Iceberg.Run(within); return nil })
+		}
+		if err := own.Wait(); err != nil {
+			return fmt.Errorf("database %q: %w", d.Name, err)
+		}
+		return nil
+	})
+}
+
+// dropPins removes the pins of builds that were interrupted by a process exit.
+func (d *Database) dropPins(ctx context.Context, prefix string) error {
+	pins, err := d.Shadow.Pins(ctx)
+	for _, p := range pins {
+		if strings.HasPrefix(p.Name, prefix) {
+			err = errors.Join(err, d.Shadow.Unpin(ctx, p.Name))
+		}
+	}
+	return err
+}
+
+func (d *Database) OffsiteStatus() (s offsite.Status) {
+	if d.offsite != nil {
+		s = d.offsite.Status()
+	}
+	return s
+}
+
+func shadowOptions(s *config.Settings, dir string, log *slog.Logger) (shadow.Options, error) {
+	o := shadow.Options{Dir: filepath.Join(dir, "shadow"), MemoryLimit: s.Shadow.MemoryLimit(),
+		Threads: cmp.Or(s.Shadow.Threads, runtime.GOMAXPROCS(0)),
+		Seal:    s.Shadow.Seal, Local: s.Storage.Local, Log: log, KeepTables: map[string]shadow.Limit{}}
+	var err error
+	if o.MinFree, err = config.ParseSize(s.Shadow.MinFree); err != nil {
+		return o, err
+	}
+	if s.Storage.URL != "" {
+		if o.Cache, err = config.ParseSize(s.Storage.Cache); err != nil {
+			return o, err
+		}
+	}
+	if o.Keep.Age, o.Keep.Bytes, err = config.ParseKeep(s.Shadow.Keep); err != nil {
+		return o, err
+	}
+	for _, text := range s.Shadow.KeepTable {
+		name, keep, _ := strings.Cut(text, "=")
+		var l shadow.Limit
+		if l.Age, l.Bytes, err = config.ParseKeep(keep); err != nil {
+			return o, err
+		}
+		o.KeepTables[name] = l
+	}
+	return o, nil
+}

@@ -1,0 +1,295 @@
+package database
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/mirror"
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/capture"
+	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster/pace"
+	"foreshadow/forecast"
+	"foreshadow/sql/sqlerr"
+)
+
+// Options configures a Set. The package derives the options of each database's components from Settings.
+type Options struct {
+	Settings *config.Settings
+	Mirror   *mirror.Mirror
+	// Register calls Add for a newly discovered database, and makes the database available to clients.
+	Register func(ctx context.Context, name string) (*Database, error)
+	// Handover returns what a planned switchover has verified about a slot.
+	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
+	// Gap is called for each gap in capture.
+	Gap func(shadow.Gap)
+	// StalePins is the name prefix of the pins that do not outlive the agent's process.
+	StalePins string
+	Log       *slog.Logger
+}
+
+// Set holds the followed databases in order of discovery. None is ever removed, so a database that was dropped on
+// the primary stays readable.
+type Set struct {
+	o       Options
+	slots   orphanSlots
+	copying chan struct{}     // semaphore for table copy sessions
+	present chan mirror.Found // the primary's databases, sent on change
+	finding atomic.Bool       // the latest list is being processed
+
+	mu  sync.RWMutex
+	all []*Database
+}
+
+// New returns an empty set.
+func New(o Options) *Set {
+	return &Set{o: o, slots: orphanSlots{o.Settings, o.Log, unlisted(o.Settings)}, present: make(chan mirror.Found, 1),
+		copying: make(chan struct{}, cmp.Or(o.Settings.Source.Copies, ingest.DefaultCopies()))}
+}
+
+func (ds *Set) List() []*Database {
+	ds.mu.RLock()
+	defer ds.mu.RUnlock()
+	return slices.Clone(ds.all)
+}
+
+func (ds *Set) Lookup(name string) (*Database, error) {
+	for _, d := range ds.List() {
+		if d.Name == name {
+			return d, nil
+		}
+	}
+	return nil, sqlerr.New(sqlerr.UndefinedObject, "source %q does not exist", name)
+}
+
+func (ds *Set) Names() (names []string) {
+	for _, d := range ds.List() {
+		names = append(names, d.Name)
+	}
+	return names
+}
+
+// OpenKnown opens the configured databases or, when all are followed, those with a stored history. Others are added
+// when the mirror finds them.
+func (ds *Set) OpenKnown(ctx context.Context) error {
+	s := ds.o.Settings
+	if err := rememberFirst(s); err != nil {
+		return err
+	}
+	for _, name := range KnownNames(s) {
+		_, err := ds.Add(ctx, name)
+		if err != nil && (len(s.Source.Databases) == 0 || ctx.Err() != nil) {
+			return err
+		}
+		if err != nil { // Continue with the others. This one is retried once the mirror finds it on the primary.
+			ds.o.Log.Error("a database cannot be opened", "database", name, "error", err)
+		}
+	}
+	return nil
+}
+
+// Add opens a database and redistributes memory among the shadows.
+func (ds *Set) Add(ctx context.Context, name string) (*Database, error) {
+	d, err := ds.open(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("database %q: %w", name, err)
+	}
+	ds.mu.Lock()
+	ds.all = append(ds.all, d)
+	ds.mu.Unlock()
+	ds.divideMemory(ds.List())
+	return d, nil
+}
+
+func (ds *Set) Close() (err error) {
+	for _, d := range ds.List() {
+		err = errors.Join(err, d.Shadow.Close())
+	}
+	return err
+}
+
+// WaitReady blocks until an instance can be built from the database.
+func (ds *Set) WaitReady(ctx context.Context, name string) error {
+	d, err := ds.Lookup(name)
+	if err != nil {
+		return err
+	}
+	for _, part := range []<-chan struct{}{ds.o.Mirror.Ready(), d.Ingest.Ready()} {
+		select {
+		case <-part:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// WaitReached waits until the shadow has all transactions that committed in the database by the given time.
+func (ds *Set) WaitReached(ctx context.Context, name string, at time.Time) error {
+	d, err := ds.Lookup(name)
+	for err == nil && !d.inactive.Load() && !d.Ingest.Status().Reached.After(at) {
+		if !pace.Sleep(ctx, time.Second) {
+			err = ctx.Err()
+		}
+	}
+	return err
+}
+
+// WaitCopied waits until no table of a database is being copied.
+func (ds *Set) WaitCopied(ctx context.Context, name string) error {
+	d, err := ds.Lookup(name)
+	for err == nil && !d.inactive.Load() && d.Ingest.Copied(ctx) != nil {
+		if !pace.Sleep(ctx, 10*time.Second) {
+			err = ctx.Err()
+		}
+	}
+	return err
+}
+
+// Settled reports whether startup can stop waiting: every database is copied, inactive or failing. If all are failing,
+// the fault is assumed to be the primary's, and startup keeps waiting.
+func (ds *Set) Settled() bool {
+	all, failing := ds.List(), 0
+	if ds.finding.Load() || len(ds.present) > 0 {
+		return false
+	}
+	for _, d := range all {
+		select {
+		case <-d.Ingest.Ready():
+			continue
+		default:
+		}
+		switch {
+		case d.inactive.Load():
+		case d.Ingest.Status().Failing():
+			failing++
+		default:
+			return false
+		}
+	}
+	return failing < len(all)
+}
+
+// SystemID returns the primary's system identifier, or "" before the first connection.
+func (ds *Set) SystemID() string {
+	for _, d := range ds.List() {
+		if state, err := d.Shadow.State(context.Background()); err == nil && state.Identity.SystemID != "" {
+			return state.Identity.SystemID
+		}
+	}
+	return ""
+}
+
+// Found queues the mirror's latest list of databases without blocking.
+func (ds *Set) Found(f mirror.Found) {
+	ds.finding.Store(true)
+	for {
+		select {
+		case ds.present <- f:
+			return
+		case <-ds.present: // discard an older list
+		}
+	}
+}
+
+// recheckInterval is the interval for retrying databases that failed to open and for checking orphaned slots.
+const recheckInterval = 10 * time.Second
+
+// Run runs the workers of every accessible database, including those found later.
+func (ds *Set) Run(ctx context.Context) error {
+	parts, within := errgroup.WithContext(ctx)
+	for _, d := range ds.List() {
+		d.start(within, parts)
+	}
+	parts.Go(func() error {
+		tick := time.NewTicker(recheckInterval)
+		defer tick.Stop()
+		var f *mirror.Found // nil before the first list, and with a single database
+		for {
+			select {
+			case now := <-ds.present:
+				f = &now
+			case <-tick.C:
+			case <-within.Done():
+				return nil
+			}
+			if f != nil {
+				ds.update(within, parts, f)
+				ds.finding.Store(false)
+			}
+			ds.slots.freeUnlisted(within, f)
+			ds.divideMemory(ds.List())
+		}
+	})
+	return parts.Wait()
+}
+
+// update starts the workers of new or reopened databases, and stops those of closed or dropped ones.
+func (ds *Set) update(ctx context.Context, parts *errgroup.Group, f *mirror.Found) {
+	for _, name := range f.Open {
+		if _, err := ds.Lookup(name); err == nil {
+			continue
+		}
+		if d, err := ds.o.Register(ctx, name); err != nil {
+			ds.o.Log.Error("could not follow a database; retrying", "database", name, "error", err)
+		} else {
+			ds.o.Log.Info("a database is followed", "database", name)
+			d.start(ctx, parts)
+		}
+	}
+	for _, d := range ds.List() {
+		switch follows := f.Follows(d.Name); {
+		case follows && d.stop == nil:
+			ds.o.Log.Info("a database is open again and is followed", "database", d.Name)
+			d.start(ctx, parts)
+		case !follows && d.stop != nil:
+			d.stop()
+			d.stop = nil
+			d.inactive.Store(true)
+			ds.o.Log.Warn("a database is no longer followed; its history remains readable", "database", d.Name,
+				"reason", inactiveReason(f, d.Name))
+		}
+		if d.inactive.Load() && ctx.Err() == nil {
+			ds.slots.check(ctx, d, f)
+		}
+	}
+}
+
+// Captured lists the databases whose slots are being read. It omits closed and dropped databases.
+func (ds *Set) Captured() (names []string) {
+	for _, d := range ds.List() {
+		if !d.Inactive() {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
+// Predicted returns the predicted state of each followed database at a time.
+func (ds *Set) Predicted(ctx context.Context, at time.Time) (all []forecast.PredictedState, err error) {
+	for _, d := range ds.List() {
+		one, err := d.Predictor.PredictedState(ctx, latest(at, time.Now().Add(time.Minute))) // the time must be in the future
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

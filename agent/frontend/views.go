@@ -1,0 +1,383 @@
+package frontend
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/database"
+	"foreshadow/agent/governance/notice"
+	"foreshadow/agent/governance/policy"
+	"foreshadow/agent/mirror"
+	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/masking/rules"
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/shadow/ingest"
+	"foreshadow/cluster"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/engine"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+)
+
+// ViewsOptions configures a Views.
+type ViewsOptions struct {
+	Settings   *config.Settings
+	Databases  *database.Set
+	Mirror     *mirror.Mirror
+	Cluster    *cluster.Node
+	Instances  *orchestrator.Orchestrator
+	Rehearsals *rehearse.Runner
+	Masker     rules.Masker
+	Policies   *policy.Runner
+	Notices    *notice.Sender
+	Successors *succession.Service
+	Metrics    prometheus.Gatherer
+}
+
+// Views computes the agent's relations in schema foreshadow.
+type Views struct{ o ViewsOptions }
+
+// NewViews returns a Views.
+func NewViews(o ViewsOptions) Views { return Views{o: o} }
+
+// of returns a database's views. Columns are in the order of the schema definition.
+func (v Views) of(d *database.Database) map[string]engine.View {
+	return map[string]engine.View{
+		"capture_status": lines(v.o.Databases.List, func(one *database.Database) []any { return v.captureLine(one, one == d) }),
+		"models": func(ctx context.Context, _ engine.Login) ([][]any, error) {
+			return d.Predictor.Tables().Models(ctx)
+		},
+		"operations": func(_ context.Context, login engine.Login) ([][]any, error) {
+			return v.operations(d, login.Account != ""), nil
+		},
+		"requests": v.requests,
+		"approvals": lines(v.o.Cluster.Approvals, func(p cluster.Approval) []any {
+			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, nullIfZero(p.Key),
+				nullIfZero(strings.TrimSuffix(p.Signed, "\n")), nullIfZero(p.Signature)}
+		}),
+		"snapshots": lines(v.o.Cluster.Snapshots, snapshotLine),
+		"accounts": lines(v.o.Cluster.Accounts, func(c cluster.AccountView) []any {
+			return []any{c.Name, int64(c.Epoch), int64(c.Members), v.o.Cluster.SignaturesRequired()}
+		}),
+		"keys": lines(v.o.Cluster.Keys, v.keyLine),
+		"members": lines(v.o.Cluster.Members, func(m state.Member) []any {
+			if m.Account == "" {
+				return nil
+			}
+			return []any{m.Account, m.Login, m.Person}
+		}),
+		"audit_log":       v.audit,
+		"cluster_members": v.clusterMembers,
+		"instances": private(v.o.Instances.List, func(i orchestrator.Instance) string { return i.Source },
+			func(i orchestrator.Instance, s visibility) []any { return instanceLine(d, i, s) }),
+		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
+		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
+		"metrics":              v.metricRows,
+		"settings":             public(func() [][]any { return settingList(v.o.Settings) }),
+		"rehearsals":           v.reports(d, rehearsalLine),
+		"rehearsal_statements": v.reports(d, rehearsalStatements),
+		"rehearsal_steps":      v.reports(d, rehearsalSteps),
+		"test_grants":          public(func() [][]any { return v.testGrants(d) }),
+		"masking_rules":        v.o.Masker.Rules(d.Name),
+		"masking_proposal":     v.o.Masker.Proposal(d),
+		"masking_suggestions":  v.o.Masker.Suggestions(d),
+		"policies":             private(v.o.Policies.Status, func(s policy.Status) string { return s.Source }, policyLine),
+		"policy_runs":          private(v.o.Policies.Runs, func(r policy.Run) string { return r.Source }, runLine),
+		"notices":              private(v.o.Notices.List, func(n notice.Delivery) string { return n.Source }, noticeLine),
+		"successors":           lines(v.o.Successors.List, successorLine),
+	}
+}
+
+// omissions explains missing rows for reasons that the shadow does not know.
+func omissions(d *database.Database, relation string, login engine.Login) []*sqlerr.Error {
+	switch {
+	case (relation == "masking_suggestions" || relation == "masking_proposal") && login.Account == "":
+		return []*sqlerr.Error{sqlerr.Notice("masking suggestions are shown only to members of the two accounts")}
+	case strings.HasSuffix(relation, "_forecast") && d.Predictor.Failed():
+		return []*sqlerr.Error{sqlerr.Notice("the last forecast run failed, so forecasts are missing or out of date").
+			WithHint("The agent's log has the error.")}
+	}
+	return nil
+}
+
+// public returns a view that every login may see.
+func public(rows func() [][]any) engine.View {
+	return func(context.Context, engine.Login) ([][]any, error) { return rows(), nil }
+}
+
+// lines returns a public view with one row per item. Nil rows are skipped.
+func lines[T any](items func() []T, row func(T) []any) engine.View {
+	return public(func() (rows [][]any) {
+		for _, item := range items() {
+			if r := row(item); r != nil {
+				rows = append(rows, r)
+			}
+		}
+		return rows
+	})
+}
+
+// visibility describes how much of a row a login may see.
+type visibility struct {
+	member   bool // account member: may see row values and receivers' secrets
+	database bool // can connect to the row's database, or is a member: may see table names
+}
+
+// private returns a view whose row function omits what the login may not see.
+func private[T any](items func() []T, source func(T) string, row func(T, visibility) []any) engine.View {
+	return func(ctx context.Context, login engine.Login) (rows [][]any, err error) {
+		known := map[string]bool{}
+		for _, item := range items() {
+			about := source(item)
+			if _, asked := known[about]; !asked {
+				if known[about], err = login.MaySeeDatabase(ctx, about); err != nil {
+					return nil, err
+				}
+			}
+			rows = append(rows, row(item, visibility{login.Account != "", known[about]}))
+		}
+		return rows, nil
+	}
+}
+
+// timeOrNull maps the zero time to NULL.
+func timeOrNull(t time.Time) any {
+	if t.IsZero() {
+		return nil
+	}
+	return t
+}
+
+// nullIfZero maps a zero value to NULL.
+func nullIfZero[T comparable](v T) any {
+	var none T
+	if v == none {
+		return nil
+	}
+	return v
+}
+
+// nullIfNegative maps a negative number, which means unknown, to NULL.
+func nullIfNegative[T int64 | float64](v T) any {
+	if v < 0 {
+		return nil
+	}
+	return v
+}
+
+// captureLine returns a row of foreshadow.capture_status. Messages that name tables are included only if explained is
+// set, which it is for the session's own database.
+func (v Views) captureLine(d *database.Database, explained bool) []any {
+	s, verified := d.Ingest.Status(), d.Verifier.Status()
+	sealed, at := d.Shadow.Sealed()
+	stored := d.OffsiteStatus()
+	message := s.Trouble
+	if explained {
+		messages := append(v.o.Mirror.Warnings(d.Name), s.Trouble, s.Message, s.Warning, s.Standby, s.StaleSlots, s.LeftOut,
+			verified.Message)
+		if stored.Problem != nil {
+			messages = append(messages, "the history cannot be copied to the object storage: "+stored.Problem.Error())
+		}
+		if err := d.Shadow.SealError(); err != nil {
+			messages = append(messages, "the primary retains WAL because changes cannot be written to the segments: "+err.Error())
+		}
+		if err := d.Shadow.CheckpointError(); err != nil {
+			messages = append(messages, "the history's segments keep growing because no checkpoint can be written: "+err.Error())
+		}
+		if d.Iceberg != nil && d.Iceberg.Problem() != nil {
+			messages = append(messages, "changes cannot be appended to the Iceberg table: "+d.Iceberg.Problem().Error())
+		}
+		if names := d.Shadow.Octal(); len(names) > 0 {
+			messages = append(messages,
+				"invalid UTF-8 is shown as octal escapes in "+strings.Join(names, ", "))
+		}
+		if names := d.Shadow.LostValues(); len(names) > 0 {
+			messages = append(messages, "large values cannot be read because files in shadow/segments are missing or damaged: "+
+				strings.Join(names, ", "))
+		}
+		message = strings.Join(slices.DeleteFunc(messages, func(m string) bool { return m == "" }), "; ")
+	}
+	lsn := func(position history.LSN) int64 { return int64(d.Shadow.Forks().Primary(position)) }
+	return []any{d.Name, s.State, s.Slot, lsn(s.Received), lsn(s.Confirmed), lsn(sealed), timeOrNull(at),
+		timeOrNull(s.LastCommit), s.LagMs, s.Changes, s.Transactions, s.Retained, nullIfZero(message), timeOrNull(verified.At),
+		nullIfZero(lsn(verified.LSN)), nullIfZero(lsn(stored.Sealed)), timeOrNull(stored.At)}
+}
+
+// instanceLine shows which tables an instance changes only in the instance's source database.
+func instanceLine(d *database.Database, i orchestrator.Instance, s visibility) []any {
+	if i.Source != d.Name {
+		i.Volume = ""
+	}
+	if !s.database {
+		i.Message = ""
+	}
+	return []any{i.Name, i.State, i.Source, i.Fidelity, timeOrNull(i.Horizon), lsnOrNull(i.AsOfLSN), i.RequestID, i.SizeBytes,
+		i.MaxSize, timeOrNull(i.CreatedAt), timeOrNull(i.ExpiresAt), nullIfZero(i.Message), nullIfZero(i.Share), nullIfZero(i.Volume),
+		nullIfZero(i.Load), i.Backend}
+}
+
+// copiesShown is how long a finished table copy remains listed.
+const copiesShown = 24 * time.Hour
+
+// operations shows non-members the failure messages of the current database's instances only.
+func (v Views) operations(d *database.Database, member bool) (rows [][]any) {
+	eta := func(left time.Duration, ok bool) any {
+		if !ok {
+			return nil
+		}
+		return left.Round(time.Second).String()
+	}
+	for _, o := range d.Ingest.Operations() {
+		if o.Phase == "done" && time.Since(o.Updated) > copiesShown {
+			continue
+		}
+		rows = append(rows, []any{o.Name, o.Object, o.Phase, o.Done, o.Total, o.Unit, percent(o), o.Started, o.Updated,
+			eta(o.ETA()), nullIfZero(o.Message)})
+	}
+	own := v.ownInstances(d)
+	for _, o := range v.o.Instances.Operations() {
+		if !member && !own[o.Object] {
+			o.Message = ""
+		}
+		rows = append(rows, []any{o.Operation, o.Object, o.Phase, o.Done, o.Total, o.Unit, nullIfNegative(o.Percent()),
+			o.StartedAt, o.UpdatedAt, eta(o.ETA()), nullIfZero(o.Message)})
+	}
+	return rows
+}
+
+func percent(o ingest.Operation) any {
+	if o.Total <= 0 {
+		return nil
+	}
+	return min(100, 100*float64(o.Done)/float64(o.Total))
+}
+
+// instanceReports covers only the current database's instances, since reports name tables.
+func (v Views) instanceReports(d *database.Database) (rows [][]any) {
+	own := v.ownInstances(d)
+	for _, r := range v.o.Instances.Reports() {
+		if own[r.Name] {
+			rows = append(rows, []any{r.Name, nullIfZero(r.Relation), nullIfNegative(r.SourceRows), nullIfNegative(r.ProjectedRows),
+				nullIfNegative(r.ActualRows), nullIfNegative(r.SizeBytes), r.CheckName, r.Result})
+		}
+	}
+	return rows
+}
+
+// instanceBacktests lists the current database's backtests: first the verdict, then the measurements.
+func (v Views) instanceBacktests(d *database.Database) (rows [][]any) {
+	for _, b := range v.o.Instances.Backtests() {
+		if b.Source != d.Name {
+			continue
+		}
+		rows = append(rows, []any{b.Name, b.Cut, b.Today, "verdict", nil, nil, nil, nil, nil, b.Verdict})
+		round := func(x float64) float64 { return math.Round(x*100) / 100 }
+		for _, l := range b.Lines {
+			rows = append(rows, []any{b.Name, b.Cut, b.Today, l.Measure, nullIfZero(l.Object), nullIfZero(l.Statement),
+				round(l.Today), round(l.Predicted), round(l.Plain), nullIfZero(l.Excluded)})
+		}
+	}
+	return rows
+}
+
+func (v Views) ownInstances(d *database.Database) map[string]bool {
+	own := map[string]bool{}
+	for _, i := range v.o.Instances.List() {
+		own[i.Name] = i.Source == d.Name
+	}
+	return own
+}
+
+// lsnOrNull parses an LSN, and maps invalid text to NULL.
+func lsnOrNull(s string) any {
+	lsn, err := history.ParseLSN(s)
+	if err != nil {
+		return nil
+	}
+	return int64(lsn)
+}
+
+func successorLine(s successor.Status) []any {
+	return []any{s.Name, s.State, s.Item, s.OK, nullIfZero(s.Found), nullIfZero(s.Needed), timeOrNull(s.CheckedAt)}
+}
+
+// metricRows is the view foreshadow.metrics.
+func (v Views) metricRows(context.Context, engine.Login) (rows [][]any, err error) {
+	families, err := v.o.Metrics.Gather()
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			labels := map[string]string{}
+			for _, l := range m.GetLabel() {
+				labels[l.GetName()] = l.GetValue()
+			}
+			text, _ := json.Marshal(labels) // cannot fail for strings
+			add := func(name string, value float64) { rows = append(rows, []any{name, string(text), value}) }
+			if h := m.GetHistogram(); h != nil {
+				add(f.GetName()+"_count", float64(h.GetSampleCount()))
+				add(f.GetName()+"_sum", h.GetSampleSum())
+			} else if s := m.GetSummary(); s != nil {
+				add(f.GetName()+"_count", float64(s.GetSampleCount()))
+				add(f.GetName()+"_sum", s.GetSampleSum())
+			} else {
+				add(f.GetName(), m.GetGauge().GetValue()+m.GetCounter().GetValue()) // only one is set
+			}
+		}
+	}
+	return rows, err
+}
+
+// settingList returns the effective settings. It shows the names of secret files, but never their contents or a
+// password in the connection string.
+func settingList(s *config.Settings) (rows [][]any) {
+	walkSettings(reflect.ValueOf(*s), "", func(name, value string, secret bool) {
+		if name == "source.dsn" {
+			value = conninfo.Where(value)
+		}
+		if secret && value != "" {
+			value = "(set)"
+		}
+		rows = append(rows, []any{name, value, "agent"})
+	})
+	return rows
+}
+
+// walkSettings visits every field under its name in the settings file.
+func walkSettings(v reflect.Value, prefix string, visit func(name, value string, secret bool)) {
+	for i := range v.NumField() {
+		field, value := v.Type().Field(i), v.Field(i)
+		if value.Kind() == reflect.Struct {
+			walkSettings(value, prefix+strings.ReplaceAll(field.Tag.Get("prefix"), "-", "."), visit)
+			continue
+		}
+		name := field.Tag.Get("name")
+		if name == "" {
+			name = kebab(field.Name)
+		}
+		_, secret := field.Tag.Lookup("secret")
+		visit(prefix+name, fmt.Sprint(value.Interface()), secret)
+	}
+}
+
+// kebab converts a Go name to a flag name as kong does: DataDir becomes data-dir.
+func kebab(name string) string {
+	var b strings.Builder
+	for i, r := range name {
+		if i > 0 && r >= 'A' && r <= 'Z' && (name[i-1] < 'A' || name[i-1] > 'Z') {
+			b.WriteByte('-')
+		}
+		b.WriteRune(r)
+	}
+	return strings.ToLower(b.String())
+}

@@ -1,0 +1,109 @@
+package frontend
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/governance/notice"
+	"foreshadow/agent/governance/policy"
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/engine"
+)
+
+// TestForeignDatabase lets who cannot connect to a database learn its columns from no list. Members see all.
+func TestForeignDatabase(t *testing.T) {
+	t.Parallel()
+	told := notice.Notice{Topic: "policy", Source: "hr", Subject: "salary", Statement: "salary"}
+	earlier := told
+	earlier.Source = ""
+	const test = "TEST RELEASE 'UPDATE staff SET salary = 1' AT HORIZON '1 day'"
+	own := func(row func(visibility) []any) engine.View { // of a database to which the login can connect
+		return func(_ context.Context, login engine.Login) ([][]any, error) {
+			return [][]any{row(visibility{login.Account != "", true})}, nil
+		}
+	}
+	for name, view := range map[string]engine.View{
+		"policies": private(func() []policy.Status {
+			return []policy.Status{{Source: "hr", Condition: "salary", Action: "salary", Value: "salary", Message: "salary"}}
+		}, func(s policy.Status) string { return s.Source }, policyLine),
+		"migrations of policies":    own(func(s visibility) []any { return policyLine(policy.Status{Action: test}, s) }),
+		"migrations of policy_runs": own(func(s visibility) []any { return runLine(policy.Run{Statement: test}, s) }),
+		"policy_runs": private(func() []policy.Run { return []policy.Run{{Source: "hr", Statement: "salary"}} },
+			func(r policy.Run) string { return r.Source }, runLine),
+		"notices": private(func() []notice.Delivery { return []notice.Delivery{{Notice: told}, {Notice: earlier}} },
+			func(n notice.Delivery) string { return n.Source }, noticeLine),
+		"audit_log": private(func() []state.AuditEntry {
+			return []state.AuditEntry{{Action: "PAUSE POLICY", Detail: "policy p@a1 by account data_owner: salary"}}
+		}, func(state.AuditEntry) string { return "" }, func(e state.AuditEntry, s visibility) []any {
+			return auditLine(e, visibility{s.member, true})
+		}),
+	} {
+		for account, want := range map[string]bool{"": false, "data_owner": true} {
+			rows, err := view(t.Context(), engine.Login{Account: account})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := fmt.Sprint(rows); strings.Contains(got, "salary") != want {
+				t.Errorf("account %q sees %s: %s", account, name, got)
+			}
+		}
+	}
+}
+
+// TestRehearsalsShown holds that values of rows in a report are for members of the accounts only.
+func TestRehearsalsShown(t *testing.T) {
+	t.Parallel()
+	p := rehearse.Report{Reason: "secret 1", Steps: []rehearse.Step{{Text: "secret 2", Detail: "secret 3"}}}
+	for account, want := range map[string]int{"": 0, "data_owner": 3} {
+		shown := redactReport(engine.Login{Account: account}, p)
+		all := fmt.Sprint(rehearsalLine(shown), rehearsalSteps(shown))
+		if got := strings.Count(all, "secret"); got != want {
+			t.Errorf("account %q sees %d texts, want %d", account, got, want)
+		}
+	}
+	if p.Steps[0].Text == "" {
+		t.Error("the report itself was changed")
+	}
+}
+
+// TestSettingNames wants every setting shown under the name that it has as a flag.
+func TestSettingNames(t *testing.T) {
+	t.Parallel()
+	var s config.Settings
+	k, err := kong.New(&s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	flags := map[string]bool{}
+	for _, f := range k.Model.Flags {
+		flags[f.Name] = true
+	}
+	delete(flags, "help")
+	walkSettings(reflect.ValueOf(s), "", func(name, _ string, _ bool) {
+		flag := strings.ReplaceAll(name, ".", "-")
+		if !flags[flag] {
+			t.Errorf("setting %q is no flag", name)
+		}
+		delete(flags, flag)
+	})
+	if len(flags) > 0 {
+		t.Errorf("flags that are not shown: %v", flags)
+	}
+}
+
+// TestSecretSettings checks that foreshadow.settings hides the password command.
+func TestSecretSettings(t *testing.T) {
+	t.Parallel()
+	for _, row := range settingList(&config.Settings{Source: config.Source{PasswordCommand: "echo token"}}) {
+		if strings.Contains(row[1].(string), "echo token") {
+			t.Errorf("%v is shown", row)
+		}
+	}
+}

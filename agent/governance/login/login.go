@@ -1,0 +1,209 @@
+// Package login decides who may connect to the agent, and with which role: the members of the two accounts, and the
+// read-only logins of this host. It also provides the server's certificate and audits refusals. The wire protocol and
+// the SQL engine call it. It must not replicate read-only logins' passwords to other hosts.
+package login
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/governance/audit"
+	"foreshadow/cluster"
+	"foreshadow/cluster/pace"
+	"foreshadow/cluster/state"
+	"foreshadow/pgwire/auth"
+	"foreshadow/sql/engine"
+	"foreshadow/sql/sqlerr"
+)
+
+// Options configures Open. Users holds the entries of UsersFile, which may be "" if they never change.
+type Options struct {
+	Cluster   *cluster.Node
+	Audit     *audit.Trail // receives refused logins and decisions
+	Dir       string       // the data directory
+	UsersFile string
+	Users     []config.User
+	HasRole   func(role string) (bool, error) // reports whether the primary has a role
+	Log       *slog.Logger
+}
+
+// Logins authenticates account members, who are known to every agent, and this host's read-only logins. A member's name
+// is valid on every host and overrides an entry in the users file. A member who has no password yet remains a read-only
+// login.
+type Logins struct {
+	*cluster.Node
+	readers *readers
+	holders *roleHolders
+	audit   *audit.Trail
+}
+
+// Open loads the passwords that read-only logins have chosen. A new data directory needs no migration.
+func Open(o Options) (Logins, error) {
+	r, err := openReaders(o.UsersFile, filepath.Join(o.Dir, "passwords"), o.Users, o.Log)
+	if err != nil {
+		return Logins{}, err
+	}
+	holders, err := openRoleHolders(filepath.Join(o.Dir, "role-holders"), o.HasRole, o.Log)
+	if err != nil {
+		return Logins{}, err
+	}
+	l := Logins{o.Cluster, r, holders, o.Audit}
+	if _, err := os.Stat(filepath.Join(o.Dir, saltFile)); errors.Is(err, fs.ErrNotExist) {
+		return l, r.storePasswords(nil)
+	}
+	return l, nil
+}
+
+// Verifier returns the user's password verifier, or "" if the user does not exist.
+func (l Logins) Verifier(ctx context.Context, user string) (string, error) {
+	if _, ok := l.Decider(user); !ok {
+		if u, ok := l.readers.find(user); ok {
+			return u.Verifier, nil
+		}
+	}
+	verifier, err := l.Node.Verifier(ctx, user) // may catch up with the leader first
+	if m, ok := l.Decider(user); !ok || m.Until != 0 && l.Now().After(m.Until.Time()) {
+		return "", err
+	}
+	return verifier, err
+}
+
+// governanceName returns the governance name of a read-only login. It includes the agent ID, so it cannot collide with a
+// member or with a login on another host. An overlong name is truncated and ends in a hash.
+func (l Logins) governanceName(user string) string {
+	const longest = 63 // maximum length of a role name
+	name := user + " of " + l.ID()
+	if len(name) <= longest {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name))
+	end := " " + hex.EncodeToString(sum[:8]) // member logins contain no spaces
+	return strings.ToValidUTF8(name[:longest-len(end)], "") + end
+}
+
+// reader finds a read-only login by its plain name or its governance name.
+func (l Logins) reader(name string) (config.User, bool) {
+	for user := range l.readers.list() {
+		if user == name || l.governanceName(user) == name {
+			return l.readers.find(user)
+		}
+	}
+	return config.User{}, false
+}
+
+// Login returns the user's identity, including the role that determines read access.
+func (l Logins) Login(_ context.Context, user string) (engine.Login, error) {
+	m, ok := l.Decider(user)
+	if !ok {
+		u, ok := l.reader(user)
+		if !ok {
+			return engine.Login{}, sqlerr.New(sqlerr.InvalidAuthorization, "role \"%s\" does not exist", user)
+		}
+		return engine.Login{Name: l.governanceName(u.Login), User: u.Login, Role: u.Role}, nil
+	}
+	role, err := l.holders.role(m)
+	return engine.Login{Name: m.Login, User: m.Login, Role: role, Account: m.Account}, err
+}
+
+// SetVerifier changes a login's own password. It rejects the verifier of an empty password, which psql can send.
+func (l Logins) SetVerifier(ctx context.Context, login engine.Login, verifier string) error {
+	if !auth.Valid(verifier) {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "the password must come as a SCRAM-SHA-256 verifier").
+			WithHint("psql's \\password sends it in this form.")
+	}
+	if auth.Matches(verifier, "") {
+		return sqlerr.New(sqlerr.InvalidParameterValue, "empty string is not a valid password")
+	}
+	if login.Account != "" {
+		return l.Node.SetVerifier(ctx, login.Name, login.Name, verifier)
+	}
+	if u, _ := l.readers.find(login.User); u.Verifier == "" {
+		return sqlerr.New(sqlerr.ObjectNotInState, "login \"%s\" has no password", login.User).
+			WithHint("The users file configures this login for certificate authentication only.")
+	}
+	return l.readers.storePasswords(map[string]string{login.User: verifier})
+}
+
+// Propose registers a read-only login with the cluster if necessary, and submits its proposal.
+func (l Logins) Propose(ctx context.Context, p state.Propose) (state.Request, error) {
+	if _, known := l.Member(p.By); !known {
+		if err := l.SetReader(ctx, state.Member{Login: p.By, Person: p.By}); err != nil {
+			return state.Request{}, err
+		}
+	}
+	return l.Node.Propose(ctx, p)
+}
+
+const loginPollInterval = 2 * time.Second
+
+// Poll reloads the users file when it changes, and ends the sessions of removed or changed logins.
+func (l Logins) Poll(ctx context.Context, end func(user string)) error {
+	before := l.all()
+	for range pace.Every(ctx, loginPollInterval) {
+		l.migratePasswords(ctx)
+		l.holders.record(l.Members())
+		l.readers.reload()
+		now := l.all()
+		for user, was := range before {
+			if is := now[user]; was.Account != is.Account || was.Role != is.Role || was.Verifier != is.Verifier ||
+				was.Certificate != is.Certificate || is.Until > was.Until {
+				end(user)
+			}
+		}
+		before = now
+	}
+	return nil
+}
+
+// all returns every login. Members are returned without verifiers.
+func (l Logins) all() map[string]config.User {
+	all := l.readers.list()
+	for _, m := range l.Members() {
+		if m.Account != "" {
+			all[m.Login] = config.User{Member: m, Certificate: l.readers.line(m.Login).Certificate}
+		}
+	}
+	return all
+}
+
+// migratePasswords migrates, once, the passwords that this host's read-only logins chose under release 1, which replicated all
+// logins. Passwords set by an operator are skipped, because they may belong to another host.
+func (l Logins) migratePasswords(ctx context.Context) {
+	if l.readers.hasPasswordFile() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginPollInterval)
+	defer cancel()
+	if _, err := l.Bootstrapped(ctx); err != nil {
+		return // retried later
+	}
+	_, log, err := l.All(ctx)
+	if err != nil {
+		return
+	}
+	chosen := map[string]string{}
+	for _, e := range log {
+		login, ok := strings.CutPrefix(e.Detail, "login ")
+		switch {
+		case ok && e.Action == "SET PASSWORD" && e.Actor == login:
+			if _, reads := l.readers.find(login); reads {
+				chosen[login], _ = l.Node.Verifier(ctx, login)
+			}
+		case ok && e.Action == "SET LOGIN":
+			login, _, _ = strings.Cut(login, " role ")
+			delete(chosen, login)
+		}
+	}
+	if err := l.readers.storePasswords(chosen); err != nil {
+		l.readers.log.Error("could not migrate the passwords of read-only logins; retrying", "error", err)
+	}
+}

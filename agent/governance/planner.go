@@ -1,0 +1,230 @@
+// Package governance connects the replicated decisions of package cluster to the rest of the agent. Planner describes
+// a statement for its approvers, Executor carries it out after approval, and Reconciler keeps the agent consistent with
+// the replicated state. Only Executor may build anything or change anything outside the agent's stores.
+package governance
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/database"
+	"foreshadow/agent/governance/login"
+	"foreshadow/agent/governance/snapshots"
+	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/masking/rules"
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/agent/predict"
+	"foreshadow/cluster"
+	"foreshadow/cluster/state"
+	"foreshadow/sql/ast"
+	"foreshadow/sql/engine"
+	"foreshadow/sql/sqlerr"
+)
+
+// PlannerOptions configures a Planner.
+type PlannerOptions struct {
+	Cluster    *cluster.Node
+	Databases  *database.Set
+	Instances  *orchestrator.Orchestrator
+	Successors *succession.Service
+	Snapshots  *snapshots.Keeper
+	Masker     rules.Masker
+	Logins     login.Logins
+	Policies   PolicyRuntime
+	Limits     config.Instances // the default size and lifetime of instances
+}
+
+// Planner computes what a governed statement would do, so that approvers approve exactly that.
+type Planner struct {
+	o      PlannerOptions
+	later  bool // built later, when more disk space may be free
+	dryRun bool // dry run; nothing is built
+}
+
+// NewPlanner returns a Planner.
+func NewPlanner(o PlannerOptions) Planner { return Planner{o: o} }
+
+// Plan turns a governed statement into a proposal. It fails if the statement could not be executed.
+func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, error) {
+	q := state.Propose{Target: state.Target{SystemID: p.o.Databases.SystemID(), Source: in.Source}}
+	var plan any
+	var err error
+	switch st := in.Statement.(type) {
+	case ast.CreateInstance:
+		q.Kind, q.Target.Name = state.CreateInstance, st.Name
+		q.Base = p.o.Cluster.Versions(q.Kind, q.Target) // must precede the reads for the plan
+		if isSuccessor(st.Params) {
+			plan, err = p.successor(ctx, in, st)
+			break
+		}
+		plan, err = p.create(ctx, in, st)
+	case ast.TestRelease:
+		q.Kind, q.Target.Name = state.CreateInstance, releaseName()
+		q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
+		plan, err = p.release(ctx, in, st, q.Target.Name)
+	case ast.AlterInstance:
+		q.Kind, q.Target.Name, q.Args = state.AlterInstance, st.Name, st.Params.Map()
+		plan, err = q.Args, p.o.Instances.CheckAlter(st.Name, q.Args)
+	case ast.DropInstance:
+		q.Kind, q.Target.Name = state.DropInstance, st.Name
+		plan = map[string]any{"drop": st.Name, "size_bytes": p.size(st.Name)}
+	case ast.InitializeModel:
+		q.Kind = state.InitializeModel
+		plan, err = p.model(&q, st.Params)
+	case ast.AlterModel:
+		q.Kind = state.AlterModel
+		plan, err = p.model(&q, st.Params)
+	case ast.GrantTest:
+		plan, err = p.grantTest(ctx, &q, st)
+	case ast.MaskColumn:
+		plan, err = p.o.Masker.PlanRules(ctx, &q, st)
+	case ast.ActivateInstances:
+		q.Kind = state.ActivateInstances
+		plan = map[string]any{"activate": in.Source}
+	case ast.CreateSnapshot:
+		plan, err = p.planSnapshot(ctx, &q, in, st.Name)
+	case ast.DropSnapshot:
+		plan, err = p.planDrop(&q, st.Name)
+	case ast.SwitchOver:
+		plan, err = p.switchOver(ctx, &q, st)
+	case ast.CreatePolicy:
+		plan, err = p.createPolicy(ctx, &q, in, st)
+	case ast.AlterPolicy:
+		plan, err = p.alterPolicy(ctx, &q, in, st)
+	case ast.DropPolicy:
+		plan = p.changePolicy(&q, state.DropPolicy, st.Name)
+	case ast.ResumePolicy:
+		plan = p.changePolicy(&q, state.ResumePolicy, st.Name)
+	case ast.Unfreeze:
+		q.Kind, q.Target.Source = state.Unfreeze, ""
+		reason, _ := p.o.Cluster.Frozen()
+		plan = map[string]any{"unfreeze": reason}
+	case ast.AlterAccount:
+		plan, err = p.membership(&q, st)
+	case ast.AlterCluster:
+		plan, err = p.cluster(ctx, &q, st)
+	case ast.ResolveRequest:
+		plan, err = p.resolution(ctx, &q, st)
+	case ast.AlterKey:
+		plan = p.key(&q, st)
+	case ast.RequireSignatures:
+		plan = p.signatures(&q, st)
+	default:
+		return q, sqlerr.New(sqlerr.FeatureNotSupported, "%T is not a governed statement", st)
+	}
+	if err != nil {
+		return q, err
+	}
+	if q.Base == nil {
+		q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
+	}
+	text, err := json.Marshal(plan)
+	q.Plan = string(text)
+	return q, err
+}
+
+func (p Planner) create(
+	ctx context.Context, in engine.Intent, st ast.CreateInstance,
+) (c orchestrator.InstanceConfig, err error) {
+	c, err = p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: st.Params.Map(),
+		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later})
+	if err == nil && c.Apply != nil {
+		err = rehearse.CheckRelease(rehearse.ReleaseRequest{Script: c.Apply.Script})
+	}
+	return c, err
+}
+
+// releaseName returns a unique name. Policies can start several tests in one second.
+func releaseName() string {
+	return time.Now().UTC().Format("release_20060102_150405_") + strings.ToLower(rand.Text()[:6])
+}
+
+// release plans a temporary instance for a release test.
+func (p Planner) release(
+	ctx context.Context, in engine.Intent, st ast.TestRelease, name string,
+) (c orchestrator.InstanceConfig, err error) {
+	q := rehearse.ReleaseRequest{Script: st.Script, Params: st.Params.Map()}
+	if err := rehearse.CheckRelease(q); err != nil {
+		return c, err
+	}
+	return p.build(ctx, orchestrator.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
+		Params: map[string]string{"ttl": "1 day"},
+		Apply:  &orchestrator.Apply{Script: q.Script, With: q.Params, Drop: true}})
+}
+
+// build plans an instance. The quantile defaults to the model's.
+func (p Planner) build(ctx context.Context, r orchestrator.Request) (orchestrator.InstanceConfig, error) {
+	if quantile := p.o.Cluster.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
+		r.Params["quantile"] = quantile
+	}
+	r.Trial = p.dryRun
+	return p.o.Instances.Plan(ctx, r)
+}
+
+// model plans a change of model parameters, showing the old and new values.
+func (p Planner) model(q *state.Propose, params ast.Params) (map[string]any, error) {
+	q.Args = params.Map()
+	return map[string]any{"before": p.o.Cluster.Model(q.Target.Source).Params, "set": q.Args}, predict.ValidateParams(q.Args)
+}
+
+func (p Planner) size(name string) int64 {
+	for _, i := range p.o.Instances.List() {
+		if i.Name == name {
+			return i.SizeBytes
+		}
+	}
+	return 0
+}
+
+func isSuccessor(params ast.Params) bool {
+	return strings.EqualFold(params.Map()["role"], "successor")
+}
+
+func (p Planner) successor(ctx context.Context, in engine.Intent, st ast.CreateInstance) (successor.Config, error) {
+	return p.o.Successors.Plan(ctx, successor.Request{Name: st.Name, Source: in.Source, Horizon: in.Horizon,
+		Params: st.Params.Map()})
+}
+
+// switchOver plans a switchover. The old primary becomes a standby of the successor.
+func (p Planner) switchOver(ctx context.Context, q *state.Propose, st ast.SwitchOver) (switchover.Plan, error) {
+	q.Kind, q.Target.Name = state.SwitchOver, st.Name
+	plan, err := p.o.Successors.Switcher.Plan(ctx, st.Name, st.Params.Map())
+	if q.Args = map[string]string{state.ArgStandby: p.o.Successors.StandbyName(st.Name)}; plan.Manager != "" {
+		q.Args = map[string]string{state.ArgManager: plan.Manager}
+	}
+	return plan, err
+}
+
+// grantTest plans GRANT TEST and REVOKE TEST. The instance need not exist, because a policy may build it later.
+func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTest) (map[string]string, error) {
+	g := state.TestGrant{Source: q.Target.Source, Instance: st.Instance, Login: st.Login}
+	plan := map[string]string{"login": g.Login, "instance": g.Instance, "database": g.Source, "may": "nothing more"}
+	if st.Revoke {
+		if _, ok := state.FindTestGrant(p.o.Cluster.TestGrants(), g); !ok {
+			return nil, sqlerr.New(sqlerr.UndefinedObject, "login %q has no right to test on predictive instance %q", g.Login,
+				g.Instance).WithHint("foreshadow.test_grants lists the rights in this database.")
+		}
+	} else {
+		login, err := p.o.Logins.Login(ctx, st.Login)
+		if err != nil || login.Account != "" || login.User != st.Login {
+			return nil, sqlerr.New(sqlerr.UndefinedObject, "%q is not a read-only login of this agent", st.Login).
+				WithHint("Add it with foreshadow passwd. Members of the accounts need no grant.")
+		}
+		if source, err := p.o.Instances.Source(st.Instance); err == nil && source != g.Source {
+			return nil, sqlerr.New(sqlerr.ObjectNotInState, "predictive instance %q belongs to another database", st.Instance).
+				WithHint("Connect to the database that it was built from.")
+		}
+		g.Role = login.Role
+		plan["role"], plan["may"] = g.Role, "TEST RELEASE and RUN LOAD with the privileges of its role, also after a rebuild"
+	}
+	q.SetTestGrant(g)
+	q.Kind = p.o.Cluster.ModelKind(q.Target.Source)
+	return plan, nil
+}

@@ -1,0 +1,252 @@
+package governance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/database"
+	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/predict"
+	"foreshadow/cluster"
+	"foreshadow/cluster/state"
+)
+
+// reconcileInterval is how often decisions and instances are reconciled in the absence of events.
+const reconcileInterval = 5 * time.Second
+
+// ReconcilerOptions configures a Reconciler.
+type ReconcilerOptions struct {
+	Cluster           *cluster.Node
+	Databases         *database.Set
+	Instances         *orchestrator.Orchestrator
+	Successors        *succession.Service
+	RequireActivation bool
+	Log               *slog.Logger
+}
+
+// Reconciler reconciles this agent with the replicated governance state.
+type Reconciler struct{ o ReconcilerOptions }
+
+// NewReconciler returns a Reconciler.
+func NewReconciler(o ReconcilerOptions) Reconciler { return Reconciler{o: o} }
+
+// Bootstrap registers the first members. Every agent may call it at every start. Only the first call in the cluster's
+// life has an effect, and that call needs members of both accounts.
+func (d Reconciler) Bootstrap(ctx context.Context, users []config.User) error {
+	if len(users) == 0 {
+		return nil
+	}
+	for { // A cluster has no leader until a majority of agents is up, and can lose its leader at any time.
+		err := d.enroll(ctx, users)
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return nil
+		case !cluster.Retryable(err):
+			return err
+		}
+		d.o.Log.Warn("waiting for the other agents", "error", err)
+	}
+}
+
+// genesis builds the initial state of a new cluster: the members of two accounts.
+func genesis(users []config.User, requireActivation bool) (state.Bootstrap, error) {
+	var names []string
+	var members []state.Member
+	for _, u := range users {
+		if u.Account == "" {
+			continue
+		}
+		members = append(members, u.Member)
+		if !slices.Contains(names, u.Account) {
+			names = append(names, u.Account)
+		}
+	}
+	if len(names) != 2 {
+		return state.Bootstrap{}, errors.New("the users file must have members of exactly two accounts, " +
+			"such as data_owner and platform_owner (foreshadow passwd --account)")
+	}
+	return state.Bootstrap{Accounts: [2]string{names[0], names[1]}, Members: members,
+		RequireActivation: requireActivation}, config.CheckPeople(users)
+}
+
+// enroll makes one attempt to register the members, whose passwords are replicated from then on. It is idempotent.
+func (d Reconciler) enroll(ctx context.Context, users []config.User) error {
+	if done, err := d.o.Cluster.Bootstrapped(ctx); err != nil || done {
+		return errors.Join(err, d.firstPasswords(ctx, users))
+	}
+	g, err := genesis(users, d.o.RequireActivation)
+	if err != nil {
+		return err
+	}
+	first, err := d.o.Cluster.Bootstrap(ctx, g)
+	if err != nil {
+		return fmt.Errorf("set up the first members: %w", err)
+	}
+	d.o.Log.Info("members are set up", "first_start", first)
+	return nil
+}
+
+// firstPasswords gives members who have no password yet the one in this host's users file.
+func (d Reconciler) firstPasswords(ctx context.Context, users []config.User) error {
+	for _, u := range users {
+		m, _ := d.o.Cluster.Member(u.Login)
+		if _, has := d.o.Cluster.Decider(u.Login); has || u.Account == "" || m.Account != u.Account {
+			continue
+		}
+		if err := d.o.Cluster.SetVerifier(ctx, "", u.Login, u.Verifier); err != nil {
+			return fmt.Errorf("set the first password of member %q: %w", u.Login, err)
+		}
+	}
+	return nil
+}
+
+// Run applies approved model parameters, records expired instances and drops unknown ones.
+func (d Reconciler) Run(ctx context.Context) error {
+	events := d.o.Cluster.Watch(ctx)
+	tick := time.NewTicker(reconcileInterval)
+	defer tick.Stop()
+	gone := map[string]bool{}
+	for {
+		for _, source := range d.o.Databases.List() {
+			d.followModel(source)
+		}
+		gone = d.followInstances(ctx, gone)
+		d.dropUnknown(ctx)
+		select {
+		case _, ok := <-events:
+			if !ok {
+				return nil
+			}
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (d Reconciler) followModel(source *database.Database) {
+	m := d.o.Cluster.Model(source.Name)
+	err := source.Predictor.SetModel(predict.Model{
+		Version: int64(m.Request), Values: m.Params, Initialized: m.Initialized,
+		Active: m.Active(d.o.RequireActivation),
+	})
+	if err != nil {
+		d.o.Log.Error("the approved model parameters are not valid here", "database", source.Name, "error", err)
+	}
+}
+
+// dropUnknown drops instances and successors that governance does not know, because no statement could drop them. They
+// arise when a request was resolved while this agent was down, or when governance was reinitialized.
+//
+// Nothing is dropped while governance is frozen, so that operators can inspect the state after a recovery. A successor
+// that is not streaming is kept unless its own request shows that it has ended: it may be the last copy of a primary
+// that was lost together with the governance state.
+func (d Reconciler) dropUnknown(ctx context.Context) {
+	built := d.built()
+	if _, frozen := d.o.Cluster.Frozen(); frozen || len(unknown(d.o.Cluster, built)) == 0 {
+		return
+	}
+	if known, err := d.o.Cluster.Bootstrapped(ctx); err != nil || !known { // the local state may lag until SetUp succeeds
+		return
+	}
+	for _, name := range unknown(d.o.Cluster, built) {
+		if d.built()[name] != built[name] {
+			continue
+		}
+		d.o.Log.Warn("dropping an instance that governance does not know", "name", name, "request", built[name])
+		drop := d.o.Instances.Drop
+		if d.o.Successors.Exists(name) {
+			drop = d.o.Successors.Drop
+		}
+		if err := drop(ctx, name); err != nil {
+			d.o.Log.Warn("could not drop the instance; retrying", "name", name, "error", err)
+		}
+	}
+}
+
+// built maps the names of local instances and successors, finished or not, to the IDs of their requests. It omits
+// promoted successors and former primaries.
+func (d Reconciler) built() map[string]int64 {
+	built := map[string]int64{}
+	for _, i := range d.o.Instances.List() {
+		built[i.Name] = d.o.Instances.Request(i.Name)
+	}
+	for _, s := range d.o.Successors.List() {
+		if s.State != successor.Primary && s.State != successor.Switching && (s.Item == "streaming" && s.OK || d.ended(s.Name)) {
+			built[s.Name] = d.o.Successors.Request(s.Name)
+		}
+	}
+	maps.DeleteFunc(built, func(_ string, request int64) bool { return request == 0 })
+	return built
+}
+
+// ended reports whether governance has the request that created the successor, and records that the request failed or
+// that the successor was dropped.
+func (d Reconciler) ended(name string) bool {
+	request, hash := d.o.Successors.Request(name), d.o.Successors.Hash(name)
+	made, over := false, false
+	for _, r := range d.o.Cluster.Recent() {
+		if r.Target.Name != name || r.Target.Agent != d.o.Cluster.ID() {
+			continue
+		}
+		made = made || r.Kind == state.CreateInstance && r.Hash == hash
+		over = over || int64(r.ID) == request && r.Phase == state.Failed ||
+			int64(r.ID) > request && r.Kind == state.DropInstance && r.Phase == state.Executed
+	}
+	return made && over
+}
+
+// unknown returns the names in built that belong neither to a running request nor to a recorded instance.
+func unknown(node *cluster.Node, built map[string]int64) (names []string) {
+	known := map[string]uint64{}
+	for _, r := range node.Recent() { // read before the instances, so a request that finishes now is not missed
+		if r.Kind == state.CreateInstance && r.Target.Agent == node.ID() &&
+			(r.Phase == state.Executing || r.Phase == state.Indeterminate) {
+			known[r.Target.Name] = r.ID
+		}
+	}
+	for _, i := range node.Instances() {
+		if i.Exists && i.Agent == node.ID() && known[i.Name] == 0 {
+			known[i.Name] = i.Request
+		}
+	}
+	for name, request := range built {
+		if known[name] != uint64(request) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// followInstances records the end of instances that governance knows but the orchestrator no longer has. An instance
+// must be missing in two consecutive checks, with no request in progress for it.
+func (d Reconciler) followInstances(ctx context.Context, before map[string]bool) map[string]bool {
+	busy := map[string]bool{}
+	for _, r := range d.o.Cluster.Recent() {
+		if r.Phase == state.Executing || r.Phase == state.Approved {
+			busy[r.Target.Name] = true
+		}
+	}
+	now := map[string]bool{}
+	for _, i := range d.o.Cluster.Instances() {
+		if !i.Exists || i.Agent != d.o.Cluster.ID() || d.o.Instances.Exists(i.Name) || d.o.Successors.Exists(i.Name) || busy[i.Name] {
+			continue
+		}
+		if !before[i.Name] {
+			now[i.Name] = true
+			continue
+		}
+		if err := d.o.Cluster.EndInstance(ctx, i.Name, "its lifetime was over or its data was lost"); err != nil {
+			d.o.Log.Warn("could not record the end of an instance; retrying", "instance", i.Name, "error", err)
+		}
+	}
+	return now
+}

@@ -1,0 +1,184 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/database"
+	"foreshadow/agent/governance/notice"
+	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/inputs"
+	"foreshadow/agent/orchestrator/kubernetes"
+	"foreshadow/agent/orchestrator/kubernetes/api"
+	"foreshadow/agent/orchestrator/local"
+	"foreshadow/agent/orchestrator/masking"
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/orchestrator/succession"
+	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/agent/postgres"
+	"foreshadow/forecast"
+)
+
+func (a *Agent) openInstances() (err error) {
+	s := a.settings
+	size, err := config.ParseSize(s.Instances.MaxSize)
+	if err != nil {
+		return err
+	}
+	cluster := sync.OnceValues(a.kubernetes)
+	in := inputs.New(inputs.Options{Settings: s, Databases: a.databases, Log: a.log})
+	a.instances, err = orchestrator.New(orchestrator.Options{
+		Dir: a.dir("instances"), BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, Source: in.Instance,
+		Schema: inputs.Schema{Mirror: a.mirror},
+		Masking: func(ctx context.Context, database string, o masking.Options) (masking.Plan, error) {
+			return a.masker.Plan(ctx, database, o)
+		},
+		Reserved: func() []string {
+			return append(append(a.databases.Names(), a.successors.Names()...), "postgres", "template0", "template1")
+		},
+		TTL: s.Instances.TTL, MaxSize: size, Nice: s.Instances.Nice, Log: a.log,
+		Backend: s.Instances.Backend, Kubernetes: cluster,
+	})
+	if err != nil {
+		return err
+	}
+	a.closers = append(a.closers, a.instances.Close)
+	if s.Instances.Backend == "kubernetes" {
+		if _, err := cluster(); err != nil {
+			return fmt.Errorf("instances.backend is kubernetes: %w", err)
+		}
+	}
+	o := rehearse.Options{Dir: a.dir("rehearsals"), Instances: a.instances, Source: in.Rehearsal,
+		Rebuild: a.instances.Rebuild, Log: a.log}
+	if command := s.Instances.RestoreCommand; command != "" {
+		o.Restore = func(ctx context.Context, instance string) (*local.Lease, error) {
+			return a.instances.Restore(ctx, instance, command)
+		}
+	}
+	a.rehearser, err = rehearse.New(o)
+	if err == nil {
+		a.closers = append(a.closers, a.rehearser.Close)
+	}
+	return err
+}
+
+// kubernetes returns the Kubernetes cluster for instances, located through the settings or the agent's pod.
+func (a *Agent) kubernetes() (*kubernetes.Cluster, error) {
+	s := a.settings.Instances
+	client, err := api.New(s.Kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	id, err := kubernetes.Identity(client, a.dir("instances"))
+	if err != nil {
+		return nil, err
+	}
+	bin := a.settings.Server.PGBin
+	if bin == "" {
+		if bin, err = postgres.FindBinDir(); err != nil {
+			return nil, err
+		}
+	}
+	major, err := postgres.Major(bin)
+	if err != nil {
+		return nil, err
+	}
+	operator := s.Operator
+	if operator == "none" {
+		operator = ""
+	}
+	return kubernetes.New(kubernetes.Options{Client: client, Agent: id, Major: major, Namespace: s.Namespace, Image: s.Image,
+		StorageClass: s.StorageClass, PriorityClass: s.PriorityClass, Operator: operator, Log: a.log}), nil
+}
+
+// successorsDir returns the directory of all successors, including one that has become the primary.
+func successorsDir(s *config.Settings) string {
+	return cmp.Or(s.Successor.Dir, filepath.Join(s.Server.DataDir, "successors"))
+}
+
+// RevivePrimary restarts a promoted successor after a host reboot or crash. Applications are waiting for it, so call it
+// before New and before anything else that can be slow or fail.
+func RevivePrimary(ctx context.Context, s *config.Settings, log *slog.Logger) {
+	if !database.DataDirUsed(s.Server.DataDir) {
+		return
+	}
+	locked, err := database.LockDataDir(s.Server.DataDir)
+	if err == nil {
+		err = errors.Join(successor.Revive(ctx, successor.Options{Dir: successorsDir(s), BinDir: s.Server.PGBin,
+			OSUser: s.Server.OSUser, Log: log}), locked.Close())
+	}
+	if err != nil {
+		log.Error("could not determine whether a promoted successor must be started", "error", err)
+	}
+}
+
+// openSuccessors creates the keeper and the switcher, and finishes or rolls back an interrupted switchover, which may
+// have left no primary. Their other dependencies are opened later.
+func (a *Agent) openSuccessors(ctx context.Context) error {
+	s := a.settings
+	dsn, err := database.SourceDSN(s.Source)
+	if err != nil {
+		return err
+	}
+	keep, err := config.ParseSize(s.Successor.WALKeep)
+	if err != nil {
+		return err
+	}
+	rate, err := config.ParseSize(s.Successor.Rate)
+	if err != nil {
+		return err
+	}
+	keeper := successor.Options{Dir: successorsDir(s), Listen: s.Successor.Listen,
+		BinDir: s.Server.PGBin, OSUser: s.Server.OSUser, DSN: dsn, WALKeep: keep, Rate: rate,
+		Predicted: func(ctx context.Context, at time.Time) ([]forecast.PredictedState, error) {
+			return a.databases.Predicted(ctx, at)
+		},
+		Rehearsed: a.rehearsedAt, RehearsedWithin: s.Successor.Rehearsed,
+		Track: func(kind, object string) (func(string, int64, int64, string), func(error)) {
+			return a.instances.Track(kind, object)
+		},
+		Tell: func(name, subject, text string) {
+			a.notices.Send(notice.Notice{Topic: "successor", Object: name, Subject: subject, Text: text,
+				Statement: "SELECT item, found, needed FROM foreshadow.successors WHERE NOT ok"})
+		}, Log: a.log}
+	switcher := switchover.Options{Dir: a.dir("switchover"), DSN: dsn, Slots: a.captureSlots,
+		Stop: s.Successor.Stop, Start: s.Successor.Start, Clients: s.Successor.Clients, Pooler: s.Successor.Pooler,
+		Patroni: s.Successor.Patroni, Limit: s.Successor.Limit, Log: a.log, PatroniTLS: switchover.TLSFiles{
+			CA: s.Successor.PatroniCAFile, Cert: s.Successor.PatroniCertFile, Key: s.Successor.PatroniKeyFile}}
+	if a.successors, err = succession.Open(ctx, succession.Options{Keeper: keeper, Switcher: switcher}); err == nil {
+		a.closers = append(a.closers, a.successors.Close)
+	}
+	return err
+}
+
+// rehearsedAt returns when a rehearsal last passed.
+func (a *Agent) rehearsedAt() (last time.Time) {
+	for _, p := range a.rehearser.Reports() {
+		if p.Verdict == rehearse.Pass && p.EndedAt.After(last) {
+			last = p.EndedAt
+		}
+	}
+	return last
+}
+
+// captureSlots lists the slots that a switchover must carry over to the new primary.
+func (a *Agent) captureSlots() (all []switchover.Slot) {
+	var names []string
+	if a.databases == nil { // recovery runs before the databases are open
+		names = database.KnownNames(a.settings)
+	} else {
+		names = a.databases.Captured()
+	}
+	for _, name := range names {
+		all = append(all, switchover.Slot{Database: name, Name: database.SlotName(a.settings, name)})
+	}
+	return all
+}

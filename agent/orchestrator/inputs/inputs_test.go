@@ -1,0 +1,250 @@
+package inputs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	gocmp "github.com/google/go-cmp/cmp"
+
+	"foreshadow/agent/config"
+	"foreshadow/agent/database"
+	"foreshadow/agent/frontend"
+	"foreshadow/agent/mirror"
+	"foreshadow/agent/orchestrator"
+	"foreshadow/agent/orchestrator/rehearse"
+	"foreshadow/agent/postgres/pgtest"
+	"foreshadow/agent/shadow"
+	"foreshadow/agent/shadow/change"
+	"foreshadow/forecast"
+	"foreshadow/sql/ast"
+	"foreshadow/sql/engine"
+	"foreshadow/sql/history"
+	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/types"
+)
+
+// TestBehind holds that the change log tells what a restored state lacks, and the rows of that time.
+func TestBehind(t *testing.T) {
+	t.Parallel()
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	items := &change.Relation{OID: 10, Schema: "public", Name: "items", Identity: change.IdentityDefault,
+		Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}}}
+	begun := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	l, err := db.Load(t.Context(), items, 10, begun, nil)
+	if err == nil {
+		err = l.Commit()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n, id := range []string{"1", "2", "3", "4"} {
+		lsn := history.LSN(20 + 10*n)
+		row := []change.Value{{Text: []byte(id), State: change.Set}}
+		tx := change.Tx{XID: uint32(n), CommitLSN: lsn, EndLSN: lsn + 1, CommitTime: begun.Add(time.Duration(n) * time.Minute), Last: true,
+			Changes: []change.Change{{Op: change.Insert, Relation: items, After: row}}}
+		if err := db.Append(t.Context(), []change.Tx{tx}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b, err := shadowHistory{db}.Behind(t.Context(), 30, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if b.Count != 2 || b.LastLSN != 50 || b.Last.Sub(b.Restored) != 2*time.Minute || len(b.Transactions) != 1 {
+		t.Errorf("%+v", b)
+	}
+	if x := b.Transactions[0]; x.LSN != 40 || x.XID != 2 || !x.At.Equal(begun.Add(2*time.Minute)) || x.Changes != "1 insert public.items" {
+		t.Errorf("%+v", x)
+	}
+	if b, err = (shadowHistory{db}).Behind(t.Context(), 50, 1); err != nil || b.Count != 0 {
+		t.Errorf("nothing is missing: %+v %v", b, err)
+	}
+	if n, err := (shadowHistory{db}).Counts(t.Context(), 30); err != nil || n[10] != 2 {
+		t.Errorf("%v rows: %v", n, err)
+	}
+}
+
+// TestInstanceOfQuietPrimary holds that an instance can be built as of a time at which nothing but the first copy was
+// known, and not as of one before it.
+func TestInstanceOfQuietPrimary(t *testing.T) {
+	t.Parallel()
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	items := &change.Relation{OID: 10, Schema: "public", Name: "items", Identity: change.IdentityDefault,
+		Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}}}
+	copied := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	l, err := db.Load(t.Context(), items, 10, copied, nil)
+	if err == nil {
+		err = l.Commit()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	store := seedStore{db, nil}
+	if lsn, err := store.LSNAt(t.Context(), copied.Add(time.Minute)); lsn != 10 || err != nil {
+		t.Errorf("after the copy: position %s, %v", lsn, err)
+	}
+	if lsn, err := store.LSNAt(t.Context(), copied.Add(-time.Minute)); sqlerr.Code(err) != sqlerr.SnapshotTooOld {
+		t.Errorf("before the copy: position %s, %v", lsn, err)
+	}
+}
+
+// TestStatistics holds that the planner's statistics are known while the primary is away, and that no file has the values
+// of rows that they contain.
+func TestStatistics(t *testing.T) {
+	t.Parallel()
+	pg, dir := pgtest.Start(t), pgtest.Dir(t)
+	pg.CreateDatabase(t, "shop")
+	pg.Exec(t, "shop", "CREATE TABLE people AS SELECT 'quillfeather' || i % 3 AS name FROM generate_series(1, 99) i; ANALYZE people")
+	if err := os.WriteFile(filepath.Join(dir, "statistics.json"), []byte("quillfeather"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s, err := config.Default()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Source.DSN, s.Server.DataDir = pg.DSN("postgres", "shop"), dir
+	log := slog.New(slog.NewTextHandler(t.Output(), nil))
+	set := database.New(database.Options{Settings: s, Mirror: &mirror.Mirror{}, Log: log})
+	defer set.Close()
+	if err := set.OpenKnown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	f := New(Options{Settings: s, Databases: set, Log: log})
+	read, err := f.statistics(t.Context(), "shop")
+	if err != nil || len(read.Tables) != 1 || len(read.Tables[0].Columns[0].Common) != 3 {
+		t.Fatalf("%+v: %v", read, err)
+	}
+	if found, err := exec.CommandContext(t.Context(), "grep", "-rl", "quillfeather", dir).Output(); len(found) > 0 {
+		t.Errorf("values are in %s%v", found, err)
+	}
+	if err := pg.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	if last, err := f.statistics(t.Context(), "shop"); err != nil || !gocmp.Equal(last, read) {
+		t.Errorf("while the primary is away: %s%v", gocmp.Diff(read, last), err)
+	}
+}
+
+// dumped is the schema of a primary in files: roles, what comes before the rows, and what comes after them.
+type dumped [3]string
+
+func dump(t *testing.T, s *pgtest.Server, database string) (d dumped) {
+	t.Helper()
+	for i, args := range [][]string{{"pg_dumpall", "--roles-only", "--no-role-passwords"},
+		{"pg_dump", "--section=pre-data", database}, {"pg_dump", "--section=post-data", database}} {
+		out, err := s.Command(t.Context(), args[0], args[1:]...).Output()
+		d[i] = filepath.Join(t.TempDir(), "dump.sql")
+		if err = errors.Join(err, os.WriteFile(d[i], out, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return d
+}
+
+func (d dumped) SchemaDump(context.Context, string) (roles, pre, post string, err error) {
+	return d[0], d[1], d[2], nil
+}
+
+// noForecast is a predictor that has not run yet.
+type noForecast struct{}
+
+func (noForecast) PredictedState(context.Context, time.Time) (s forecast.PredictedState, err error) {
+	return s, errors.New("no forecast is available yet")
+}
+
+// TestRestoreFromHistory holds that a drill brings a database back from the agent's own history, judges it, and leaves
+// nothing behind, also when it is cancelled.
+func TestRestoreFromHistory(t *testing.T) {
+	t.Parallel()
+	primary := pgtest.Start(t)
+	primary.CreateDatabase(t, "shop")
+	primary.Exec(t, "shop", "CREATE TABLE items (id int PRIMARY KEY)")
+	db, err := shadow.Open(t.Context(), shadow.Options{Dir: t.TempDir(), MemoryLimit: "1GB", Threads: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	items := &change.Relation{OID: 10, Schema: "public", Name: "items", Identity: change.IdentityDefault,
+		Columns: []change.Column{{Name: "id", TypeOID: types.Int4, TypMod: -1, Key: true, AttNum: 1}}}
+	l, err := db.Load(t.Context(), items, 10, time.Now(), nil)
+	if err == nil {
+		err = l.Commit()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := range 3 {
+		row := []change.Value{{Text: []byte(fmt.Sprint(n)), State: change.Set}}
+		lsn := history.LSN(20 + 10*n)
+		tx := change.Tx{XID: uint32(n), CommitLSN: lsn, EndLSN: lsn + 1, CommitTime: time.Now(), Last: true,
+			Changes: []change.Change{{Op: change.Insert, Relation: items, After: row}}}
+		if err := db.Append(t.Context(), []change.Tx{tx}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o, err := orchestrator.New(orchestrator.Options{Dir: filepath.Join(pgtest.Dir(t), "instances"),
+		Schema: dump(t, primary, "shop"), Source: func(string) (orchestrator.Source, error) {
+			return orchestrator.Source{Predictor: noForecast{}, Store: seedStore{db, nil}}, nil
+		}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	plan, err := o.Plan(t.Context(), orchestrator.Request{Name: "original", Source: "shop"})
+	if err == nil {
+		err = o.Create(t.Context(), plan, "hash", 1)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	runner, err := rehearse.New(rehearse.Options{Dir: t.TempDir(), Instances: o, Rebuild: o.Rebuild,
+		Source: func(string) (rehearse.Source, error) { return rehearse.Source{Past: shadowHistory{db}}, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	drill := ast.RunDrill{Name: "original", Params: ast.Params{{Name: "kind", Value: "restore"},
+		{Name: "source", Value: "shadow"}, {Name: "goal", Value: "1 hour"}}}
+	rows, verdict, err := frontend.NewRehearser(runner, frontend.Instances{}).
+		Rehearse(t.Context(), engine.Login{Account: "data_owner"}, drill, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := verdict
+	for _, row := range rows {
+		all += "\n" + fmt.Sprint(row...)
+	}
+	t.Log(all)
+	for _, want := range []string{": pass: writes again after", "server", "restore", "first write", "recovery time",
+		"no transaction is missing", "1 tables have as many rows as the primary had at that time"} {
+		if !strings.Contains(all, want) {
+			t.Errorf("the report does not have %q", want)
+		}
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	if _, _, err := o.Rebuild(ctx, "original", func(phase string) {
+		if phase != "plan" {
+			cancel()
+		}
+	}); err == nil {
+		t.Error("a restore went on after it was cancelled")
+	}
+	if left := o.List(); len(left) != 1 {
+		t.Errorf("left behind: %+v", left)
+	}
+}

@@ -1,0 +1,105 @@
+// Package succession joins the keeper of successors with the switchover, so that an interrupted switchover is resolved
+// before successors are maintained. The agent runs it, and governance calls it for approved requests.
+package succession
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"foreshadow/agent/orchestrator/successor"
+	"foreshadow/agent/orchestrator/successor/switchover"
+	"foreshadow/cluster/pace"
+)
+
+// Options configures a Service. Open fills in the callbacks through which the switcher reaches the successors.
+type Options struct {
+	Keeper   successor.Options
+	Switcher switchover.Options
+}
+
+// Service manages standbys of the primary and switchovers to them.
+type Service struct {
+	*successor.Keeper
+	Switcher *switchover.Switcher
+	log      *slog.Logger
+}
+
+// Open opens the successors, and completes or rolls back an interrupted switchover.
+func Open(ctx context.Context, o Options) (*Service, error) {
+	keeper, err := successor.New(o.Keeper)
+	if err != nil {
+		return nil, err
+	}
+	s := &Service{Keeper: keeper, log: o.Switcher.Log}
+	o.Switcher.Standby, o.Switcher.Ready = s.standby, s.items
+	o.Switcher.Follow = func(f switchover.Follower) error { return s.Adopt(successor.Follower(f)) }
+	if s.Switcher, err = switchover.New(o.Switcher); err != nil {
+		return nil, errors.Join(err, keeper.Close())
+	}
+	s.recovered(ctx)
+	return s, nil
+}
+
+// retryInterval is the pause between attempts to recover from an interrupted switchover.
+const retryInterval = 5 * time.Second
+
+func (s *Service) standby(name string) (switchover.Standby, error) {
+	server, err := s.Server(name)
+	if err != nil { // a nil *Server must not become a non-nil interface
+		return nil, err
+	}
+	return server, nil
+}
+
+// items returns a successor's readiness checks.
+func (s *Service) items(name string) (out []switchover.Item) {
+	for _, i := range s.List() {
+		if i.Name == name {
+			out = append(out, switchover.Item{Name: i.Item, OK: i.OK, Found: i.Found, Needed: i.Needed})
+		}
+	}
+	return out
+}
+
+// StandbyName returns the name that the current primary will have as a standby after the switchover.
+func (s *Service) StandbyName(name string) string {
+	for _, i := range s.List() {
+		if i.State == successor.Primary { // a promoted successor keeps its name
+			return i.Name
+		}
+	}
+	return name + "_previous"
+}
+
+// Run maintains the successors, once any interrupted switchover is resolved.
+func (s *Service) Run(ctx context.Context) error {
+	for !s.recovered(ctx) {
+		if !pace.Sleep(ctx, retryInterval) {
+			return nil
+		}
+	}
+	return s.Keeper.Run(ctx)
+}
+
+// recovered finishes or rolls back an interrupted switchover, and reports whether that succeeded.
+func (s *Service) recovered(ctx context.Context) bool {
+	err := s.Switcher.Recover(ctx)
+	if err != nil {
+		s.log.Error("could not yet finish or roll back an interrupted switchover", "error", err)
+	}
+	return err == nil
+}
+
+func (s *Service) AnyReady() bool {
+	return slices.ContainsFunc(s.List(), func(i successor.Status) bool { return i.State == successor.Ready })
+}
+
+func (s *Service) Names() (names []string) {
+	for _, i := range s.List() {
+		names = append(names, i.Name)
+	}
+	return names
+}
