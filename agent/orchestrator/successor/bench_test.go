@@ -24,7 +24,7 @@ func BenchmarkPrimaryCost(b *testing.B) {
 		s.o.Rate = 24 << 20
 		s.o.CheckEvery = 0
 		k, _ := s.open(b)
-		k.dumpCache = time.Minute
+		k.config.dumpCache = time.Minute
 		c := s.plan(b, k)
 		bench(b, s, "-n", "-c", "4", "-j", "2", "-T", "5") // warms the primary
 		var building, streaming []float64
@@ -82,8 +82,8 @@ func BenchmarkWarmCache(b *testing.B) {
 		if err := s.create(b, k, s.plan(b, k)); err != nil {
 			b.Fatal(err)
 		}
-		next := k.successors["next"]
-		hot, err := k.hot(b.Context(), next.record.Config)
+		next := k.registry.successors["next"]
+		hot, err := k.source.hot(b.Context(), next.record.Config)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -92,15 +92,15 @@ func BenchmarkWarmCache(b *testing.B) {
 				b.Fatal(err)
 			}
 			_ = os.RemoveAll(next.control.Dir() + "/log")
-			if err := k.startWarm(b.Context(), next, load); err != nil {
+			if err := next.startWarm(b.Context(), load); err != nil {
 				b.Fatal(err)
 			}
 			for !strings.Contains(next.control.LogTail(20), "successfully prewarmed") {
 				pace.Sleep(b.Context(), 50*time.Millisecond)
 			}
 			before := s.pages(b, k) // with those that were loaded
-			cmd := next.control.Command(b.Context(), "pgbench", "-n", "-S", "-c", "4", "-t", "1000", "-h", k.socketDir("next"), "-p",
-				strconv.Itoa(k.port), "-U", "postgres", "shop")
+			cmd := next.control.Command(b.Context(), "pgbench", "-n", "-S", "-c", "4", "-t", "1000", "-h", next.socketDir(), "-p",
+				strconv.Itoa(k.config.port), "-U", "postgres", "shop")
 			if out, err := cmd.CombinedOutput(); err != nil {
 				b.Fatalf("pgbench: %v\n%s", err, out)
 			}

@@ -38,7 +38,7 @@ func (l *checklist) add(item string, ok bool, found, needed string) {
 // checklist. conn is a connection to the primary, or nil if the primary is unreachable.
 func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error {
 	l := &checklist{at: k.opts.Now().UTC()}
-	v, err := k.replicationState(ctx, conn, s.record.Config.Burden.Slot)
+	v, err := readReplicationState(ctx, conn, s.record.Config.Burden.Slot)
 	if err == nil {
 		why := ""
 		if !v.slot {
@@ -78,7 +78,7 @@ type replicationState struct {
 	state    string      // state of the replication connection
 }
 
-func (k *Keeper) replicationState(ctx context.Context, conn *pgx.Conn, slot string) (v replicationState, err error) {
+func readReplicationState(ctx context.Context, conn *pgx.Conn, slot string) (v replicationState, err error) {
 	if conn == nil {
 		return v, errors.New("the primary cannot be reached")
 	}
@@ -109,7 +109,7 @@ func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v re
 		return err
 	}
 	defer own.Close(context.WithoutCancel(ctx))
-	restart, err := k.checkReplication(ctx, conn, own, s.record.Config.Burden.WALKeep, v, l)
+	restart, err := checkReplication(ctx, conn, own, s.record.Config.Burden.WALKeep, v, l)
 	if err == nil {
 		err = compareSettings(ctx, conn, own, s, l)
 	}
@@ -122,7 +122,7 @@ func (k *Keeper) inspect(ctx context.Context, conn *pgx.Conn, s *successor, v re
 	cold := k.readiness(s, l)
 	if managed && (restart || cold && time.Since(s.warmed) > rewarmInterval) {
 		k.opts.Log.Info("restarting a successor", "successor", s.record.Config.Name, "new_settings", restart, "cold_cache", cold)
-		return k.startWarm(ctx, s, s.comparison.hot)
+		return s.startWarm(ctx, s.comparison.hot)
 	}
 	return nil
 }
@@ -140,13 +140,11 @@ func (k *Keeper) publish(s *successor, l *checklist) error {
 			lacks = append(lacks, fmt.Sprintf("%s: %s, but needed is %s.", i.Item, i.Found, i.Needed))
 		}
 	}
-	k.mu.Lock()
-	before, name := s.record.State, s.record.Config.Name
-	s.items = l.items
-	k.mu.Unlock()
+	var before, name string
+	k.registry.locked(func() { before, name, s.items = s.record.State, s.record.Config.Name, l.items })
 	if before != state {
 		s.changed = l.at
-		if err := k.update(s, func(r *record) { r.State = state }); err != nil {
+		if err := k.registry.update(s, func(r *record) { r.State = state }); err != nil {
 			return err
 		}
 	}
@@ -166,7 +164,7 @@ func (k *Keeper) publish(s *successor, l *checklist) error {
 func (k *Keeper) maintain(ctx context.Context, conn *pgx.Conn, s *successor) (err error) {
 	if k.opts.Now().Sub(s.configured) >= configureEvery {
 		var changed bool
-		if changed, err = k.configure(ctx, conn, s); err == nil {
+		if changed, err = k.config.configure(ctx, conn, s); err == nil {
 			s.configured = k.opts.Now()
 		}
 		if changed {
@@ -174,7 +172,7 @@ func (k *Keeper) maintain(ctx context.Context, conn *pgx.Conn, s *successor) (er
 		}
 	}
 	if !s.control.Running() {
-		err = errors.Join(err, k.start(ctx, s))
+		err = errors.Join(err, s.start(ctx))
 	}
 	return err
 }
@@ -182,12 +180,12 @@ func (k *Keeper) maintain(ctx context.Context, conn *pgx.Conn, s *successor) (er
 // keepFollowing gives a former primary the agent's current password for replication.
 func (k *Keeper) keepFollowing(ctx context.Context, s *successor) error {
 	if file := s.record.Follower.Pass; file != "" {
-		if _, err := writeIfChanged(s.control, file, k.password()); err != nil {
+		if _, err := writeIfChanged(s.control, file, k.source.password()); err != nil {
 			return err
 		}
 	}
-	if k.owns(s) && s.crashed() { // a former successor, which no service manager starts
-		return k.start(ctx, s)
+	if s.owned() && s.crashed() { // a former successor, which no service manager starts
+		return s.start(ctx)
 	}
 	return nil
 }
@@ -195,7 +193,7 @@ func (k *Keeper) keepFollowing(ctx context.Context, s *successor) error {
 // checkReplication checks replication on both servers, because either one alone can look healthy while the connection
 // is broken. It reports whether the successor needs a restart. While replay is paused, the successor may accumulate up
 // to keep bytes of WAL.
-func (k *Keeper) checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v replicationState, l *checklist) (restart bool, err error) {
+func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v replicationState, l *checklist) (restart bool, err error) {
 	var standby, paused bool
 	var line int
 	var received string
@@ -207,7 +205,7 @@ func (k *Keeper) checkReplication(ctx context.Context, conn, own *pgx.Conn, keep
 		fmt.Sprintf("primary: %s, successor: %s", v.state, received), "streaming on both")
 	at, err := replayed(ctx, own)
 	if err == nil && at > v.end { // the primary has advanced since, or the servers have diverged
-		v, err = k.replicationState(ctx, conn, "")
+		v, err = readReplicationState(ctx, conn, "")
 	}
 	if err != nil {
 		return false, err

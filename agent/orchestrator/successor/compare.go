@@ -25,7 +25,7 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 	if now := k.opts.Now(); now.Sub(s.comparison.at) >= compareEvery {
 		t := comparison{at: now}
 		var missing, versions []string
-		err := k.eachDatabase(ctx, func(name string, conn *pgx.Conn) error {
+		err := k.source.eachDatabase(ctx, func(name string, conn *pgx.Conn) error {
 			if err := conn.QueryRow(ctx, "SELECT $1::int8 + pg_database_size(current_database())", t.size).Scan(&t.size); err != nil {
 				return err
 			}
@@ -33,26 +33,29 @@ func (k *Keeper) compare(ctx context.Context, s *successor, l *checklist) error 
 			if err != nil {
 				return err
 			}
-			return k.inDatabase(ctx, k.dsn(s.record, name), name, func(_ string, own *pgx.Conn) error {
-				ours, err := readVersions(ctx, own, usedSQL)
-				for _, n := range theirs.sorted() {
-					if ours[n] == theirs[n] {
-						continue
-					}
-					text := fmt.Sprintf("%s in %s: %s instead of %s", n.name, name, cmp.Or(ours[n], "none"), cmp.Or(theirs[n], "none"))
-					if n.kind == "extension" {
-						missing = append(missing, text)
-					} else {
-						versions = append(versions, text)
-					}
-				}
+			own, err := session(ctx, k.dsn(s, name))
+			if err != nil {
 				return err
-			})
+			}
+			defer own.Close(context.WithoutCancel(ctx))
+			ours, err := readVersions(ctx, own, usedSQL)
+			for _, n := range theirs.sorted() {
+				if ours[n] == theirs[n] {
+					continue
+				}
+				text := fmt.Sprintf("%s in %s: %s instead of %s", n.name, name, cmp.Or(ours[n], "none"), cmp.Or(theirs[n], "none"))
+				if n.kind == "extension" {
+					missing = append(missing, text)
+				} else {
+					versions = append(versions, text)
+				}
+			}
+			return err
 		})
 		if err != nil {
 			return err
 		}
-		if t.hot, err = k.hot(ctx, s.record.Config); err != nil {
+		if t.hot, err = k.source.hot(ctx, s.record.Config); err != nil {
 			k.opts.Log.Warn("could not read the primary's hot pages", "successor", s.record.Config.Name, "error", err)
 			t.hot = s.comparison.hot
 		}

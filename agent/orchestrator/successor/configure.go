@@ -5,40 +5,52 @@ import (
 	"context"
 	"maps"
 	"slices"
-
-	"foreshadow/agent/postgres"
+	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres"
 )
 
 const settingsHeader = "# As on the primary when this was written. Foreshadow keeps it so until this server takes over.\n"
 
+// configurer writes the configuration files of successors.
+type configurer struct {
+	source                source
+	host                  string // of Options.Listen
+	port                  int
+	agentUser, serverUser string        // OS users; serverUser is Options.OSUser
+	dumpCache             time.Duration // pg_prewarm.autoprewarm_interval
+	known                 sync.Map      // settings that this host's PostgreSQL recognizes
+}
+
 // configure copies the primary's current settings, authentication files and certificates to a successor, and reports
 // whether anything changed. Some settings take effect only after a restart.
-func (k *Keeper) configure(ctx context.Context, conn *pgx.Conn, s *successor) (changed bool, err error) {
+func (cf *configurer) configure(ctx context.Context, conn *pgx.Conn, s *successor) (changed bool, err error) {
 	c := s.record.Config
-	p, err := k.readPrimary(ctx, conn, c.Burden.Slot)
+	p, err := cf.source.readPrimary(ctx, conn, c.Burden.Slot)
 	if err != nil {
 		return false, err
 	}
 	if err := p.refuseTablespaces(); err != nil {
 		return false, err
 	}
-	primary, err := k.readSettings(ctx)
+	primary, err := cf.source.readSettings(ctx)
 	if err != nil {
 		return false, err
 	}
-	settings := k.settings(c, primary)
-	unknown, err := k.unknownSettings(ctx, s.control, settings)
+	settings := cf.settings(s, primary)
+	unknown, err := cf.unknownSettings(ctx, s.control, settings)
 	if err != nil {
 		return false, err
 	}
 	maps.DeleteFunc(settings, func(name, _ string) bool { return slices.Contains(unknown, name) })
-	files, err := k.tlsFiles(ctx, conn, p, s.control, settings)
+	files, err := cf.source.tlsFiles(ctx, conn, p, s.control, settings)
 	if err != nil {
 		return false, err
 	}
-	logins, err := k.authFiles(ctx, conn, p, s.control)
+	logins, err := cf.authFiles(ctx, conn, p, s.control)
 	if err != nil {
 		return false, err
 	}
@@ -48,7 +60,7 @@ func (k *Keeper) configure(ctx context.Context, conn *pgx.Conn, s *successor) (c
 	}
 	maps.Copy(files, logins)
 	files["postgresql.conf"] = []byte(settingsHeader + text)
-	files[k.passwordFile(c.Name)] = k.password()
+	files[s.passwordFile()] = cf.source.password()
 	for name, content := range files {
 		other, err := writeIfChanged(s.control, name, content)
 		if changed = changed || other; err != nil {

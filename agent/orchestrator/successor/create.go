@@ -25,62 +25,18 @@ func (k *Keeper) Create(ctx context.Context, c Config, hash string, request int6
 	}
 	building, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s, mine, err := k.claim(c, hash, request, cancel)
+	s, mine, err := k.registry.claim(c, hash, request, cancel)
 	if err != nil {
 		return err
 	}
 	if !mine {
-		return k.await(ctx, s)
+		return k.registry.await(ctx, s)
 	}
 	return k.construct(building, s)
 }
 
 // errStopping cancels builds at shutdown. They restart with the agent.
 var errStopping = sqlerr.New(sqlerr.AdminShutdown, "agent is shutting down")
-
-// claim reserves the name. mine is false if a successor with this hash is already building or built.
-func (k *Keeper) claim(c Config, hash string, request int64, cancel context.CancelCauseFunc) (
-	s *successor, mine bool, err error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.stopping() {
-		return nil, false, errStopping
-	}
-	s, there := k.successors[c.Name]
-	switch {
-	case there && s.record.Hash != hash:
-		return nil, false, exists(c.Name)
-	case there && (s.cancel != nil || s.record.State != Building):
-		return s, false, nil
-	case !there:
-		s, err = k.newSuccessor(record{State: Building, Config: c, Hash: hash, RequestID: request,
-			CreatedAt: k.opts.Now().UTC().Truncate(time.Second)})
-		if err != nil {
-			return nil, false, err
-		}
-		k.successors[c.Name] = s
-	}
-	s.cancel, s.done = cancel, make(chan struct{})
-	return s, true, nil
-}
-
-// await waits for the running build and returns its result. It returns nil for a successor built by an earlier process.
-func (k *Keeper) await(ctx context.Context, s *successor) error {
-	k.mu.Lock()
-	done := s.done
-	k.mu.Unlock()
-	if done == nil {
-		return nil
-	}
-	select {
-	case <-done:
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		return s.err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
 
 // construct runs a claimed build and cleans up after a failure. A failed rebuild of an existing successor is retried
 // later.
@@ -91,7 +47,7 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 	step, end := k.opts.Track("build", name)
 	err := k.build(ctx, s, func(phase string, done, total int64, unit string) {
 		step(phase, done, total, unit)
-		k.show(s, phase, done, total)
+		k.registry.show(s, phase, done, total)
 	})
 	if err != nil {
 		err = fmt.Errorf("build successor %q: %w", name, err)
@@ -110,21 +66,11 @@ func (k *Keeper) construct(ctx context.Context, s *successor) error {
 		s.failures = 0
 	}
 	end(err)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s.err, s.cancel, s.items = err, nil, nil
-	close(s.done)
+	k.registry.locked(func() {
+		s.err, s.cancel, s.items = err, nil, nil
+		close(s.done)
+	})
 	return err
-}
-
-func (k *Keeper) show(s *successor, phase string, done, total int64) {
-	found := phase
-	if total > 0 {
-		found += fmt.Sprintf(", %d %%", 100*done/total)
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s.items = []Status{{Item: "build", Found: found, Needed: "a complete copy", CheckedAt: k.opts.Now().UTC()}}
 }
 
 // A failed rebuild is retried with exponential backoff, because each attempt copies all data from the primary.
@@ -136,10 +82,10 @@ const (
 func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int64, int64, string)) error {
 	c := s.record.Config
 	s.comparison, s.configured = comparison{}, time.Time{} // discard the state of the previous build
-	if err := s.control.MakeDir(k.dir(c.Name)); err != nil {
+	if err := s.control.MakeDir(s.dir); err != nil {
 		return err
 	}
-	if err := k.update(s, func(r *record) { r.State = Building }); err != nil { // record the build before creating anything
+	if err := k.registry.update(s, func(r *record) { r.State = Building }); err != nil { // record the build before creating anything
 		return err
 	}
 	if err := k.clear(ctx, s); err != nil {
@@ -152,15 +98,15 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	if err != nil {
 		return err
 	}
-	conn, err := session(ctx, k.opts.DSN)
+	conn, err := k.source.connect(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to the primary: %w", err)
+		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	if id, err := k.identify(ctx); err != nil || id != c.Of.SystemID {
+	if id, err := k.source.identify(ctx); err != nil || id != c.Of.SystemID {
 		return cmp.Or(err, error(sqlerr.New(sqlerr.ObjectNotInState, "the primary is not the one in the plan")))
 	}
-	if p, err := k.readPrimary(ctx, conn, c.Burden.Slot); err != nil || p.tablespaces != "" {
+	if p, err := k.source.readPrimary(ctx, conn, c.Burden.Slot); err != nil || p.tablespaces != "" {
 		return cmp.Or(err, p.refuseTablespaces())
 	}
 	if err := k.makeSlot(ctx, conn, s); err != nil {
@@ -170,15 +116,15 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 		if err := k.copy(ctx, s); err != nil {
 			return err
 		}
-		if _, err := k.configure(ctx, conn, s); err != nil {
+		if _, err := k.config.configure(ctx, conn, s); err != nil {
 			return err
 		}
-		hot, err := k.hot(ctx, c)
+		hot, err := k.source.hot(ctx, c)
 		if err != nil { // the cache is warmed after the next comparison
 			k.opts.Log.Warn("a successor starts with an empty cache", "successor", c.Name, "error", err)
 		}
 		step("start", 0, 0, "")
-		if err := k.startWarm(ctx, s, hot); err != nil {
+		if err := s.startWarm(ctx, hot); err != nil {
 			return err
 		}
 		return k.catchUp(ctx, conn, s, step)
@@ -188,12 +134,12 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 // makeSlot creates a successor's slot. An existing slot belongs to another agent, because this agent's slot was dropped
 // earlier.
 func (k *Keeper) makeSlot(ctx context.Context, conn *pgx.Conn, s *successor) error {
-	if err := k.update(s, func(r *record) { r.Slot = true }); err != nil {
+	if err := k.registry.update(s, func(r *record) { r.Slot = true }); err != nil {
 		return err
 	}
 	_, err := conn.Exec(ctx, "SELECT pg_create_physical_replication_slot($1, true)", s.record.Config.Burden.Slot)
 	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.DuplicateObject {
-		return errors.Join(fmt.Errorf("create slot: %w", err), k.update(s, func(r *record) { r.Slot = false }))
+		return errors.Join(fmt.Errorf("create slot: %w", err), k.registry.update(s, func(r *record) { r.Slot = false }))
 	}
 	if err != nil {
 		return fmt.Errorf("create slot: %w", err)
@@ -204,15 +150,15 @@ func (k *Keeper) makeSlot(ctx context.Context, conn *pgx.Conn, s *successor) err
 // copy runs pg_basebackup. WAL is streamed during the backup, so that the primary need not retain it.
 func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	c := s.record.Config
-	if err := s.control.WriteFile(k.passwordFile(c.Name), k.password()); err != nil {
+	if err := s.control.WriteFile(s.passwordFile(), k.source.password()); err != nil {
 		return err
 	}
-	args := []string{"--pgdata=" + s.control.Dir(), "--dbname=" + k.primaryConnInfo(c), "--no-password", "--format=plain",
+	args := []string{"--pgdata=" + s.control.Dir(), "--dbname=" + k.source.primaryConnInfo(s), "--no-password", "--format=plain",
 		"--wal-method=stream", "--slot=" + c.Burden.Slot, "--no-manifest", "--checkpoint=spread"}
 	if rate := c.Burden.Rate >> 10; rate > 0 && rate <= 1<<20 { // pg_basebackup accepts no higher limit
 		args = append(args, fmt.Sprintf("--max-rate=%d", max(rate, 32)))
 	}
-	if err := s.control.Run(ctx, k.dir(c.Name), "pg_basebackup", nil, args...); err != nil {
+	if err := s.control.Run(ctx, s.dir, "pg_basebackup", nil, args...); err != nil {
 		return err
 	}
 	if err := os.RemoveAll(s.control.Dir() + "/log"); err != nil { // the primary's server logs
@@ -235,9 +181,9 @@ const standbySignal = "standby.signal"
 // is nearly full.
 func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int64, int64, string),
 	work func(context.Context) error) error {
-	conn, err := session(ctx, k.opts.DSN)
+	conn, err := k.source.connect(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to the primary: %w", err)
+		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	working, cancel := context.WithCancelCause(ctx)
@@ -284,7 +230,7 @@ func cancelCause(err error, ctx context.Context) error {
 
 // catchUp waits until the standby has replayed the primary's WAL up to the position at the time of the call.
 func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step func(string, int64, int64, string)) error {
-	goal, err := k.replicationState(ctx, conn, s.record.Config.Burden.Slot)
+	goal, err := readReplicationState(ctx, conn, s.record.Config.Burden.Slot)
 	if err != nil {
 		return err
 	}
@@ -300,7 +246,7 @@ func (k *Keeper) catchUp(ctx context.Context, conn *pgx.Conn, s *successor, step
 				return err
 			}
 			if at >= goal.end {
-				return k.update(s, func(r *record) { r.State, r.Built, r.Whole = Streaming, true, true })
+				return k.registry.update(s, func(r *record) { r.State, r.Built, r.Whole = Streaming, true, true })
 			}
 			first = cmp.Or(first, at)
 			step("catch up", int64(at-first), int64(goal.end-first), "bytes")

@@ -13,10 +13,10 @@ import (
 
 // eachDatabase visits the primary's databases that the agent may connect to. It skips templates, because a connection
 // to one blocks CREATE DATABASE. It also skips databases that reject the connection or were just dropped.
-func (k *Keeper) eachDatabase(ctx context.Context, visit func(name string, conn *pgx.Conn) error) error {
-	conn, err := session(ctx, k.opts.DSN)
+func (src source) eachDatabase(ctx context.Context, visit func(name string, conn *pgx.Conn) error) error {
+	conn, err := src.connect(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to the primary: %w", err)
+		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	rows, err := conn.Query(ctx, "SELECT datname::text FROM pg_database WHERE datallowconn AND NOT datistemplate "+
@@ -29,9 +29,9 @@ func (k *Keeper) eachDatabase(ctx context.Context, visit func(name string, conn 
 		return err
 	}
 	for _, name := range names {
-		conn, err := session(ctx, conninfo.With(k.opts.DSN, "dbname", name))
+		conn, err := session(ctx, conninfo.With(src.dsn, "dbname", name))
 		if refusal := (*pgconn.PgError)(nil); errors.As(err, &refusal) {
-			k.opts.Log.Warn("could not connect to a database; it is not compared with the successor", "database", name,
+			src.log.Warn("could not connect to a database; it is not compared with the successor", "database", name,
 				"error", refusal.Message)
 			continue
 		}
@@ -44,13 +44,4 @@ func (k *Keeper) eachDatabase(ctx context.Context, visit func(name string, conn 
 		}
 	}
 	return nil
-}
-
-func (k *Keeper) inDatabase(ctx context.Context, dsn, name string, visit func(name string, conn *pgx.Conn) error) error {
-	conn, err := session(ctx, dsn)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	return visit(name, conn)
 }

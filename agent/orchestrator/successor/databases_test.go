@@ -21,7 +21,7 @@ func TestPassesOverDatabases(t *testing.T) {
 	s.pg.Exec(t, "postgres", "ALTER DATABASE \"full\" CONNECTION LIMIT 0")
 	k, _ := s.open(t)
 	var visited []string
-	if err := k.eachDatabase(t.Context(), func(name string, _ *pgx.Conn) error {
+	if err := k.source.eachDatabase(t.Context(), func(name string, _ *pgx.Conn) error {
 		visited = append(visited, name)
 		return nil
 	}); err != nil || !slices.Equal(visited, []string{"last", "postgres", "shop"}) {
@@ -36,7 +36,7 @@ func TestPausesGrow(t *testing.T) {
 	begun := time.Now()
 	s.o.Now = func() time.Time { return begun }
 	k, _ := s.open(t)
-	next, err := k.newSuccessor(record{State: Building, Built: true, Config: Config{Name: "next"}}) // of no primary
+	next, err := k.registry.newSuccessor(record{State: Building, Built: true, Config: Config{Name: "next"}}) // of no primary
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestPassesOverLocks(t *testing.T) {
 	within, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for { // statistics arrive a moment later
-		hot, err := k.hot(within, c)
+		hot, err := k.source.hot(within, c)
 		if err != nil {
 			t.Fatal(err)
 		}

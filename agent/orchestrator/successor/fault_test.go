@@ -39,7 +39,7 @@ func TestBoundsLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	until(t, k, "readiness", ready)
-	pid := k.successors["next"].control.PID()
+	pid := k.registry.successors["next"].control.PID()
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid))
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestBoundsLog(t *testing.T) {
 	until(t, k, "a new one that streams", func(l []Status) bool {
 		return slices.ContainsFunc(l, func(i Status) bool { return i.Item == "streaming" && i.OK })
 	})
-	if now := k.successors["next"].control.PID(); now == pid || now == 0 {
+	if now := k.registry.successors["next"].control.PID(); now == pid || now == 0 {
 		t.Errorf("server %d became %d", pid, now)
 	}
 }
@@ -76,11 +76,10 @@ func TestBoundsPause(t *testing.T) {
 	primary := pgtest.StartDetached(t, 5432)
 	standby := primary.Follow(t, 5433, "next")
 	conn, own := primary.QueryOnly(t).Conn(t, "postgres"), standby.QueryOnly(t).Conn(t, "postgres")
-	k := &Keeper{}
 	check := func(keep int64) error {
-		v, err := k.replicationState(t.Context(), conn, "next")
+		v, err := readReplicationState(t.Context(), conn, "next")
 		if err == nil {
-			_, err = k.checkReplication(t.Context(), conn, own, keep, v, &checklist{})
+			_, err = checkReplication(t.Context(), conn, own, keep, v, &checklist{})
 		}
 		return err
 	}

@@ -32,13 +32,13 @@ func (p *primary) outside(path string) (string, bool) {
 }
 
 // read returns a file of the primary, from the local disk if possible and otherwise through SQL.
-func (k *Keeper) read(ctx context.Context, conn *pgx.Conn, p primary, path string) ([]byte, error) {
+func (src source) read(ctx context.Context, conn *pgx.Conn, p primary, path string) ([]byte, error) {
 	text, err := p.readFile(ctx, path)
 	if err == nil {
 		return text, nil
 	}
 	if err := conn.QueryRow(ctx, "SELECT pg_read_binary_file($1)", path).Scan(&text); err != nil {
-		role := quote.Ident(k.role)
+		role := quote.Ident(src.role)
 		return nil, sqlerr.New(sqlerr.InsufficientPrivilege, "the agent may not read file %q of the primary", path).
 			WithDetail("A successor needs it.").
 			WithHint("On the primary, in database %s: GRANT pg_read_server_files TO %s; "+
@@ -56,18 +56,18 @@ const (
 
 // authFiles returns pg_hba.conf and pg_ident.conf by name, with the agent's lines followed by the primary's. If a file
 // cannot be read from the primary, the copy from the base backup is used.
-func (k *Keeper) authFiles(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control) (map[string][]byte, error) {
+func (cf *configurer) authFiles(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control) (map[string][]byte, error) {
 	own := map[string]string{
-		"pg_hba.conf":   fmt.Sprintf(loginLine, hbaToken(k.role)),
-		"pg_ident.conf": fmt.Sprintf("%s %s %s\n", loginMap, hbaToken(k.osUser), hbaToken(k.role)),
+		"pg_hba.conf":   fmt.Sprintf(loginLine, hbaToken(cf.source.role)),
+		"pg_ident.conf": fmt.Sprintf("%s %s %s\n", loginMap, hbaToken(cf.agentUser), hbaToken(cf.source.role)),
 	}
 	if os.Geteuid() == 0 { // the servers run as another OS user, and a former primary replicates as the agent's role
-		own["pg_ident.conf"] += fmt.Sprintf("%s %s %s\n", loginMap, hbaToken(cmp.Or(k.opts.OSUser, "postgres")),
-			hbaToken(k.role))
+		own["pg_ident.conf"] += fmt.Sprintf("%s %s %s\n", loginMap, hbaToken(cmp.Or(cf.serverUser, "postgres")),
+			hbaToken(cf.source.role))
 	}
 	out := map[string][]byte{}
 	for name, path := range map[string]string{"pg_hba.conf": p.hbaFile, "pg_ident.conf": p.identFile} {
-		text, err := k.read(ctx, conn, p, path)
+		text, err := cf.source.read(ctx, conn, p, path)
 		_, outside := p.outside(path)
 		if err != nil && !outside {
 			text, err = control.ReadFile(name)
@@ -102,7 +102,7 @@ func hbaToken(word string) string { return `"` + strings.ReplaceAll(word, `"`, `
 // servers are on this host, they share the primary's files, so a renewed certificate applies to both. Otherwise the
 // files are copied to the data directory. Files in the primary's data directory are always copied, because that
 // directory may be removed later.
-func (k *Keeper) tlsFiles(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control, settings map[string]string) (
+func (src source) tlsFiles(ctx context.Context, conn *pgx.Conn, p primary, control *postgres.Control, settings map[string]string) (
 	map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, name := range certificates {
@@ -123,7 +123,7 @@ func (k *Keeper) tlsFiles(ctx context.Context, conn *pgx.Conn, p primary, contro
 			}
 			files[settings[name]] = text
 		case !p.local || !control.MayRead(ctx, path):
-			text, err := k.read(ctx, conn, p, path)
+			text, err := src.read(ctx, conn, p, path)
 			if err != nil {
 				return nil, err
 			}

@@ -28,7 +28,7 @@ func TestLeavesTablespaces(t *testing.T) {
 	if got := s.ask(t, k, "SELECT current_setting('recovery_min_apply_delay') || current_setting('hot_standby_feedback')"); got != "0off" {
 		t.Errorf("it is late, or keeps the primary from vacuuming: %s", got)
 	}
-	server := k.successors["next"].control
+	server := k.registry.successors["next"].control
 	before := server.PID()
 	folder := filepath.Join(pgtest.Dir(t), "fast")
 	if err := server.MakeDir(folder); err != nil {
@@ -36,9 +36,9 @@ func TestLeavesTablespaces(t *testing.T) {
 	}
 	s.pg.Exec(t, "shop", "CREATE TABLESPACE fast LOCATION '"+folder+"'")
 	s.pg.Exec(t, "shop", "CREATE TABLE quick TABLESPACE fast AS SELECT generate_series(1, 1000) n")
-	k.successors["next"].work.Lock()
-	k.successors["next"].configured = k.successors["next"].configured.Add(-configureEvery)
-	k.successors["next"].work.Unlock()
+	k.registry.successors["next"].work.Lock()
+	k.registry.successors["next"].configured = k.registry.successors["next"].configured.Add(-configureEvery)
+	k.registry.successors["next"].work.Unlock()
 	until(t, k, "reason", lacks("checks", "tablespaces"))
 	until(t, k, "end of the server that found it", func([]Status) bool { return server.PID() != before })
 	if links, err := os.ReadDir(filepath.Join(server.Dir(), "pg_tblspc")); err != nil || len(links) > 0 {
@@ -64,7 +64,7 @@ func TestLeavesDisk(t *testing.T) {
 	if err := s.create(t, k, s.plan(t, k)); err != nil {
 		t.Fatal(err)
 	}
-	server := k.successors["next"].control
+	server := k.registry.successors["next"].control
 	stop()
 	s.reserve = 1 << 60
 	k, _ = s.open(t)

@@ -50,7 +50,7 @@ func readVersions(ctx context.Context, conn *pgx.Conn, sql string) (versions, er
 // checkHost returns an error if this host's binaries, locales or extensions cannot run the successor. It queries a
 // small temporary server before anything is copied. A different collation version would make indexes miss rows
 // silently. Less serious differences are added to the plan.
-func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, settings map[string]string, c *Config) error {
+func (pl planner) checkHost(ctx context.Context, conn *pgx.Conn, p primary, settings map[string]string, c *Config) error {
 	var cpu, layout, ownCPU, ownLayout string
 	if err := conn.QueryRow(ctx, layoutSQL).Scan(&cpu, &layout); err != nil {
 		return err
@@ -59,7 +59,7 @@ func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, setti
 	if err != nil {
 		return fmt.Errorf("read extensions and collations: %w", err)
 	}
-	server, err := k.probe(ctx, p, nil)
+	server, err := pl.probe(ctx, p, nil)
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, setti
 		return err
 	}
 	c.Machine.Prewarm = findLibraries(ctx, own, prewarmLibrary) == nil
-	unknown, err := k.unknownSettings(ctx, server, settings)
+	unknown, err := pl.config.unknownSettings(ctx, server, settings)
 	if len(unknown) > 0 {
 		c.Notes = append(c.Notes, "It runs without settings that this host's release of PostgreSQL does not have: "+
 			strings.Join(unknown, ", ")+".")
@@ -103,11 +103,11 @@ func (k *Keeper) checkHost(ctx context.Context, conn *pgx.Conn, p primary, setti
 }
 
 // checkHugePages returns an error if the primary requires huge pages and this host has too few for the successor.
-func (k *Keeper) checkHugePages(ctx context.Context, p primary, buffers string) error {
+func (pl planner) checkHugePages(ctx context.Context, p primary, buffers string) error {
 	if p.hugePages != "on" {
 		return nil
 	}
-	server, err := k.probe(ctx, p, map[string]string{"huge_pages": "on", "shared_buffers": buffers})
+	server, err := pl.probe(ctx, p, map[string]string{"huge_pages": "on", "shared_buffers": buffers})
 	if err != nil {
 		return sqlerr.New(sqlerr.OutOfMemory, "this host has no %s of free huge pages, without which the successor would not start",
 			buffers).WithDetail("The primary has huge_pages = on. %v.", err).
@@ -117,8 +117,8 @@ func (k *Keeper) checkHugePages(ctx context.Context, p primary, buffers string) 
 }
 
 // probe starts an empty server with the binaries that would run the successor.
-func (k *Keeper) probe(ctx context.Context, p primary, settings map[string]string) (*postgres.Server, error) {
-	binDir := k.opts.BinDir
+func (pl planner) probe(ctx context.Context, p primary, settings map[string]string) (*postgres.Server, error) {
+	binDir := pl.opts.BinDir
 	if binDir == "" {
 		var err error
 		if binDir, err = postgres.FindMajor(p.major); err != nil {
@@ -133,13 +133,13 @@ func (k *Keeper) probe(ctx context.Context, p primary, settings map[string]strin
 		return nil, sqlerr.New(sqlerr.FeatureNotSupported, "the primary runs PostgreSQL %d, but this host has %d", p.major, major).
 			WithHint("Install PostgreSQL %d on this host and set server.pg-bin to its directory.", p.major)
 	}
-	dir, err := os.MkdirTemp(k.opts.Dir, probePrefix)
+	dir, err := os.MkdirTemp(pl.opts.Dir, probePrefix)
 	if err != nil {
 		return nil, err
 	}
 	all := map[string]string{"shared_buffers": "1MB", "max_connections": "10", "fsync": "off", "autovacuum": "off"}
 	maps.Copy(all, settings)
-	server, err := postgres.Create(ctx, postgres.Options{BinDir: binDir, Dir: dir, OSUser: k.opts.OSUser, Log: k.opts.Log,
+	server, err := postgres.Create(ctx, postgres.Options{BinDir: binDir, Dir: dir, OSUser: pl.opts.OSUser, Log: pl.opts.Log,
 		Settings: all})
 	if err == nil {
 		if err = server.Start(ctx); err == nil {

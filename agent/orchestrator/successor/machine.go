@@ -4,26 +4,27 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"path/filepath"
 	"runtime"
 	"strconv"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/forecast"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // planMachine plans memory, CPUs and connections: at least the primary's values, and more as the data grows.
-func (k *Keeper) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w requestParams,
+func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p primary, w requestParams,
 	then []forecast.PredictedState) error {
 	memory, _, err := machine.Memory("/")
 	if err != nil {
 		return err
 	}
 	m := &c.Machine
-	m.Dir, m.Listen = k.dataDir(c.Name), k.opts.Listen
+	m.Dir, m.Listen = dataDir(filepath.Join(pl.opts.Dir, c.Name)), pl.opts.Listen
 	m.CPU, m.Memory = cmp.Or(w.cpu, runtime.GOMAXPROCS(0)), cmp.Or(w.memory, memory.Total)
 	growth := float64(c.Size.AtHorizon) / float64(max(c.Size.Now, 1))
 	buffers := max(p.sharedBuffers, min(int64(growth*float64(p.sharedBuffers)), m.Memory/4))
@@ -53,23 +54,23 @@ func (k *Keeper) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p p
 		m.Settings["max_worker_processes"] = larger(strconv.Itoa(w.cpu), m.Settings["max_worker_processes"])
 		m.Settings["max_parallel_workers"] = strconv.Itoa(w.cpu)
 	}
-	k.note(c, p, conn.Config().Database)
-	return k.checkHugePages(ctx, p, m.Settings["shared_buffers"])
+	pl.note(c, p, conn.Config().Database)
+	return pl.checkHugePages(ctx, p, m.Settings["shared_buffers"])
 }
 
-func (k *Keeper) note(c *Config, p primary, database string) {
+func (pl planner) note(c *Config, p primary, database string) {
 	add := func(is bool, text string) {
 		if is {
 			c.Notes = append(c.Notes, text)
 		}
 	}
-	ip := net.ParseIP(k.host)
-	add(k.host != "localhost" && (ip == nil || !ip.IsLoopback()), "It listens beyond this host: who may log in to the primary may read it there.")
+	ip := net.ParseIP(pl.config.host)
+	add(pl.config.host != "localhost" && (ip == nil || !ip.IsLoopback()), "It listens beyond this host: who may log in to the primary may read it there.")
 	add(p.slotKeep == -1, "max_slot_wal_keep_size is unlimited on the primary: only the agent, while it runs, bounds the log that is kept.")
 	add(p.synchronous != "", "synchronous_standby_names is not taken along, as these standbys follow the old primary.")
 	add(!p.custom, "Settings of extensions and applications, whose names have a dot, are not taken along before this was run on "+
 		"the primary, in database "+quote.Ident(database)+": GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO "+
-		quote.Ident(k.role)+";")
+		quote.Ident(pl.source.role)+";")
 	add(p.unlogged, "Unlogged tables will be empty after a switch, as their rows are in no log.")
 	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
 }

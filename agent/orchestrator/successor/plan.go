@@ -3,21 +3,18 @@ package successor
 import (
 	"context"
 	"fmt"
-	"net"
-
 	"regexp"
-
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/forecast"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // diskReserve is the space that must stay free on the successor's disk.
@@ -51,6 +48,13 @@ var parameters = parameter.List[requestParams]{
 	{Name: "quantile", Read: func(w *requestParams, v string) error { return parameter.Quantile(v, "quantile", &w.quantile) }},
 }
 
+// planner checks that this host can run a successor, and sizes it.
+type planner struct {
+	opts   Options
+	source source
+	config *configurer
+}
+
 // Plan returns the plan for a request, or an error with a hint if it cannot be built. It has no side effects.
 func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	w := requestParams{quantile: 0.9}
@@ -71,30 +75,31 @@ func (k *Keeper) Plan(ctx context.Context, r Request) (Config, error) {
 	if r.Horizon < 0 {
 		return c, sqlerr.New(sqlerr.InvalidParameterValue, "the horizon of a successor is not in the future")
 	}
-	conn, err := session(ctx, k.opts.DSN)
+	conn, err := k.source.connect(ctx)
 	if err != nil {
-		return c, fmt.Errorf("connect to the primary: %w", err)
+		return c, err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	p, err := k.readPrimary(ctx, conn, c.Burden.Slot)
+	p, err := k.source.readPrimary(ctx, conn, c.Burden.Slot)
 	if err == nil {
-		err = p.validate(k.role, c.Burden.Slot)
+		err = p.validate(k.source.role, c.Burden.Slot)
 	}
 	if err == nil {
-		p.systemID, err = k.identify(ctx)
+		p.systemID, err = k.source.identify(ctx)
 	}
 	if err != nil {
 		return c, err
 	}
 	c.Of = Identity{SystemID: p.systemID, Version: p.version, Where: conninfo.Where(k.opts.DSN)}
-	if err := k.checkFiles(ctx, conn, p, &c); err != nil {
+	pl := planner{k.opts, k.source, k.config}
+	if err := pl.checkFiles(ctx, conn, p, &c); err != nil {
 		return c, err
 	}
-	states, err := k.size(ctx, &c, p, w)
+	states, err := pl.size(ctx, &c, p, w)
 	if err != nil {
 		return c, err
 	}
-	return c, k.planMachine(ctx, conn, &c, p, w, states)
+	return c, pl.planMachine(ctx, conn, &c, p, w, states)
 }
 
 var instanceName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,49}$`)
@@ -109,27 +114,14 @@ func (k *Keeper) checkName(name string) error {
 	if k.Exists(name) {
 		return exists(name)
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for other, s := range k.successors {
-		if s.record.State != Primary {
-			return sqlerr.New(sqlerr.ObjectNotInState, "the primary has a successor already, %q", other).
-				WithHint("Drop it first: DROP PREDICTIVE INSTANCE %s.", other)
-		}
-	}
-	l, err := net.Listen("tcp", k.opts.Listen)
-	if err != nil {
-		return sqlerr.New(sqlerr.ObjectInUse, "a successor cannot listen on %s", k.opts.Listen).WithDetail("%v.", err).
-			WithHint("Choose another address in successor.listen.")
-	}
-	return l.Close()
+	return k.registry.checkVacant()
 }
 
 func slotName(name string) string { return "successor_" + name }
 
 // checkFiles verifies that the primary's configuration files are readable and that this host can run the successor.
-func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *Config) error {
-	settings, err := k.readSettings(ctx)
+func (pl planner) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *Config) error {
+	settings, err := pl.source.readSettings(ctx)
 	if err != nil {
 		return err
 	}
@@ -143,7 +135,7 @@ func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *C
 		if !outside && !logins {
 			continue
 		}
-		text, err := k.read(ctx, conn, p, path)
+		text, err := pl.source.read(ctx, conn, p, path)
 		if err == nil && logins {
 			err = refuseIncludes(path, text)
 		} else if !outside { // the base backup contains it
@@ -153,15 +145,15 @@ func (k *Keeper) checkFiles(ctx context.Context, conn *pgx.Conn, p primary, c *C
 			return err
 		}
 	}
-	return k.checkHost(ctx, conn, p, settings, c)
+	return pl.checkHost(ctx, conn, p, settings, c)
 }
 
-func (k *Keeper) size(ctx context.Context, c *Config, p primary, w requestParams) (then []forecast.PredictedState, err error) {
+func (pl planner) size(ctx context.Context, c *Config, p primary, w requestParams) (then []forecast.PredictedState, err error) {
 	c.Size = Size{Now: p.size, AtHorizon: p.size, Quantile: w.quantile}
-	if c.Horizon.After(c.PlannedAt) && k.opts.Predicted != nil {
-		today, err := k.opts.Predicted(ctx, c.PlannedAt)
+	if c.Horizon.After(c.PlannedAt) && pl.opts.Predicted != nil {
+		today, err := pl.opts.Predicted(ctx, c.PlannedAt)
 		if err == nil {
-			then, err = k.opts.Predicted(ctx, c.Horizon)
+			then, err = pl.opts.Predicted(ctx, c.Horizon)
 		}
 		if err != nil {
 			return nil, err
@@ -169,16 +161,16 @@ func (k *Keeper) size(ctx context.Context, c *Config, p primary, w requestParams
 		c.Size.AtHorizon += max(0, volume(then, w.quantile)-volume(today, w.quantile))
 	}
 	c.Size.Needed = c.Size.AtHorizon + c.Size.AtHorizon/10 + p.maxWAL + diskReserve
-	if p.local && sameDisk(k.opts.Dir, p.dataDir) {
+	if p.local && sameDisk(pl.opts.Dir, p.dataDir) {
 		c.Size.Needed += c.Size.AtHorizon - c.Size.Now
 		c.Notes = append(c.Notes, "It lies on the primary's disk, which has to hold both.")
 	}
-	if c.Size.Free, err = freeDisk(k.opts.Dir); err != nil {
+	if c.Size.Free, err = freeDisk(pl.opts.Dir); err != nil {
 		return nil, err
 	}
 	if c.Size.Needed > c.Size.Free {
 		return nil, sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
-			WithDetail("The successor needs %s by its horizon; %s are free in %s.", formatBytes(c.Size.Needed), formatBytes(c.Size.Free), k.opts.Dir).
+			WithDetail("The successor needs %s by its horizon; %s are free in %s.", formatBytes(c.Size.Needed), formatBytes(c.Size.Free), pl.opts.Dir).
 			WithHint("Set successor.dir to a directory on a larger disk.")
 	}
 	return then, nil

@@ -5,16 +5,17 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // primary holds the properties of the primary that affect a successor. Sizes are in bytes.
@@ -39,19 +40,34 @@ type primary struct {
 	systemID                     string
 }
 
+// source is the agent's access to the primary. It is immutable.
+type source struct {
+	dsn  string // with the password
+	role string // the agent's role
+	log  *slog.Logger
+}
+
+func (src source) connect(ctx context.Context) (*pgx.Conn, error) {
+	conn, err := session(ctx, src.dsn)
+	if err != nil {
+		return nil, fmt.Errorf("connect to the primary: %w", err)
+	}
+	return conn, nil
+}
+
 //go:embed primary.sql
 var primarySQL string
 
 // readPrimary reads the properties that a plan needs. slot is the name of the planned slot.
-func (k *Keeper) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (p primary, err error) {
+func (src source) readPrimary(ctx context.Context, conn *pgx.Conn, slot string) (p primary, err error) {
 	var pid int
 	err = conn.QueryRow(ctx, primarySQL, slot).Scan(&p.version, &p.major, &p.standby, &p.replicates, &p.reads, &p.walLevel,
 		&p.senders, &p.slots, &p.slotTaken, &p.tablespaces, &p.managed, &p.size, &p.synchronous, &p.maxWAL, &p.slotKeep,
 		&p.sharedBuffers, &p.expectedCache, &p.dataDir, &p.hbaFile, &p.identFile, &pid,
 		&p.unlogged, &p.hugePages, &p.custom)
 	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InsufficientPrivilege {
-		return p, sqlerr.New(sqlerr.InsufficientPrivilege, "role %q may not read the primary's settings and sizes", k.role).
-			WithHint("On the primary: GRANT pg_monitor TO %s;", quote.Ident(k.role))
+		return p, sqlerr.New(sqlerr.InsufficientPrivilege, "role %q may not read the primary's settings and sizes", src.role).
+			WithHint("On the primary: GRANT pg_monitor TO %s;", quote.Ident(src.role))
 	}
 	if err != nil {
 		return p, fmt.Errorf("read the primary's settings: %w", err)
@@ -118,8 +134,8 @@ func (p *primary) refuseTablespaces() error {
 
 // replication runs commands on a physical replication connection and returns the first row of each. Settings of roles,
 // databases and the connection string do not apply to that connection.
-func (k *Keeper) replication(ctx context.Context, commands ...string) ([][]string, error) {
-	cfg, err := conninfo.Parse(k.opts.DSN)
+func (src source) replication(ctx context.Context, commands ...string) ([][]string, error) {
+	cfg, err := conninfo.Parse(src.dsn)
 	if err != nil {
 		return nil, err
 	}
@@ -134,10 +150,10 @@ func (k *Keeper) replication(ctx context.Context, commands ...string) ([][]strin
 	}
 	conn, err := pgconn.ConnectConfig(ctx, &cfg.Config)
 	if pg := (*pgconn.PgError)(nil); errors.As(err, &pg) && pg.Code == sqlerr.InvalidAuthorization {
-		return nil, sqlerr.New(sqlerr.InvalidAuthorization, "the primary refuses a replication connection of role %q", k.role).
+		return nil, sqlerr.New(sqlerr.InvalidAuthorization, "the primary refuses a replication connection of role %q", src.role).
 			WithDetail("The primary reported: %s.", pg.Message).
 			WithHint("Add a line to its pg_hba.conf and reload it: host replication %s ADDRESS-OF-THIS-HOST/32 scram-sha-256, "+
-				"or for a socket: local replication %[1]s scram-sha-256.", k.role)
+				"or for a socket: local replication %[1]s scram-sha-256.", src.role)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open a replication connection: %w", err)
@@ -162,8 +178,8 @@ func (k *Keeper) replication(ctx context.Context, commands ...string) ([][]strin
 }
 
 // identify returns the primary's system identifier, which also proves that a standby can connect.
-func (k *Keeper) identify(ctx context.Context) (string, error) {
-	rows, err := k.replication(ctx, "IDENTIFY_SYSTEM")
+func (src source) identify(ctx context.Context) (string, error) {
+	rows, err := src.replication(ctx, "IDENTIFY_SYSTEM")
 	if err != nil {
 		return "", err
 	}

@@ -69,7 +69,8 @@ func TestRefuses(t *testing.T) {
 			{Heap: forecast.Quantiles{P10: size, P50: size, P90: size}}}}}, nil
 	}
 	refused("a disk", request("next"), sqlerr.DiskFull, "disk space", "successor.dir")
-	if e := sqlerr.From(k.checkHugePages(t.Context(), primary{major: pgtest.Major(t), hugePages: "on"}, "8000GB")); e == nil ||
+	pl := planner{opts: k.opts}
+	if e := sqlerr.From(pl.checkHugePages(t.Context(), primary{major: pgtest.Major(t), hugePages: "on"}, "8000GB")); e == nil ||
 		e.Code != sqlerr.OutOfMemory || !strings.Contains(e.Hint, "vm.nr_hugepages") {
 		t.Errorf("huge pages: %+v", e)
 	}
@@ -125,7 +126,7 @@ func TestRefusesConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err = k.identify(t.Context()); !strings.Contains(sqlerr.From(err).Hint, "host replication postgres") {
+	if _, err = k.source.identify(t.Context()); !strings.Contains(sqlerr.From(err).Hint, "host replication postgres") {
 		t.Errorf("%+v", sqlerr.From(err))
 	}
 }

@@ -18,12 +18,12 @@ import (
 // Drop cancels any build, stops the successor and removes its files and slot. It refuses to drop a successor that has
 // become the primary.
 func (k *Keeper) Drop(ctx context.Context, name string) error {
-	s, err := k.lookup(name)
+	s, err := k.registry.lookup(name)
 	if err != nil {
 		return err
 	}
 	if err := k.Cancel(name); err == nil {
-		if _ = k.await(ctx, s); ctx.Err() != nil {
+		if _ = k.registry.await(ctx, s); ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if !k.Exists(name) { // the canceled build removed it
@@ -32,7 +32,7 @@ func (k *Keeper) Drop(ctx context.Context, name string) error {
 	}
 	s.work.Lock()
 	defer s.work.Unlock()
-	if k.recordOf(s).State == Switching {
+	if k.registry.recordOf(s).State == Switching {
 		return sqlerr.New(sqlerr.ObjectInUse, "successor %q is taking over", name).WithHint("Wait for the end of the switchover.")
 	}
 	_, end := k.opts.Track("drop", name)
@@ -45,15 +45,13 @@ func (k *Keeper) Drop(ctx context.Context, name string) error {
 // discarded.
 func (k *Keeper) Remove(ctx context.Context) error {
 	var errs []error
-	for _, s := range k.all() {
-		if r := k.recordOf(s); k.owns(s) {
+	for _, s := range k.registry.all() {
+		if r := k.registry.recordOf(s); s.owned() {
 			_ = k.Cancel(r.Config.Name)
-			_ = k.await(ctx, s)
+			_ = k.registry.await(ctx, s)
 			s.work.Lock()
-			errs = append(errs, s.control.Quit(ctx), os.RemoveAll(k.socketDir(r.Config.Name)), os.RemoveAll(k.dir(r.Config.Name)))
-			k.mu.Lock()
-			delete(k.successors, r.Config.Name)
-			k.mu.Unlock()
+			errs = append(errs, s.control.Quit(ctx), os.RemoveAll(s.socketDir()), os.RemoveAll(s.dir))
+			k.registry.forget(s)
 			s.work.Unlock()
 		}
 	}
@@ -61,35 +59,21 @@ func (k *Keeper) Remove(ctx context.Context) error {
 }
 
 // Cancel cancels a running build. The build's Create call cleans up and fails with 57014.
-func (k *Keeper) Cancel(name string) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s, ok := k.successors[name]
-	if !ok || s.cancel == nil {
-		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is not being built", name)
-	}
-	s.cancel(sqlerr.New(sqlerr.QueryCanceled, "canceling build due to user request"))
-	return nil
-}
+func (k *Keeper) Cancel(name string) error { return k.registry.cancel(name) }
 
 // remove deletes a successor. If the slot cannot be dropped, the record is kept so that Run retries, but the name
 // becomes available.
 func (k *Keeper) remove(ctx context.Context, s *successor) error {
-	name := s.record.Config.Name
 	if err := k.clear(ctx, s); err != nil {
 		if s.promoted() {
 			return err
 		}
-		return errors.Join(err, k.update(s, func(r *record) { r.Dropped = true }))
+		return errors.Join(err, k.registry.update(s, func(r *record) { r.Dropped = true }))
 	}
-	if err := os.RemoveAll(k.dir(name)); err != nil {
+	if err := os.RemoveAll(s.dir); err != nil {
 		return err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.successors[name] == s {
-		delete(k.successors, name)
-	}
+	k.registry.forget(s)
 	return nil
 }
 
@@ -107,8 +91,8 @@ func (s *successor) primary() bool {
 // clear stops a successor's server, or the leftover processes of a build, and removes its data and slot.
 func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	c := s.record.Config
-	if !k.owns(s) {
-		return k.dropSlot(ctx, c.Burden.Slot)
+	if !s.owned() {
+		return k.source.dropSlot(ctx, c.Burden.Slot)
 	}
 	if s.promoted() {
 		return sqlerr.New(sqlerr.ObjectNotInState, "%q has taken over: it is the primary now", c.Name).
@@ -117,26 +101,26 @@ func (k *Keeper) clear(ctx context.Context, s *successor) error {
 	if err := s.control.Quit(ctx); err != nil {
 		return err
 	}
-	if err := k.update(s, func(r *record) { r.Whole = false }); err != nil {
+	if err := k.registry.update(s, func(r *record) { r.Whole = false }); err != nil {
 		return err
 	}
-	postgres.KillProcessesIn(k.dir(c.Name))
-	if err := errors.Join(os.RemoveAll(s.control.Dir()), os.RemoveAll(k.socketDir(c.Name))); err != nil {
+	postgres.KillProcessesIn(s.dir)
+	if err := errors.Join(os.RemoveAll(s.control.Dir()), os.RemoveAll(s.socketDir())); err != nil {
 		return fmt.Errorf("remove data of successor %q: %w", c.Name, err)
 	}
 	if !s.record.Slot && s.record.Follower == nil { // a former primary's slot was created by the switchover
 		return nil
 	}
-	if err := k.dropSlot(ctx, c.Burden.Slot); err != nil {
+	if err := k.source.dropSlot(ctx, c.Burden.Slot); err != nil {
 		return err
 	}
-	return k.update(s, func(r *record) { r.Slot = false })
+	return k.registry.update(s, func(r *record) { r.Slot = false })
 }
 
 // dropSlot drops a slot so that the primary can remove the retained WAL. It terminates any connection that uses the
 // slot.
-func (k *Keeper) dropSlot(ctx context.Context, slot string) error {
-	conn, err := session(ctx, k.opts.DSN)
+func (src source) dropSlot(ctx context.Context, slot string) error {
+	conn, err := session(ctx, src.dsn)
 	if err != nil {
 		return fmt.Errorf("drop slot %q: %w", slot, err)
 	}

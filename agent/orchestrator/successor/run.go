@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,56 +22,24 @@ var progressSQL string
 
 // Exists reports whether a successor with this name exists, is being built, or has been promoted.
 func (k *Keeper) Exists(name string) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s, ok := k.successors[name]
-	return ok && !s.record.Dropped
+	_, ok := k.registry.current(name)
+	return ok
 }
 
 // Request returns the ID of the request that created a successor, or 0 if the successor does not exist.
 func (k *Keeper) Request(name string) int64 {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if s, ok := k.successors[name]; ok && !s.record.Dropped {
-		return s.record.RequestID
-	}
-	return 0
+	r, _ := k.registry.current(name)
+	return r.RequestID
 }
 
 // Hash returns the hash of the request that created a successor, or "" if the successor does not exist.
 func (k *Keeper) Hash(name string) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if s, ok := k.successors[name]; ok && !s.record.Dropped {
-		return s.record.Hash
-	}
-	return ""
+	r, _ := k.registry.current(name)
+	return r.Hash
 }
 
 // List returns the checklist of each successor, sorted by name.
-func (k *Keeper) List() []Status {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	var out []Status
-	for name, s := range k.successors {
-		if s.record.Dropped {
-			continue
-		}
-		items := s.items
-		switch {
-		case s.record.State == Primary:
-			items = []Status{{Item: "primary", OK: true, Found: "it has taken over"}}
-		case len(items) == 0:
-			items = []Status{{Item: "checks", Found: "not checked yet", Needed: "that both servers answer"}}
-		}
-		for _, i := range items {
-			i.Name, i.State = name, s.record.State
-			out = append(out, i)
-		}
-	}
-	slices.SortStableFunc(out, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
-	return out
-}
+func (k *Keeper) List() []Status { return k.registry.list() }
 
 // Run keeps successors ready until ctx ends, and then returns nil. Their servers keep running.
 func (k *Keeper) Run(ctx context.Context) error {
@@ -89,42 +55,27 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 	}()
 	for {
-		for _, s := range k.all() {
+		for _, s := range k.registry.all() {
 			if conn == nil || conn.IsClosed() {
-				conn, _ = session(ctx, k.opts.DSN) // nil if the primary is unreachable
+				conn, _ = k.source.connect(ctx) // nil if the primary is unreachable
 			}
 			k.reconcile(ctx, conn, s, &builds)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-k.closed:
+		case <-k.registry.closed:
 			return nil
 		case <-tick.C:
 		}
 	}
 }
 
-func (k *Keeper) all() (out []*successor) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, s := range k.successors {
-		out = append(out, s)
-	}
-	return out
-}
-
-func (k *Keeper) recordOf(s *successor) record {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return s.record
-}
-
 // checkTimeout limits a check, so that a hung server cannot keep the keeper from limiting its slot.
 const checkTimeout = 30 * time.Second
 
 func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, builds *sync.WaitGroup) {
-	r := k.recordOf(s)
+	r := k.registry.recordOf(s)
 	if r.State == Building && !s.isPrimary(r) { // it may have been promoted manually before its data was removed
 		k.resume(ctx, s, builds)
 		return
@@ -133,14 +84,14 @@ func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, bu
 		return
 	}
 	defer s.work.Unlock()
-	if now, err := k.lookup(r.Config.Name); err != nil || now != s {
+	if now, err := k.registry.lookup(r.Config.Name); err != nil || now != s {
 		return
 	}
 	log := k.opts.Log.With("successor", r.Config.Name)
 	within, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	var err error
-	switch r = k.recordOf(s); {
+	switch r = k.registry.recordOf(s); {
 	case r.Dropped:
 		err = k.remove(within, s)
 	case r.State == Switching: // the switchover controls it
@@ -149,9 +100,9 @@ func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, bu
 	default:
 		err = k.check(within, conn, s)
 	}
-	r = k.recordOf(s)
+	r = k.registry.recordOf(s)
 	if now := bootID(); s.control.Running() && (r.Boot != now || r.Replaced) { // a later stop during this boot counts as intentional
-		err = errors.Join(err, k.update(s, func(r *record) { r.Boot, r.Replaced = now, false }))
+		err = errors.Join(err, k.registry.update(s, func(r *record) { r.Boot, r.Replaced = now, false }))
 	}
 	if err != nil && ctx.Err() == nil && err.Error() != s.lastError {
 		log.Warn("could not maintain a successor; will retry", "error", err)
@@ -170,29 +121,29 @@ func (s *successor) isPrimary(r record) bool {
 // keepPrimary records that a successor is now the primary. It restarts the server after a reboot or crash, unless the
 // agent has found another primary since. conn may be nil, as in check.
 func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) error {
-	if k.recordOf(s).State != Primary {
+	if k.registry.recordOf(s).State != Primary {
 		if err := s.control.AllowTablespaces(true); err != nil {
 			return err
 		}
-		if err := k.update(s, func(r *record) { r.State = Primary }); err != nil {
+		if err := k.registry.update(s, func(r *record) { r.State = Primary }); err != nil {
 			return err
 		}
 	}
 	// The user's original server has its own service manager. A server with standby.signal is not a primary, even if an
 	// interrupted switchover left that state in its record.
-	if !k.owns(s) || !s.promoted() || s.control.Running() {
+	if !s.owned() || !s.promoted() || s.control.Running() {
 		return nil
 	}
 	if conn != nil && !s.record.Replaced {
 		standby := true // a standby may answer while the primary is down
 		if err := conn.QueryRow(ctx, "SELECT pg_is_in_recovery()").Scan(&standby); err == nil && !standby {
-			return k.update(s, func(r *record) { r.Replaced = true })
+			return k.registry.update(s, func(r *record) { r.Replaced = true })
 		}
 	}
 	if s.record.Replaced || !s.crashed() {
 		return nil
 	}
-	if err := k.start(ctx, s); err != nil {
+	if err := s.start(ctx); err != nil {
 		return err
 	}
 	k.opts.Log.Warn("restarted the primary after a reboot or crash", "successor", s.record.Config.Name)
@@ -202,14 +153,14 @@ func (k *Keeper) keepPrimary(ctx context.Context, conn *pgx.Conn, s *successor) 
 // Revive restarts a promoted successor after a reboot or crash. It does nothing else, so the agent can call it before
 // any slow or fallible startup step. It needs only Dir, BinDir, OSUser and Log.
 func Revive(ctx context.Context, o Options) (err error) {
-	k := &Keeper{opts: o, successors: map[string]*successor{}}
-	if k.opts.Dir, err = resolve(o.Dir); errors.Is(err, fs.ErrNotExist) {
+	if o.Dir, err = resolve(o.Dir); errors.Is(err, fs.ErrNotExist) {
 		return nil // no successor was ever created
 	}
+	k := &Keeper{opts: o, source: source{dsn: o.DSN, log: o.Log}, registry: newRegistry(o)}
 	if err == nil {
-		err = k.load()
+		err = k.registry.load()
 	}
-	for _, s := range k.all() {
+	for _, s := range k.registry.all() {
 		if s.isPrimary(s.record) {
 			k.reconcile(ctx, nil, s, nil)
 		}
@@ -220,7 +171,7 @@ func Revive(ctx context.Context, o Options) (err error) {
 // resume rebuilds a successor that was built before. An incomplete first build of an earlier process is removed
 // instead, and the executor calls Create again.
 func (k *Keeper) resume(ctx context.Context, s *successor, builds *sync.WaitGroup) {
-	r := k.recordOf(s)
+	r := k.registry.recordOf(s)
 	if !r.Built {
 		k.sweep(ctx, s)
 		return
@@ -229,7 +180,7 @@ func (k *Keeper) resume(ctx context.Context, s *successor, builds *sync.WaitGrou
 		return
 	}
 	building, cancel := context.WithCancelCause(ctx)
-	if _, mine, err := k.claim(r.Config, r.Hash, r.RequestID, cancel); err != nil || !mine {
+	if _, mine, err := k.registry.claim(r.Config, r.Hash, r.RequestID, cancel); err != nil || !mine {
 		cancel(nil)
 		return
 	}
@@ -246,23 +197,12 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 		return
 	}
 	defer k.building.Unlock()
-	k.mu.Lock()
-	name := s.record.Config.Name
-	left := s.cancel == nil && k.successors[name] == s
-	if left { // a later Create starts with a new record
-		delete(k.successors, name)
-	}
-	k.mu.Unlock()
-	if !left {
+	if !k.registry.forgetIdle(s) { // a later Create starts with a new record
 		return
 	}
 	if err := k.remove(ctx, s); err != nil {
-		k.opts.Log.Warn("an incomplete successor could not be removed yet", "successor", name, "error", err)
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		if k.successors[name] == nil {
-			k.successors[name] = s
-		}
+		k.opts.Log.Warn("an incomplete successor could not be removed yet", "successor", s.record.Config.Name, "error", err)
+		k.registry.restore(s)
 	}
 }
 
@@ -270,22 +210,22 @@ func (k *Keeper) sweep(ctx context.Context, s *successor) {
 // cannot block it. The next check notices that the slot is gone.
 func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 	var conn *pgx.Conn
-	for pace.Sleep(ctx, k.opts.CheckEvery) && !k.stopping() {
-		for _, s := range k.all() {
-			k.mu.Lock()
-			building, primary, c := s.cancel != nil, s.record.State == Primary, s.record.Config
-			k.mu.Unlock()
+	for pace.Sleep(ctx, k.opts.CheckEvery) && !k.registry.stopping() {
+		for _, s := range k.registry.all() {
+			var building, primary bool
+			var c Config
+			k.registry.locked(func() { building, primary, c = s.cancel != nil, s.record.State == Primary, s.record.Config })
 			if building || primary { // builds enforce the limit themselves
 				continue
 			}
 			if conn == nil || conn.IsClosed() {
-				conn, _ = session(ctx, k.opts.DSN)
+				conn, _ = k.source.connect(ctx)
 			}
-			v, err := k.replicationState(ctx, conn, c.Burden.Slot)
+			v, err := readReplicationState(ctx, conn, c.Burden.Slot)
 			if err == nil && v.kept > c.Burden.WALKeep {
 				k.opts.Log.Warn("dropping the slot of a successor because it retains too much WAL", "successor", c.Name,
 					"kept_bytes", v.kept, "wal_keep_bytes", c.Burden.WALKeep)
-				err = k.dropSlot(ctx, c.Burden.Slot)
+				err = k.source.dropSlot(ctx, c.Burden.Slot)
 			}
 			if err != nil && ctx.Err() == nil {
 				k.opts.Log.Debug("could not limit the WAL retained for a successor", "error", err)
@@ -301,43 +241,15 @@ func (k *Keeper) limitRetainedWAL(ctx context.Context) {
 func (k *Keeper) giveUp(ctx context.Context, s *successor, why string) error {
 	c := s.record.Config
 	if s.record.Follower != nil {
-		return k.dropSlot(ctx, c.Burden.Slot)
+		return k.source.dropSlot(ctx, c.Burden.Slot)
 	}
-	if err := k.dropSlot(ctx, c.Burden.Slot); err != nil { // first, because the successor may hang
+	if err := k.source.dropSlot(ctx, c.Burden.Slot); err != nil { // first, because the successor may hang
 		return err
 	}
 	k.opts.Log.Warn("rebuilding a successor", "successor", c.Name, "reason", why)
 	k.opts.Tell(c.Name, fmt.Sprintf("Successor %s is being rebuilt", c.Name), why)
-	return k.update(s, func(r *record) { r.State, r.Slot = Building, false })
+	return k.registry.update(s, func(r *record) { r.State, r.Slot = Building, false })
 }
 
 // Close cancels and cleans up running builds. Servers keep running.
-func (k *Keeper) Close() error {
-	k.mu.Lock()
-	if k.stopping() {
-		k.mu.Unlock()
-		return nil
-	}
-	close(k.closed)
-	var ended []chan struct{}
-	for _, s := range k.successors {
-		if s.cancel != nil {
-			s.cancel(errStopping)
-			ended = append(ended, s.done)
-		}
-	}
-	k.mu.Unlock()
-	for _, done := range ended {
-		<-done
-	}
-	return nil
-}
-
-func (k *Keeper) stopping() bool {
-	select {
-	case <-k.closed:
-		return true
-	default:
-		return false
-	}
-}
+func (k *Keeper) Close() error { return k.registry.close() }

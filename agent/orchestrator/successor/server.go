@@ -25,11 +25,11 @@ type Server struct {
 
 // Server returns the handle of a built successor.
 func (k *Keeper) Server(name string) (*Server, error) {
-	s, err := k.lookup(name)
+	s, err := k.registry.lookup(name)
 	if err != nil {
 		return nil, err
 	}
-	if k.recordOf(s).State == Building {
+	if k.registry.recordOf(s).State == Building {
 		return nil, sqlerr.New(sqlerr.ObjectNotInState, "successor %q is still being built", name).
 			WithHint("See foreshadow.successors.")
 	}
@@ -44,14 +44,14 @@ func (s *Server) Address() (host string, port int) {
 	if f := s.s.record.Follower; f != nil {
 		return f.Host, f.Port
 	}
-	return s.k.host, s.k.port
+	return s.k.config.host, s.k.config.port
 }
 
 // Slot returns the name of the successor's slot on the primary.
 func (s *Server) Slot() string { return s.s.record.Config.Burden.Slot }
 
 // DSN is the connection string of the agent's role over the server's socket, which needs no password.
-func (s *Server) DSN(database string) string { return s.k.dsn(s.s.record, database) }
+func (s *Server) DSN(database string) string { return s.k.dsn(s.s, database) }
 
 // Begin hands the successor to a switchover, which may be resuming after a crash. The keeper leaves the server and its
 // slot alone until Abandon or MarkPromoted.
@@ -59,28 +59,30 @@ func (s *Server) Begin() error {
 	s.s.work.Lock() // the keeper may be restarting it
 	defer s.s.work.Unlock()
 	name := s.s.record.Config.Name
-	switch s.k.recordOf(s.s).State {
+	switch s.k.registry.recordOf(s.s).State {
 	case Building:
 		return sqlerr.New(sqlerr.ObjectNotInState, "successor %q is being built", name)
 	case Primary:
 		return sqlerr.New(sqlerr.ObjectNotInState, "%q is the primary already", name)
 	}
-	return s.k.update(s.s, func(r *record) { r.State = Switching })
+	return s.k.registry.update(s.s, func(r *record) { r.State = Switching })
 }
 
 // Abandon returns the successor to the keeper as a standby. If it has diverged from the primary, it is rebuilt.
-func (s *Server) Abandon() error { return s.k.update(s.s, func(r *record) { r.State = Streaming }) }
+func (s *Server) Abandon() error {
+	return s.k.registry.update(s.s, func(r *record) { r.State = Streaming })
+}
 
 // MarkPromoted records that the successor is now the primary. It is idempotent. From then on the keeper only restarts the
 // server after a reboot or crash.
 func (s *Server) MarkPromoted() error {
-	if err := os.Remove(s.k.passwordFile(s.s.record.Config.Name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(s.s.passwordFile()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	if err := s.s.control.AllowTablespaces(true); err != nil {
 		return err
 	}
-	return s.k.update(s.s, func(r *record) { r.State = Primary })
+	return s.k.registry.update(s.s, func(r *record) { r.State = Primary })
 }
 
 // Follower is a former primary that replicates from the new primary after a switchover.
@@ -97,43 +99,30 @@ type Follower struct {
 // Adopt registers a former primary as a successor, so that the user can switch back. It is idempotent. The server stays
 // under the user's control: the agent does not start, reconfigure or rebuild it, and only updates its password file.
 func (k *Keeper) Adopt(f Follower) error {
-	of, err := k.lookup(f.Of)
+	of, err := k.registry.lookup(f.Of)
 	if err != nil {
 		return err
 	}
 	r := record{State: Streaming, Config: of.record.Config, Built: true, Whole: true, Follower: &f, Boot: bootID(),
 		CreatedAt: k.opts.Now().UTC().Truncate(time.Second)}
 	r.Config.Name = f.Of + "_previous"
-	for _, s := range k.all() {
+	for _, s := range k.registry.all() {
 		if s.control.Dir() == f.Dir { // it was a successor before
 			r.Config = s.record.Config
 		}
 	}
 	r.Config.Burden.Slot, r.Config.Machine.Prewarm = f.Slot, false
-	s, err := k.newSuccessor(r)
-	if err == nil {
-		err = os.MkdirAll(k.dir(r.Config.Name), 0o700)
-	}
-	if err == nil {
-		err = k.save(r)
-	}
-	if err != nil {
-		return err
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.successors[r.Config.Name] = s
-	return nil
+	return k.registry.add(r)
 }
 
 // dsn returns the connection string for a database of a successor. Servers built by the agent use peer authentication
 // on a socket.
-func (k *Keeper) dsn(r record, database string) string {
-	dsn, host, port := "", k.socketDir(r.Config.Name), k.port
-	if f := r.Follower; f != nil {
+func (k *Keeper) dsn(s *successor, database string) string {
+	dsn, host, port := "", s.socketDir(), k.config.port
+	if f := s.record.Follower; f != nil {
 		dsn, host, port = k.opts.DSN, f.Host, f.Port
 	}
-	for _, p := range [][2]string{{"host", host}, {"port", strconv.Itoa(port)}, {"user", k.role}, {"dbname", database},
+	for _, p := range [][2]string{{"host", host}, {"port", strconv.Itoa(port)}, {"user", k.source.role}, {"dbname", database},
 		{"target_session_attrs", "any"}} {
 		dsn = conninfo.With(dsn, p[0], p[1])
 	}
@@ -141,7 +130,7 @@ func (k *Keeper) dsn(r record, database string) string {
 }
 
 func (k *Keeper) open(ctx context.Context, s *successor) (*pgx.Conn, error) {
-	conn, err := session(ctx, k.dsn(s.record, s.record.Config.Source))
+	conn, err := session(ctx, k.dsn(s, s.record.Config.Source))
 	if err != nil {
 		return nil, fmt.Errorf("connect to successor %q: %w", s.record.Config.Name, err)
 	}
@@ -168,8 +157,8 @@ func replayed(ctx context.Context, conn *pgx.Conn) (history.LSN, error) {
 }
 
 // start starts a successor's server unless it is running.
-func (k *Keeper) start(ctx context.Context, s *successor) error {
-	if err := s.control.MakeDir(k.socketDir(s.record.Config.Name)); err != nil {
+func (s *successor) start(ctx context.Context) error {
+	if err := s.control.MakeDir(s.socketDir()); err != nil {
 		return err
 	}
 	return s.control.Start(ctx)
@@ -184,15 +173,4 @@ func bootID() string {
 func (s *successor) crashed() bool {
 	_, err := s.control.ReadFile("postmaster.pid")
 	return !s.control.Running() && (err == nil || s.record.Boot != bootID())
-}
-
-func (k *Keeper) lookup(name string) (*successor, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s, ok := k.successors[name]
-	if !ok {
-		return nil, sqlerr.New(sqlerr.UndefinedObject, "successor %q does not exist", name).
-			WithHint("See foreshadow.successors.")
-	}
-	return s, nil
 }

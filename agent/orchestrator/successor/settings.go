@@ -41,8 +41,8 @@ var settingsSQL string
 var customSQL string
 
 // readSettings returns the primary's non-default settings from its configuration files, command line and ALTER SYSTEM.
-func (k *Keeper) readSettings(ctx context.Context) (map[string]string, error) {
-	cfg, err := conninfo.Parse(k.opts.DSN) // conninfo.Session would override the timeouts
+func (src source) readSettings(ctx context.Context) (map[string]string, error) {
+	cfg, err := conninfo.Parse(src.dsn) // conninfo.Session would override the timeouts
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (k *Keeper) readSettings(ctx context.Context) (map[string]string, error) {
 	if err != nil || len(hidden) == 0 {
 		return all, err
 	}
-	shown, err := k.replication(ctx, ask...)
+	shown, err := src.replication(ctx, ask...)
 	for i, row := range shown {
 		all[hidden[i]] = row[0]
 	}
@@ -100,8 +100,8 @@ func readCustom(ctx context.Context, conn *pgx.Conn, all map[string]string) erro
 
 // settings returns a successor's settings: the primary's, raised to the planned values, plus those specific to the
 // standby.
-func (k *Keeper) settings(c Config, primary map[string]string) map[string]string {
-	all := maps.Clone(primary)
+func (cf *configurer) settings(s *successor, primary map[string]string) map[string]string {
+	c, all := s.record.Config, maps.Clone(primary)
 	for name, planned := range c.Machine.Settings {
 		all[name] = larger(planned, all[name])
 	}
@@ -109,9 +109,9 @@ func (k *Keeper) settings(c Config, primary map[string]string) map[string]string
 		all["archive_mode"] = "on"
 	}
 	maps.Copy(all, map[string]string{
-		"listen_addresses": k.host, "port": strconv.Itoa(k.port), "unix_socket_directories": k.socketDir(c.Name),
+		"listen_addresses": cf.host, "port": strconv.Itoa(cf.port), "unix_socket_directories": s.socketDir(),
 		"cluster_name": c.Name, "hot_standby": "on", "primary_slot_name": c.Burden.Slot,
-		"primary_conninfo":  k.primaryConnInfo(c),
+		"primary_conninfo":  cf.source.primaryConnInfo(s),
 		"logging_collector": "on", "log_directory": "log",
 	})
 	if all["log_filename"] == "" { // keep one week of logs, because nothing else removes them
@@ -124,7 +124,7 @@ func (k *Keeper) settings(c Config, primary map[string]string) map[string]string
 		}
 		all["shared_preload_libraries"] = strings.Join(preload, ",")
 		all["pg_prewarm.autoprewarm"] = "on"
-		all["pg_prewarm.autoprewarm_interval"] = strconv.Itoa(int(k.dumpCache.Seconds())) + "s"
+		all["pg_prewarm.autoprewarm_interval"] = strconv.Itoa(int(cf.dumpCache.Seconds())) + "s"
 	}
 	return all
 }
@@ -136,17 +136,17 @@ type server interface {
 
 // unknownSettings returns the settings that this host's PostgreSQL does not recognize. The primary may run a newer minor
 // release.
-func (k *Keeper) unknownSettings(ctx context.Context, on server, settings map[string]string) (names []string, err error) {
+func (cf *configurer) unknownSettings(ctx context.Context, on server, settings map[string]string) (names []string, err error) {
 	has := func(name string) bool {
 		return on.Command(ctx, "postgres", "-C", name, "-D", on.Dir(), "-c", "config_file=/dev/null").Run() == nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		if _, known := k.known.Load(name); known || strings.Contains(name, ".") { // custom settings are always accepted
+		if _, known := cf.known.Load(name); known || strings.Contains(name, ".") { // custom settings are always accepted
 			continue
 		}
 		switch {
 		case has(name):
-			k.known.Store(name, true)
+			cf.known.Store(name, true)
 		case !has("port"):
 			return nil, errors.New("could not query the settings of this host's PostgreSQL")
 		default:
@@ -168,20 +168,20 @@ func larger(planned, current string) string {
 
 // passwordFile returns the path of a successor's replication password file. It is outside the data directory, so that
 // backups taken after a promotion do not contain it.
-func (k *Keeper) passwordFile(name string) string { return filepath.Join(k.dir(name), "pgpass") }
+func (s *successor) passwordFile() string { return filepath.Join(s.dir, "pgpass") }
 
-func (k *Keeper) primaryConnInfo(c Config) string {
-	dsn := conninfo.WithoutPassword(k.opts.DSN)
-	if cfg, err := conninfo.Parse(k.opts.DSN); err == nil && len(cfg.Fallbacks) == 0 { // libpq's defaults differ from pgx's
+func (src source) primaryConnInfo(s *successor) string {
+	dsn := conninfo.WithoutPassword(src.dsn)
+	if cfg, err := conninfo.Parse(src.dsn); err == nil && len(cfg.Fallbacks) == 0 { // libpq's defaults differ from pgx's
 		dsn = conninfo.With(conninfo.With(dsn, "host", cfg.Host), "port", strconv.Itoa(int(cfg.Port)))
 	}
-	dsn = conninfo.With(dsn, "user", k.role)
-	dsn = conninfo.With(dsn, "passfile", k.passwordFile(c.Name))
-	return conninfo.With(dsn, "application_name", c.Burden.Slot)
+	dsn = conninfo.With(dsn, "user", src.role)
+	dsn = conninfo.With(dsn, "passfile", s.passwordFile())
+	return conninfo.With(dsn, "application_name", s.record.Config.Burden.Slot)
 }
 
-func (k *Keeper) password() []byte {
-	cfg, err := conninfo.Parse(k.opts.DSN)
+func (src source) password() []byte {
+	cfg, err := conninfo.Parse(src.dsn)
 	if err != nil || cfg.Password == "" {
 		return nil
 	}

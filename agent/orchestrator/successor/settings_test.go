@@ -30,7 +30,7 @@ func TestFollowsSettings(t *testing.T) {
 	if got := s.ask(t, k, "SHOW pg_prewarm.autoprewarm_interval"); got != "1s" {
 		t.Errorf("the cache is written down every %s", got)
 	}
-	if text, err := k.successors["next"].control.ReadFile("postgresql.conf"); err != nil ||
+	if text, err := k.registry.successors["next"].control.ReadFile("postgresql.conf"); err != nil ||
 		!strings.Contains(string(text), "\nwork_mem = '5MB'\n") {
 		t.Errorf("settings: %s %v", text, err)
 	}
@@ -50,7 +50,7 @@ func TestReadsSettings(t *testing.T) {
 	s.pg.Exec(t, "shop", "GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO foreshadow")
 	s.o.DSN += " timezone=UTC options='-c statement_timeout=5000'"
 	k, _ := s.open(t)
-	got, err := k.readSettings(t.Context())
+	got, err := k.source.readSettings(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestLeavesOutSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	settings := map[string]string{"work_mem": "5MB", "from_the_next_release": "on", "pg_prewarm.autoprewarm": "on"}
-	if got, err := (&Keeper{}).unknownSettings(t.Context(), control, settings); !slices.Equal(got, []string{"from_the_next_release"}) {
+	if got, err := (&configurer{}).unknownSettings(t.Context(), control, settings); !slices.Equal(got, []string{"from_the_next_release"}) {
 		t.Errorf("unknown are %q, %v", got, err)
 	}
 }
@@ -78,7 +78,7 @@ func TestLeavesOutSettings(t *testing.T) {
 // ask asks the successor.
 func (s *site) ask(t testing.TB, k *Keeper, sql string) string {
 	t.Helper()
-	conn, err := k.open(t.Context(), k.successors["next"])
+	conn, err := k.open(t.Context(), k.registry.successors["next"])
 	if err != nil {
 		return err.Error()
 	}
@@ -136,7 +136,7 @@ func TestTakesFilesAlong(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dataDir := range []string{"/data", etc} { // from there the backup brings others along, as they are then
-		if _, err := k.authFiles(t.Context(), s.pg.Conn(t, "shop"), primary{local: true, dataDir: dataDir,
+		if _, err := k.config.authFiles(t.Context(), s.pg.Conn(t, "shop"), primary{local: true, dataDir: dataDir,
 			hbaFile: filepath.Join(etc, "pg_hba.conf"), identFile: filepath.Join(etc, "pg_ident.conf")}, control); err == nil ||
 			!strings.Contains(err.Error(), "includes other files") {
 			t.Errorf("a file that includes others, with data in %s: %v", dataDir, err)
@@ -165,7 +165,7 @@ func TestRenewsCertificates(t *testing.T) {
 		}
 	}
 	settings := map[string]string{"ssl_ca_file": p.dataDir + "/tls/ca.crt", "ssl_crl_file": "gone"}
-	files, err := (&Keeper{}).tlsFiles(t.Context(), nil, p, control, settings)
+	files, err := source{}.tlsFiles(t.Context(), nil, p, control, settings)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,21 +67,14 @@ type Status struct {
 
 // Keeper manages an agent's successors. It is safe for concurrent use.
 type Keeper struct {
-	opts   Options
-	host   string // of Listen
-	port   int
-	osUser string // the agent's OS user
-	role   string // the agent's role on the primary
-	closed chan struct{}
+	opts     Options
+	source   source
+	config   *configurer
+	registry *registry
 
-	dumpCache         time.Duration // pg_prewarm.autoprewarm_interval
 	buildPollInterval time.Duration // polling interval during a build
 	reserve           int64         // bytes kept free on the disk, which the primary may share
-	known             sync.Map      // settings that this host's PostgreSQL recognizes
 	building          sync.Mutex    // held during a build or its cleanup
-
-	mu         sync.Mutex
-	successors map[string]*successor
 }
 
 // New returns a Keeper and loads the stored records. It does not connect to the primary.
@@ -89,23 +82,23 @@ func New(o Options) (*Keeper, error) {
 	if o.Dir == "" || o.Listen == "" || o.DSN == "" {
 		return nil, errors.New("successor: Dir, Listen and DSN are required")
 	}
-	k := &Keeper{closed: make(chan struct{}), dumpCache: time.Minute, buildPollInterval: time.Second,
-		reserve: diskReserve, successors: map[string]*successor{}}
+	k := &Keeper{config: &configurer{dumpCache: time.Minute}, buildPollInterval: time.Second, reserve: diskReserve}
 	if err := k.defaults(o); err != nil {
 		return nil, err
 	}
-	return k, k.load()
+	k.registry = newRegistry(k.opts)
+	return k, k.registry.load()
 }
 
 func (k *Keeper) defaults(o Options) (err error) {
 	host, port, err := net.SplitHostPort(o.Listen)
 	if err == nil {
-		k.port, err = strconv.Atoi(port)
+		k.config.port, err = strconv.Atoi(port)
 	}
-	if err != nil || host == "" || k.port <= 0 {
+	if err != nil || host == "" || k.config.port <= 0 {
 		return errors.New("successor.listen must be of the form HOST:PORT")
 	}
-	k.host = host
+	k.config.host = host
 	cfg, err := conninfo.Parse(o.DSN)
 	if err != nil {
 		return err
@@ -114,7 +107,6 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	k.role, k.osUser = cfg.User, me.Username
 	o.WALKeep, o.CheckEvery = cmp.Or(o.WALKeep, 16<<30), cmp.Or(o.CheckEvery, 5*time.Second)
 	o.RehearsedWithin = cmp.Or(o.RehearsedWithin, 7*24*time.Hour)
 	if o.Now == nil {
@@ -137,7 +129,8 @@ func (k *Keeper) defaults(o Options) (err error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return err
 	}
-	k.opts = o
+	k.opts, k.source = o, source{dsn: o.DSN, role: cfg.User, log: o.Log}
+	k.config.source, k.config.agentUser, k.config.serverUser = k.source, me.Username, o.OSUser
 	k.opts.Dir, err = resolve(o.Dir)
 	return err
 }

@@ -42,7 +42,7 @@ func (s *site) open(t testing.TB) (k *Keeper, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k.dumpCache, k.buildPollInterval, k.reserve = time.Second, 50*time.Millisecond, cmp.Or(s.reserve, k.reserve)
+	k.config.dumpCache, k.buildPollInterval, k.reserve = time.Second, 50*time.Millisecond, cmp.Or(s.reserve, k.reserve)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- k.Run(ctx) }()
@@ -157,7 +157,7 @@ func TestBecomesReady(t *testing.T) {
 		t.Logf("%+v", i)
 	}
 	stop() // the agent restarts, the server runs on
-	server := k.successors["next"].control
+	server := k.registry.successors["next"].control
 	before := server.PID()
 	if before == 0 {
 		t.Fatal("the successor ended with the agent")

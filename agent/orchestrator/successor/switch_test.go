@@ -166,15 +166,16 @@ func TestPartsFromPrimary(t *testing.T) {
 func TestStaysDown(t *testing.T) {
 	t.Parallel()
 	server := pgtest.StartDetached(t, 5432)
-	k := &Keeper{opts: Options{Dir: pgtest.Dir(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil))}, successors: map[string]*successor{}}
-	if err := os.Symlink(filepath.Dir(server.Dir()), k.dir("next")); err != nil {
+	o := Options{Dir: pgtest.Dir(t), Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	k := &Keeper{opts: o, registry: newRegistry(o)}
+	if err := os.Symlink(filepath.Dir(server.Dir()), filepath.Join(k.opts.Dir, "next")); err != nil {
 		t.Fatal(err)
 	}
-	s, err := k.newSuccessor(record{State: Primary, Whole: true, Config: Config{Name: "next"}})
+	s, err := k.registry.newSuccessor(record{State: Primary, Whole: true, Config: Config{Name: "next"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	k.successors["next"] = s
+	k.registry.successors["next"] = s
 	k.reconcile(t.Context(), nil, s, nil)
 	if err := server.Stop(t.Context()); err != nil {
 		t.Fatal(err)
@@ -184,7 +185,7 @@ func TestStaysDown(t *testing.T) {
 	}
 	restart := func() {
 		t.Helper()
-		if err := k.update(s, func(r *record) { r.Boot = "the host's life before" }); err != nil {
+		if err := k.registry.update(s, func(r *record) { r.Boot = "the host's life before" }); err != nil {
 			t.Fatal(err)
 		}
 		k.reconcile(t.Context(), nil, s, nil)
@@ -216,8 +217,8 @@ func TestRenewsPassword(t *testing.T) {
 	t.Parallel()
 	dir := pgtest.Dir(t)
 	file := filepath.Join(dir, "pgpass")
-	k := &Keeper{opts: Options{Dir: dir, DSN: "host=/nowhere password=ne:w"}}
-	s, err := k.newSuccessor(record{Config: Config{Name: "next_previous"}, Follower: &Follower{Dir: filepath.Join(dir, "data"), Pass: file}})
+	k := &Keeper{source: source{dsn: "host=/nowhere password=ne:w"}, registry: newRegistry(Options{Dir: dir})}
+	s, err := k.registry.newSuccessor(record{Config: Config{Name: "next_previous"}, Follower: &Follower{Dir: filepath.Join(dir, "data"), Pass: file}})
 	if err == nil {
 		err = s.control.WriteFile(file, []byte("*:*:*:*:old\n"))
 	}

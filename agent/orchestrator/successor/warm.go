@@ -45,12 +45,12 @@ type pages struct {
 var hotSQL string
 
 // hot returns as many of the primary's busiest pages as fit in the successor's cache.
-func (k *Keeper) hot(ctx context.Context, c Config) ([]pages, error) {
+func (src source) hot(ctx context.Context, c Config) ([]pages, error) {
 	if !c.Machine.Prewarm {
 		return nil, nil
 	}
 	var all []pages
-	err := k.eachDatabase(ctx, func(_ string, conn *pgx.Conn) error {
+	err := src.eachDatabase(ctx, func(_ string, conn *pgx.Conn) error {
 		rows, err := conn.Query(ctx, hotSQL)
 		if err != nil {
 			return err
@@ -79,7 +79,7 @@ func (k *Keeper) hot(ctx context.Context, c Config) ([]pages, error) {
 	return all, err
 }
 
-func (k *Keeper) startWarm(ctx context.Context, s *successor, hot []pages) error {
+func (s *successor) startWarm(ctx context.Context, hot []pages) error {
 	if err := s.control.Stop(ctx); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (k *Keeper) startWarm(ctx context.Context, s *successor, hot []pages) error
 		}
 	}
 	s.warmed = time.Now()
-	return k.start(ctx, s)
+	return s.start(ctx)
 }
 
 // warmth returns the fraction of the hot pages that are cached. It is unknown until autoprewarm has rewritten its file.
