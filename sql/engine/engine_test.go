@@ -403,7 +403,7 @@ func routed(t *testing.T, s *querySession, input string) string {
 		for ; r.to == undecided; r = route(p, m) {
 			if m.relations != nil {
 				m.past = &tableHistory{} // nothing is known of the past
-			} else if err := s.lookUpMore(t.Context(), p, m); err != nil {
+			} else if err := s.resolver.lookUpMore(t.Context(), p, m); err != nil {
 				t.Fatal(err)
 			}
 		}

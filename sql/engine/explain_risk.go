@@ -38,7 +38,7 @@ func explainRisk(st ast.ExplainRisk) handler {
 			if err != nil {
 				return outcome{}, err
 			}
-			found, stats, err := s.assess(ctx, st.DDL, horizon)
+			found, stats, err := s.assessor.assess(ctx, st.DDL, horizon)
 			if err != nil {
 				return outcome{}, placed(err)
 			}
@@ -55,9 +55,17 @@ func explainRisk(st ast.ExplainRisk) handler {
 
 var errNoForecasts = sqlerr.New(sqlerr.ObjectNotInState, "this agent runs without forecasts")
 
+// assessor assesses the risk of schema changes with a session's privileges and settings.
+type assessor struct {
+	e      *Engine
+	source *Source
+	user   string
+	mirror *backend
+}
+
 // assess looks up the script's relations under the login's role, runs the script on a scratch copy, and passes the
 // result to the predictor. stats reports whether the login may see query texts.
-func (s *querySession) assess(
+func (s assessor) assess(
 	ctx context.Context, ddl string, horizon time.Duration,
 ) (found []risk.Assessment, stats bool, err error) {
 	if s.source.Predictor == nil {
@@ -89,7 +97,7 @@ func (s *querySession) assess(
 // riskCatalog describes a script's relations as the login's role sees them. Account members need verdicts on all
 // tables, so their description comes from an empty copy of the database, whose role owns everything. Rows are still
 // read with the member's own privileges.
-func (s *querySession) riskCatalog(ctx context.Context, script *risk.Script, rt rights) (*risk.Catalog, error) {
+func (s assessor) riskCatalog(ctx context.Context, script *risk.Script, rt rights) (*risk.Catalog, error) {
 	if !rt.member || !rt.partial {
 		return script.Catalog(ctx, s.mirror.Query)
 	}
@@ -188,7 +196,7 @@ func broken(b risk.Break) string { return b.What() + " is " + b.How }
 
 // assessed returns the rows of foreshadow.assess_ddl, one per statement and relation.
 func (d *definer) assessed(ctx context.Context, ddl string, horizon time.Duration) ([][]any, error) {
-	found, _, err := d.s.assess(ctx, ddl, horizon)
+	found, _, err := d.s.assessor.assess(ctx, ddl, horizon)
 	if err != nil {
 		return nil, withoutPosition(err)
 	}
@@ -223,7 +231,7 @@ func orUnknown(v float64) any {
 }
 
 // scratch copies the database without its rows, and applies the session's settings to the copy.
-func (s *querySession) scratch(ctx context.Context) (Scratch, error) {
+func (s assessor) scratch(ctx context.Context) (Scratch, error) {
 	now, err := s.mirror.Query(ctx, `SELECT name, setting FROM pg_catalog.pg_settings
 		WHERE name IN ('search_path', 'TimeZone', 'DateStyle', 'IntervalStyle',
 		'default_text_search_config', 'xmloption', 'standard_conforming_strings', 'check_function_bodies')`)
@@ -238,13 +246,13 @@ func (s *querySession) scratch(ctx context.Context) (Scratch, error) {
 }
 
 // rehearse runs a script on a copy of the database, with rows that the login may read.
-func (s *querySession) rehearse(ctx context.Context, script *risk.Script, catalog *risk.Catalog) ([]risk.Step, error) {
+func (s assessor) rehearse(ctx context.Context, script *risk.Script, catalog *risk.Catalog) ([]risk.Step, error) {
 	scratch, err := s.scratch(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer scratch.Close()
-	reader, err := s.e.Connect(ctx, session.Startup{User: s.login.Name, Database: s.source.Name})
+	reader, err := s.e.Connect(ctx, session.Startup{User: s.user, Database: s.source.Name})
 	if err != nil {
 		return nil, err
 	}

@@ -96,7 +96,7 @@ const maxInlined = 8
 // inline replaces calls in FROM with the functions' bodies, and resolves the relations in these. The mirror checks the
 // privileges of the statement as it was written, which omits the bodies, so the role must be able to read every
 // relation in full.
-func (s *querySession) inline(ctx context.Context, q *rewrite.Query, m *resolution) (err error) {
+func (s *resolver) inline(ctx context.Context, q *rewrite.Query, m *resolution) (err error) {
 	define := func(c rewrite.Call) (f *rewrite.Function) {
 		rows, failed := s.mirror.Query(ctx, inlinableSQL, c.Schema, c.Name, fmt.Sprint(c.Args), c.Alias,
 			fmt.Sprint(c.Ordinality), fmt.Sprint(c.WholeRow), arrayOf(c.Columns), arrayOf(c.Types))
@@ -107,7 +107,7 @@ func (s *querySession) inline(ctx context.Context, q *rewrite.Query, m *resoluti
 		return f
 	}
 	for depth := 0; depth < maxInlined && err == nil && q.Inline(define); depth++ {
-		more, failed := s.relations.resolve(ctx, s.mirror, q, m.key)
+		more, failed := s.known.resolve(ctx, s.mirror, q, m.key)
 		maps.Copy(m.relations, more)
 		err = cmp.Or(err, failed)
 	}

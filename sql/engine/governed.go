@@ -46,23 +46,33 @@ func orNull[T comparable](v T) any {
 // governed returns the handler of a statement that is planned and proposed. The default source is the session's.
 // evaluate computes the statement's clauses and may skip the statement, as for IF EXISTS.
 func governed(tag string, st ast.Statement, source string,
-	evaluate func(ctx context.Context, s *querySession, in *Intent) (skip bool, err error),
+	evaluate func(ctx context.Context, s *proposer, in *Intent) (skip bool, err error),
 ) handler {
 	return handler{fields: requestFields, outsideBlock: true, governance: true,
 		run: func(ctx context.Context, s *querySession, text string) (outcome, error) {
 			in := Intent{Statement: st, Source: cmp.Or(source, s.source.Name), By: s.login.Name}
 			if evaluate != nil {
-				if skip, err := evaluate(ctx, s, &in); err != nil || skip {
+				if skip, err := evaluate(ctx, &s.proposer, &in); err != nil || skip {
 					return outcome{tag: tag}, err
 				}
 			}
-			r, err := s.propose(ctx, in, strings.Trim(text, "; \t\r\n"))
+			r, err := s.proposer.propose(ctx, in, strings.Trim(text, "; \t\r\n"))
 			return requested(s.e.o.Governance, tag, r, err)
 		}}
 }
 
+// proposer evaluates the clauses of a session's governed statements and submits them as requests.
+type proposer struct {
+	e      *Engine
+	source *Source
+	login  Login
+	mirror *backend
+	times  timeline
+	shown  map[uint64]string // hashes of the requests shown to the session
+}
+
 // propose plans a statement and submits it as a request, which then counts as shown to the session.
-func (s *querySession) propose(ctx context.Context, in Intent, text string) (state.Request, error) {
+func (s *proposer) propose(ctx context.Context, in Intent, text string) (state.Request, error) {
 	if _, err := s.e.source(in.Source); err != nil {
 		return state.Request{}, err
 	}
@@ -179,8 +189,8 @@ func (l Login) mayKnow(ctx context.Context, t state.Target) error {
 }
 
 // existing returns the existence check for ALTER and DROP of an instance.
-func existing(name string, ifExists bool) func(context.Context, *querySession, *Intent) (skip bool, err error) {
-	return func(ctx context.Context, s *querySession, _ *Intent) (skip bool, err error) {
+func existing(name string, ifExists bool) func(context.Context, *proposer, *Intent) (skip bool, err error) {
+	return func(ctx context.Context, s *proposer, _ *Intent) (skip bool, err error) {
 		known, err := s.e.instanceExists(ctx, name)
 		if err != nil || known {
 			return false, err
@@ -211,7 +221,7 @@ func decision(tag string, decide func(ctx context.Context, s *querySession) (sta
 // approveRequest approves the given hash or, by default, the one shown to this session.
 func approveRequest(st ast.ApproveRequest) handler {
 	return decision("APPROVE REQUEST", func(ctx context.Context, s *querySession) (state.Request, error) {
-		hash := cmp.Or(st.Hash, s.shown[st.ID])
+		hash := cmp.Or(st.Hash, s.proposer.shown[st.ID])
 		if hash == "" {
 			if r, err := s.e.o.Governance.Show(ctx, st.ID); err != nil {
 				return r, err
@@ -264,7 +274,7 @@ func verifyAudit() handler {
 
 func createInstance(st ast.CreateInstance) handler {
 	return governed("CREATE PREDICTIVE INSTANCE", st, st.Source,
-		func(ctx context.Context, s *querySession, in *Intent) (skip bool, err error) {
+		func(ctx context.Context, s *proposer, in *Intent) (skip bool, err error) {
 			if known, err := s.e.instanceExists(ctx, st.Name); err != nil {
 				return false, err
 			} else if known {
@@ -276,7 +286,7 @@ func createInstance(st ast.CreateInstance) handler {
 }
 
 // evaluateInstance has the mirror parse the horizon or timestamp, to get PostgreSQL's exact syntax.
-func (s *querySession) evaluateInstance(ctx context.Context, st ast.CreateInstance, in *Intent) (err error) {
+func (s *proposer) evaluateInstance(ctx context.Context, st ast.CreateInstance, in *Intent) (err error) {
 	if _, err := s.e.source(st.Name); err == nil {
 		return sqlerr.New(sqlerr.DuplicateObject, "\"%s\" is the name of a source", st.Name)
 	}
@@ -292,7 +302,7 @@ func maskColumn(st ast.MaskColumn) handler {
 	if !slices.ContainsFunc(st.Rules, func(r ast.MaskRule) bool { return !r.Remove }) {
 		tag = "UNMASK COLUMN"
 	}
-	return governed(tag, st, "", func(ctx context.Context, s *querySession, in *Intent) (bool, error) {
+	return governed(tag, st, "", func(ctx context.Context, s *proposer, in *Intent) (bool, error) {
 		rules := slices.Clone(st.Rules)
 		for i, r := range rules {
 			if len(r.Column) != 2 {
@@ -337,7 +347,7 @@ func showRequest(st ast.ShowRequest) handler {
 			if err != nil {
 				return outcome{}, err
 			}
-			s.shown[r.ID] = r.Hash
+			s.proposer.shown[r.ID] = r.Hash
 			told, err := s.login.Redact(ctx, r)
 			if err != nil {
 				return outcome{}, err

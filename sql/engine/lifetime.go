@@ -20,7 +20,7 @@ const (
 )
 
 // lifetime returns a request's expiry (0 means the default) and removes the parameter from the statement.
-func (s *querySession) lifetime(ctx context.Context, in *Intent) (state.Millis, error) {
+func (s *proposer) lifetime(ctx context.Context, in *Intent) (state.Millis, error) {
 	var text string
 	if in.Statement, text = withoutExpires(in.Statement); text == "" {
 		rows, err := s.mirror.Query(ctx, "SELECT pg_catalog.current_setting($1, true)", expiresSetting)

@@ -88,8 +88,6 @@ type listener struct {
 	notify  func()
 }
 
-var _ session.Notifier = (*listener)(nil)
-
 func (l *listener) OnNotify(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

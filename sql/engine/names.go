@@ -26,8 +26,6 @@ type names struct {
 	ending     bool // a statement may have closed cursors within the transaction
 }
 
-var _ session.Cursors = (*names)(nil)
-
 // placeholder makes a placeholder's text unique, and appends the client's text for PostgreSQL to display.
 func (n *names) placeholder(sql, original string) string {
 	n.serial++

@@ -31,7 +31,7 @@ func policyStatement(st ast.Statement) handler {
 
 func createPolicy(st ast.CreatePolicy) handler {
 	return governed("CREATE PREDICTIVE POLICY", st, "",
-		func(ctx context.Context, s *querySession, in *Intent) (skip bool, err error) {
+		func(ctx context.Context, s *proposer, in *Intent) (skip bool, err error) {
 			if _, known := s.e.o.Governance.Policy(st.Name); known {
 				return skipped(s.mirror, st.IfNotExists,
 					sqlerr.New(sqlerr.DuplicateObject, "predictive policy \"%s\" already exists", st.Name))
@@ -49,7 +49,7 @@ func createPolicy(st ast.CreatePolicy) handler {
 // again, because both accounts approve its current effect.
 func alterPolicy(st ast.AlterPolicy) handler {
 	return governed("ALTER PREDICTIVE POLICY", st, "",
-		func(ctx context.Context, s *querySession, in *Intent) (skip bool, err error) {
+		func(ctx context.Context, s *proposer, in *Intent) (skip bool, err error) {
 			if _, err := s.policy(st.Name, false, in); err != nil {
 				return false, err
 			}
@@ -73,7 +73,7 @@ func alterPolicy(st ast.AlterPolicy) handler {
 }
 
 // actionOf parses a policy's stored action. It returns nil if the policy makes no requests.
-func (s *querySession) actionOf(policy string) (ast.Statement, error) {
+func (s *proposer) actionOf(policy string) (ast.Statement, error) {
 	p, _ := s.e.o.Governance.Policy(policy)
 	if p.Request.Args[state.ArgDo] == "" {
 		return nil, nil
@@ -84,14 +84,14 @@ func (s *querySession) actionOf(policy string) (ast.Statement, error) {
 
 func dropPolicy(st ast.DropPolicy) handler {
 	return governed("DROP PREDICTIVE POLICY", st, "",
-		func(_ context.Context, s *querySession, in *Intent) (skip bool, err error) {
+		func(_ context.Context, s *proposer, in *Intent) (skip bool, err error) {
 			return s.policy(st.Name, st.IfExists, in)
 		})
 }
 
 func resumePolicy(st ast.ResumePolicy) handler {
 	return governed("RESUME PREDICTIVE POLICY", st, "",
-		func(_ context.Context, s *querySession, in *Intent) (skip bool, err error) {
+		func(_ context.Context, s *proposer, in *Intent) (skip bool, err error) {
 			return s.policy(st.Name, false, in)
 		})
 }
@@ -107,7 +107,7 @@ func pausePolicy(st ast.PausePolicy) handler {
 
 // policy sets the intent's source to the policy's database. It skips or fails the statement if the policy does not
 // exist.
-func (s *querySession) policy(name string, ifExists bool, in *Intent) (skip bool, err error) {
+func (s *proposer) policy(name string, ifExists bool, in *Intent) (skip bool, err error) {
 	p, known := s.e.o.Governance.Policy(name)
 	if !known {
 		return skipped(s.mirror, ifExists, sqlerr.New(sqlerr.UndefinedObject, "predictive policy \"%s\" does not exist", name).
@@ -120,7 +120,7 @@ func (s *querySession) policy(name string, ifExists bool, in *Intent) (skip bool
 }
 
 // evaluateCondition evaluates the WITHIN interval and qualifies the table name.
-func (s *querySession) evaluateCondition(
+func (s *proposer) evaluateCondition(
 	ctx context.Context, when *ast.Condition, in *Intent,
 ) (found *ast.Condition, err error) {
 	if when == nil {
@@ -138,7 +138,7 @@ func (s *querySession) evaluateCondition(
 }
 
 // evaluateAction evaluates the DO statement, so that errors surface before approval.
-func (s *querySession) evaluateAction(ctx context.Context, action ast.Statement, in *Intent) error {
+func (s *proposer) evaluateAction(ctx context.Context, action ast.Statement, in *Intent) error {
 	if action == nil {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (s *querySession) evaluateAction(ctx context.Context, action ast.Statement,
 
 // requireQualifiedTables rejects unqualified table names. The text is approved once, but each run resolves it again
 // with a search_path that the proposer could change.
-func (s *querySession) requireQualifiedTables(ctx context.Context, action ast.Statement) error {
+func (s *proposer) requireQualifiedTables(ctx context.Context, action ast.Statement) error {
 	snapshot, _ := action.(ast.CreateSnapshot)
 	for _, table := range snapshot.Tables {
 		if len(table) > 1 {
@@ -175,7 +175,7 @@ func (s *querySession) requireQualifiedTables(ctx context.Context, action ast.St
 }
 
 // evaluate computes the clauses of a statement that a policy may run.
-func (s *querySession) evaluate(ctx context.Context, in *Intent) (err error) {
+func (s *proposer) evaluate(ctx context.Context, in *Intent) (err error) {
 	switch st := in.Statement.(type) {
 	case ast.CreateInstance:
 		in.Source = cmp.Or(st.Source, in.Source)

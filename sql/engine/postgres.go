@@ -51,9 +51,9 @@ func (s *querySession) prepareRouted(
 	ctx context.Context, t session.Text, oids []uint32, given map[ast.Period]span,
 ) (session.Statement, error) {
 	if s.mirror.temporary {
-		s.relations = knownRelations{}
+		s.resolver.known = knownRelations{}
 	} else if given == nil {
-		if st, err := s.reuse(ctx, t, oids); st != nil || err != nil {
+		if st, err := s.cache.reuse(ctx, t, oids); st != nil || err != nil {
 			return st, err
 		}
 	}
@@ -78,7 +78,7 @@ func (s *querySession) prepareAnew(
 		return nil, errAborted
 	}
 	for ; r.to == undecided; r = route(p, m) {
-		if err := s.lookUpMore(ctx, p, m); err != nil {
+		if err := s.resolver.lookUpMore(ctx, p, m); err != nil {
 			return nil, err
 		}
 	}
@@ -117,8 +117,15 @@ func (s *querySession) parsed(t session.Text) (*parsed, error) {
 	return &parsed{text: t, plain: plain, q: q}, err
 }
 
+// resolver looks up the relations that a session's statements name.
+type resolver struct {
+	mirror *backend
+	times  timeline
+	known  knownRelations
+}
+
 // lookUpMore resolves the statement's current names on the first call, and their history on the second.
-func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *resolution) (err error) {
+func (s *resolver) lookUpMore(ctx context.Context, p *parsed, m *resolution) (err error) {
 	if m.relations != nil {
 		m.past, err = s.lookUpPast(ctx, p, m)
 		return err
@@ -134,7 +141,7 @@ func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *resolution)
 		return err
 	}
 	names := slices.Clone(p.q.Relations())
-	if m.relations, err = s.relations.resolve(ctx, s.mirror, p.q, m.key); err != nil {
+	if m.relations, err = s.known.resolve(ctx, s.mirror, p.q, m.key); err != nil {
 		return err
 	}
 	if m.inline && p.q.Kind == rewrite.Select {
@@ -155,7 +162,7 @@ func (s *querySession) lookUpMore(ctx context.Context, p *parsed, m *resolution)
 	return nil
 }
 
-func (s *querySession) lookUpPast(ctx context.Context, p *parsed, m *resolution) (*tableHistory, error) {
+func (s *resolver) lookUpPast(ctx context.Context, p *parsed, m *resolution) (*tableHistory, error) {
 	at, err := s.times.asOf(ctx, m.asOf)
 	if err != nil {
 		return nil, err

@@ -90,7 +90,7 @@ func (n *names) typeNames(ctx context.Context, oids []uint32) ([]string, error) 
 }
 
 // OnExecute registers the lookup for statements created by Parse messages.
-func (n *names) OnExecute(parsed func(name string) session.Statement) { n.sent = parsed }
+func (s *querySession) OnExecute(parsed func(name string) session.Statement) { s.names.sent = parsed }
 
 // prepare records a PREPARE, and rejects a name that a Parse message has taken.
 func (n *names) prepare(name string) error {

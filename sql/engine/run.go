@@ -81,7 +81,7 @@ func (e *Engine) Assess(
 	}
 	defer func() { _ = s.Close() }()
 	s.schema.latest(ctx)
-	found, _, err := s.assess(ctx, ddl, horizon)
+	found, _, err := s.assessor.assess(ctx, ddl, horizon)
 	return found, withoutPosition(err) // positions would refer to the script
 }
 

@@ -14,19 +14,23 @@ import (
 
 // querySession is a session on a source. It routes each statement and prepares it at its target.
 type querySession struct {
-	*names    // implements session.Cursors
-	*listener // implements session.Notifier
-	e         *Engine
-	source    *Source
-	login     Login
-	client    session.Startup
-	mirror    *backend
-	schema    schemaFollower
-	times     timeline
-	relations knownRelations
-	idle      []*shadowStatement // closed statements kept for reuse, oldest first
-	settings  string             // shared fold query of statements without times or constants
-	shown     map[uint64]string  // hashes of the requests shown to this session
+	session.Cursors  // names
+	session.Notifier // listener
+
+	e        *Engine
+	source   *Source
+	login    Login
+	client   session.Startup
+	mirror   *backend
+	names    *names
+	listener *listener
+	schema   schemaFollower
+	times    timeline
+	resolver resolver
+	cache    statementCache
+	proposer proposer
+	assessor assessor
+	settings string // shared fold query of statements without times or constants
 }
 
 var (
@@ -40,9 +44,12 @@ func newQuerySession(e *Engine, src *Source, login Login, m MirrorSession) *quer
 	mirror := &backend{MirrorSession: m, approver: login.Role == catalog.Approver, member: login.Account != ""}
 	n := &names{mirror: mirror, kept: &e.kept, cursors: map[string]*cursor{}, statements: map[string]*prepared{}}
 	l := &listener{mirror: mirror, member: login.Account != "", feeds: feeds(e.o, login), stops: map[string]func(){}}
-	s := &querySession{names: n, listener: l, e: e, source: src, login: login, mirror: mirror,
-		schema: schemaFollower{mirror, n, src.Shadow}, times: timeline{mirror, src.Shadow}, shown: map[uint64]string{}}
+	schema, times := schemaFollower{mirror, n, src.Shadow}, timeline{mirror, src.Shadow}
+	s := &querySession{Cursors: n, Notifier: l, e: e, source: src, login: login, mirror: mirror, names: n, listener: l,
+		schema: schema, times: times, resolver: resolver{mirror: mirror, times: times},
+		cache: statementCache{mirror: mirror, schema: schema}, assessor: assessor{e, src, login.Name, mirror}}
 	s.login.session = s
+	s.proposer = proposer{e: e, source: src, login: s.login, mirror: mirror, times: times, shown: map[uint64]string{}}
 	return s
 }
 
@@ -121,7 +128,7 @@ func tooLong(sql string) error {
 
 // Parse splits a query string and checks its syntax, unless it matches a cached statement.
 func (s *querySession) Parse(ctx context.Context, sql string) ([]session.Text, error) {
-	if !s.mirror.temporary && s.isCached(sql) {
+	if !s.mirror.temporary && s.cache.has(sql) {
 		return []session.Text{{SQL: sql}}, nil
 	}
 	if err := tooLong(sql); err != nil {
@@ -163,7 +170,7 @@ func (s *querySession) prepare(ctx context.Context, t session.Text, oids []uint3
 		return nil, err
 	}
 	if t.Parsed == nil && !s.mirror.temporary {
-		if st, err := s.reuse(ctx, t, oids); st != nil || err != nil {
+		if st, err := s.cache.reuse(ctx, t, oids); st != nil || err != nil {
 			return st, err
 		}
 	}

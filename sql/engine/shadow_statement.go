@@ -96,7 +96,7 @@ func (st *shadowStatement) complete(ctx context.Context) error {
 		}
 	}
 	var err error
-	if st.types, err = st.s.relations.describe(ctx, st.s.mirror, oids); err != nil {
+	if st.types, err = st.s.resolver.known.describe(ctx, st.s.mirror, oids); err != nil {
 		return err
 	}
 	for i, f := range st.fields {
@@ -211,7 +211,7 @@ func (st *shadowStatement) Close() error {
 		st.forget()
 		return nil
 	}
-	st.s.cache(st)
+	st.s.cache.add(st)
 	return nil
 }
 
@@ -298,22 +298,29 @@ const maxIdle = 16
 // sequences could hide such a literal.
 var relativeTime = regexp.MustCompile(`(?i)today|tomorrow|yesterday|now([^(]|$)|timetz|time\s+with|\\|u&`)
 
+// statementCache keeps a session's closed shadow statements for reuse.
+type statementCache struct {
+	mirror *backend
+	schema schemaFollower
+	idle   []*shadowStatement // oldest first
+}
+
 // reuse returns a cached statement with the same text, if nothing it depends on has changed. Clients that prepare the
 // same text repeatedly thus avoid the cost.
-func (s *querySession) reuse(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {
-	i := slices.IndexFunc(s.idle, func(st *shadowStatement) bool {
+func (c *statementCache) reuse(ctx context.Context, t session.Text, oids []uint32) (session.Statement, error) {
+	i := slices.IndexFunc(c.idle, func(st *shadowStatement) bool {
 		return st.text.SQL == t.SQL && slices.Equal(st.asked, oids)
 	})
 	if i < 0 {
 		return nil, nil
 	}
-	st := s.idle[i]
-	now, err := sessionContextOf(ctx, s.mirror)
+	st := c.idle[i]
+	now, err := sessionContextOf(ctx, c.mirror)
 	if err != nil {
 		return nil, err
 	}
-	s.idle = slices.Delete(s.idle, i, i+1)
-	if now.asOf != nil || now.key != st.key || s.schema.renamed(ctx, st.relations) {
+	c.idle = slices.Delete(c.idle, i, i+1)
+	if now.asOf != nil || now.key != st.key || c.schema.renamed(ctx, st.relations) {
 		st.forget()
 		return nil, nil
 	}
@@ -321,16 +328,16 @@ func (s *querySession) reuse(ctx context.Context, t session.Text, oids []uint32)
 	return st, nil
 }
 
-// isCached reports whether sql matches a cached statement and is a single statement under any setting.
-func (s *querySession) isCached(sql string) bool {
+// has reports whether sql matches a cached statement and is a single statement under any setting.
+func (c *statementCache) has(sql string) bool {
 	return !strings.ContainsAny(sql, `;\`) &&
-		slices.ContainsFunc(s.idle, func(st *shadowStatement) bool { return st.text.SQL == sql })
+		slices.ContainsFunc(c.idle, func(st *shadowStatement) bool { return st.text.SQL == sql })
 }
 
-func (s *querySession) cache(st *shadowStatement) {
-	s.idle = append(s.idle, st)
-	if len(s.idle) > maxIdle {
-		s.idle[0].forget()
-		s.idle = slices.Delete(s.idle, 0, 1)
+func (c *statementCache) add(st *shadowStatement) {
+	c.idle = append(c.idle, st)
+	if len(c.idle) > maxIdle {
+		c.idle[0].forget()
+		c.idle = slices.Delete(c.idle, 0, 1)
 	}
 }

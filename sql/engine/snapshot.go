@@ -29,14 +29,14 @@ type Evidence interface {
 }
 
 func createSnapshot(st ast.CreateSnapshot) handler {
-	return governed("CREATE SNAPSHOT", st, "", func(ctx context.Context, s *querySession, in *Intent) (bool, error) {
+	return governed("CREATE SNAPSHOT", st, "", func(ctx context.Context, s *proposer, in *Intent) (bool, error) {
 		return false, s.evaluateSnapshot(ctx, st, in)
 	})
 }
 
 // evaluateSnapshot resolves the time and tables. Account members may name any table, since they may export it once both
 // accounts have approved.
-func (s *querySession) evaluateSnapshot(ctx context.Context, st ast.CreateSnapshot, in *Intent) (err error) {
+func (s *proposer) evaluateSnapshot(ctx context.Context, st ast.CreateSnapshot, in *Intent) (err error) {
 	if len(st.Tables) > 0 {
 		rt, err := rightsOf(ctx, s.mirror)
 		if err != nil {
