@@ -46,6 +46,7 @@ var house = map[string]struct {
 	"sql/history":                             {words, "positions, points in time, relations as they were"},
 	"sql/catalog":                             {words, "the definition of schema foreshadow"},
 	"sql/quote":                               {words, "identifiers and literals in SQL text"},
+	"sql/units":                               {words, "sizes and durations as text"},
 	"sql/lexer":                               {words, "text to tokens"},
 	"sql/pgquery":                             {words, "PostgreSQL's parser behind limits of depth and size"},
 	"sql/numeric":                             {words, "the arithmetic of numeric"},

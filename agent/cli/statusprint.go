@@ -8,6 +8,8 @@ import (
 	"text/tabwriter"
 	"time"
 	"unicode"
+
+	"foreshadow/sql/units"
 )
 
 // print writes the status on one screen.
@@ -50,11 +52,11 @@ func (r *agentStatus) print(out io.Writer, colored bool) {
 			fmt.Fprintf(out, "  %s: %s\n", sanitize(d.Name, 40), sanitize(*d.Message, 300))
 		}
 	}
-	fmt.Fprintf(out, "  %s free on the agent's disk, %d clients connected\n", size(r.FreeBytes), r.Clients)
+	fmt.Fprintf(out, "  %s free on the agent's disk, %d clients connected\n", units.Size(r.FreeBytes), r.Clients)
 	table("Limits that end first", r.limitLines())
 	table("Requests that wait", r.requestLines())
 	table("Predictive instances", lines(r.Instances, func(i instanceStatus) []string {
-		return []string{sanitize(i.Name, 40), i.State, size(i.Size), "until " + date(i.Ends)}
+		return []string{sanitize(i.Name, 40), i.State, units.Size(i.Size), "until " + date(i.Ends)}
 	}))
 	table("Agents", lines(r.Agents, func(m memberStatus) []string {
 		standing := m.Standing
@@ -90,11 +92,11 @@ func (r *agentStatus) databaseLines() [][]string {
 		} else if age := r.At.Sub(*d.Reached); age > lagPrecision {
 			late = age.Round(time.Second).String() + " behind"
 		}
-		kept := "log kept " + size(d.Retained)
+		kept := "log kept " + units.Size(d.Retained)
 		if d.RetainedLimit > 0 {
-			kept += " of " + size(d.RetainedLimit)
+			kept += " of " + units.Size(d.RetainedLimit)
 		}
-		line := []string{sanitize(d.Name, 40), d.State, late, kept, size(d.Size) + " here"}
+		line := []string{sanitize(d.Name, 40), d.State, late, kept, units.Size(d.Size) + " here"}
 		if d.Copied < d.Copies {
 			line = append(line, fmt.Sprintf("%d of %d tables copied", d.Copied, d.Copies))
 		}
@@ -146,17 +148,4 @@ func date(t *time.Time) string {
 		return "-"
 	}
 	return t.UTC().Format(time.DateOnly)
-}
-
-// size formats a byte count in PostgreSQL's units.
-func size(n int64) string {
-	units := []string{"bytes", "kB", "MB", "GB", "TB", "PB"}
-	v, i := float64(n), 0
-	for v >= 1024 && i < len(units)-1 {
-		v, i = v/1024, i+1
-	}
-	if v < 10 && i > 0 {
-		return fmt.Sprintf("%.1f %s", v, units[i])
-	}
-	return fmt.Sprintf("%.0f %s", v, units[i])
 }

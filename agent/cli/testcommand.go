@@ -17,6 +17,7 @@ import (
 
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 type testCommand struct {
@@ -208,7 +209,7 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 		fmt.Fprintln(out, "| statement | lock | held | blocked | longest | rewritten | |\n|---|---|---|---|---|---|---|")
 		for _, s := range r.Steps {
 			fmt.Fprintf(out, "| %s | %s | %s | %d | %s | %s | %s |\n", markdownCode(s.Statement), markdownText(s.Lock),
-				milliseconds(s.Held), value(s.Blocked), milliseconds(s.LongestBlock), megabytes(s.Rewritten),
+				milliseconds(s.Held), value(s.Blocked), milliseconds(s.LongestBlock), units.Size(value(s.Rewritten)),
 				markdownText(s.Detail))
 		}
 		return nil
@@ -223,7 +224,7 @@ func (r *releaseReport) print(out io.Writer, format string) error {
 			fmt.Fprintf(out, "; blocked %d calls, the longest for %s", *s.Blocked, milliseconds(s.LongestBlock))
 		}
 		if value(s.Rewritten) > 0 {
-			fmt.Fprintf(out, "; rewrote %s", megabytes(s.Rewritten))
+			fmt.Fprintf(out, "; rewrote %s", units.Size(value(s.Rewritten)))
 		}
 		if s.Detail != nil {
 			fmt.Fprintf(out, "\n  %s: %s", line(s.Verdict), *s.Detail)
@@ -259,6 +260,4 @@ func value[T any](p *T) (v T) {
 	return v
 }
 
-func milliseconds(ms *float64) string { return fmt.Sprintf("%.0f ms", value(ms)) }
-
-func megabytes(n *int64) string { return fmt.Sprintf("%.1f MB", float64(value(n))/(1<<20)) }
+func milliseconds(ms *float64) string { return units.Milliseconds(value(ms)) }

@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 
-	"foreshadow/sql/parameter"
+	"foreshadow/sql/units"
 )
 
 // ParseSize parses a size such as 512MB or 1.5GB, in PostgreSQL's units of 1024. A number without a unit means bytes.
 func ParseSize(text string) (int64, error) {
-	n, err := parameter.ParseSize(text)
+	n, err := units.ParseSize(text)
 	if err != nil {
 		return 0, fmt.Errorf("%q is not a size; write a number and one of the units B, kB, MB, GB and TB", text)
 	}

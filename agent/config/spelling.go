@@ -10,7 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"foreshadow/sql/parameter"
+	"foreshadow/sql/units"
 )
 
 // Spellings makes a parser accept values as postgresql.conf does: durations such as 30d and 15min, the Booleans on and
@@ -51,8 +51,8 @@ var capitalM = regexp.MustCompile(`\d\s*M\b`)
 func parseDuration(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		var interval parameter.Interval
-		interval, err = parameter.ParseInterval(text)
+		var interval units.Interval
+		interval, err = units.ParseInterval(text)
 		from := time.Unix(0, 0)
 		d = interval.Add(from).Sub(from)
 	}

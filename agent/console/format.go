@@ -3,7 +3,6 @@ package console
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"html/template"
 	"math"
 	"net/url"
@@ -15,6 +14,7 @@ import (
 	"foreshadow/forecast/chart"
 	"foreshadow/forecast/series"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/units"
 )
 
 // templateFuncs are the template functions. They format the text values that queries return.
@@ -78,8 +78,8 @@ func measured(unit, v string) string {
 	switch unit {
 	case "share", "blocks/block":
 		return strconv.FormatFloat(100*f, 'f', 0, 64) + " %"
-	case "bytes/s":
-		return chart.Label(f, "bytes") + "/s"
+	case "bytes", "bytes/s":
+		return units.Size(f) + strings.TrimPrefix(unit, "bytes")
 	}
 	return chart.Label(f, unit)
 }
@@ -212,20 +212,10 @@ func humanize(v string) string {
 
 // seconds formats a duration given in seconds.
 func seconds(v string) string {
-	f := float(v)
-	switch {
-	case math.IsNaN(f):
+	if math.IsNaN(float(v)) {
 		return "–"
-	case f < 1:
-		return fmt.Sprintf("%.0f ms", 1000*f)
-	case f < 10:
-		return fmt.Sprintf("%.2g s", f)
-	case f < 120:
-		return fmt.Sprintf("%.0f s", f)
-	case f < 7200:
-		return fmt.Sprintf("%.0f min", f/60)
 	}
-	return fmt.Sprintf("%.0f h", f/3600)
+	return units.Seconds(float(v))
 }
 
 // stateClass returns the CSS class for the state of a request, an instance or a similar object.

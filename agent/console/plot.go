@@ -86,7 +86,7 @@ func (d chartLines) plot(f chartSize) *plot {
 		p.hi = max(p.hi, d.capacity)
 	}
 	var step float64
-	p.lo, p.hi, step = chart.Scale(p.lo, p.hi, f.values)
+	p.lo, p.hi, step = chart.Scale(p.lo, p.hi, f.values, d.unit)
 	for i := range min(int(math.Round((p.hi-p.lo)/step)), 2*f.values) + 1 {
 		v := p.lo + float64(i)*step
 		text := chart.Tick(v, step, d.unit)

@@ -15,6 +15,7 @@ import (
 	"foreshadow/forecast/series"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // Create builds an approved plan and returns when the instance accepts connections. It is idempotent by hash: a second
@@ -340,12 +341,12 @@ func reportRows(c InstanceConfig, r seed.Report, size int64) []ReportRow {
 		// Below 1 MB, page granularity and empty indexes dominate the size.
 		if bytes := planned[s.Relation]; s.Check == seed.CheckSize && bytes >= 1<<20 {
 			row.Result = fmt.Sprintf("%+.0f %% compared with the forecast of %s",
-				100*(float64(s.Bytes)/float64(bytes)-1), formatBytes(bytes))
+				100*(float64(s.Bytes)/float64(bytes)-1), units.Size(bytes))
 		}
 		rows = append(rows, row)
 	}
 	rows = append(rows, maskingRows(c)...)
 	return append(rows, ReportRow{Name: c.Name, SourceRows: -1, ProjectedRows: -1, ActualRows: -1, SizeBytes: size,
 		CheckName: "instance size",
-		Result:    fmt.Sprintf("%s of at most %s", formatBytes(size), formatBytes(c.StorageCapacity.Max))})
+		Result:    fmt.Sprintf("%s of at most %s", units.Size(size), units.Size(c.StorageCapacity.Max))})
 }

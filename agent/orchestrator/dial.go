@@ -17,6 +17,7 @@ import (
 	"foreshadow/sql/history"
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // Connection is a client connection to an instance. Cancel sends a cancel request.
@@ -178,7 +179,7 @@ func (o *Orchestrator) Copy(ctx context.Context, name string) (*local.Lease, err
 	}
 	if room, err := o.opts.availableDisk(); err != nil || room < size+size/4 {
 		return nil, errors.Join(err, sqlerr.New(sqlerr.DiskFull, "not enough disk space for a copy of predictive instance %q",
-			name).WithDetail("The copy needs about %s, and %s is available.", formatBytes(size+size/4), formatBytes(room)))
+			name).WithDetail("The copy needs about %s, and %s is available.", units.Size(size+size/4), units.Size(room)))
 	}
 	c := *original
 	c.Server, c.Release, err = o.auxiliaryServer(ctx, i, "copy", original.Server.Copy)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 func errUnknownInstance(name string) error {
@@ -109,7 +110,7 @@ func (o *Orchestrator) Alter(ctx context.Context, name string, params map[string
 	}
 	if k := i.record.Config.Kubernetes; k != nil && w.maxSize > k.Volume {
 		return sqlerr.New(sqlerr.FeatureNotSupported, "max_size exceeds the volume of predictive instance %q", name).
-			WithDetail("It has %s.", formatBytes(k.Volume)).WithHint("Create another instance with a larger max_size.")
+			WithDetail("It has %s.", units.Size(k.Volume)).WithHint("Create another instance with a larger max_size.")
 	}
 	now := o.opts.Now().UTC().Truncate(time.Second)
 	if err := o.update(i, func(r *record) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 const (
@@ -66,7 +67,7 @@ func (o *Orchestrator) checkSize(ctx context.Context, i *instance) error {
 	o.mu.Unlock()
 	if size > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance exceeds its max_size").
-			WithDetail("The instance uses %s, and the limit is %s.", formatBytes(size), formatBytes(limit)).
+			WithDetail("The instance uses %s, and the limit is %s.", units.Size(size), units.Size(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
 	}
 	if i.record.Config.Backend == onKubernetes { // it has a dedicated volume

@@ -14,6 +14,7 @@ import (
 	"foreshadow/forecast"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // Constants for cost estimates. The build report compares actual values with the estimates.
@@ -205,8 +206,9 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 		estimate += int64(part * float64(g.Bytes))
 	}
 	if c.DataSeed.Fidelity == fidelityPlan && full > maxPlanOnlySize {
-		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would plan for more than %s", c.Name, formatBytes(maxPlanOnlySize)).
-			WithDetail("Its tables would have %s.", formatBytes(full)).WithHint("Choose a nearer horizon or a smaller volume.")
+		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would plan for more than %s", c.Name,
+			units.Size(maxPlanOnlySize)).
+			WithDetail("Its tables would have %s.", units.Size(full)).WithHint("Choose a nearer horizon or a smaller volume.")
 	}
 	if c.DataSeed.Fidelity == fidelityPlan {
 		rows, estimate = 0, emptyServer
@@ -233,12 +235,11 @@ func (o *Options) size(w requestParams, c *InstanceConfig) error {
 }
 
 func settings(cpu int, memory int64, connections int) map[string]string {
-	mb := func(n int64) string { return strconv.FormatInt(max(n>>20, 1), 10) + "MB" }
 	return map[string]string{
-		"shared_buffers":                   mb(memory / 4),
-		"effective_cache_size":             mb(memory * 3 / 4),
-		"maintenance_work_mem":             mb(min(max(memory/8, 32<<20), 1<<30)),
-		"work_mem":                         mb(max(memory/int64(4*connections), 4<<20)),
+		"shared_buffers":                   units.Megabytes(memory / 4),
+		"effective_cache_size":             units.Megabytes(memory * 3 / 4),
+		"maintenance_work_mem":             units.Megabytes(min(max(memory/8, 32<<20), 1<<30)),
+		"work_mem":                         units.Megabytes(max(memory/int64(4*connections), 4<<20)),
 		"max_connections":                  strconv.Itoa(connections + 10), // ten for the agent
 		"max_worker_processes":             strconv.Itoa(cpu + 4),
 		"max_parallel_workers":             strconv.Itoa(cpu),
@@ -267,7 +268,7 @@ func (o *Options) checkCapacity(c InstanceConfig) error {
 	need, limit := c.StorageCapacity.Estimate, c.StorageCapacity.Max
 	if need > limit {
 		return sqlerr.New(sqlerr.ConfigurationLimit, "predictive instance %q would exceed its max_size", c.Name).
-			WithDetail("The instance needs about %s, and the limit is %s.", formatBytes(need), formatBytes(limit)).
+			WithDetail("The instance needs about %s, and the limit is %s.", units.Size(need), units.Size(limit)).
 			WithHint("Increase max_size, or choose a nearer horizon or a lower quantile.")
 	}
 	if c.Backend == onKubernetes { // Kubernetes provisions the volume or reports an error
@@ -279,7 +280,7 @@ func (o *Options) checkCapacity(c InstanceConfig) error {
 	}
 	if peak := need + need/4; peak > room { // index builds sort on disk
 		return sqlerr.New(sqlerr.DiskFull, "not enough disk space for predictive instance %q", c.Name).
-			WithDetail("The build needs about %s, and %s is available.", formatBytes(peak), formatBytes(room)).
+			WithDetail("The build needs about %s, and %s is available.", units.Size(peak), units.Size(room)).
 			WithHint("Free disk space, drop another instance, or choose a nearer horizon or a lower quantile.")
 	}
 	return nil
@@ -294,17 +295,4 @@ func ParseConfig(plan string) (InstanceConfig, error) {
 		return c, fmt.Errorf("read instance plan: %w", err)
 	}
 	return c, nil
-}
-
-func formatBytes(bytes int64) string {
-	v, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
-	i := 0
-	for v >= 1024 && i < len(units)-1 {
-		v /= 1024
-		i++
-	}
-	if i == 0 {
-		return fmt.Sprintf("%d bytes", bytes)
-	}
-	return fmt.Sprintf("%.1f %s", v, units[i])
 }

@@ -11,6 +11,7 @@ import (
 	"foreshadow/agent/orchestrator/masking"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // Fidelity levels: planner statistics only, a sample of the rows, or all rows.
@@ -26,7 +27,7 @@ type requestParams struct {
 	volume, clock     string
 	backtest          string // the preferred basis; empty for an ordinary instance
 	quantile          float64
-	ttl               parameter.Interval
+	ttl               units.Interval
 	ttlSet            bool
 	maxSize, memory   int64
 	cpu, connections  int
@@ -73,7 +74,7 @@ func readParameters(params map[string]string, altering bool, largest int64) (req
 	}
 	switch {
 	case w.maxSize > largest:
-		return w, sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", formatBytes(largest))
+		return w, sqlerr.New(sqlerr.InvalidParameterValue, "max_size exceeds the agent's limit of %s", units.Size(largest))
 	case w.fidelity == fidelitySample && w.share == 0:
 		w.share = 0.05
 	case w.fidelity != fidelitySample && w.share != 0:
@@ -101,7 +102,7 @@ func readShare(w *requestParams, v string) error {
 }
 
 func readTTL(w *requestParams, v string) error {
-	s, err := parameter.ParseInterval(v)
+	s, err := units.ParseInterval(v)
 	start := time.Unix(0, 0).UTC()
 	if err != nil || s.Add(start).Sub(start) < time.Second {
 		return parameter.Invalid("ttl", v, "Give a positive interval, such as '7 days'.")
@@ -111,8 +112,8 @@ func readTTL(w *requestParams, v string) error {
 }
 
 func readSize(v, name, least, example string, to *int64) error {
-	n, err := parameter.ParseSize(v)
-	if from, _ := parameter.ParseSize(least); err != nil || n < from {
+	n, err := units.ParseSize(v)
+	if from, _ := units.ParseSize(least); err != nil || n < from {
 		return parameter.Invalid(name, v, "Give a size of at least "+least+", such as '"+example+"'.")
 	}
 	*to = n

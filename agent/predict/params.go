@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // Params holds the effective model parameters.
@@ -126,27 +127,10 @@ func (k kind[T]) within(low, high T, field func(*Params) *T) func(*Params, strin
 	}
 }
 
-var units = map[string]time.Duration{
-	"minute": time.Minute, "min": time.Minute, "hour": time.Hour, "h": time.Hour, "day": day, "d": day,
-	"week": 7 * day, "month": 30 * day, "mon": 30 * day, "year": 365 * day,
-}
-
 // parseSpan parses texts such as "90 days", "2 weeks" and "1 day 12 hours".
 func parseSpan(text string) (time.Duration, error) {
-	fields := strings.Fields(strings.ToLower(text))
-	if len(fields) == 0 || len(fields)%2 != 0 {
-		return 0, fmt.Errorf("%q is not a number and a unit", text)
-	}
-	var sum time.Duration
-	for i := 0; i < len(fields); i += 2 {
-		n, err := strconv.Atoi(fields[i])
-		unit, known := units[strings.TrimSuffix(fields[i+1], "s")]
-		if err != nil || !known || n < 0 || n > 100_000 {
-			return 0, fmt.Errorf("%q is not a number and a unit", text)
-		}
-		sum += time.Duration(n) * unit
-	}
-	return sum, nil
+	interval, err := units.ParseInterval(text)
+	return interval.Nominal(), err
 }
 
 func spanText(d time.Duration) string {

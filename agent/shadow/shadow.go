@@ -23,6 +23,7 @@ import (
 	"foreshadow/agent/shadow/table"
 	"foreshadow/sql/history"
 	"foreshadow/sql/quote"
+	"foreshadow/sql/units"
 )
 
 //go:embed schema.sql
@@ -375,16 +376,11 @@ func memoryLimit(c *duckdb.Conn) (bytes float64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	unit := ""
-	if _, err := fmt.Sscan(text, &bytes, &unit); err != nil {
-		return 0, fmt.Errorf("read memory_limit %q: %w", text, err)
+	n, err := units.ParseSize(text)
+	if err != nil {
+		return 0, fmt.Errorf("read memory_limit: %w", err)
 	}
-	for _, u := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if bytes *= 1024; u == unit {
-			return bytes, nil
-		}
-	}
-	return 0, fmt.Errorf("read memory_limit %q: the unit is not known", text)
+	return float64(n), nil
 }
 
 const maxPendingBytes = 128 << 20

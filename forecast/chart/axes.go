@@ -3,7 +3,10 @@ package chart
 import (
 	"math"
 	"strconv"
+	"strings"
 	"time"
+
+	"foreshadow/sql/units"
 )
 
 // maxMagnitude caps the values drawn, so that sums cannot overflow.
@@ -11,7 +14,13 @@ const maxMagnitude = 1e300
 
 // Scale returns an axis for values from lo to hi, with round ends and a round step that gives about the requested
 // number of ticks. The axis starts at zero if that wastes little space.
-func Scale(lo, hi float64, marks int) (from, to, step float64) {
+// The ticks of an axis of bytes are round in the binary unit of its largest value.
+func Scale(lo, hi float64, marks int, unit string) (from, to, step float64) {
+	if unit == "bytes" && hi >= 1024 && hi < 1<<60 {
+		size := math.Pow(1024, math.Floor(math.Log2(hi)/10))
+		from, to, step = Scale(lo/size, hi/size, marks, "")
+		return from * size, to * size, step * size
+	}
 	if !finite(lo) || !finite(hi) {
 		lo, hi = 0, 1
 	}
@@ -47,8 +56,8 @@ func round(v float64) float64 {
 
 // Label formats a value as a short axis label.
 func Label(v float64, unit string) string {
-	if unit == "bytes" {
-		return number(v) + "B"
+	if unit == "bytes" && math.Abs(v) < 1<<60 {
+		return strings.NewReplacer(" bytes", "B", " ", "").Replace(units.Size(v))
 	}
 	return number(v)
 }
@@ -59,7 +68,11 @@ func Tick(v, step float64, unit string) string {
 	if text != Label(v+step, unit) && text != Label(v-step, unit) {
 		return text
 	}
-	for _, u := range units {
+	suffix := strings.TrimLeft(text, "-.0123456789")
+	if size, err := units.ParseSize("1" + suffix); err == nil && unit == "bytes" {
+		return strconv.FormatFloat(v/float64(size), 'g', 10, 64) + suffix
+	}
+	for _, u := range suffixes {
 		if step >= u.size {
 			return strconv.FormatFloat(v/u.size, 'f', -1, 64) + u.suffix
 		}

@@ -183,7 +183,7 @@ func (c *canvas) frame(columns []column) {
 			c.lo, c.hi = min(c.lo, col.lo), max(c.hi, col.hi)
 		}
 	}
-	c.lo, c.hi, c.step = Scale(c.lo, c.hi, c.rows/rowsPerLabel)
+	c.lo, c.hi, c.step = Scale(c.lo, c.hi, c.rows/rowsPerLabel, c.unit)
 }
 
 const rowsPerLabel = 2

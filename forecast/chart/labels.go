@@ -10,8 +10,8 @@ import (
 	"foreshadow/forecast"
 )
 
-// units are in descending order.
-var units = []struct {
+// suffixes are in descending order.
+var suffixes = []struct {
 	size   float64
 	suffix string
 }{{1e12, "T"}, {1e9, "G"}, {1e6, "M"}, {1e3, "k"}}
@@ -25,7 +25,7 @@ func number(v float64) string {
 	if abs >= 1e15 || abs < 1e-3 {
 		return strconv.FormatFloat(v, 'e', 1, 64)
 	}
-	for _, u := range units {
+	for _, u := range suffixes {
 		if abs >= 0.9995*u.size {
 			return short(v/u.size) + u.suffix
 		}

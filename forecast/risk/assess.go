@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/forecast"
+	"foreshadow/sql/units"
 )
 
 // Verdict rates a change's effect on clients.
@@ -194,7 +195,7 @@ func (a *Assessment) worse(v Verdict, because string) {
 // judge adds risks other than waiting: disk, broken clients and errors. grown is the growth factor of the load.
 func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 	if known(o.DiskFree) && a.Disk > o.DiskFree {
-		a.worse(Dangerous, fmt.Sprintf("it needs %s of disk, and %s are free", Bytes(a.Disk), Bytes(o.DiskFree)))
+		a.worse(Dangerous, fmt.Sprintf("it needs %s of disk, and %s are free", units.Size(a.Disk), units.Size(o.DiskFree)))
 	}
 	if a.Untried != "" {
 		a.worse(Careful, "whether it runs could not be tried: "+a.Untried)
@@ -225,7 +226,7 @@ func (o *Outlook) judge(a *Assessment, c *Catalog, grown float64) {
 	}
 	o.advise(a, c)
 	if a.Waits && o.Snapshot > longWait {
-		a.worse(Careful, fmt.Sprintf("it waits for older transactions, by experience %s", Seconds(o.Snapshot)))
+		a.worse(Careful, fmt.Sprintf("it waits for older transactions, by experience %s", units.Seconds(o.Snapshot)))
 	}
 	if a.Fails != "" {
 		a.worse(Fails, a.Fails)
@@ -305,7 +306,7 @@ func (o *Outlook) finding(c *Catalog, e Effect, givesUp float64, day, point int,
 	}
 	if e.Batched {
 		f.Verdict, f.Because = Careful, fmt.Sprintf("rows of %s are changed in several transactions, for about %s in all; "+
-			"changes of the same rows wait for one of them, whose duration is not known", f.Relation.Name, Seconds(held))
+			"changes of the same rows wait for one of them, whose duration is not known", f.Relation.Name, units.Seconds(held))
 		f.Hold = forecast.Quantiles{P10: math.NaN(), P50: math.NaN(), P90: math.NaN()}
 		return f
 	}
@@ -334,7 +335,7 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 	if f.Kept {
 		kept = ", kept to COMMIT"
 	}
-	blocked := fmt.Sprintf("%s on %s wait %s (%s under %s%s)", f.Blocks(), f.Relation.Name, Seconds(stall),
+	blocked := fmt.Sprintf("%s on %s wait %s (%s under %s%s)", f.Blocks(), f.Relation.Name, units.Seconds(stall),
 		f.Work(), f.Lock, kept)
 	crowd := ""
 	if f.Queued >= 1 {
@@ -352,37 +353,10 @@ func (o *Outlook) verdict(f Finding, stall float64, givesUp bool) (Verdict, stri
 		return Dangerous, blocked + crowd
 	case givesUp:
 		return Careful, fmt.Sprintf("by experience, transactions hold %s for longer than lock_timeout, %s: it gives up then, "+
-			"and has to be tried again", f.Relation.Name, Seconds(f.Wait))
+			"and has to be tried again", f.Relation.Name, units.Seconds(f.Wait))
 	case f.Wait > stall/2:
 		return Careful, fmt.Sprintf("it waits for transactions that hold %s, by experience %s, and all others wait behind "+
-			"it: set lock_timeout and try again", f.Relation.Name, Seconds(f.Wait))
+			"it: set lock_timeout and try again", f.Relation.Name, units.Seconds(f.Wait))
 	}
 	return Careful, blocked + crowd
-}
-
-// Seconds formats a duration given in seconds.
-func Seconds(s float64) string {
-	switch {
-	case s < 1:
-		return fmt.Sprintf("%.0f ms", s*1000)
-	case s < 120:
-		return fmt.Sprintf("%.1f s", s)
-	case s < 7200:
-		return fmt.Sprintf("%.0f min", s/60)
-	}
-	return fmt.Sprintf("%.1f h", s/3600)
-}
-
-// Bytes formats a size.
-func Bytes(b float64) string {
-	units := []string{"B", "kB", "MB", "GB", "TB", "PB"}
-	i := 0
-	for b >= 1000 && i < len(units)-1 {
-		b /= 1000
-		i++
-	}
-	if i == 0 {
-		return fmt.Sprintf("%.0f B", b)
-	}
-	return fmt.Sprintf("%.3g %s", b, units[i])
 }

@@ -16,6 +16,7 @@ import (
 	"foreshadow/sql/session"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
+	"foreshadow/sql/units"
 )
 
 // explainRisk returns an assessment as text. foreshadow.assess_ddl returns the same data as numbers.
@@ -139,7 +140,7 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 	for _, f := range a.Findings {
 		say("lock", "%s on %s, blocks %s", f.Lock, f.Relation.Name, f.Blocks())
 		if f.Work() != "metadata" {
-			say("work", "%s of %.0f rows, %s", f.Work(), f.Rows.P50, risk.Bytes(f.Bytes.P50))
+			say("work", "%s of %.0f rows, %s", f.Work(), f.Rows.P50, units.Size(f.Bytes.P50))
 		}
 		if !f.BlocksWriters() {
 			continue
@@ -147,11 +148,11 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 		if math.IsNaN(f.Hold.P50) {
 			say("held", "how long is not known")
 		} else {
-			say("held", "%s, most likely between %s and %s", risk.Seconds(f.Hold.P50), risk.Seconds(f.Hold.P10),
-				risk.Seconds(f.Hold.P90))
+			say("held", "%s, most likely between %s and %s", units.Seconds(f.Hold.P50), units.Seconds(f.Hold.P10),
+				units.Seconds(f.Hold.P90))
 		}
 		if f.Wait > 0 {
-			say("wait", "%s expected, for transactions that hold %s", risk.Seconds(f.Wait), f.Relation.Name)
+			say("wait", "%s expected, for transactions that hold %s", units.Seconds(f.Wait), f.Relation.Name)
 		}
 		if !math.IsNaN(f.Conflicting) {
 			say("load", "%.3g statements/s would wait, %.0f at the end", f.Conflicting, f.Queued)
@@ -162,8 +163,8 @@ func riskRows(n, of int, a *risk.Assessment, stats bool) [][]any {
 		}
 	}
 	if a.Disk > 0 {
-		say("disk", "%s more, %s of write-ahead log, replicas %s behind", risk.Bytes(a.Disk), risk.Bytes(a.WAL),
-			risk.Seconds(a.ReplicaLag))
+		say("disk", "%s more, %s of write-ahead log, replicas %s behind", units.Size(a.Disk), units.Size(a.WAL),
+			units.Seconds(a.ReplicaLag))
 	}
 	for _, b := range a.Breaks {
 		say("clients", "%s", broken(b))

@@ -10,9 +10,9 @@ import (
 
 	"foreshadow/cluster/state"
 	"foreshadow/sql/ast"
-	"foreshadow/sql/parameter"
 	"foreshadow/sql/parse"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 var sunday = time.Date(2026, 12, 20, 17, 0, 0, 0, time.UTC)
@@ -31,7 +31,7 @@ func defined(t testing.TB, st ast.CreatePolicy, now time.Time) (Definition, erro
 	t.Helper()
 	in := Intent{Statement: st, Source: "shop", MaxSize: 20 << 30, TTL: 7 * day, Now: now}
 	if st.When != nil {
-		i, err := parameter.ParseInterval(st.When.Within)
+		i, err := units.ParseInterval(st.When.Within)
 		if err != nil {
 			t.Fatal(err)
 		}

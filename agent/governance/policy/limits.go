@@ -9,6 +9,7 @@ import (
 	"foreshadow/sql/ast"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // limits holds a policy's parameters. Omitted ones are zero, except ends and pause.
@@ -43,7 +44,7 @@ func readLimits(params ast.Params, now time.Time) (limits, error) {
 // readEnd parses an interval, or a date with an optional time in UTC.
 func readEnd(l *limits, v string) error {
 	l.ends = time.Time{}
-	if i, err := parameter.ParseInterval(v); err == nil {
+	if i, err := units.ParseInterval(v); err == nil {
 		l.ends = i.Add(l.now)
 	}
 	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", time.DateTime, "2006-01-02 15:04:05Z07", time.RFC3339} {
@@ -65,7 +66,7 @@ func readEnd(l *limits, v string) error {
 }
 
 func readSize(v string, to *int64) error {
-	n, err := parameter.ParseSize(v)
+	n, err := units.ParseSize(v)
 	if *to = n; err != nil || n < 1<<20 {
 		return parameter.Invalid("max_size", v, "Give a size of at least 1MB, such as '20GB'.")
 	}
@@ -74,7 +75,7 @@ func readSize(v string, to *int64) error {
 
 // readSpan parses an interval between shortest and one year.
 func readSpan(v, name string, shortest time.Duration, to *time.Duration) error {
-	i, err := parameter.ParseInterval(v)
+	i, err := units.ParseInterval(v)
 	start := time.Unix(0, 0).UTC()
 	if *to = i.Add(start).Sub(start); err != nil || *to < shortest || *to > 366*day {
 		return parameter.Invalid(name, v, "Give an interval of up to a year, such as '7 days'.")

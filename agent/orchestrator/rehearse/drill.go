@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // DrillRequest asks for a disaster drill.
@@ -99,20 +100,10 @@ func (d *drill) judge() {
 		p.Verdict, p.Reason = Unknown, "could not judge "+strings.Join(d.unknown, "; ")
 	default:
 		p.Verdict = Pass
-		p.Reason = fmt.Sprintf("writes again after %s, and no acknowledged write is missing", formatDuration(d.rto))
+		p.Reason = fmt.Sprintf("writes again after %s, and no acknowledged write is missing", units.Duration(d.rto))
 		if d.lost > 0 {
-			p.Reason = fmt.Sprintf("writes again after %s, and the writes of the last %s are missing", formatDuration(d.rto),
-				formatDuration(d.lost))
+			p.Reason = fmt.Sprintf("writes again after %s, and the writes of the last %s are missing", units.Duration(d.rto),
+				units.Duration(d.lost))
 		}
 	}
-}
-
-func formatDuration(t time.Duration) string {
-	switch {
-	case t >= time.Minute:
-		return t.Round(time.Second).String()
-	case t >= time.Second:
-		return t.Round(100 * time.Millisecond).String()
-	}
-	return t.Round(100 * time.Microsecond).String()
 }

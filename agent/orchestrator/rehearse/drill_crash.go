@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 const (
@@ -178,7 +179,7 @@ func (d *drill) phases(log recoveryLog, took time.Duration) {
 func (d *drill) recoveryTime() Step {
 	s := phase("recovery time", d.rto)
 	if d.goal > 0 {
-		s.Verdict, s.Detail = Pass, fmt.Sprintf("%s of at most %s", formatDuration(d.rto), formatDuration(d.goal))
+		s.Verdict, s.Detail = Pass, fmt.Sprintf("%s of at most %s", units.Duration(d.rto), units.Duration(d.goal))
 		if d.rto > d.goal {
 			s.Verdict = Fail
 		}
@@ -196,7 +197,8 @@ func (d *drill) warm(ctx context.Context, c *canary, back outage, normal time.Du
 		}
 		if p95, ok := c.p95(from, to); ok && p95 <= 2*normal {
 			s := phase("warm", from.Sub(back.wrote))
-			s.Detail = fmt.Sprintf("95 of 100 writes take %s, before the crash %s", formatDuration(p95), formatDuration(normal))
+			s.Detail = fmt.Sprintf("95 of 100 writes take %s, before the crash %s", units.Duration(p95),
+				units.Duration(normal))
 			d.add(s)
 			return nil
 		}
@@ -228,7 +230,7 @@ func (d *drill) checkLostWrites(ctx context.Context, server *local.Lease, c *can
 		}
 		s.Detail = fmt.Sprintf("%d of %d acknowledged rows are missing, of the last %s before the crash, "+
 			"with synchronous_commit = %s: %s",
-			n, c.outage.acks, formatDuration(d.lost), d.commit, numbers)
+			n, c.outage.acks, units.Duration(d.lost), d.commit, numbers)
 	}
 	d.add(s)
 	return nil

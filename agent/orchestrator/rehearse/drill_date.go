@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/forecast"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // estimateDates estimates the date from which recovery will take longer than the goal.
@@ -17,7 +18,8 @@ func (d *drill) estimateDates(ctx context.Context) {
 	if p.P50 = goalExceededAt(*p, d.Reports(), d.goal); p.P50.IsZero() {
 		return
 	}
-	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", formatDuration(d.goal), p.P50.Format(time.DateOnly))
+	p.Reason += fmt.Sprintf("; the recovery takes longer than %s from %s on", units.Duration(d.goal),
+		p.P50.Format(time.DateOnly))
 	source, err := d.opts.Source(p.Source)
 	if err == nil {
 		p.P10, p.P90, err = d.dateRange(ctx, source, p.P50)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"foreshadow/sql/parameter"
+	"foreshadow/sql/units"
 )
 
 type drillParameters struct {
@@ -51,7 +52,7 @@ func oneOf(value, name string, to *string, allowed ...string) error {
 
 func interval(value, name string, to *time.Duration) error {
 	now := time.Now()
-	i, err := parameter.ParseInterval(value)
+	i, err := units.ParseInterval(value)
 	if *to = i.Add(now).Sub(now); err != nil || *to <= 0 {
 		return parameter.Invalid(name, value, "Give an interval such as '5 minutes'.")
 	}

@@ -10,6 +10,7 @@ import (
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // History gives access to the primary's history as the agent captured it.
@@ -154,7 +155,8 @@ func (d *drill) reportLostTransactions(ctx context.Context, past History, after 
 		d.lost = max(0, d.report.StartedAt.Sub(b.Transactions[0].At))
 		s = phase("lost writes", d.lost)
 		s.Verdict, s.WAL = Pass, int64(b.LastLSN-last)
-		s.Detail = fmt.Sprintf("%d transactions are missing, the oldest of %s before the drill", b.Count, formatDuration(d.lost))
+		s.Detail = fmt.Sprintf("%d transactions are missing, the oldest of %s before the drill", b.Count,
+			units.Duration(d.lost))
 		switch {
 		case b.Restored.IsZero() && unknown != nil:
 			d.lost, s.Duration = 0, -1

@@ -7,7 +7,7 @@ import (
 
 	"foreshadow/agent/orchestrator/local"
 	"foreshadow/cluster/pace"
-	"foreshadow/forecast/risk"
+	"foreshadow/sql/units"
 )
 
 // diskWatch measures the disk space of tables, indexes and temporary files during a migration.
@@ -70,12 +70,12 @@ func (w *diskWatch) needs(steps []Step, replayRate float64) *Needs {
 
 // String formats the needs for the reason of a verdict.
 func (n *Needs) String() string {
-	text := "it takes " + risk.Bytes(float64(n.DiskPeak)) + " of disk at most"
+	text := "it takes " + units.Size(float64(n.DiskPeak)) + " of disk at most"
 	if n.DiskGrowth > 0 {
-		text += ", " + risk.Bytes(float64(n.DiskGrowth)) + " for good"
+		text += ", " + units.Size(float64(n.DiskGrowth)) + " for good"
 	}
 	if n.ReplicaLag < 0 {
 		return text + "; how far replicas fall behind is unknown until RUN DRILL has measured it"
 	}
-	return text + "; replicas fall " + formatMillis(n.ReplicaLag) + " behind"
+	return text + "; replicas fall " + units.Milliseconds(n.ReplicaLag) + " behind"
 }

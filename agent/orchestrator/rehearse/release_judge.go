@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"foreshadow/agent/orchestrator/workload"
+	"foreshadow/sql/units"
 )
 
 const (
@@ -21,7 +22,7 @@ func (t *release) judge() {
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		if s.Verdict == "" && s.LongestBlock > inMS(t.options.maxBlock) {
-			s.Verdict, s.Detail = Fail, fmt.Sprintf("blocked a call for %s", formatMillis(s.LongestBlock))
+			s.Verdict, s.Detail = Fail, fmt.Sprintf("blocked a call for %s", units.Milliseconds(s.LongestBlock))
 		}
 	}
 	p.Statements = t.lines()
@@ -61,15 +62,16 @@ func (t *release) verdict() (verdict, reason string) {
 	if worst.LongestBlock > inMS(t.options.maxBlock) {
 		return Fail, fmt.Sprintf("%s blocked calls (%d), the longest for %s; it held %s for %s", oneLine(worst.Text),
 			worst.Blocked,
-			formatMillis(worst.LongestBlock), cmp.Or(worst.Lock, "its locks"), formatMillis(worst.Held))
+			units.Milliseconds(worst.LongestBlock), cmp.Or(worst.Lock, "its locks"), units.Milliseconds(worst.Held))
 	}
 	if broken := t.broken(); broken != "" {
 		return Fail, broken
 	}
 	if slow := t.slower(); len(slow) > 0 {
 		s := slow[0]
-		return Fail, fmt.Sprintf("%s takes %s after the migration, %s before", oneLine(s.text), formatMillis(inMS(s.after)),
-			formatMillis(inMS(s.before)))
+		return Fail, fmt.Sprintf("%s takes %s after the migration, %s before", oneLine(s.text),
+			units.Milliseconds(inMS(s.after)),
+			units.Milliseconds(inMS(s.before)))
 	}
 	switch judged := t.judged(); {
 	case len(t.projection.statements) == 0:
@@ -82,7 +84,8 @@ func (t *release) verdict() (verdict, reason string) {
 	case t.report.Fidelity.inconclusiveReason() != "":
 		return Unknown, "the migration ran, but " + t.report.Fidelity.inconclusiveReason()
 	case worst.Blocked > 0:
-		return Pass, fmt.Sprintf("the longest block was %s, by %s; no query got slower", formatMillis(worst.LongestBlock),
+		return Pass, fmt.Sprintf("the longest block was %s, by %s; no query got slower",
+			units.Milliseconds(worst.LongestBlock),
 			oneLine(worst.Text))
 	}
 	return Pass, "no call was blocked, and no query got slower"
@@ -242,16 +245,4 @@ func oneLine(text string) string {
 		return string(r[:77]) + "..."
 	}
 	return text
-}
-
-func formatMillis(ms float64) string {
-	switch {
-	case ms >= 10_000:
-		return fmt.Sprintf("%.0f s", ms/1000)
-	case ms >= 1000:
-		return fmt.Sprintf("%.1f s", ms/1000)
-	case ms >= 10:
-		return fmt.Sprintf("%.0f ms", ms)
-	}
-	return fmt.Sprintf("%.1f ms", ms)
 }

@@ -9,6 +9,7 @@ import (
 	"foreshadow/agent/orchestrator/workload"
 	"foreshadow/forecast/risk"
 	"foreshadow/sql/parameter"
+	"foreshadow/sql/units"
 )
 
 // releaseOptions holds the parameters of TEST RELEASE, including those of the load.
@@ -56,7 +57,7 @@ func readReleaseOptions(params map[string]string) (releaseOptions, error) {
 }
 
 func readDuration(v, name string, to *time.Duration) error {
-	i, err := parameter.ParseInterval(v)
+	i, err := units.ParseInterval(v)
 	start := time.Unix(0, 0).UTC()
 	if *to = i.Add(start).Sub(start); err != nil || *to < time.Millisecond || *to > 24*time.Hour {
 		return parameter.Invalid(name, v, "Give an interval of at most a day, such as '10 s' or '500 ms'.")

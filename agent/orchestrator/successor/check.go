@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"foreshadow/sql/history"
+	"foreshadow/sql/units"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -43,9 +44,9 @@ func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error 
 		why := ""
 		if !v.slot {
 			why = fmt.Sprintf("The primary did not retain all WAL for the successor: it exceeded successor.wal-keep (%s) or the primary's "+
-				"max_slot_wal_keep_size.", formatBytes(s.record.Config.Burden.WALKeep))
+				"max_slot_wal_keep_size.", units.Size(s.record.Config.Burden.WALKeep))
 		} else if free, e := freeDisk(s.control.Dir()); e == nil && free < k.reserve {
-			why = fmt.Sprintf("Only %s were free on the successor's disk.", formatBytes(free))
+			why = fmt.Sprintf("Only %s were free on the successor's disk.", units.Size(free))
 		} else if err = k.inspect(ctx, conn, s, v, l); errors.As(err, new(brokenStandbyError)) {
 			why = err.Error()
 		}
@@ -214,9 +215,9 @@ func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v re
 		return false, brokenStandbyError("The successor has diverged from the primary.")
 	}
 	if paused && int64(v.end-at) > keep {
-		return false, brokenStandbyError(fmt.Sprintf("The successor's replay is paused, and it would have to keep more WAL than successor.wal-keep (%s).", formatBytes(keep)))
+		return false, brokenStandbyError(fmt.Sprintf("The successor's replay is paused, and it would have to keep more WAL than successor.wal-keep (%s).", units.Size(keep)))
 	}
-	l.add("lag", v.end-at <= maxLag, formatBytes(int64(v.end-at)), "at most "+formatBytes(maxLag))
+	l.add("lag", v.end-at <= maxLag, units.Size(int64(v.end-at)), "at most "+units.Size(maxLag))
 	held := time.Duration(oldest * float64(time.Second)).Round(time.Second)
 	found := "nothing holds it"
 	if paused {
@@ -273,9 +274,9 @@ func (k *Keeper) readiness(s *successor, l *checklist) (cold bool) {
 	free, err := freeDisk(k.opts.Dir)
 	left := max(0, c.Size.Needed-s.comparison.size)
 	if err != nil {
-		l.add("disk", false, err.Error(), formatBytes(left)+" free until the horizon")
+		l.add("disk", false, err.Error(), units.Size(left)+" free until the horizon")
 	} else {
-		l.add("disk", free >= left, formatBytes(free)+" free", formatBytes(left)+" free until the horizon")
+		l.add("disk", free >= left, units.Size(free)+" free", units.Size(left)+" free until the horizon")
 	}
 	last, within := k.opts.Rehearsed(), k.opts.RehearsedWithin
 	found := "never"

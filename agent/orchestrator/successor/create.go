@@ -14,6 +14,7 @@ import (
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // Create builds an approved plan and returns when the standby has caught up with the primary. It is idempotent by hash:
@@ -93,7 +94,8 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	}
 	free, err := freeDisk(k.opts.Dir)
 	if err == nil && free < c.Size.Needed {
-		err = sqlerr.New(sqlerr.DiskFull, "%s are free in %s, but %s are needed", formatBytes(free), k.opts.Dir, formatBytes(c.Size.Needed))
+		err = sqlerr.New(sqlerr.DiskFull, "%s are free in %s, but %s are needed", units.Size(free), k.opts.Dir,
+			units.Size(c.Size.Needed))
 	}
 	if err != nil {
 		return err
@@ -208,12 +210,12 @@ func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int
 			step(phase, done, total, "bytes")
 		}
 		if free, err := freeDisk(k.opts.Dir); err == nil && free < k.reserve {
-			cancel(sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", formatBytes(free), k.opts.Dir).
+			cancel(sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", units.Size(free), k.opts.Dir).
 				WithHint("Set successor.dir to a directory on a larger disk."))
 			return cancelCause(<-result, working)
 		}
 		if kept > c.Burden.WALKeep {
-			cancel(sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor", formatBytes(c.Burden.WALKeep)).
+			cancel(sqlerr.New(sqlerr.ConfigurationLimit, "the primary would retain more than %s of WAL for the successor", units.Size(c.Burden.WALKeep)).
 				WithHint("Raise successor.wal-keep or successor.rate, or build it at a quieter time."))
 			return cancelCause(<-result, working)
 		}

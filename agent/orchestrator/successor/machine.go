@@ -14,6 +14,7 @@ import (
 	"foreshadow/forecast"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // planMachine plans memory, CPUs and connections: at least the primary's values, and more as the data grows.
@@ -33,14 +34,15 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 	}
 	if buffers > memory.Available() {
 		return sqlerr.New(sqlerr.OutOfMemory, "not enough memory for successor %q", c.Name).
-			WithDetail("The successor's shared_buffers would be %s; %s are available on this host.", formatBytes(buffers), formatBytes(memory.Available())).
+			WithDetail("The successor's shared_buffers would be %s; %s are available on this host.",
+				units.Size(buffers), units.Size(memory.Available())).
 			WithHint("Give a smaller memory, or lower shared_buffers on the primary.")
 	}
 	if m.Settings, err = readStandbyMinimums(ctx, conn); err != nil {
 		return err
 	}
-	m.Settings["shared_buffers"] = megabytes(buffers)
-	m.Settings["effective_cache_size"] = megabytes(max(p.expectedCache, m.Memory/4*3))
+	m.Settings["shared_buffers"] = units.Megabytes(buffers)
+	m.Settings["effective_cache_size"] = units.Megabytes(max(p.expectedCache, m.Memory/4*3))
 	connections, _ := strconv.Atoi(m.Settings["max_connections"])
 	for _, s := range then {
 		for _, l := range s.RiskAssessment.Limits {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"foreshadow/forecast"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 )
 
 // diskReserve is the space that must stay free on the successor's disk.
@@ -35,7 +35,7 @@ var parameters = parameter.List[requestParams]{
 		return parameter.Invalid("role", v, "The only valid value is successor.")
 	}},
 	{Name: "memory", Read: func(w *requestParams, v string) error {
-		n, err := parameter.ParseSize(v)
+		n, err := units.ParseSize(v)
 		if w.memory = n; err != nil || n < 64<<20 {
 			return parameter.Invalid("memory", v, "Give a size of at least 64MB, such as '32GB'.")
 		}
@@ -170,7 +170,8 @@ func (pl planner) size(ctx context.Context, c *Config, p primary, w requestParam
 	}
 	if c.Size.Needed > c.Size.Free {
 		return nil, sqlerr.New(sqlerr.DiskFull, "not enough disk space for successor %q", c.Name).
-			WithDetail("The successor needs %s by its horizon; %s are free in %s.", formatBytes(c.Size.Needed), formatBytes(c.Size.Free), pl.opts.Dir).
+			WithDetail("The successor needs %s by its horizon; %s are free in %s.", units.Size(c.Size.Needed),
+				units.Size(c.Size.Free), pl.opts.Dir).
 			WithHint("Set successor.dir to a directory on a larger disk.")
 	}
 	return then, nil
@@ -199,18 +200,6 @@ func freeDisk(dir string) (int64, error) {
 		return 0, fmt.Errorf("read free disk space: %w", err)
 	}
 	return int64(st.Bavail) * st.Bsize, nil
-}
-
-func megabytes(n int64) string { return strconv.FormatInt(max(n>>20, 1), 10) + "MB" }
-
-func formatBytes(bytes int64) string {
-	v, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
-	i := 0
-	for v >= 1024 && i < len(units)-1 {
-		v /= 1024
-		i++
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(v, 'f', 1, 64), ".0") + " " + units[i]
 }
 
 func exists(name string) error {

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"foreshadow/agent/postgres/conninfo"
-	"foreshadow/sql/parameter"
+	"foreshadow/sql/units"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -158,8 +158,8 @@ func (cf *configurer) unknownSettings(ctx context.Context, on server, settings m
 
 // larger returns the greater of two numbers or sizes, or planned if either cannot be parsed.
 func larger(planned, current string) string {
-	a, err1 := parameter.ParseSize(planned)
-	b, err2 := parameter.ParseSize(current)
+	a, err1 := units.ParseSize(planned)
+	b, err2 := units.ParseSize(current)
 	if err1 == nil && err2 == nil && b > a {
 		return current
 	}

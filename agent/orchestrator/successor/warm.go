@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"foreshadow/sql/parameter"
+	"foreshadow/sql/units"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -66,7 +66,7 @@ func (src source) hot(ctx context.Context, c Config) ([]pages, error) {
 		return nil, fmt.Errorf("read which pages are hot: %w", err)
 	}
 	slices.SortStableFunc(all, func(a, b pages) int { return cmp.Compare(b.heat, a.heat) })
-	buffers, err := parameter.ParseSize(c.Machine.Settings["shared_buffers"])
+	buffers, err := units.ParseSize(c.Machine.Settings["shared_buffers"])
 	room := int64(hotShare*float64(buffers)) / 8192
 	for i := range all {
 		if all[i].to > room { // the newest rows are at the end

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"foreshadow/forecast"
+	"foreshadow/sql/units"
 )
 
 // describeLimit describes a limit and its current value.
@@ -25,12 +26,7 @@ func amount(v float64, unit string) string {
 	rest, size := strings.CutPrefix(unit, "bytes")
 	switch {
 	case size:
-		units := []string{"bytes", "kB", "MB", "GB", "TB", "PB"}
-		i := 0
-		for v >= 1024 && i < len(units)-1 {
-			v, i = v/1024, i+1
-		}
-		return formatNumber(v) + " " + units[i] + rest
+		return units.Size(v) + rest
 	case unit == "share":
 		return formatNumber(100*v) + " %"
 	case strings.HasPrefix(unit, "1/"):

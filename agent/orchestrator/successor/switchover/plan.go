@@ -14,6 +14,7 @@ import (
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
+	"foreshadow/sql/units"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -64,7 +65,7 @@ var parameters = parameter.List[request]{
 		return nil
 	}},
 	{Name: "limit", Read: func(r *request, value string) (err error) {
-		limit, err := parameter.ParseInterval(value)
+		limit, err := units.ParseInterval(value)
 		r.limit = limit.Add(time.Time{}).Sub(time.Time{})
 		if err != nil || r.limit < 10*time.Second || r.limit > time.Hour {
 			return parameter.Invalid("limit", value, "Give a time from 10 seconds to 1 hour.")

@@ -1,7 +1,6 @@
-package parameter
+package units
 
 import (
-	"math"
 	"testing"
 	"time"
 )
@@ -50,43 +49,27 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-type sample struct {
-	on       bool
-	quantile float64
-	count    int
-}
-
-var samples = List[sample]{
-	{Name: "on", Read: func(s *sample, v string) error { return Bool(v, "on", &s.on) }},
-	{Name: "quantile", Read: func(s *sample, v string) error { return Quantile(v, "quantile", &s.quantile) }},
-	{Name: "count", Alter: true, Read: func(s *sample, v string) error { return Int(v, "count", 1, 9, &s.count) }},
-}
-
-func TestRead(t *testing.T) {
+func TestFormats(t *testing.T) {
 	t.Parallel()
-	var s sample
-	if err := samples.Read(&s, "sample", map[string]string{"on": " ON ", "quantile": "p90", "count": "3"}); err != nil ||
-		s != (sample{true, 0.9, 3}) {
-		t.Errorf("%+v: %v", s, err)
-	}
-	for name, value := range map[string]string{"on": "maybe", "quantile": "1", "count": "10", "other": "1"} {
-		if err := samples.Read(&s, "sample", map[string]string{name: value}); err == nil {
-			t.Errorf("%s = %s is read", name, value)
+	for want, got := range map[string]string{
+		"0 bytes": Size(0), "1023 bytes": Size(1023), "1 kB": Size(1024), "7.63 MB": Size(8e6), "1000 MB": Size(1000 << 20),
+		"-1.5 GB": Size(-3 << 29), "1MB": Megabytes(0), "2048MB": Megabytes(2 << 30),
+		"0.4 ms": Milliseconds(0.42), "301 ms": Seconds(0.301), "3.3 s": Seconds(3.31), "119 s": Seconds(119),
+		"5 min": Duration(5 * time.Minute), "2.5 h": Duration(150 * time.Minute),
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if samples.Alter(&s, "sample", map[string]string{"count": "4"}) != nil || s.count != 4 ||
-		samples.Alter(&s, "sample", map[string]string{"on": "off"}) == nil {
-		t.Error("the wrong parameters can be changed")
-	}
 }
 
-func TestFactor(t *testing.T) {
+func TestNominalLength(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]float64{"+30%": 1.3, "-20%": 0.8, "130%": 1.3, "x2": 2, "1.5": 1.5, "": 0, "+2": 0, "-100%": 0,
-		"x": 0, "NaN": 0, "1e9": 0, "much": 0} {
-		var f float64
-		if err := Factor(text, "load", &f); math.Abs(f-want) > 1e-9 || (err == nil) != (want > 0) {
-			t.Errorf("%q is %v: %v", text, f, err)
+	for text, want := range map[string]time.Duration{
+		"1 year": 365 * day, "12 months": 360 * day, "2 weeks 1 day 12:00": 372 * time.Hour,
+	} {
+		if s, err := ParseInterval(text); err != nil || s.Nominal() != want {
+			t.Errorf("%s: got %v, %v, want %v", text, s.Nominal(), err, want)
 		}
 	}
 }

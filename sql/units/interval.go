@@ -1,4 +1,4 @@
-package parameter
+package units
 
 import (
 	"fmt"
@@ -9,14 +9,20 @@ import (
 	"time"
 )
 
+const day = 24 * time.Hour
+
 // Interval is an interval in calendar parts, as PostgreSQL adds them: months, then days, then time.
 type Interval struct {
 	months, days int
 	rest         time.Duration
+	nominal      time.Duration
 }
 
 // Add is t + s in UTC, where each day has 24 hours.
 func (s Interval) Add(t time.Time) time.Time { return t.UTC().AddDate(0, s.months, s.days).Add(s.rest) }
+
+// Nominal returns the length of an interval if a month has 30 days and a year 365.
+func (s Interval) Nominal() time.Duration { return s.nominal }
 
 var spanUnits = map[string]Interval{
 	"millennium": {months: 12000}, "century": {months: 1200}, "decade": {months: 120},
@@ -52,6 +58,7 @@ func ParseInterval(text string) (Interval, error) {
 				d = -d
 			}
 			out.rest += d
+			out.nominal += d
 			return out, nil
 		}
 		m := spanPart.FindStringSubmatch(rest)
@@ -82,25 +89,9 @@ func (s Interval) plus(unit Interval, n float64) Interval {
 	whole := math.Trunc(months)
 	days := float64(unit.days)*n + (months-whole)*30
 	wholeDays := math.Trunc(days)
+	s.nominal += time.Duration(n * float64(time.Duration(unit.months/12*365+unit.months%12*30+unit.days)*day+unit.rest))
 	s.months += int(whole)
 	s.days += int(wholeDays)
 	s.rest += time.Duration((days-wholeDays)*24*float64(time.Hour)) + time.Duration(float64(unit.rest)*n)
 	return s
-}
-
-var sizePart = regexp.MustCompile(`^\s*(\d+(?:\.\d+)?)\s*([kKmMgGtT]?)(?:i?[bB]|bytes)?\s*$`)
-
-// ParseSize parses a size like PostgreSQL's settings. Units are powers of 1024; a plain number means bytes.
-func ParseSize(text string) (int64, error) {
-	m := sizePart.FindStringSubmatch(text)
-	if m == nil {
-		return 0, fmt.Errorf("invalid size: %q", text)
-	}
-	n, err := strconv.ParseFloat(m[1], 64)
-	shift := map[string]float64{"": 0, "k": 10, "m": 20, "g": 30, "t": 40}[strings.ToLower(m[2])]
-	n *= math.Exp2(shift)
-	if err != nil || n > math.MaxInt64/2 {
-		return 0, fmt.Errorf("invalid size: %q", text)
-	}
-	return int64(n), nil
 }
