@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"foreshadow/cluster/pace"
-	"foreshadow/sql/parse"
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/result"
 	"foreshadow/sql/sqlerr"
 )
@@ -119,7 +119,7 @@ func (b *backend) Notices() []*sqlerr.Error {
 // conforming rewrites sql for standard_conforming_strings = on, which the parser assumes.
 func (b *backend) conforming(sql string) string {
 	if strings.Contains(sql, `\`) && b.Status()["standard_conforming_strings"] == "off" {
-		return parse.Conforming(sql)
+		return lexer.Conforming(sql)
 	}
 	return sql
 }

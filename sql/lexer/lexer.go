@@ -24,9 +24,10 @@ const (
 
 // Token is one token. For names and strings, Value has quotes and escapes removed.
 type Token struct {
-	Kind     Kind
-	Value    string
-	From, To int
+	Kind         Kind
+	Unterminated bool // a string or name without its closing quote
+	Value        string
+	From, To     int
 }
 
 // Is reports whether a token is a word, an operator or a mark of this value.
@@ -180,18 +181,19 @@ func quoted(sql string, i int, kind Kind, escapes bool) Token {
 		case c == quote && escapes && continuation.MatchString(sql[i+1:]):
 			i += len(continuation.FindString(sql[i+1:]))
 			continue
+		case c == quote && escapes:
+			return Token{Kind: kind, Value: readable(b.String()), To: i + 1}
 		case c == quote:
 			return Token{Kind: kind, Value: b.String(), To: i + 1}
 		case c == '\\' && escapes && i+1 < len(sql):
-			i++
-			if n := strings.IndexByte("nrtbf", sql[i]); n >= 0 {
-				b.WriteByte("\n\r\t\b\f"[n])
-				continue
-			}
+			value, n := escape(sql[i+1:])
+			b.WriteString(value)
+			i += n
+			continue
 		}
 		b.WriteByte(sql[i])
 	}
-	return Token{Kind: kind, Value: b.String(), To: len(sql)}
+	return Token{Kind: kind, Value: b.String(), To: len(sql), Unterminated: true}
 }
 
 // dollar reads a string in dollar quotes, or a parameter.
@@ -210,7 +212,7 @@ func dollar(sql string, i int) Token {
 	if closed {
 		to += len(tag)
 	}
-	return Token{Kind: Literal, Value: body, To: to}
+	return Token{Kind: Literal, Value: body, To: to, Unterminated: !closed}
 }
 
 func number(sql string, i int) Token {

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"foreshadow/sql/ast"
+	"foreshadow/sql/lexer"
 	"foreshadow/sql/sqlerr"
 )
 
@@ -38,7 +39,7 @@ func TestStatements(t *testing.T) {
 				weight, listed := Weight(d.Input)
 				return fmt.Sprintln(weight, listed)
 			case "conforming":
-				out := Conforming(d.Input)
+				out := lexer.Conforming(d.Input)
 				if len(out) != len(d.Input) {
 					return "another length"
 				}

@@ -14,7 +14,7 @@ import (
 )
 
 // Split splits a query string at semicolons, drops empty statements, and parses each one into a *Plain. A syntax error
-// rejects the whole string, with a position relative to it. meant is the result of Conforming, or sql itself.
+// rejects the whole string, with a position relative to it. meant is the result of lexer.Conforming, or sql itself.
 func Split(sql, meant string) ([]session.Text, error) {
 	if strings.IndexByte(sql, 0) >= 0 || !utf8.ValidString(sql) {
 		return nil, sqlerr.New("22021", "invalid byte sequence for encoding \"UTF8\"")

@@ -1,27 +1,30 @@
 package parse
 
-import "strings"
+import (
+	"strings"
+
+	"foreshadow/sql/lexer"
+)
 
 // Weight returns a statement's length without constants, parameters, their casts, commas and parentheses, and the
 // number of constants and parameters. Long lists of constants are cheap because they take linear time; other syntax may
 // not.
 func Weight(sql string) (weight, listed int) {
 	sign, cast := true, false // a sign here belongs to a constant; a type name follows
-	for at := skipSpace(sql, 0); at < len(sql); at = skipSpace(sql, at) {
-		t := next(sql, at)
-		at += len(t.raw)
+	for t := range lexer.Tokens(sql) {
 		switch {
-		case t.kind == text, t.kind == number, t.kind == symbol && len(t.raw) > 1 && t.raw[0] == '$',
-			constants[t.value] && t.kind == word:
+		case t.Kind == lexer.Comment && sql[t.From] != '\\':
+		case t.Kind == lexer.Literal && !t.Unterminated, t.Kind == lexer.Numeral, t.Kind == lexer.Word && constants[t.Value],
+			t.Kind == lexer.Mark && len(t.Value) > 1: // a parameter
 			listed++
 			sign, cast = false, false
-		case t.kind == symbol && strings.Contains(",()", t.raw):
+		case t.Is(","), t.Is("("), t.Is(")"):
 			sign, cast = true, false
-		case t.kind == symbol && t.raw == ":", cast:
+		case t.Kind == lexer.Operator && strings.Contains(t.Value, ":"), cast:
 			cast = true
-		case sign && t.kind == symbol && (t.raw == "-" || t.raw == "+"):
+		case sign && t.Kind == lexer.Operator && strings.Trim(t.Value, "+-") == "":
 		default:
-			weight += len(t.raw)
+			weight += t.To - t.From
 			sign = false
 		}
 	}

@@ -1,9 +1,11 @@
-package parse
+package lexer
 
 import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"foreshadow/sql/quote"
 )
 
 // Conforming rewrites a text written for standard_conforming_strings = off, where backslashes in plain strings are
@@ -11,26 +13,29 @@ import (
 // offsets.
 func Conforming(sql string) string {
 	var out []byte
-	for at := skipSpace(sql, 0); at < len(sql); at = skipSpace(sql, at) {
-		if sql[at] != '\'' {
-			at += len(next(sql, at).raw)
+	for at := 0; at < len(sql); {
+		if sql[at] == '\\' || sql[at]|0x20 == 'n' && strings.HasPrefix(sql[at+1:], "'") { // N'...' is a plain string
+			at++
 			continue
 		}
-		t := quoted(sql[at:], 0, true)
-		if strings.Contains(t.raw, `\`) {
+		if sql[at] != '\'' {
+			at = next(sql, at).To
+			continue
+		}
+		t := quoted(sql, at+1, Literal, true)
+		if strings.Contains(sql[at:t.To], `\`) {
 			if out == nil {
 				out = []byte(sql)
 			}
-			if t.kind != text { // unterminated string
+			if t.Unterminated {
 				copy(out[at+1:], strings.ReplaceAll(sql[at+1:], "'", " "))
 				break
 			}
-			n := copy(out[at:], "'"+strings.ReplaceAll(t.value, "'", "''")+"'")
-			for i := at + n; i < at+len(t.raw); i++ {
+			for i := at + copy(out[at:t.To], quote.Standard(t.Value)); i < t.To; i++ {
 				out[i] = ' '
 			}
 		}
-		at += len(t.raw)
+		at = t.To
 	}
 	if out == nil {
 		return sql
