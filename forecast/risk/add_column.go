@@ -7,6 +7,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // addColumn needs a rewrite if each row gets a different value, and a scan if the new column has a constraint.
@@ -42,7 +44,7 @@ func (a *alteration) addColumn(c *pg.AlterTableCmd) change {
 			e.Scan, e.Check = e.Scan || value != nil, value != nil
 		}
 	}
-	own := strings.HasSuffix(last(def.TypeName.GetNames()), "serial") || a.catalog.isVolatile(value)
+	own := strings.HasSuffix(pgquery.Last(def.TypeName.GetNames()), "serial") || a.catalog.isVolatile(value)
 	e.Rewrite = e.Rewrite || own || a.catalog.typ(a.catalog.TypeNames[typeKey(def.TypeName)]).Constrained
 	switch {
 	case e.Rewrite && (!own || value == nil || !a.saferValue(c, value)):
@@ -123,8 +125,8 @@ func notNullSteps(table, column string) []string {
 
 // isVolatile reports whether an expression can return a different value for each row.
 func (c *Catalog) isVolatile(expr *pg.Node) (found bool) {
-	walk(expr, func(m any) {
-		if f, ok := m.(*pg.FuncCall); ok && slices.Contains(c.Volatile, last(f.Funcname)) {
+	pgquery.Each(expr, func(m any) {
+		if f, ok := m.(*pg.FuncCall); ok && slices.Contains(c.Volatile, pgquery.Last(f.Funcname)) {
 			found = true
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // alterType rewrites unless the stored bytes stay valid. See ATColumnChangeRequiresRewrite in PostgreSQL's
@@ -78,7 +80,7 @@ func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 		mods = append(mods, m.GetAConst().GetIval().GetIval())
 	}
 	switch {
-	case typ.Name == "bpchar" && len(mods) == 0 && last(t.Names) == "bpchar" && len(t.Names) > 1:
+	case typ.Name == "bpchar" && len(mods) == 0 && pgquery.Last(t.Names) == "bpchar" && len(t.Names) > 1:
 		return typ, 1 + 4
 	case len(mods) == 0:
 		return typ, -1
@@ -102,7 +104,7 @@ func (c *Catalog) target(t *pg.TypeName) (Type, int32) {
 
 // rewrites reports whether changing a column's type rewrites the rows.
 func (c *Catalog) rewrites(col Column, to Type, mod int32, def *pg.ColumnDef) bool {
-	if using := def.RawDefault; using != nil && last(bare(using).GetColumnRef().GetFields()) != col.Name {
+	if using := def.RawDefault; using != nil && pgquery.Last(bare(using).GetColumnRef().GetFields()) != col.Name {
 		return true
 	}
 	from := c.typ(col.Type)

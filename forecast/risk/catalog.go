@@ -11,6 +11,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -201,7 +202,7 @@ func (s *Script) onlyRead() map[string]bool {
 		}
 	}
 	for _, st := range s.statements {
-		walk(st.node, func(m any) { // parents are visited before their children
+		pgquery.Each(st.node, func(m any) { // parents are visited before their children
 			switch m := m.(type) {
 			case *pg.SelectStmt:
 				from(m.FromClause...)
@@ -346,7 +347,7 @@ func (c *Catalog) named(rv *pg.RangeVar) *Relation { return c.relation(c.Named[k
 
 // mentioned returns all relations named in a statement, with nil for unknown ones.
 func (c *Catalog) mentioned(n *pg.Node) (out []*Relation) {
-	walk(n, func(m any) {
+	pgquery.Each(n, func(m any) {
 		if rv, ok := m.(*pg.RangeVar); ok {
 			out = append(out, c.named(rv))
 		}

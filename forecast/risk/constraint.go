@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 )
 
@@ -19,7 +20,7 @@ func (a *alteration) addConstraint(con *pg.Constraint) change {
 			return catalogOnly(AccessExclusive, true)
 		}
 		if a.st.newer.notNull {
-			return scansForNull(last(con.RawExpr.GetNullTest().GetArg().GetColumnRef().GetFields()))
+			return scansForNull(pgquery.Last(con.RawExpr.GetNullTest().GetArg().GetColumnRef().GetFields()))
 		}
 		a.saferConstraint(con, append(columnsOf(con.RawExpr), "check")...)
 		return each(Effect{Scan: true}, true)
@@ -39,9 +40,9 @@ func (a *alteration) addConstraint(con *pg.Constraint) change {
 // columnsOf returns an expression's column if it has exactly one. PostgreSQL names a CHECK constraint after that
 // column.
 func columnsOf(expr *pg.Node) (out []string) {
-	walk(expr, func(m any) {
-		if c, ok := m.(*pg.ColumnRef); ok && !slices.Contains(out, last(c.Fields)) {
-			out = append(out, last(c.Fields))
+	pgquery.Each(expr, func(m any) {
+		if c, ok := m.(*pg.ColumnRef); ok && !slices.Contains(out, pgquery.Last(c.Fields)) {
+			out = append(out, pgquery.Last(c.Fields))
 		}
 	})
 	if len(out) != 1 {
@@ -108,7 +109,7 @@ func (a *alteration) addForeignKey(con *pg.Constraint) change {
 		a.step.on(Effect{Lock: ShareRowExclusive, Scan: scans && other.stored()}, a.catalog.partitions(other)...)
 	}
 	if scans && (!partitioned || a.catalog.Version >= 18) {
-		a.saferConstraint(con, append(parts(con.FkAttrs), "fkey")...)
+		a.saferConstraint(con, append(pgquery.Strings(con.FkAttrs), "fkey")...)
 	}
 	return change{lock: ShareRowExclusive, recurse: partitioned,
 		work: func(*Relation) Effect { return Effect{Scan: scans, Check: scans} }}
@@ -149,7 +150,7 @@ func (a *alteration) useIndex(con *pg.Constraint) change {
 }
 
 func (a *alteration) addKey(con *pg.Constraint) change {
-	nullable := a.nullable(con, parts(con.Keys))
+	nullable := a.nullable(con, pgquery.Strings(con.Keys))
 	if a.r.Kind == "p" {
 		a.step.note("of a partitioned table: add it to ONLY the parent, build each partition's unique index concurrently, " +
 			"add the constraint USING INDEX there, and ALTER INDEX ... ATTACH PARTITION")
@@ -169,7 +170,7 @@ func (a *alteration) addKey(con *pg.Constraint) change {
 
 // saferKey suggests building the key's index concurrently, and taking the lock only to attach it.
 func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
-	columns := parts(con.Keys)
+	columns := pgquery.Strings(con.Keys)
 	words := append(slices.Clone(columns), "key")
 	if con.Contype == pg.ConstrType_CONSTR_PRIMARY {
 		words = []string{"pkey"}
@@ -187,7 +188,7 @@ func (a *alteration) saferKey(con *pg.Constraint, nullable []string) {
 		index = withSuffix(name, "_new")
 	}
 	a.step.suggest(deparsed(&pg.Node{Node: &pg.Node_IndexStmt{IndexStmt: &pg.IndexStmt{Idxname: index, Relation: a.rv,
-		AccessMethod: "btree", IndexParams: elements(columns), IndexIncludingParams: elements(parts(con.Including)),
+		AccessMethod: "btree", IndexParams: elements(columns), IndexIncludingParams: elements(pgquery.Strings(con.Including)),
 		NullsNotDistinct: con.NullsNotDistinct, Options: con.Options, TableSpace: con.Indexspace, Unique: true,
 		Concurrent: true}}})...)
 	for _, c := range nullable {

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // createTable locks the tables that its foreign keys refer to, and the parent of a new partition.
@@ -30,7 +32,7 @@ func (k *classifier) createTable(n *pg.CreateStmt) {
 			}
 		}
 	}
-	walk(n, func(m any) {
+	pgquery.Each(n, func(m any) {
 		switch m := m.(type) {
 		case *pg.Constraint:
 			if key(m.Pktable) != key(n.Relation) {

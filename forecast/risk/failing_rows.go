@@ -9,6 +9,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 )
 
@@ -69,7 +70,7 @@ func (f *filling) subcommandConditions(r *Relation, c *pg.AlterTableCmd) []strin
 		}
 	case pg.AlterTableType_AT_AddConstraint:
 		con := c.Def.GetConstraint()
-		keys := parts(con.Keys)
+		keys := pgquery.Strings(con.Keys)
 		switch con.Contype {
 		case pg.ConstrType_CONSTR_NOTNULL:
 			return null(r, keys)
@@ -109,7 +110,7 @@ func (f *filling) kept(r *Relation, c Constraint) link {
 
 // added returns the link for a foreign key that the script adds.
 func (f *filling) added(con *pg.Constraint) link {
-	l := link{columns: parts(con.FkAttrs), parent: f.catalog.named(con.Pktable), keys: parts(con.PkAttrs)}
+	l := link{columns: pgquery.Strings(con.FkAttrs), parent: f.catalog.named(con.Pktable), keys: pgquery.Strings(con.PkAttrs)}
 	if l.parent != nil && len(l.keys) == 0 { // defaults to the primary key
 		primary, _ := first(l.parent.Indexes, func(i Index) bool { return i.Primary })
 		l.keys = l.parent.names(primary.Columns)

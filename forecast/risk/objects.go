@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // object handles objects that are not relations: types, functions, schemas, extensions, roles and privileges. Anything
@@ -44,7 +46,7 @@ func (k *classifier) object(n *pg.Node) {
 		}
 	case *pg.Node_AlterEnumStmt:
 		if s.AlterEnumStmt.OldVal != "" {
-			gone("value "+s.AlterEnumStmt.OldVal+" of type "+strings.Join(parts(s.AlterEnumStmt.TypeName), "."),
+			gone("value "+s.AlterEnumStmt.OldVal+" of type "+strings.Join(pgquery.Strings(s.AlterEnumStmt.TypeName), "."),
 				"renamed to "+s.AlterEnumStmt.NewVal)
 		}
 	}
@@ -76,10 +78,10 @@ func (k *classifier) publish(all bool, objects []*pg.Node) {
 			k.step.breaks(Break{Relation: r, How: how})
 			continue
 		}
-		published, filtered := parts(spec.Pubtable.Columns), []string(nil)
-		walk(spec.Pubtable.WhereClause, func(m any) {
+		published, filtered := pgquery.Strings(spec.Pubtable.Columns), []string(nil)
+		pgquery.Each(spec.Pubtable.WhereClause, func(m any) {
 			if c, ok := m.(*pg.ColumnRef); ok {
-				filtered = append(filtered, last(c.Fields))
+				filtered = append(filtered, pgquery.Last(c.Fields))
 			}
 		})
 		if len(published) > 0 && !containsAll(published, identity) || !containsAll(identity, filtered) {
@@ -150,11 +152,11 @@ func objectOf(kind pg.ObjectType, n *pg.Node) string {
 	var name string
 	switch {
 	case n.GetTypeName() != nil:
-		name = strings.Join(parts(n.GetTypeName().Names), ".")
+		name = strings.Join(pgquery.Strings(n.GetTypeName().Names), ".")
 	case n.GetObjectWithArgs() != nil:
-		name = strings.Join(parts(n.GetObjectWithArgs().Objname), ".")
+		name = strings.Join(pgquery.Strings(n.GetObjectWithArgs().Objname), ".")
 	case n.GetList() != nil:
-		name = strings.Join(parts(n.GetList().Items), ".")
+		name = strings.Join(pgquery.Strings(n.GetList().Items), ".")
 	default:
 		name = n.GetString_().GetSval()
 	}

@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 //go:embed observe.sql
@@ -151,7 +153,7 @@ func observedEffects(was, now *snapshot, c *Catalog) map[uint32]Effect {
 // sources returns the relations whose rows a statement may read, excluding insert targets.
 func (c *Catalog) sources(n *pg.Node) (out []*Relation) {
 	var targets []*pg.RangeVar
-	walk(n, func(m any) {
+	pgquery.Each(n, func(m any) {
 		switch m := m.(type) {
 		case *pg.InsertStmt:
 			targets = append(targets, m.Relation)

@@ -101,7 +101,7 @@ func (s *Statement) read() *uses {
 		return s.uses
 	}
 	for _, st := range tree.Stmts {
-		walk(st.Stmt, s.uses.note)
+		pgquery.Each(st.Stmt, s.uses.note)
 	}
 	return s.uses
 }
@@ -123,7 +123,7 @@ func (u *uses) note(m any) {
 	case *pg.MergeStmt:
 		target = m.Relation
 	case *pg.ColumnRef:
-		u.columns[last(m.Fields)] = true
+		u.columns[pgquery.Last(m.Fields)] = true
 	case *pg.A_Star:
 		u.whole = true
 	}

@@ -8,7 +8,6 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"github.com/pganalyze/pg_query_go/v6/parser"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
@@ -187,14 +186,14 @@ func (s *statement) changed(change func(n *pg.Node)) []string {
 // Names returns the relations, types and functions that the script names, in the form that CatalogSQL expects.
 func (s *Script) Names() (relations, types, functions []string) {
 	for _, st := range s.statements {
-		walk(st.node, func(m any) {
+		pgquery.Each(st.node, func(m any) {
 			switch m := m.(type) {
 			case *pg.RangeVar:
 				relations = append(relations, key(m))
 			case *pg.TypeName:
 				types = append(types, typeKey(m))
 			case *pg.FuncCall:
-				functions = append(functions, last(m.Funcname))
+				functions = append(functions, pgquery.Last(m.Funcname))
 			case *pg.DropStmt:
 				for _, o := range m.Objects {
 					relations = append(relations, dropped(m.RemoveType, o)...)
@@ -224,7 +223,7 @@ func (s *Script) namesInCode() (out []string) {
 		if n.GetDoStmt() == nil && n.GetCreateFunctionStmt() == nil {
 			continue
 		}
-		walk(n, func(m any) {
+		pgquery.Each(n, func(m any) {
 			if body, ok := m.(*pg.String); ok && strings.ContainsAny(body.Sval, " \n") {
 				out = append(out, words(body.Sval, maxQuoting)...)
 			}
@@ -298,20 +297,4 @@ func dropped(kind pg.ObjectType, object *pg.Node) []string {
 		}
 	}
 	return nil
-}
-
-func walk(m protoreflect.ProtoMessage, f func(any)) {
-	f(m)
-	m.ProtoReflect().Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case d.Kind() != protoreflect.MessageKind:
-		case d.IsList():
-			for i := range v.List().Len() {
-				walk(v.List().Get(i).Message().Interface(), f)
-			}
-		default:
-			walk(v.Message().Interface(), f)
-		}
-		return true
-	})
 }

@@ -7,6 +7,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -22,7 +23,7 @@ func (s *Script) constants() (out []string) {
 		default:
 			continue
 		}
-		walk(st.node, func(m any) {
+		pgquery.Each(st.node, func(m any) {
 			c, ok := m.(*pg.A_Const)
 			switch {
 			case !ok || c.Isnull:
@@ -84,10 +85,10 @@ func (f *filling) matchingConstants(r *Relation) (out []string) {
 	}
 	names := r.names(keys)
 	for _, st := range f.script.statements { // include columns that the script turns into keys
-		walk(st.node, func(m any) {
+		pgquery.Each(st.node, func(m any) {
 			switch m := m.(type) {
 			case *pg.Constraint:
-				names = slices.Concat(names, parts(m.Keys), parts(m.FkAttrs))
+				names = slices.Concat(names, pgquery.Strings(m.Keys), pgquery.Strings(m.FkAttrs))
 			case *pg.IndexElem:
 				names = append(names, m.Name)
 			}
@@ -131,8 +132,8 @@ func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
 			case pg.AlterTableType_AT_SetNotNull:
 				return !plain([]string{cmd.Name})
 			case pg.AlterTableType_AT_AddConstraint:
-				return con.Contype == pg.ConstrType_CONSTR_EXCLUSION || !plain(parts(con.Keys)) ||
-					!plain(parts(con.FkAttrs))
+				return con.Contype == pg.ConstrType_CONSTR_EXCLUSION || !plain(pgquery.Strings(con.Keys)) ||
+					!plain(pgquery.Strings(con.FkAttrs))
 			case pg.AlterTableType_AT_AddColumn, pg.AlterTableType_AT_AlterColumnType, pg.AlterTableType_AT_SetExpression:
 				return true
 			}
@@ -151,12 +152,12 @@ func (r *rehearsal) searchedWholeTable(n *pg.Node, rel *Relation) bool {
 
 // computes reports whether a statement does more with values than compare and store them.
 func computes(n *pg.Node) (found bool) {
-	walk(n, func(m any) {
+	pgquery.Each(n, func(m any) {
 		switch m := m.(type) {
 		case *pg.TypeCast, *pg.FuncCall, *pg.SubLink:
 			found = true
 		case *pg.A_Expr:
-			found = found || !slices.Contains([]string{"=", "<>", "<", ">", "<=", ">="}, last(m.Name))
+			found = found || !slices.Contains([]string{"=", "<>", "<", ">", "<=", ">="}, pgquery.Last(m.Name))
 		}
 	})
 	return found

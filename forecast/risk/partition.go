@@ -129,7 +129,7 @@ func (a *alteration) saferForeign(f Constraint, child *Relation, rv *pg.RangeVar
 		a.step.suggest("-- add its foreign key " + ident(name) + " NOT VALID, and validate it")
 		return
 	}
-	walk(tree.Stmts[0].Stmt, func(m any) {
+	pgquery.Each(tree.Stmts[0].Stmt, func(m any) {
 		if con, ok := m.(*pg.Constraint); ok { // the definition omits schemas that are in the search path
 			con.Pktable.Schemaname, con.Pktable.Relname, _ = strings.Cut(other.Name, ".")
 		}
@@ -175,7 +175,7 @@ func boundOf(parent *Relation, b *pg.PartitionBoundSpec) []predicate {
 
 // open reports whether a range bound is MINVALUE or MAXVALUE.
 func open(datums []*pg.Node) bool {
-	word := last(datums[0].GetColumnRef().GetFields())
+	word := pgquery.Last(datums[0].GetColumnRef().GetFields())
 	return word == "minvalue" || word == "maxvalue"
 }
 

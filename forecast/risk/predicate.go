@@ -51,12 +51,12 @@ func conjunctsOf(n *pg.Node) (out []predicate) {
 			}
 		}
 	case *pg.Node_NullTest:
-		if column := last(bare(e.NullTest.Arg).GetColumnRef().GetFields()); column != "" &&
+		if column := pgquery.Last(bare(e.NullTest.Arg).GetColumnRef().GetFields()); column != "" &&
 			e.NullTest.Nulltesttype == pg.NullTestType_IS_NOT_NULL {
 			return []predicate{{column: column, notNull: true}}
 		}
 	case *pg.Node_AExpr:
-		column, op := last(bare(e.AExpr.Lexpr).GetColumnRef().GetFields()), last(e.AExpr.Name)
+		column, op := pgquery.Last(bare(e.AExpr.Lexpr).GetColumnRef().GetFields()), pgquery.Last(e.AExpr.Name)
 		if e.AExpr.Kind == pg.A_Expr_Kind_AEXPR_OP_ANY || e.AExpr.Kind == pg.A_Expr_Kind_AEXPR_IN {
 			op = "IN"
 		}
@@ -100,7 +100,7 @@ func constants(list []*pg.Node) (out []string, ok bool) {
 }
 
 func constant(n *pg.Node) (string, bool) {
-	if e := n.GetAExpr(); e != nil && e.Lexpr == nil && last(e.Name) == "-" {
+	if e := n.GetAExpr(); e != nil && e.Lexpr == nil && pgquery.Last(e.Name) == "-" {
 		v, ok := constant(e.Rexpr)
 		return "-" + v, ok
 	}

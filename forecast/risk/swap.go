@@ -105,7 +105,7 @@ func (a *alteration) touched(c *pg.AlterTableCmd) (found bool) {
 		if n.GetAlterTableCmd() == c {
 			continue
 		}
-		walk(n, func(m any) {
+		pgquery.Each(n, func(m any) {
 			switch m := m.(type) {
 			case *pg.AlterTableCmd:
 				found = found || m.Name == c.Name
@@ -125,14 +125,14 @@ func (i Index) over(column, next, name string) []string {
 	}
 	s := tree.Stmts[0].Stmt.GetIndexStmt()
 	s.Idxname, s.Concurrent = name, true
-	walk(s, func(m any) {
+	pgquery.Each(s, func(m any) {
 		switch m := m.(type) {
 		case *pg.IndexElem:
 			if m.Name == column {
 				m.Name = next
 			}
 		case *pg.ColumnRef:
-			if last(m.Fields) == column {
+			if pgquery.Last(m.Fields) == column {
 				m.Fields = columnRef(next).GetColumnRef().Fields
 			}
 		}
@@ -151,9 +151,9 @@ func columnRef(names ...string) *pg.Node {
 // ofNew rewrites an expression's columns to refer to a trigger's NEW row.
 func ofNew(expr *pg.Node) *pg.Node {
 	expr = proto.Clone(expr).(*pg.Node)
-	walk(expr, func(m any) {
+	pgquery.Each(expr, func(m any) {
 		if c, ok := m.(*pg.ColumnRef); ok {
-			c.Fields = columnRef("new", last(c.Fields)).GetColumnRef().Fields
+			c.Fields = columnRef("new", pgquery.Last(c.Fields)).GetColumnRef().Fields
 		}
 	})
 	return expr

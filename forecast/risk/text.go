@@ -54,24 +54,8 @@ func typeKey(t *pg.TypeName) string {
 	return quoted(t.Names)
 }
 
-// parts returns the strings of a name list.
-func parts(list []*pg.Node) []string {
-	var out []string
-	for _, n := range list {
-		out = append(out, n.GetString_().GetSval())
-	}
-	return out
-}
-
 // quoted joins a list of names.
-func quoted(list []*pg.Node) string { return quote.Qualified(parts(list)...) }
-
-func last(list []*pg.Node) string {
-	if len(list) == 0 {
-		return ""
-	}
-	return list[len(list)-1].GetString_().GetSval()
-}
+func quoted(list []*pg.Node) string { return quote.Qualified(pgquery.Strings(list)...) }
 
 // expression deparses an expression.
 func expression(n *pg.Node) string {

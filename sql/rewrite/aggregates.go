@@ -3,6 +3,7 @@ package rewrite
 import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
@@ -187,8 +188,8 @@ func variance(f string) aggregate {
 
 // dependsOnInputOrder reports whether a statement has a string_agg that depends on input order.
 func dependsOnInputOrder(stmt *pg.SelectStmt) (found bool) {
-	each(stmt, func(n *pg.FuncCall) {
-		found = found || last(n.Funcname) == "string_agg" && len(n.AggOrder) == 0 && !n.AggDistinct
+	pgquery.Each(stmt, func(n *pg.FuncCall) {
+		found = found || pgquery.Last(n.Funcname) == "string_agg" && len(n.AggOrder) == 0 && !n.AggDistinct
 	})
 	return found
 }

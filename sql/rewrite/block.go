@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // Block reports whether a statement controls the transaction block, and whether it creates something that ends with the
@@ -22,7 +24,7 @@ func (q *Query) Local() bool {
 }
 
 func local(stmt *pg.Node) (found bool) {
-	switch n := content(stmt).(type) {
+	switch n := pgquery.Content(stmt).(type) {
 	case *pg.VariableSetStmt:
 		return n.IsLocal || n.Kind == pg.VariableSetKind_VAR_SET_MULTI && n.Name == "TRANSACTION"
 	case *pg.DeclareCursorStmt:
@@ -30,7 +32,7 @@ func local(stmt *pg.Node) (found bool) {
 	case *pg.LockStmt, *pg.ConstraintsSetStmt:
 		return true
 	case *pg.SelectStmt:
-		each(stmt, func(f *pg.FuncCall) { found = found || setsLocally(f) })
+		pgquery.Each(stmt, func(f *pg.FuncCall) { found = found || setsLocally(f) })
 	}
 	return found
 }

@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
 )
@@ -46,7 +47,7 @@ func (f constantCache) constant(n *pg.Node) bool {
 		return ok
 	}
 	ok = true
-	visit(n, func(m proto.Message) bool {
+	pgquery.Walk(n, func(m proto.Message) bool {
 		switch c := m.(type) {
 		case *pg.Node:
 			if c != n {
@@ -88,7 +89,7 @@ func (q *Query) Constants(ctx context.Context) ([]string, error) {
 	q.printed = map[*pg.Node]string{}
 	seen, f := map[string]bool{}, constantCache{}
 	var failed error
-	visit(q.stmt, func(m proto.Message) bool {
+	pgquery.Walk(q.stmt, func(m proto.Message) bool {
 		n, _ := m.(*pg.Node)
 		if !f.folds(n) {
 			return failed == nil && n.GetTypeName() == nil

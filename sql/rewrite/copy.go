@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -31,7 +32,7 @@ func (q *Query) Copy() (c CopyOut, ok bool, err error) {
 	c.Server = n.IsProgram || n.Filename != ""
 	if r := n.Relation; r != nil {
 		name := nameOf(r)
-		c.Relation, c.Columns = &name, words(n.Attlist)
+		c.Relation, c.Columns = &name, pgquery.Strings(n.Attlist)
 	}
 	values := map[string]string{}
 	for _, o := range n.Options {
@@ -41,7 +42,7 @@ func (q *Query) Copy() (c CopyOut, ok bool, err error) {
 			continue
 		}
 		c.ForceAll, c.Force = e.Arg.GetAStar() != nil, map[string]bool{}
-		for _, column := range words(e.Arg.GetList().GetItems()) {
+		for _, column := range pgquery.Strings(e.Arg.GetList().GetItems()) {
 			c.Force[column] = true
 		}
 	}

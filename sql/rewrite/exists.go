@@ -6,6 +6,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/types"
 )
 
@@ -27,7 +28,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 	}
 	// side is 1 for a column of the subquery and -1 for an outer column.
 	side := func(c *pg.Node) int {
-		switch parts := words(c.GetColumnRef().GetFields()); {
+		switch parts := pgquery.Strings(c.GetColumnRef().GetFields()); {
 		case len(parts) != 2:
 			return 0
 		case slices.Contains(names, parts[0]):
@@ -41,7 +42,7 @@ func (e *expressions) byExtremes(s *scope, subquery *pg.Node) *pg.Node {
 		if x.GetKind() != pg.A_Expr_Kind_AEXPR_OP || len(x.Name) != 1 || side(x.Lexpr)*side(x.Rexpr) != -1 {
 			continue
 		}
-		op, inner, outer := last(x.Name), x.Lexpr, x.Rexpr
+		op, inner, outer := pgquery.Last(x.Name), x.Lexpr, x.Rexpr
 		if side(inner) < 0 {
 			op, inner, outer = commuted[op], outer, inner
 		}
@@ -83,7 +84,7 @@ func filtersOnly(n *pg.SelectStmt) bool {
 	plain := n.WhereClause != nil && n.WithClause == nil && n.HavingClause == nil && n.LimitCount == nil &&
 		n.LimitOffset == nil && len(n.GroupClause)+len(n.SortClause)+len(n.LockingClause) == 0
 	for _, target := range n.TargetList {
-		each(target, func(*pg.FuncCall) { plain = false })
+		pgquery.Each(target, func(*pg.FuncCall) { plain = false })
 	}
 	return plain
 }
@@ -91,7 +92,7 @@ func filtersOnly(n *pg.SelectStmt) bool {
 // itemNames returns the visible names of the tables and subqueries in FROM. plain is false if there are other items.
 func itemNames(items []*pg.Node) (names []string, plain bool) {
 	for _, item := range items {
-		switch x := content(item).(type) {
+		switch x := pgquery.Content(item).(type) {
 		case *pg.RangeVar:
 			names = append(names, cmp.Or(x.Alias.GetAliasname(), x.Relname))
 		case *pg.RangeSubselect:

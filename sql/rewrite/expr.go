@@ -8,6 +8,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/types"
 )
 
@@ -63,7 +64,7 @@ func (e *expressions) boolean(s *scope, n *pg.Node) string {
 
 // filter translates a condition in which NULL and false are equivalent.
 func (e *expressions) filter(s *scope, n *pg.Node) string {
-	visit(n, func(m proto.Message) bool {
+	pgquery.Walk(n, func(m proto.Message) bool {
 		b, ok := m.(*pg.BoolExpr)
 		if ok = ok && b.Boolop != pg.BoolExprType_NOT_EXPR; ok {
 			e.filters[b] = true
@@ -78,7 +79,7 @@ func (e *expressions) filter(s *scope, n *pg.Node) string {
 func (e *expressions) plain(s *scope, n *pg.Node) value {
 	var v value
 	named := len(e.named)
-	switch x := content(n).(type) {
+	switch x := pgquery.Content(n).(type) {
 	case *pg.A_Const:
 		v = plainLiteral(x)
 	case *pg.ColumnRef:
@@ -301,7 +302,7 @@ func (e *expressions) subLink(s *scope, n *pg.SubLink) value {
 	}
 	op := "="
 	if len(n.OperName) > 0 {
-		op = last(n.OperName)
+		op = pgquery.Last(n.OperName)
 	}
 	l, r := e.convert.comparands(op, e.value(s, n.Testexpr), rel.decided().cols[0].value)
 	if l.oid == types.Numeric && !l.dyn {
@@ -318,7 +319,7 @@ var castNames = map[string]uint32{"bool": types.Bool, "int2": types.Int2, "int4"
 
 // typeCast translates a cast of a non-constant value.
 func (e *expressions) typeCast(n *pg.TypeCast, v value) value {
-	name := last(n.TypeName.Names)
+	name := pgquery.Last(n.TypeName.Names)
 	oid, ok := castNames[name]
 	if !ok || len(n.TypeName.ArrayBounds) > 0 || e.convert.in.Own["::"] {
 		refuse(n.Location, "casts to type %s are not supported by the shadow", name)

@@ -9,6 +9,7 @@ import (
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/catalog"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/types"
@@ -59,7 +60,7 @@ func (q *Query) Fallback(in Input, regroup bool) (*Fallback, error) {
 	read, filters := readColumns(stmt), filters(stmt)
 	maps.Copy(read.last, l.whole)
 	var failed error
-	visit(stmt, func(c proto.Message) bool {
+	pgquery.Walk(stmt, func(c proto.Message) bool {
 		n, ok := c.(*pg.Node)
 		switch {
 		case !ok || failed != nil:
@@ -96,7 +97,7 @@ var storage = set("pg_column_size pg_column_compression pg_column_toast_chunk_id
 // copyable rejects constructs that would behave differently on copied rows. tableOIDs means that the rows include
 // tableoid.
 func copyable(stmt *pg.Node, tableOIDs bool) (err error) {
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.LockingClause:
 			err = sqlerr.New(sqlerr.ReadOnlyTransaction, "cannot execute SELECT %s in a read-only transaction",
@@ -110,7 +111,7 @@ func copyable(stmt *pg.Node, tableOIDs bool) (err error) {
 					WithDetail("The shadow stores values differently.").WithHint("Query the primary itself.")
 			}
 		case *pg.ColumnRef:
-			if name := last(n.Fields); systemColumns[name] && !(tableOIDs && name == tableOID) {
+			if name := pgquery.Last(n.Fields); systemColumns[name] && !(tableOIDs && name == tableOID) {
 				err = sqlerr.New(sqlerr.FeatureNotSupported, "system column \"%s\" is not captured", name).
 					WithDetail("The primary does not replicate it.").WithHint("Leave it out, or query the primary itself.")
 			}
@@ -123,7 +124,7 @@ func copyable(stmt *pg.Node, tableOIDs bool) (err error) {
 // documentAsText returns an xml column that the statement casts to text, or "". On the primary that text includes the
 // XML declaration, which is not replicated.
 func documentAsText(stmt *pg.Node, tables map[*pg.RangeVar]*Relation) (column string) {
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		var of *pg.Node
 		switch n := n.(type) {
 		case *pg.TypeCast:
@@ -134,7 +135,7 @@ func documentAsText(stmt *pg.Node, tables map[*pg.RangeVar]*Relation) (column st
 			of = n.Expr
 		}
 		if f := of.GetColumnRef().GetFields(); len(f) > 0 && isDocument(f, tables) {
-			column = last(f)
+			column = pgquery.Last(f)
 		}
 		return column == ""
 	})
@@ -148,11 +149,11 @@ func isDocument(fields []*pg.Node, tables map[*pg.RangeVar]*Relation) (found boo
 			continue
 		}
 		for _, c := range rel.Columns {
-			if c.Name != last(fields) {
+			if c.Name != pgquery.Last(fields) {
 				continue
 			}
 			xml := c.OID == types.XML && !c.Generated
-			if last(fields[:len(fields)-1]) == visibleName(rv) {
+			if pgquery.Last(fields[:len(fields)-1]) == visibleName(rv) {
 				return xml
 			}
 			found = found || xml
@@ -256,9 +257,9 @@ func (l *Fallback) regroup() {
 	for i, n := range l.places {
 		parts[n.GetRangeVar()] = l.Parts[i]
 	}
-	each(l.stmt, func(sel *pg.SelectStmt) {
+	pgquery.Each(l.stmt, func(sel *pg.SelectStmt) {
 		for _, item := range sel.FromClause {
-			visit(item, func(n proto.Message) bool {
+			pgquery.Walk(item, func(n proto.Message) bool {
 				rv, _ := n.(*pg.RangeVar)
 				if part := parts[rv]; rv != nil && part.Relation != nil && len(part.Relation.Key) > 0 {
 					addDependent(sel, rv, part)
@@ -301,7 +302,7 @@ func groupsBy(sel *pg.SelectStmt, items []*pg.Node, table, name string) (some, a
 		} else {
 			in = slices.ContainsFunc(groupedExpressions(sel, g), func(n *pg.Node) bool {
 				f := n.GetColumnRef().GetFields()
-				return last(f) == name && (len(f) == 1 || len(f) == 2 && last(f[:1]) == table)
+				return pgquery.Last(f) == name && (len(f) == 1 || len(f) == 2 && pgquery.Last(f[:1]) == table)
 			})
 			always = in
 		}
@@ -316,7 +317,7 @@ func groupedExpressions(sel *pg.SelectStmt, g *pg.Node) []*pg.Node {
 	meant, f := []*pg.Node{g}, g.GetColumnRef().GetFields()
 	for i, item := range sel.TargetList {
 		t := item.GetResTarget()
-		if int(g.GetAConst().GetIval().GetIval()) == i+1 || len(f) == 1 && t.Name == last(f) {
+		if int(g.GetAConst().GetIval().GetIval()) == i+1 || len(f) == 1 && t.Name == pgquery.Last(f) {
 			meant = append(meant, t.Val)
 		}
 	}
@@ -361,20 +362,20 @@ type columnsRead struct {
 // readColumns collects all possible column names, regardless of their table.
 func readColumns(stmt *pg.Node) columnsRead {
 	r := columnsRead{last: map[string]bool{}}
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.ColumnRef:
-			switch name := last(n.Fields); {
+			switch name := pgquery.Last(n.Fields); {
 			case name != "":
 				r.last[name] = true
 			case len(n.Fields) == 1:
 				r.all = true
 			default:
-				r.last[last(n.Fields[:len(n.Fields)-1])] = true
+				r.last[pgquery.Last(n.Fields[:len(n.Fields)-1])] = true
 			}
 		case *pg.JoinExpr:
 			r.all = r.all || n.IsNatural || n.Alias != nil
-			for _, name := range words(n.UsingClause) {
+			for _, name := range pgquery.Strings(n.UsingClause) {
 				r.last[name] = true
 			}
 		}
@@ -388,7 +389,7 @@ func readColumns(stmt *pg.Node) columnsRead {
 // tables.
 func filters(stmt *pg.Node) map[*pg.RangeVar][]*pg.Node {
 	out := map[*pg.RangeVar][]*pg.Node{}
-	each(stmt, func(n *pg.SelectStmt) {
+	pgquery.Each(stmt, func(n *pg.SelectStmt) {
 		if n.WhereClause == nil {
 			return
 		}
@@ -414,7 +415,7 @@ func conjuncts(n *pg.Node) []*pg.Node {
 
 // hasSubquery reports whether an expression contains a subquery.
 func hasSubquery(n *pg.Node) (found bool) {
-	each(n, func(*pg.SubLink) { found = true })
+	pgquery.Each(n, func(*pg.SubLink) { found = true })
 	return found
 }
 
@@ -440,15 +441,15 @@ func inner(n *pg.Node, f func(*pg.RangeVar)) {
 func wholeRows(stmt *pg.Node) map[string]bool {
 	out := map[string]bool{}
 	listed := map[*pg.ColumnRef]bool{}
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.ResTarget:
 			listed[n.Val.GetColumnRef()] = true
 		case *pg.ColumnRef:
-			if name := last(n.Fields); name != "" {
+			if name := pgquery.Last(n.Fields); name != "" {
 				out[name] = true
 			} else if len(n.Fields) > 1 && !listed[n] {
-				out[last(n.Fields[:len(n.Fields)-1])] = true
+				out[pgquery.Last(n.Fields[:len(n.Fields)-1])] = true
 			}
 		}
 		return true
@@ -459,7 +460,7 @@ func wholeRows(stmt *pg.Node) map[string]bool {
 // columnName returns the name of a table's column i, taking column aliases into account.
 func columnName(rv *pg.RangeVar, i int, c Column) string {
 	if names := rv.Alias.GetColnames(); i < len(names) {
-		return last(names[:i+1])
+		return pgquery.Last(names[:i+1])
 	}
 	return c.Name
 }

@@ -6,25 +6,27 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // PostgreSQL treats an unknown field as a function call: t.to_json is to_json(t), and (n).abs is abs(n).
 
 // dotted returns the table and column name of a reference; either may be "".
 func dotted(n *pg.ColumnRef) (table, name string) {
-	return last(n.Fields[:len(n.Fields)-1]), last(n.Fields)
+	return pgquery.Last(n.Fields[:len(n.Fields)-1]), pgquery.Last(n.Fields)
 }
 
 // fieldsOfValues returns the field names selected from expressions and from functions in FROM, whose rows can have any
 // type.
 func fieldsOfValues(stmt *pg.Node) (names []string) {
 	functions := map[string]bool{}
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.A_Indirection:
 			names = append(names, fieldNames(n)...)
 		case *pg.RangeFunction:
-			first := last(n.Functions[0].GetList().GetItems()[0].GetFuncCall().GetFuncname())
+			first := pgquery.Last(n.Functions[0].GetList().GetItems()[0].GetFuncCall().GetFuncname())
 			functions[cmp.Or(n.Alias.GetAliasname(), first)] = true
 		}
 		return true
@@ -32,7 +34,7 @@ func fieldsOfValues(stmt *pg.Node) (names []string) {
 	if len(functions) == 0 {
 		return names
 	}
-	each(stmt, func(n *pg.ColumnRef) {
+	pgquery.Each(stmt, func(n *pg.ColumnRef) {
 		// A function with special syntax, such as CAST, has no name here.
 		if table, name := dotted(n); table != "" && name != "" && (functions[table] || functions[""]) {
 			names = append(names, name)
@@ -68,7 +70,7 @@ func withFields(all []FunctionName, fields []string) []FunctionName {
 // MayCall returns Functions plus all qualified column names, which PostgreSQL might resolve to functions.
 func (q *Query) MayCall() []FunctionName {
 	var fields []string
-	each(q.stmt, func(n *pg.ColumnRef) {
+	pgquery.Each(q.stmt, func(n *pg.ColumnRef) {
 		if table, name := dotted(n); table != "" && name != "" {
 			fields = append(fields, name)
 		}
@@ -79,9 +81,9 @@ func (q *Query) MayCall() []FunctionName {
 // calledOn finds the tables whose rows are passed to a function in column notation.
 func calledOn(stmt *pg.Node, ours map[*pg.RangeVar]*Relation) map[*pg.RangeVar]bool {
 	called := map[*pg.RangeVar]bool{}
-	each(stmt, func(sel *pg.SelectStmt) {
+	pgquery.Each(stmt, func(sel *pg.SelectStmt) {
 		for _, item := range sel.FromClause {
-			visit(item, func(n proto.Message) bool {
+			pgquery.Walk(item, func(n proto.Message) bool {
 				if rv, _ := n.(*pg.RangeVar); ours[rv] != nil && namesOthers(sel, rv, ours[rv]) {
 					called[rv] = true
 				}
@@ -99,7 +101,7 @@ func namesOthers(sel *pg.SelectStmt, rv *pg.RangeVar, rel *Relation) (found bool
 	for i, c := range rel.Columns {
 		columns[columnName(rv, i, c)] = true
 	}
-	each(sel, func(n *pg.ColumnRef) {
+	pgquery.Each(sel, func(n *pg.ColumnRef) {
 		table, name := dotted(n)
 		found = found || table == visibleName(rv) && name != "" && !columns[name]
 	})

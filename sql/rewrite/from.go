@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"foreshadow/sql/ast"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
@@ -35,7 +36,7 @@ func (f *sources) list(s *scope, items []*pg.Node) string {
 
 // item adds an item's tables to the scope and prints it.
 func (f *sources) item(s *scope, n *pg.Node) string {
-	switch x := content(n).(type) {
+	switch x := pgquery.Content(n).(type) {
 	case *pg.RangeVar:
 		return f.relation(s, x)
 	case *pg.RangeSubselect:
@@ -111,7 +112,7 @@ func (f *sources) add(s *scope, name string, a *pg.Alias, source string, cols []
 	for i := range cols {
 		tab.cols[i].value = cols[i].as(tab.alias + "." + cols[i].sql)
 		if i < len(a.GetColnames()) {
-			tab.cols[i].name = last(a.Colnames[:i+1])
+			tab.cols[i].name = pgquery.Last(a.Colnames[:i+1])
 		}
 	}
 	s.tables, s.visible = append(s.tables, tab), append(s.visible, tab.cols...)
@@ -219,7 +220,7 @@ func (f *sources) join(s *scope, n *pg.JoinExpr) string {
 
 // using translates USING and NATURAL. The merged columns appear once, before all others.
 func (f *sources) using(n *pg.JoinExpr, s *scope, left, right side) string {
-	names := words(n.UsingClause)
+	names := pgquery.Strings(n.UsingClause)
 	if n.IsNatural {
 		for _, c := range left.visible {
 			if _, ok := right.find([]string{c.name}); ok {

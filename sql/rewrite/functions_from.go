@@ -8,6 +8,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/catalog"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
@@ -136,7 +137,7 @@ func seriesEnd(from, to, step string) string {
 
 // sample translates TABLESAMPLE. The shadow has no pages, so SYSTEM also samples row by row.
 func (f *sources) sample(s *scope, n *pg.RangeTableSample) string {
-	method := last(n.Method)
+	method := pgquery.Last(n.Method)
 	share, ok := percentage(n)
 	if method != "system" && method != "bernoulli" || !ok {
 		refuse(n.Location, "this TABLESAMPLE is not supported by the shadow")

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // groupBy sets the scope's grouping and prints the clause.
@@ -92,9 +94,9 @@ func (t *translator) groupExpr(s *scope, n *pg.SelectStmt, item *pg.Node) (v val
 		refuse(c.Location, "GROUP BY position %d is not in select list", c.GetIval().Ival)
 	}
 	if c := item.GetColumnRef(); len(c.GetFields()) == 1 {
-		if _, ok := s.find(words(c.Fields)); !ok {
+		if _, ok := s.find(pgquery.Strings(c.Fields)); !ok {
 			for _, target := range n.TargetList {
-				if r := target.GetResTarget(); outputName(r) == last(c.Fields) {
+				if r := target.GetResTarget(); outputName(r) == pgquery.Last(c.Fields) {
 					item = r.Val
 					break
 				}

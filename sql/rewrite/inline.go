@@ -8,6 +8,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // Call is a call of a function in FROM.
@@ -33,7 +35,7 @@ func (q *Query) Inlined() bool { return q.inlined }
 // for a function that must remain a call. Calls in the bodies are left for the next Inline.
 func (q *Query) Inline(define func(Call) *Function) (changed bool) {
 	whole := wholeRows(q.stmt)
-	visit(q.stmt, func(m proto.Message) bool {
+	pgquery.Walk(q.stmt, func(m proto.Message) bool {
 		n, _ := m.(*pg.Node)
 		from := n.GetRangeFunction()
 		if len(from.GetFunctions()) != 1 || q.expanded > maxExpanded {
@@ -57,7 +59,7 @@ func (q *Query) Inline(define func(Call) *Function) (changed bool) {
 			c.Columns, c.Types = append(c.Columns, d.Colname), append(c.Types, strings.TrimPrefix(cast, "c::"))
 		}
 		query := define(c).query(call)
-		if query == nil || c.WholeRow && cmp.Or(last(from.Alias.GetColnames()), c.Alias) != c.Alias {
+		if query == nil || c.WholeRow && cmp.Or(pgquery.Last(from.Alias.GetColnames()), c.Alias) != c.Alias {
 			return true
 		}
 		from.Lateral, from.Alias = true, &pg.Alias{Aliasname: c.Alias, Colnames: from.Alias.GetColnames()}
@@ -81,12 +83,12 @@ func (f *Function) query(call *pg.FuncCall) *pg.Node {
 	}
 	// For the name of a whole row, PostgreSQL would prefer a column of the calling query.
 	whole, ambiguous := wholeRows(body.stmt), false
-	each(body.stmt, func(rv *pg.RangeVar) { ambiguous = ambiguous || whole[visibleName(rv)] })
-	each(body.stmt, func(a *pg.Alias) { ambiguous = ambiguous || whole[a.Aliasname] })
+	pgquery.Each(body.stmt, func(rv *pg.RangeVar) { ambiguous = ambiguous || whole[visibleName(rv)] })
+	pgquery.Each(body.stmt, func(a *pg.Alias) { ambiguous = ambiguous || whole[a.Aliasname] })
 	if ambiguous {
 		return nil
 	}
-	each(body.stmt, func(n *pg.Node) {
+	pgquery.Each(body.stmt, func(n *pg.Node) {
 		if p := n.GetParamRef(); p != nil {
 			n.Node = column(fmt.Sprint("$", p.Number)).Node
 		}

@@ -6,6 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/types"
 )
 
@@ -22,7 +23,7 @@ type limited struct {
 // limited finds such SELECTs, by table. A subquery in FROM, such as a view, inherits the limit of the outer SELECT.
 func (in *Input) limited(stmt *pg.Node) map[*pg.RangeVar]limited {
 	out, counts := map[*pg.RangeVar]limited{}, map[*pg.SelectStmt]*pg.Node{}
-	each(stmt, func(n *pg.SelectStmt) {
+	pgquery.Each(stmt, func(n *pg.SelectStmt) {
 		if n.LimitCount != nil && n.LimitOption != pg.LimitOption_LIMIT_OPTION_WITH_TIES {
 			counts[n] = n.LimitCount
 			if n.LimitOffset != nil {
@@ -62,10 +63,10 @@ func asNumeric(n *pg.Node) *pg.Node {
 func (in *Input) changesRowCount(n *pg.SelectStmt) bool {
 	found := len(n.GroupClause)+len(n.DistinctClause) > 0 || n.HavingClause != nil
 	for _, item := range slices.Concat(n.TargetList, n.SortClause) {
-		visit(item, func(m proto.Message) bool {
+		pgquery.Walk(item, func(m proto.Message) bool {
 			switch m := m.(type) {
 			case *pg.FuncCall:
-				found = found || m.Over != nil || in.Gathering[last(m.Funcname)]
+				found = found || m.Over != nil || in.Gathering[pgquery.Last(m.Funcname)]
 			case *pg.ColumnRef:
 				table, name := dotted(m)
 				found = found || table != "" && in.Gathering[name]
@@ -102,7 +103,7 @@ func (l *Fallback) first(sel *pg.Node, by limited, columns []string) *Query {
 	for _, item := range by.SortClause {
 		item = proto.CloneOf(item)
 		sort := item.GetSortBy()
-		name := last(sort.Node.GetColumnRef().GetFields())
+		name := pgquery.Last(sort.Node.GetColumnRef().GetFields())
 		at := int(sort.Node.GetAConst().GetIval().GetIval()) - 1
 		if len(sort.Node.GetColumnRef().GetFields()) == 1 {
 			at = slices.IndexFunc(targets, func(r *pg.ResTarget) bool { return outputName(r) == name })

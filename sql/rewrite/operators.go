@@ -8,12 +8,13 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/types"
 )
 
 func (e *expressions) operator(s *scope, n *pg.A_Expr) value {
-	op := last(n.Name)
+	op := pgquery.Last(n.Name)
 	refuseIf(e.convert.in.Own[op], n.Location, ownOperator, op)
 	switch n.Kind {
 	case pg.A_Expr_Kind_AEXPR_OP:
@@ -289,7 +290,7 @@ func (e *expressions) jsonOperator(s *scope, n *pg.A_Expr, op string) value {
 	refuseIf(op != "->>", n.Location, "operator %s is supported by the shadow only before ->>", op)
 	path := []string{e.jsonKey(s, n.Rexpr)}
 	base := n.Lexpr
-	for x := base.GetAExpr(); x != nil && x.Kind == pg.A_Expr_Kind_AEXPR_OP && last(x.Name) == "->"; x = base.GetAExpr() {
+	for x := base.GetAExpr(); x != nil && x.Kind == pg.A_Expr_Kind_AEXPR_OP && pgquery.Last(x.Name) == "->"; x = base.GetAExpr() {
 		path = append([]string{e.jsonKey(s, x.Rexpr)}, path...)
 		base = x.Lexpr
 	}

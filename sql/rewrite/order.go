@@ -6,6 +6,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // sortExpr resolves an ORDER BY item as a position, an output name or an input expression. Without targets, as in a
@@ -18,7 +20,7 @@ func (e *expressions) sortExpr(s *scope, n *pg.Node, targets []col) value {
 	}
 	if c := n.GetColumnRef(); len(c.GetFields()) == 1 {
 		for _, x := range targets {
-			if x.name == last(c.Fields) {
+			if x.name == pgquery.Last(c.Fields) {
 				return x.value
 			}
 		}

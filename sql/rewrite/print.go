@@ -58,7 +58,7 @@ func parameter(n *pg.Node) string {
 	if text == "" {
 		return ""
 	}
-	names := words(c.TypeName.Names)
+	names := pgquery.Strings(c.TypeName.Names)
 	for i, name := range names {
 		names[i] = quote.Ident(name)
 	}
@@ -95,7 +95,7 @@ func deparseWithFixes(stmt *pg.Node) (string, error) {
 		operands = append(operands, n)
 		return column(fmt.Sprintf("operand %d", len(operands)))
 	}
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch test := n.(type) {
 		case *pg.NullTest:
 			test.Arg = named(test.Arg)

@@ -103,7 +103,7 @@ func Read(tree *pg.ParseResult, sql string, periods map[int]ast.Period) (*Query,
 // replaces the table can then use the same name.
 func unqualify(stmt *pg.Node) {
 	named := map[string]int{}
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.RangeVar:
 			if n.Alias == nil {
@@ -112,7 +112,7 @@ func unqualify(stmt *pg.Node) {
 		case *pg.RangeFunction:
 			for _, f := range n.Functions {
 				for _, item := range f.GetList().GetItems() {
-					named[last(item.GetFuncCall().GetFuncname())]++
+					named[pgquery.Last(item.GetFuncCall().GetFuncname())]++
 				}
 			}
 		case *pg.Alias:
@@ -120,8 +120,8 @@ func unqualify(stmt *pg.Node) {
 		}
 		return true
 	})
-	each(stmt, func(n *pg.ColumnRef) {
-		if table := len(n.Fields) - 2; table > 0 && named[last(n.Fields[:table+1])] == 1 {
+	pgquery.Each(stmt, func(n *pg.ColumnRef) {
+		if table := len(n.Fields) - 2; table > 0 && named[pgquery.Last(n.Fields[:table+1])] == 1 {
 			n.Fields = n.Fields[table:]
 		}
 	})
@@ -130,7 +130,7 @@ func unqualify(stmt *pg.Node) {
 // prune removes unreferenced WITH queries. PostgreSQL never runs them, so they must not raise errors.
 func prune(stmt *pg.Node) {
 	var queries []*pg.SelectStmt
-	each(stmt, func(n *pg.SelectStmt) { queries = append(queries, n) })
+	pgquery.Each(stmt, func(n *pg.SelectStmt) { queries = append(queries, n) })
 	for _, n := range slices.Backward(queries) { // inner queries first, so that their pruned references do not count
 		if n.WithClause == nil {
 			continue
@@ -143,11 +143,11 @@ func prune(stmt *pg.Node) {
 		use = func(m proto.Message) bool {
 			if r, ok := m.(*pg.RangeVar); ok && r.Schemaname == "" && ctes[r.Relname] != nil && !used[ctes[r.Relname]] {
 				used[ctes[r.Relname]] = true
-				visit(ctes[r.Relname], use)
+				pgquery.Walk(ctes[r.Relname], use)
 			}
 			return m != n.WithClause
 		}
-		visit(n, use)
+		pgquery.Walk(n, use)
 		n.WithClause.Ctes = slices.DeleteFunc(n.WithClause.Ctes, func(c *pg.Node) bool { return !used[c] })
 		if len(n.WithClause.Ctes) == 0 {
 			n.WithClause = nil
@@ -157,7 +157,7 @@ func prune(stmt *pg.Node) {
 
 // named counts the unqualified references to a table name below a node.
 func named(in proto.Message, name string) (count int) {
-	each(in, func(r *pg.RangeVar) {
+	pgquery.Each(in, func(r *pg.RangeVar) {
 		if r.Schemaname == "" && r.Relname == name {
 			count++
 		}
@@ -214,7 +214,7 @@ const accessShare = 1
 // classify uses an allow list: any statement not named here is a write.
 func (q *Query) classify() {
 	q.Command, q.Kind = command(q.sql), Write
-	switch n := content(q.stmt).(type) {
+	switch n := pgquery.Content(q.stmt).(type) {
 	case *pg.SelectStmt:
 		q.Kind = Select
 	case *pg.TransactionStmt, *pg.VariableShowStmt, *pg.DiscardStmt, *pg.VariableSetStmt, *pg.ListenStmt,
@@ -290,7 +290,7 @@ func command(sql string) string {
 func (q *Query) collect() {
 	q.names, q.funcs = nil, nil
 	tables(q.stmt, nil, func(rv *pg.RangeVar) { q.names = append(q.names, nameOf(rv)) })
-	each(q.stmt, func(n *pg.FuncCall) {
+	pgquery.Each(q.stmt, func(n *pg.FuncCall) {
 		schema, name := qualified(n.Funcname)
 		q.funcs = append(q.funcs, FunctionName{Schema: schema, Name: name})
 	})

@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/types"
 )
 
@@ -79,7 +80,7 @@ func (s *scope) table(name string) (*table, *scope) {
 
 // column resolves a name that PostgreSQL has already found to exist and be unambiguous.
 func (s *scope) column(n *pg.ColumnRef) value {
-	parts, name := words(n.Fields), last(n.Fields)
+	parts, name := pgquery.Strings(n.Fields), pgquery.Last(n.Fields)
 	for at := s; at != nil; at = at.parent {
 		if v, ok := at.find(parts); ok {
 			v.at = n.Location
@@ -117,7 +118,7 @@ func (s *scope) find(parts []string) (value, bool) {
 func (s *scope) star(n *pg.ColumnRef) []col {
 	owner, cols := s, slices.Clone(s.visible)
 	if len(n.Fields) > 1 {
-		name := last(n.Fields[:len(n.Fields)-1])
+		name := pgquery.Last(n.Fields[:len(n.Fields)-1])
 		tab, at := s.table(name)
 		refuseIf(len(n.Fields) > 2 || tab == nil, n.Location, "relation \"%s\" cannot be found in the shadow", name)
 		owner, cols = at, slices.Clone(tab.cols)

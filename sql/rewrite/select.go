@@ -6,6 +6,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // translator prints the queries of one statement. It delegates FROM items, expressions and casts.
@@ -78,9 +80,9 @@ func oneRow(n *pg.SelectStmt) bool {
 // aggregated reports whether the expressions contain an aggregate outside subqueries.
 func aggregated(list []*pg.Node) (found bool) {
 	for _, n := range list {
-		visit(n, func(m proto.Message) bool {
+		pgquery.Walk(n, func(m proto.Message) bool {
 			if f, ok := m.(*pg.FuncCall); ok && f.Over == nil {
-				_, known := aggregates[last(f.Funcname)]
+				_, known := aggregates[pgquery.Last(f.Funcname)]
 				found = found || known
 			}
 			_, query := m.(*pg.SelectStmt)
@@ -96,7 +98,7 @@ func losesEmptyAggregate(n *pg.SelectStmt) (found bool) {
 	if n.Op == pg.SetOperation_SETOP_NONE && len(n.DistinctClause)+len(n.SortClause) == 0 {
 		return false
 	}
-	visit(n, func(m proto.Message) bool {
+	pgquery.Walk(n, func(m proto.Message) bool {
 		below, ok := m.(*pg.SelectStmt)
 		found = found || ok && below != n &&
 			(oneRow(below) || len(below.GroupClause) > 0 && below.GroupClause[0].GetGroupingSet() != nil)
@@ -170,7 +172,7 @@ func (t *translator) with(s *scope, w *pg.WithClause) string {
 func cteTable(rel *table, e *pg.CommonTableExpr, name string) *table {
 	out := &table{alias: name, cols: rel.plain(), ordered: rel.ordered, shape: rel.shape}
 	for i := range min(len(out.cols), len(e.Aliascolnames)) {
-		out.cols[i].name = last(e.Aliascolnames[:i+1])
+		out.cols[i].name = pgquery.Last(e.Aliascolnames[:i+1])
 	}
 	return out
 }
@@ -180,7 +182,7 @@ func (t *translator) recursive(s *scope, n *pg.SelectStmt, e *pg.CommonTableExpr
 	if len(n.SortClause) > 0 || n.LimitCount != nil || n.LimitOffset != nil || n.WithClause != nil {
 		refuse(e.Location, "this form of recursive query is not supported by the shadow")
 	}
-	each(n.Rarg, func(w *pg.WithClause) { // DuckDB runs the inner query to completion, whereas PostgreSQL stops at a LIMIT
+	pgquery.Each(n.Rarg, func(w *pg.WithClause) { // DuckDB runs the inner query to completion, whereas PostgreSQL stops at a LIMIT
 		refuseIf(w.Recursive, e.Location, "a recursive query within a recursive term is not supported by the shadow")
 	})
 	left := t.query(n.Larg, s).decided()
@@ -302,11 +304,11 @@ func outputName(r *pg.ResTarget) string {
 // impliedName is the name that PostgreSQL gives to an expression (FigureColnameInternal in parse_target.c). A weak name
 // is overridden by an enclosing cast or CASE.
 func impliedName(n *pg.Node) (name string, weak bool) {
-	switch n := content(n).(type) {
+	switch n := pgquery.Content(n).(type) {
 	case *pg.ColumnRef:
-		return last(n.Fields), false
+		return pgquery.Last(n.Fields), false
 	case *pg.FuncCall:
-		return last(n.Funcname), false
+		return pgquery.Last(n.Funcname), false
 	case *pg.CoalesceExpr:
 		return "coalesce", false
 	case *pg.GroupingFunc:
@@ -325,7 +327,7 @@ func impliedName(n *pg.Node) (name string, weak bool) {
 		if name, weak := impliedName(n.Arg); !weak {
 			return name, false
 		}
-		return last(n.TypeName.Names), true
+		return pgquery.Last(n.TypeName.Names), true
 	case *pg.CaseExpr:
 		if n.Defresult != nil {
 			if name, weak := impliedName(n.Defresult); !weak {

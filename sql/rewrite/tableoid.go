@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/types"
 )
 
@@ -26,7 +27,7 @@ func (q *Query) ProvideTableOID(relations map[string]*Relation) {
 
 // namesTableOID reports whether a tree may refer to the tableoid of a table; "" stands for any table.
 func namesTableOID(tree proto.Message, table string) (found bool) {
-	each(tree, func(n *pg.ColumnRef) {
+	pgquery.Each(tree, func(n *pg.ColumnRef) {
 		of, name := dotted(n)
 		found = found || name == tableOID && (table == "" || of == "" || of == table)
 	})
@@ -40,7 +41,7 @@ func (q *Query) readTableOIDs(relations map[string]*Relation) {
 	captured, extended, expanded := map[*pg.RangeVar]*Relation{}, map[*pg.RangeVar]*Relation{}, true
 	tables(stmt, nil, func(rv *pg.RangeVar) { captured[rv] = relations[nameOf(rv).Key()] })
 	called := calledOn(stmt, captured)
-	each(stmt, func(sel *pg.SelectStmt) {
+	pgquery.Each(stmt, func(sel *pg.SelectStmt) {
 		items, plain := fromItems(sel.FromClause)
 		for _, item := range items {
 			rv := item.GetRangeVar()
@@ -97,10 +98,10 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 	}
 	for _, target := range sel.TargetList {
 		switch ref := target.GetResTarget().Val.GetColumnRef(); {
-		case ref == nil || last(ref.Fields) != "":
+		case ref == nil || pgquery.Last(ref.Fields) != "":
 			values = append(values, target)
 		case len(ref.Fields) > 1:
-			add(last(ref.Fields[:len(ref.Fields)-1]))
+			add(pgquery.Last(ref.Fields[:len(ref.Fields)-1]))
 		default:
 			for _, item := range items {
 				add(cmp.Or(item.GetRangeVar().GetAlias().GetAliasname(), item.GetRangeVar().GetRelname(),
@@ -109,7 +110,7 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 		}
 	}
 	sel.TargetList = values
-	each(sel, func(n *pg.ColumnRef) {
+	pgquery.Each(sel, func(n *pg.ColumnRef) {
 		of, name := dotted(n)
 		ok = ok && !(of == table && name == "" || of == "" && name == table)
 	})
@@ -119,7 +120,7 @@ func expandStars(sel *pg.SelectStmt, items []*pg.Node, rv *pg.RangeVar, rel *Rel
 // inlineTableOIDs replaces tableoid with a constant where possible. It skips outer joins, which can make it NULL, and
 // tables with partitions or children.
 func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
-	each(q.stmt, func(sel *pg.SelectStmt) {
+	pgquery.Each(q.stmt, func(sel *pg.SelectStmt) {
 		from := map[string]*Relation{}
 		if !joined(sel.FromClause, relations, from) {
 			return
@@ -128,17 +129,17 @@ func (q *Query) inlineTableOIDs(relations map[string]*Relation) {
 			from[""] = slices.Collect(maps.Values(from))[0]
 		}
 		for _, item := range sel.TargetList {
-			if t := item.GetResTarget(); t.GetName() == "" && last(uncast(t.GetVal()).GetColumnRef().GetFields()) == "tableoid" {
+			if t := item.GetResTarget(); t.GetName() == "" && pgquery.Last(uncast(t.GetVal()).GetColumnRef().GetFields()) == "tableoid" {
 				t.Name = "tableoid"
 			}
 		}
-		visit(sel, func(below proto.Message) bool {
+		pgquery.Walk(sel, func(below proto.Message) bool {
 			n, ok := below.(*pg.Node)
 			if !ok {
 				return true
 			}
-			if f := n.GetColumnRef().GetFields(); len(f) <= 2 && last(f) == "tableoid" {
-				if rel := from[last(f[:len(f)-1])]; rel != nil {
+			if f := n.GetColumnRef().GetFields(); len(f) <= 2 && pgquery.Last(f) == "tableoid" {
+				if rel := from[pgquery.Last(f[:len(f)-1])]; rel != nil {
 					n.Node = oidOf(rel).Node
 				}
 			}
@@ -157,7 +158,7 @@ func (q *Query) OmitCTID() (omitted bool) {
 	}
 	for _, item := range sel.TargetList {
 		t := item.GetResTarget()
-		if last(t.GetVal().GetColumnRef().GetFields()) != "ctid" {
+		if pgquery.Last(t.GetVal().GetColumnRef().GetFields()) != "ctid" {
 			continue
 		}
 		if t.Name == "" {

@@ -32,7 +32,7 @@ func (q *Query) Change() (c Change, ok bool) {
 		c.Of = tables
 		return c, q.Runs() && !makes
 	}
-	switch n := content(q.stmt).(type) {
+	switch n := pgquery.Content(q.stmt).(type) {
 	case *pg.CreateStmt:
 		return c, temporary(n.Relation) && len(n.InhRelations) == 0 && n.Partbound == nil
 	case *pg.ViewStmt:
@@ -93,7 +93,7 @@ type related interface{ GetRelation() *pg.RangeVar }
 // written returns the tables that a statement modifies, including in WITH. makes reports an INTO clause, which can be
 // in a UNION branch.
 func written(stmt *pg.Node) (tables []RelationName, makes bool) {
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.InsertStmt, *pg.UpdateStmt, *pg.DeleteStmt, *pg.MergeStmt:
 			tables = append(tables, nameOf(n.(related).GetRelation()))
@@ -123,7 +123,7 @@ func (c Change) dropped(n *pg.DropStmt) (Change, bool) {
 	}
 	for _, o := range n.Objects {
 		name := o.GetList().GetItems()
-		c.Of = append(c.Of, RelationName{Schema: last(name[:len(name)-1]), Name: last(name)})
+		c.Of = append(c.Of, RelationName{Schema: pgquery.Last(name[:len(name)-1]), Name: pgquery.Last(name)})
 	}
 	c.Frees = true
 	return c, !n.Concurrent
@@ -167,7 +167,7 @@ func (c *Change) Query(sql string) string {
 
 // RowsOf returns the tree of that query. It modifies the statement, so it can be called only once.
 func (q *Query) RowsOf() *pg.ParseResult {
-	switch n := content(q.stmt).(type) {
+	switch n := pgquery.Content(q.stmt).(type) {
 	case *pg.CreateTableAsStmt:
 		return tree(n.Query)
 	case *pg.InsertStmt:

@@ -6,6 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"foreshadow/sql/history"
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/types"
 )
 
@@ -45,7 +46,7 @@ func (f *sources) bound(s *scope, where *pg.Node) {
 	for _, n := range conjuncts(where) {
 		switch x := n.GetAExpr(); x.GetKind() {
 		case pg.A_Expr_Kind_AEXPR_OP:
-			op := last(x.Name)
+			op := pgquery.Last(x.Name)
 			less, greater := op == "<" || op == "<=" || op == "=", op == ">" || op == ">=" || op == "="
 			f.compared(s, x.Lexpr, x.Rexpr, greater, less)
 			f.compared(s, x.Rexpr, x.Lexpr, less, greater)
@@ -62,7 +63,7 @@ func (f *sources) compared(s *scope, column, constant *pg.Node, least, most bool
 	if column.GetColumnRef() == nil || constant.GetAConst() == nil && !folds(constant) || !least && !most {
 		return
 	}
-	v, ok := s.find(words(column.GetColumnRef().Fields))
+	v, ok := s.find(pgquery.Strings(column.GetColumnRef().Fields))
 	i := slices.IndexFunc(f.uses, func(u Use) bool { return u.times != nil && slices.Contains(u.times.columns, v.sql) })
 	if !ok || i < 0 {
 		return

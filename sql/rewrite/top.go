@@ -7,6 +7,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
+
+	"foreshadow/sql/pgquery"
 )
 
 // This file translates LIMIT and top-N queries.
@@ -59,7 +61,7 @@ func (t *translator) where(n *pg.SelectStmt, condition string) string {
 }
 
 func hasLimit(n *pg.SelectStmt) (found bool) {
-	visit(n, func(m proto.Message) bool {
+	pgquery.Walk(n, func(m proto.Message) bool {
 		sel, _ := m.(*pg.SelectStmt)
 		found = found || sel.GetLimitCount() != nil || sel.GetLimitOffset() != nil
 		return !found

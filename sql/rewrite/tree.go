@@ -1,10 +1,8 @@
 package rewrite
 
 import (
-	"reflect"
 	"slices"
 	"strings"
-	"sync"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -15,77 +13,8 @@ import (
 
 // This file has general helpers for PostgreSQL syntax trees.
 
-// visit walks a tree in field order. It skips the children of a node for which f returns false.
-func visit(n proto.Message, f func(proto.Message) bool) {
-	if !f(n) {
-		return
-	}
-	m := reflect.ValueOf(n).Elem() // protobuf's own reflection takes five times as long
-	if !m.IsValid() {
-		return
-	}
-	for _, i := range branches(m.Type()) {
-		switch field := m.Field(i); {
-		case field.IsNil():
-		case field.Kind() == reflect.Slice:
-			for j := range field.Len() {
-				visit(field.Index(j).Interface().(proto.Message), f)
-			}
-		case field.Kind() == reflect.Interface:
-			visit(oneOf(field), f)
-		default:
-			visit(field.Interface().(proto.Message), f)
-		}
-	}
-}
-
-var branchesOf sync.Map
-
-// branches returns the indexes of a node type's fields that hold child nodes.
-func branches(t reflect.Type) []int {
-	if known, ok := branchesOf.Load(t); ok {
-		return known.([]int)
-	}
-	var found []int
-	for i := range t.NumField() {
-		field := t.Field(i)
-		holds := field.Type
-		if holds.Kind() == reflect.Slice {
-			holds = holds.Elem()
-		}
-		if field.IsExported() && (holds.Kind() == reflect.Pointer || holds.Kind() == reflect.Interface) {
-			found = append(found, i)
-		}
-	}
-	branchesOf.Store(t, found)
-	return found
-}
-
-// oneOf returns the node in a protobuf oneof field.
-func oneOf(field reflect.Value) proto.Message {
-	return field.Elem().Elem().Field(0).Interface().(proto.Message)
-}
-
-// each calls f for every node of type N.
-func each[N proto.Message](in proto.Message, f func(N)) {
-	visit(in, func(n proto.Message) bool {
-		if found, ok := n.(N); ok {
-			f(found)
-		}
-		return true
-	})
-}
-
-// content returns the message that a Node wraps, or nil.
-func content(n *pg.Node) proto.Message {
-	if n.GetNode() == nil {
-		return nil
-	}
-	return oneOf(reflect.ValueOf(&n.Node).Elem())
-}
-
 func location(n *pg.Node) int32 {
-	if c, ok := content(n).(interface{ GetLocation() int32 }); ok {
+	if c, ok := pgquery.Content(n).(interface{ GetLocation() int32 }); ok {
 		return c.GetLocation()
 	}
 	return 0
@@ -93,7 +22,7 @@ func location(n *pg.Node) int32 {
 
 // relocate maps the location of every node that has one.
 func relocate(in proto.Message, to func(int32) int32) {
-	visit(in, func(n proto.Message) bool {
+	pgquery.Walk(in, func(n proto.Message) bool {
 		m := n.ProtoReflect()
 		if fd := m.Descriptor().Fields().ByName("location"); fd != nil && fd.Kind() == protoreflect.Int32Kind {
 			m.Set(fd, protoreflect.ValueOfInt32(to(int32(m.Get(fd).Int()))))
@@ -102,33 +31,19 @@ func relocate(in proto.Message, to func(int32) int32) {
 	})
 }
 
-func words(list []*pg.Node) []string {
-	out := make([]string, len(list))
-	for i, n := range list {
-		out[i] = n.GetString_().GetSval()
-	}
-	return out
+func isStar(n *pg.Node) bool {
+	return n.GetColumnRef() != nil && pgquery.Last(n.GetColumnRef().Fields) == ""
 }
-
-// last returns the last string of a list, such as an unqualified name. It returns "" for * and for an empty list.
-func last(list []*pg.Node) string {
-	if len(list) == 0 {
-		return ""
-	}
-	return list[len(list)-1].GetString_().GetSval()
-}
-
-func isStar(n *pg.Node) bool { return n.GetColumnRef() != nil && last(n.GetColumnRef().Fields) == "" }
 
 // qualified splits a name into schema and name. pg_catalog becomes "".
 func qualified(names []*pg.Node) (schema, name string) {
 	if len(names) > 1 {
-		schema = last(names[:len(names)-1])
+		schema = pgquery.Last(names[:len(names)-1])
 	}
 	if schema == "pg_catalog" {
 		schema = ""
 	}
-	return schema, last(names)
+	return schema, pgquery.Last(names)
 }
 
 func visibleName(rv *pg.RangeVar) string {
@@ -141,7 +56,7 @@ func visibleName(rv *pg.RangeVar) string {
 // tables calls f for each table reference that is not a visible CTE. A CTE sees the earlier CTEs of its WITH clause, or
 // all of them if the clause is recursive.
 func tables(in proto.Message, ctes []string, f func(*pg.RangeVar)) {
-	visit(in, func(c proto.Message) bool {
+	pgquery.Walk(in, func(c proto.Message) bool {
 		switch n := c.(type) {
 		case *pg.RangeVar:
 			if n.Schemaname != "" || !slices.Contains(ctes, n.Relname) {

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 // Direction is the direction of FETCH and MOVE.
@@ -151,7 +153,7 @@ func (q *Query) Inner() (inner *pg.ParseResult, start, end int) {
 	var query *pg.Node
 	begin, end := 0, len(q.sql)
 	tokens, depth := q.tokens()
-	switch n := content(q.stmt).(type) {
+	switch n := pgquery.Content(q.stmt).(type) {
 	case *pg.CopyStmt:
 		query, begin = n.Query, 1+index(tokens, pg.Token_ASCII_40)
 		end = int(tokens[begin+slices.Index(depth[begin:], 0)].Start)

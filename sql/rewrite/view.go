@@ -81,13 +81,13 @@ func moveTo(definition *pg.Node, at int32) {
 		at = -at - 2
 	}
 	relocate(definition, func(int32) int32 { return -1 })
-	each(definition, func(read *pg.RangeVar) { read.Location = at })
-	each(definition, func(call *pg.FuncCall) { call.Location = at })
+	pgquery.Each(definition, func(read *pg.RangeVar) { read.Location = at })
+	pgquery.Each(definition, func(call *pg.FuncCall) { call.Location = at })
 }
 
 // replace substitutes queries or functions for table references.
 func (q *Query) replace(by func(*pg.RangeVar) *pg.Node) {
-	visit(q.stmt, func(m proto.Message) bool {
+	pgquery.Walk(q.stmt, func(m proto.Message) bool {
 		n, ok := m.(*pg.Node)
 		if !ok || n.GetRangeVar() == nil {
 			return true
@@ -157,7 +157,7 @@ func hasBarrier(n *pg.SelectStmt) bool {
 // conditions may be pushed through barriers, which speeds up large scans. The outermost select list is evaluated last
 // and does not count.
 func mayFail(stmt *pg.SelectStmt) (found bool) {
-	visit(stmt, func(n proto.Message) bool {
+	pgquery.Walk(stmt, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.SelectStmt:
 			found = found || fallible(n.WhereClause) || fallible(n.HavingClause)
@@ -180,7 +180,7 @@ var textTypes = set("text varchar bpchar")
 // functions are evaluated above any barrier.
 func fallible(n *pg.Node) (found bool) {
 	f := constantCache{}
-	visit(n, func(n proto.Message) bool {
+	pgquery.Walk(n, func(n proto.Message) bool {
 		switch n := n.(type) {
 		case *pg.Node:
 			return !found && !f.folds(n)
@@ -196,7 +196,7 @@ func fallible(n *pg.Node) (found bool) {
 			found = found || n.Over == nil && (schema != "" || !aggregates)
 			return false
 		case *pg.TypeCast: // a cast to text cannot fail
-			found = found || !textTypes[last(n.TypeName.Names)] || len(n.TypeName.ArrayBounds) > 0 || fallible(n.Arg)
+			found = found || !textTypes[pgquery.Last(n.TypeName.Names)] || len(n.TypeName.ArrayBounds) > 0 || fallible(n.Arg)
 			return false
 		case *pg.ColumnRef, *pg.A_Const:
 			return false
@@ -212,7 +212,7 @@ func fallible(n *pg.Node) (found bool) {
 // cannotFail reports whether an operator cannot fail. Sums and products inside a view's definition are also accepted:
 // the reader does not choose their operands, and an overflow error contains no value.
 func cannotFail(n *pg.A_Expr) bool {
-	name := last(n.Name)
+	name := pgquery.Last(n.Name)
 	switch n.Kind {
 	case pg.A_Expr_Kind_AEXPR_LIKE, pg.A_Expr_Kind_AEXPR_ILIKE: // a non-constant pattern may be invalid
 		return n.Rexpr.GetAConst() != nil || constant(n.Rexpr)

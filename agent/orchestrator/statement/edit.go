@@ -139,7 +139,7 @@ func (x *editor) literal(c *pg.TypeCast) {
 }
 
 func (x *editor) extract(f *pg.FuncCall) {
-	if f.Funcformat != pg.CoercionForm_COERCE_SQL_SYNTAX || name(f.Funcname) != "extract" || f.Args[0].GetParamRef() == nil {
+	if f.Funcformat != pg.CoercionForm_COERCE_SQL_SYNTAX || pgquery.Last(f.Funcname) != "extract" || f.Args[0].GetParamRef() == nil {
 		return
 	}
 	x.replace(int(f.Location), int(f.Location), "pg_catalog.")

@@ -6,7 +6,6 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"foreshadow/sql/pgquery"
 )
@@ -96,36 +95,19 @@ func (r *reader) expr(node *pg.Node, sc *scope, u use) {
 	case *pg.Node_SelectStmt:
 		r.query(node, sc, nil)
 	default:
-		r.inside(node.ProtoReflect(), sc)
+		r.inside(node, sc)
 	}
 }
 
 // inside visits the expressions nested in any other kind of node.
-func (r *reader) inside(m protoreflect.Message, sc *scope) {
-	for _, c := range children(m) {
-		if n, ok := c.Interface().(*pg.Node); ok {
+func (r *reader) inside(parent proto.Message, sc *scope) {
+	pgquery.Walk(parent, func(m proto.Message) bool {
+		if n, ok := m.(*pg.Node); ok && m != parent {
 			r.expr(n, sc, use{})
-		} else {
-			r.inside(c, sc)
+			return false
 		}
-	}
-}
-
-func children(m protoreflect.Message) (out []protoreflect.Message) {
-	for i, fields := 0, m.Descriptor().Fields(); i < fields.Len(); i++ {
-		fd := fields.Get(i)
-		if fd.Message() == nil || !m.Has(fd) {
-			continue
-		}
-		if !fd.IsList() {
-			out = append(out, m.Get(fd).Message())
-			continue
-		}
-		for j, list := 0, m.Get(fd).List(); j < list.Len(); j++ {
-			out = append(out, list.Get(j).Message())
-		}
-	}
-	return out
+		return true
+	})
 }
 
 var commutators = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "=", "<>": "<>"}
@@ -133,7 +115,7 @@ var commutators = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<=", 
 // operation visits a comparison or an arithmetic expression. In a comparison, each side determines the use of the
 // other.
 func (r *reader) operation(e *pg.A_Expr, sc *scope, u use) {
-	op := name(e.Name)
+	op := pgquery.Last(e.Name)
 	switch e.Kind {
 	case pg.A_Expr_Kind_AEXPR_IN:
 		r.in(e, sc)
@@ -209,7 +191,7 @@ func (r *reader) in(e *pg.A_Expr, sc *scope) {
 	items := e.Rexpr.GetList().Items
 	if len(items) == 1 && items[0].GetParamRef() != nil && e.Lexpr.GetRowExpr() == nil {
 		r.sql.anyOf(e)
-		u := r.compared(e.Lexpr, sc, In, name(e.Name))
+		u := r.compared(e.Lexpr, sc, In, pgquery.Last(e.Name))
 		u.list = true
 		r.expr(items[0], sc, u)
 		return
@@ -220,7 +202,7 @@ func (r *reader) in(e *pg.A_Expr, sc *scope) {
 			left, right = rows.Args, item.GetRowExpr().Args
 		}
 		for j := range min(len(left), len(right)) {
-			u := r.compared(left[j], sc, In, name(e.Name))
+			u := r.compared(left[j], sc, In, pgquery.Last(e.Name))
 			u.element = i
 			r.expr(right[j], sc, u)
 		}
@@ -255,23 +237,19 @@ func (r *reader) compared(with *pg.Node, sc *scope, place Place, operator string
 // and window functions.
 func columns(node *pg.Node) (refs []*pg.ColumnRef, free bool) {
 	free = true
-	var visit func(m protoreflect.Message)
-	visit = func(m protoreflect.Message) {
-		switch n := m.Interface().(type) {
+	pgquery.Walk(node, func(m proto.Message) bool {
+		switch n := m.(type) {
 		case *pg.ColumnRef:
 			refs = append(refs, n)
-			return
+			return false
 		case *pg.ParamRef, *pg.SubLink:
 			free = false
-			return
+			return false
 		case *pg.FuncCall:
-			free = free && !slices.Contains(aggregates, name(n.Funcname)) && n.Over == nil
+			free = free && !slices.Contains(aggregates, pgquery.Last(n.Funcname)) && n.Over == nil
 		}
-		for _, c := range children(m) {
-			visit(c)
-		}
-	}
-	visit(node.ProtoReflect())
+		return true
+	})
 	return refs, free
 }
 
@@ -310,11 +288,4 @@ func (r *reader) subquery(l *pg.SubLink, sc *scope) {
 		}
 		r.expr(n, sc, u)
 	}
-}
-
-func name(parts []*pg.Node) string {
-	if len(parts) == 0 {
-		return ""
-	}
-	return parts[len(parts)-1].GetString_().GetSval()
 }

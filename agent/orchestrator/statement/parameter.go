@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"foreshadow/sql/pgquery"
 )
 
 type operand struct {
@@ -39,8 +41,8 @@ func (r *reader) nearestColumn(u use) use {
 			continue
 		}
 		e := o.node.GetAExpr()
-		part := use{place: Part, operator: name(e.GetName()), column: o.scope.resolve(refs[0].Fields), inArray: u.inArray}
-		for e = e.GetLexpr().GetAExpr(); name(e.GetName()) == "->"; e = e.Lexpr.GetAExpr() {
+		part := use{place: Part, operator: pgquery.Last(e.GetName()), column: o.scope.resolve(refs[0].Fields), inArray: u.inArray}
+		for e = e.GetLexpr().GetAExpr(); pgquery.Last(e.GetName()) == "->"; e = e.Lexpr.GetAExpr() {
 			part.element++
 		}
 		if part.column.name != "" {
@@ -61,7 +63,7 @@ func (r *reader) wildcards(parts []*pg.Node) {
 }
 
 func concatenation(e *pg.A_Expr) []*pg.Node {
-	if left := e.Lexpr.GetAExpr(); name(left.GetName()) == "||" {
+	if left := e.Lexpr.GetAExpr(); pgquery.Last(left.GetName()) == "||" {
 		return append(concatenation(left), e.Rexpr)
 	}
 	return []*pg.Node{e.Lexpr, e.Rexpr}
@@ -70,5 +72,5 @@ func concatenation(e *pg.A_Expr) []*pg.Node {
 // withinConcatenation reports whether the current expression is an operand of ||.
 func (r *reader) withinConcatenation() bool {
 	n := len(r.around)
-	return n > 1 && name(r.around[n-2].node.GetAExpr().GetName()) == "||"
+	return n > 1 && pgquery.Last(r.around[n-2].node.GetAExpr().GetName()) == "||"
 }

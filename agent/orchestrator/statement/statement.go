@@ -175,7 +175,7 @@ func (r *reader) read(node *pg.Node) (Statement, error) {
 	r.query(node, nil, nil)
 	if s := node.GetSelectStmt(); len(s.GetTargetList()) > 0 && len(s.GroupClause) == 0 {
 		f := s.TargetList[0].GetResTarget().GetVal().GetFuncCall()
-		r.out.Aggregate = slices.Contains(aggregates, name(f.GetFuncname())) && f.Over == nil
+		r.out.Aggregate = slices.Contains(aggregates, pgquery.Last(f.GetFuncname())) && f.Over == nil
 	}
 	r.typeNullTests()
 	r.sql.separate()

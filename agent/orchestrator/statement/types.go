@@ -7,6 +7,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"foreshadow/sql/pgquery"
 	"foreshadow/sql/quote"
 )
 
@@ -51,7 +52,7 @@ func (x *editor) typeArithmetic(e *pg.A_Expr, op string) {
 
 // clock returns "date" or "timestamp" for an expression that reads the clock, and "" otherwise.
 func clock(n *pg.Node) string {
-	if f := n.GetFuncCall(); f != nil && len(f.Args) == 0 && slices.Contains(clocks, name(f.Funcname)) {
+	if f := n.GetFuncCall(); f != nil && len(f.Args) == 0 && slices.Contains(clocks, pgquery.Last(f.Funcname)) {
 		return "timestamp"
 	}
 	if v := n.GetSqlvalueFunction(); v != nil {
@@ -92,14 +93,14 @@ func temporal(n *pg.Node) string {
 		return kind
 	}
 	if c := n.GetTypeCast(); c != nil && len(c.TypeName.ArrayBounds) == 0 {
-		switch name(c.TypeName.Names) {
+		switch pgquery.Last(c.TypeName.Names) {
 		case "date":
 			return "date"
 		case "timestamp", "timestamptz":
 			return "timestamp"
 		}
 	}
-	if f := n.GetFuncCall(); f != nil && (name(f.Funcname) == "timezone" || name(f.Funcname) == "date_trunc") {
+	if f := n.GetFuncCall(); f != nil && (pgquery.Last(f.Funcname) == "timezone" || pgquery.Last(f.Funcname) == "date_trunc") {
 		return "timestamp"
 	}
 	return ""
@@ -107,7 +108,7 @@ func temporal(n *pg.Node) string {
 
 func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	r.sql.extract(f)
-	function := name(f.Funcname)
+	function := pgquery.Last(f.Funcname)
 	r.sql.typeArguments(f, function)
 	if function == "concat" && u.place == Pattern {
 		r.wildcards(f.Args)
@@ -127,7 +128,7 @@ func (r *reader) call(f *pg.FuncCall, sc *scope, u use) {
 	r.each(f.AggOrder, sc)
 	r.expr(f.AggFilter, sc, use{})
 	if f.Over != nil {
-		r.inside(f.Over.ProtoReflect(), sc)
+		r.inside(f.Over, sc)
 	}
 }
 
@@ -171,7 +172,7 @@ func (x *editor) typeCase(c *pg.CaseExpr) {
 func (x *editor) typeCounters(s *pg.SelectStmt) {
 	parts := union(s)
 	for i, n := range parts[len(parts)-1] {
-		if op := name(n.GetResTarget().Val.GetAExpr().GetName()); op != "+" && op != "-" {
+		if op := pgquery.Last(n.GetResTarget().Val.GetAExpr().GetName()); op != "+" && op != "-" {
 			continue
 		}
 		for _, targets := range parts[:len(parts)-1] {
