@@ -110,6 +110,7 @@ var house = map[string]struct {
 	"agent/orchestrator/inputs":               {process, "connects the systems"},
 	"agent/orchestrator/succession":           {process, "connects the systems"},
 	"agent/orchestrator/masking/rules":        {process, "connects the systems"},
+	"agent/orchestrator/rehearse/migrations":  {tools, "directories of migration tools"},
 	"agent/cli":                               {process, "the commands"},
 	"agent/cmd/foreshadow":                    {process, "main"},
 	"agent/postgres/pgtest":                   {testOnly, "PostgreSQL servers for tests"},

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/orchestrator/rehearse/migrations"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 	"foreshadow/sql/units"
@@ -110,7 +111,7 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 	if err != nil {
 		return nil, err
 	}
-	files, err := readMigrations(c.Migration, c.After, applied...)
+	files, err := migrations.Read(c.Migration, c.After, applied...)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +144,7 @@ func (c testCommand) test(ctx context.Context, t terminal) (*releaseReport, erro
 
 // statement builds the TEST RELEASE statement. With several files, each runs in its own transaction unless
 // --single-transaction is set.
-func (c testCommand) statement(files []migrationFile) (string, error) {
+func (c testCommand) statement(files []migrations.File) (string, error) {
 	with := map[string]string{}
 	maps.Copy(with, c.With)
 	transaction := strings.ToLower(with["transaction"])
@@ -157,12 +158,12 @@ func (c testCommand) statement(files []migrationFile) (string, error) {
 		with["transaction"] = "off"
 	}
 	for i, f := range files {
-		if files[i].Text = withoutTransaction(f); c.SingleTransaction && files[i].Text != f.Text {
+		if files[i].Text = migrations.WithoutTransaction(f); c.SingleTransaction && files[i].Text != f.Text {
 			return "", sqlerr.New(sqlerr.InvalidParameterValue, "%s must not run in a transaction", f.Path).
 				WithHint("Test it without --single-transaction.")
 		}
 	}
-	script, err := joinMigrations(files, transaction)
+	script, err := migrations.Join(files, transaction)
 	if err != nil {
 		return "", err
 	}

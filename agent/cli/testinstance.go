@@ -11,12 +11,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/orchestrator/rehearse/migrations"
 	"foreshadow/agent/postgres/ledger"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/sqlerr"
 )
-
-var errAllApplied = errors.New("the instance has all migrations already")
 
 // testWhenReady waits for an instance that is being rebuilt, and retries if the instance is replaced during the test.
 func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseReport, error) {
@@ -27,7 +26,7 @@ func (c testCommand) testWhenReady(ctx context.Context, t terminal) (*releaseRep
 			return nil, err
 		}
 		r, err := c.test(ctx, t)
-		if errors.Is(err, errAllApplied) {
+		if errors.Is(err, migrations.ErrAllApplied) {
 			return &releaseReport{Instance: c.Instance, Verdict: "pass", Reason: err.Error(),
 				Steps: []releaseStep{}, Statements: []loadStatement{}}, nil
 		}

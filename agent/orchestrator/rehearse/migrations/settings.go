@@ -1,4 +1,4 @@
-package cli
+package migrations
 
 import (
 	"os"
@@ -49,22 +49,22 @@ var (
 )
 
 // includedOrder sorts files in the order of the Liquibase changelog that includes them, if the directory has one.
-func includedOrder(path string, files []migrationFile) ([]migrationFile, error) {
-	var logs []migrationFile
+func includedOrder(path string, files []File) ([]File, error) {
+	var logs []File
 	err := filepath.WalkDir(path, func(name string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !changelog.MatchString(name) {
 			return err
 		}
 		text, err := os.ReadFile(name)
 		if strings.Contains(string(text), "databaseChangeLog") {
-			logs = append(logs, migrationFile{Path: name, Text: string(text)})
+			logs = append(logs, File{Path: name, Text: string(text)})
 		}
 		return err
 	})
 	if err != nil || len(logs) == 0 {
 		return files, err
 	}
-	if i := slices.IndexFunc(logs, func(l migrationFile) bool { return anyChange.MatchString(l.Text) }); i >= 0 {
+	if i := slices.IndexFunc(logs, func(l File) bool { return anyChange.MatchString(l.Text) }); i >= 0 {
 		return nil, notSQL(logs[i].Path)
 	}
 	if len(logs) > 1 {
@@ -75,11 +75,11 @@ func includedOrder(path string, files []migrationFile) ([]migrationFile, error) 
 }
 
 // included returns the files that a changelog includes, in order.
-func included(log migrationFile, files []migrationFile) ([]migrationFile, error) {
-	var out []migrationFile
+func included(log File, files []File) ([]File, error) {
+	var out []File
 	for _, m := range include.FindAllStringSubmatch(log.Text, -1) {
 		wanted := "/" + strings.Trim(filepath.ToSlash(filepath.Clean(strings.TrimPrefix(m[2], "classpath:"))), "/")
-		found := slices.DeleteFunc(slices.Clone(files), func(f migrationFile) bool {
+		found := slices.DeleteFunc(slices.Clone(files), func(f File) bool {
 			at := "/" + filepath.ToSlash(f.Path)
 			return !strings.HasSuffix(at, wanted) && (m[1] == "" || !strings.Contains(at, wanted+"/"))
 		})
@@ -87,7 +87,7 @@ func included(log migrationFile, files []migrationFile) ([]migrationFile, error)
 			return nil, sqlerr.New(sqlerr.FeatureNotSupported, "%s includes %s, which is not in the directory", log.Path,
 				m[2]).WithHint("Specify a directory that contains both.")
 		}
-		slices.SortFunc(found, func(a, b migrationFile) int { return strings.Compare(a.Path, b.Path) })
+		slices.SortFunc(found, func(a, b File) int { return strings.Compare(a.Path, b.Path) })
 		out = append(out, found...)
 	}
 	return out, nil

@@ -1,4 +1,4 @@
-package cli
+package migrations
 
 import (
 	"fmt"
@@ -27,12 +27,12 @@ type flyway struct {
 }
 
 // read returns the migrations with their placeholders replaced.
-func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, error) {
+func (t *flyway) read(path string, files []File) ([]File, error) {
 	t.callbacks, t.settings = map[string]string{}, toolSettings(path, "flyway.conf", "flyway.toml")
-	slices.SortStableFunc(files, func(a, b migrationFile) int { // regardless of directory
+	slices.SortStableFunc(files, func(a, b File) int { // regardless of directory
 		return compareVersions(filepath.Base(a.Path), filepath.Base(b.Path))
 	})
-	var out []migrationFile
+	var out []File
 	for _, f := range files {
 		base := filepath.Base(f.Path)
 		event := callback.FindStringSubmatch(base)
@@ -64,7 +64,7 @@ func (t *flyway) read(path string, files []migrationFile) ([]migrationFile, erro
 }
 
 // replace substitutes placeholders. As in Flyway, the environment takes precedence.
-func (t *flyway) replace(f migrationFile) (string, error) {
+func (t *flyway) replace(f File) (string, error) {
 	own := toolSettings(f.Path, filepath.Base(f.Path)+".conf")
 	for _, settings := range []map[string]string{t.settings, own} {
 		if strings.EqualFold(settings["flyway.placeholderreplacement"]+settings["placeholderreplacement"], "false") {
@@ -99,12 +99,12 @@ func (t *flyway) replace(f migrationFile) (string, error) {
 }
 
 // surround adds the callbacks. Per-migration callbacks run in the migration's transaction, the others in separate ones.
-func (t *flyway) surround(files []migrationFile) ([]migrationFile, error) {
-	var out []migrationFile
+func (t *flyway) surround(files []File) ([]File, error) {
+	var out []File
 	add := func(events ...string) {
 		for _, event := range events {
 			if text := t.callbacks[event]; text != "" {
-				out = append(out, migrationFile{Path: event, Text: text})
+				out = append(out, File{Path: event, Text: text})
 			}
 		}
 	}

@@ -1,4 +1,6 @@
-package cli
+// Package migrations reads the directories of migration tools, such as Flyway and Liquibase, and joins their files into
+// the script of a release test. The command line calls it. It reads only files and never connects to a server.
+package migrations
 
 import (
 	"cmp"
@@ -17,8 +19,11 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// migrationFile is a migration file, or a part of one that runs separately.
-type migrationFile struct {
+// ErrAllApplied is returned by Read if every migration has already been applied.
+var ErrAllApplied = errors.New("the instance has all migrations already")
+
+// File is a migration file, or a part of one that runs separately.
+type File struct {
 	Path string
 	Text string
 
@@ -56,26 +61,26 @@ func notSQL(name string) error {
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%s is not an SQL file", name).WithHint("%s", hint)
 }
 
-// readMigrations reads a file, or the .sql files of a directory, ordered and split as the migration tool would run
+// Read reads a file, or the .sql files of a directory, ordered and split as the migration tool would run
 // them. It skips applied migrations and those up to and including after. It rejects migrations that only the tool can
 // run.
-func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFile, error) {
+func Read(path, after string, applied ...ledger.Entry) ([]File, error) {
 	files, programs, err := listMigrations(path)
 	if err != nil {
 		return nil, err
 	}
 	var tool flyway
 	switch {
-	case slices.ContainsFunc(files, func(f migrationFile) bool { return versioned.MatchString(filepath.Base(f.Path)) }):
+	case slices.ContainsFunc(files, func(f File) bool { return versioned.MatchString(filepath.Base(f.Path)) }):
 		files, err = tool.read(path, files)
-	case slices.ContainsFunc(files, func(f migrationFile) bool { return upFile.MatchString(f.Path) }):
-		files = slices.DeleteFunc(files, func(f migrationFile) bool { return !upFile.MatchString(f.Path) })
+	case slices.ContainsFunc(files, func(f File) bool { return upFile.MatchString(f.Path) }):
+		files = slices.DeleteFunc(files, func(f File) bool { return !upFile.MatchString(f.Path) })
 	default:
 		files, err = includedOrder(path, files)
 	}
-	var parts []migrationFile
+	var parts []File
 	for _, f := range files {
-		var some []migrationFile
+		var some []File
 		if err == nil {
 			some, err = f.parts()
 		}
@@ -89,14 +94,14 @@ func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFil
 	}
 	has := func(name, id string) bool { return ledger.Entries(applied).Has(filepath.ToSlash(name), id) }
 	found := len(parts) > 0
-	parts = slices.DeleteFunc(parts, func(f migrationFile) bool { return has(f.Path, f.id) })
+	parts = slices.DeleteFunc(parts, func(f File) bool { return has(f.Path, f.id) })
 	for _, name := range programs {
 		if !has(name, "") && (after == "" || compareVersions(relativePath(path, name), after) > 0) {
 			return nil, notSQL(name)
 		}
 	}
 	if found && len(parts) == 0 {
-		return nil, errAllApplied
+		return nil, ErrAllApplied
 	}
 	if len(parts) == 0 {
 		return nil, fmt.Errorf("%s has no migration to test", path)
@@ -106,7 +111,7 @@ func readMigrations(path, after string, applied ...ledger.Entry) ([]migrationFil
 
 // listMigrations reads the .sql files of a directory in version order, skipping down migrations. It also lists the
 // non-SQL migrations.
-func listMigrations(path string) (files []migrationFile, programs []string, err error) {
+func listMigrations(path string) (files []File, programs []string, err error) {
 	err = filepath.WalkDir(path, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || downMigration.MatchString(filepath.ToSlash(name)) {
 			return err
@@ -121,13 +126,13 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 			return notSQL(name)
 		}
 		text, err := os.ReadFile(name)
-		files = append(files, migrationFile{Path: name, Text: strings.TrimPrefix(string(text), "\ufeff")})
+		files = append(files, File{Path: name, Text: strings.TrimPrefix(string(text), "\ufeff")})
 		return err
 	})
 	if err != nil && sqlerr.Code(err) != sqlerr.FeatureNotSupported {
 		err = fmt.Errorf("read migrations: %w", err)
 	}
-	slices.SortFunc(files, func(a, b migrationFile) int {
+	slices.SortFunc(files, func(a, b File) int {
 		return compareVersions(relativePath(path, a.Path), relativePath(path, b.Path))
 	})
 	return files, programs, err
@@ -135,7 +140,7 @@ func listMigrations(path string) (files []migrationFile, programs []string, err 
 
 // following drops the migrations up to and including after, which names a file, a directory (Diesel, Prisma) or an
 // author:id (Liquibase).
-func following(path, after string, parts []migrationFile) ([]migrationFile, error) {
+func following(path, after string, parts []File) ([]File, error) {
 	for i := len(parts) - 1; i >= 0 && after != ""; i-- {
 		name, dir := parts[i].Path, relativePath(path, filepath.Dir(parts[i].Path))
 		if slices.Contains([]string{relativePath(path, name), filepath.Base(name), parts[i].id, dir, dir + "/"}, after) {
@@ -182,10 +187,10 @@ func versionOf(name string) (out []uint64) {
 	return out
 }
 
-// joinMigrations combines the files into one script. If there are several, each is wrapped in a transaction, as
+// Join combines the files into one script. If there are several, each is wrapped in a transaction, as
 // migration tools do, unless it has transaction control or cannot run in a transaction. The transaction argument
 // overrides this.
-func joinMigrations(files []migrationFile, transaction string) (string, error) {
+func Join(files []File, transaction string) (string, error) {
 	var out strings.Builder
 	for _, f := range files {
 		script, err := risk.Parse(f.Text)
@@ -209,7 +214,7 @@ func joinMigrations(files []migrationFile, transaction string) (string, error) {
 }
 
 // located adds the file name and line number to an error.
-func located(f migrationFile, err error) error {
+func located(f File, err error) error {
 	var e *sqlerr.Error
 	if !errors.As(err, &e) {
 		return fmt.Errorf("%s: %w", f.Path, err)

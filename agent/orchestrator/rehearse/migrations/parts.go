@@ -1,6 +1,7 @@
-package cli
+package migrations
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,13 +25,13 @@ var (
 )
 
 // parts splits a file into the units that its tool runs as separate migrations.
-func (f migrationFile) parts() ([]migrationFile, error) {
+func (f File) parts() ([]File, error) {
 	if formattedSQL.MatchString(f.Text) {
 		return f.changesets()
 	}
 	begins := section.FindAllStringSubmatchIndex(f.Text, -1)
 	if begins == nil {
-		return []migrationFile{f}, nil
+		return []File{f}, nil
 	}
 	if head := f.Text[:begins[0][0]]; strings.TrimSpace(sqlComment.ReplaceAllString(head, "")) != "" {
 		return nil, f.refuse(0, "a statement precedes the up section of the migration", "Move it into that section.")
@@ -53,12 +54,12 @@ func (f migrationFile) parts() ([]migrationFile, error) {
 		made.WriteString(text)
 	}
 	f.Text = strings.TrimRight(made.String(), "\n") + "\n"
-	return []migrationFile{f}, nil
+	return []File{f}, nil
 }
 
 // changesets splits a Liquibase file into changesets, which run in separate transactions. Preconditions are assumed to
 // hold.
-func (f migrationFile) changesets() ([]migrationFile, error) {
+func (f File) changesets() ([]File, error) {
 	if at := ignoredLines.FindStringIndex(f.Text); at != nil {
 		return nil, f.refuse(at[0], "Liquibase ignores some lines here", "Provide a file without these lines.")
 	}
@@ -68,7 +69,7 @@ func (f migrationFile) changesets() ([]migrationFile, error) {
 			values["parameter."+m[1]] = strings.Trim(m[2], `"`)
 		}
 	}
-	var out []migrationFile
+	var out []File
 	begins := changeset.FindAllStringSubmatchIndex(f.Text, -1)
 	for i, at := range begins {
 		end := len(f.Text)
@@ -96,7 +97,7 @@ func (f migrationFile) changesets() ([]migrationFile, error) {
 		if d := given["enddelimiter"]; d != "" && d != ";" {
 			text = regexp.MustCompile(`(?im)`+regexp.QuoteMeta(d)+`[ \t]*$`).ReplaceAllLiteralString(text, ";")
 		}
-		out = append(out, migrationFile{Path: f.Path, Text: text, line: f.line + strings.Count(f.Text[:at[0]], "\n"),
+		out = append(out, File{Path: f.Path, Text: text, line: f.line + strings.Count(f.Text[:at[0]], "\n"),
 			id: strings.Trim(name[1], `"`) + ":" + strings.Trim(name[2], `"`)})
 	}
 	return out, nil
@@ -112,7 +113,25 @@ func forPostgres(dbms string) bool {
 }
 
 // refuse returns an error, with the line number, for a construct that cannot be read as the tool would read it.
-func (f migrationFile) refuse(at int, what, hint string) error {
+func (f File) refuse(at int, what, hint string) error {
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%s:%d: %s", f.Path, f.line+1+strings.Count(f.Text[:at], "\n"), what).
 		WithHint("%s", hint)
+}
+
+var (
+	// noTransaction matches the no-transaction directives of goose, dbmate, sql-migrate, Liquibase, sqlx and Atlas.
+	noTransaction = regexp.MustCompile(`(?im)^--\s*(\+goose\s+no\s+transaction|migrate:up\b.*\btransaction:\s*false|` +
+		`\+migrate\s+up\b.*\bnotransaction|changeset\b.*\brunInTransaction:\s*false|no-transaction|atlas:txmode\s+none)\b`)
+	// flywayNoTransaction matches the equivalent in a Flyway migration's .conf file.
+	flywayNoTransaction = regexp.MustCompile(`(?im)^\s*(flyway\.)?executeInTransaction\s*=\s*false\b`)
+)
+
+// WithoutTransaction returns a migration's text, with COMMIT appended if the migration requests no transaction. The
+// COMMIT has no effect, except that a script with transaction control is not wrapped in a transaction.
+func WithoutTransaction(f File) string {
+	settings, _ := os.ReadFile(f.Path + ".conf") // usually absent
+	if noTransaction.MatchString(f.Text) || flywayNoTransaction.Match(settings) {
+		return f.Text + "\n;\nCOMMIT"
+	}
+	return f.Text
 }

@@ -1,4 +1,4 @@
-package cli
+package migrations
 
 import (
 	"os"
@@ -59,13 +59,13 @@ func TestMigrationTools(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		files, err := readMigrations(dir, c.after)
+		files, err := Read(dir, c.after)
 		for i := range files {
-			files[i].Text = withoutTransaction(files[i])
+			files[i].Text = WithoutTransaction(files[i])
 		}
 		script := ""
 		if err == nil {
-			script, err = joinMigrations(files, "")
+			script, err = Join(files, "")
 		}
 		lines := slices.DeleteFunc(strings.Split(script, "\n"), func(l string) bool {
 			return strings.TrimSpace(l) == "" || strings.HasPrefix(l, "--")
@@ -73,6 +73,38 @@ func TestMigrationTools(t *testing.T) {
 		got := strings.Join(lines, " ")
 		if err == nil && got != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %s, %v\nwant %s", name, got, err, c.want)
+		}
+	}
+}
+
+// TestWithoutTransaction holds that migrations run outside a transaction where they ask for that, each in the way of its
+// tool.
+func TestWithoutTransaction(t *testing.T) {
+	t.Parallel()
+	flyway := filepath.Join(t.TempDir(), "V2__fill.sql")
+	if err := os.WriteFile(flyway+".conf", []byte("executeInTransaction=false\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		path, before string
+		apart        bool
+	}{
+		{"1.sql", "-- +goose NO TRANSACTION\n-- +goose Up\n", true},
+		{"1.sql", "-- +goose Up\n", false},
+		{"1.sql", "-- migrate:up transaction:false\n", true},
+		{"1.sql", "-- migrate:up\n", false},
+		{"1.sql", "-- +migrate Up notransaction\n", true},
+		{"1.sql", "--liquibase formatted sql\n--changeset ann:1 runInTransaction:false\n", true},
+		{"1.sql", "-- no-transaction\n", true},
+		{"1.sql", "-- atlas:txmode none\n", true},
+		{flyway, "", true},
+		{"1.sql", "-- it needs no transaction\n", false},
+	} {
+		f := File{Path: c.path, Text: c.before + "UPDATE orders SET total = 0;"}
+		f.Text = WithoutTransaction(f)
+		script, err := Join([]File{f, {Path: "3.sql", Text: "DROP TABLE old"}}, "")
+		if err != nil || strings.Count(script, "BEGIN") != map[bool]int{true: 1, false: 2}[c.apart] {
+			t.Errorf("%s %q: %v\n%s", c.path, c.before, err, script)
 		}
 	}
 }

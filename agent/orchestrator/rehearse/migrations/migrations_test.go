@@ -1,4 +1,4 @@
-package cli
+package migrations
 
 import (
 	"os"
@@ -31,7 +31,7 @@ func TestMigrations(t *testing.T) {
 			cases[sub], cases[sub+"/"] = 1, 1
 		}
 		for after, from := range cases {
-			files, err := readMigrations(dir, after)
+			files, err := Read(dir, after)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -49,13 +49,13 @@ func TestMigrations(t *testing.T) {
 // TestJoinMigrations holds that each of several files keeps its own way with transactions, and that errors have a line.
 func TestJoinMigrations(t *testing.T) {
 	t.Parallel()
-	files := []migrationFile{{Path: "1.sql", Text: "ALTER TABLE t ADD a int -- why"},
+	files := []File{{Path: "1.sql", Text: "ALTER TABLE t ADD a int -- why"},
 		{Path: "2.sql", Text: "CREATE INDEX CONCURRENTLY ON t (a);"}}
-	script, err := joinMigrations(files, "")
+	script, err := Join(files, "")
 	if want := "BEGIN;\nALTER TABLE t ADD a int -- why\n;\nCOMMIT\n;\nCREATE INDEX CONCURRENTLY ON t (a);\n;\n"; err != nil || script != want {
 		t.Errorf("%q, %v", script, err)
 	}
-	_, err = joinMigrations([]migrationFile{{Path: "3.sql", Text: "DROP TABLE t;\nALTR TABLE t;"}}, "")
+	_, err = Join([]File{{Path: "3.sql", Text: "DROP TABLE t;\nALTR TABLE t;"}}, "")
 	if err == nil || !strings.HasPrefix(err.Error(), `3.sql:2: syntax error at or near "ALTR"`) {
 		t.Error(err)
 	}
