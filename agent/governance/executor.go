@@ -2,7 +2,6 @@ package governance
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -11,7 +10,6 @@ import (
 	"foreshadow/agent/orchestrator"
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
-	"foreshadow/agent/orchestrator/successor"
 	"foreshadow/agent/orchestrator/successor/switchover"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -37,32 +35,11 @@ func NewExecutor(o ExecutorOptions) *Executor { return &Executor{o: o} }
 func (e *Executor) Execute(ctx context.Context, r state.Request) (string, error) {
 	switch r.Kind {
 	case state.CreateInstance:
-		if c, ok, err := successorOf(r.Plan); ok || err != nil {
-			return e.createSuccessor(ctx, c, r, err)
-		}
-		config, err := orchestrator.ParseConfig(r.Plan)
+		plan, err := decodeBuildPlan(r.Plan)
 		if err != nil {
 			return "", err
 		}
-		if p := e.tested(config); p != nil { // an attempt before a crash finished the work
-			return receipt(p), e.drop(ctx, config.Name)
-		}
-		// A request approved while this agent was down can arrive before the shadow and the mirror are ready.
-		if err := e.o.Databases.WaitReady(ctx, config.Source); err != nil {
-			return "", err
-		}
-		if err := e.o.Instances.Create(ctx, config, r.Hash, int64(r.ID)); err != nil {
-			return "", err
-		}
-		if config.Apply != nil {
-			return e.test(ctx, config)
-		}
-		for _, b := range e.o.Instances.Backtests() {
-			if config.Backtest != nil && b.Name == config.Name {
-				return fmt.Sprintf("predictive instance %s is ready. %s", config.Name, b.Verdict), nil
-			}
-		}
-		return fmt.Sprintf("predictive instance %s is ready", config.Name), nil
+		return plan.execute(ctx, e, r)
 	case state.AlterInstance:
 		return "altered", e.o.Instances.Alter(ctx, r.Target.Name, r.Args)
 	case state.DropInstance:
@@ -92,60 +69,23 @@ func (e *Executor) drop(ctx context.Context, name string) error {
 	return err
 }
 
-// tested returns the report of a release test whose temporary instance has already been built. The names of such
-// instances are never reused.
-func (e *Executor) tested(c orchestrator.InstanceConfig) *rehearse.Report {
-	if c.Apply == nil || !c.Apply.Drop {
-		return nil
+// build waits for the database first, because a request approved while this agent was down can arrive before the
+// shadow and the mirror are ready.
+func (e *Executor) build(ctx context.Context, c orchestrator.InstanceConfig, r state.Request) error {
+	if err := e.o.Databases.WaitReady(ctx, c.Source); err != nil {
+		return err
 	}
-	for _, p := range e.o.Rehearsals.Reports() {
-		if p.Kind == rehearse.Release && p.Instance == c.Name {
-			return &p
-		}
-	}
-	return nil
+	return e.o.Instances.Create(ctx, c, r.Hash, int64(r.ID))
 }
 
 // test runs the release test that an instance was built for. The report outlives the instance.
-func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (string, error) {
-	p, err := e.o.Rehearsals.Release(ctx,
+func (e *Executor) test(ctx context.Context, c orchestrator.InstanceConfig) (*rehearse.Report, error) {
+	return e.o.Rehearsals.Release(ctx,
 		rehearse.ReleaseRequest{Instance: c.Name, Script: c.Apply.Script, Params: c.Apply.With})
-	if c.Apply.Drop {
-		if err = errors.Join(err, e.drop(context.WithoutCancel(ctx), c.Name)); err != nil {
-			return "", err
-		}
-		return receipt(p), nil
-	}
-	if err != nil {
-		return fmt.Sprintf("predictive instance %s is ready; its release could not be tested: %v", c.Name, err), nil
-	}
-	return fmt.Sprintf("predictive instance %s is ready; %s", c.Name, receipt(p)), nil
 }
 
 // receipt omits the verdict's reason, because every login can read a request's message.
 func receipt(p *rehearse.Report) string { return fmt.Sprintf("rehearsal %d: %s", p.ID, p.Verdict) }
-
-// successorOf parses a successor's plan. ok is false for an instance's plan.
-func successorOf(plan string) (c successor.Config, ok bool, err error) {
-	var p struct {
-		Role string `json:"role"`
-	}
-	if err := json.Unmarshal([]byte(plan), &p); err != nil || p.Role == "" {
-		return c, false, err
-	}
-	c, err = successor.ParseConfig(plan)
-	return c, true, err
-}
-
-func (e *Executor) createSuccessor(ctx context.Context, c successor.Config, r state.Request, err error) (string, error) {
-	if err != nil {
-		return "", err
-	}
-	if err := e.o.Successors.Create(ctx, c, r.Hash, int64(r.ID)); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("successor %s streams; foreshadow.successors says when it is ready", c.Name), nil
-}
 
 // switchOver is called again after an interruption.
 func (e *Executor) switchOver(ctx context.Context, r state.Request) (string, error) {

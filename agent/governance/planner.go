@@ -60,10 +60,6 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	case ast.CreateInstance:
 		q.Kind, q.Target.Name = state.CreateInstance, st.Name
 		q.Base = p.o.Cluster.Versions(q.Kind, q.Target) // must precede the reads for the plan
-		if isSuccessor(st.Params) {
-			plan, err = p.successor(ctx, in, st)
-			break
-		}
 		plan, err = p.create(ctx, in, st)
 	case ast.TestRelease:
 		q.Kind, q.Target.Name = state.CreateInstance, releaseName()
@@ -130,15 +126,20 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	return q, err
 }
 
-func (p Planner) create(
-	ctx context.Context, in engine.Intent, st ast.CreateInstance,
-) (c orchestrator.InstanceConfig, err error) {
-	c, err = p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: st.Params.Map(),
+// create plans an instance or a successor.
+func (p Planner) create(ctx context.Context, in engine.Intent, st ast.CreateInstance) (buildPlan, error) {
+	params := st.Params.Map()
+	if strings.EqualFold(params["role"], "successor") {
+		c, err := p.o.Successors.Plan(ctx, successor.Request{Name: st.Name, Source: in.Source, Horizon: in.Horizon,
+			Params: params})
+		return successorPlan{c}, err
+	}
+	c, err := p.build(ctx, orchestrator.Request{Name: st.Name, Source: in.Source, Params: params,
 		Horizon: in.Horizon, AsOf: in.AsOf, Later: p.later})
 	if err == nil && c.Apply != nil {
 		err = rehearse.CheckRelease(rehearse.ReleaseRequest{Script: c.Apply.Script})
 	}
-	return c, err
+	return instancePlan{c}, err
 }
 
 // releaseName returns a unique name. Policies can start several tests in one second.
@@ -147,16 +148,15 @@ func releaseName() string {
 }
 
 // release plans a temporary instance for a release test.
-func (p Planner) release(
-	ctx context.Context, in engine.Intent, st ast.TestRelease, name string,
-) (c orchestrator.InstanceConfig, err error) {
+func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelease, name string) (buildPlan, error) {
 	q := rehearse.ReleaseRequest{Script: st.Script, Params: st.Params.Map()}
 	if err := rehearse.CheckRelease(q); err != nil {
-		return c, err
+		return nil, err
 	}
-	return p.build(ctx, orchestrator.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
+	c, err := p.build(ctx, orchestrator.Request{Name: name, Source: in.Source, Horizon: in.Horizon,
 		Params: map[string]string{"ttl": "1 day"},
 		Apply:  &orchestrator.Apply{Script: q.Script, With: q.Params, Drop: true}})
+	return releaseTestPlan{c}, err
 }
 
 // build plans an instance. The quantile defaults to the model's.
@@ -181,15 +181,6 @@ func (p Planner) size(name string) int64 {
 		}
 	}
 	return 0
-}
-
-func isSuccessor(params ast.Params) bool {
-	return strings.EqualFold(params.Map()["role"], "successor")
-}
-
-func (p Planner) successor(ctx context.Context, in engine.Intent, st ast.CreateInstance) (successor.Config, error) {
-	return p.o.Successors.Plan(ctx, successor.Request{Name: st.Name, Source: in.Source, Horizon: in.Horizon,
-		Params: st.Params.Map()})
 }
 
 // switchOver plans a switchover. The old primary becomes a standby of the successor.
