@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 
@@ -153,16 +152,8 @@ func (a *Agent) openListeners() error {
 	if err != nil {
 		return fmt.Errorf("listen for clients: %w", err)
 	}
-	a.closers = append(a.closers, func() error { return ignoreClosed(a.wire.Close()) })
+	a.closers = append(a.closers, a.wire.Close)
 	return a.openConsole(entry)
-}
-
-// ignoreClosed ignores the error from a listener that Run has already closed.
-func ignoreClosed(err error) error {
-	if errors.Is(err, net.ErrClosed) {
-		return nil
-	}
-	return err
 }
 
 // gapNotice builds the notice for a capture gap, including any commits that the primary lost.

@@ -33,7 +33,7 @@ type Options struct {
 	Handover func(ctx context.Context, slot string) (capture.Handover, bool)
 	// Gap is called for each gap in capture.
 	Gap func(shadow.Gap)
-	// StalePins is the name prefix of the pins that do not outlive the agent's process.
+	// StalePins is the name prefix of the pins that are removed when a database is opened. It must not be empty.
 	StalePins string
 	Log       *slog.Logger
 }
@@ -277,19 +277,15 @@ func (ds *Set) Captured() (names []string) {
 
 // Predicted returns the predicted state of each followed database at a time.
 func (ds *Set) Predicted(ctx context.Context, at time.Time) (all []forecast.PredictedState, err error) {
+	if soon := time.Now().Add(time.Minute); at.Before(soon) { // the time must be in the future
+		at = soon
+	}
 	for _, d := range ds.List() {
-		one, err := d.Predictor.PredictedState(ctx, latest(at, time.Now().Add(time.Minute))) // the time must be in the future
+		one, err := d.Predictor.PredictedState(ctx, at)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, one)
 	}
 	return all, nil
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -8,6 +8,7 @@ import (
 	"foreshadow/agent/governance/audit"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
+	"foreshadow/pgwire"
 	"foreshadow/sql/engine"
 	"foreshadow/sql/sqlerr"
 )
@@ -17,6 +18,12 @@ type Authenticator struct {
 	*engine.Engine
 	logins Logins
 }
+
+// The wire protocol finds these optional interfaces by type assertion.
+var (
+	_ pgwire.Certifier           = Authenticator{}
+	_ pgwire.AuthFailureObserver = Authenticator{}
+)
 
 // Authenticator returns the handler for the wire protocol.
 func (l Logins) Authenticator(e *engine.Engine) Authenticator { return Authenticator{e, l} }
