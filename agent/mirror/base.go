@@ -16,9 +16,9 @@ import (
 // before schema foreshadow was created and host access was removed. The next generation and the scratch server start as
 // copies of the base. After an incremental update, dumps are also taken from it. scratchServer.mu guards the base.
 
-func (g *generation) baseOptions(o Options) postgres.Options {
-	so := serverOptions(o, g.dir, true)
-	so.Dir = g.file("base")
+func (d directory) baseOptions(o Options) postgres.Options {
+	so := serverOptions(o, string(d), true)
+	so.Dir = d.file("base")
 	return so
 }
 
@@ -39,23 +39,23 @@ func cloneBase(from *postgres.Server, to string) error {
 // copy.
 func (g *generation) reopenBase(o Options) error {
 	g.prepareScratch(o)
-	if exists(g.file("base")) || exists(g.scratch.options.Dir) {
+	if exists(g.dir.file("base")) || exists(g.scratch.options.Dir) {
 		return nil
 	}
 	g.info.Exact, g.info.Fingerprint = false, ""
-	return cloneBase(g.server, g.file("base"))
+	return cloneBase(g.server.Server, g.dir.file("base"))
 }
 
 // copyAhead copies the base in advance, to speed up the next update.
 func (g *generation) copyAhead(o Options) {
 	g.scratch.mu.Lock()
 	defer g.scratch.mu.Unlock()
-	if !g.info.Exact || exists(g.file("next")) || !exists(g.file("base")) {
+	if !g.info.Exact || exists(g.dir.file("next")) || !exists(g.dir.file("base")) {
 		return
 	}
-	base, err := postgres.Open(g.baseOptions(o))
+	base, err := postgres.Open(g.dir.baseOptions(o))
 	if err == nil {
-		err = cloneBase(base, g.file("next"))
+		err = cloneBase(base, g.dir.file("next"))
 	}
 	if err != nil {
 		o.Log.Warn("could not prepare the next schema copy in advance; the next update will take longer", "error", err)
@@ -76,7 +76,7 @@ func (g *generation) startBase(ctx context.Context, so postgres.Options) (*gener
 	if err != nil {
 		return nil, err
 	}
-	return &generation{dir: g.dir, server: server, info: g.info}, server.Start(ctx)
+	return &generation{dir: g.dir, server: catalogServer{server}, info: g.info}, server.Start(ctx)
 }
 
 // use calls do and then stops the base's server.
@@ -93,14 +93,14 @@ func (g *generation) use(ctx context.Context, do func(*generation) error) error 
 func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade bool) error {
 	g.scratch.mu.Lock()
 	defer g.scratch.mu.Unlock()
-	wanted := g.instanceFile(i, sections[len(sections)-1])
+	wanted := g.dir.instanceFile(i, sections[len(sections)-1])
 	if upgrade {
-		wanted = g.databaseFile(i)
+		wanted = g.dir.databaseFile(i)
 	}
 	if exists(wanted) {
 		return nil
 	}
-	return g.onBase(ctx, g.baseOptions(o), func(base *generation) error {
+	return g.onBase(ctx, g.dir.baseOptions(o), func(base *generation) error {
 		from := o
 		from.SourceDSN = base.server.DSN(adminRole, g.info.Databases[i])
 		db := database{Name: g.info.Databases[i]}
@@ -117,14 +117,14 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 			if err != nil {
 				return err
 			}
-			return g.writeSections(i, all)
+			return g.dir.writeSections(i, all)
 		}
 		dump, err := dumpParts(ctx, from, db, wholeDump, "--binary-upgrade")
 		if err != nil {
 			return err
 		}
 		saved := savedDatabase{Dump: dump[0]}
-		if err := durable.ReadJSON(g.updatedFile(i), &saved.Database); err != nil {
+		if err := durable.ReadJSON(g.dir.updatedFile(i), &saved.Database); err != nil {
 			return err
 		}
 		return durable.WriteJSON(wanted, saved)
@@ -132,11 +132,11 @@ func (g *generation) dumpBase(ctx context.Context, o Options, i int, upgrade boo
 }
 
 // saveProperties saves the database's properties for a later dumpBase.
-func (g *generation) saveProperties(i int, db database) error {
-	return durable.WriteJSON(g.updatedFile(i), db)
+func (d directory) saveProperties(i int, db database) error {
+	return durable.WriteJSON(d.updatedFile(i), db)
 }
 
-func (g *generation) updatedFile(i int) string { return g.file(fmt.Sprintf("%d.updated.json", i)) }
+func (d directory) updatedFile(i int) string { return d.file(fmt.Sprintf("%d.updated.json", i)) }
 
 // query returns the first column of the query's result.
 func query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...[]byte) (all []string, err error) {

@@ -139,7 +139,7 @@ func (t configurationTable) copy(
 	if err != nil {
 		return err
 	}
-	return g.administer(ctx, database, func(conn *pgconn.PgConn) error {
+	return g.server.administer(ctx, database, func(conn *pgconn.PgConn) error {
 		owner, err := query(ctx, conn, "SELECT max(relowner::regrole::text) FROM pg_class WHERE oid = $1", []byte(t.OID))
 		if err == nil {
 			err = restore.Exec(ctx, conn, configureSQL+"ALTER FUNCTION pg_temp.replace_rows OWNER TO "+owner[0])

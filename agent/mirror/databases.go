@@ -150,20 +150,20 @@ type droppedDatabase struct {
 
 // refuseUnrestorable refuses sessions on dropped databases that cannot be restored, because a server cannot mix dumps with and
 // without OIDs. An empty database would wrongly suggest that it never had tables.
-func (g *generation) refuseUnrestorable(src *source) {
+func (in *info) refuseUnrestorable(src *source) {
 	for _, d := range src.databases {
-		if d.dropped != nil && d.dropped.oidsKept != g.info.OIDsKept {
-			g.info.Refused = append(g.info.Refused, d.Name)
-			g.warn("%s: its schema was copied without the primary's OIDs before it was dropped, so it cannot be read", d.Name)
+		if d.dropped != nil && d.dropped.oidsKept != in.OIDsKept {
+			in.Refused = append(in.Refused, d.Name)
+			in.warn("%s: its schema was copied without the primary's OIDs before it was dropped, so it cannot be read", d.Name)
 		}
 	}
 }
 
-func (g *generation) databaseFile(i int) string { return g.file(fmt.Sprintf("%d.database.json", i)) }
+func (d directory) databaseFile(i int) string { return d.file(fmt.Sprintf("%d.database.json", i)) }
 
 // instanceFile returns the path of a database's pre-data or post-data dump; section is "pre" or "post".
-func (g *generation) instanceFile(i int, section string) string {
-	return g.file(fmt.Sprintf("%d.%s.sql", i, section))
+func (d directory) instanceFile(i int, section string) string {
+	return d.file(fmt.Sprintf("%d.%s.sql", i, section))
 }
 
 func (g *generation) saveDatabases(src *source, dumps []string) error {
@@ -172,7 +172,7 @@ func (g *generation) saveDatabases(src *source, dumps []string) error {
 		if d := src.databases[i].dropped; d != nil {
 			saved.Dump, saved.OtherForm = d.dump, d.oidsKept != g.info.OIDsKept
 		}
-		if err := durable.WriteJSON(g.databaseFile(i), saved); err != nil {
+		if err := durable.WriteJSON(g.dir.databaseFile(i), saved); err != nil {
 			return err
 		}
 	}
@@ -180,8 +180,8 @@ func (g *generation) saveDatabases(src *source, dumps []string) error {
 }
 
 // existing lists the databases that the primary had when the generation was built.
-func (g *generation) existing() []string {
-	return g.info.Databases[:len(g.info.Databases)-g.info.Dropped]
+func (in *info) existing() []string {
+	return in.Databases[:len(in.Databases)-in.Dropped]
 }
 
 // droppedDatabases returns the databases of g that no longer exist on the primary. g may be nil.
@@ -193,13 +193,13 @@ func (g *generation) droppedDatabases(ctx context.Context, o Options) (all []dat
 		if slices.Contains(o.Databases, name) || !o.All && !slices.Contains(o.wanted, name) {
 			continue
 		}
-		if exists(g.updatedFile(i)) {
+		if exists(g.dir.updatedFile(i)) {
 			if err := errors.Join(g.dumpBase(ctx, o, i, false), g.dumpBase(ctx, o, i, true)); err != nil {
 				return nil, err
 			}
 		}
 		var saved savedDatabase
-		err := durable.ReadJSON(g.databaseFile(i), &saved)
+		err := durable.ReadJSON(g.dir.databaseFile(i), &saved)
 		if errors.Is(err, os.ErrNotExist) { // the generation is from an older release
 			continue
 		}

@@ -25,15 +25,15 @@ import (
 // migrations.
 const maxLockWait = time.Second
 
-func (g *generation) readPrimary(
+func (in *info) readPrimary(
 	ctx context.Context, o Options, old *generation,
 ) (src *source, dumps []string, err error) {
 	err = withLockRetry(ctx, o, func(dumping context.Context, dumper Options) error {
 		if src, err = readSource(ctx, o, old, nil); err != nil {
 			return err
 		}
-		g.describe(o, src)
-		dumps, err = g.dumpSchemas(dumping, dumper, old, src)
+		in.describe(o, src)
+		dumps, err = in.dumpSchemas(dumping, dumper, old, src)
 		return err
 	})
 	return src, dumps, err
@@ -68,39 +68,39 @@ func withLockRetry(ctx context.Context, o Options, read func(dumping context.Con
 	}
 }
 
-// describe records the source in g.info, with a warning for each known difference from the primary.
-func (g *generation) describe(o Options, src *source) {
-	g.info = info{Number: g.info.Number, Fingerprint: joinFingerprints(o, src.fingerprints)}
+// describe records the source, with a warning for each known difference from the primary.
+func (in *info) describe(o Options, src *source) {
+	*in = info{Number: in.Number, Fingerprint: joinFingerprints(o, src.fingerprints)}
 	for _, r := range src.roles {
 		if r.super {
-			g.info.Superusers = append(g.info.Superusers, r.name)
+			in.Superusers = append(in.Superusers, r.name)
 		} else if r.signals {
-			g.info.Signallers = append(g.info.Signallers, r.name)
+			in.Signallers = append(in.Signallers, r.name)
 		}
 	}
 	for _, db := range src.databases {
-		g.info.Databases = append(g.info.Databases, db.Name)
+		in.Databases = append(in.Databases, db.Name)
 		if db.dropped != nil {
-			g.info.Dropped++
-			g.warn("%s: database was dropped or closed on the primary, or refuses the agent; its last schema is shown", db.Name)
+			in.Dropped++
+			in.warn("%s: database was dropped or closed on the primary, or refuses the agent; its last schema is shown", db.Name)
 		}
-		g.info.Properties = append(g.info.Properties, db.properties())
+		in.Properties = append(in.Properties, db.properties())
 		for _, rel := range db.Unreadable {
-			g.warn("%s: %s is left out: the agent's role has no SELECT privilege on it", db.Name, rel)
+			in.warn("%s: %s is left out: the agent's role has no SELECT privilege on it", db.Name, rel)
 		}
-		g.info.Unreadable = append(g.info.Unreadable, db.Unreadable)
+		in.Unreadable = append(in.Unreadable, db.Unreadable)
 		if db.Defaults.Triggers {
-			g.info.PublicationTriggers = append(g.info.PublicationTriggers, db.Name)
+			in.PublicationTriggers = append(in.PublicationTriggers, db.Name)
 		}
 		var names []string
 		for _, t := range db.Locked {
-			g.warn("%s: %s is locked; its definition from before the lock is shown, or none if it is new", db.Name, t.Name)
+			in.warn("%s: %s is locked; its definition from before the lock is shown, or none if it is new", db.Name, t.Name)
 			names = append(names, t.Name)
 		}
-		g.info.Locked = append(g.info.Locked, names)
+		in.Locked = append(in.Locked, names)
 	}
 	if names := src.databases[0].Defaults.hidden(); len(names) > 0 {
-		g.warn("sessions start with PostgreSQL's default for %s: the agent's role overrides the primary's value there "+
+		in.warn("sessions start with PostgreSQL's default for %s: the agent's role overrides the primary's value there "+
 			"(undo that with ALTER ROLE ... RESET ALL)", strings.Join(names, ", "))
 	}
 }
@@ -108,7 +108,7 @@ func (g *generation) describe(o Options, src *source) {
 // writeInstanceFiles writes the SQL files for predictive instances: the roles, and two sections per database. If the
 // base matches the primary exactly, the sections are written on demand instead.
 func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *generation, src *source) error {
-	if err := durable.WriteFile(g.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
+	if err := durable.WriteFile(g.dir.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
 		return err
 	}
 	for i, db := range src.databases {
@@ -116,7 +116,7 @@ func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *gen
 		var all []string
 		switch {
 		case db.dropped == nil && g.info.Exact:
-			err = g.saveProperties(i, db)
+			err = g.dir.saveProperties(i, db)
 		case db.dropped == nil:
 			err = withLockRetry(ctx, o, func(dumping context.Context, dumper Options) (err error) {
 				all, err = instanceSections(dumping, dumper, old, db)
@@ -126,7 +126,7 @@ func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *gen
 			all, err = instanceSections(ctx, o, old, db)
 		}
 		if err == nil {
-			err = g.writeSections(i, all)
+			err = g.dir.writeSections(i, all)
 		}
 		if err != nil {
 			return err
@@ -135,9 +135,9 @@ func (g *generation) writeInstanceFiles(ctx context.Context, o Options, old *gen
 	return nil
 }
 
-func (g *generation) writeSections(i int, all []string) error {
+func (d directory) writeSections(i int, all []string) error {
 	for k, sql := range all {
-		if err := durable.WriteFile(g.instanceFile(i, sections[k]), []byte(sql), 0o600); err != nil {
+		if err := durable.WriteFile(d.instanceFile(i, sections[k]), []byte(sql), 0o600); err != nil {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ var sections = []string{"pre", "post"}
 func instanceSections(ctx context.Context, o Options, old *generation, db database) (all []string, err error) {
 	if db.dropped != nil {
 		for _, section := range sections {
-			sql, err := os.ReadFile(db.dropped.from.instanceFile(db.dropped.index, section))
+			sql, err := os.ReadFile(db.dropped.from.dir.instanceFile(db.dropped.index, section))
 			if err != nil {
 				return nil, err
 			}
@@ -246,7 +246,7 @@ func runTool(cmd *exec.Cmd) (string, error) {
 // dumpSchemas dumps each database with --binary-upgrade, which preserves OIDs and column numbers. Such a dump reads
 // sequences. If the agent's role may not read them, dumpSchemas falls back to an ordinary dump, and each generation
 // gets new OIDs.
-func (g *generation) dumpSchemas(ctx context.Context, o Options, old *generation, src *source) ([]string, error) {
+func (in *info) dumpSchemas(ctx context.Context, o Options, old *generation, src *source) ([]string, error) {
 	dump := func() ([]string, error) { return runPgDump(ctx, o, old, src, "--binary-upgrade") }
 	out, err := dump()
 	if err != nil && ctx.Err() == nil && (old == nil || !old.info.OIDsKept) { // an old generation with OIDs keeps serving
@@ -259,12 +259,12 @@ func (g *generation) dumpSchemas(ctx context.Context, o Options, old *generation
 		}
 		if err != nil && ctx.Err() == nil {
 			o.Log.Warn("could not copy the schema with the primary's OIDs; captured tables cannot be read", "error", err)
-			g.warn("OIDs differ from the primary's, so captured tables cannot be read: the agent's role needs the " +
+			in.warn("OIDs differ from the primary's, so captured tables cannot be read: the agent's role needs the " +
 				"SELECT privilege on all sequences")
 			return ordinary, nil
 		}
 	}
-	g.info.OIDsKept = err == nil
+	in.OIDsKept = err == nil
 	return out, err
 }
 
@@ -301,6 +301,6 @@ func runPgDump(ctx context.Context, o Options, old *generation, src *source, arg
 }
 
 // warn records a difference from the primary. A warning about one database begins with its name and a colon.
-func (g *generation) warn(format string, args ...any) {
-	g.info.Warnings = append(g.info.Warnings, fmt.Sprintf(format, args...))
+func (in *info) warn(format string, args ...any) {
+	in.Warnings = append(in.Warnings, fmt.Sprintf(format, args...))
 }

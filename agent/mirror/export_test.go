@@ -75,7 +75,7 @@ func (m *Mirror) Fingerprint(ctx context.Context) (string, error) {
 }
 
 // Updated says that the current copy was made from the one before, not as a whole.
-func (m *Mirror) Updated() bool { return !exists(m.generation().databaseFile(0)) }
+func (m *Mirror) Updated() bool { return !exists(m.generation().dir.databaseFile(0)) }
 
 // Dump describes a database as the private server has it, in pg_upgrade's form.
 func (m *Mirror) Dump(ctx context.Context, name string) ([]restore.Entry, error) {

@@ -85,7 +85,7 @@ func (m *Mirror) check(ctx context.Context, w *watcher) (spent time.Duration, er
 		return 0, err
 	}
 	g := m.generation()
-	changed := g == nil || !slices.Equal(o.Databases, g.existing())
+	changed := g == nil || !slices.Equal(o.Databases, g.info.existing())
 	var now []fingerprint
 	if !changed {
 		if changed, spent, err = w.schemaChanged(ctx, o, g.info.Fingerprint); changed {
@@ -240,7 +240,7 @@ func (m *Mirror) shutdown() {
 const currentFile = "current"
 
 func (m *Mirror) setCurrentFile(g *generation) error {
-	return durable.WriteFile(filepath.Join(m.opts.Dir, currentFile), []byte(filepath.Base(g.dir)+"\n"), 0o644)
+	return durable.WriteFile(filepath.Join(m.opts.Dir, currentFile), []byte(filepath.Base(string(g.dir))+"\n"), 0o644)
 }
 
 // reopen starts the last run's generation, which works without the primary, and removes all other generations.

@@ -33,8 +33,8 @@ const foreignOID = 1_000_000_000
 
 // generation is one catalog server with one copy of the primary's schema.
 type generation struct {
-	dir    string
-	server *postgres.Server
+	dir    directory
+	server catalogServer
 	info   info
 
 	connecting int // sessions being opened; guarded by Mirror.mu
@@ -114,9 +114,9 @@ func newGeneration(ctx context.Context, o Options, old *generation) (*generation
 	if old != nil {
 		n = old.info.Number + 1
 	}
-	g := &generation{dir: filepath.Join(o.Dir, fmt.Sprintf("generation-%06d", n)), info: info{Number: n}}
-	removeGeneration(ctx, o, g.dir)
-	return g, os.MkdirAll(g.dir, 0o755)
+	g := &generation{dir: directory(filepath.Join(o.Dir, fmt.Sprintf("generation-%06d", n))), info: info{Number: n}}
+	removeGeneration(ctx, o, string(g.dir))
+	return g, os.MkdirAll(string(g.dir), 0o755)
 }
 
 // buildGeneration copies the primary's schema into a new server and starts it. old is the previous generation, or nil.
@@ -137,23 +137,23 @@ var binaryUpgrade = []string{"-b"}
 
 // create performs the steps of buildGeneration that need cleanup after a failure.
 func (g *generation) create(ctx context.Context, o Options, old *generation) error {
-	src, dumps, err := g.readPrimary(ctx, o, old)
+	src, dumps, err := g.info.readPrimary(ctx, o, old)
 	if err != nil {
 		return err
 	}
-	g.refuseUnrestorable(src)
+	g.info.refuseUnrestorable(src)
 	if err := g.saveDatabases(src, dumps); err != nil {
 		return err
 	}
-	so := serverOptions(o, g.dir, true)
+	so := serverOptions(o, string(g.dir), true)
 	if g.info.OIDsKept {
 		so.Args = binaryUpgrade
 	}
-	if g.server, err = postgres.Create(ctx, so); err != nil {
+	if g.server.Server, err = postgres.Create(ctx, so); err != nil {
 		return err
 	}
 	if !g.info.OIDsKept { // captured rows are keyed by the primary's OIDs, so avoid collisions
-		if err := reserve(ctx, g.server, "-o", foreignOID); err != nil {
+		if err := reserve(ctx, g.server.Server, "-o", foreignOID); err != nil {
 			return err
 		}
 	}
@@ -172,7 +172,7 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 	if err := g.server.Stop(ctx, true); err != nil {
 		return err
 	}
-	if err := cloneBase(g.server, g.file("base")); err != nil {
+	if err := cloneBase(g.server.Server, g.dir.file("base")); err != nil {
 		return err
 	}
 	g.info.Exact = g.info.OIDsKept && len(g.info.Warnings) == warnings
@@ -184,10 +184,10 @@ func (g *generation) create(ctx context.Context, o Options, old *generation) err
 
 // open starts the restored server, adds schema foreshadow and removes access to the host.
 func (g *generation) open(ctx context.Context, o Options, src *source) (err error) {
-	if g.server, err = postgres.Open(serverOptions(o, g.dir, false)); err != nil {
+	if g.server.Server, err = postgres.Open(serverOptions(o, string(g.dir), false)); err != nil {
 		return err
 	}
-	if err := reserve(ctx, g.server, "-o", firstOID); err != nil {
+	if err := reserve(ctx, g.server.Server, "-o", firstOID); err != nil {
 		return err
 	}
 	g.prepareScratch(o)
@@ -195,13 +195,13 @@ func (g *generation) open(ctx context.Context, o Options, src *source) (err erro
 		return err
 	}
 	for _, d := range src.databases {
-		if err := g.administer(ctx, d.Name, func(conn *pgconn.PgConn) error {
+		if err := g.server.administer(ctx, d.Name, func(conn *pgconn.PgConn) error {
 			return g.addCatalog(ctx, o, conn, d)
 		}); err != nil {
 			return err
 		}
 	}
-	all := make([]*defaults, len(g.existing()))
+	all := make([]*defaults, len(g.info.existing()))
 	for i := range all {
 		all[i] = &src.databases[i].Defaults
 	}
@@ -209,7 +209,7 @@ func (g *generation) open(ctx context.Context, o Options, src *source) (err erro
 	g.info.Catalog, g.info.Boot = catalogHash(o), bootID()
 	slices.Sort(g.info.Warnings)
 	g.info.Warnings = slices.Compact(g.info.Warnings)
-	if err := g.saveFingerprints(src.fingerprints); err != nil {
+	if err := g.dir.saveFingerprints(src.fingerprints); err != nil {
 		return err
 	}
 	return g.save()
@@ -229,13 +229,13 @@ func (g *generation) save() error {
 	if err != nil {
 		return err
 	}
-	return durable.WriteFile(g.file("info.json"), append(b, '\n'), 0o600)
+	return durable.WriteFile(g.dir.file("info.json"), append(b, '\n'), 0o600)
 }
 
 // restrictFiles makes the generation's files private, which earlier versions did not do. The server's OS user only needs the
 // data directory.
-func (g *generation) restrictFiles() error {
-	files, err := filepath.Glob(g.file("*.*"))
+func (d directory) restrictFiles() error {
+	files, err := filepath.Glob(d.file("*.*"))
 	for _, file := range files {
 		info, missing := os.Stat(file)
 		if missing == nil && info.Mode().IsRegular() { // a leftover directory must stay removable
@@ -248,19 +248,19 @@ func (g *generation) restrictFiles() error {
 // openGeneration starts a generation from an earlier run. It fails if the generation was built for other databases, or
 // if its server, which runs without fsync, was running when the host went down.
 func openGeneration(ctx context.Context, o Options, dir string) (*generation, error) {
-	g := &generation{dir: dir}
-	err := durable.ReadJSON(g.file("info.json"), &g.info)
+	g := &generation{dir: directory(dir)}
+	err := durable.ReadJSON(g.dir.file("info.json"), &g.info)
 	if err != nil {
 		return nil, err
 	}
 	if o.fixed && !slices.Equal(g.info.Databases, o.Databases) {
 		return nil, fmt.Errorf("it was built for the databases %q", g.info.Databases)
 	}
-	if err := g.restrictFiles(); err != nil {
+	if err := g.dir.restrictFiles(); err != nil {
 		return nil, err
 	}
 	if boot := bootID(); g.info.Boot != boot {
-		if exists(g.file("data/postmaster.pid")) {
+		if exists(g.dir.file("data/postmaster.pid")) {
 			return nil, errors.New("its server was not shut down before the host went down")
 		}
 		g.info.Boot = boot
@@ -268,7 +268,7 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 			return nil, err
 		}
 	}
-	if g.server, err = postgres.Open(serverOptions(o, dir, false)); err != nil {
+	if g.server.Server, err = postgres.Open(serverOptions(o, dir, false)); err != nil {
 		return nil, err
 	}
 	g.configured = map[string]configured{}
@@ -297,7 +297,7 @@ func (g *generation) updateCatalog(ctx context.Context, o Options) error {
 		return nil
 	}
 	for _, name := range g.info.Databases {
-		if err := g.administer(ctx, name, func(conn *pgconn.PgConn) error {
+		if err := g.server.administer(ctx, name, func(conn *pgconn.PgConn) error {
 			return restore.Exec(ctx, conn, "DROP SCHEMA foreshadow CASCADE;\n"+o.CatalogSQL)
 		}); err != nil {
 			return fmt.Errorf("recreate schema foreshadow in %q: %w", name, err)
@@ -340,16 +340,19 @@ func (g *generation) destroy() {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	g.scratch.stop(true)
-	if g.server != nil {
+	if g.server.Server != nil {
 		_ = g.server.Destroy(ctx)
 	}
-	_ = os.RemoveAll(g.dir)
+	_ = os.RemoveAll(string(g.dir))
 }
 
-func (g *generation) file(name string) string { return filepath.Join(g.dir, name) }
+// directory is the directory of a generation's files.
+type directory string
 
-func (g *generation) socket() string {
-	return filepath.Join(g.server.SocketDir(), fmt.Sprintf(".s.PGSQL.%d", g.server.Port()))
+func (d directory) file(name string) string { return filepath.Join(string(d), name) }
+
+func (s catalogServer) socket() string {
+	return filepath.Join(s.SocketDir(), fmt.Sprintf(".s.PGSQL.%d", s.Port()))
 }
 
 // sourceTimeout bounds one step on the primary.

@@ -76,7 +76,7 @@ func (g *generation) dumpLocked(ctx context.Context, o Options, d database, args
 	if g == nil || len(d.Locked) == 0 {
 		return nil, nil
 	}
-	conn, err := g.connectAdmin(ctx, adminRole, d.Name)
+	conn, err := g.server.connectAdmin(ctx, adminRole, d.Name)
 	if err != nil {
 		return nil, err
 	}

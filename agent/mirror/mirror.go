@@ -236,7 +236,7 @@ func (m *Mirror) SchemaDump(database string) (Schema, error) {
 	if i < 0 {
 		return Schema{}, sqlerr.New(sqlerr.InvalidCatalogName, "database %q is not followed", database)
 	}
-	if exists(g.updatedFile(i)) {
+	if exists(g.dir.updatedFile(i)) {
 		ctx, cancel := context.WithTimeout(context.Background(), sourceTimeout)
 		defer cancel()
 		if err := g.dumpBase(ctx, m.opts, i, false); err != nil {
@@ -246,7 +246,7 @@ func (m *Mirror) SchemaDump(database string) (Schema, error) {
 			return Schema{}, err
 		}
 	}
-	return Schema{Roles: g.file("roles.sql"), PreData: g.instanceFile(i, "pre"), PostData: g.instanceFile(i, "post")}, nil
+	return Schema{Roles: g.dir.file("roles.sql"), PreData: g.dir.instanceFile(i, "pre"), PostData: g.dir.instanceFile(i, "post")}, nil
 }
 
 // Properties returns the database properties that pg_dump omits.

@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/sql/lexer"
 	"foreshadow/sql/quote"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // lockdownSQL revokes everything that would give users access to this host.
@@ -19,10 +20,13 @@ import (
 //go:embed lockdown.sql
 var lockdownSQL string
 
+// catalogServer is the PostgreSQL server of a generation or of its base.
+type catalogServer struct{ *postgres.Server }
+
 // connectAdmin opens a superuser connection to the catalog server. The session is read-write, has only pg_catalog in
 // its search_path, and commits synchronously so that its changes survive a kill of the server.
-func (g *generation) connectAdmin(ctx context.Context, role, db string) (*pgconn.PgConn, error) {
-	cfg, err := pgconn.ParseConfig(g.server.DSN(role, db))
+func (s catalogServer) connectAdmin(ctx context.Context, role, db string) (*pgconn.PgConn, error) {
+	cfg, err := pgconn.ParseConfig(s.DSN(role, db))
 	if err != nil {
 		return nil, err
 	}
@@ -34,8 +38,8 @@ func (g *generation) connectAdmin(ctx context.Context, role, db string) (*pgconn
 }
 
 // administer calls do with a superuser connection to the database.
-func (g *generation) administer(ctx context.Context, database string, do func(*pgconn.PgConn) error) error {
-	conn, err := g.connectAdmin(ctx, adminRole, database)
+func (s catalogServer) administer(ctx context.Context, database string, do func(*pgconn.PgConn) error) error {
+	conn, err := s.connectAdmin(ctx, adminRole, database)
 	if err != nil {
 		return err
 	}
@@ -44,7 +48,7 @@ func (g *generation) administer(ctx context.Context, database string, do func(*p
 }
 
 func (g *generation) restore(ctx context.Context, o Options, src *source, dumps []string) error {
-	admin, err := g.connectAdmin(ctx, "postgres", "template1")
+	admin, err := g.server.connectAdmin(ctx, "postgres", "template1")
 	if err != nil {
 		return err
 	}
@@ -78,7 +82,7 @@ func (g *generation) restoreRoles(ctx context.Context, admin *pgconn.PgConn, src
 	slices.Sort(g.info.Roles)
 	for _, sql := range lexer.Statements(rolesSQL(src, g.info.OIDsKept)) {
 		if err := restore.Exec(ctx, admin, sql); err != nil {
-			g.warn("could not create a role or membership: %s: %v", sql, err)
+			g.info.warn("could not create a role or membership: %s: %v", sql, err)
 		}
 	}
 }
@@ -118,7 +122,7 @@ func (g *generation) createDatabase(ctx context.Context, admin *pgconn.PgConn, d
 		return err
 	}
 	collation := cmp.Or(d.Locale, d.Collate)
-	g.warn("%s: collation %q does not exist on this host, so text cannot be ordered: %v", d.Name, collation, missing)
+	g.info.warn("%s: collation %q does not exist on this host, so text cannot be ordered: %v", d.Name, collation, missing)
 	return setForDatabase(ctx, admin, d.Name, "missing_collation", collation)
 }
 
@@ -127,7 +131,7 @@ const entriesPerBatch = 100
 
 // restoreDatabase restores a dump. An entry that fails depends on something this host lacks, and becomes a warning.
 func (g *generation) restoreDatabase(ctx context.Context, o Options, d database, dump string) error {
-	conn, err := g.connectAdmin(ctx, adminRole, d.Name)
+	conn, err := g.server.connectAdmin(ctx, adminRole, d.Name)
 	if err != nil {
 		return err
 	}
@@ -137,7 +141,7 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 	}
 	r := restore.Run{Conn: conn, SearchPath: d.properties().SearchPath(), BatchSize: entriesPerBatch,
 		Type:     func(ctx context.Context, name string) error { return g.createTextDomain(ctx, o, conn, d, name) },
-		Replaced: func(object, what string) { g.warn("%s: %s %s", d.Name, object, what) }}
+		Replaced: func(object, what string) { g.info.warn("%s: %s %s", d.Name, object, what) }}
 	if g.info.OIDsKept && g.server.Version() < 15 {
 		// The files of a rolled-back table remain until a checkpoint and would block a retry with the same OID.
 		r.Failed = func(ctx context.Context) { _ = restore.Exec(ctx, conn, "CHECKPOINT") }
@@ -147,7 +151,7 @@ func (g *generation) restoreDatabase(ctx context.Context, o Options, d database,
 		return err
 	}
 	for _, f := range left {
-		g.warn("%s: %s: %s", d.Name, f.Title(), f.Reason())
+		g.info.warn("%s: %s: %s", d.Name, f.Title(), f.Reason())
 	}
 	if err := restore.Exec(ctx, conn, restore.Unguard); err != nil {
 		return err
@@ -185,7 +189,7 @@ func (g *generation) createTextDomain(
 func (g *generation) addCatalog(ctx context.Context, o Options, conn *pgconn.PgConn, d database) error {
 	for _, sql := range d.properties().PrivilegesSQL(d.Name) {
 		if err := restore.Exec(ctx, conn, sql); err != nil {
-			g.warn("%s: %s: %v", d.Name, sql, restore.Failure{Err: err}.Reason())
+			g.info.warn("%s: %s: %v", d.Name, sql, restore.Failure{Err: err}.Reason())
 		}
 	}
 	if !g.info.OIDsKept { // CREATE EXTENSION then also inserts rows into the extension's tables

@@ -19,7 +19,7 @@ func TestMissingCollation(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer admin.Close(t.Context())
-	g := &generation{server: p.Server}
+	g := &generation{server: catalogServer{p.Server}}
 	if err := g.createDatabase(t.Context(), admin, database{Name: "shop", Encoding: "UTF8", Collate: "xx_XX.UTF-8",
 		Ctype: "xx_XX.UTF-8", Provider: "c"}); err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func TestNamesStayNames(t *testing.T) {
 	t.Parallel()
 	p := pgtest.Start(t)
 	const name = "a;\nCREATE TABLE made_by_a_role ();\n$$\\--"
-	g := &generation{server: p.Server}
+	g := &generation{server: catalogServer{p.Server}}
 	g.restoreRoles(t.Context(), p.Conn(t, "postgres").PgConn(), &source{roles: []role{{name: name, oid: "20000"}}})
 	if len(g.info.Warnings) > 0 {
 		t.Errorf("warnings: %q", g.info.Warnings)

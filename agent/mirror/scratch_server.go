@@ -36,12 +36,12 @@ type scratchServer struct {
 }
 
 func (g *generation) prepareScratch(o Options) {
-	so := serverOptions(o, g.dir, true)
-	so.Dir = g.file("scratch")
+	so := serverOptions(o, string(g.dir), true)
+	so.Dir = g.dir.file("scratch")
 	so.Settings["statement_timeout"], so.Settings["max_connections"] = "1min", "20"
 	so.Settings["wal_level"] = "logical"
 	so.Limits = &postgres.Limits{Memory: scratchMemory, File: scratchFile}
-	g.scratch.options, g.scratch.base = so, g.baseOptions(o)
+	g.scratch.options, g.scratch.base = so, g.dir.baseOptions(o)
 	g.scratch.running = make(chan struct{}, maxScratches)
 }
 

@@ -123,7 +123,7 @@ func (w *watcher) copyDefaults(ctx context.Context, o Options, g *generation) er
 		if known != nil && reflect.DeepEqual(now[i], (*known)[i]) {
 			continue
 		}
-		err := g.administer(ctx, o.Databases[i], func(conn *pgconn.PgConn) error { return applyDefaults(ctx, conn, now[i]) })
+		err := g.server.administer(ctx, o.Databases[i], func(conn *pgconn.PgConn) error { return applyDefaults(ctx, conn, now[i]) })
 		g.changes.Add(1) // some settings may have been applied despite an error
 		if err != nil {
 			g.defaults.Store(nil)
@@ -168,7 +168,7 @@ func (w *watcher) copySizes(ctx context.Context, o Options, g *generation) error
 		if err := conn.QueryRow(ctx, sourceSizes).Scan(&sizes); err != nil {
 			return err
 		}
-		if err := g.administer(ctx, o.Databases[i], func(conn *pgconn.PgConn) error {
+		if err := g.server.administer(ctx, o.Databases[i], func(conn *pgconn.PgConn) error {
 			return g.applySizes(ctx, conn, sizes)
 		}); err != nil {
 			return err

@@ -21,8 +21,8 @@ const xidMargin = 1000
 const maxStartXID = 150_000_000
 
 // nextXID returns a transaction ID that g has not assigned and will not assign soon.
-func (g *generation) nextXID(ctx context.Context) (next int, err error) {
-	err = g.administer(ctx, "template1", func(conn *pgconn.PgConn) error {
+func (s catalogServer) nextXID(ctx context.Context) (next int, err error) {
+	err = s.administer(ctx, "template1", func(conn *pgconn.PgConn) error {
 		rows, err := query(ctx, conn, "SELECT pg_catalog.txid_snapshot_xmax(pg_catalog.txid_current_snapshot())")
 		if err == nil {
 			next, err = strconv.Atoi(rows[0])
@@ -34,12 +34,12 @@ func (g *generation) nextXID(ctx context.Context) (next int, err error) {
 
 // continueXIDs makes the transaction IDs of a new, stopped server continue after those of old.
 func (g *generation) continueXIDs(ctx context.Context, o Options, old *generation) error {
-	next, err := old.nextXID(ctx)
+	next, err := old.server.nextXID(ctx)
 	if err != nil || next > maxStartXID {
 		o.Log.Debug("clients may have to read the whole catalog again", "transaction", next, "error", err)
 		return nil
 	}
-	return reserve(ctx, g.server, "-x", (next/xidsPerPage+1)*xidsPerPage)
+	return reserve(ctx, g.server.Server, "-x", (next/xidsPerPage+1)*xidsPerPage)
 }
 
 // maxConsumedXIDs limits how many transaction IDs spend consumes. This many take about two seconds.

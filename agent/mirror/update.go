@@ -63,7 +63,7 @@ func updateGeneration(ctx context.Context, o Options, old *generation, now []fin
 		slices.ContainsFunc(old.info.Locked, func(names []string) bool { return len(names) > 0 }) {
 		return nil, nil, errFullCopy
 	}
-	before, err := old.loadFingerprints()
+	before, err := old.dir.loadFingerprints()
 	if err != nil || len(before) != len(now) {
 		return nil, nil, errors.Join(errFullCopy, err)
 	}
@@ -94,23 +94,23 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 	var base *generation
 	group, within := errgroup.WithContext(ctx)
 	group.Go(func() (err error) {
-		if err := old.copyBase(o, g.file("data")); err != nil {
+		if err := old.copyBase(o, g.dir.file("data")); err != nil {
 			return err
 		}
-		so := serverOptions(o, g.dir, true)
+		so := serverOptions(o, string(g.dir), true)
 		so.Args = binaryUpgrade
 		base, err = g.startBase(ctx, so)
 		return err
 	})
 	group.Go(func() (err error) {
 		if src, err = readSource(within, o, old, now); err == nil {
-			err = old.readSizes(within, src)
+			err = old.server.readSizes(within, src)
 		}
 		if err != nil {
 			return err
 		}
 		return withLockRetry(within, o, func(dumping context.Context, dumper Options) (err error) {
-			u, err = old.readUpdate(dumping, dumper, changed)
+			u, err = old.server.readUpdate(dumping, dumper, changed)
 			return err
 		})
 	})
@@ -123,7 +123,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 			err = g.describeUpdate(ctx, o, old, src, u, changed)
 		}
 		if err == nil {
-			err = base.apply(ctx, u)
+			err = base.server.apply(ctx, u)
 		}
 		return err
 	}); err != nil {
@@ -134,7 +134,7 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 		parts += len(f)
 	}
 	if parts < o.large {
-		if err := cloneBase(base.server, g.file("base")); err != nil {
+		if err := cloneBase(base.server.Server, g.dir.file("base")); err != nil {
 			return nil, err
 		}
 	}
@@ -148,10 +148,10 @@ func (g *generation) update(ctx context.Context, o Options, old *generation, now
 func (g *generation) copyBase(o Options, to string) error {
 	g.scratch.mu.Lock()
 	defer g.scratch.mu.Unlock()
-	if exists(g.file("next")) {
-		return os.Rename(g.file("next"), to)
+	if exists(g.dir.file("next")) {
+		return os.Rename(g.dir.file("next"), to)
 	}
-	base, err := postgres.Open(g.baseOptions(o))
+	base, err := postgres.Open(g.dir.baseOptions(o))
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 			return err
 		}
 	}
-	g.describe(o, src)
+	g.info.describe(o, src)
 	if !slices.EqualFunc(g.info.Unreadable, old.info.Unreadable, slices.Equal) {
 		return fmt.Errorf("%w: the set of relations that the agent's role may read has changed", errFullCopy)
 	}
@@ -180,11 +180,11 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 		g.info.Roles = append(g.info.Roles, r.name)
 	}
 	slices.Sort(g.info.Roles)
-	if err := durable.WriteFile(g.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
+	if err := durable.WriteFile(g.dir.file("roles.sql"), []byte(instanceRolesSQL(src)), 0o600); err != nil {
 		return err
 	}
 	for i, db := range src.databases {
-		if err := g.saveProperties(i, db); err != nil {
+		if err := g.dir.saveProperties(i, db); err != nil {
 			return err
 		}
 	}
@@ -192,12 +192,12 @@ func (g *generation) describeUpdate(ctx context.Context, o Options, old *generat
 }
 
 // apply makes the changes on a base, which runs in binary-upgrade mode.
-func (g *generation) apply(ctx context.Context, u *update) error {
+func (s catalogServer) apply(ctx context.Context, u *update) error {
 	alter := func(sql string) error {
 		if sql == "" {
 			return nil
 		}
-		return g.administer(ctx, "template1", func(conn *pgconn.PgConn) error { return restore.Exec(ctx, conn, sql) })
+		return s.administer(ctx, "template1", func(conn *pgconn.PgConn) error { return restore.Exec(ctx, conn, sql) })
 	}
 	if err := alter(consumeXIDsSQL(u.after)); err != nil {
 		return fmt.Errorf("spend transactions: %w", err)
@@ -206,8 +206,8 @@ func (g *generation) apply(ctx context.Context, u *update) error {
 		return fmt.Errorf("update roles: %w", err)
 	}
 	for _, d := range u.databases {
-		if err := g.administer(ctx, d.name, func(conn *pgconn.PgConn) error {
-			return d.apply(ctx, conn, g.server.Version())
+		if err := s.administer(ctx, d.name, func(conn *pgconn.PgConn) error {
+			return d.apply(ctx, conn, s.Version())
 		}); err != nil {
 			return fmt.Errorf("update the schema of %q: %w", d.name, err)
 		}
@@ -269,7 +269,7 @@ func textArray(all []string) string {
 // finishUpdate ensures that g has a base, deriving it from old's base if necessary, and marks g as exact. If it fails,
 // the next change causes a full copy.
 func (g *generation) finishUpdate(ctx context.Context, o Options, old *generation, u *update) error {
-	if !exists(g.file("base")) {
+	if !exists(g.dir.file("base")) {
 		if err := g.takeBase(ctx, o, old, u); err != nil {
 			return err
 		}
@@ -281,24 +281,24 @@ func (g *generation) finishUpdate(ctx context.Context, o Options, old *generatio
 // takeBase takes over the previous generation's base and applies the update to it.
 func (g *generation) takeBase(ctx context.Context, o Options, old *generation, u *update) error {
 	old.scratch.mu.Lock()
-	err := os.Rename(old.file("base"), g.file("base.new"))
+	err := os.Rename(old.dir.file("base"), g.dir.file("base.new"))
 	old.scratch.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	so := g.baseOptions(o)
-	so.Dir, so.Args = g.file("base.new"), binaryUpgrade
-	if err := g.onBase(ctx, so, func(base *generation) error { return base.apply(ctx, u) }); err != nil {
+	so := g.dir.baseOptions(o)
+	so.Dir, so.Args = g.dir.file("base.new"), binaryUpgrade
+	if err := g.onBase(ctx, so, func(base *generation) error { return base.server.apply(ctx, u) }); err != nil {
 		return err
 	}
-	return os.Rename(so.Dir, g.file("base"))
+	return os.Rename(so.Dir, g.dir.file("base"))
 }
 
-func (g *generation) saveFingerprints(all []fingerprint) error {
-	return durable.WriteJSON(g.file("fingerprints.json"), all)
+func (d directory) saveFingerprints(all []fingerprint) error {
+	return durable.WriteJSON(d.file("fingerprints.json"), all)
 }
 
-func (g *generation) loadFingerprints() (all []fingerprint, err error) {
-	err = durable.ReadJSON(g.file("fingerprints.json"), &all)
+func (d directory) loadFingerprints() (all []fingerprint, err error) {
+	err = durable.ReadJSON(d.file("fingerprints.json"), &all)
 	return all, err
 }

@@ -24,8 +24,8 @@ var (
 )
 
 // readUpdate finds all affected objects in g, the last generation, and dumps them from the primary.
-func (g *generation) readUpdate(ctx context.Context, o Options, changed [][]int64) (*update, error) {
-	after, err := g.nextXID(ctx)
+func (s catalogServer) readUpdate(ctx context.Context, o Options, changed [][]int64) (*update, error) {
+	after, err := s.nextXID(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (g *generation) readUpdate(ctx context.Context, o Options, changed [][]int6
 		if err != nil {
 			return nil, err
 		}
-		du, err := g.readDatabaseUpdate(ctx, o, conn, name, changed[i])
+		du, err := s.readDatabaseUpdate(ctx, o, conn, name, changed[i])
 		if err != nil {
 			return nil, err
 		}
@@ -51,11 +51,11 @@ func (g *generation) readUpdate(ctx context.Context, o Options, changed [][]int6
 }
 
 // readSizes copies the relation sizes of g, the last generation, into src. The next copySizes refreshes them.
-func (g *generation) readSizes(ctx context.Context, src *source) error {
+func (s catalogServer) readSizes(ctx context.Context, src *source) error {
 	for i := range src.databases {
 		d := &src.databases[i]
 		d.Locked = nil // the base already has their last definitions
-		if err := g.administer(ctx, d.Name, func(conn *pgconn.PgConn) error {
+		if err := s.administer(ctx, d.Name, func(conn *pgconn.PgConn) error {
 			sizes, err := query(ctx, conn, sourceSizes)
 			if err == nil {
 				d.Sizes = []byte(sizes[0])
@@ -69,7 +69,7 @@ func (g *generation) readSizes(ctx context.Context, src *source) error {
 }
 
 func (g *generation) readRolesUpdate(ctx context.Context, src *source, u *update) error {
-	return g.administer(ctx, g.info.Databases[0], func(conn *pgconn.PgConn) error {
+	return g.server.administer(ctx, g.info.Databases[0], func(conn *pgconn.PgConn) error {
 		const sql = "SELECT oid::pg_catalog.text || ' ' || rolname FROM pg_catalog.pg_authid WHERE oid >= 16384"
 		rows, err := query(ctx, conn, sql)
 		if err != nil {
@@ -86,7 +86,7 @@ func (g *generation) readRolesUpdate(ctx context.Context, src *source, u *update
 	})
 }
 
-func (g *generation) readDatabaseUpdate(ctx context.Context, o Options, conn *pgx.Conn, name string, changed []int64) (
+func (s catalogServer) readDatabaseUpdate(ctx context.Context, o Options, conn *pgx.Conn, name string, changed []int64) (
 	u databaseUpdate, err error) {
 	u.name = name
 	var functions []int64
@@ -99,7 +99,7 @@ func (g *generation) readDatabaseUpdate(ctx context.Context, o Options, conn *pg
 		}
 	}
 	if len(functions) > 0 {
-		if err := g.readFunctions(ctx, o, conn, name, functions, &u); err != nil {
+		if err := s.readFunctions(ctx, o, conn, name, functions, &u); err != nil {
 			return u, err
 		}
 	}
@@ -115,7 +115,7 @@ func (g *generation) readDatabaseUpdate(ctx context.Context, o Options, conn *pg
 		return u, err
 	}
 	u.relations = append(u.relations, owners...)
-	if err := g.administer(ctx, name, func(conn *pgconn.PgConn) error {
+	if err := s.administer(ctx, name, func(conn *pgconn.PgConn) error {
 		u.relations, err = query(ctx, conn, affectedSQL, []byte("{"+strings.Join(u.relations, ",")+"}"))
 		return err
 	}); err != nil {
@@ -203,7 +203,7 @@ func (f function) owns(e restore.Entry) bool {
 }
 
 // readFunctions records dropped functions in u, and dumps new and changed ones.
-func (g *generation) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, database string,
+func (s catalogServer) readFunctions(ctx context.Context, o Options, conn *pgx.Conn, database string,
 	changed []int64, u *databaseUpdate) error {
 	var all []function
 	if err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
@@ -227,7 +227,7 @@ func (g *generation) readFunctions(ctx context.Context, o Options, conn *pgx.Con
 			u.replaced = append(u.replaced, f.Signature)
 		}
 	}
-	if err := g.administer(ctx, database, func(conn *pgconn.PgConn) error {
+	if err := s.administer(ctx, database, func(conn *pgconn.PgConn) error {
 		if err := restore.Exec(ctx, conn, "SET search_path = ''"); err != nil {
 			return err
 		}

@@ -36,10 +36,10 @@ func TestClock(t *testing.T) {
 		r, stop := s.run()
 		time.Sleep(time.Hour)
 		stop()
-		for _, p := range r.progress {
+		for _, p := range r.journal.progress {
 			p.Seen, p.Counted = p.Seen.Add(40*day), p.Counted.Add(40*day)
 		}
-		r.save()
+		r.journal.save()
 		_, stop = s.run()
 		defer stop()
 		time.Sleep(3 * day)

@@ -31,7 +31,7 @@ func (r *Runner) follow(ctx context.Context) {
 func (r *Runner) unfinished() (out []Run) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, run := range r.runs {
+	for _, run := range r.journal.runs {
 		if run.EndedAt.IsZero() && !r.busy[run.ID] {
 			out = append(out, run)
 		}
@@ -81,7 +81,7 @@ func (r *Runner) findRequest(requests []state.Request, run Run) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	taken, by := map[uint64]bool{}, []string{run.Proposer}
-	for _, other := range r.runs {
+	for _, other := range r.journal.runs {
 		taken[other.Request] = true
 	}
 	if i := slices.IndexFunc(requests, func(q state.Request) bool { return q.ID == run.Made }); i >= 0 {

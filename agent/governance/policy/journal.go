@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,10 +61,18 @@ type progress struct {
 	writeErr error // why the next run could not be stored
 }
 
+// journal holds the runs and the progress of policies, and stores them in a directory. Runner.mu guards it.
+type journal struct {
+	dir      string
+	log      *slog.Logger
+	runs     []Run                // oldest first
+	progress map[string]*progress // by policy name
+}
+
 // progressOf returns a policy's state. After ALTER, a schedule starts from the time of the change, a changed condition
 // starts over, and an unchanged condition keeps its state.
-func (r *Runner) progressOf(q state.Request) *progress {
-	p := r.progress[q.Target.Name]
+func (j *journal) progressOf(q state.Request) *progress {
+	p := j.progress[q.Target.Name]
 	if p != nil && p.Of == q.ID && p.plan != nil {
 		return p
 	}
@@ -75,7 +84,7 @@ func (r *Runner) progressOf(q state.Request) *progress {
 			p = &progress{record: record{First: p.First}}
 		}
 		p.Of, p.When, p.Seen, p.Foretold, p.Ended = q.ID, when, q.ChangedAt.Time(), false, false
-		r.progress[q.Target.Name] = p
+		j.progress[q.Target.Name] = p
 	}
 	p.plan = &plan
 	return p
@@ -83,24 +92,24 @@ func (r *Runner) progressOf(q state.Request) *progress {
 
 // load reads the runs and the progress of policies, and removes old runs. Unreadable files are skipped so that the
 // agent can start; either the runs or the progress alone prevents a scheduled run from repeating.
-func (r *Runner) load() error {
+func (j *journal) load() error {
 	var err error
-	r.runs, err = durable.Records[Run]{Dir: r.o.Dir, Numbered: true, Unreadable: func(err error) {
-		r.o.Log.Error("skipping an unreadable policy run", "error", err)
+	j.runs, err = durable.Records[Run]{Dir: j.dir, Numbered: true, Unreadable: func(err error) {
+		j.log.Error("skipping an unreadable policy run", "error", err)
 	}}.Load()
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(r.runs, func(a, b Run) int { return cmp.Compare(a.ID, b.ID) })
-	r.forget(time.Now())
-	if err := durable.ReadJSON(filepath.Join(r.o.Dir, progressFile), &r.progress); err != nil {
-		r.progress = map[string]*progress{}
+	slices.SortFunc(j.runs, func(a, b Run) int { return cmp.Compare(a.ID, b.ID) })
+	j.forget(time.Now())
+	if err := durable.ReadJSON(filepath.Join(j.dir, progressFile), &j.progress); err != nil {
+		j.progress = map[string]*progress{}
 		if !errors.Is(err, fs.ErrNotExist) {
-			r.o.Log.Error("could not read the progress of policies; conditions start over", "error", err)
+			j.log.Error("could not read the progress of policies; conditions start over", "error", err)
 		}
 	}
-	for _, run := range r.runs { // a run is written before the matching progress
-		if p := r.progress[run.Policy]; p != nil && p.Of == run.Made {
+	for _, run := range j.runs { // a run is written before the matching progress
+		if p := j.progress[run.Policy]; p != nil && p.Of == run.Made {
 			p.began(run)
 		}
 	}
@@ -109,53 +118,53 @@ func (r *Runner) load() error {
 
 // adoptCluster archives the runs if the cluster ID has changed, because reinitialized governance reuses request IDs. Runs
 // from versions that stored no cluster ID are assumed to belong to the current cluster.
-func (r *Runner) adoptCluster(cluster string) {
-	file := filepath.Join(r.o.Dir, clusterFile)
+func (j *journal) adoptCluster(cluster string) {
+	file := filepath.Join(j.dir, clusterFile)
 	before, err := os.ReadFile(file)
 	if string(before) == cluster || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	err = nil // the file is absent at the first start
 	if len(before) > 0 {
-		away := filepath.Join(r.o.Dir, "cluster-"+filepath.Base(string(before)))
+		away := filepath.Join(j.dir, "cluster-"+filepath.Base(string(before)))
 		err = os.MkdirAll(away, 0o700)
-		for _, run := range r.runs {
-			err = errors.Join(err, os.Rename(r.path(run.ID), filepath.Join(away, filepath.Base(r.path(run.ID)))))
+		for _, run := range j.runs {
+			err = errors.Join(err, os.Rename(j.path(run.ID), filepath.Join(away, filepath.Base(j.path(run.ID)))))
 		}
-		r.runs, r.progress = nil, map[string]*progress{}
-		r.save()
-		r.o.Log.Info("governance was reinitialized; archived earlier policy runs", "folder", away)
+		j.runs, j.progress = nil, map[string]*progress{}
+		j.save()
+		j.log.Info("governance was reinitialized; archived earlier policy runs", "folder", away)
 	}
 	if err = errors.Join(err, durable.WriteFile(file, []byte(cluster), 0o600)); err != nil {
-		r.o.Log.Error("earlier runs of policies may count again after the next start", "error", err)
+		j.log.Error("earlier runs of policies may count again after the next start", "error", err)
 	}
 }
 
-func (r *Runner) path(id int64) string {
-	return filepath.Join(r.o.Dir, strconv.FormatInt(id, 10)+".json")
+func (j *journal) path(id int64) string {
+	return filepath.Join(j.dir, strconv.FormatInt(id, 10)+".json")
 }
 
 // forget removes ended runs that are too old or exceed the limit. The limit is per policy, because a policy's runs
 // determine its remaining runs and its cooldown.
-func (r *Runner) forget(now time.Time) {
+func (j *journal) forget(now time.Time) {
 	many := map[string]int{}
-	for _, run := range r.runs {
+	for _, run := range j.runs {
 		many[run.Policy]++
 	}
-	r.runs = slices.DeleteFunc(r.runs, func(run Run) bool {
+	j.runs = slices.DeleteFunc(j.runs, func(run Run) bool {
 		gone := !run.EndedAt.IsZero() && (many[run.Policy] > maxRuns || now.Sub(run.EndedAt) > maxRunAge)
 		if gone {
 			many[run.Policy]--
-			_ = os.Remove(r.path(run.ID)) // otherwise removed at the next start
+			_ = os.Remove(j.path(run.ID)) // otherwise removed at the next start
 		}
 		return gone
 	})
 }
 
 // save writes the progress of all policies. A failure is only logged, since the worst result is a duplicate notice.
-func (r *Runner) save() {
-	if err := durable.WriteJSON(filepath.Join(r.o.Dir, progressFile), r.progress); err != nil {
-		r.o.Log.Warn("the progress of policies could not be written", "error", err)
+func (j *journal) save() {
+	if err := durable.WriteJSON(filepath.Join(j.dir, progressFile), j.progress); err != nil {
+		j.log.Warn("the progress of policies could not be written", "error", err)
 	}
 }
 

@@ -57,11 +57,10 @@ type Runner struct {
 	pollInterval time.Duration // poll interval
 	acting       sync.WaitGroup
 
-	mu       sync.Mutex
-	current  bool                 // caught up with the cluster since startup
-	runs     []Run                // oldest first
-	busy     map[int64]bool       // runs being executed
-	progress map[string]*progress // by policy name
+	mu      sync.Mutex
+	current bool           // caught up with the cluster since startup
+	busy    map[int64]bool // runs being executed
+	journal journal
 }
 
 // New loads the stored runs.
@@ -80,8 +79,9 @@ func New(o Options) (*Runner, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	r := &Runner{o: o, pollInterval: 5 * time.Second, busy: map[int64]bool{}, progress: map[string]*progress{}}
-	return r, r.load()
+	r := &Runner{o: o, pollInterval: 5 * time.Second, busy: map[int64]bool{},
+		journal: journal{dir: o.Dir, log: o.Log, progress: map[string]*progress{}}}
+	return r, r.journal.load()
 }
 
 // Run runs policies until ctx is canceled, then waits for running statements. Interrupted runs resume at the next
@@ -109,7 +109,7 @@ func (r *Runner) catchUp(ctx context.Context) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.current = err == nil; r.current {
-		r.adoptCluster(r.o.Cluster())
+		r.journal.adoptCluster(r.o.Cluster())
 	}
 	return r.current
 }
@@ -156,7 +156,7 @@ func (r *Runner) policies() (out []activePolicy) {
 		if p.Request.Target.Agent != r.o.Agent {
 			continue
 		}
-		q := r.progressOf(p.Request)
+		q := r.journal.progressOf(p.Request)
 		out = append(out, activePolicy{p, *q.plan, q})
 	}
 	return out
@@ -188,16 +188,16 @@ func (r *Runner) inForce(k activePolicy, now time.Time) bool {
 	}
 	if k.Rested != k.Paused {
 		k.Rested = k.Paused
-		r.save()
+		r.journal.save()
 	}
 	if k.Paused {
 		return false
 	}
 	r.remind(k, now)
-	why := r.endReason(k, now)
-	if why != "" && !k.Ended && r.open(k.def.Name) == nil {
+	why := r.journal.endReason(k, now)
+	if why != "" && !k.Ended && r.journal.open(k.def.Name) == nil {
 		k.Ended = true
-		r.save()
+		r.journal.save()
 		r.sendNotice(k.def.Name, "has ended", why, k.renew())
 	}
 	return why == ""
@@ -214,16 +214,16 @@ func (r *Runner) remind(k activePolicy, now time.Time) {
 		return
 	}
 	k.Foretold = true
-	r.save()
+	r.journal.save()
 	r.sendNotice(k.def.Name, "ends on "+formatTime(k.def.Ends), "Both accounts can renew it before then.", k.renew())
 }
 
 // endReason returns why a policy has ended, or "".
-func (r *Runner) endReason(k activePolicy, now time.Time) string {
+func (j *journal) endReason(k activePolicy, now time.Time) string {
 	switch {
 	case !now.Before(k.def.Ends):
 		return "it was approved until " + formatTime(k.def.Ends)
-	case r.used(k) >= k.def.Runs:
+	case j.used(k) >= k.def.Runs:
 		return fmt.Sprintf("all of its %d runs are used up", k.def.Runs)
 	}
 	return ""

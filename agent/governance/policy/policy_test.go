@@ -393,9 +393,9 @@ func TestOften(t *testing.T) {
 		time.Sleep(day + time.Hour)
 		r.mu.Lock()
 		for i := range 2 * maxRuns {
-			r.runs = append(r.runs, Run{ID: int64(i + 2), Policy: "often", EndedAt: time.Now(), Outcome: Done})
+			r.journal.runs = append(r.journal.runs, Run{ID: int64(i + 2), Policy: "often", EndedAt: time.Now(), Outcome: Done})
 		}
-		r.forget(time.Now())
+		r.journal.forget(time.Now())
 		r.mu.Unlock()
 		s.is(r, Ended, "1 runs are used up")
 		if n := len(r.Runs()); n != maxRuns+1 {

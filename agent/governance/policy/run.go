@@ -61,13 +61,13 @@ const maxTries = 3
 func (r *Runner) Runs() []Run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.runs)
+	return slices.Clone(r.journal.runs)
 }
 
 // open returns a policy's unfinished run, or nil.
-func (r *Runner) open(policy string) *Run {
-	for i := range r.runs {
-		if run := &r.runs[i]; run.Policy == policy && run.EndedAt.IsZero() {
+func (j *journal) open(policy string) *Run {
+	for i := range j.runs {
+		if run := &j.runs[i]; run.Policy == policy && run.EndedAt.IsZero() {
 			return run
 		}
 	}
@@ -75,11 +75,11 @@ func (r *Runner) open(policy string) *Run {
 }
 
 // skipReason returns why a run must be skipped, or "". Policies with the same statement and due time share one run.
-func (r *Runner) skipReason(run Run) string {
-	if before := r.open(run.Policy); before != nil {
+func (j *journal) skipReason(run Run) string {
+	if before := j.open(run.Policy); before != nil {
 		return fmt.Sprintf("run %d had not ended", before.ID)
 	}
-	for _, other := range r.runs {
+	for _, other := range j.runs {
 		if !run.Due.IsZero() && other.Due.Equal(run.Due) && other.Outcome != Skipped &&
 			other.Statement == run.Statement && other.Source == run.Source {
 			return fmt.Sprintf("run %d, of policy %s, did the same", other.ID, other.Policy)
@@ -90,8 +90,8 @@ func (r *Runner) skipReason(run Run) string {
 
 // used counts the runs since the policy was approved, except skipped ones and those that failed to create their
 // request.
-func (r *Runner) used(k activePolicy) (n int) {
-	for _, run := range r.runs {
+func (j *journal) used(k activePolicy) (n int) {
+	for _, run := range j.runs {
 		idle := run.Kind != "" && run.Outcome == Failed && run.Request == 0
 		if run.Made == k.Request.ID && run.Outcome != Skipped && !idle {
 			n++
@@ -114,27 +114,27 @@ func (r *Runner) begin(k activePolicy, cause string, due, now time.Time) (Run, b
 	defer r.mu.Unlock()
 	run := Run{ID: 1, Policy: k.def.Name, Source: k.def.Source, At: now.UTC(), Due: due.UTC(), Cause: cause, Outcome: Running,
 		Statement: k.def.Do, Made: k.Request.ID, Proposer: k.Request.Proposer, Kind: k.def.Action, Tries: 1}
-	if n := len(r.runs); n > 0 {
-		run.ID = r.runs[n-1].ID + 1
+	if n := len(r.journal.runs); n > 0 {
+		run.ID = r.journal.runs[n-1].ID + 1
 	}
-	if why := r.skipReason(run); why != "" {
-		run = r.skipped(run, why)
+	if why := r.journal.skipReason(run); why != "" {
+		run = r.journal.skipped(run, why)
 	}
-	err := durable.WriteJSON(r.path(run.ID), run)
+	err := durable.WriteJSON(r.journal.path(run.ID), run)
 	if err != nil && k.writeErr == nil {
 		r.o.Log.Error("a policy cannot run because its run could not be stored", "policy", run.Policy, "error", err)
 	}
 	if k.writeErr = err; err != nil {
 		return run, false
 	}
-	if n := len(r.runs); n > 0 && r.runs[n-1].ID == run.ID {
-		r.runs[n-1] = run
+	if n := len(r.journal.runs); n > 0 && r.journal.runs[n-1].ID == run.ID {
+		r.journal.runs[n-1] = run
 	} else {
-		r.runs = append(r.runs, run)
+		r.journal.runs = append(r.journal.runs, run)
 	}
 	k.began(run)
-	r.forget(now)
-	r.save()
+	r.journal.forget(now)
+	r.journal.save()
 	if run.Outcome == Skipped {
 		return run, false
 	}
@@ -143,8 +143,8 @@ func (r *Runner) begin(k activePolicy, cause string, due, now time.Time) (Run, b
 }
 
 // skipped marks a run as skipped. Consecutive skips are merged into one counted entry.
-func (r *Runner) skipped(run Run, why string) Run {
-	if last := r.runs[len(r.runs)-1]; last.Outcome == Skipped && last.Policy == run.Policy {
+func (j *journal) skipped(run Run, why string) Run {
+	if last := j.runs[len(j.runs)-1]; last.Outcome == Skipped && last.Policy == run.Policy {
 		last.Due = run.Due
 		run = last
 	}
@@ -159,15 +159,15 @@ func (r *Runner) skipped(run Run, why string) Run {
 func (r *Runner) change(id int64, alter func(*Run)) Run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := slices.IndexFunc(r.runs, func(run Run) bool { return run.ID == id })
-	before := r.runs[i]
-	alter(&r.runs[i])
-	if r.runs[i] != before {
-		if err := durable.WriteJSON(r.path(id), r.runs[i]); err != nil {
+	i := slices.IndexFunc(r.journal.runs, func(run Run) bool { return run.ID == id })
+	before := r.journal.runs[i]
+	alter(&r.journal.runs[i])
+	if r.journal.runs[i] != before {
+		if err := durable.WriteJSON(r.journal.path(id), r.journal.runs[i]); err != nil {
 			r.o.Log.Error("could not store the outcome of a run", "policy", before.Policy, "run", id, "error", err)
 		}
 	}
-	return r.runs[i]
+	return r.journal.runs[i]
 }
 
 // act runs a policy's statement in the background.
@@ -209,7 +209,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	run := r.change(id, func(run *Run) { run.Outcome, run.Detail, run.EndedAt = outcome, detail, time.Now().UTC() })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p := r.progress[run.Policy]
+	p := r.journal.progress[run.Policy]
 	if p == nil {
 		p = &progress{} // the policy was dropped
 	}
@@ -220,7 +220,7 @@ func (r *Runner) end(id int64, outcome, detail string) {
 	if m := verdictPattern.FindStringSubmatch(detail); m != nil {
 		p.Verdict = m[1]
 	}
-	r.save()
+	r.journal.save()
 	if outcome == Failed || run.Request == 0 {
 		detail = "" // errors and reports can contain row values, and notices leave the host
 	}

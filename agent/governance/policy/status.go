@@ -49,7 +49,7 @@ func (r *Runner) status(k activePolicy, now time.Time) Status {
 	defer r.mu.Unlock()
 	d := k.def
 	s := Status{Name: k.Request.Target.Name, Source: k.Request.Target.Source, Agent: r.o.Agent, Schedule: d.Every,
-		TimeZone: d.TimeZone, Action: d.Do, Runs: int64(r.used(k)), EndsAt: d.Ends, Request: k.Request.ID}
+		TimeZone: d.TimeZone, Action: d.Do, Runs: int64(r.journal.used(k)), EndsAt: d.Ends, Request: k.Request.ID}
 	if d.When != nil {
 		f := k.finding
 		s.Condition, s.Holds, s.Value, s.Early, s.Median = d.When.String(), k.Holding.Runs, f.Value, f.Early, f.Median
@@ -84,7 +84,7 @@ func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 	if k.Paused {
 		return Paused, "paused by " + k.PausedBy + withColon(k.Reason)
 	}
-	if run := r.open(k.def.Name); run != nil {
+	if run := r.journal.open(k.def.Name); run != nil {
 		if run.Outcome == Requested {
 			return Waiting, fmt.Sprintf("request %d waits for both accounts: %s", run.Request, run.Detail)
 		}
@@ -93,7 +93,7 @@ func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 		}
 		return Fired, fmt.Sprintf("run %d is at work", run.ID)
 	}
-	if why := r.endReason(k, now); why != "" {
+	if why := r.journal.endReason(k, now); why != "" {
 		return Ended, why
 	}
 	if r.due(k, now) {
@@ -101,7 +101,7 @@ func (r *Runner) state(k activePolicy, now time.Time) (state, why string) {
 			return Waiting, why
 		}
 	}
-	switch last := r.last(k); {
+	switch last := r.journal.last(k); {
 	case errors.Is(k.evalErr, condition.ErrNoData), errors.Is(k.evalErr, condition.ErrStale):
 		return NoData, reason(k.evalErr)
 	case k.evalErr != nil:
@@ -125,8 +125,8 @@ func (r *Runner) watching(k activePolicy, now time.Time) (state, why string) {
 	switch ahead := k.finding.Median.Sub(k.finding.At); {
 	case k.checked.IsZero():
 		why = "its condition has not been evaluated yet"
-	case !k.Fires.IsZero() && now.Before(r.pausedUntil(k)):
-		return Waiting, "it acts when the pause after its last run is over, on " + formatTime(r.pausedUntil(k))
+	case !k.Fires.IsZero() && now.Before(r.journal.pausedUntil(k)):
+		return Waiting, "it acts when the pause after its last run is over, on " + formatTime(r.journal.pausedUntil(k))
 	case k.Holding.Fired:
 		return Fired, "it has acted, and acts again only after the date was well beyond " + span(within)
 	case k.Holding.Runs > 0:
@@ -152,9 +152,9 @@ func (k activePolicy) asks() string {
 }
 
 // last returns a policy's latest run that was not skipped.
-func (r *Runner) last(k activePolicy) *Run {
-	for i := len(r.runs) - 1; i >= 0; i-- {
-		if run := &r.runs[i]; run.Policy == k.def.Name && run.Outcome != Skipped {
+func (j *journal) last(k activePolicy) *Run {
+	for i := len(j.runs) - 1; i >= 0; i-- {
+		if run := &j.runs[i]; run.Policy == k.def.Name && run.Outcome != Skipped {
 			return run
 		}
 	}

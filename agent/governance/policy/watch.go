@@ -54,7 +54,7 @@ func (r *Runner) alarm(k activePolicy, err error, now time.Time) {
 	k.evalErr = err
 	if !k.Alarmed && now.Sub(k.since) >= r.o.Look {
 		k.Alarmed = true
-		r.save()
+		r.journal.save()
 		r.sendNotice(k.def.Name, "cannot act", reason(err), k.show())
 	}
 }
@@ -80,7 +80,7 @@ func (r *Runner) applyFinding(k activePolicy, f condition.Finding, now time.Time
 		}
 	}
 	if k.record != before {
-		r.save()
+		r.journal.save()
 	}
 	if before.Alarmed {
 		r.sendNotice(k.def.Name, "can act again", describe(f), k.show())
@@ -123,7 +123,7 @@ func (r *Runner) obstacle(k activePolicy) string {
 		return why
 	}
 	for _, in := range r.o.Instances() {
-		if in.Exists && slices.ContainsFunc(r.runs, func(run Run) bool {
+		if in.Exists && slices.ContainsFunc(r.journal.runs, func(run Run) bool {
 			return run.Request == in.Request && run.Statement == k.def.Do // any policy with this statement uses the same name
 		}) {
 			return "the next run needs the name of instance " + in.Name + ", which an earlier one has made"
@@ -137,7 +137,7 @@ func (r *Runner) due(k activePolicy, now time.Time) bool {
 	if k.def.When == nil {
 		return !k.schedule.Next(k.Seen).After(now)
 	}
-	return !k.Fires.IsZero() && !now.Before(r.pausedUntil(k))
+	return !k.Fires.IsZero() && !now.Before(r.journal.pausedUntil(k))
 }
 
 // wanted reports whether a condition has fired and still holds after the cooldown. Findings from before a restart or a
@@ -146,13 +146,13 @@ func (r *Runner) wanted(k activePolicy, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	holds := k.Holding.Runs > 0 && !k.checked.IsZero() && k.evalErr == nil && k.def.When.Holds(k.finding)
-	return r.due(k, now) && holds && r.open(k.def.Name) == nil
+	return r.due(k, now) && holds && r.journal.open(k.def.Name) == nil
 }
 
 // pausedUntil returns the end of the cooldown after the last run. A run that failed without creating a request has no
 // cooldown.
-func (r *Runner) pausedUntil(k activePolicy) (t time.Time) {
-	for _, run := range r.runs {
+func (j *journal) pausedUntil(k activePolicy) (t time.Time) {
+	for _, run := range j.runs {
 		if run.Policy == k.def.Name && run.Made >= k.First && run.Cause == ByCondition &&
 			(run.Outcome != Failed || run.Request != 0) {
 			t = run.At.Add(time.Duration(k.def.PauseSeconds) * time.Second)

@@ -27,7 +27,7 @@ func (p *planner) planAging(ctx context.Context) error {
 			case t.time != nil && t.holdsState(c) && !c.inView && !p.shape.secured: // a draft must not become visible
 				err = p.planSettling(ctx, t, c)
 			}
-			if err = p.tolerate(t, err); err != nil {
+			if err = p.inspector.tolerate(t, err); err != nil {
 				return fmt.Errorf("plan updates of %s.%s: %w", t.label(), c.name, err)
 			}
 		}
@@ -78,7 +78,7 @@ func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 	var pending []string
 	var final *string
 	var seconds float64 // how long rows stay pending
-	if err := p.db.QueryRow(ctx, fmt.Sprintf(statesSQL, quote.Ident(c.name), t.time.at("t"), p.sample(t), timestamp(p.end),
+	if err := p.db.QueryRow(ctx, fmt.Sprintf(statesSQL, quote.Ident(c.name), t.time.at("t"), p.opts.sample(t), timestamp(p.end),
 		maxTallied)).Scan(&pending, &final, &seconds); err != nil || len(pending) == 0 || final == nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (p *planner) planSettling(ctx context.Context, t *table, c *column) error {
 		var delay *float64 // set if nearly all rows in the final state have this event
 		if err := p.db.scan(ctx, &delay, `SELECT CASE WHEN count(%[1]s) >= %[2]g * count(*) THEN percentile_disc(0.5)
 			WITHIN GROUP (ORDER BY date_part('epoch', %[1]s) - date_part('epoch', %[3]s)) END FROM %[4]s WHERE %[5]s = %[6]s`,
-			event.at("t"), matchThreshold, t.time.at("t"), p.sample(t), state, quote.Literal(*final)); err != nil {
+			event.at("t"), matchThreshold, t.time.at("t"), p.opts.sample(t), state, quote.Literal(*final)); err != nil {
 			return err
 		}
 		if delay != nil {

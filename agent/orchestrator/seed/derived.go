@@ -66,11 +66,11 @@ func (p *planner) findDerived(ctx context.Context, child *table) error {
 		}
 		if all == nil {
 			all = child.summaries()
-			if err := p.readTallies(ctx, child, all); err != nil {
+			if err := p.inspector.readTallies(ctx, child, all); err != nil {
 				return err
 			}
 		}
-		if err := p.testSummaries(ctx, child, f, columns, all); err != nil {
+		if err := p.inspector.testSummaries(ctx, child, f, columns, all); err != nil {
 			return fmt.Errorf("compare with %s: %w", f.parent.label(), err)
 		}
 	}
@@ -121,7 +121,7 @@ func (t *table) summaries() *summaries {
 }
 
 // readTallies finds the columns with few distinct values. A nullable time counts as two values, set and not set.
-func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error {
+func (p inspector) readTallies(ctx context.Context, t *table, s *summaries) error {
 	for _, c := range t.columns {
 		found := tally{column: c, value: "c." + quote.Ident(c.name) + "::text"}
 		switch {
@@ -134,7 +134,7 @@ func (p *planner) readTallies(ctx context.Context, t *table, s *summaries) error
 		}
 		if err := p.db.scan(ctx, &found.values, `SELECT ARRAY(SELECT DISTINCT left(%[1]s, 100)
 			FROM (SELECT %[2]s FROM %[3]s LIMIT 10000) c WHERE %[1]s IS NOT NULL ORDER BY 1 LIMIT %[4]d)`,
-			found.value, quote.Ident(c.name), p.sample(t), maxTallied+1); err != nil {
+			found.value, quote.Ident(c.name), p.opts.sample(t), maxTallied+1); err != nil {
 			return err
 		}
 		if n := len(found.values); n > 1 && n <= maxTallied {
@@ -156,7 +156,7 @@ func (s summary) from(child *table) string {
 }
 
 // testSummaries compares the columns of a parent with the summaries of one child.
-func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey, columns []*column, all *summaries) error {
+func (p inspector) testSummaries(ctx context.Context, child *table, f *foreignKey, columns []*column, all *summaries) error {
 	numbers := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return !c.measure() })
 	times := slices.DeleteFunc(slices.Clone(columns), (*column).measure)
 	var aggregates []string
@@ -200,13 +200,13 @@ func (p *planner) testSummaries(ctx context.Context, child *table, f *foreignKey
 // addDerived accepts a candidate that matches the parents with children, unless the childless parents contradict it.
 // For example, an order's total may equal its refunds where there are any without being their sum. Samples are exempt,
 // because their parents may lack children.
-func (p *planner) addDerived(ctx context.Context, d *derived) error {
+func (p inspector) addDerived(ctx context.Context, d *derived) error {
 	t, relation, value := d.ref.parent, "is", "t."+quote.Ident(d.column.name)
 	if d.column.measure() {
 		value = "nullif(" + value + ", 0)"
 	}
 	if err := p.db.scan(ctx, &d.partial, `SELECT count(%s) > (1 - %g) * count(*) FROM %s
-		WHERE NOT EXISTS (SELECT FROM %s c WHERE %s)`, value, matchThreshold, p.sample(t), d.child.from(), d.ref.on("t", "c")); err != nil {
+		WHERE NOT EXISTS (SELECT FROM %s c WHERE %s)`, value, matchThreshold, p.opts.sample(t), d.child.from(), d.ref.on("t", "c")); err != nil {
 		return err
 	}
 	if d.partial && d.column.measure() && !d.child.sampled {
@@ -222,7 +222,7 @@ func (p *planner) addDerived(ctx context.Context, d *derived) error {
 
 // sampleParents reads a sample of the parents that have children. It returns the values of each column and each
 // aggregate, with NaN for NULL and seconds for times.
-func (p *planner) sampleParents(ctx context.Context, child *table, f *foreignKey, columns []*column, s summary,
+func (p inspector) sampleParents(ctx context.Context, child *table, f *foreignKey, columns []*column, s summary,
 	aggregates []string) (stored, computed [][]float64, err error) {
 	stored, computed = make([][]float64, len(columns)), make([][]float64, len(aggregates))
 	if len(columns) == 0 {
@@ -242,7 +242,7 @@ func (p *planner) sampleParents(ctx context.Context, child *table, f *foreignKey
 	}
 	var row []*float64
 	all := slices.Concat(stored, computed)
-	err = each(ctx, p.db.Conn, fmt.Sprintf(summariesSQL, strings.Join(keys, ", "), p.sample(child), f.tagged("t"),
+	err = each(ctx, p.db.Conn, fmt.Sprintf(summariesSQL, strings.Join(keys, ", "), p.opts.sample(child), f.tagged("t"),
 		f.parent.from(), f.untagged().on("p", "k"), s.from(child),
 		f.on("p", "c"), strings.Join(append(values, aggregates...), ", ")), []any{&row}, func() {
 		for i, v := range row {

@@ -15,7 +15,7 @@ import (
 //go:embed sql/tokens.sql
 var tokensSQL string
 
-func (p *planner) makeFresh(ctx context.Context, t *table, c *column) error {
+func (p keyPlanner) makeFresh(ctx context.Context, t *table, c *column) error {
 	f := &fresh{column: c, kind: quote.Literal(fmt.Sprintf("%d:%s.%s:", p.opts.RandomSeed, t.label(), c.name))}
 	var err error
 	switch c.base {
@@ -31,7 +31,7 @@ func (p *planner) makeFresh(ctx context.Context, t *table, c *column) error {
 	default:
 		if err = p.db.scan(ctx, &f.base, "SELECT coalesce(max(foreshadow_seed.number_in(%s::text)), 0) FROM %s",
 			quote.Ident(c.name), t.from()); err == nil {
-			err = p.db.scan(ctx, &f.random, tokensSQL, quote.Ident(c.name), p.sample(t))
+			err = p.db.scan(ctx, &f.random, tokensSQL, quote.Ident(c.name), p.opts.sample(t))
 		}
 		if err == nil && freshValueSQL[c.baseName] != "" {
 			f.last, err = p.last(ctx, t, c)
@@ -104,7 +104,7 @@ func maxValue(c *column) int64 {
 
 // numberBase finds m consecutive unused numbers, above all existing ones or, if the type is too small, in the first
 // sufficient gap. If there is none it fails with 22003, because the primary's column will run out too.
-func (p *planner) numberBase(ctx context.Context, t *table, c *column) (int64, error) {
+func (p keyPlanner) numberBase(ctx context.Context, t *table, c *column) (int64, error) {
 	var top int64
 	if err := p.db.scan(ctx, &top, "SELECT least(coalesce(ceil(max(%s)), 0), 9223372036854775807)::bigint FROM %s",
 		quote.Ident(c.name), t.from()); err != nil {

@@ -71,11 +71,13 @@ type fresh struct {
 
 // planner decides how many rows each table gets, and how new rows get their keys and times.
 type planner struct {
-	db       *session
-	opts     Options
-	shape    *shape
-	report   *Report
-	progress *progress
+	db        *session
+	opts      Options
+	shape     *shape
+	report    *Report
+	progress  *progress
+	keys      keyPlanner
+	inspector inspector
 
 	end       time.Time // end of the windows
 	lastShift time.Duration
@@ -94,13 +96,13 @@ func (p *planner) inspect(ctx context.Context) error {
 		return nil
 	}
 	names := p.shape.referable()
-	infer := func(ctx context.Context, t *table) error { return p.inferReferences(ctx, t, names) }
-	for _, step := range []func(context.Context, *table) error{infer, p.readTimes, p.findDerived} {
+	infer := func(ctx context.Context, t *table) error { return p.inspector.inferReferences(ctx, t, names) }
+	for _, step := range []func(context.Context, *table) error{infer, p.inspector.readTimes, p.findDerived} {
 		for _, t := range p.shape.tables {
 			if t.n == 0 {
 				continue
 			}
-			if err := p.tolerate(t, step(ctx, t)); err != nil {
+			if err := p.inspector.tolerate(t, step(ctx, t)); err != nil {
 				return fmt.Errorf("inspect %s: %w", t.label(), err)
 			}
 		}
@@ -110,7 +112,7 @@ func (p *planner) inspect(ctx context.Context) error {
 
 // tolerate turns an error caused by a table's values or types into a note. The table then grows without the result of
 // the failed query.
-func (p *planner) tolerate(t *table, err error) error {
+func (p inspector) tolerate(t *table, err error) error {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) || e.Code[:2] != "22" && e.Code[:2] != "42" {
 		return err
@@ -171,7 +173,7 @@ func (p *planner) plan(ctx context.Context) error {
 	if err := p.planWindows(ctx); err != nil {
 		return err
 	}
-	err := p.eachGrowing(ctx, p.planExclusions, p.readPaths, p.readLineages, p.planKeys, p.readMembers, p.findTenants)
+	err := p.eachGrowing(ctx, p.planExclusions, p.readPaths, p.readLineages, p.keys.planKeys, p.readMembers, p.findTenants)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (p *planner) findTenants(ctx context.Context, t *table) error {
 				continue
 			}
 			if err := p.db.scan(ctx, &own.parent.tenant, `SELECT coalesce(avg((t.%s = p.%s)::integer) >= %g, false)
-				FROM %s JOIN %s p ON %s`, quote.Ident(own.columns[0]), quote.Ident(f.parent.fks[i].columns[0]), matchThreshold, p.sample(t),
+				FROM %s JOIN %s p ON %s`, quote.Ident(own.columns[0]), quote.Ident(f.parent.fks[i].columns[0]), matchThreshold, p.opts.sample(t),
 				f.parent.from(), f.on("p", "t")); err != nil {
 				return err
 			}

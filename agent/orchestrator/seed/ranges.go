@@ -106,7 +106,7 @@ var freshValueSQL = map[string]string{
 }
 
 // last returns the value after which new ones start, if the type needs it.
-func (p *planner) last(ctx context.Context, t *table, c *column) (last string, err error) {
+func (p keyPlanner) last(ctx context.Context, t *table, c *column) (last string, err error) {
 	q := quote.Ident(c.name)
 	switch {
 	case c.baseName == "inet" || c.baseName == "cidr":

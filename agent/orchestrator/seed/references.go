@@ -57,7 +57,7 @@ func (n tableNames) find(schema, noun string) *table {
 
 // inferReferences adds undeclared foreign keys, which are common with ORMs. The column name suggests the parent, and
 // the rows must confirm it.
-func (p *planner) inferReferences(ctx context.Context, t *table, names tableNames) error {
+func (p inspector) inferReferences(ctx context.Context, t *table, names tableNames) error {
 	for _, c := range t.columns {
 		m := idColumn.FindStringSubmatch(c.name)
 		if m == nil || c.generated || t.reference(c.name) != nil {
@@ -88,16 +88,16 @@ func (p *planner) inferReferences(ctx context.Context, t *table, names tableName
 
 // polymorphic returns a reference for each table that a type column names: noun_type in Rails and Laravel, and
 // content_type_id in Django. It returns nil if the table has no such column.
-func (p *planner) polymorphic(ctx context.Context, t *table, noun string, names tableNames) ([]*foreignKey, error) {
+func (p inspector) polymorphic(ctx context.Context, t *table, noun string, names tableNames) ([]*foreignKey, error) {
 	var tag, query string
 	for _, c := range t.columns {
 		f := t.reference(c.name)
 		if simplified(c.name) == simplified(noun)+"type" && (textual(c) || c.enum) {
 			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT %s::text, %[1]s::text FROM %s WHERE %[1]s IS NOT NULL",
-				quote.Ident(c.name), p.sample(t))
+				quote.Ident(c.name), p.opts.sample(t))
 		} else if noun == "object" && f != nil && f.parent.column("app_label") != nil && f.parent.column("model") != nil {
 			tag, query = c.name, fmt.Sprintf("SELECT DISTINCT t.%s::text, concat(p.app_label, '_', p.model) FROM %s "+
-				"JOIN %s p ON %s", quote.Ident(c.name), p.sample(t), f.parent.from(), f.on("p", "t"))
+				"JOIN %s p ON %s", quote.Ident(c.name), p.opts.sample(t), f.parent.from(), f.on("p", "t"))
 		}
 	}
 	if tag == "" {
@@ -112,7 +112,7 @@ func (p *planner) polymorphic(ctx context.Context, t *table, noun string, names 
 }
 
 // confirm adds a guessed reference if at least 90% of its values are keys of the parent.
-func (p *planner) confirm(ctx context.Context, t *table, c *column, f *foreignKey) error {
+func (p inspector) confirm(ctx context.Context, t *table, c *column, f *foreignKey) error {
 	if f.parent == nil {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (p *planner) confirm(ctx context.Context, t *table, c *column, f *foreignKe
 	var found float64 // applications use 0 or '' for no parent
 	if err := p.db.scan(ctx, &found, `SELECT coalesce(avg((p.%[1]s IS NOT NULL)::integer), 0)::float8
 		FROM (SELECT DISTINCT t.%[2]s AS value FROM %[3]s WHERE t.%[2]s::text NOT IN ('0', '')%[4]s) s
-		LEFT JOIN %[5]s p ON p.%[1]s = s.value`, quote.Ident(k.name), quote.Ident(c.name), p.sample(t), f.tagged("t"),
+		LEFT JOIN %[5]s p ON p.%[1]s = s.value`, quote.Ident(k.name), quote.Ident(c.name), p.opts.sample(t), f.tagged("t"),
 		f.parent.from()); err != nil {
 		return err
 	}

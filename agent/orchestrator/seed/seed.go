@@ -167,7 +167,8 @@ func Build(ctx context.Context, o Options) (Report, error) {
 	indexes := newIndexer(o, sh, work)
 	defer indexes.stop()
 	load := &loader{db: db, opts: o, shape: sh, report: report, progress: work, begun: map[string]bool{}}
-	plan := &planner{db: db, opts: o, shape: sh, report: report, progress: work}
+	plan := &planner{db: db, opts: o, shape: sh, report: report, progress: work,
+		keys: keyPlanner{db, o, report}, inspector: inspector{db, o, report}}
 	grow := &grower{db, o, sh, report, work, indexes}
 	prove := &validator{db: db, searchPath: o.SearchPath, shape: sh, report: report, progress: work, indexer: indexes}
 	end := &finisher{db, o, sh.tables, report, work, space}

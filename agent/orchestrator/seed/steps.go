@@ -25,7 +25,7 @@ func (t *table) stepped(path *column) bool {
 }
 
 // readSteps plans paths in which a new row keeps the donor's parent and gets a new last step, above all existing ones.
-func (p *planner) readSteps(ctx context.Context, t *table, f *fresh) error {
+func (p keyPlanner) readSteps(ctx context.Context, t *table, f *fresh) error {
 	if !t.stepped(f.column) {
 		return nil
 	}

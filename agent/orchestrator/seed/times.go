@@ -15,17 +15,24 @@ import (
 const inspectRows = 100_000
 
 // sample returns a FROM item for a repeatable sample of a table, or for all rows of a small table.
-func (p *planner) sample(t *table) string {
+func (o Options) sample(t *table) string {
 	if t.n <= 2*inspectRows {
 		return t.from() + " t"
 	}
 	return fmt.Sprintf("%s t TABLESAMPLE SYSTEM (%.3f) REPEATABLE (%d)", t.from(), 100*float64(inspectRows)/float64(t.n),
-		p.opts.RandomSeed)
+		o.RandomSeed)
+}
+
+// inspector infers from sampled rows what the schema does not declare: times, references and derived columns.
+type inspector struct {
+	db     *session
+	opts   Options
+	report *Report
 }
 
 // readTimes chooses the creation time column with the same rule as the forecasts. A time partition key takes
 // precedence, because new rows need a partition. The fallback is the last-modified time.
-func (p *planner) readTimes(ctx context.Context, t *table) error {
+func (p inspector) readTimes(ctx context.Context, t *table) error {
 	var columns []forecast.TimeColumn
 	loaded := p.opts.From
 	if p.opts.Rewind {
@@ -42,7 +49,7 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 		err := p.db.QueryRow(ctx,
 			fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE %[1]s IS NULL), count(*) FILTER (WHERE %[1]s > %[2]s), "+
 				"count(DISTINCT %[1]s::date) FROM %[3]s",
-				c.timestamp("t."+quote.Ident(c.name)), timestamp(loaded.Add(c.skew())), p.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
+				c.timestamp("t."+quote.Ident(c.name)), timestamp(loaded.Add(c.skew())), p.opts.sample(t))).Scan(&f.Rows, &f.Nulls, &f.Future, &f.Days)
 		if err != nil {
 			return err
 		}
@@ -71,7 +78,7 @@ func (p *planner) readTimes(ctx context.Context, t *table) error {
 }
 
 // readTicks detects Unix timestamps with the same rule as the forecasts.
-func (p *planner) readTicks(ctx context.Context, t *table, c *column) error {
+func (p inspector) readTicks(ctx context.Context, t *table, c *column) error {
 	if !slices.Contains([]uint32{types.Int4, types.Int8, types.Numeric, types.Float8}, c.base) ||
 		t.reference(c.name) != nil || !forecast.NamesTime(c.name) {
 		return nil
@@ -79,7 +86,7 @@ func (p *planner) readTicks(ctx context.Context, t *table, c *column) error {
 	var low, high float64
 	err := p.db.QueryRow(ctx,
 		fmt.Sprintf("SELECT coalesce(min(%[1]s), 0)::float8, coalesce(max(%[1]s), 0)::float8 FROM %[2]s WHERE %[1]s > 0",
-			quote.Ident(c.name), p.sample(t))).Scan(&low, &high)
+			quote.Ident(c.name), p.opts.sample(t))).Scan(&low, &high)
 	if err != nil {
 		return err
 	}
@@ -104,10 +111,10 @@ func timed(c *column) bool {
 }
 
 // now returns SQL for the current time of a table's rows, plus a margin for clock skew.
-func (p *planner) now(t *table) string {
-	at := p.opts.From
+func (o Options) now(t *table) string {
+	at := o.From
 	if t.moved {
-		at = p.opts.To
+		at = o.To
 	}
 	return timestamp(at.Add(clockSkew))
 }

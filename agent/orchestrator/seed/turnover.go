@@ -103,7 +103,7 @@ func (p *planner) readRounds(ctx context.Context, t *table) error {
 		return nil
 	}
 	var kept *float64
-	if err := p.db.scan(ctx, &kept, lifetimeSQL, c.timestamp("t."+quote.Ident(c.name)), p.sample(t), p.now(t)); err != nil {
+	if err := p.db.scan(ctx, &kept, lifetimeSQL, c.timestamp("t."+quote.Ident(c.name)), p.opts.sample(t), p.opts.now(t)); err != nil {
 		return err
 	}
 	if kept != nil {

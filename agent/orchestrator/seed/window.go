@@ -38,7 +38,7 @@ func (p *planner) planWindows(ctx context.Context) error {
 		var low, high *time.Time // low is a percentile, to ignore a few very old rows
 		err := p.db.QueryRow(ctx, fmt.Sprintf(`SELECT percentile_disc(0.02) WITHIN GROUP (ORDER BY at), max(at)
 			FROM (SELECT %s AS at FROM %s) s WHERE isfinite(at) AND at <= %s`,
-			t.time.at("t"), p.sample(t), p.now(t))).Scan(&low, &high)
+			t.time.at("t"), p.opts.sample(t), p.opts.now(t))).Scan(&low, &high)
 		if err != nil || low == nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"foreshadow/agent/postgres"
 	"foreshadow/cluster/durable"
 	"foreshadow/sql/sqlerr"
 )
@@ -16,38 +17,44 @@ import (
 // affecting any server.
 const claimFile = "foreshadow_switchover"
 
+// oldPrimary is the server that a switchover replaces.
+type oldPrimary struct {
+	*postgres.Control
+	j *journal
+}
+
 // claim claims the old primary for this switchover. It also verifies, before anything is stopped, that the directory is
 // writable.
-func (w *attempt) claim() error {
-	own := claimFile + "_" + w.j.Claim
-	if err := w.old.WriteFile(own, []byte(w.j.Claim)); err != nil {
+func (p oldPrimary) claim() error {
+	own := claimFile + "_" + p.j.Claim
+	if err := p.WriteFile(own, []byte(p.j.Claim)); err != nil {
 		return fmt.Errorf("write to the primary's data directory: %w", err)
 	}
-	path := filepath.Join(w.old.Dir(), claimFile)
-	err := os.Link(filepath.Join(w.old.Dir(), own), path) // unlike rename, link fails if the file exists
+	path := filepath.Join(p.Dir(), claimFile)
+	err := os.Link(filepath.Join(p.Dir(), own), path) // unlike rename, link fails if the file exists
 	if errors.Is(err, fs.ErrExist) {
 		err = sqlerr.New(sqlerr.ObjectInUse, "another agent is switching this primary over").
 			WithHint("If no other agent does, make sure that only one server is the primary, and remove %s.", path)
 	}
-	return errors.Join(err, durable.Remove(filepath.Join(w.old.Dir(), own))) // also makes the link durable
+	return errors.Join(err, durable.Remove(filepath.Join(p.Dir(), own))) // also makes the link durable
 }
 
 // claimed reports whether this switchover holds the claim. An error means that the data directory is currently
 // unavailable.
-func (w *attempt) claimed() (bool, error) {
-	if _, err := w.old.ReadFile("PG_VERSION"); err != nil {
+func (p oldPrimary) claimed() (bool, error) {
+	if _, err := p.ReadFile("PG_VERSION"); err != nil {
 		return false, err
 	}
-	text, err := w.old.ReadFile(claimFile)
+	text, err := p.ReadFile(claimFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return string(text) == w.j.Claim, err
+	return string(text) == p.j.Claim, err
 }
 
 // release removes the claim after the journal records the end of the switchover.
 func (w *attempt) release() {
-	ours, err := w.claimed()
+	ours, err := w.old.claimed()
 	if ours {
 		err = durable.Remove(filepath.Join(w.old.Dir(), claimFile))
 	}

@@ -218,7 +218,7 @@ func (w *attempt) convert(ctx context.Context, conn *pgx.Conn, f *Follower) erro
 			return err
 		}
 	}
-	if err := w.makeStandby(); err != nil {
+	if err := w.old.makeStandby(); err != nil {
 		return err
 	}
 	if err := w.old.AllowTablespaces(false); err != nil {

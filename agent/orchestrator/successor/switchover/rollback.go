@@ -22,7 +22,7 @@ func (w *attempt) rollBack(ctx context.Context, why error) error {
 	s.o.Log.Warn("rolling back the switchover; the old primary remains the primary", "successor", w.j.Plan.Name, "reason", why)
 	trying, cancel := context.WithTimeoutCause(ctx, retryTimeout, errors.New("it could not be started in time"))
 	defer cancel()
-	ours, err := w.claimed()
+	ours, err := w.old.claimed()
 	if err != nil {
 		return fmt.Errorf("%w: inspect the old primary: %w", ErrUndecided, err)
 	}
@@ -88,7 +88,7 @@ func (w *attempt) acceptExternalPromotion(ctx context.Context) error {
 		err = errors.Join(c.WriteFile(autoConf, []byte(w.j.After)), c.Reload())
 	}
 	if !w.old.Running() {
-		err = errors.Join(err, w.makeStandby())
+		err = errors.Join(err, w.old.makeStandby())
 	}
 	if err = errors.Join(err, w.new.MarkPromoted()); err != nil {
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
@@ -145,7 +145,7 @@ func stopOrKill(ctx context.Context, c *postgres.Control) error {
 func (w *attempt) restartOld(ctx context.Context) error {
 	var last error
 	for {
-		if err := w.makePrimary(); err != nil {
+		if err := w.old.makePrimary(); err != nil {
 			return err
 		}
 		switch status := w.old.Status(); status {
@@ -157,7 +157,7 @@ func (w *attempt) restartOld(ctx context.Context) error {
 			if status == "ready" && !f.Standby() {
 				return nil
 			}
-			last = stopOrKill(ctx, w.old)
+			last = stopOrKill(ctx, w.old.Control)
 		case "":
 			last = w.startOld(ctx)
 		}

@@ -77,7 +77,7 @@ func (w *attempt) makeCaptureSlots(ctx context.Context, conn *pgx.Conn) (map[str
 	if next != w.j.Last.NextXID {
 		return nil, fmt.Errorf("transactions %d to %d ran on the new primary before its slots existed", w.j.Last.NextXID, next-1)
 	}
-	from, err := w.lastCommit(ctx)
+	from, err := w.old.lastCommit(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -125,14 +125,14 @@ var commit = regexp.MustCompile(`lsn: ([0-9A-F]+/[0-9A-F]+), .*desc: COMMIT`)
 
 // lastCommit returns the start LSN of the old primary's last commit. It scans the WAL from shortly before the stop,
 // because a subscriber that seemed up to date may lack commits that were not yet flushed then.
-func (w *attempt) lastCommit(ctx context.Context) (history.LSN, error) {
-	last := w.j.Mark - 1 // if no commit follows, having everything up to the mark suffices
-	if w.j.Mark >= w.j.Last.Checkpoint {
+func (p oldPrimary) lastCommit(ctx context.Context) (history.LSN, error) {
+	last := p.j.Mark - 1 // if no commit follows, having everything up to the mark suffices
+	if p.j.Mark >= p.j.Last.Checkpoint {
 		return last, nil
 	}
 	const header = 64 // pg_waldump needs the header of the final record
-	cmd := w.old.Command(ctx, "pg_waldump", "--path="+w.old.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", w.j.Last.Timeline),
-		"--start="+w.j.Mark.String(), "--end="+(w.j.Last.Checkpoint+header).String(), "--rmgr=Transaction")
+	cmd := p.Command(ctx, "pg_waldump", "--path="+p.Dir()+"/pg_wal", fmt.Sprintf("--timeline=%d", p.j.Last.Timeline),
+		"--start="+p.j.Mark.String(), "--end="+(p.j.Last.Checkpoint+header).String(), "--rmgr=Transaction")
 	cmd.Env = append(cmd.Env, "LC_ALL=C")
 	var out, said strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &said

@@ -23,7 +23,7 @@ func (w *attempt) begin(context.Context, *pgx.Conn) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Claim = rand.Text() }); err != nil {
 		return err
 	}
-	if err := w.claim(); err != nil {
+	if err := w.old.claim(); err != nil {
 		return err
 	}
 	return w.new.Begin()
@@ -107,7 +107,7 @@ func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
 	if err := w.s.write(w.j, func(j *journal) { j.Last = last }); err != nil {
 		return err
 	}
-	if err := w.archived(); err != nil {
+	if err := w.old.archived(); err != nil {
 		return err
 	}
 	return w.replayed(ctx)
@@ -116,11 +116,11 @@ func (w *attempt) confirm(ctx context.Context, _ *pgx.Conn) error {
 // archived verifies that no WAL segment is waiting to be archived. The archiver exits with the primary even after a
 // failure, and neither a standby nor the new primary would archive that segment, so no backup could be recovered past
 // it.
-func (w *attempt) archived() error {
-	if !w.j.Old.Archive {
+func (p oldPrimary) archived() error {
+	if !p.j.Old.Archive {
 		return nil
 	}
-	waiting, err := filepath.Glob(filepath.Join(w.old.Dir(), "pg_wal", "archive_status", "*.ready"))
+	waiting, err := filepath.Glob(filepath.Join(p.Dir(), "pg_wal", "archive_status", "*.ready"))
 	if err == nil && len(waiting) > 0 {
 		err = sqlerr.New(sqlerr.ObjectNotInState, "the primary stopped before its WAL was archived; files missing: %d", len(waiting)).
 			WithHint("Its server log says why they could not be archived.")
@@ -234,24 +234,24 @@ const standbySignal = "standby.signal"
 const noRecoveryTarget = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +
 	"recovery_target_name = ''\nrecovery_target_time = ''\nrecovery_target_xid = ''\nrecovery_target_timeline = 'latest'\n"
 
-func (w *attempt) makeStandby() error {
-	text, err := w.old.ReadFile(autoConf)
+func (p oldPrimary) makeStandby() error {
+	text, err := p.ReadFile(autoConf)
 	if err != nil {
 		return err
 	}
-	if err := w.old.WriteFile(autoConf, []byte(strings.ReplaceAll(string(text), noRecoveryTarget, "")+noRecoveryTarget)); err != nil {
+	if err := p.WriteFile(autoConf, []byte(strings.ReplaceAll(string(text), noRecoveryTarget, "")+noRecoveryTarget)); err != nil {
 		return err
 	}
-	return w.old.WriteFile(standbySignal, nil)
+	return p.WriteFile(standbySignal, nil)
 }
 
-func (w *attempt) makePrimary() error {
-	if err := durable.Remove(filepath.Join(w.old.Dir(), standbySignal)); err != nil {
+func (p oldPrimary) makePrimary() error {
+	if err := durable.Remove(filepath.Join(p.Dir(), standbySignal)); err != nil {
 		return err
 	}
-	text, err := w.old.ReadFile(autoConf)
+	text, err := p.ReadFile(autoConf)
 	if before := strings.ReplaceAll(string(text), noRecoveryTarget, ""); err == nil && before != string(text) {
-		return w.old.WriteFile(autoConf, []byte(before))
+		return p.WriteFile(autoConf, []byte(before))
 	}
 	return err
 }
@@ -259,10 +259,10 @@ func (w *attempt) makePrimary() error {
 // fence ensures that the old primary starts as a standby from now on, for example under a service manager or after a
 // reboot.
 func (w *attempt) fence(ctx context.Context, _ *pgx.Conn) error {
-	if err := w.makeStandby(); err != nil {
+	if err := w.old.makeStandby(); err != nil {
 		return err
 	}
-	if err := w.fenced(ctx); err != nil {
+	if err := w.old.fenced(ctx); err != nil {
 		return err
 	}
 	if err := w.replayed(ctx); err != nil { // the successor may have been restarted
@@ -272,9 +272,9 @@ func (w *attempt) fence(ctx context.Context, _ *pgx.Conn) error {
 }
 
 // fenced verifies that the old primary has not run since it stopped.
-func (w *attempt) fenced(ctx context.Context) error {
-	now, err := w.old.ControlFile(ctx)
-	if err == nil && (w.old.Running() || now != w.j.Last) {
+func (p oldPrimary) fenced(ctx context.Context) error {
+	now, err := p.ControlFile(ctx)
+	if err == nil && (p.Running() || now != p.j.Last) {
 		err = errStartedAgain
 	}
 	return err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"foreshadow/agent/postgres"
 	"foreshadow/cluster/pace"
 	"foreshadow/cluster/state"
 	"foreshadow/sql/quote"
@@ -23,7 +22,7 @@ const stepTimeout = 10 * time.Second
 type attempt struct {
 	s   *Switcher
 	j   *journal
-	old *postgres.Control
+	old oldPrimary
 	new Standby
 }
 
@@ -76,7 +75,7 @@ func (s *Switcher) Recover(ctx context.Context) error {
 	}
 	if s.journal.Ended {
 		if old, err := s.journal.Old.control(); err == nil {
-			(&attempt{s: s, j: s.journal, old: old}).release()
+			(&attempt{s: s, j: s.journal, old: oldPrimary{old, s.journal}}).release()
 		}
 		return nil
 	}
@@ -97,20 +96,20 @@ func (s *Switcher) finish(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
-	w := &attempt{s: s, j: j, old: old}
+	w := &attempt{s: s, j: j, old: oldPrimary{old, j}}
 	if w.new, err = s.o.Standby(j.Plan.Name); err != nil && j.Promoting { // the successor may hold the latest writes
 		return "", fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
 	if err != nil { // the successor's disk is gone; a rollback does not need it
 		w.new = nil
 	}
-	ours, err := w.claimed()
+	ours, err := w.old.claimed()
 	if err == nil && ours && j.Promoting {
 		promoted, err := w.promoted(ctx)
 		if err != nil {
 			return "", err
 		}
-		if promoted || w.fenced(ctx) == nil {
+		if promoted || w.old.fenced(ctx) == nil {
 			return w.forward(ctx)
 		}
 	}
@@ -153,7 +152,8 @@ func (w *attempt) compare(ctx context.Context, conn *pgx.Conn) (err error) {
 	if w.j.Old, err = findPrimary(ctx, conn); err != nil {
 		return err
 	}
-	if w.old, err = w.j.Old.control(); err != nil {
+	w.old.j = w.j
+	if w.old.Control, err = w.j.Old.control(); err != nil {
 		return err
 	}
 	if err := w.s.refuseUnit(&w.j.Old, os.Geteuid()); err != nil {
