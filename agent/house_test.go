@@ -136,7 +136,7 @@ var house = map[string]struct {
 var owners = map[string][]string{
 	"github.com/duckdb/":                {"agent/shadow/duckdb"},
 	"github.com/minio/minio-go/":        {"agent/shadow/objectstore"},
-	"github.com/apache/iceberg-go":      {"agent/shadow/iceberg"},
+	"github.com/twmb/avro":              {"agent/shadow/iceberg"},
 	"github.com/jackc/pglogrepl":        {"agent/shadow/capture"},
 	"github.com/pganalyze/pg_query_go/": {"sql/pgquery", "sql/parse", "sql/rewrite", "forecast/risk", "agent/orchestrator/statement"},
 	"github.com/jackc/pgx/v5/pgproto3":  {"pgwire", "agent/shadow/capture", "agent/mirror", "agent/orchestrator/inside"}, // the clients of pgconn read its messages

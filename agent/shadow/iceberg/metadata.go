@@ -2,30 +2,41 @@ package iceberg
 
 import (
 	"crypto/rand"
-	"encoding/binary"
 	"fmt"
 	"strconv"
 	"time"
-
-	"github.com/apache/iceberg-go"
 
 	"foreshadow/sql/history"
 )
 
 // columns is the table's schema. The field IDs match those written by agent/shadow/changes.go.
-var columns = iceberg.NewSchema(0,
-	iceberg.NestedField{ID: commitTime, Name: "commit_time", Type: iceberg.PrimitiveTypes.TimestampTz},
-	iceberg.NestedField{ID: lsn, Name: "lsn", Type: iceberg.PrimitiveTypes.Int64},
-	iceberg.NestedField{ID: 3, Name: "seq", Type: iceberg.PrimitiveTypes.Int64},
-	iceberg.NestedField{ID: 4, Name: "xid", Type: iceberg.PrimitiveTypes.Int64},
-	iceberg.NestedField{ID: 5, Name: "relation", Type: iceberg.PrimitiveTypes.String},
-	iceberg.NestedField{ID: 6, Name: "transaction_type", Type: iceberg.PrimitiveTypes.String},
-	iceberg.NestedField{ID: 7, Name: "primary_key", Type: iceberg.PrimitiveTypes.String},
-	iceberg.NestedField{ID: 8, Name: "before", Type: iceberg.PrimitiveTypes.String},
-	iceberg.NestedField{ID: 9, Name: "after", Type: iceberg.PrimitiveTypes.String},
-	iceberg.NestedField{ID: 10, Name: "unknown_columns", Type: iceberg.PrimitiveTypes.String},
-	iceberg.NestedField{ID: 11, Name: "schema_version", Type: iceberg.PrimitiveTypes.Int32},
-)
+var columns = schema{Type: "struct", Identifiers: []int{}, Fields: []field{
+	{ID: commitTime, Name: "commit_time", Type: "timestamptz"},
+	{ID: lsn, Name: "lsn", Type: "long"},
+	{ID: 3, Name: "seq", Type: "long"},
+	{ID: 4, Name: "xid", Type: "long"},
+	{ID: 5, Name: "relation", Type: "string"},
+	{ID: 6, Name: "transaction_type", Type: "string"},
+	{ID: 7, Name: "primary_key", Type: "string"},
+	{ID: 8, Name: "before", Type: "string"},
+	{ID: 9, Name: "after", Type: "string"},
+	{ID: 10, Name: "unknown_columns", Type: "string"},
+	{ID: 11, Name: "schema_version", Type: "int"},
+}}
+
+type schema struct {
+	Type        string  `json:"type"`
+	Fields      []field `json:"fields"`
+	ID          int     `json:"schema-id"`
+	Identifiers []int   `json:"identifier-field-ids"`
+}
+
+type field struct {
+	Type     string `json:"type"`
+	ID       int    `json:"id"`
+	Name     string `json:"name"`
+	Required bool   `json:"required"`
+}
 
 const (
 	commitTime = 1
@@ -35,24 +46,29 @@ const (
 
 // metadata is a table metadata file in version 2 of the Iceberg specification.
 type metadata struct {
-	FormatVersion   int                     `json:"format-version"`
-	UUID            string                  `json:"table-uuid"`
-	Location        string                  `json:"location"`
-	LastSequence    int64                   `json:"last-sequence-number"`
-	LastUpdated     int64                   `json:"last-updated-ms"`
-	LastColumn      int                     `json:"last-column-id"`
-	CurrentSchema   int                     `json:"current-schema-id"`
-	Schemas         []*iceberg.Schema       `json:"schemas"`
-	DefaultSpec     int                     `json:"default-spec-id"`
-	Specs           []iceberg.PartitionSpec `json:"partition-specs"`
-	LastPartition   int                     `json:"last-partition-id"`
-	DefaultSort     int                     `json:"default-sort-order-id"`
-	Sorts           []sorting               `json:"sort-orders"`
-	Properties      map[string]string       `json:"properties"`
-	CurrentSnapshot int64                   `json:"current-snapshot-id"`
-	Refs            map[string]ref          `json:"refs"`
-	Snapshots       []snapshot              `json:"snapshots"`
-	SnapshotLog     []snapshotLogEntry      `json:"snapshot-log"`
+	FormatVersion   int                `json:"format-version"`
+	UUID            string             `json:"table-uuid"`
+	Location        string             `json:"location"`
+	LastSequence    int64              `json:"last-sequence-number"`
+	LastUpdated     int64              `json:"last-updated-ms"`
+	LastColumn      int                `json:"last-column-id"`
+	CurrentSchema   int                `json:"current-schema-id"`
+	Schemas         []schema           `json:"schemas"`
+	DefaultSpec     int                `json:"default-spec-id"`
+	Specs           []partitioning     `json:"partition-specs"`
+	LastPartition   int                `json:"last-partition-id"`
+	DefaultSort     int                `json:"default-sort-order-id"`
+	Sorts           []sorting          `json:"sort-orders"`
+	Properties      map[string]string  `json:"properties"`
+	CurrentSnapshot int64              `json:"current-snapshot-id"`
+	Refs            map[string]ref     `json:"refs"`
+	Snapshots       []snapshot         `json:"snapshots"`
+	SnapshotLog     []snapshotLogEntry `json:"snapshot-log"`
+}
+
+type partitioning struct {
+	ID     int   `json:"spec-id"`
+	Fields []int `json:"fields"`
 }
 
 type sorting struct {
@@ -100,8 +116,8 @@ func newMetadata(location, system string) *metadata {
 	_, _ = rand.Read(b)                  // never fails
 	b[6], b[8] = b[6]&15|64, b[8]&63|128 // UUID version 4
 	return &metadata{FormatVersion: 2, UUID: fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]),
-		Location: location, LastColumn: lastColumn, Schemas: []*iceberg.Schema{columns},
-		Specs: []iceberg.PartitionSpec{*iceberg.UnpartitionedSpec}, LastPartition: 999, Sorts: []sorting{{Fields: []int{}}},
+		Location: location, LastColumn: lastColumn, Schemas: []schema{columns},
+		Specs: []partitioning{{Fields: []int{}}}, LastPartition: 999, Sorts: []sorting{{Fields: []int{}}},
 		Properties: map[string]string{systemProperty: system}}
 }
 
@@ -124,13 +140,4 @@ func (m *metadata) withSnapshot(s snapshot, c *Changes) (next *metadata, expired
 		n.SnapshotLog = append(n.SnapshotLog, snapshotLogEntry{s.ID, s.At})
 	}
 	return &n, expired
-}
-
-// bounds encodes a file's lower or upper bounds, which readers use to skip it.
-func bounds(at time.Time, position uint64) map[int][]byte {
-	b := map[int][]byte{lsn: binary.LittleEndian.AppendUint64(nil, position)}
-	if !at.IsZero() {
-		b[commitTime] = binary.LittleEndian.AppendUint64(nil, uint64(at.UnixMicro()))
-	}
-	return b
 }

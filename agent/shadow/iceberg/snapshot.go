@@ -1,17 +1,16 @@
 package iceberg
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/apache/iceberg-go"
 )
 
 // manifestFiles is the maximum number of data files per manifest.
@@ -27,69 +26,63 @@ func (t *Table) add(ctx context.Context, file string, c *Changes) (s snapshot, e
 	if err := t.Store.Put(ctx, name, file); err != nil {
 		return s, err
 	}
-	b, err := iceberg.NewDataFileBuilder(*iceberg.UnpartitionedSpec, iceberg.EntryContentData, t.path(name),
-		iceberg.ParquetFile, nil, nil, nil, c.Rows, info.Size())
-	if err != nil {
-		return s, err
-	}
-	data := b.LowerBoundValues(bounds(c.From, uint64(c.First))).UpperBoundValues(bounds(c.To, uint64(c.Last))).Build()
 	s = snapshot{ID: newID(), Parent: t.state.CurrentSnapshot, Sequence: t.state.LastSequence + 1,
 		At: max(time.Now().UnixMilli(), t.state.LastUpdated+1)}
 	manifests, err := t.manifests(ctx, t.state.current())
 	if err != nil {
 		return s, err
 	}
-	if manifests, err = t.addToManifest(ctx, manifests, s.ID, data); err != nil {
+	if manifests, err = t.addToManifest(ctx, manifests, &s, dataFile(t.path(name), info.Size(), c), c.Rows); err != nil {
 		return s, err
 	}
-	var list bytes.Buffer
-	parent := &s.Parent
-	if s.Parent == 0 {
-		parent = nil
+	parent := "null"
+	if s.Parent != 0 {
+		parent = strconv.FormatInt(s.Parent, 10)
 	}
-	if err := iceberg.WriteManifestList(2, &list, s.ID, parent, &s.Sequence, 0, manifests); err != nil {
+	list, err := encodeAvro(manifestListSchema, map[string][]byte{"format-version": []byte("2"),
+		"snapshot-id": fmt.Append(nil, s.ID), "sequence-number": fmt.Append(nil, s.Sequence),
+		"parent-snapshot-id": []byte(parent)}, manifests)
+	if err != nil {
 		return s, fmt.Errorf("write a list of manifests: %w", err)
 	}
-	s.List, err = t.store(ctx, fmt.Sprintf("metadata/snap-%d.avro", s.ID), list.Bytes())
+	s.List, err = t.store(ctx, fmt.Sprintf("metadata/snap-%d.avro", s.ID), list)
 	s.Summary = summary(manifests, c.Rows, info.Size())
 	return s, err
 }
 
 // addToManifest adds a file to a rewritten last manifest, or to a new manifest if the last is full.
-func (t *Table) addToManifest(ctx context.Context, manifests []iceberg.ManifestFile, id int64, data iceberg.DataFile) (
-	[]iceberg.ManifestFile, error) {
-	var b bytes.Buffer
-	w, err := iceberg.NewManifestWriter(2, &b, *iceberg.UnpartitionedSpec, columns, id)
-	if err != nil {
-		return nil, err
-	}
-	if n := len(manifests) - 1; n >= 0 && manifests[n].AddedDataFiles()+manifests[n].ExistingDataFiles() < manifestFiles {
-		old, err := t.read(ctx, t.object(manifests[n].FilePath()))
-		if err != nil {
+func (t *Table) addToManifest(
+	ctx context.Context, manifests []manifestFile, s *snapshot, file map[string]any, rows int64,
+) (_ []manifestFile, err error) {
+	m := manifestFile{Sequence: s.Sequence, MinSequence: s.Sequence, Snapshot: s.ID, AddedFiles: 1, AddedRows: rows,
+		Partitions: &[]any{}}
+	var entries []manifestEntry
+	if n := len(manifests) - 1; n >= 0 && manifests[n].AddedFiles+manifests[n].ExistingFiles < manifestFiles {
+		old := manifests[n]
+		if entries, err = readAvro[manifestEntry](ctx, t, old.Path); err != nil {
 			return nil, err
 		}
-		entries, err := iceberg.ReadManifest(manifests[n], bytes.NewReader(old), true)
-		if err != nil {
-			return nil, fmt.Errorf("read a manifest: %w", err)
+		for i, e := range entries { // only added entries can inherit
+			entries[i] = manifestEntry{Status: statusExisting, Snapshot: cmp.Or(e.Snapshot, &old.Snapshot), File: e.File,
+				Sequence: cmp.Or(e.Sequence, &old.Sequence), FileSequence: cmp.Or(e.FileSequence, &old.Sequence)}
+			m.MinSequence = min(m.MinSequence, *entries[i].Sequence)
 		}
-		for _, e := range entries {
-			if err := w.Existing(e); err != nil {
-				return nil, err
-			}
-		}
+		m.ExistingFiles, m.ExistingRows = old.AddedFiles+old.ExistingFiles, old.AddedRows+old.ExistingRows
 		manifests = manifests[:n]
 	}
-	if err := w.Add(iceberg.NewManifestEntry(iceberg.EntryStatusADDED, &id, nil, nil, data)); err != nil {
-		return nil, err
-	}
-	if err := w.Close(); err != nil {
-		return nil, fmt.Errorf("write a manifest: %w", err)
-	}
-	path, err := t.store(ctx, fmt.Sprintf("metadata/%d.avro", id), b.Bytes())
+	entries = append(entries, manifestEntry{Status: statusAdded, Snapshot: &s.ID, File: file})
+	tableSchema, err := json.Marshal(columns)
 	if err != nil {
 		return nil, err
 	}
-	m, err := w.ToManifestFile(path, int64(b.Len()))
+	b, err := encodeAvro(manifestSchema, map[string][]byte{"format-version": []byte("2"), "content": []byte("data"),
+		"schema": tableSchema, "schema-id": []byte("0"), "partition-spec": []byte("[]"), "partition-spec-id": []byte("0"),
+	}, entries)
+	if err != nil {
+		return nil, fmt.Errorf("write a manifest: %w", err)
+	}
+	m.Length = int64(len(b))
+	m.Path, err = t.store(ctx, fmt.Sprintf("metadata/%d.avro", s.ID), b)
 	return append(manifests, m), err
 }
 
@@ -106,11 +99,11 @@ func (t *Table) expire(ctx context.Context, expired []snapshot) error {
 		}
 		needed := map[string]bool{}
 		for _, m := range first {
-			needed[m.FilePath()] = true
+			needed[m.Path] = true
 		}
 		for _, m := range old {
-			if !needed[m.FilePath()] {
-				if err := t.Store.Delete(ctx, t.object(m.FilePath())); err != nil {
+			if !needed[m.Path] {
+				if err := t.Store.Delete(ctx, t.object(m.Path)); err != nil {
 					return err
 				}
 			}
@@ -122,19 +115,11 @@ func (t *Table) expire(ctx context.Context, expired []snapshot) error {
 	return t.Store.Delete(ctx, stateName(t.version-keptSnapshots))
 }
 
-func (t *Table) manifests(ctx context.Context, s *snapshot) ([]iceberg.ManifestFile, error) {
+func (t *Table) manifests(ctx context.Context, s *snapshot) ([]manifestFile, error) {
 	if s == nil {
 		return nil, nil
 	}
-	b, err := t.read(ctx, t.object(s.List))
-	if err != nil {
-		return nil, err
-	}
-	all, err := iceberg.ReadManifestList(bytes.NewReader(b))
-	if err != nil {
-		return nil, fmt.Errorf("read a list of manifests: %w", err)
-	}
-	return all, nil
+	return readAvro[manifestFile](ctx, t, s.List)
 }
 
 func (m *metadata) current() *snapshot {
@@ -162,11 +147,11 @@ func newID() int64 {
 	return int64(binary.LittleEndian.Uint64(b[:])>>1 | 1)
 }
 
-func summary(manifests []iceberg.ManifestFile, rows, size int64) map[string]string {
+func summary(manifests []manifestFile, rows, size int64) map[string]string {
 	var files, all int64
 	for _, m := range manifests {
-		files += int64(m.AddedDataFiles() + m.ExistingDataFiles())
-		all += m.AddedRows() + m.ExistingRows()
+		files += int64(m.AddedFiles + m.ExistingFiles)
+		all += m.AddedRows + m.ExistingRows
 	}
 	return map[string]string{"operation": "append", "added-data-files": "1", "added-records": strconv.FormatInt(rows, 10),
 		"added-files-size": strconv.FormatInt(size, 10), "total-data-files": strconv.FormatInt(files, 10),

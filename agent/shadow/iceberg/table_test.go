@@ -7,12 +7,13 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/apache/iceberg-go"
+	"github.com/google/go-cmp/cmp"
 
 	"foreshadow/agent/shadow/objectstore"
 	"foreshadow/agent/shadow/objectstore/storetest"
@@ -81,16 +82,12 @@ func content(t *testing.T, s *objectstore.Store) string {
 	}
 	var parts []string
 	for _, m := range all {
-		b, err := reader.read(t.Context(), reader.object(m.FilePath()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		entries, err := iceberg.ReadManifest(m, strings.NewReader(string(b)), true)
+		entries, err := readAvro[manifestEntry](t.Context(), reader, m.Path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, e := range entries {
-			r, _, err := s.Read(t.Context(), reader.object(e.DataFile().FilePath()))
+			r, _, err := s.Read(t.Context(), reader.object(e.File["file_path"].(string)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -213,4 +210,51 @@ func TestMissing(t *testing.T) {
 	if got := table.state.current().Summary[brokenSummary]; got != "0/2" {
 		t.Errorf("changes are missing after %q", got)
 	}
+}
+
+// TestStoredTable appends to a table that an earlier version wrote with iceberg-go. A new table with the same changes
+// must have the same manifests, apart from random IDs and names.
+func TestStoredTable(t *testing.T) {
+	t.Parallel()
+	_, stored := storage(t)
+	files, _ := filepath.Glob("testdata/stored/*/*")
+	for _, file := range files {
+		if err := stored.Put(t.Context(), strings.TrimPrefix(file, "testdata/stored/"), file); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, fresh := storage(t)
+	for end := 2; end <= 3; end++ {
+		if diff := cmp.Diff(appendAndDescribe(t, stored, end), appendAndDescribe(t, fresh, end)); diff != "" {
+			t.Errorf("after %d changes: %s", end, diff)
+		}
+	}
+	if got := content(t, stored); len(files) == 0 || got != "1 2 3 " {
+		t.Errorf("the table from %d files has %q", len(files), got)
+	}
+}
+
+// appendAndDescribe returns a table's schema and the records of its only manifest, without the random values.
+func appendAndDescribe(t *testing.T, s Store, end int) []any {
+	t.Helper()
+	table := open(t, s, &end)
+	if err := table.Append(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	list, err := table.manifests(t.Context(), table.state.current())
+	if err != nil || len(list) != 1 {
+		t.Fatalf("manifests: %v, %v", list, err)
+	}
+	entries, err := readAvro[manifestEntry](t.Context(), table, list[0].Path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, e := range entries {
+		if *e.Snapshot != table.state.Snapshots[i].ID {
+			t.Errorf("entry %d belongs to snapshot %d", i, *e.Snapshot)
+		}
+		entries[i].Snapshot, e.File["file_path"] = nil, ""
+	}
+	list[0].Path, list[0].Length, list[0].Snapshot = "", 0, 0
+	return []any{table.state.Schemas, table.state.Specs, list, entries}
 }
