@@ -12,6 +12,7 @@ import (
 
 	"foreshadow/agent/governance/evidence"
 	"foreshadow/agent/shadow/duckdb"
+	"foreshadow/cluster/durable"
 	"foreshadow/sql/quote"
 	"foreshadow/sql/sqlerr"
 )
@@ -116,7 +117,7 @@ func Erase(ctx context.Context, dir, name, column, value string) (n int64, err e
 	if err := errors.Join(syncTree(next), os.Rename(folder, old)); err != nil {
 		return 0, err
 	}
-	if err := os.Rename(next, folder); err != nil {
+	if err := durable.Rename(next, folder); err != nil {
 		return 0, errors.Join(err, os.Rename(old, folder))
 	}
 	return n, os.RemoveAll(old)
