@@ -30,7 +30,7 @@ var house = map[string]struct {
 	"agent/shadow/change":                     {words, "words of change capture"},
 	"agent/postgres/conninfo":                 {words, "connection strings as libpq reads them"},
 	"agent/shadow/duckdb":                     {words, "a DuckDB file: statements, rows in and out"},
-	"agent/postgres/machine":                  {words, "the memory that this process may use"},
+	"agent/postgres/machine":                  {words, "the memory, disk space and boot ID of the host"},
 	"agent/shadow/measurements":               {words, "samples, forecast runs, schema events in a DuckDB file"},
 	"sql/parameter":                           {words, "parameters of statements: WITH (...)"},
 	"agent/postgres":                          {words, "one local PostgreSQL server process"},

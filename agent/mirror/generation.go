@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/agent/postgres/restore"
 	"foreshadow/cluster/durable"
 )
@@ -206,7 +206,7 @@ func (g *generation) open(ctx context.Context, o Options, src *source) (err erro
 		all[i] = &src.databases[i].Defaults
 	}
 	g.defaults.Store(&all)
-	g.info.Catalog, g.info.Boot = catalogHash(o), bootID()
+	g.info.Catalog, g.info.Boot = catalogHash(o), machine.BootID()
 	slices.Sort(g.info.Warnings)
 	g.info.Warnings = slices.Compact(g.info.Warnings)
 	if err := g.dir.saveFingerprints(src.fingerprints); err != nil {
@@ -259,7 +259,7 @@ func openGeneration(ctx context.Context, o Options, dir string) (*generation, er
 	if err := g.dir.restrictFiles(); err != nil {
 		return nil, err
 	}
-	if boot := bootID(); g.info.Boot != boot {
+	if boot := machine.BootID(); g.info.Boot != boot {
 		if exists(g.dir.file("data/postmaster.pid")) {
 			return nil, errors.New("its server was not shut down before the host went down")
 		}
@@ -305,12 +305,6 @@ func (g *generation) updateCatalog(ctx context.Context, o Options) error {
 	}
 	g.info.Catalog = catalogHash(o)
 	return g.save()
-}
-
-// bootID returns the kernel's boot ID, or "" on systems without one.
-func bootID() string {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(id))
 }
 
 func catalogHash(o Options) string {

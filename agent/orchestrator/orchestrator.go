@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
-	"syscall"
 	"time"
 
 	"foreshadow/agent/orchestrator/kubernetes"
@@ -133,18 +132,9 @@ func defaults(o *Options) error {
 		o.Log = slog.New(slog.NewTextHandler(io.Discard, nil))
 	}
 	if o.Disk == nil {
-		o.Disk = func() (free, all int64, err error) { return diskSpace(dir) }
+		o.Disk = func() (free, all int64, err error) { return machine.Disk(dir) }
 	}
 	return nil
-}
-
-// diskSpace returns the space available to unprivileged users and the total size of dir's file system.
-func diskSpace(dir string) (free, all int64, err error) {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0, 0, fmt.Errorf("read free disk space: %w", err)
-	}
-	return int64(st.Bavail) * st.Bsize, int64(st.Blocks) * st.Bsize, nil
 }
 
 func (o *Options) dataDir(name string) string { return filepath.Join(o.Dir, "data", name) }

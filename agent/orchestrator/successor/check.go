@@ -8,10 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/sql/history"
 	"foreshadow/sql/units"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // Thresholds of the readiness checklist.
@@ -45,7 +47,7 @@ func (k *Keeper) check(ctx context.Context, conn *pgx.Conn, s *successor) error 
 		if !v.slot {
 			why = fmt.Sprintf("The primary did not retain all WAL for the successor: it exceeded successor.wal-keep (%s) or the primary's "+
 				"max_slot_wal_keep_size.", units.Size(s.record.Config.Burden.WALKeep))
-		} else if free, e := freeDisk(s.control.Dir()); e == nil && free < k.reserve {
+		} else if free, _, e := machine.Disk(s.control.Dir()); e == nil && free < k.reserve {
 			why = fmt.Sprintf("Only %s were free on the successor's disk.", units.Size(free))
 		} else if err = k.inspect(ctx, conn, s, v, l); errors.As(err, new(brokenStandbyError)) {
 			why = err.Error()
@@ -232,16 +234,16 @@ func checkReplication(ctx context.Context, conn, own *pgx.Conn, keep int64, v re
 
 // compareSettings checks the settings that a hot standby must not set lower than the primary.
 func compareSettings(ctx context.Context, conn, own *pgx.Conn, s *successor, l *checklist) error {
-	theirs, err := readStandbyMinimums(ctx, conn)
+	theirs, err := postgres.ReadStandbyMinimums(ctx, conn)
 	if err != nil {
 		return err
 	}
-	ours, err := readStandbyMinimums(ctx, own)
+	ours, err := postgres.ReadStandbyMinimums(ctx, own)
 	if err != nil {
 		return err
 	}
 	var low, want []string
-	for _, name := range standbyMinimums {
+	for _, name := range postgres.StandbyMinimums {
 		if larger(ours[name], theirs[name]) != ours[name] {
 			low, want = append(low, name+" = "+ours[name]), append(want, name+" = "+theirs[name])
 		}
@@ -271,7 +273,7 @@ func (k *Keeper) readiness(s *successor, l *checklist) (cold bool) {
 		cold = share < warmShare
 		l.add("cache", share >= warmShare, fmt.Sprintf("%.0f %%", 100*share), want)
 	}
-	free, err := freeDisk(k.opts.Dir)
+	free, _, err := machine.Disk(k.opts.Dir)
 	left := max(0, c.Size.Needed-s.comparison.size)
 	if err != nil {
 		l.add("disk", false, err.Error(), units.Size(left)+" free until the horizon")

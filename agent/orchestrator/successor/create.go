@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"foreshadow/agent/postgres"
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/cluster/pace"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
@@ -92,7 +94,7 @@ func (k *Keeper) build(ctx context.Context, s *successor, step func(string, int6
 	if err := k.clear(ctx, s); err != nil {
 		return err
 	}
-	free, err := freeDisk(k.opts.Dir)
+	free, _, err := machine.Disk(k.opts.Dir)
 	if err == nil && free < c.Size.Needed {
 		err = sqlerr.New(sqlerr.DiskFull, "%s are free in %s, but %s are needed", units.Size(free), k.opts.Dir,
 			units.Size(c.Size.Needed))
@@ -173,11 +175,8 @@ func (k *Keeper) copy(ctx context.Context, s *successor) error {
 	if err := s.control.WriteFile("postgresql.auto.conf", nil); err != nil {
 		return err
 	}
-	return s.control.WriteFile(standbySignal, nil)
+	return s.control.WriteFile(postgres.StandbySignal, nil)
 }
-
-// standbySignal is the file that PostgreSQL removes on promotion.
-const standbySignal = "standby.signal"
 
 // withLimits runs work and reports its progress. It cancels the work if the primary would retain too much WAL or the disk
 // is nearly full.
@@ -209,7 +208,7 @@ func (k *Keeper) withLimits(ctx context.Context, c Config, step func(string, int
 		if phase != "" {
 			step(phase, done, total, "bytes")
 		}
-		if free, err := freeDisk(k.opts.Dir); err == nil && free < k.reserve {
+		if free, _, err := machine.Disk(k.opts.Dir); err == nil && free < k.reserve {
 			cancel(sqlerr.New(sqlerr.DiskFull, "only %s are free in %s", units.Size(free), k.opts.Dir).
 				WithHint("Set successor.dir to a directory on a larger disk."))
 			return cancelCause(<-result, working)

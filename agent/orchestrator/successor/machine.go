@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/machine"
 	"foreshadow/forecast"
 	"foreshadow/sql/quote"
@@ -38,7 +39,7 @@ func (pl planner) planMachine(ctx context.Context, conn *pgx.Conn, c *Config, p 
 				units.Size(buffers), units.Size(memory.Available())).
 			WithHint("Give a smaller memory, or lower shared_buffers on the primary.")
 	}
-	if m.Settings, err = readStandbyMinimums(ctx, conn); err != nil {
+	if m.Settings, err = postgres.ReadStandbyMinimums(ctx, conn); err != nil {
 		return err
 	}
 	m.Settings["shared_buffers"] = units.Megabytes(buffers)
@@ -75,16 +76,4 @@ func (pl planner) note(c *Config, p primary, database string) {
 		quote.Ident(pl.source.role)+";")
 	add(p.unlogged, "Unlogged tables will be empty after a switch, as their rows are in no log.")
 	add(!c.Machine.Prewarm, "This host lacks the library pg_prewarm, so its cache cannot be warmed.")
-}
-
-// readStandbyMinimums reads the settings that a hot standby must not set lower than the primary.
-func readStandbyMinimums(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
-	rows, err := conn.Query(ctx, "SELECT name, setting FROM pg_settings WHERE name = ANY ($1)", standbyMinimums)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]string{}
-	var name, value string
-	_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { all[name] = value; return nil })
-	return all, err
 }

@@ -2,7 +2,6 @@ package successor
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"strings"
 	"syscall"
@@ -11,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/forecast"
 	"foreshadow/sql/parameter"
 	"foreshadow/sql/sqlerr"
@@ -165,7 +165,7 @@ func (pl planner) size(ctx context.Context, c *Config, p primary, w requestParam
 		c.Size.Needed += c.Size.AtHorizon - c.Size.Now
 		c.Notes = append(c.Notes, "It lies on the primary's disk, which has to hold both.")
 	}
-	if c.Size.Free, err = freeDisk(pl.opts.Dir); err != nil {
+	if c.Size.Free, _, err = machine.Disk(pl.opts.Dir); err != nil {
 		return nil, err
 	}
 	if c.Size.Needed > c.Size.Free {
@@ -192,14 +192,6 @@ func volume(states []forecast.PredictedState, q float64) int64 {
 func sameDisk(a, b string) bool {
 	var one, other syscall.Stat_t
 	return syscall.Stat(a, &one) == nil && syscall.Stat(b, &other) == nil && one.Dev == other.Dev
-}
-
-func freeDisk(dir string) (int64, error) {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0, fmt.Errorf("read free disk space: %w", err)
-	}
-	return int64(st.Bavail) * st.Bsize, nil
 }
 
 func exists(name string) error {

@@ -84,7 +84,7 @@ func (s *successor) promoted() bool { return s.record.Whole && s.primary() }
 // primary reports whether a complete data directory belongs to a primary.
 func (s *successor) primary() bool {
 	_, data := s.control.ReadFile("PG_VERSION")
-	_, standby := s.control.ReadFile(standbySignal)
+	_, standby := s.control.ReadFile(postgres.StandbySignal)
 	return data == nil && errors.Is(standby, fs.ErrNotExist)
 }
 

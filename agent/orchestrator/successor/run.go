@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/cluster/pace"
 )
 
@@ -101,7 +102,7 @@ func (k *Keeper) reconcile(ctx context.Context, conn *pgx.Conn, s *successor, bu
 		err = k.check(within, conn, s)
 	}
 	r = k.registry.recordOf(s)
-	if now := bootID(); s.control.Running() && (r.Boot != now || r.Replaced) { // a later stop during this boot counts as intentional
+	if now := machine.BootID(); s.control.Running() && (r.Boot != now || r.Replaced) { // a later stop during this boot counts as intentional
 		err = errors.Join(err, k.registry.update(s, func(r *record) { r.Boot, r.Replaced = now, false }))
 	}
 	if err != nil && ctx.Err() == nil && err.Error() != s.lastError {

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/conninfo"
+	"foreshadow/agent/postgres/machine"
 	"foreshadow/sql/history"
 	"foreshadow/sql/sqlerr"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // Server is the handle through which a switchover controls a successor.
@@ -103,7 +103,7 @@ func (k *Keeper) Adopt(f Follower) error {
 	if err != nil {
 		return err
 	}
-	r := record{State: Streaming, Config: of.record.Config, Built: true, Whole: true, Follower: &f, Boot: bootID(),
+	r := record{State: Streaming, Config: of.record.Config, Built: true, Whole: true, Follower: &f, Boot: machine.BootID(),
 		CreatedAt: k.opts.Now().UTC().Truncate(time.Second)}
 	r.Config.Name = f.Of + "_previous"
 	for _, s := range k.registry.all() {
@@ -164,13 +164,8 @@ func (s *successor) start(ctx context.Context) error {
 	return s.control.Start(ctx)
 }
 
-func bootID() string {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(id))
-}
-
 // crashed reports whether a server was stopped by a reboot or a crash rather than intentionally.
 func (s *successor) crashed() bool {
 	_, err := s.control.ReadFile("postmaster.pid")
-	return !s.control.Running() && (err == nil || s.record.Boot != bootID())
+	return !s.control.Running() && (err == nil || s.record.Boot != machine.BootID())
 }

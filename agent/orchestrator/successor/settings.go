@@ -12,10 +12,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/sql/units"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // uncopiedSettings lists the settings that are not copied from the primary. They name locations, or standbys that
@@ -29,10 +30,6 @@ var uncopiedSettings = []string{
 	"promote_trigger_file", "synchronous_standby_names", "synchronized_standby_slots", "sync_replication_slots",
 	"recovery_min_apply_delay", "hot_standby_feedback", // would delay replay or block VACUUM on the primary
 }
-
-// standbyMinimums lists the settings that a hot standby must not set lower than its primary.
-var standbyMinimums = []string{"max_connections", "max_worker_processes", "max_wal_senders", "max_prepared_transactions",
-	"max_locks_per_transaction"}
 
 //go:embed settings.sql
 var settingsSQL string
@@ -90,11 +87,8 @@ func readCustom(ctx context.Context, conn *pgx.Conn, all map[string]string) erro
 	if err != nil || !may {
 		return err
 	}
-	rows, err := conn.Query(ctx, customSQL)
-	if err == nil {
-		var name, value string
-		_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { all[name] = value; return nil })
-	}
+	custom, err := postgres.QuerySettings(ctx, conn, customSQL)
+	maps.Copy(all, custom)
 	return err
 }
 
@@ -185,5 +179,5 @@ func (src source) password() []byte {
 	if err != nil || cfg.Password == "" {
 		return nil
 	}
-	return []byte("*:*:*:*:" + strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(cfg.Password) + "\n")
+	return conninfo.Pgpass(cfg.Password)
 }

@@ -110,7 +110,7 @@ func (s *site) follow(t *testing.T, k *Keeper, next *Server) {
 		err = control.WriteFile("postgresql.auto.conf", []byte(text))
 	}
 	if err == nil {
-		err = control.WriteFile(standbySignal, nil)
+		err = control.WriteFile(postgres.StandbySignal, nil)
 	}
 	if err == nil {
 		err = s.pg.Start(t.Context())
@@ -146,7 +146,7 @@ func TestPartsFromPrimary(t *testing.T) {
 		err = next.Control().Stop(t.Context())
 	}
 	if err == nil {
-		err = next.Control().WriteFile(standbySignal, nil)
+		err = next.Control().WriteFile(postgres.StandbySignal, nil)
 	}
 	if err == nil {
 		err = next.Abandon()

@@ -134,3 +134,8 @@ func As(dsn, user string) (string, error) {
 var userParameter = regexp.MustCompile(`([?&])user=[^&]*&?`)
 
 var userWord = regexp.MustCompile(`(^|\s)user\s*=\s*(?:'(?:[^'\\]|\\.)*'|[^\s']\S*)\s*`)
+
+// Pgpass returns the contents of a libpq password file that supplies one password for every connection.
+func Pgpass(password string) []byte {
+	return []byte("*:*:*:*:" + strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(password) + "\n")
+}

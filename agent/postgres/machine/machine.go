@@ -1,5 +1,6 @@
 // Package machine reports how much memory this process may use: the limit of its container or service, or else the
-// host's memory. For CPUs, use runtime.GOMAXPROCS(0), which also respects such limits.
+// host's memory. For CPUs, use runtime.GOMAXPROCS(0), which also respects such limits. It also reports the host's disk
+// space and boot ID.
 package machine
 
 import (
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // Usage is total and used memory in bytes. Memory that the kernel can reclaim immediately does not count as used.
@@ -113,4 +115,19 @@ func (g group) reclaimable() int64 {
 		}
 	}
 	return 0
+}
+
+// Disk returns the free and the total bytes of the file system that holds dir.
+func Disk(dir string) (free, all int64, err error) {
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(dir, &st); err != nil {
+		return 0, 0, fmt.Errorf("read free disk space: %w", err)
+	}
+	return int64(st.Bavail) * st.Bsize, int64(st.Blocks) * st.Bsize, nil
+}
+
+// BootID returns the kernel's boot ID, or "" on systems without one.
+func BootID() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(id))
 }

@@ -67,11 +67,11 @@ func (p *Plan) noteLogins(before, after []string) {
 
 // noteSettings reports the settings that will differ. It omits their values, because a command may contain a password.
 func (p *Plan) noteSettings(ctx context.Context, before, after *pgx.Conn) error {
-	old, err := readCompared(ctx, before)
+	old, err := postgres.QuerySettings(ctx, before, comparedSQL)
 	if err != nil {
 		return err
 	}
-	now, err := readCompared(ctx, after)
+	now, err := postgres.QuerySettings(ctx, after, comparedSQL)
 	if err != nil {
 		return err
 	}
@@ -85,17 +85,6 @@ func (p *Plan) noteSettings(ctx context.Context, before, after *pgx.Conn) error 
 		p.Notes = append(p.Notes, "settings are others on the new primary: "+strings.Join(differ, ", "))
 	}
 	return nil
-}
-
-func readCompared(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
-	rows, err := conn.Query(ctx, comparedSQL)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]string{}
-	var name, value string
-	_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { all[name] = value; return nil })
-	return all, err
 }
 
 func remote(listen string) bool {

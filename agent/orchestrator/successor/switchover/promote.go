@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"foreshadow/agent/postgres"
 	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/cluster/pace"
 )
@@ -119,7 +120,7 @@ func (w *attempt) rollBackPromotion(ctx context.Context, why error) error {
 	if err != nil || !f.Standby() {
 		return fmt.Errorf("%w: %w", ErrUndecided, errors.Join(why, err))
 	}
-	if err := c.WriteFile(standbySignal, nil); err != nil { // a promotion may have begun
+	if err := c.WriteFile(postgres.StandbySignal, nil); err != nil { // a promotion may have begun
 		return fmt.Errorf("%w: %w", ErrUndecided, err)
 	}
 	if err := w.s.write(w.j, func(j *journal) { j.Promoting = false }); err != nil {
@@ -239,7 +240,7 @@ func (w *attempt) convert(ctx context.Context, conn *pgx.Conn, f *Follower) erro
 	if err != nil {
 		return err
 	}
-	set, err := readStandbyMinimums(ctx, conn)
+	set, err := postgres.ReadStandbyMinimums(ctx, conn)
 	if err != nil {
 		return err
 	}
@@ -263,20 +264,6 @@ func (w *attempt) convert(ctx context.Context, conn *pgx.Conn, f *Follower) erro
 	return w.old.WriteFile(autoConf, []byte(after))
 }
 
-// readStandbyMinimums reads the new primary's values of the settings that a standby must not set lower. With a lower
-// value, replay would pause while incoming WAL fills the disk.
-func readStandbyMinimums(ctx context.Context, conn *pgx.Conn) (map[string]string, error) {
-	rows, err := conn.Query(ctx, `SELECT name, setting FROM pg_settings WHERE name IN ('max_connections',
-		'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions', 'max_locks_per_transaction')`)
-	if err != nil {
-		return nil, err
-	}
-	set := map[string]string{}
-	var name, value string
-	_, err = pgx.ForEachRow(rows, []any{&name, &value}, func() error { set[name] = value; return nil })
-	return set, err
-}
-
 // conninfo returns the old primary's primary_conninfo: the agent's connection string with the new primary's current
 // address.
 func (w *attempt) conninfo(f *Follower) (string, error) {
@@ -296,8 +283,7 @@ func (w *attempt) conninfo(f *Follower) (string, error) {
 			return "", err
 		}
 		f.Pass = filepath.Join(dir, "pgpass")
-		line := "*:*:*:*:" + strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(cfg.Password) + "\n"
-		if err := w.old.WriteFile(f.Pass, []byte(line)); err != nil {
+		if err := w.old.WriteFile(f.Pass, conninfo.Pgpass(cfg.Password)); err != nil {
 			return "", err
 		}
 		set = append(set, [2]string{"passfile", f.Pass})

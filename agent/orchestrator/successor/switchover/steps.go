@@ -228,8 +228,6 @@ func (w *attempt) takeAddress(ctx context.Context, _ *pgx.Conn) error {
 var errStartedAgain = sqlerr.New(sqlerr.ObjectNotInState, "something has started the old primary again").
 	WithHint("Set successor.stop and successor.start to the commands of what supervises it.")
 
-const standbySignal = "standby.signal"
-
 // noRecoveryTarget clears any recovery target left by an earlier restore, at which the standby could promote itself.
 const noRecoveryTarget = "\n# A standby has no end to recover to.\nrecovery_target = ''\nrecovery_target_lsn = ''\n" +
 	"recovery_target_name = ''\nrecovery_target_time = ''\nrecovery_target_xid = ''\nrecovery_target_timeline = 'latest'\n"
@@ -242,11 +240,11 @@ func (p oldPrimary) makeStandby() error {
 	if err := p.WriteFile(autoConf, []byte(strings.ReplaceAll(string(text), noRecoveryTarget, "")+noRecoveryTarget)); err != nil {
 		return err
 	}
-	return p.WriteFile(standbySignal, nil)
+	return p.WriteFile(postgres.StandbySignal, nil)
 }
 
 func (p oldPrimary) makePrimary() error {
-	if err := durable.Remove(filepath.Join(p.Dir(), standbySignal)); err != nil {
+	if err := durable.Remove(filepath.Join(p.Dir(), postgres.StandbySignal)); err != nil {
 		return err
 	}
 	text, err := p.ReadFile(autoConf)
