@@ -266,6 +266,8 @@ func (s *Server) Size(ctx context.Context) (int64, error) {
 	defer conn.Close(context.WithoutCancel(ctx))
 	err = conn.QueryRow(ctx, `SELECT (SELECT sum(pg_database_size(oid)) FROM pg_database)::bigint
 		+ (SELECT coalesce(sum(size), 0) FROM pg_ls_waldir())::bigint`).Scan(&s.bytes)
-	s.measured = time.Now()
+	if err == nil {
+		s.measured = time.Now()
+	}
 	return s.bytes, err
 }
