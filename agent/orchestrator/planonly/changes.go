@@ -57,22 +57,22 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 		return nil, fmt.Errorf("compare plans: %w", err)
 	}
 	c := &comparison{server: s, Outlook: o, changes: make([]Change, len(o.Statements)),
-		prepared: make([]string, len(o.Statements)), now: make([]node, len(o.Statements)), used: map[string]bool{}}
+		prepared: make([]string, len(o.Statements)), now: make([]statement.Plan, len(o.Statements)), used: map[string]bool{}}
 	all := c.parseStatements()
 	now, err := c.plans(ctx, o.From.At, all)
-	var then map[int]node
+	var then map[int]statement.Plan
 	if err == nil {
 		then, err = c.plans(ctx, o.Until, keys(now))
 	}
 	var flips []int
 	for _, i := range keys(then) {
 		a, b := now[i], then[i]
-		a.relations(c.used)
-		b.relations(c.used)
+		addRelations(a, c.used)
+		addRelations(b, c.used)
 		c.now[i] = a
-		c.changes[i].PlanNow, c.changes[i].PlanThen = a.text(), b.text()
+		c.changes[i].PlanNow, c.changes[i].PlanThen = a.Text(describe), b.Text(describe)
 		c.changes[i].CostNow, c.changes[i].CostThen = a.Cost, b.Cost
-		if c.changes[i].What = difference(&a, &b); c.changes[i].What != "" {
+		if c.changes[i].What = difference(a, b); c.changes[i].What != "" {
 			flips = append(flips, i)
 		} else if factor := b.Cost / math.Max(a.Cost, 0.01); factor > notableFactor || factor < 1/notableFactor {
 			c.changes[i].What = fmt.Sprintf("%.3g times the cost", factor)
@@ -105,7 +105,7 @@ type comparison struct {
 	Outlook
 	server   *Server
 	prepared []string // SQL for PREPARE, by statement
-	now      []node
+	now      []statement.Plan
 	changes  []Change
 	used     map[string]bool // tables that occur in plans; empty until all are known
 }
@@ -147,7 +147,7 @@ func (c *comparison) bisect(ctx context.Context, from, until time.Time, statemen
 	}
 	var early, late []int
 	for _, i := range statements {
-		if plan, ok := plans[i]; ok && plan.text() != c.now[i].text() {
+		if plan, ok := plans[i]; ok && plan.Text(describe) != c.now[i].Text(describe) {
 			early = append(early, i)
 		} else {
 			late = append(late, i)
@@ -160,7 +160,7 @@ func (c *comparison) bisect(ctx context.Context, from, until time.Time, statemen
 }
 
 // plans explains statements with the statistics projected to a time. A statement that fails is marked as skipped.
-func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) (map[int]node, error) {
+func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) (map[int]statement.Plan, error) {
 	to := c.From
 	if at.After(c.From.At) {
 		to = c.From.Project(Projection{At: at, Rows: c.Rows(at)})
@@ -168,7 +168,7 @@ func (c *comparison) plans(ctx context.Context, at time.Time, statements []int) 
 	if len(c.used) > 0 {
 		to.Tables = to.only(c.used)
 	}
-	out := map[int]node{}
+	out := map[int]statement.Plan{}
 	_, err := c.server.install(ctx, to, func(tx pgx.Tx) error {
 		if err := c.session(ctx, tx); err != nil {
 			return err
@@ -218,15 +218,15 @@ func (c *comparison) session(ctx context.Context, tx pgx.Tx) error {
 }
 
 // explain returns a statement's generic plan. It uses a savepoint, so an error does not abort the transaction.
-func explain(ctx context.Context, tx pgx.Tx, sql string) (node, error) {
+func explain(ctx context.Context, tx pgx.Tx, sql string) (statement.Plan, error) {
 	inner, err := tx.Begin(ctx)
 	if err != nil {
-		return node{}, err
+		return statement.Plan{}, err
 	}
 	defer func() { _ = inner.Rollback(ctx) }()
 	var answer []byte
 	if err := inner.QueryRow(ctx, "SELECT foreshadow_explains.plan($1)", sql).Scan(&answer); err != nil {
-		return node{}, err
+		return statement.Plan{}, err
 	}
 	return parsePlan(answer)
 }
@@ -258,7 +258,7 @@ func (c *comparison) ranked() []Change {
 	return out
 }
 
-func keys(plans map[int]node) []int {
+func keys(plans map[int]statement.Plan) []int {
 	all := make([]int, 0, len(plans))
 	for i := range plans {
 		all = append(all, i)

@@ -1,36 +1,26 @@
 package planonly
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+
+	"foreshadow/agent/orchestrator/statement"
 )
 
-// node holds the fields of a plan node that determine the plan's shape.
-type node struct {
-	Type     string  `json:"Node Type"`
-	Parallel bool    `json:"Parallel Aware"`
-	Relation string  `json:"Relation Name"`
-	Alias    string  `json:"Alias"`
-	Index    string  `json:"Index Name"`
-	Join     string  `json:"Join Type"`
-	Strategy string  `json:"Strategy"`
-	Partial  string  `json:"Partial Mode"`
-	Cost     float64 `json:"Total Cost"`
-	Plans    []node  `json:"Plans"`
-}
-
-func parsePlan(answer []byte) (node, error) {
-	var plans []struct{ Plan node }
-	if err := json.Unmarshal(answer, &plans); err != nil || len(plans) != 1 {
-		return node{}, fmt.Errorf("read a plan: %w", err)
+func parsePlan(answer []byte) (statement.Plan, error) {
+	plans, err := statement.ParsePlans(answer)
+	if err != nil {
+		return statement.Plan{}, err
 	}
-	return plans[0].Plan, nil
+	if len(plans) != 1 {
+		return statement.Plan{}, fmt.Errorf("read a plan: EXPLAIN returned %d plans instead of one", len(plans))
+	}
+	return plans[0], nil
 }
 
-// String describes the node in the style of EXPLAIN.
-func (n *node) String() string {
+// describe returns a node's line in the style of EXPLAIN.
+func describe(n statement.Plan) string {
 	out := n.Type
 	switch {
 	case n.Type == "Aggregate" && n.Strategy == "Hashed":
@@ -56,68 +46,54 @@ func (n *node) String() string {
 	return out
 }
 
-// text returns the plan with one node per line. Plans of the same shape have the same text.
-func (n *node) text() string {
-	var b strings.Builder
-	n.write(&b, 0)
-	return strings.TrimSuffix(b.String(), "\n")
-}
-
-func (n *node) write(b *strings.Builder, depth int) {
-	fmt.Fprintf(b, "%s%s\n", strings.Repeat("  ", depth), n)
-	for i := range n.Plans {
-		n.Plans[i].write(b, depth+1)
-	}
-}
-
 // scans collects the scan of each table, by alias, in into, and all other nodes in steps.
-func (n *node) scans(into map[string]string, steps *[]string) {
+func scans(n statement.Plan, into map[string]string, steps *[]string) {
 	if n.Alias != "" {
-		into[n.Alias] = n.String()
+		into[n.Alias] = describe(n)
 		for _, c := range n.Plans {
 			if n.Type == "Bitmap Heap Scan" {
-				into[n.Alias] = "Bitmap Scan on " + strings.Join(c.indexes(), " and ")
+				into[n.Alias] = "Bitmap Scan on " + strings.Join(indexes(c), " and ")
 			} else {
-				c.scans(into, steps)
+				scans(c, into, steps)
 			}
 		}
 		return
 	}
-	*steps = append(*steps, n.String())
+	*steps = append(*steps, describe(n))
 	for i := range n.Plans {
-		n.Plans[i].scans(into, steps)
+		scans(n.Plans[i], into, steps)
 	}
 }
 
-func (n *node) indexes() []string {
+func indexes(n statement.Plan) []string {
 	if n.Index != "" {
 		return []string{n.Index}
 	}
 	var all []string
 	for i := range n.Plans {
-		all = append(all, n.Plans[i].indexes()...)
+		all = append(all, indexes(n.Plans[i])...)
 	}
 	return all
 }
 
-func (n *node) relations(to map[string]bool) {
+func addRelations(n statement.Plan, to map[string]bool) {
 	if n.Relation != "" {
 		to[n.Relation] = true
 	}
 	for i := range n.Plans {
-		n.Plans[i].relations(to)
+		addRelations(n.Plans[i], to)
 	}
 }
 
 // difference summarizes a plan change: the changed scans, or else the replaced nodes.
-func difference(now, then *node) string {
-	if now.text() == then.text() {
+func difference(now, then statement.Plan) string {
+	if now.Text(describe) == then.Text(describe) {
 		return ""
 	}
 	before, after := map[string]string{}, map[string]string{}
 	var stepsBefore, stepsAfter []string
-	now.scans(before, &stepsBefore)
-	then.scans(after, &stepsAfter)
+	scans(now, before, &stepsBefore)
+	scans(then, after, &stepsAfter)
 	var out []string
 	for alias, scan := range before {
 		if other, ok := after[alias]; ok && other != scan {

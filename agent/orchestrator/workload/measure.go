@@ -2,16 +2,14 @@ package workload
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"foreshadow/agent/orchestrator/statement"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"foreshadow/agent/orchestrator/statement"
 )
 
 // Measure calls each statement up to measuredCalls times, for at most measureTime.
@@ -142,16 +140,6 @@ func (l *load) measure(ctx context.Context, conn *pgconn.PgConn, i int, m *Measu
 	return nil
 }
 
-// analyzed is the work of a plan node, including that of its children.
-type analyzed struct {
-	Type         string     `json:"Node Type"`
-	Relationship string     `json:"Parent Relationship"`
-	Rows         float64    `json:"Actual Rows"`
-	Hit          float64    `json:"Shared Hit Blocks"`
-	Read         float64    `json:"Shared Read Blocks"`
-	Plans        []analyzed `json:"Plans"`
-}
-
 // analyze measures one call. For an UPDATE or DELETE it counts the matched rows.
 func analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]byte, types []uint32) (m Measurement, err error) {
 	if err := conn.Exec(ctx, "BEGIN; SET LOCAL statement_timeout = '1min'").Close(); err != nil {
@@ -164,20 +152,17 @@ func analyze(ctx context.Context, conn *pgconn.PgConn, sql string, values [][]by
 	if result.Err != nil {
 		return m, result.Err
 	}
-	var work []struct{ Plan analyzed }
-	var shape []struct{ Plan node }
-	if json.Unmarshal(result.Rows[0][0], &work) != nil || json.Unmarshal(result.Rows[0][0], &shape) != nil || len(work) == 0 {
+	plans, _ := statement.ParsePlans(result.Rows[0][0])
+	if len(plans) == 0 {
 		return m, nil // a rule rewrote the statement to nothing
 	}
-	top := work[0].Plan
+	top := plans[0]
 	m.Rows, m.Buffers = top.Rows, top.Hit+top.Read
 	for _, child := range top.Plans {
 		if top.Type == "ModifyTable" && child.Relationship == "Outer" {
 			m.Rows = child.Rows
 		}
 	}
-	var text strings.Builder
-	shape[0].Plan.print(&text, 0)
-	m.Plan = strings.TrimSuffix(text.String(), "\n")
+	m.Plan = top.Text(describeNode)
 	return m, nil
 }

@@ -1,0 +1,49 @@
+package statement
+
+import (
+	"encoding/json"
+	"fmt"
+)
+
+// Plan is a node in the output of EXPLAIN (FORMAT JSON). Conditions are omitted because they contain values. The cost
+// and the work include those of the children.
+type Plan struct {
+	Type         string  `json:"Node Type"`
+	Relationship string  `json:"Parent Relationship"`
+	Parallel     bool    `json:"Parallel Aware"`
+	Relation     string  `json:"Relation Name"`
+	Alias        string  `json:"Alias"`
+	Index        string  `json:"Index Name"`
+	Join         string  `json:"Join Type"`
+	Strategy     string  `json:"Strategy"`
+	Partial      string  `json:"Partial Mode"`
+	Cost         float64 `json:"Total Cost"`
+	Rows         float64 `json:"Actual Rows"`
+	Hit          float64 `json:"Shared Hit Blocks"`
+	Read         float64 `json:"Shared Read Blocks"`
+	Plans        []Plan  `json:"Plans"`
+}
+
+// ParsePlans parses the output of EXPLAIN. Rules can rewrite a statement to any number of plans.
+func ParsePlans(output []byte) ([]Plan, error) {
+	var items []struct{ Plan Plan }
+	if err := json.Unmarshal(output, &items); err != nil {
+		return nil, fmt.Errorf("read a plan: %w", err)
+	}
+	plans := make([]Plan, len(items))
+	for i, item := range items {
+		plans[i] = item.Plan
+	}
+	return plans, nil
+}
+
+// Text returns the plan with one indented line per node.
+func (p Plan) Text(line func(Plan) string) string { return p.text(line, "") }
+
+func (p Plan) text(line func(Plan) string, indent string) string {
+	text := indent + line(p)
+	for _, child := range p.Plans {
+		text += "\n" + child.text(line, indent+"  ")
+	}
+	return text
+}
