@@ -49,14 +49,14 @@ func (a *Agent) openCluster() (err error) {
 		return err
 	}
 	a.closers = append(a.closers, a.cluster.Close)
-	a.masker = rules.New(rules.Options{Settings: a.settings, Governance: a.cluster, Databases: a.databases, Log: a.log})
+	a.masker = rules.New(rules.Options{Settings: a.settings, Governance: a.cluster.Local, Databases: a.databases, Log: a.log})
 	a.webhook = governance.NewWebhook(c.Webhook, a.cluster, a.log)
 	return nil
 }
 
 func (a *Agent) openAudit() (err error) {
 	s := a.settings.Audit
-	a.audit, err = audit.Open(audit.Options{Dir: a.dir("audit"), Agent: a.settings.Cluster.ID, Decisions: a.cluster,
+	a.audit, err = audit.Open(audit.Options{Dir: a.dir("audit"), Agent: a.settings.Cluster.ID, Decisions: a.cluster.Local,
 		File: s.File, Syslog: s.Syslog, Webhook: s.Webhook, Log: a.log})
 	return err
 }
@@ -74,16 +74,16 @@ func (a *Agent) openPolicies() (err error) {
 		Instances: a.instances, Logins: a.logins, Engine: func() *engine.Engine { return a.engine },
 		ForecastInterval: a.settings.Forecast.Interval})
 	a.policies, err = policy.New(policy.Options{Dir: a.dir("policies"), Agent: a.settings.Cluster.ID,
-		Policies: a.cluster.Policies, Look: a.options.Look, Hold: a.options.Look,
+		Policies: a.cluster.Local.Policies, Look: a.options.Look, Hold: a.options.Look,
 		Evaluate: a.runtime.Evaluate, Act: a.runtime.Act,
-		Approve: a.cluster.ApproveByPolicy, Request: a.cluster.Request,
+		Approve: a.cluster.ApproveByPolicy, Request: a.cluster.Local.Request,
 		Requests: func(ctx context.Context) ([]state.Request, error) {
 			_, err := a.cluster.Bootstrapped(ctx) // catches up with earlier decisions
-			return a.cluster.Recent(), err
+			return a.cluster.Local.Recent(), err
 		},
-		Instances: a.cluster.Instances, Frozen: a.cluster.Frozen, Cluster: a.cluster.ClusterID, Log: a.log,
+		Instances: a.cluster.Local.Instances, Frozen: a.cluster.Local.Frozen, Cluster: a.cluster.Local.ClusterID, Log: a.log,
 		Tell: func(n notice.Notice) {
-			if p, ok := a.cluster.Policy(n.Object); ok {
+			if p, ok := a.cluster.Local.Policy(n.Object); ok {
 				n.Source = p.Request.Target.Source
 			}
 			a.notices.Send(n)

@@ -40,7 +40,7 @@ func TestArchive(t *testing.T) {
 	if err := c.nodes[id].link.raft.Snapshot(); err != nil {
 		t.Fatal(err)
 	}
-	before := c.nodes[id].Audit()
+	before := c.nodes[id].Local.Audit()
 	c.stop[id]()
 	folder := filepath.Join(c.dirs[id], "archive")
 	if err := os.RemoveAll(folder); err != nil {
@@ -52,16 +52,16 @@ func TestArchive(t *testing.T) {
 		r, err := back.VerifyAudit(wait(t))
 		return err == nil && r.OK && len(r.Agree) == 2
 	})
-	if r, err := back.Request(1); err != nil || r.Phase != state.Executed || len(r.ActiveApprovals()) != 2 {
+	if r, err := back.Local.Request(1); err != nil || r.Phase != state.Executed || len(r.ActiveApprovals()) != 2 {
 		t.Errorf("request 1: %+v %v", r, err)
 	}
-	if got := back.Requests(); len(got) != 3 || got[1].Phase != state.Pending || len(back.Recent()) != 1 {
+	if got := back.Local.Requests(); len(got) != 3 || got[1].Phase != state.Pending || len(back.Local.Recent()) != 1 {
 		t.Errorf("requests: %+v", got)
 	}
-	if after := back.Audit(); len(after) != len(before) || after[0] != before[0] {
+	if after := back.Local.Audit(); len(after) != len(before) || after[0] != before[0] {
 		t.Errorf("%d audit entries, %d before", len(after), len(before))
 	}
-	requests, log, err := back.All(wait(t))
+	requests, log, err := back.Local.All(wait(t))
 	if _, broken := state.VerifyChain(log); err != nil || broken != nil || len(requests) != 3 || len(log) != len(before) {
 		t.Errorf("all: %d requests, %d entries: %v %v", len(requests), len(log), err, broken)
 	}
@@ -79,7 +79,7 @@ func TestArchive(t *testing.T) {
 	if r, err := back.VerifyAudit(wait(t)); err != nil || r.OK || !strings.Contains(r.Message, "altered") {
 		t.Errorf("an altered page: %+v %v", r, err)
 	}
-	_, _, err = back.All(wait(t))
+	_, _, err = back.Local.All(wait(t))
 	wantCode(t, err, sqlerr.ObjectNotInState)
 }
 

@@ -32,7 +32,7 @@ func benchDecision(b *testing.B, peers []raftnode.Peer, tls map[string]*raftnode
 	}
 	for b.Loop() {
 		watching, stop := context.WithCancel(ctx)
-		events := n.Watch(watching)
+		events := n.Local.Watch(watching)
 		r, err := n.Propose(bg, createRequest("analyst", time.Now().Format("150405.000000000"), ""))
 		if err != nil {
 			b.Fatal(err)

@@ -75,7 +75,7 @@ func TestNoMajority(t *testing.T) {
 	defer cancel()
 	_, err := last.Approve(ctx, "alice", r.ID, r.Hash)
 	wantCode(t, err, sqlerr.CannotConnectNow)
-	if got, err := last.Request(r.ID); err != nil || got.Phase != state.Pending {
+	if got, err := last.Local.Request(r.ID); err != nil || got.Phase != state.Pending {
 		t.Fatalf("local read: %+v %v", got, err)
 	}
 	if v, err := last.Verifier(ctx, "alice"); err != nil || v != "" {
@@ -145,7 +145,7 @@ func TestFreezeAndViews(t *testing.T) {
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
 	alice, bob := "alice", "bob"
-	events := n.Watch(t.Context())
+	events := n.Local.Watch(t.Context())
 	if err := n.Freeze(wait(t), bob, "incident"); err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +159,7 @@ func TestFreezeAndViews(t *testing.T) {
 	if u = approve(t, n, "bob", u.ID); u.Phase != state.Executed {
 		t.Fatalf("unfreeze is %s: %s", u.Phase, u.Message)
 	}
-	if _, frozen := n.Frozen(); frozen {
+	if _, frozen := n.Local.Frozen(); frozen {
 		t.Fatal("still frozen")
 	}
 	if e := <-events; e.Request.ID != u.ID || e.Request.Phase != state.Pending {
@@ -176,7 +176,7 @@ func TestFreezeAndViews(t *testing.T) {
 	if v, _ := n.Verifier(wait(t), "alice"); v != verifier {
 		t.Fatalf("verifier %q", v)
 	}
-	for _, m := range n.Members() {
+	for _, m := range n.Local.Members() {
 		if m.Verifier != "" {
 			t.Fatalf("the view shows %s's verifier", m.Login)
 		}

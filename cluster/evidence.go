@@ -10,10 +10,10 @@ import (
 )
 
 // Snapshots returns the requests that created the retained snapshots of all agents.
-func (v views) Snapshots() []state.Request { return readState(v.fsm, (*state.State).Snapshots) }
+func (v Views) Snapshots() []state.Request { return readState(v.fsm, (*state.State).Snapshots) }
 
 // All returns all requests in ID order and the complete audit log, including the archive.
-func (v views) All(ctx context.Context) (requests []state.Request, log []state.AuditEntry, err error) {
+func (v Views) All(ctx context.Context) (requests []state.Request, log []state.AuditEntry, err error) {
 	s := readState(v.fsm, (*state.State).Copy)
 	var pages []*state.Page
 	if err := v.fsm.pages.Read(ctx, s.Archived(), func(p *state.Page) { pages = append(pages, p) }); err != nil {
@@ -32,10 +32,10 @@ func (v views) All(ctx context.Context) (requests []state.Request, log []state.A
 }
 
 // AuditEntries is the number of the last audit entry.
-func (v views) AuditEntries() uint64 { return readState(v.fsm, (*state.State).Entries) }
+func (v Views) AuditEntries() uint64 { return readState(v.fsm, (*state.State).Entries) }
 
 // AuditAfter returns the next batch of audit entries after seq.
-func (v views) AuditAfter(seq uint64) (next []state.AuditEntry, err error) {
+func (v Views) AuditAfter(seq uint64) (next []state.AuditEntry, err error) {
 	archived := false
 	v.fsm.read(func(s *state.State) {
 		if archived = seq < s.Archived().Entries; !archived {
@@ -56,7 +56,7 @@ func (n *Node) Attest(ctx context.Context, c state.Attest, log []state.AuditEntr
 		return nil, err
 	}
 	for {
-		next, err := n.AuditAfter(uint64(len(log)))
+		next, err := n.Local.AuditAfter(uint64(len(log)))
 		if err != nil {
 			return nil, err
 		}

@@ -130,7 +130,7 @@ func TestRandomCrashes(t *testing.T) {
 	}
 	wg.Wait()
 	checkDecisions(t, c, clients)
-	t.Logf("%d crashes, %d requests", crashes, len(c.nodes["agent-1"].Requests()))
+	t.Logf("%d crashes, %d requests", crashes, len(c.nodes["agent-1"].Local.Requests()))
 }
 
 // checkDecisions waits until the agents agree that nothing is left to do, and compares what they hold with what the
@@ -143,18 +143,18 @@ func checkDecisions(t *testing.T, c *agents, clients []*client) {
 			phase(t, n, id, state.Executed)
 		}
 		for id, rejected := range cl.ended {
-			if r, _ := n.Request(id); rejected && r.Phase != state.Rejected {
+			if r, _ := n.Local.Request(id); rejected && r.Phase != state.Rejected {
 				t.Errorf("request %d was rejected and is %s", id, r.Phase)
 			}
 		}
 	}
 	claims := map[uint64]int{}
-	for _, e := range n.Audit() {
+	for _, e := range n.Local.Audit() {
 		if e.Action == "CLAIM" {
 			claims[e.Request]++
 		}
 	}
-	for _, r := range n.Requests() {
+	for _, r := range n.Local.Requests() {
 		if want := map[bool]int{true: 1}[r.Fence != 0]; claims[r.ID] != want {
 			t.Errorf("request %d (%s) was claimed %d times", r.ID, r.Phase, claims[r.ID])
 		}

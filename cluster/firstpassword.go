@@ -20,7 +20,7 @@ import (
 // approver sees only one half. An approver who obtained both could impersonate only a member of their own account.
 func (n *Node) firstPassword(r *state.Request, by string) (half, verifier string) {
 	second := "-" + secondHalf(r)
-	if m, _ := n.Member(by); m.Account != r.Args[state.ArgAccount] {
+	if m, _ := n.Local.Member(by); m.Account != r.Args[state.ArgAccount] {
 		return second, ""
 	}
 	first := strings.ToLower(rand.Text()[:halfSize])
@@ -41,5 +41,5 @@ func (n *Node) Bootstrapped(ctx context.Context) (bool, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return false, err
 	}
-	return n.ClusterID() != "", nil
+	return n.Local.ClusterID() != "", nil
 }

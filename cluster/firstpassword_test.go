@@ -44,7 +44,7 @@ func TestFirstPassword(t *testing.T) {
 	r = propose(t, n, state.Propose{By: "analyst", Kind: state.ResetPassword, Statement: "ALTER ACCOUNT", Args: carol})
 	half := map[string]string{}
 	for _, by := range []string{"bob", "alice"} {
-		line, _ := n.ToSign(r.ID, by)
+		line, _ := n.Local.ToSign(r.ID, by)
 		r, err = n.ApproveSigned(wait(t), by, r.ID, r.Hash, signtest.Sign(signtest.Key(by), state.Namespace, line))
 		if err != nil {
 			t.Fatal(err)

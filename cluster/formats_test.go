@@ -32,17 +32,17 @@ func TestFormat2(t *testing.T) {
 			t.Errorf("request %d: %s, %v, want %s", id, r.Phase, err, want)
 		}
 	}
-	if m, ok := n.Decider("carol"); !ok || m.Person != "Carol Jones" || m.Account != "data_owner" {
+	if m, ok := n.Local.Decider("carol"); !ok || m.Person != "Carol Jones" || m.Account != "data_owner" {
 		t.Errorf("the new member: %+v", m)
 	}
-	if keys := n.Keys(); len(keys) != 1 || keys[0].Login != "alice" {
+	if keys := n.Local.Keys(); len(keys) != 1 || keys[0].Login != "alice" {
 		t.Errorf("keys: %+v", keys)
 	}
 	if a, err := n.VerifyAudit(ctx); err != nil || a.Entries < 19 {
 		t.Errorf("the audit log: %+v, %v", a, err)
 	}
 	decide(t, n, policyRequest(state.CreatePolicy, 1, time.Now()))
-	if v := readState(n.fsm, (*state.State).Version); len(n.Policies()) != 1 || v != 3 {
-		t.Errorf("version %d with policies %+v", v, n.Policies())
+	if v := readState(n.fsm, (*state.State).Version); len(n.Local.Policies()) != 1 || v != 3 {
+		t.Errorf("version %d with policies %+v", v, n.Local.Policies())
 	}
 }

@@ -34,7 +34,7 @@ func (n *Node) Propose(ctx context.Context, p state.Propose) (state.Request, err
 	if err != nil {
 		return state.Request{}, err
 	}
-	return n.Request(out.Request)
+	return n.Local.Request(out.Request)
 }
 
 // decide submits a decision and returns the updated request.
@@ -42,7 +42,7 @@ func (n *Node) decide(ctx context.Context, id uint64, c state.Command) (state.Re
 	if _, err := n.link.submit(ctx, c); err != nil {
 		return state.Request{}, err
 	}
-	return n.Request(id)
+	return n.Local.Request(id)
 }
 
 // Approve records the approval of the caller's account for the hash that the caller was shown. The target agent starts
@@ -64,7 +64,7 @@ func (n *Node) ApproveSigned(
 
 // approve submits an approval. If the request creates an initial password, the result contains one half of it.
 func (n *Node) approve(ctx context.Context, a state.Approve, signature *string) (state.Request, error) {
-	r, err := n.Request(a.ID)
+	r, err := n.Local.Request(a.ID)
 	if err != nil { // this agent may not have applied it yet
 		r, err = n.Show(ctx, a.ID)
 	}
@@ -102,7 +102,7 @@ func (n *Node) Reject(ctx context.Context, by string, id uint64, reason string) 
 }
 
 func (n *Node) working(id uint64) bool {
-	r, err := n.Request(id)
+	r, err := n.Local.Request(id)
 	return err == nil && (r.Phase == state.Executing || r.Phase == state.Indeterminate)
 }
 
@@ -155,12 +155,12 @@ func (n *Node) Bootstrap(ctx context.Context, c state.Bootstrap) (bool, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return false, err
 	}
-	if n.ClusterID() != "" {
+	if n.Local.ClusterID() != "" {
 		return false, nil
 	}
 	c.Cluster = randomID()
 	_, err := n.link.submit(ctx, &c)
-	if err != nil && sqlerr.Code(err) == sqlerr.DuplicateObject && n.ClusterID() != "" {
+	if err != nil && sqlerr.Code(err) == sqlerr.DuplicateObject && n.Local.ClusterID() != "" {
 		return false, nil // another agent was first
 	}
 	return err == nil, err
@@ -171,13 +171,13 @@ func (n *Node) Show(ctx context.Context, id uint64) (state.Request, error) {
 	if err := n.link.barrier(ctx); err != nil {
 		return state.Request{}, err
 	}
-	return n.Request(id)
+	return n.Local.Request(id)
 }
 
 // Verifier returns a login's SCRAM verifier, or "" if the login or verifier does not exist. It needs a leader only for
 // an unknown login, and only until the agent has caught up after its start.
 func (n *Node) Verifier(ctx context.Context, login string) (string, error) {
-	if _, known := n.Member(login); !known && !n.current.Load() {
+	if _, known := n.Local.Member(login); !known && !n.current.Load() {
 		if err := n.link.barrier(ctx); err != nil {
 			return "", err
 		}

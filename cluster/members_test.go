@@ -61,7 +61,7 @@ func (c *agents) agree(first []state.AuditEntry) {
 			r, err := n.VerifyAudit(wait(c.t))
 			return err == nil && r.OK && len(r.Agree) == len(c.nodes)-1
 		})
-		if got := n.Audit(); len(got) < len(first) || got[len(first)-1] != first[len(first)-1] {
+		if got := n.Local.Audit(); len(got) < len(first) || got[len(first)-1] != first[len(first)-1] {
 			c.t.Errorf("agent %s has another history: %+v", id, got)
 		}
 	}
@@ -82,7 +82,7 @@ func TestGrowFromOneToThree(t *testing.T) {
 	n := c.alone()
 	r := decide(t, n, createRequest("analyst", "kept", ""))
 	phase(t, n, r.ID, state.Executed)
-	before := n.Audit()
+	before := n.Local.Audit()
 	c.stop["agent-1"]()
 	delete(c.nodes, "agent-1")
 	c.start("agent-2")
@@ -102,7 +102,7 @@ func TestGrowFromOneToThree(t *testing.T) {
 func TestLostDisks(t *testing.T) {
 	t.Parallel()
 	c := startAgents(t, 3)
-	before := c.nodes["agent-1"].Audit()
+	before := c.nodes["agent-1"].Local.Audit()
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
 		c.crash(id)
 	}
@@ -111,7 +111,7 @@ func TestLostDisks(t *testing.T) {
 	c.start("agent-3")
 	c.start("agent-1")
 	for _, id := range []string{"agent-2", "agent-3"} { // they have heard of the history
-		eventually(t, func() bool { return c.nodes[id].link.raft.Leader() == "" && c.nodes[id].ClusterID() == "" })
+		eventually(t, func() bool { return c.nodes[id].link.raft.Leader() == "" && c.nodes[id].Local.ClusterID() == "" })
 	}
 	c.crash("agent-2")
 	c.crash("agent-1")
@@ -128,7 +128,7 @@ func TestLostDisks(t *testing.T) {
 	c.start("agent-2")
 	n := c.nodes["agent-1"]
 	vote(t, n, 3)
-	if reason, frozen := n.Frozen(); !frozen || !strings.Contains(reason, "recovered from the copy of agent agent-1") {
+	if reason, frozen := n.Local.Frozen(); !frozen || !strings.Contains(reason, "recovered from the copy of agent agent-1") {
 		t.Errorf("frozen %v: %s", frozen, reason)
 	}
 	decide(t, c.nodes["agent-2"], state.Propose{By: "alice", Kind: state.Unfreeze})
@@ -152,7 +152,7 @@ func TestLostDiskOfOneWhoNamesItself(t *testing.T) {
 	c.stop["agent-1"]()
 	c.peers = all
 	c.start("agent-1")
-	eventually(t, func() bool { return c.nodes["agent-1"].ClusterID() == c.nodes["agent-2"].ClusterID() })
+	eventually(t, func() bool { return c.nodes["agent-1"].Local.ClusterID() == c.nodes["agent-2"].Local.ClusterID() })
 }
 
 // An agent that still has the history from before a recovery is kept out, and so is one that was recovered too: their
@@ -169,7 +169,7 @@ func keptOut(t *testing.T, recovered ...string) {
 	c := startAgents(t, 3)
 	vote(t, c.nodes["agent-1"], 3)
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
-		eventually(t, func() bool { return c.nodes[id].ClusterID() != "" })
+		eventually(t, func() bool { return c.nodes[id].Local.ClusterID() != "" })
 	}
 	for _, id := range []string{"agent-1", "agent-2", "agent-3"} {
 		c.crash(id)
@@ -204,7 +204,7 @@ func TestReplaceHost(t *testing.T) {
 	if _, err := n.Bootstrap(wait(t), genesis); err != nil {
 		t.Fatal(err)
 	}
-	before := n.Audit()
+	before := n.Local.Audit()
 	c.crash("agent-3")
 	change := func(kind state.Kind, id, address string) state.Request {
 		return decide(t, n, state.Propose{By: "alice", Kind: kind, Args: map[string]string{state.ArgAgent: id, state.ArgAddress: address}})

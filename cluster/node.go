@@ -51,7 +51,10 @@ type Options struct {
 
 // Node is one agent's interface to the cluster. It submits commands and reads the local replica.
 type Node struct {
-	views
+	Local Views // reads without contacting the leader
+
+	id      string
+	fsm     *replica
 	opts    Options
 	link    *link
 	current atomic.Bool // all entries committed before the start are applied
@@ -89,7 +92,7 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("open the cluster: %w", err)
 	}
 	close(l.opened)
-	return &Node{views: views{id: o.ID, fsm: fsm}, opts: o, link: l}, nil
+	return &Node{Local: Views{id: o.ID, fsm: fsm}, id: o.ID, fsm: fsm, opts: o, link: l}, nil
 }
 
 // Run expires and archives requests while this agent is the leader, and executes this agent's requests. When ctx ends,

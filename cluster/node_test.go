@@ -273,7 +273,7 @@ func phase(t *testing.T, n *Node, id uint64, want state.Phase) state.Request {
 	t.Helper()
 	var r state.Request
 	eventually(t, func() bool {
-		r, _ = n.Request(id)
+		r, _ = n.Local.Request(id)
 		if r.Phase.Final() && r.Phase != want {
 			t.Fatalf("request %d is %s (%s), want %s", id, r.Phase, r.Message, want)
 		}
@@ -297,7 +297,7 @@ func TestOneAgent(t *testing.T) {
 	c := startAgents(t, 1)
 	n := c.nodes["agent-1"]
 	r := propose(t, n, createRequest("analyst", "next_quarter", ""))
-	if r.Phase != state.Pending || n.Missing(r.ID) != "data_owner, platform_owner" || r.Plan != `{"rows":10}` {
+	if r.Phase != state.Pending || n.Local.Missing(r.ID) != "data_owner, platform_owner" || r.Plan != `{"rows":10}` {
 		t.Fatalf("after the proposal: %+v", r)
 	}
 	approve(t, n, "alice", r.ID)
@@ -314,7 +314,7 @@ func TestOneAgent(t *testing.T) {
 	if got := c.exec["agent-1"].count(r.Hash); got != 1 || done.Message != "built next_quarter" || done.Fence == 0 {
 		t.Fatalf("executed %d times, %+v", got, done)
 	}
-	before := n.Audit()
+	before := n.Local.Audit()
 	c.stop["agent-1"]()
 	c.start("agent-1")
 	n = c.nodes["agent-1"]

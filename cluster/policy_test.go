@@ -30,7 +30,7 @@ func TestPolicy(t *testing.T) {
 	c := startAgents(t, 3)
 	n := c.nodes["agent-2"]
 	made := decide(t, n, policyRequest(state.CreatePolicy, 2, time.Now()))
-	if p, ok := n.Policy("big"); !ok || p.Request.ID != made.ID || p.Request.Target.Agent != "agent-2" {
+	if p, ok := n.Local.Policy("big"); !ok || p.Request.ID != made.ID || p.Request.Target.Agent != "agent-2" {
 		t.Fatalf("policy %+v %v, of request %+v", p, ok, made)
 	}
 	fire := func() (state.Request, error) {
@@ -38,7 +38,7 @@ func TestPolicy(t *testing.T) {
 		q := createRequest("analyst", "x", "")
 		q.Plan = buildPlan
 		r := propose(t, n, q)
-		p, _ := n.Policy("big")
+		p, _ := n.Local.Policy("big")
 		return n.ApproveByPolicy(wait(t), r.ID, r.Hash, p.Request.ID)
 	}
 	r, err := fire()
@@ -63,8 +63,8 @@ func TestPolicy(t *testing.T) {
 	}
 	_, err = fire()
 	wantCode(t, err, sqlerr.InsufficientPrivilege)
-	open := n.Recent()[len(n.Recent())-1]
-	if open.Phase != state.Pending || n.Missing(open.ID) == "" || !strings.Contains(err.Error(), "bob has paused it: the disk") {
+	open := n.Local.Recent()[len(n.Local.Recent())-1]
+	if open.Phase != state.Pending || n.Local.Missing(open.ID) == "" || !strings.Contains(err.Error(), "bob has paused it: the disk") {
 		t.Errorf("a run of a paused policy is %+v: %v", open, err)
 	}
 	decide(t, n, state.Propose{By: "bob", Kind: state.ResumePolicy, Target: state.Target{Name: "big"}, Plan: `{}`})
@@ -72,7 +72,7 @@ func TestPolicy(t *testing.T) {
 		t.Fatal(err)
 	}
 	phase(t, n, r.ID, state.Executed)
-	if p := n.Policies(); len(p) != 1 || p[0].Runs != 2 || p[0].Instances != 1 || p[0].Waits == "" {
+	if p := n.Local.Policies(); len(p) != 1 || p[0].Runs != 2 || p[0].Instances != 1 || p[0].Waits == "" {
 		t.Errorf("policies %+v", p)
 	}
 }

@@ -106,7 +106,7 @@ func (w *worker) claimAndExecute(ctx context.Context, r state.Request) {
 
 // stopped returns who stopped a build and why, or "" if it was not stopped.
 func (n *Node) stopped(id uint64) string {
-	r, _ := n.Request(id)
+	r, _ := n.Local.Request(id)
 	return r.Stopped
 }
 

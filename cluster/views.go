@@ -9,8 +9,8 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// views reads the local replica, which may lag behind the leader.
-type views struct {
+// Views reads the local replica, which may lag behind the leader.
+type Views struct {
 	id  string
 	fsm *replica
 }
@@ -19,7 +19,7 @@ type views struct {
 const viewedPages = 32
 
 // Request returns a request from the local state or the archive.
-func (v views) Request(id uint64) (r state.Request, err error) {
+func (v Views) Request(id uint64) (r state.Request, err error) {
 	archived := false
 	v.fsm.read(func(s *state.State) {
 		var refusal *state.Refusal
@@ -37,10 +37,10 @@ func (v views) Request(id uint64) (r state.Request, err error) {
 }
 
 // Recent returns the unarchived requests in ID order. They include all open requests.
-func (v views) Recent() []state.Request { return readState(v.fsm, (*state.State).Requests) }
+func (v Views) Recent() []state.Request { return readState(v.fsm, (*state.State).Requests) }
 
 // Requests returns the requests in ID order, including the most recent archive pages.
-func (v views) Requests() []state.Request {
+func (v Views) Requests() []state.Request {
 	var recent []state.Request
 	var old state.Mark
 	v.fsm.read(func(s *state.State) { recent, old = s.Requests(), s.Archived() })
@@ -56,7 +56,7 @@ func (v views) Requests() []state.Request {
 }
 
 // Missing names the accounts that have yet to approve a request, or returns "".
-func (v views) Missing(id uint64) string {
+func (v Views) Missing(id uint64) string {
 	return readState(v.fsm, func(s *state.State) string { return s.Missing(id) })
 }
 
@@ -68,7 +68,7 @@ type Approval struct {
 }
 
 // Approvals returns all approvals, including revoked ones.
-func (v views) Approvals() (out []Approval) {
+func (v Views) Approvals() (out []Approval) {
 	requests := v.Requests()
 	v.fsm.read(func(s *state.State) {
 		for _, r := range requests {
@@ -85,17 +85,17 @@ func (v views) Approvals() (out []Approval) {
 }
 
 // Keys returns the approvers' keys, including dropped ones.
-func (v views) Keys() []state.Key { return readState(v.fsm, (*state.State).Keys) }
+func (v Views) Keys() []state.Key { return readState(v.fsm, (*state.State).Keys) }
 
 // SignaturesRequired reports whether every approval must be signed.
-func (v views) SignaturesRequired() bool { return readState(v.fsm, (*state.State).SignaturesRequired) }
+func (v Views) SignaturesRequired() bool { return readState(v.fsm, (*state.State).SignaturesRequired) }
 
 // KeyList lists the active keys in the form that a request to require signatures must contain.
-func (v views) KeyList() string { return readState(v.fsm, (*state.State).KeyList) }
+func (v Views) KeyList() string { return readState(v.fsm, (*state.State).KeyList) }
 
 // ToSign returns the line that a login signs to approve a request, and the type of the login's newest key. Both are
 // empty if the login cannot sign.
-func (v views) ToSign(id uint64, login string) (line, keyType string) {
+func (v Views) ToSign(id uint64, login string) (line, keyType string) {
 	v.fsm.read(func(s *state.State) { line, keyType = s.ToSign(id, login) })
 	return line, keyType
 }
@@ -107,7 +107,7 @@ type AccountView struct {
 }
 
 // Accounts returns the two accounts, or none before Bootstrap.
-func (v views) Accounts() (out []AccountView) {
+func (v Views) Accounts() (out []AccountView) {
 	v.fsm.read(func(s *state.State) {
 		for _, a := range s.Accounts() {
 			out = append(out, AccountView{Account: a, Members: s.MembersOf(a.Name)})
@@ -117,7 +117,7 @@ func (v views) Accounts() (out []AccountView) {
 }
 
 // Members returns all logins without their verifiers. Read-only logins have no account.
-func (v views) Members() []state.Member {
+func (v Views) Members() []state.Member {
 	out := readState(v.fsm, (*state.State).Members)
 	for i := range out {
 		out[i].Verifier = ""
@@ -126,14 +126,14 @@ func (v views) Members() []state.Member {
 }
 
 // Member returns a login without its verifier, and whether it exists.
-func (v views) Member(login string) (m state.Member, ok bool) {
+func (v Views) Member(login string) (m state.Member, ok bool) {
 	v.fsm.read(func(s *state.State) { m, ok = s.Member(login) })
 	m.Verifier = ""
 	return m, ok
 }
 
 // Decider is like Member, but finds only account members that have a password.
-func (v views) Decider(login string) (m state.Member, ok bool) {
+func (v Views) Decider(login string) (m state.Member, ok bool) {
 	v.fsm.read(func(s *state.State) { m, ok = s.Member(login) })
 	ok = ok && m.Account != "" && m.Verifier != ""
 	m.Verifier = ""
@@ -141,7 +141,7 @@ func (v views) Decider(login string) (m state.Member, ok bool) {
 }
 
 // Audit returns the audit entries, including the most recent archive pages.
-func (v views) Audit() (out []state.AuditEntry) {
+func (v Views) Audit() (out []state.AuditEntry) {
 	var recent []state.AuditEntry
 	var old state.Mark
 	v.fsm.read(func(s *state.State) { recent, old = s.Audit(0), s.Archived() })
@@ -152,12 +152,12 @@ func (v views) Audit() (out []state.AuditEntry) {
 }
 
 // Model returns the replicated model of one of this agent's sources.
-func (v views) Model(source string) state.Model {
+func (v Views) Model(source string) state.Model {
 	return readState(v.fsm, func(s *state.State) state.Model { return s.Model(v.id, source) })
 }
 
 // ModelKind returns the kind of request that sets the parameters of a source's model.
-func (v views) ModelKind(source string) state.Kind {
+func (v Views) ModelKind(source string) state.Kind {
 	if v.Model(source).Initialized {
 		return state.AlterModel
 	}
@@ -165,23 +165,23 @@ func (v views) ModelKind(source string) state.Kind {
 }
 
 // TestGrants returns the read-only logins that may test on this agent's instances.
-func (v views) TestGrants() []state.TestGrant {
+func (v Views) TestGrants() []state.TestGrant {
 	return readState(v.fsm, func(s *state.State) []state.TestGrant { return s.TestGrants(v.id) })
 }
 
 // MaskingRules returns the masking rules of a source, oldest first. primary is the source's system identifier.
-func (v views) MaskingRules(primary, source string) []state.MaskingRule {
+func (v Views) MaskingRules(primary, source string) []state.MaskingRule {
 	return readState(v.fsm, func(s *state.State) []state.MaskingRule { return s.MaskingRules(v.id, primary, source) })
 }
 
 // Instances returns the approved instances of all agents, including ended ones.
-func (v views) Instances() []state.Instance { return readState(v.fsm, (*state.State).Instances) }
+func (v Views) Instances() []state.Instance { return readState(v.fsm, (*state.State).Instances) }
 
 // Policies returns the policies of all agents, ordered by agent and name.
-func (v views) Policies() []state.Policy { return readState(v.fsm, (*state.State).Policies) }
+func (v Views) Policies() []state.Policy { return readState(v.fsm, (*state.State).Policies) }
 
 // Policy returns a policy of this agent.
-func (v views) Policy(name string) (p state.Policy, ok bool) {
+func (v Views) Policy(name string) (p state.Policy, ok bool) {
 	all := v.Policies()
 	i := slices.IndexFunc(all, func(p state.Policy) bool {
 		return p.Request.Target.Agent == v.id && p.Request.Target.Name == name
@@ -193,23 +193,23 @@ func (v views) Policy(name string) (p state.Policy, ok bool) {
 }
 
 // Versions returns the current versions of the objects that a request of this agent would depend on.
-func (v views) Versions(k state.Kind, t state.Target) map[string]uint64 {
+func (v Views) Versions(k state.Kind, t state.Target) map[string]uint64 {
 	t.Agent = v.id
 	return readState(v.fsm, func(s *state.State) map[string]uint64 { return s.Versions(k, t) })
 }
 
 // Frozen reports whether governance is frozen, and why.
-func (v views) Frozen() (reason string, frozen bool) {
+func (v Views) Frozen() (reason string, frozen bool) {
 	v.fsm.read(func(s *state.State) { reason, frozen = s.Frozen() })
 	return reason, frozen
 }
 
 // ClusterID is the cluster's random id; "" before Bootstrap.
-func (v views) ClusterID() string { return readState(v.fsm, (*state.State).Cluster) }
+func (v Views) ClusterID() string { return readState(v.fsm, (*state.State).Cluster) }
 
 // ID is this agent's id.
-func (v views) ID() string { return v.id }
+func (v Views) ID() string { return v.id }
 
 // Watch returns a channel of request changes that is closed when ctx ends. After a restart it also delivers the changes
 // replayed from the log.
-func (v views) Watch(ctx context.Context) <-chan state.Event { return v.fsm.watch(ctx) }
+func (v Views) Watch(ctx context.Context) <-chan state.Event { return v.fsm.watch(ctx) }

@@ -15,10 +15,10 @@ import (
 )
 
 func (v Views) requests(ctx context.Context, login engine.Login) (rows [][]any, err error) {
-	told, err := login.Redact(ctx, v.o.Cluster.Requests()...)
+	told, err := login.Redact(ctx, v.o.Cluster.Local.Requests()...)
 	for _, r := range told {
 		rows = append(rows, []any{int64(r.ID), string(r.Phase), r.Title(), r.Target.String(), nullIfZero(r.Statement), r.Proposer,
-			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.o.Cluster.Missing(r.ID)),
+			r.ProposedAt.Time(), r.ExpiresAt.Time(), r.Hash, nullIfZero(r.Plan), nullIfZero(v.o.Cluster.Local.Missing(r.ID)),
 			nullIfZero(int64(r.Fence)), nullIfZero(r.Message)})
 	}
 	return rows, err
@@ -26,10 +26,10 @@ func (v Views) requests(ctx context.Context, login engine.Login) (rows [][]any, 
 
 // audit hides the details of requests whose messages the requests view hides, since the text is the same.
 func (v Views) audit(ctx context.Context, login engine.Login) (rows [][]any, err error) {
-	member, entries := login.Account != "", v.o.Cluster.Audit()
+	member, entries := login.Account != "", v.o.Cluster.Local.Audit()
 	shown := map[uint64]bool{0: true}
 	if !member {
-		told, err := login.Redact(ctx, v.o.Cluster.Requests()...)
+		told, err := login.Redact(ctx, v.o.Cluster.Local.Requests()...)
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func (v Views) clusterMembers(ctx context.Context, _ engine.Login) (rows [][]any
 // keyLine returns a row of foreshadow.keys.
 func (v Views) keyLine(k state.Key) []any {
 	account := ""
-	if m, ok := v.o.Cluster.Member(k.Login); ok {
+	if m, ok := v.o.Cluster.Local.Member(k.Login); ok {
 		account = m.Account
 	}
 	return []any{nullIfZero(account), k.Login, k.Person, k.Fingerprint(), k.Public, int64(k.Request), k.Dropped != 0}
@@ -78,7 +78,7 @@ func (v Views) keyLine(k state.Key) []any {
 
 // testGrants is the view foreshadow.test_grants.
 func (v Views) testGrants(d *database.Database) (rows [][]any) {
-	for _, g := range v.o.Cluster.TestGrants() {
+	for _, g := range v.o.Cluster.Local.TestGrants() {
 		if g.Source == d.Name {
 			rows = append(rows, []any{g.Instance, g.Login, g.Role, int64(g.Request)})
 		}

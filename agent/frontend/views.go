@@ -63,16 +63,16 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 			return v.operations(d, login.Account != ""), nil
 		},
 		"requests": v.requests,
-		"approvals": lines(v.o.Cluster.Approvals, func(p cluster.Approval) []any {
+		"approvals": lines(v.o.Cluster.Local.Approvals, func(p cluster.Approval) []any {
 			return []any{int64(p.RequestID), p.Account, p.Login, p.Hash, p.At.Time(), p.Revoked, nullIfZero(p.Key),
 				nullIfZero(strings.TrimSuffix(p.Signed, "\n")), nullIfZero(p.Signature)}
 		}),
-		"snapshots": lines(v.o.Cluster.Snapshots, snapshotLine),
-		"accounts": lines(v.o.Cluster.Accounts, func(c cluster.AccountView) []any {
-			return []any{c.Name, int64(c.Epoch), int64(c.Members), v.o.Cluster.SignaturesRequired()}
+		"snapshots": lines(v.o.Cluster.Local.Snapshots, snapshotLine),
+		"accounts": lines(v.o.Cluster.Local.Accounts, func(c cluster.AccountView) []any {
+			return []any{c.Name, int64(c.Epoch), int64(c.Members), v.o.Cluster.Local.SignaturesRequired()}
 		}),
-		"keys": lines(v.o.Cluster.Keys, v.keyLine),
-		"members": lines(v.o.Cluster.Members, func(m state.Member) []any {
+		"keys": lines(v.o.Cluster.Local.Keys, v.keyLine),
+		"members": lines(v.o.Cluster.Local.Members, func(m state.Member) []any {
 			if m.Account == "" {
 				return nil
 			}

@@ -20,7 +20,7 @@ import (
 func (p Planner) membership(q *state.Propose, st ast.AlterAccount) (plan map[string]string, err error) {
 	q.Target.Source = ""
 	q.Args = map[string]string{state.ArgAccount: st.Account, state.ArgLogin: st.Member}
-	m, known := p.o.Cluster.Member(st.Member)
+	m, known := p.o.Cluster.Local.Member(st.Member)
 	switch {
 	case st.Add:
 		q.Kind = state.AddPerson
@@ -57,8 +57,8 @@ func (p Planner) checkRemaining(leaving state.Member, account string) error {
 	if leaving.Account != account { // the state machine rejects this
 		return nil
 	}
-	for _, m := range p.o.Cluster.Members() {
-		if d, ok := p.o.Cluster.Decider(m.Login); ok && d.Account == account && d.Login != leaving.Login && d.Until == 0 {
+	for _, m := range p.o.Cluster.Local.Members() {
+		if d, ok := p.o.Cluster.Local.Decider(m.Login); ok && d.Account == account && d.Login != leaving.Login && d.Until == 0 {
 			return nil
 		}
 	}
@@ -77,7 +77,7 @@ func (p Planner) checkNew(st ast.AlterAccount) error {
 		return sqlerr.New(sqlerr.InvalidParameterValue, "\"%s\" names no person", st.Person).
 			WithHint("ALTER ACCOUNT %s ADD MEMBER %s PERSON 'first and last name'.", st.Account, st.Member)
 	}
-	for _, m := range p.o.Cluster.Members() {
+	for _, m := range p.o.Cluster.Local.Members() {
 		if m.Account != "" && m.Account != st.Account && person.Same(m.Person, st.Person) {
 			r := state.SamePerson(st.Person, m)
 			return sqlerr.New(r.Code, "%s", r.Message).WithHint("%s", r.Hint)
@@ -90,7 +90,7 @@ func (p Planner) checkNew(st ast.AlterAccount) error {
 func (p Planner) resolution(
 	ctx context.Context, q *state.Propose, st ast.ResolveRequest,
 ) (plan map[string]any, err error) {
-	r, err := p.o.Cluster.Request(st.ID)
+	r, err := p.o.Cluster.Local.Request(st.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +135,7 @@ func (p Planner) signatures(q *state.Propose, st ast.RequireSignatures) map[stri
 	if !st.Required {
 		return map[string]any{"signatures": "no longer required"}
 	}
-	q.Kind, q.Args = state.RequireSignatures, map[string]string{state.ArgKeys: p.o.Cluster.KeyList()}
+	q.Kind, q.Args = state.RequireSignatures, map[string]string{state.ArgKeys: p.o.Cluster.Local.KeyList()}
 	return map[string]any{"signatures": "required", "keys": strings.Split(q.Args[state.ArgKeys], ", ")}
 }
 

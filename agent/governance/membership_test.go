@@ -86,7 +86,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	for _, line := range []struct{ account, password string }{
 		{"data_owner", "a"}, {"platform_owner", "b"}, {"platform_owner", "c"},
 	} {
-		if _, ok := n.Decider("carol"); ok != (line.password == "c") {
+		if _, ok := n.Local.Decider("carol"); ok != (line.password == "c") {
 			t.Errorf("before password %s: carol decides: %v", line.password, ok)
 		}
 		carol := state.Member{Login: "carol", Account: line.account, Verifier: "SCRAM-SHA-256$" + line.password + "$:"}
@@ -112,7 +112,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	}
 	lost := decide(state.Propose{Kind: state.CreateInstance, Target: state.Target{Name: "x"}}).ID
 	for was := state.Phase(""); was != state.Indeterminate; time.Sleep(10 * time.Millisecond) {
-		r, _ := n.Request(lost)
+		r, _ := n.Local.Request(lost)
 		if was = r.Phase; was == state.Executing {
 			ahead.Store(int64(time.Hour))
 		}
@@ -127,7 +127,7 @@ func TestMembershipAndResolution(t *testing.T) {
 	if r := decide(q); r.Phase != state.Executed {
 		t.Errorf("the resolution is %s: %s", r.Phase, r.Message)
 	}
-	if r, _ := n.Request(lost); r.Phase != state.Failed {
+	if r, _ := n.Local.Request(lost); r.Phase != state.Failed {
 		t.Errorf("the lost request is %s", r.Phase)
 	}
 	if found := unknown(n, map[string]int64{"x": int64(lost)}); len(found) != 1 {

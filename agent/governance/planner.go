@@ -59,11 +59,11 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 	switch st := in.Statement.(type) {
 	case ast.CreateInstance:
 		q.Kind, q.Target.Name = state.CreateInstance, st.Name
-		q.Base = p.o.Cluster.Versions(q.Kind, q.Target) // must precede the reads for the plan
+		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target) // must precede the reads for the plan
 		plan, err = p.create(ctx, in, st)
 	case ast.TestRelease:
 		q.Kind, q.Target.Name = state.CreateInstance, releaseName()
-		q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
+		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 		plan, err = p.release(ctx, in, st, q.Target.Name)
 	case ast.AlterInstance:
 		q.Kind, q.Target.Name, q.Args = state.AlterInstance, st.Name, st.Params.Map()
@@ -100,7 +100,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		plan = p.changePolicy(&q, state.ResumePolicy, st.Name)
 	case ast.Unfreeze:
 		q.Kind, q.Target.Source = state.Unfreeze, ""
-		reason, _ := p.o.Cluster.Frozen()
+		reason, _ := p.o.Cluster.Local.Frozen()
 		plan = map[string]any{"unfreeze": reason}
 	case ast.AlterAccount:
 		plan, err = p.membership(&q, st)
@@ -119,7 +119,7 @@ func (p Planner) Plan(ctx context.Context, in engine.Intent) (state.Propose, err
 		return q, err
 	}
 	if q.Base == nil {
-		q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
+		q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 	}
 	text, err := json.Marshal(plan)
 	q.Plan = string(text)
@@ -161,7 +161,7 @@ func (p Planner) release(ctx context.Context, in engine.Intent, st ast.TestRelea
 
 // build plans an instance. The quantile defaults to the model's.
 func (p Planner) build(ctx context.Context, r orchestrator.Request) (orchestrator.InstanceConfig, error) {
-	if quantile := p.o.Cluster.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
+	if quantile := p.o.Cluster.Local.Model(r.Source).Params["quantile"]; r.Params["quantile"] == "" && quantile != "" {
 		r.Params["quantile"] = quantile
 	}
 	r.Trial = p.dryRun
@@ -171,7 +171,7 @@ func (p Planner) build(ctx context.Context, r orchestrator.Request) (orchestrato
 // model plans a change of model parameters, showing the old and new values.
 func (p Planner) model(q *state.Propose, params ast.Params) (map[string]any, error) {
 	q.Args = params.Map()
-	return map[string]any{"before": p.o.Cluster.Model(q.Target.Source).Params, "set": q.Args}, predict.ValidateParams(q.Args)
+	return map[string]any{"before": p.o.Cluster.Local.Model(q.Target.Source).Params, "set": q.Args}, predict.ValidateParams(q.Args)
 }
 
 func (p Planner) size(name string) int64 {
@@ -198,7 +198,7 @@ func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 	g := state.TestGrant{Source: q.Target.Source, Instance: st.Instance, Login: st.Login}
 	plan := map[string]string{"login": g.Login, "instance": g.Instance, "database": g.Source, "may": "nothing more"}
 	if st.Revoke {
-		if _, ok := state.FindTestGrant(p.o.Cluster.TestGrants(), g); !ok {
+		if _, ok := state.FindTestGrant(p.o.Cluster.Local.TestGrants(), g); !ok {
 			return nil, sqlerr.New(sqlerr.UndefinedObject, "login %q has no right to test on predictive instance %q", g.Login,
 				g.Instance).WithHint("foreshadow.test_grants lists the rights in this database.")
 		}
@@ -216,6 +216,6 @@ func (p Planner) grantTest(ctx context.Context, q *state.Propose, st ast.GrantTe
 		plan["role"], plan["may"] = g.Role, "TEST RELEASE and RUN LOAD with the privileges of its role, also after a rebuild"
 	}
 	q.SetTestGrant(g)
-	q.Kind = p.o.Cluster.ModelKind(q.Target.Source)
+	q.Kind = p.o.Cluster.Local.ModelKind(q.Target.Source)
 	return plan, nil
 }

@@ -139,7 +139,7 @@ func (rt PolicyRuntime) actor(ctx context.Context, r state.Request) (string, err
 // approver returns an approver of the request who is still a member of the same account.
 func (rt PolicyRuntime) approver(_ context.Context, r state.Request) (string, error) {
 	for _, p := range r.ActiveApprovals() {
-		if m, ok := rt.o.Cluster.Member(p.Login); ok && m.Account == p.Account && m.Person == p.Person {
+		if m, ok := rt.o.Cluster.Local.Member(p.Login); ok && m.Account == p.Account && m.Person == p.Person {
 			return p.Login, nil
 		}
 	}
@@ -165,7 +165,7 @@ func (p Planner) createPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.CreatePolicy,
 ) (d policy.Definition, err error) {
 	q.Kind, q.Target.Name = state.CreatePolicy, st.Name
-	q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
+	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 	d, err = p.definePolicy(ctx, q, in, st)
 	if err == nil && d.When != nil {
 		err = d.When.CheckShare()
@@ -178,8 +178,8 @@ func (p Planner) alterPolicy(
 	ctx context.Context, q *state.Propose, in engine.Intent, st ast.AlterPolicy,
 ) (d policy.Definition, err error) {
 	q.Kind, q.Target.Name = state.AlterPolicy, st.Name
-	q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
-	known, _ := p.o.Cluster.Policy(st.Name)
+	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
+	known, _ := p.o.Cluster.Local.Policy(st.Name)
 	old, err := policy.Parse(known.Request.Plan)
 	if err != nil {
 		return d, err
@@ -257,7 +257,7 @@ func (p Planner) planAction(
 // changePolicy plans DROP POLICY and RESUME POLICY.
 func (p Planner) changePolicy(q *state.Propose, kind state.Kind, name string) map[string]any {
 	q.Kind, q.Target.Name = kind, name
-	known, _ := p.o.Cluster.Policy(name)
+	known, _ := p.o.Cluster.Local.Policy(name)
 	plan := map[string]any{"policy": name, "request": known.Request.ID, "as_approved": json.RawMessage(known.Request.Plan)}
 	if known.Paused {
 		plan["paused_by"], plan["reason"] = known.PausedBy, known.Reason

@@ -97,8 +97,8 @@ func (d Reconciler) enroll(ctx context.Context, users []config.User) error {
 // firstPasswords gives members who have no password yet the one in this host's users file.
 func (d Reconciler) firstPasswords(ctx context.Context, users []config.User) error {
 	for _, u := range users {
-		m, _ := d.o.Cluster.Member(u.Login)
-		if _, has := d.o.Cluster.Decider(u.Login); has || u.Account == "" || m.Account != u.Account {
+		m, _ := d.o.Cluster.Local.Member(u.Login)
+		if _, has := d.o.Cluster.Local.Decider(u.Login); has || u.Account == "" || m.Account != u.Account {
 			continue
 		}
 		if err := d.o.Cluster.SetVerifier(ctx, "", u.Login, u.Verifier); err != nil {
@@ -110,7 +110,7 @@ func (d Reconciler) firstPasswords(ctx context.Context, users []config.User) err
 
 // Run applies approved model parameters, records expired instances and drops unknown ones.
 func (d Reconciler) Run(ctx context.Context) error {
-	events := d.o.Cluster.Watch(ctx)
+	events := d.o.Cluster.Local.Watch(ctx)
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	gone := map[string]bool{}
@@ -133,7 +133,7 @@ func (d Reconciler) Run(ctx context.Context) error {
 }
 
 func (d Reconciler) followModel(source *database.Database) {
-	m := d.o.Cluster.Model(source.Name)
+	m := d.o.Cluster.Local.Model(source.Name)
 	err := source.Predictor.SetModel(predict.Model{
 		Version: int64(m.Request), Values: m.Params, Initialized: m.Initialized,
 		Active: m.Active(d.o.RequireActivation),
@@ -151,7 +151,7 @@ func (d Reconciler) followModel(source *database.Database) {
 // that was lost together with the governance state.
 func (d Reconciler) dropUnknown(ctx context.Context) {
 	built := d.built()
-	if _, frozen := d.o.Cluster.Frozen(); frozen || len(unknown(d.o.Cluster, built)) == 0 {
+	if _, frozen := d.o.Cluster.Local.Frozen(); frozen || len(unknown(d.o.Cluster, built)) == 0 {
 		return
 	}
 	if known, err := d.o.Cluster.Bootstrapped(ctx); err != nil || !known { // the local state may lag until SetUp succeeds
@@ -193,8 +193,8 @@ func (d Reconciler) built() map[string]int64 {
 func (d Reconciler) ended(name string) bool {
 	request, hash := d.o.Successors.Request(name), d.o.Successors.Hash(name)
 	made, over := false, false
-	for _, r := range d.o.Cluster.Recent() {
-		if r.Target.Name != name || r.Target.Agent != d.o.Cluster.ID() {
+	for _, r := range d.o.Cluster.Local.Recent() {
+		if r.Target.Name != name || r.Target.Agent != d.o.Cluster.Local.ID() {
 			continue
 		}
 		made = made || r.Kind == state.CreateInstance && r.Hash == hash
@@ -207,14 +207,14 @@ func (d Reconciler) ended(name string) bool {
 // unknown returns the names in built that belong neither to a running request nor to a recorded instance.
 func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 	known := map[string]uint64{}
-	for _, r := range node.Recent() { // read before the instances, so a request that finishes now is not missed
-		if r.Kind == state.CreateInstance && r.Target.Agent == node.ID() &&
+	for _, r := range node.Local.Recent() { // read before the instances, so a request that finishes now is not missed
+		if r.Kind == state.CreateInstance && r.Target.Agent == node.Local.ID() &&
 			(r.Phase == state.Executing || r.Phase == state.Indeterminate) {
 			known[r.Target.Name] = r.ID
 		}
 	}
-	for _, i := range node.Instances() {
-		if i.Exists && i.Agent == node.ID() && known[i.Name] == 0 {
+	for _, i := range node.Local.Instances() {
+		if i.Exists && i.Agent == node.Local.ID() && known[i.Name] == 0 {
 			known[i.Name] = i.Request
 		}
 	}
@@ -230,14 +230,14 @@ func unknown(node *cluster.Node, built map[string]int64) (names []string) {
 // must be missing in two consecutive checks, with no request in progress for it.
 func (d Reconciler) followInstances(ctx context.Context, before map[string]bool) map[string]bool {
 	busy := map[string]bool{}
-	for _, r := range d.o.Cluster.Recent() {
+	for _, r := range d.o.Cluster.Local.Recent() {
 		if r.Phase == state.Executing || r.Phase == state.Approved {
 			busy[r.Target.Name] = true
 		}
 	}
 	now := map[string]bool{}
-	for _, i := range d.o.Cluster.Instances() {
-		if !i.Exists || i.Agent != d.o.Cluster.ID() || d.o.Instances.Exists(i.Name) || d.o.Successors.Exists(i.Name) || busy[i.Name] {
+	for _, i := range d.o.Cluster.Local.Instances() {
+		if !i.Exists || i.Agent != d.o.Cluster.Local.ID() || d.o.Instances.Exists(i.Name) || d.o.Successors.Exists(i.Name) || busy[i.Name] {
 			continue
 		}
 		if !before[i.Name] {

@@ -57,7 +57,7 @@ func TestDropUnknown(t *testing.T) {
 			}
 		}
 		for ; err == nil && r.Phase != until; time.Sleep(time.Millisecond) {
-			r, err = n.Request(r.ID)
+			r, err = n.Local.Request(r.ID)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -82,10 +82,10 @@ func (d Reconciler) ReleaseSnapshots(ctx context.Context) error {
 		if err == nil && !known {
 			err = sqlerr.New(sqlerr.CannotConnectNow, "the cluster has not been set up yet")
 		}
-		if _, frozen := d.o.Cluster.Frozen(); frozen && err == nil { // let operators inspect the state after a recovery
+		if _, frozen := d.o.Cluster.Local.Frozen(); frozen && err == nil { // let operators inspect the state after a recovery
 			err = sqlerr.New(sqlerr.ObjectNotInState, "governance is frozen")
 		}
-		for _, r := range d.o.Cluster.Recent() { // includes all held snapshots; the agent's ID may have changed
+		for _, r := range d.o.Cluster.Local.Recent() { // includes all held snapshots; the agent's ID may have changed
 			if r.Kind == state.CreateSnapshot && (!r.Phase.Final() || r.Phase == state.Executed) {
 				ids = append(ids, r.ID)
 			}
@@ -115,14 +115,14 @@ func (p Planner) planSnapshot(ctx context.Context, q *state.Propose, in engine.I
 		return nil, sqlerr.New(sqlerr.SnapshotTooOld, "no history at position 0/0").WithHint("Use a later position.")
 	}
 	q.Kind, q.Target.Name = state.CreateSnapshot, name
-	q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
+	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 	return p.o.Snapshots.Plan(ctx, in.Source, in.AsOf, in.Tables)
 }
 
 // planDrop plans DROP SNAPSHOT.
 func (p Planner) planDrop(q *state.Propose, name string) (any, error) {
 	q.Kind, q.Target.Name = state.DropSnapshot, name
-	q.Base = p.o.Cluster.Versions(q.Kind, q.Target)
+	q.Base = p.o.Cluster.Local.Versions(q.Kind, q.Target)
 	r, err := snapshotNamed(p.o.Cluster, name)
 	q.Target.Source = r.Target.Source
 	return snapshots.DropPlan{Drop: name, Database: r.Target.Source, Request: r.ID}, err
@@ -130,8 +130,8 @@ func (p Planner) planDrop(q *state.Propose, name string) (any, error) {
 
 // snapshotNamed returns the request that created a snapshot on this agent.
 func snapshotNamed(node *cluster.Node, name string) (state.Request, error) {
-	for _, r := range node.Snapshots() {
-		if r.Target.Name == name && r.Target.Agent == node.ID() {
+	for _, r := range node.Local.Snapshots() {
+		if r.Target.Name == name && r.Target.Agent == node.Local.ID() {
 			return r, nil
 		}
 	}
@@ -189,9 +189,9 @@ func (n Snapshotter) Prove(
 		if err != nil {
 			return err
 		}
-		return n.Snapshot(ctx, n.node, login.Name, r, st.Folder, signed)
+		return n.Snapshot(ctx, trail{n.node, n.node.Local}, login.Name, r, st.Folder, signed)
 	case ast.ExportAudit:
-		return n.Trail(ctx, n.node, login.Name, st.Folder, signed)
+		return n.Trail(ctx, trail{n.node, n.node.Local}, login.Name, st.Folder, signed)
 	}
 	return sqlerr.New(sqlerr.FeatureNotSupported, "%T proves nothing", st)
 }
@@ -217,4 +217,10 @@ func (n Snapshotter) readable(source, name string, readable []uint32) (state.Req
 		}
 	}
 	return r, nil
+}
+
+// trail implements snapshots.Trail.
+type trail struct {
+	*cluster.Node
+	cluster.Views
 }

@@ -38,11 +38,11 @@ func (w *Webhook) Run(ctx context.Context) error {
 	if w.url == "" {
 		return nil
 	}
-	for e := range w.cluster.Watch(ctx) {
-		if w.cluster.Leader() != w.cluster.ID() {
+	for e := range w.cluster.Local.Watch(ctx) {
+		if w.cluster.Leader() != w.cluster.Local.ID() {
 			continue
 		}
-		if err := w.deliver(ctx, newNotice(e.Request, w.cluster.Missing(e.Request.ID))); err != nil && ctx.Err() == nil {
+		if err := w.deliver(ctx, newNotice(e.Request, w.cluster.Local.Missing(e.Request.ID))); err != nil && ctx.Err() == nil {
 			w.failed.Add(1)
 			w.log.Warn("could not deliver a request change to the webhook", "request", e.Request.ID, "error", err)
 		}

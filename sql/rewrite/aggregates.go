@@ -99,11 +99,11 @@ func sumVarying(c *converter, v value, run aggregateCall) value {
 	shown := func(v value) value {
 		return dynamic(numeric("exact", unscale(run("sum", units(v, sumScale)), sumScale).sql, run("max", "("+v.sql+").s")))
 	}
-	if c.narrow() {
+	if c.numerics.narrow() {
 		return shown(v)
 	}
 	whole := rounded("trunc", v, 0)
-	return c.arithmetic("+", inDecimal(run("sum", whole.sql), 38, 0), shown(c.arithmetic("-", v, whole)))
+	return c.numerics.arithmetic("+", inDecimal(run("sum", whole.sql), 38, 0), shown(c.numerics.arithmetic("-", v, whole)))
 }
 
 // bounded wraps a float aggregate so that it fails if an input is large enough for PostgreSQL's sum or sum of squares

@@ -15,8 +15,7 @@ type converter struct {
 	in        *Input
 	constants *constants
 	collation Collation // the database default
-	mayNarrow bool      // see Plan.Narrow
-	narrowed  bool
+	numerics  numerics
 	work      int // see spend
 }
 

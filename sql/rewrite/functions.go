@@ -248,7 +248,7 @@ func ceilOrFloor(f string) func(*converter, []value, int32) value {
 
 func modulo(c *converter, args []value, at int32) value {
 	refuseIf(!isNumber(args[0].oid) || !isNumber(args[1].oid), at, "this form of mod is not supported by the shadow")
-	return c.number("%", args[0], args[1], at)
+	return c.numerics.number("%", args[0], args[1], at)
 }
 
 // floats translates float8 functions. It rejects the numeric overloads, which have their own precision and which

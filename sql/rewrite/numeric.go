@@ -123,8 +123,14 @@ func narrowed(text string, oid uint32) string {
 	return "(" + body(text) + ")"
 }
 
+// numerics translates arithmetic, and tracks whether it relies on narrow decimals.
+type numerics struct {
+	mayNarrow bool // see Plan.Narrow
+	narrowed  bool
+}
+
 // number translates arithmetic in the wider operand type, with PostgreSQL's overflow and division errors.
-func (c *converter) number(op string, l, r value, at int32) value {
+func (c *numerics) number(op string, l, r value, at int32) value {
 	refuseIf(!strings.Contains("+-*/%", op), at, "operator %s is not supported by the shadow", op)
 	oid := wider(l.oid, r.oid)
 	if isFloat(oid) && l.oid != r.oid {
@@ -184,7 +190,7 @@ func floatOperator(op string, l, r value) string {
 func divide(l, r value) value { return dynamic(numeric("div", l.operand(), r.operand())) }
 
 // arithmetic adds, subtracts and multiplies numerics.
-func (c *converter) arithmetic(op string, l, r value) value {
+func (c *numerics) arithmetic(op string, l, r value) value {
 	l, r = toNumeric(l), toNumeric(r)
 	if !l.dyn && !r.dyn {
 		return c.decimals(op, l, r)
@@ -208,13 +214,13 @@ func (c *converter) arithmetic(op string, l, r value) value {
 const narrowDigits = 18
 
 // narrow reports whether the plan may use faster arithmetic that can overflow, and records its use.
-func (c *converter) narrow() bool {
+func (c *numerics) narrow() bool {
 	c.narrowed = c.narrowed || c.mayNarrow
 	return c.mayNarrow
 }
 
 // decimals translates arithmetic on numerics with known scales.
-func (c *converter) decimals(op string, l, r value) value {
+func (c *numerics) decimals(op string, l, r value) value {
 	s := max(l.s, r.s)
 	p := max(l.p-l.s, r.p-r.s) + s + 1
 	switch op {

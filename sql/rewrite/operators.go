@@ -118,7 +118,7 @@ func (e *expressions) binary(n *pg.A_Expr, op string, l, r value) value {
 	refuseIf(l.opaque || r.opaque, n.Location, "values of this type cannot be computed with in the shadow")
 	switch {
 	case isNumber(l.oid) && isNumber(r.oid):
-		return e.convert.number(op, l, r, n.Location)
+		return e.convert.numerics.number(op, l, r, n.Location)
 	case isDateTime(l.oid) || isDateTime(r.oid) || l.oid == types.Interval || r.oid == types.Interval ||
 		l.oid == types.Time:
 		return e.convert.timeOperator(op, l, r, n.Location)

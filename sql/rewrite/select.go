@@ -36,9 +36,9 @@ func (t *translator) query(n *pg.SelectStmt, outer *scope) *table {
 	}
 	defer func() { t.exprs.depth-- }()
 	refuseIf(len(n.LockingClause) > 0, 0, "row locks are not supported by the shadow")
-	if c := t.convert; !c.mayNarrow && !c.in.Wide && t.setops == 0 && aggregated(n.TargetList) {
-		c.mayNarrow = true
-		defer func() { c.mayNarrow = false }()
+	if c := t.convert; !c.numerics.mayNarrow && !c.in.Wide && t.setops == 0 && aggregated(n.TargetList) {
+		c.numerics.mayNarrow = true
+		defer func() { c.numerics.mayNarrow = false }()
 	}
 	s, around := newScope(outer), t.exprs.shape
 	with := t.with(s, n.WithClause)

@@ -149,7 +149,7 @@ func (q *Query) Translate(in Input) (plan *Plan, err error) {
 	body := convert.outermost(t.query(sel, nil), in.Fields)
 	convert.spend(body)
 	checkPlannable(body)
-	return &Plan{body: body, Uses: from.uses, Constants: asked.list, Narrow: convert.narrowed}, nil
+	return &Plan{body: body, Uses: from.uses, Constants: asked.list, Narrow: convert.numerics.narrowed}, nil
 }
 
 // place converts a refusal's byte offset to an error position.

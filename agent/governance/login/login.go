@@ -41,6 +41,7 @@ type Options struct {
 // login.
 type Logins struct {
 	*cluster.Node
+	cluster.Views
 	readers *readers
 	holders *roleHolders
 	audit   *audit.Trail
@@ -56,7 +57,7 @@ func Open(o Options) (Logins, error) {
 	if err != nil {
 		return Logins{}, err
 	}
-	l := Logins{o.Cluster, r, holders, o.Audit}
+	l := Logins{o.Cluster, o.Cluster.Local, r, holders, o.Audit}
 	if _, err := os.Stat(filepath.Join(o.Dir, saltFile)); errors.Is(err, fs.ErrNotExist) {
 		return l, r.storePasswords(nil)
 	}

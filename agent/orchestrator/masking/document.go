@@ -38,11 +38,11 @@ func (p *permuter) document(dst, v []byte, paths []string) []byte {
 }
 
 type documentMasker struct {
-	*permuter
-	in, out []byte
-	at      int
-	keys    []string // path of the current value, without array indexes
-	paths   []string
+	permuter *permuter
+	in, out  []byte
+	at       int
+	keys     []string // path of the current value, without array indexes
+	paths    []string
 }
 
 func (d *documentMasker) copySpaces() byte {
@@ -73,7 +73,7 @@ func (d *documentMasker) value(masked bool) {
 		}
 		word := d.in[d.at:n]
 		if masked && (b == '-' || b >= '0' && b <= '9') {
-			d.out = d.numeric(d.out, word)
+			d.out = d.permuter.numeric(d.out, word)
 		} else {
 			d.out = append(d.out, word...)
 		}
@@ -184,7 +184,7 @@ func (p *permuter) network(dst, v []byte) []byte {
 			p.symbols = append(p.symbols, symbol{uint32(address[i] >> (8 - n)), 1 << n})
 		}
 	}
-	p.permute(ofText, p.symbols)
+	p.cipher.permute(ofText, p.symbols)
 	for i, s := range p.symbols {
 		address[i] = byte(s.value * ((1 << 8) / s.radix))
 	}

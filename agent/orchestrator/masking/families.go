@@ -105,8 +105,8 @@ func (p *permuter) value(f family, size int, dst, v []byte) []byte {
 	return p.text(dst, v)
 }
 
-// array masks each element of an array. Bounds and NULLs are preserved.
-func (p *permuter) array(dst, v []byte, element func(dst, v []byte) []byte) []byte {
+// maskArray masks each element of an array. Bounds and NULLs are preserved.
+func maskArray(dst, v []byte, element func(dst, v []byte) []byte) []byte {
 	var plain []byte
 	if len(v) > 0 && v[0] == '[' { // explicit bounds, up to =
 		n := bytes.IndexByte(v, '=') + 1

@@ -37,7 +37,7 @@ func New(plan Plan, key Key) (*Masker, error) {
 	m.workers.New = func() any { return newPermuter(key) }
 	m.inverseWorkers.New = func() any {
 		p := newPermuter(key)
-		p.inverse = true
+		p.cipher.inverse = true
 		return p
 	}
 	for _, t := range plan.Tables {
@@ -169,7 +169,7 @@ func (c *Column) mask(p *permuter, dst, v []byte) []byte {
 		return append(dst, c.arguments[0]...)
 	}
 	if c.array {
-		return p.array(dst, v, func(dst, v []byte) []byte { return c.element(p, dst, v) })
+		return maskArray(dst, v, func(dst, v []byte) []byte { return c.element(p, dst, v) })
 	}
 	return c.element(p, dst, v)
 }
@@ -224,10 +224,10 @@ func (c *Column) hash(p *permuter, dst, v []byte) []byte {
 	if c.family == blobs {
 		dst = append(dst, `\x`...)
 	}
-	digest := hex.AppendEncode(nil, p.hash(v)[:16])
+	digest := hex.AppendEncode(nil, p.cipher.hash(v)[:16])
 	switch c.Type {
 	case "uuid":
-		return appendUUID(dst, p.hash(v)[:16])
+		return appendUUID(dst, p.cipher.hash(v)[:16])
 	case "macaddr":
 		digest = digest[:12]
 	case "macaddr8":
@@ -245,7 +245,7 @@ var maxByType = map[string]float64{"int2": math.MaxInt16, "int4": math.MaxInt32,
 // digits or overflow its type is decreased instead.
 func (c *Column) noise(p *permuter, dst, v []byte) []byte {
 	amount, _ := parseNoise(c.arguments[0])
-	at := p.fraction(v)
+	at := p.cipher.fraction(v)
 	if c.family == days || c.family == moments {
 		return p.shift(dst, v, int64(at*amount.seconds))
 	}

@@ -40,15 +40,15 @@ func (p *permuter) magnitude(x uint64, negative bool) uint64 {
 	}
 	low, high := span(x, negative)
 	if x < 1e12 || x >= 1e16 {
-		return low + p.number(ofNumber, x-low, high-low+1)
+		return low + p.cipher.number(ofNumber, x-low, high-low+1)
 	}
 	if x%10 == luhn(x/10) {
 		low, high = low/10, high/10
-		body := low + p.number(ofNumber, x/10-low, high-low+1)
+		body := low + p.cipher.number(ofNumber, x/10-low, high-low+1)
 		return body*10 + luhn(body)
 	}
 	for {
-		if x = low + p.number(ofNumber, x-low, high-low+1); x%10 != luhn(x/10) {
+		if x = low + p.cipher.number(ofNumber, x-low, high-low+1); x%10 != luhn(x/10) {
 			return x
 		}
 	}
@@ -122,7 +122,7 @@ func (p *permuter) decimals(digits []byte, first, last bool) []byte {
 	for i, b := range digits {
 		p.symbols = append(p.symbols, symbol{uint32(b - low(i)), uint32('9' - low(i) + 1)})
 	}
-	p.permute(ofNumber, p.symbols)
+	p.cipher.permute(ofNumber, p.symbols)
 	for i, s := range p.symbols {
 		digits[i] = low(i) + byte(s.value)
 	}

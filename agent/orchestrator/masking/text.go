@@ -10,14 +10,14 @@ import (
 
 // permuter performs format-preserving masking: it converts a value to symbols, permutes them and converts them back.
 type permuter struct {
-	permutation
+	cipher  permutation
 	cache   [512]cacheEntry
 	seed    maphash.Seed
 	symbols []symbol
 }
 
 func newPermuter(k Key) *permuter {
-	return &permuter{permutation: newPermutation(k), seed: maphash.MakeSeed()}
+	return &permuter{cipher: newPermutation(k), seed: maphash.MakeSeed()}
 }
 
 // cacheEntry caches a masked value. Many columns have few distinct values.
@@ -122,7 +122,7 @@ func (p *permuter) characters(dst, v []byte, digitsOnly bool) []byte {
 		}
 		i += n
 	}
-	p.permute(ofText, p.symbols)
+	p.cipher.permute(ofText, p.symbols)
 	dst = append(dst, v...)
 	out, next := dst[start:], 0
 	for i := 0; i < len(v); {
@@ -171,7 +171,7 @@ func (p *permuter) each(dst, v []byte, at func(i int) (symbol, byte)) []byte {
 			p.symbols = append(p.symbols, s)
 		}
 	}
-	p.permute(ofText, p.symbols)
+	p.cipher.permute(ofText, p.symbols)
 	next := 0
 	for i := range v {
 		_, first := at(i)
@@ -203,7 +203,7 @@ func (p *permuter) ip4(dst, v []byte) []byte {
 		}
 		p.symbols = append(p.symbols, symbol{n - low[i], [...]uint32{0, 9, 90, 156}[len(part)]})
 	}
-	p.permute(ofText, p.symbols)
+	p.cipher.permute(ofText, p.symbols)
 	for i := range parts {
 		if i > 0 {
 			dst = append(dst, '.')
@@ -237,14 +237,14 @@ func (p *permuter) bytes(dst, v []byte) []byte {
 	if len(v) > 64 {
 		at := len(dst)
 		dst = append(dst, v...)
-		cipher.NewCTR(p.block, p.hash(v)[:aes.BlockSize]).XORKeyStream(dst[at:], dst[at:])
+		cipher.NewCTR(p.cipher.block, p.cipher.hash(v)[:aes.BlockSize]).XORKeyStream(dst[at:], dst[at:])
 		return dst
 	}
 	p.symbols = p.symbols[:0]
 	for _, b := range v {
 		p.symbols = append(p.symbols, symbol{uint32(b), 1 << 8})
 	}
-	p.permute(ofText, p.symbols)
+	p.cipher.permute(ofText, p.symbols)
 	for _, s := range p.symbols {
 		dst = append(dst, byte(s.value))
 	}

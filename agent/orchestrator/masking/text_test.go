@@ -141,14 +141,14 @@ func TestEqualInAllPlaces(t *testing.T) {
 			[]byte("in May"))), text("call alice") + text("in May")},
 		"char(n)":        {text("bob   "), text("bob") + "   "},
 		"digits of text": {string(p.digits(nil, []byte("5551234"))), text("5551234")},
-		"array": {string(p.array(nil, []byte(`{a,"b c",NULL,"null","x\"y"}`), p.text)),
-			string(p.array(nil, []byte(`{`+text("a")+`,"`+text("b c")+`",NULL,"null","x\"y"}`), func(d, v []byte) []byte {
+		"array": {string(maskArray(nil, []byte(`{a,"b c",NULL,"null","x\"y"}`), p.text)),
+			string(maskArray(nil, []byte(`{`+text("a")+`,"`+text("b c")+`",NULL,"null","x\"y"}`), func(d, v []byte) []byte {
 				if s := string(v); s == text("a") || s == text("b c") {
 					return append(d, v...)
 				}
 				return p.text(d, v)
 			}))},
-		"bounds": {string(p.array(nil, []byte(`[0:1]={[a,b=}`), p.text)), "[0:1]={" + text("[a") + "," + text("b=") + "}"},
+		"bounds": {string(maskArray(nil, []byte(`[0:1]={[a,b=}`), p.text)), "[0:1]={" + text("[a") + "," + text("b=") + "}"},
 		"document": {string(p.document(nil, []byte(`{"name": "alice", "n": [12, true, null], "a@b.org": "x\ny"}`), nil)),
 			`{"name": "` + text("alice") + `", "n": [` + text("12") + `, true, null], "` +
 				text("a@b.org") + `": "` + strings.ReplaceAll(text("x\ny"), "\n", `\n`) + `"}`},
@@ -235,7 +235,7 @@ func FuzzText(f *testing.F) {
 		if len(masked) != len(v) || formOf(masked) != formOf([]byte(v)) {
 			t.Errorf("%q became %q", v, masked)
 		}
-		p.array(nil, []byte(v), p.text)
+		maskArray(nil, []byte(v), p.text)
 		p.document(nil, []byte(v), nil)
 		for _, family := range []family{integers, floats, moments, clocks, networks, blobs, lexemes, pairs, trees} {
 			p.value(family, 64, nil, []byte(v))

@@ -18,7 +18,7 @@ func (p *permuter) date(days int64) int64 {
 	t := time.Unix(epoch.Unix()+days*daySeconds, 0).UTC()
 	length := time.Date(t.Year(), 12, 31, 0, 0, 0, 0, time.UTC).YearDay()
 	at := int64(t.YearDay() - 1)
-	return days - at + int64(p.number(ofDay+uint32(t.Year())&0xffff, uint64(at), uint64(length)))
+	return days - at + int64(p.cipher.number(ofDay+uint32(t.Year())&0xffff, uint64(at), uint64(length)))
 }
 
 // timestamp masks microseconds since the epoch: the day, the time of day and the fraction.
@@ -51,10 +51,10 @@ func (p *permuter) clock(s int64) int64 {
 	case s == 0 || s >= daySeconds:
 		return s
 	case s%60 == 0:
-		return 60 + 60*int64(p.number(ofNumber, uint64(s/60-1), daySeconds/60-1))
+		return 60 + 60*int64(p.cipher.number(ofNumber, uint64(s/60-1), daySeconds/60-1))
 	}
 	for { // cycle walking: only whole minutes map to whole minutes
-		if s = 1 + int64(p.number(ofNumber, uint64(s-1), daySeconds-1)); s%60 != 0 {
+		if s = 1 + int64(p.cipher.number(ofNumber, uint64(s-1), daySeconds-1)); s%60 != 0 {
 			return s
 		}
 	}

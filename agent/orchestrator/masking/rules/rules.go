@@ -29,7 +29,7 @@ var maskingSession = conninfo.Settings{
 	"default_transaction_read_only": "on", "search_path": "pg_catalog, pg_temp",
 }
 
-// Governance provides the approved rules. *cluster.Node implements it.
+// Governance provides the approved rules. cluster.Views implements it.
 type Governance interface {
 	MaskingRules(systemID, source string) []state.MaskingRule
 	ModelKind(source string) state.Kind
