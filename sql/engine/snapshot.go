@@ -2,8 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"io"
 
 	"foreshadow/sql/ast"
 	"foreshadow/sql/result"
@@ -69,60 +67,10 @@ func prove(tag string, st ast.Statement) handler {
 			if err != nil {
 				return outcome{}, err
 			}
-			ctx, cancel := context.WithCancel(ctx)
-			r := &proofRows{tag: tag, mirror: s.mirror, cancel: cancel, next: make(chan Proof)}
-			go func() {
-				defer close(r.next)
-				r.err = s.e.o.Evidence.Prove(ctx, s.login, s.source.Name, rt.readable, st, func(p Proof) error {
-					select {
-					case r.next <- p:
-						return nil
-					case <-ctx.Done():
-						return ctx.Err()
-					}
+			return streamRows(ctx, s.mirror, tag, proofFields, func(ctx context.Context, send rowSender) error {
+				return s.e.o.Evidence.Prove(ctx, s.login, s.source.Name, rt.readable, st, func(p Proof) error {
+					return send([]any{orNull(p.Relation), p.State, p.Rows, orNull(p.Detail)}, p.Notice)
 				})
-				if r.err == nil {
-					r.err = io.EOF
-				}
-			}()
-			return outcome{stream: r}, nil
+			}), nil
 		}}
-}
-
-// proofRows streams the results of Prove. err is set before next is closed.
-type proofRows struct {
-	tag    string
-	mirror *backend
-	cancel context.CancelFunc
-	next   chan Proof
-	err    error
-	notice *sqlerr.Error
-}
-
-func (r *proofRows) Fields() []result.Field { return proofFields }
-func (r *proofRows) Tag() string            { return r.tag }
-
-func (r *proofRows) Live() bool { return true }
-
-func (r *proofRows) Next(context.Context) (*result.Batch, error) {
-	p, ok := <-r.next
-	if !ok {
-		if errors.Is(r.err, io.EOF) && r.notice != nil {
-			r.mirror.notice(r.notice)
-			r.notice = nil
-		}
-		return nil, r.err
-	}
-	if p.Notice != nil {
-		r.notice = p.Notice
-	}
-	row := []any{orNull(p.Relation), p.State, p.Rows, orNull(p.Detail)}
-	return newMemoryRows(proofFields, outcome{rows: [][]any{row}}).batch, nil
-}
-
-func (r *proofRows) Close() error {
-	r.cancel()
-	for range r.next {
-	}
-	return nil
 }

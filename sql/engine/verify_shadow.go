@@ -2,8 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"io"
 	"slices"
 	"strings"
 
@@ -32,23 +30,9 @@ func verifyShadow(st ast.VerifyShadow) handler {
 		if err != nil {
 			return outcome{}, err
 		}
-		ctx, cancel := context.WithCancel(ctx)
-		r := &verdicts{mirror: s.mirror, cancel: cancel, next: make(chan history.Comparison)}
-		go func() {
-			defer close(r.next)
-			r.err = v.Verify(ctx, tables, func(one history.Comparison) error {
-				select {
-				case r.next <- one:
-					return nil
-				case <-ctx.Done():
-					return ctx.Err()
-				}
-			})
-			if r.err == nil {
-				r.err = io.EOF
-			}
-		}()
-		return outcome{stream: r}, nil
+		return streamRows(ctx, s.mirror, "VERIFY SHADOW", verdictFields, func(ctx context.Context, send rowSender) error {
+			return v.Verify(ctx, tables, func(c history.Comparison) error { return send(verdictRow(c)) })
+		}), nil
 	}
 	return handler{fields: verdictFields, timeout: sessionTimeout, run: run}
 }
@@ -100,43 +84,13 @@ func capturedTables(ctx context.Context, mirror *backend, tables [][]string, rea
 	return oids, nil
 }
 
-// verdicts streams one row per compared table. err is set before next is closed.
-type verdicts struct {
-	mirror *backend
-	cancel context.CancelFunc
-	next   chan history.Comparison
-	err    error
-	hint   string
-}
-
-func (r *verdicts) Fields() []result.Field { return verdictFields }
-func (r *verdicts) Tag() string            { return "VERIFY SHADOW" }
-
-func (r *verdicts) Live() bool { return true }
-
-func (r *verdicts) Next(context.Context) (*result.Batch, error) {
-	v, ok := <-r.next
-	if !ok {
-		if errors.Is(r.err, io.EOF) && r.hint != "" {
-			r.mirror.notice(sqlerr.Notice("the shadow differs from the primary; nothing was changed").
-				WithHint("%s", r.hint))
-			r.hint = ""
-		}
-		return nil, r.err
-	}
+// verdictRow returns the row of a compared table, and a notice if the table differs.
+func verdictRow(v history.Comparison) (row []any, notice *sqlerr.Error) {
 	if v.Hint != "" {
-		r.hint = v.Hint
+		notice = sqlerr.Notice("the shadow differs from the primary; nothing was changed").WithHint("%s", v.Hint)
 	}
-	row := []any{v.Relation, v.State, nil, nil, nil, nil, orNull(v.Detail)}
 	if v.LSN > 0 {
-		row = []any{v.Relation, v.State, int64(v.LSN), v.Rows, v.Chunks, v.Differing, orNull(v.Detail)}
+		return []any{v.Relation, v.State, int64(v.LSN), v.Rows, v.Chunks, v.Differing, orNull(v.Detail)}, notice
 	}
-	return newMemoryRows(verdictFields, outcome{rows: [][]any{row}}).batch, nil
-}
-
-func (r *verdicts) Close() error {
-	r.cancel()
-	for range r.next {
-	}
-	return nil
+	return []any{v.Relation, v.State, nil, nil, nil, nil, orNull(v.Detail)}, notice
 }

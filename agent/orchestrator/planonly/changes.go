@@ -1,19 +1,21 @@
 package planonly
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // for go:embed
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
-	"foreshadow/agent/orchestrator/statement"
-	"foreshadow/agent/postgres/restore"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"foreshadow/agent/orchestrator/statement"
+	"foreshadow/agent/postgres/restore"
 )
 
 // Statement is a normalized query text from pg_stat_statements, with its load.
@@ -62,10 +64,10 @@ func (s *Server) Changes(ctx context.Context, o Outlook) ([]Change, error) {
 	now, err := c.plans(ctx, o.From.At, all)
 	var then map[int]statement.Plan
 	if err == nil {
-		then, err = c.plans(ctx, o.Until, keys(now))
+		then, err = c.plans(ctx, o.Until, slices.Sorted(maps.Keys(now)))
 	}
 	var flips []int
-	for _, i := range keys(then) {
+	for _, i := range slices.Sorted(maps.Keys(then)) {
 		a, b := now[i], then[i]
 		addRelations(a, c.used)
 		addRelations(b, c.used)
@@ -242,27 +244,10 @@ func (c *comparison) ranked() []Change {
 		}
 		return c.Statements[i].Rate * (c.changes[i].CostThen - c.changes[i].CostNow)
 	}
-	slices.SortStableFunc(order, func(a, b int) int {
-		switch x, y := added(a), added(b); {
-		case x > y:
-			return -1
-		case x < y:
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(added(b), added(a)) })
 	out := make([]Change, len(order))
 	for place, i := range order {
 		out[place] = c.changes[i]
 	}
 	return out
-}
-
-func keys(plans map[int]statement.Plan) []int {
-	all := make([]int, 0, len(plans))
-	for i := range plans {
-		all = append(all, i)
-	}
-	slices.Sort(all)
-	return all
 }
