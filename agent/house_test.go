@@ -117,7 +117,7 @@ var house = map[string]struct {
 	"agent/orchestrator/kubernetes/kubetest":  {testOnly, "a Kubernetes control plane for tests"},
 	"deploy/helm":                             {testOnly, "tests of the Helm chart"},
 	"agent/e2e":                               {testOnly, "the real binary and real clients"},
-	"pgwire/wiretest":                         {testOnly, "scripted protocol"},
+	"pgwire/wiretest":                         {testOnly, "a protocol client for tests"},
 	"cluster/signature/signtest":              {testOnly, "keys in memory"},
 	"forecast/forecasttest":                   {testOnly, "real data for accuracy"},
 	"agent/orchestrator/statement":            {words, "texts of pg_stat_statements made runnable"},

@@ -11,7 +11,6 @@ import (
 	"foreshadow/agent/postgres/pgtest"
 	"foreshadow/pgwire"
 	"foreshadow/pgwire/auth"
-	"foreshadow/pgwire/wiretest"
 	"foreshadow/sql/result"
 	"foreshadow/sql/session"
 	"foreshadow/sql/types"
@@ -88,7 +87,7 @@ func benchServer(b *testing.B) *pgwire.Server {
 	s, engine := serve(b, nil)
 	fields := []result.Field{{Name: "id", TypeOID: types.Int4}, {Name: "name", TypeOID: types.Text}, {Name: "amount", TypeOID: types.Numeric}, {Name: "at", TypeOID: types.TimestampTZ}}
 	engine.Open = func(ctx context.Context, st session.Startup) (session.Session, error) {
-		inner := &wiretest.Engine{}
+		inner := &pgwire.ScriptedEngine{}
 		scripted, err := inner.Connect(ctx, st)
 		return &benchSession{Session: scripted, fields: fields}, err
 	}

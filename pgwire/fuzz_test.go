@@ -19,7 +19,7 @@ import (
 
 // feed gives bytes to a connection as a client would that then leaves, and throws away what comes back.
 func feed(t *testing.T, data []byte, use func(context.Context, *conn) error) {
-	engine := &wiretest.Engine{}
+	engine := &ScriptedEngine{}
 	s, err := Options{Handler: engine, MaxMessage: 1 << 20}.withDefaults()
 	if err != nil {
 		t.Fatal(err)

@@ -242,7 +242,7 @@ func TestClientGone(t *testing.T) {
 }
 
 // waiting polls until so many sessions wait.
-func waiting(t *testing.T, engine *wiretest.Engine, want int64) {
+func waiting(t *testing.T, engine *pgwire.ScriptedEngine, want int64) {
 	t.Helper()
 	for deadline := time.After(20 * time.Second); engine.Waiting.Load() != want; {
 		select {
@@ -272,7 +272,7 @@ func TestStartupDeadline(t *testing.T) {
 // TestStop ends idle connections with a word, lets a running statement end in its time, and cancels one that does not.
 func TestStop(t *testing.T) {
 	t.Parallel()
-	engine := &wiretest.Engine{Verifiers: map[string]string{"alice": auth.VerifierWith(password, []byte("0123456789abcdef"), 64)}}
+	engine := &pgwire.ScriptedEngine{Verifiers: map[string]string{"alice": auth.VerifierWith(password, []byte("0123456789abcdef"), 64)}}
 	stopped := make(chan error, 1)
 	s, err := pgwire.New(pgwire.Options{Addr: "127.0.0.1:0", AllowPlain: true, Handler: engine, Log: testLog(t), DrainTimeout: 200 * time.Millisecond})
 	if err != nil {

@@ -48,10 +48,10 @@ func testLog(t testing.TB) *slog.Logger {
 }
 
 // serve runs a server with a scripted engine until the test ends.
-func serve(t testing.TB, change func(*pgwire.Options)) (*pgwire.Server, *wiretest.Engine) {
+func serve(t testing.TB, change func(*pgwire.Options)) (*pgwire.Server, *pgwire.ScriptedEngine) {
 	t.Helper()
 	verifier := auth.VerifierWith(password, []byte("0123456789abcdef"), 64)
-	engine := &wiretest.Engine{Verifiers: map[string]string{"alice": verifier}}
+	engine := &pgwire.ScriptedEngine{Verifiers: map[string]string{"alice": verifier}}
 	o := pgwire.Options{
 		Addr: "127.0.0.1:0", TLS: &tls.Config{Certificates: []tls.Certificate{certificate(t)}}, AllowPlain: true, Handler: engine,
 		Log: testLog(t), Secret: []byte("secret"), Iterations: 64, DrainTimeout: 2 * time.Second,
@@ -119,7 +119,7 @@ func TestWire(t *testing.T) {
 // wire is the state of one golden file.
 type wire struct {
 	server *pgwire.Server
-	engine *wiretest.Engine
+	engine *pgwire.ScriptedEngine
 	client *wiretest.Client
 }
 

@@ -33,7 +33,7 @@ func newCluster(t testing.TB) (admin, agent string, left func() []string) {
 	p := kubetest.Start(t)
 	p.Apply(t, "/api/v1/namespaces/default", `{apiVersion: v1, kind: Namespace, metadata: {name: default,
 		labels: {pod-security.kubernetes.io/enforce: restricted}}}`)
-	p.Apply(t, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/clusters.postgresql.cnpg.io", kubetest.Clusters)
+	p.Apply(t, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/clusters.postgresql.cnpg.io", clusterDefinition)
 	return p.Kubeconfig, login(t, p), func() (all []string) {
 		for _, kind := range []string{"api/v1 pods", "api/v1 secrets", "api/v1 persistentvolumeclaims", "apis/apps/v1 statefulsets",
 			"apis/networking.k8s.io/v1 networkpolicies", "apis/postgresql.cnpg.io/v1 clusters"} {
@@ -95,7 +95,7 @@ func inKubernetes(t testing.TB, p *primary, admin, agent string) func(o *orchest
 	if err != nil {
 		t.Fatal(err)
 	}
-	kubetest.RunPods(t, node, pgtest.Dir(t), p.BinDir(), p.Command)
+	runPods(t, node, pgtest.Dir(t), p.BinDir(), p.Command)
 	dir := filepath.Join(pgtest.Dir(t), "instances")
 	return func(o *orchestrator.Options) {
 		o.Dir, o.Backend = dir, "kubernetes"
@@ -154,7 +154,7 @@ func TestKubernetesCloudNativePG(t *testing.T) {
 		"endpoints": []api.Object{{"addresses": []string{"192.0.2.7"}}}}); err != nil {
 		t.Fatal(err)
 	}
-	kubetest.RunOperator(t, operator)
+	runOperator(t, operator)
 	elsewhere := inKubernetes(t, p, admin, agent)
 	options := func(o *orchestrator.Options) {
 		elsewhere(o)

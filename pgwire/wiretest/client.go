@@ -1,3 +1,4 @@
+// Package wiretest supports protocol tests with a client and a text form of messages for golden files.
 package wiretest
 
 import (

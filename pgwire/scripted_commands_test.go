@@ -1,4 +1,4 @@
-package wiretest
+package pgwire
 
 import (
 	"context"
@@ -32,10 +32,10 @@ import (
 //	begin, commit, rollback
 //	discard all
 //	tell TEXT            a notification to every session
-//	call                 Engine.Call
+//	call                 ScriptedEngine.Call
 //	wait                 until it is cancelled
-type statement struct {
-	session *Session
+type scriptedStatement struct {
+	session *scriptedSession
 	words   []string
 	params  []uint32
 	offset  int
@@ -44,7 +44,7 @@ type statement struct {
 // most limits command arguments, to keep fuzzing cheap.
 const most = 1_000_000
 
-func (st *statement) arg(i int) int {
+func (st *scriptedStatement) arg(i int) int {
 	if i >= len(st.words) {
 		return 0
 	}
@@ -53,20 +53,20 @@ func (st *statement) arg(i int) int {
 }
 
 // position returns an error position relative to the whole query string; 0 means none.
-func (st *statement) position(i int) int {
+func (st *scriptedStatement) position(i int) int {
 	if n := st.arg(i); n > 0 {
 		return n + st.offset
 	}
 	return 0
 }
 
-func (st *statement) Params() []uint32 { return st.params }
+func (st *scriptedStatement) Params() []uint32 { return st.params }
 
 func field(name string, oid uint32) result.Field {
 	return result.Field{Name: name, TypeOID: oid, TypeSize: types.Of(oid, -1).Size, TypMod: -1}
 }
 
-func (st *statement) Fields() []result.Field {
+func (st *scriptedStatement) Fields() []result.Field {
 	switch st.words[0] {
 	case "rows", "late":
 		return []result.Field{field("n", types.Int4)}
@@ -85,38 +85,38 @@ func (st *statement) Fields() []result.Field {
 	return nil
 }
 
-func (st *statement) Bind(_ context.Context, params []session.Param, formats []int16) (session.Portal, error) {
+func (st *scriptedStatement) Bind(_ context.Context, params []session.Param, formats []int16) (session.Portal, error) {
 	st.session.engine.Live.Add(1)
-	return &portal{statement: st, params: params, formats: formats}, nil
+	return &scriptedPortal{scriptedStatement: st, params: params, formats: formats}, nil
 }
 
-func (st *statement) Close() error {
+func (st *scriptedStatement) Close() error {
 	st.session.engine.Live.Add(-1)
 	return nil
 }
 
-type portal struct {
-	*statement
+type scriptedPortal struct {
+	*scriptedStatement
 	params  []session.Param
 	formats []int16
 }
 
-func (p *portal) Fields() []result.Field {
+func (p *scriptedPortal) Fields() []result.Field {
 	if p.Copy() {
 		return []result.Field{field("t", types.Text)}
 	}
-	return p.statement.Fields()
+	return p.scriptedStatement.Fields()
 }
 
-func (p *portal) Copy() bool { return p.words[0] == "copy" }
+func (p *scriptedPortal) Copy() bool { return p.words[0] == "copy" }
 
-func (p *portal) Close() error {
+func (p *scriptedPortal) Close() error {
 	p.session.engine.Live.Add(-1)
 	return nil
 }
 
-func (p *portal) Rows(ctx context.Context) (result.Rows, error) {
-	r := &rows{portal: p, tag: strings.ToUpper(p.words[0])}
+func (p *scriptedPortal) Rows(ctx context.Context) (result.Rows, error) {
+	r := &scriptedRows{scriptedPortal: p, tag: strings.ToUpper(p.words[0])}
 	switch p.words[0] {
 	case "rows", "wide", "late":
 		r.left, r.tag = p.arg(1), "SELECT "+strconv.Itoa(p.arg(1))
@@ -139,7 +139,7 @@ func (p *portal) Rows(ctx context.Context) (result.Rows, error) {
 }
 
 // command runs the commands that return no rows.
-func (p *portal) command(ctx context.Context) error {
+func (p *scriptedPortal) command(ctx context.Context) error {
 	s := p.session
 	switch p.words[0] {
 	case "begin":
@@ -181,20 +181,20 @@ func (p *portal) command(ctx context.Context) error {
 	return nil
 }
 
-type rows struct {
-	*portal
+type scriptedRows struct {
+	*scriptedPortal
 	left, sent int
 	tag        string
 	batch      result.Batch
 }
 
-func (r *rows) Fields() []result.Field { return r.statement.Fields() }
+func (r *scriptedRows) Fields() []result.Field { return r.scriptedStatement.Fields() }
 
-func (r *rows) Tag() string { return r.tag }
+func (r *scriptedRows) Tag() string { return r.tag }
 
-func (r *rows) Close() error { return nil }
+func (r *scriptedRows) Close() error { return nil }
 
-func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
+func (r *scriptedRows) Next(ctx context.Context) (*result.Batch, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -220,11 +220,11 @@ func (r *rows) Next(ctx context.Context) (*result.Batch, error) {
 	return r.numbers(min(size, r.left)), nil
 }
 
-func (r *rows) echo() (*result.Batch, error) {
+func (r *scriptedRows) echo() (*result.Batch, error) {
 	b := &result.Batch{Len: 1}
 	for i, p := range r.params {
 		var text pgtype.Text
-		oid := r.statement.params[i]
+		oid := r.scriptedStatement.params[i]
 		if err := pgtype.NewMap().Scan(oid, p.Format, p.Value, &text); err != nil {
 			return nil, sqlerr.New("22P03", "incorrect binary data format for a parameter of type %d", oid)
 		}
@@ -234,7 +234,7 @@ func (r *rows) echo() (*result.Batch, error) {
 	return b, nil
 }
 
-func (r *rows) numbers(n int) *result.Batch {
+func (r *scriptedRows) numbers(n int) *result.Batch {
 	c := result.Column{Kind: result.Int, Ints: r.ints(n)}
 	switch r.words[0] {
 	case "wide":
@@ -258,7 +258,7 @@ func (r *rows) numbers(n int) *result.Batch {
 }
 
 // ints reuses the previous batch's slice, as real producers do.
-func (r *rows) ints(n int) []int64 {
+func (r *scriptedRows) ints(n int) []int64 {
 	var ints []int64
 	if len(r.batch.Columns) > 0 {
 		ints = r.batch.Columns[0].Ints[:0]

@@ -1,4 +1,4 @@
-package kubetest
+package orchestrator_test
 
 import (
 	"bytes"
@@ -18,6 +18,8 @@ import (
 
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
+
+type object = api.Object
 
 // kubelet runs single-container pods as local processes, each on its own loopback address. Volumes are directories, and
 // mount paths in the pod's arguments are rewritten to point to them.
@@ -59,9 +61,9 @@ type volume struct {
 	}
 }
 
-// RunPods runs the pods of predictive instances until the test ends. command starts programs like
+// runPods runs the pods of predictive instances until the test ends. command starts programs like
 // postgres.Server.Command, and its OS user needs access to dir. bin contains the PostgreSQL programs.
-func RunPods(t testing.TB, client *api.Client, dir, bin string,
+func runPods(t testing.TB, client *api.Client, dir, bin string,
 	command func(ctx context.Context, tool string, args ...string) *exec.Cmd) {
 	k := &kubelet{t: t, client: client, dir: dir, bin: bin, command: command, running: map[string]*container{}}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -1,6 +1,4 @@
-// Package wiretest supports protocol tests with a scripted engine that needs no database, a text form of messages for
-// golden files, and a client. It must not interpret SQL.
-package wiretest
+package pgwire
 
 import (
 	"context"
@@ -13,8 +11,9 @@ import (
 	"foreshadow/sql/sqlerr"
 )
 
-// Engine is a pgwire.Handler whose sessions understand a handful of commands in place of SQL; see commands.go.
-type Engine struct {
+// ScriptedEngine is a Handler whose sessions understand a handful of commands in place of SQL; see
+// scripted_commands_test.go.
+type ScriptedEngine struct {
 	Verifiers map[string]string
 	// Open creates sessions. If it is nil, they are scripted.
 	Open func(context.Context, session.Startup) (session.Session, error)
@@ -22,18 +21,18 @@ type Engine struct {
 
 	mu       sync.Mutex
 	Startups []session.Startup
-	sessions map[*Session]bool
+	sessions map[*scriptedSession]bool
 	Live     atomic.Int64 // open sessions, statements and portals
 	Waiting  atomic.Int64 // sessions running the wait command
 }
 
 // Verifier looks a login up.
-func (e *Engine) Verifier(_ context.Context, user string) (string, error) {
+func (e *ScriptedEngine) Verifier(_ context.Context, user string) (string, error) {
 	return e.Verifiers[user], nil
 }
 
 // Connect opens a scripted session; the database "missing" does not exist.
-func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
+func (e *ScriptedEngine) Connect(ctx context.Context, s session.Startup) (session.Session, error) {
 	e.mu.Lock()
 	e.Startups = append(e.Startups, s)
 	e.mu.Unlock()
@@ -44,20 +43,20 @@ func (e *Engine) Connect(ctx context.Context, s session.Startup) (session.Sessio
 		return e.Open(ctx, s)
 	}
 	e.Live.Add(1)
-	opened := &Session{
+	opened := &scriptedSession{
 		engine: e, tx: 'I',
 		status: map[string]string{"TimeZone": "UTC", "DateStyle": "ISO, MDY", "server_version": "15.0"},
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.sessions == nil {
-		e.sessions = map[*Session]bool{}
+		e.sessions = map[*scriptedSession]bool{}
 	}
 	e.sessions[opened] = true
 	return opened, nil
 }
 
-func (e *Engine) tell(payload string) {
+func (e *ScriptedEngine) tell(payload string) {
 	var notify []func()
 	e.mu.Lock()
 	for s := range e.sessions {
@@ -73,7 +72,7 @@ func (e *Engine) tell(payload string) {
 }
 
 // LastStartup returns the startup parameters of the newest session.
-func (e *Engine) LastStartup() session.Startup {
+func (e *ScriptedEngine) LastStartup() session.Startup {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.Startups) == 0 {
@@ -82,9 +81,8 @@ func (e *Engine) LastStartup() session.Startup {
 	return e.Startups[len(e.Startups)-1]
 }
 
-// Session is a scripted session.
-type Session struct {
-	engine  *Engine
+type scriptedSession struct {
+	engine  *ScriptedEngine
 	status  map[string]string
 	notices []*sqlerr.Error
 	tx      byte
@@ -92,17 +90,17 @@ type Session struct {
 	notify  func()
 }
 
-var _ session.Notifier = (*Session)(nil)
+var _ session.Notifier = (*scriptedSession)(nil)
 
 // OnNotify registers the notification callback.
-func (s *Session) OnNotify(f func()) {
+func (s *scriptedSession) OnNotify(f func()) {
 	s.engine.mu.Lock()
 	defer s.engine.mu.Unlock()
 	s.notify = f
 }
 
 // Notifications returns and clears the pending notifications.
-func (s *Session) Notifications() []session.Notification {
+func (s *scriptedSession) Notifications() []session.Notification {
 	s.engine.mu.Lock()
 	defer s.engine.mu.Unlock()
 	out := s.heard
@@ -111,7 +109,7 @@ func (s *Session) Notifications() []session.Notification {
 }
 
 // Status returns a copy of the reported parameters.
-func (s *Session) Status() map[string]string {
+func (s *scriptedSession) Status() map[string]string {
 	m := map[string]string{}
 	for k, v := range s.status {
 		m[k] = v
@@ -120,7 +118,7 @@ func (s *Session) Status() map[string]string {
 }
 
 // Parse splits at semicolons. The word "syntax" anywhere is an error.
-func (s *Session) Parse(_ context.Context, sql string) ([]session.Text, error) {
+func (s *scriptedSession) Parse(_ context.Context, sql string) ([]session.Text, error) {
 	if at := strings.Index(sql, "syntax"); at >= 0 {
 		return nil, sqlerr.New(sqlerr.SyntaxError, "syntax error at or near %q", "syntax").At(at + 1)
 	}
@@ -136,10 +134,10 @@ func (s *Session) Parse(_ context.Context, sql string) ([]session.Text, error) {
 }
 
 // Sync ends the implicit transaction.
-func (s *Session) Sync(context.Context) error { return nil }
+func (s *scriptedSession) Sync(context.Context) error { return nil }
 
 // Fail aborts an open transaction block.
-func (s *Session) Fail(context.Context) error {
+func (s *scriptedSession) Fail(context.Context) error {
 	if s.tx == 'T' {
 		s.tx = 'E'
 	}
@@ -147,20 +145,20 @@ func (s *Session) Fail(context.Context) error {
 }
 
 // TxStatus returns the transaction status.
-func (s *Session) TxStatus() byte { return s.tx }
+func (s *scriptedSession) TxStatus() byte { return s.tx }
 
 // Notices returns and clears the pending notices.
-func (s *Session) Notices() []*sqlerr.Error {
+func (s *scriptedSession) Notices() []*sqlerr.Error {
 	n := s.notices
 	s.notices = nil
 	return n
 }
 
 // Proxy returns nil.
-func (s *Session) Proxy() *session.Proxy { return nil }
+func (s *scriptedSession) Proxy() *session.Proxy { return nil }
 
 // Close unregisters the session.
-func (s *Session) Close() error {
+func (s *scriptedSession) Close() error {
 	s.engine.mu.Lock()
 	delete(s.engine.sessions, s)
 	s.engine.mu.Unlock()
@@ -169,7 +167,7 @@ func (s *Session) Close() error {
 }
 
 // Prepare parses a command.
-func (s *Session) Prepare(_ context.Context, t session.Text, oids []uint32) (session.Statement, error) {
+func (s *scriptedSession) Prepare(_ context.Context, t session.Text, oids []uint32) (session.Statement, error) {
 	words := strings.Fields(t.SQL)
 	if s.tx == 'E' && words[0] != "rollback" {
 		return nil, sqlerr.New(sqlerr.InFailedTransaction, "current transaction is aborted, commands ignored until end of "+
@@ -178,7 +176,7 @@ func (s *Session) Prepare(_ context.Context, t session.Text, oids []uint32) (ses
 	if words[0] == "bad" {
 		return nil, sqlerr.New(sqlerr.UndefinedColumn, "column %q does not exist", "bad").At(t.Offset + 1)
 	}
-	st := &statement{session: s, words: words, params: oids, offset: t.Offset}
+	st := &scriptedStatement{session: s, words: words, params: oids, offset: t.Offset}
 	if words[0] == "param" && len(oids) == 0 {
 		for _, w := range words[1:] {
 			oid, err := strconv.ParseUint(w, 10, 32)

@@ -1,4 +1,4 @@
-package kubetest
+package orchestrator_test
 
 import (
 	"context"
@@ -13,10 +13,10 @@ import (
 	"foreshadow/agent/orchestrator/kubernetes/api"
 )
 
-// Clusters is a CustomResourceDefinition for CloudNativePG clusters, with only the fields that Foreshadow uses.
+// clusterDefinition is a CustomResourceDefinition for CloudNativePG clusters, with only the fields that Foreshadow uses.
 //
-//go:embed clusters.yaml
-var Clusters string
+//go:embed testdata/clusters.yaml
+var clusterDefinition string
 
 type postgresCluster struct {
 	Metadata struct{ Name string }
@@ -35,9 +35,9 @@ type postgresCluster struct {
 
 type operator struct{ client *api.Client }
 
-// RunOperator imitates CloudNativePG until the test ends. For each Cluster it creates a volume claim and a pod, and it
-// restarts PostgreSQL when the parameters change. Use RunPods to run the pods.
-func RunOperator(t testing.TB, client *api.Client) {
+// runOperator imitates CloudNativePG until the test ends. For each Cluster it creates a volume claim and a pod, and it
+// restarts PostgreSQL when the parameters change. Use runPods to run the pods.
+func runOperator(t testing.TB, client *api.Client) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
