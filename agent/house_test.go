@@ -1,145 +1,98 @@
 package agent
 
 import (
+	"bytes"
 	"encoding/json"
-	"errors"
-	"io"
+	"go/build"
+	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// The floors: a package imports only from floors below its own. Test-only packages may import anything and are imported
-// by tests alone.
-const (
-	words = iota
-	tools
-	work
-	edges
-	process
-	testOnly
-)
-
-// house is the map of the tree: every package has a row. A trailing /... stands for the folders below that need no row
-// of their own.
-var house = map[string]struct {
-	floor int
-	job   string
-}{
-	"agent/postgres/ledger":                   {words, "the tables in which migration tools record their migrations"},
-	"agent/shadow/change":                     {words, "words of change capture"},
-	"agent/postgres/conninfo":                 {words, "connection strings as libpq reads them"},
-	"agent/shadow/duckdb":                     {words, "a DuckDB file: statements, rows in and out"},
-	"agent/postgres/machine":                  {words, "the memory, disk space and boot ID of the host"},
-	"agent/shadow/measurements":               {words, "samples, forecast runs, schema events in a DuckDB file"},
-	"sql/parameter":                           {words, "parameters of statements: WITH (...)"},
-	"agent/postgres":                          {words, "one local PostgreSQL server process"},
-	"agent/postgres/catalog":                  {words, "definitions of tables from the system catalogs"},
-	"agent/postgres/restore":                  {words, "a schema dump entry by entry"},
-	"agent/postgres/yield":                    {words, "ends what the application waits for"},
-	"deploy":                                  {words, "what a site installs"},
-	"deploy/sql":                              {words, "what a site runs on its primary"},
-	"deploy/evidence":                         {words, "a verifier of exports that stands alone"},
-	"agent/governance/evidence":               {words, "the form of exports that an outsider can verify"},
-	"agent/governance/snapshots":              {work, "states of the database that are held and exported"},
-	"sql/ast":                                 {words, "statements"},
-	"sql/history":                             {words, "positions, points in time, relations as they were"},
-	"sql/catalog":                             {words, "the definition of schema foreshadow"},
-	"sql/quote":                               {words, "identifiers and literals in SQL text"},
-	"sql/units":                               {words, "sizes and durations as text"},
-	"sql/lexer":                               {words, "text to tokens"},
-	"sql/pgquery":                             {words, "PostgreSQL's parser behind limits of depth and size"},
-	"sql/numeric":                             {words, "the arithmetic of numeric"},
-	"sql/sqlerr":                              {words, "errors as users see them"},
-	"sql/types":                               {words, "PostgreSQL's types and how each is carried"},
-	"sql/result":                              {words, "rows in batches"},
-	"sql/session":                             {words, "what a connection and the engine say to each other"},
-	"cluster/signature":                       {words, "public keys of approvers and what they sign"},
-	"cluster/state":                           {words, "the pure state machine of governance"},
-	"cluster/durable":                         {words, "atomic file replacement and directories of JSON records"},
-	"cluster/pace":                            {words, "sleeps, periodic loops and retry loops"},
-	"cluster/person":                          {words, "spellings of one person's name"},
-	"forecast":                                {words, "words of forecasting"},
-	"forecast/series":                         {words, "names of the measured series"},
-	"agent/shadow/capture":                    {tools, "replication connection, slot, initial copy, pgoutput"},
-	"agent/shadow":                            {tools, "change log, tables and their history"},
-	"agent/shadow/archive":                    {words, "the shadow in Parquet files: segments and checkpoints"},
-	"agent/shadow/offsite":                    {words, "the archive's copy in an object storage"},
-	"agent/shadow/statistics":                 {words, "what the forecasts ask of the tables"},
-	"agent/shadow/table":                      {words, "one captured table: its rows, their history, its columns over time"},
-	"agent/mirror":                            {tools, "a private PostgreSQL with the schema and no rows"},
-	"agent/shadow/objectstore":                {tools, "files in a bucket"},
-	"agent/shadow/objectstore/storetest":      {testOnly, "an object storage in memory"},
-	"agent/shadow/iceberg":                    {tools, "the change log as an Apache Iceberg table"},
-	"agent/orchestrator/successor":            {tools, "a standby of the primary that is ready to take over"},
-	"agent/predict/sampler":                   {tools, "statistics of the primary and its host"},
-	"agent/governance/audit":                  {tools, "the audit trail on its way to others, and what was refused"},
-	"agent/governance/notice":                 {tools, "notices on their way to people"},
-	"agent/governance/notice/post":            {words, "JSON to URLs of the operator's"},
-	"agent/predict/prometheus":                {work, "history from a Prometheus"},
-	"sql/parse":                               {tools, "text to statements"},
-	"sql/rewrite":                             {tools, "PostgreSQL's dialect to DuckDB's"},
-	"pgwire/auth":                             {tools, "SCRAM"},
-	"pgwire/charset":                          {words, "text in the encodings of clients"},
-	"pgwire/encode":                           {tools, "values to wire formats"},
-	"cluster/raftnode":                        {tools, "Raft over mutual TLS"},
-	"cluster/archive":                         {tools, "old decisions, in files beside the replicated state"},
-	"agent/orchestrator/local":                {tools, "an instance as a local server"},
-	"agent/orchestrator/planonly":             {tools, "the planner's view of a later time, without rows"},
-	"agent/orchestrator/seed":                 {tools, "an instance's rows"},
-	"pgwire":                                  {work, "the wire protocol"},
-	"sql/engine":                              {work, "sessions and statements"},
-	"agent/shadow/ingest":                     {work, "the loop from source to shadow"},
-	"agent/shadow/verify":                     {work, "proof that the shadow equals the primary"},
-	"agent/predict/rates":                     {work, "what the host does in a second"},
-	"agent/predict":                           {work, "series to forecasts"},
-	"agent/orchestrator/rehearse":             {work, "load, releases and drills on instances"},
-	"agent/orchestrator/backtest":             {tools, "a prediction of today compared with today"},
-	"agent/orchestrator":                      {work, "predicted state to instance"},
-	"agent/orchestrator/successor/switchover": {work, "a successor made the primary, or everything left as it was"},
-	"cluster":                                 {work, "requests, approvals and their execution"},
-	"agent/config":                            {edges, "settings"},
-	"agent/console":                           {edges, "what the agent knows, in a browser"},
-	"agent/admin":                             {edges, "metrics and health over HTTP"},
-	"agent":                                   {process, "wires everything"},
-	"agent/database":                          {process, "connects the systems"},
-	"agent/frontend":                          {process, "connects the systems"},
-	"agent/governance":                        {process, "connects the systems"},
-	"agent/governance/login":                  {process, "connects the systems"},
-	"agent/admin/metrics":                     {process, "connects the systems"},
-	"agent/orchestrator/inputs":               {process, "connects the systems"},
-	"agent/orchestrator/succession":           {process, "connects the systems"},
-	"agent/orchestrator/masking/rules":        {process, "connects the systems"},
-	"agent/orchestrator/rehearse/migrations":  {tools, "directories of migration tools"},
-	"agent/cli":                               {process, "the commands"},
-	"agent/cmd/foreshadow":                    {process, "main"},
-	"agent/postgres/pgtest":                   {testOnly, "PostgreSQL servers for tests"},
-	"agent/orchestrator/kubernetes/kubetest":  {testOnly, "a Kubernetes control plane for tests"},
-	"deploy/helm":                             {testOnly, "tests of the Helm chart"},
-	"agent/e2e":                               {testOnly, "the real binary and real clients"},
-	"pgwire/wiretest":                         {testOnly, "a protocol client for tests"},
-	"cluster/signature/signtest":              {testOnly, "keys in memory"},
-	"forecast/forecasttest":                   {testOnly, "real data for accuracy"},
-	"agent/orchestrator/statement":            {words, "texts of pg_stat_statements made runnable"},
-	"agent/orchestrator/workload":             {tools, "statements run at given rates against an instance"},
-	"agent/orchestrator/masking":              {tools, "personal data on their way into an instance"},
-	"agent/governance/policy/condition":       {tools, "when the conditions of policies come true"},
-	"agent/governance/policy":                 {work, "policies: what runs by itself within what was approved"},
-	"agent/governance/policy/cron":            {words, "schedules as crontab has them"},
-
-	"agent/orchestrator/kubernetes/api": {words, "an API server of Kubernetes"},
-	"agent/orchestrator/inside":         {words, "what every instance needs in its server"},
-	"agent/orchestrator/kubernetes":     {tools, "an instance in a cluster of Kubernetes"},
+// A system is a group of packages. Each layer is a list of packages separated by spaces, and the lowest layer comes
+// first. A package may import the lower layers of its own system, the system "shared", and the systems or single
+// packages that uses names. It may not import its own layer.
+type system struct {
+	name   string
+	uses   string
+	layers []string
 }
 
-// owners names the packages that may import each module that will one day be replaced.
+// systems lists every production package. A system may use only those that are listed before it.
+var systems = []system{
+	{"shared", "", []string{
+		`cluster/durable cluster/pace cluster/person cluster/signature deploy deploy/evidence deploy/sql forecast
+		pgwire/auth sql/ast sql/numeric sql/quote sql/result sql/sqlerr`,
+		`cluster/state forecast/series pgwire/charset sql/history sql/lexer sql/session sql/types sql/units`,
+		`agent/shadow/change pgwire/encode sql/catalog sql/parameter sql/pgquery`,
+		`sql/parse`,
+	}},
+	{"models", "", []string{
+		`forecast/chart forecast/csvfile forecast/hazard forecast/limits forecast/ols forecast/risk forecast/volume`,
+		`forecast/load`,
+	}},
+	{"cluster", "", []string{`cluster/archive cluster/raftnode`, `cluster`}},
+	{"sql", "forecast/risk", []string{`pgwire sql/rewrite`, `sql/engine`}},
+	{"postgres", "", []string{
+		`agent/postgres/catalog agent/postgres/conninfo agent/postgres/ledger agent/postgres/machine
+		agent/postgres/restore agent/postgres/yield`,
+		`agent/postgres`,
+	}},
+	{"config", "postgres", []string{`agent/config`}},
+	{"mirror", "postgres", []string{`agent/mirror`}},
+	{"shadow", "postgres", []string{
+		`agent/shadow/capture agent/shadow/duckdb agent/shadow/iceberg agent/shadow/objectstore`,
+		`agent/shadow/measurements agent/shadow/statistics agent/shadow/table`,
+		`agent/shadow/archive`,
+		`agent/shadow/offsite`,
+		`agent/shadow`,
+		`agent/shadow/ingest agent/shadow/verify`,
+	}},
+	{"prediction", "models postgres", []string{
+		`agent/predict/prometheus agent/predict/rates agent/predict/sampler`,
+		`agent/predict`,
+	}},
+	{"database", "config mirror postgres prediction shadow", []string{`agent/database`}},
+	// A switchover hands over the replication slots, so it needs capture.
+	{"orchestrator", "agent/shadow/capture forecast/risk postgres", []string{
+		`agent/orchestrator/inside agent/orchestrator/kubernetes/api agent/orchestrator/statement`,
+		`agent/orchestrator/backtest agent/orchestrator/kubernetes agent/orchestrator/local agent/orchestrator/masking
+		agent/orchestrator/planonly agent/orchestrator/rehearse/migrations agent/orchestrator/seed
+		agent/orchestrator/successor agent/orchestrator/workload`,
+		`agent/orchestrator agent/orchestrator/rehearse agent/orchestrator/successor/switchover`,
+		`agent/orchestrator/succession`,
+	}},
+	{"orchestrator-inputs", "config database mirror orchestrator postgres prediction shadow sql/engine", []string{
+		`agent/orchestrator/inputs agent/orchestrator/masking/rules`,
+	}},
+	{"governance", "cluster config database mirror orchestrator orchestrator-inputs prediction shadow sql", []string{
+		`agent/governance/evidence agent/governance/notice/post agent/governance/policy/condition
+		agent/governance/policy/cron`,
+		`agent/governance/audit agent/governance/notice`,
+		`agent/governance/login agent/governance/policy agent/governance/snapshots`,
+		`agent/governance`,
+	}},
+	{"interfaces", `cluster config database forecast/chart governance mirror orchestrator orchestrator-inputs postgres
+		prediction shadow sql`, []string{`agent/admin agent/admin/metrics agent/console agent/frontend`}},
+	{"process", `cluster config database governance interfaces mirror models orchestrator orchestrator-inputs postgres
+		prediction shadow sql`, []string{`agent`, `agent/cli`, `agent/cmd/foreshadow`}},
+}
+
+// testOnly lists the packages that only tests may import. They may import any package.
+var testOnly = strings.Fields(`agent/e2e agent/orchestrator/kubernetes/kubetest agent/postgres/pgtest
+	agent/shadow/objectstore/storetest cluster/signature/signtest deploy/helm forecast/forecasttest pgwire/wiretest`)
+
+// owners maps third-party modules to the packages that may import them, with their subpackages, so that each module
+// can be replaced.
 var owners = map[string][]string{
 	"github.com/duckdb/":                {"agent/shadow/duckdb"},
 	"github.com/minio/minio-go/":        {"agent/shadow/objectstore"},
 	"github.com/twmb/avro":              {"agent/shadow/iceberg"},
 	"github.com/jackc/pglogrepl":        {"agent/shadow/capture"},
 	"github.com/pganalyze/pg_query_go/": {"sql/pgquery", "sql/parse", "sql/rewrite", "forecast/risk", "agent/orchestrator/statement"},
-	"github.com/jackc/pgx/v5/pgproto3":  {"pgwire", "agent/shadow/capture", "agent/mirror", "agent/orchestrator/inside"}, // the clients of pgconn read its messages
+	"github.com/jackc/pgx/v5/pgproto3":  {"pgwire", "agent/shadow/capture", "agent/mirror", "agent/orchestrator/inside"},
 	"github.com/hashicorp/raft":         {"cluster/raftnode"},
 	"github.com/sajari/regression":      {"forecast"},
 	"github.com/xdg-go/scram":           {"pgwire"},
@@ -148,87 +101,128 @@ var owners = map[string][]string{
 	"golang.org/x/mod/sumdb":            {"agent/governance/evidence"},
 }
 
-type listed struct {
-	ImportPath string
-	Imports    []string
-	Standard   bool
-	Doc        string
+// A place is the position of a package in systems.
+type place struct{ system, layer int }
+
+func places() map[string]place {
+	all := map[string]place{}
+	for i, s := range systems {
+		for layer, names := range s.layers {
+			for name := range strings.FieldsSeq(names) {
+				all[name] = place{i, layer}
+			}
+		}
+	}
+	return all
 }
 
-// TestHouse holds the tree to its map: every package has a row, a comment and imports from below only.
+// forbidden returns the reason why one production package may not import another, or "".
+func forbidden(all map[string]place, name, imported string) string {
+	from := all[name]
+	to, ok := all[imported]
+	uses := append(strings.Fields(systems[from.system].uses), "shared")
+	switch {
+	case !ok:
+		return "it belongs to no system"
+	case within(imported, "agent") && !within(name, "agent"):
+		return "only packages in agent/ may import it"
+	case to.system == from.system:
+		if to.layer >= from.layer {
+			return "it is not in a lower layer"
+		}
+	case to.system > from.system || !slices.Contains(uses, systems[to.system].name) && !slices.Contains(uses, imported):
+		return "system " + systems[from.system].name + " may not use system " + systems[to.system].name
+	}
+	return ""
+}
+
+func within(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }
+
+// TestHouse checks that every package belongs to a system, has a package comment and obeys the import rules.
 func TestHouse(t *testing.T) {
 	t.Parallel()
-	for _, p := range list(t) {
-		name := strings.TrimPrefix(p.ImportPath, "foreshadow/")
-		row, ok := house[name]
-		if !ok && strings.HasPrefix(name, "forecast/") {
-			row.floor, ok = tools, true // each model is a tool
-		}
-		if !ok && strings.HasPrefix(name, "scripts/") {
-			continue
-		}
-		if !ok {
-			t.Errorf("package %s has no row in the house table", name)
-			continue
-		}
-		if p.Doc == "" && row.floor != testOnly {
-			t.Errorf("package %s has no package comment", name)
-		}
-		for _, imported := range p.Imports {
-			checkImport(t, name, row.floor, imported)
-		}
-	}
-}
-
-func checkImport(t *testing.T, name string, floor int, imported string) {
-	t.Helper()
-	for module, allowed := range owners {
-		if strings.HasPrefix(imported, module) && !owned(name, allowed) {
-			t.Errorf("%s imports %s, which belongs to %v", name, imported, allowed)
-		}
-	}
-	short, ours := strings.CutPrefix(imported, "foreshadow/")
-	if !ours || floor == testOnly || floor == process {
-		return
-	}
-	below, ok := house[short]
-	if !ok && strings.HasPrefix(short, "forecast/") {
-		below.floor, ok = tools, true
-	}
-	sameFamily := strings.HasPrefix(name, "forecast/") && strings.HasPrefix(short, "forecast/")
-	if ok && !sameFamily && floor != words && below.floor >= floor || ok && floor == words && below.floor != words {
-		t.Errorf("%s (floor %d) imports %s (floor %d)", name, floor, short, below.floor)
-	}
-	if strings.HasPrefix(short, "agent/") && !strings.HasPrefix(name, "agent") {
-		t.Errorf("%s imports %s: nothing outside agent may", name, short)
-	}
-}
-
-func owned(name string, allowed []string) bool {
-	for _, a := range allowed {
-		if name == a || strings.HasPrefix(name, a+"/") {
-			return true
-		}
-	}
-	return false
-}
-
-func list(t *testing.T) []listed {
-	t.Helper()
-	cmd := exec.Command("go", "list", "-json=ImportPath,Imports,Standard,Doc", "foreshadow/...")
-	out, err := cmd.Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Imports,Doc", "foreshadow/...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	var all []listed
-	for dec := json.NewDecoder(strings.NewReader(string(out))); ; {
-		var p listed
-		switch err := dec.Decode(&p); {
-		case errors.Is(err, io.EOF):
-			return all
-		case err != nil:
+	all, missing := places(), places()
+	for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
+		var p build.Package
+		if err := dec.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, p)
+		name := strings.TrimPrefix(p.ImportPath, "foreshadow/")
+		delete(missing, name)
+		_, production := all[name]
+		switch {
+		case within(name, "scripts"):
+			continue
+		case !production && !slices.Contains(testOnly, name):
+			t.Errorf("package %s is listed neither in systems nor in testOnly", name)
+		case production && p.Doc == "":
+			t.Errorf("package %s has no package comment", name)
+		}
+		for _, path := range p.Imports {
+			for module, dirs := range owners {
+				if strings.HasPrefix(path, module) && !slices.ContainsFunc(dirs, func(d string) bool { return within(name, d) }) {
+					t.Errorf("%s imports %s, which only %v may import", name, path, dirs)
+				}
+			}
+			if imported, ours := strings.CutPrefix(path, "foreshadow/"); ours && production {
+				if reason := forbidden(all, name, imported); reason != "" {
+					t.Errorf("%s may not import %s: %s", name, imported, reason)
+				}
+			}
+		}
+	}
+	for name := range missing {
+		t.Errorf("package %s is listed but does not exist", name)
+	}
+}
+
+// TestHouseRules checks that the rules reject imports in the wrong direction.
+func TestHouseRules(t *testing.T) {
+	t.Parallel()
+	for _, c := range [][2]string{
+		{"sql/ast", "sql/sqlerr"},
+		{"agent/shadow/duckdb", "agent/shadow/table"},
+		{"agent/shadow", "agent/predict"},
+		{"agent/predict", "agent/shadow"},
+		{"agent/orchestrator", "agent/governance/notice"},
+		{"agent/orchestrator", "cluster"},
+		{"agent/database", "agent/orchestrator"},
+		{"sql/engine", "agent/shadow/change"},
+		{"agent/cli", "agent/postgres/pgtest"},
+	} {
+		if forbidden(places(), c[0], c[1]) == "" {
+			t.Errorf("%s may import %s", c[0], c[1])
+		}
+	}
+}
+
+// TestHouseSize checks that the root package remains wiring, and that new packages go into existing directories.
+func TestHouseSize(t *testing.T) {
+	t.Parallel()
+	const maxLines, maxMethods, maxDirs = 2000, 40, 14
+	entries, err := os.ReadDir(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines, methods, dirs int
+	for _, e := range entries {
+		if e.IsDir() {
+			dirs++
+		} else if strings.HasSuffix(e.Name(), ".go") && !strings.HasSuffix(e.Name(), "_test.go") {
+			text, err := os.ReadFile(e.Name())
+			if err != nil {
+				t.Fatal(err)
+			}
+			lines += bytes.Count(text, []byte("\n"))
+			methods += bytes.Count(text, []byte("\nfunc (a *Agent) "))
+		}
+	}
+	if lines > maxLines || methods > maxMethods || dirs > maxDirs {
+		t.Errorf("agent/ has %d lines, %d methods of Agent and %d directories; the limits are %d, %d and %d",
+			lines, methods, dirs, maxLines, maxMethods, maxDirs)
 	}
 }

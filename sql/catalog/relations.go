@@ -7,7 +7,7 @@ import (
 )
 
 // Relations lists the relations of schema foreshadow. Each implementation (agent/shadow/views/NAME.sql, tablesView in
-// agent/shadow/views.go, or a function in agent/views.go) returns these columns in this order. Add a new column in both
+// agent/shadow/views.go, or a function in agent/frontend) returns these columns in this order. Add a new column in both
 // places, then run make golden to update the manual.
 var Relations = []Relation{
 	// The temporal shadow.
@@ -296,7 +296,7 @@ var Relations = []Relation{
 // Hidden lists the columns that contain the application's query texts, each with a condition that selects the affected
 // rows. As in PostgreSQL, only roles that may read all statistics see them. Text written by account members, such as
 // requests and policies, is public. Text that can contain row values, such as failure reasons, is restricted to members
-// in agent/views.go.
+// in agent/frontend.
 var Hidden = map[string]map[string]string{
 	"instance_backtests":   {"statement": "TRUE"},
 	"load_forecast":        {"query": "TRUE"},
