@@ -1,6 +1,8 @@
 package config
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -164,5 +166,21 @@ func TestInvalidValues(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "--") {
 			t.Errorf("%s: got %v, want %q", yaml, err, want)
 		}
+	}
+}
+
+// TestShown checks that settings are shown under their names in the settings file, and without secrets.
+func TestShown(t *testing.T) {
+	t.Parallel()
+	s := Settings{Source: Source{DSN: "host=db1 password=token", PasswordCommand: "echo token", WALBudget: "1GB"}}
+	shown := s.Shown()
+	for _, want := range [][2]string{{"source.wal-budget", "1GB"}, {"source.password-command", "(set)"},
+		{"notices.command", ""}} {
+		if !slices.Contains(shown, want) {
+			t.Errorf("%q is missing", want)
+		}
+	}
+	if text := fmt.Sprint(shown); strings.Contains(text, "token") || !strings.Contains(s.Source.DSN, "token") {
+		t.Errorf("a secret is shown, or the settings were changed: %s", text)
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
+
+	"foreshadow/agent/postgres/conninfo"
 )
 
 // File reads a YAML settings file as a kong resolver. Keys nest as in the struct (source: {dsn: ...}). An unknown key
@@ -118,4 +120,18 @@ func (f file) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, erro
 		return nil, nil
 	}
 	return value, nil
+}
+
+// Shown returns the name and value of each setting. It shows the names of secret files, but never a secret setting or a
+// password in the connection string.
+func (s Settings) Shown() (list [][2]string) {
+	s.Source.DSN = conninfo.Where(s.Source.DSN)
+	for _, flag := range kong.Must(&s, append(Spellings(), kong.NoDefaultHelp())...).Model.Flags {
+		value := fmt.Sprint(flag.Target.Interface())
+		if flag.Tag.Has("secret") && value != "" {
+			value = "(set)"
+		}
+		list = append(list, [2]string{Key(flag.Name), value})
+	}
+	return list
 }

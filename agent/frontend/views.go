@@ -3,9 +3,7 @@ package frontend
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"math"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +20,6 @@ import (
 	"foreshadow/agent/orchestrator/rehearse"
 	"foreshadow/agent/orchestrator/succession"
 	"foreshadow/agent/orchestrator/successor"
-	"foreshadow/agent/postgres/conninfo"
 	"foreshadow/agent/shadow/ingest"
 	"foreshadow/cluster"
 	"foreshadow/cluster/state"
@@ -85,7 +82,7 @@ func (v Views) of(d *database.Database) map[string]engine.View {
 		"instance_reports":     public(func() [][]any { return v.instanceReports(d) }),
 		"instance_backtests":   public(func() [][]any { return v.instanceBacktests(d) }),
 		"metrics":              v.metricRows,
-		"settings":             public(func() [][]any { return settingList(v.o.Settings) }),
+		"settings":             lines(v.o.Settings.Shown, func(s [2]string) []any { return []any{s[0], s[1], "agent"} }),
 		"rehearsals":           v.reports(d, rehearsalLine),
 		"rehearsal_statements": v.reports(d, rehearsalStatements),
 		"rehearsal_steps":      v.reports(d, rehearsalSteps),
@@ -336,48 +333,4 @@ func (v Views) metricRows(context.Context, engine.Login) (rows [][]any, err erro
 		}
 	}
 	return rows, err
-}
-
-// settingList returns the effective settings. It shows the names of secret files, but never their contents or a
-// password in the connection string.
-func settingList(s *config.Settings) (rows [][]any) {
-	walkSettings(reflect.ValueOf(*s), "", func(name, value string, secret bool) {
-		if name == "source.dsn" {
-			value = conninfo.Where(value)
-		}
-		if secret && value != "" {
-			value = "(set)"
-		}
-		rows = append(rows, []any{name, value, "agent"})
-	})
-	return rows
-}
-
-// walkSettings visits every field under its name in the settings file.
-func walkSettings(v reflect.Value, prefix string, visit func(name, value string, secret bool)) {
-	for i := range v.NumField() {
-		field, value := v.Type().Field(i), v.Field(i)
-		if value.Kind() == reflect.Struct {
-			walkSettings(value, prefix+strings.ReplaceAll(field.Tag.Get("prefix"), "-", "."), visit)
-			continue
-		}
-		name := field.Tag.Get("name")
-		if name == "" {
-			name = kebab(field.Name)
-		}
-		_, secret := field.Tag.Lookup("secret")
-		visit(prefix+name, fmt.Sprint(value.Interface()), secret)
-	}
-}
-
-// kebab converts a Go name to a flag name as kong does: DataDir becomes data-dir.
-func kebab(name string) string {
-	var b strings.Builder
-	for i, r := range name {
-		if i > 0 && r >= 'A' && r <= 'Z' && (name[i-1] < 'A' || name[i-1] > 'Z') {
-			b.WriteByte('-')
-		}
-		b.WriteRune(r)
-	}
-	return strings.ToLower(b.String())
 }

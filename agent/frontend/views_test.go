@@ -3,13 +3,9 @@ package frontend
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 
-	"github.com/alecthomas/kong"
-
-	"foreshadow/agent/config"
 	"foreshadow/agent/governance/notice"
 	"foreshadow/agent/governance/policy"
 	"foreshadow/agent/orchestrator/rehearse"
@@ -70,40 +66,5 @@ func TestRehearsalsShown(t *testing.T) {
 	}
 	if p.Steps[0].Text == "" {
 		t.Error("the report itself was changed")
-	}
-}
-
-// TestSettingNames wants every setting shown under the name that it has as a flag.
-func TestSettingNames(t *testing.T) {
-	t.Parallel()
-	var s config.Settings
-	k, err := kong.New(&s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	flags := map[string]bool{}
-	for _, f := range k.Model.Flags {
-		flags[f.Name] = true
-	}
-	delete(flags, "help")
-	walkSettings(reflect.ValueOf(s), "", func(name, _ string, _ bool) {
-		flag := strings.ReplaceAll(name, ".", "-")
-		if !flags[flag] {
-			t.Errorf("setting %q is no flag", name)
-		}
-		delete(flags, flag)
-	})
-	if len(flags) > 0 {
-		t.Errorf("flags that are not shown: %v", flags)
-	}
-}
-
-// TestSecretSettings checks that foreshadow.settings hides the password command.
-func TestSecretSettings(t *testing.T) {
-	t.Parallel()
-	for _, row := range settingList(&config.Settings{Source: config.Source{PasswordCommand: "echo token"}}) {
-		if strings.Contains(row[1].(string), "echo token") {
-			t.Errorf("%v is shown", row)
-		}
 	}
 }

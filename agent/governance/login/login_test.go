@@ -140,7 +140,7 @@ func TestCertificateFindings(t *testing.T) {
 	}
 	end := time.Now().Add(selfSignedValidity)
 	for when, want := range map[time.Duration]string{
-		-31 * 24 * time.Hour: "", -29 * 24 * time.Hour: "ends on", 24 * time.Hour: "ended on",
+		-31 * 24 * time.Hour: "", -29 * 24 * time.Hour: "expires on", 24 * time.Hour: "expired on",
 	} {
 		got := strings.Join(CheckCertificates(end.Add(when), []string{cert}), "")
 		if !strings.Contains(got, want) || (want == "") != (got == "") {
