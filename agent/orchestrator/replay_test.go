@@ -159,6 +159,21 @@ func TestRootsAreNotTheirOwnSum(t *testing.T) {
 	}
 }
 
+// TestRewindKeepsParentsOfOlderRows checks that a time that changes, but has no telling name, removes no rows.
+func TestRewindKeepsParentsOfOlderRows(t *testing.T) {
+	t.Parallel()
+	at := "'" + now.Format(time.RFC3339) + "'::timestamptz"
+	p := newPrimary(t, `CREATE TABLE feeds (id int PRIMARY KEY, checked_at timestamptz);
+		CREATE TABLE entries (id int PRIMARY KEY, feed_id int NOT NULL REFERENCES feeds, created_at timestamptz);
+		INSERT INTO feeds SELECT generate_series(0, 9), `+at+`;
+		INSERT INTO entries SELECT g, g % 10, `+at+` - g * interval '24 hours' FROM generate_series(1, 200) g`)
+	buildSeed(t, p, "earlier", seed.Options{From: now.Add(-90 * day), To: now.Add(-90 * day), Rewind: true, LoadedAt: now})
+	got := p.Query(t, "earlier", "SELECT count(*) FROM entries JOIN feeds f ON f.id = feed_id WHERE checked_at < "+at)[0][0]
+	if got != "111" {
+		t.Errorf("%s entries remain, want 111", got)
+	}
+}
+
 // TestRewind checks that rewinding leaves a consistent database without any later event.
 func TestRewind(t *testing.T) {
 	t.Parallel()

@@ -26,6 +26,9 @@ func (g *grower) rewind(ctx context.Context) error {
 		if err := g.saveStates(ctx, t); err != nil {
 			return fmt.Errorf("read states of %s: %w", t.label(), err)
 		}
+		if err := g.verifyCreationTime(ctx, t); err != nil {
+			return fmt.Errorf("compare the times of %s with those of its children: %w", t.label(), err)
+		}
 		if t.time == nil || t.time.lastModified {
 			continue
 		}
@@ -53,6 +56,25 @@ func (g *grower) rewind(ctx context.Context) error {
 	for _, t := range slices.Backward(g.shape.parentsFirst()) {
 		if err := g.rewindValues(ctx, t); err != nil {
 			return fmt.Errorf("rewind %s: %w", t.label(), err)
+		}
+	}
+	return nil
+}
+
+// verifyCreationTime treats a table's time as that of the last change if most rows that seem to be created after
+// Options.From have older children that require them. The time at which a feed was last checked is an example.
+func (g *grower) verifyCreationTime(ctx context.Context, t *table) error {
+	created := func(t *table) bool { return t.time != nil && !t.time.lastModified }
+	for _, child := range g.shape.tables {
+		for _, f := range child.fks {
+			if f.parent != t || !created(t) || !created(child) || !child.column(f.columns[len(f.columns)-1]).notNull {
+				continue
+			}
+			if err := g.db.scan(ctx, &t.time.lastModified, `SELECT 2 * count(*) > (SELECT count(*) FROM %[1]s p WHERE %[2]s > %[3]s)
+				FROM %[1]s p WHERE %[2]s > %[3]s AND EXISTS (SELECT FROM %[4]s c WHERE %[5]s AND %[6]s <= %[3]s)`, t.from(),
+				t.time.at("p"), timestamp(g.opts.From), child.from(), f.on("p", "c"), child.time.at("c")); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -182,7 +204,7 @@ func (g *grower) rewindValues(ctx context.Context, t *table) error {
 			earlier = "0"
 		case t.time != nil && t.time != c && (c.notNull || c.lastModified):
 			earlier = c.fromTimestamp(fmt.Sprintf("least(%s, %s)", t.time.at("t"), timestamp(g.opts.From)))
-		case c.notNull:
+		case c.notNull || c == t.time:
 			earlier = c.fromTimestamp(timestamp(g.opts.From))
 		}
 		values[c] = fmt.Sprintf("CASE WHEN %s > %s THEN %s ELSE t.%s END", c.at("t"), timestamp(g.opts.From), earlier,
