@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -138,7 +139,7 @@ func (a *Agent) openEngine() (err error) {
 // openListeners opens the listeners of the wire protocol and the console.
 func (a *Agent) openListeners() error {
 	s := a.settings.Server
-	tls, err := login.TLSConfig(s)
+	secure, err := login.TLSConfig(s)
 	if err != nil {
 		return err
 	}
@@ -147,13 +148,13 @@ func (a *Agent) openListeners() error {
 		return err
 	}
 	entry := a.logins.Authenticator(a.engine)
-	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: tls, Handler: entry, Secret: secret,
+	a.wire, err = pgwire.New(pgwire.Options{Addr: s.Listen, TLS: secure, Handler: entry, Secret: secret,
 		MaxConnections: maxClients, Ran: a.metrics.StatementRan, Slow: a.settings.Log.Slow, Log: a.log})
 	if err != nil {
 		return fmt.Errorf("listen for clients: %w", err)
 	}
 	a.closers = append(a.closers, a.wire.Close)
-	return a.openConsole(entry)
+	return a.openConsole(entry, secure.Clone())
 }
 
 // gapNotice builds the notice for a capture gap, including any commits that the primary lost.
@@ -190,17 +191,13 @@ func (b consoleAuth) Connect(ctx context.Context, s session.Startup) (session.Se
 }
 
 // openConsole opens the console. If its address is in use, the agent runs without it.
-func (a *Agent) openConsole(d login.Authenticator) error {
+func (a *Agent) openConsole(d login.Authenticator, secure *tls.Config) error {
 	addr := a.settings.Server.ConsoleListen
 	if addr == "" {
 		return nil
 	}
-	tls, err := login.TLSConfig(a.settings.Server)
-	if err != nil {
-		return err
-	}
-	c, err := console.New(console.Options{Addr: addr, TLS: tls, Door: consoleAuth{a.wire, d}, Databases: a.databases.Names,
-		Log: a.log})
+	c, err := console.New(console.Options{Addr: addr, TLS: secure, Door: consoleAuth{a.wire, d},
+		Databases: a.databases.Names, Log: a.log})
 	if err != nil {
 		a.log.Error("could not start the console", "setting", "server.console-listen", "error", err)
 		return nil
